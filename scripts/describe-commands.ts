@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { commands } from '../commands/index.ts';
 import { capitalise } from '../src/core/cards/card.ts';
+import { withShownName } from '../src/core/cards/command-names.ts';
 import { type FormField, fieldsOf } from '../src/dispatcher/arguments/fields.ts';
 import type { Command } from '../src/dispatcher/command.ts';
 import { hasExplainedChoices, summariseField, usageOf } from '../src/dispatcher/help.ts';
@@ -12,7 +13,7 @@ import { hasExplainedChoices, summariseField, usageOf } from '../src/dispatcher/
 export function commandsPage(): string {
   const overview = commands.map(
     ({ name, summary, permission }) =>
-      `| [\`/${name}\`](#${name.replaceAll(' ', '-')}) | ${summary} | \`${permission}\` |`,
+      `| [\`/${withShownName(name)}\`](#${anchorOf(withShownName(name))}) | ${summary} | \`${permission}\` |`,
   );
   return `# Commands
 
@@ -48,18 +49,23 @@ function section(command: Command): string {
   const fields = fieldsOf(command);
   const audience = writes ? 'everyone in the channel' : 'only you';
   const blocks = [
-    `## ${name}`,
+    ...(withShownName(name) === name ? [] : [`<a id="${anchorOf(name)}"></a>`]),
+    `## ${withShownName(name)}`,
     `${summary}.`,
-    ...details.map(withCodeSpans),
+    ...details.map(withShownNames).map(withCodeSpans),
     ...(guide === undefined ? [] : [`For more information, see [${titleOf(guide)}](${guide}).`]),
-    codeBlock([usageOf(command)]),
+    codeBlock([withShownName(usageOf(command))]),
     `Requires the \`${permission}\` permission. In Slack, ${audience} can see the response.`,
     ...(fields.length === 0 ? [] : [fieldTable(fields)]),
     ...fields.filter(hasExplainedChoices).map(valueTable),
     examples.length === 1 ? 'Example:' : 'Examples:',
-    codeBlock(examples.map((example) => `/${example}`)),
+    codeBlock(examples.map((example) => `/${withShownName(example)}`)),
   ];
   return `${blocks.join('\n\n')}\n`;
+}
+
+function anchorOf(name: string): string {
+  return name.replaceAll(' ', '-');
 }
 
 /** Returns the heading of a page under docs/. Throws if the page doesn't exist. */
@@ -67,6 +73,10 @@ function titleOf(guide: string): string {
   const [page = ''] = guide.split('#');
   const [heading = ''] = readFileSync(join(import.meta.dirname, '../docs', page), 'utf8').split('\n');
   return heading.replace(/^# /, '');
+}
+
+function withShownNames(text: string): string {
+  return text.replace(/\/(?:secret|vault) [a-z]+/g, withShownName);
 }
 
 function codeBlock(lines: readonly string[]): string {

@@ -1,6 +1,7 @@
 /** `secret revoke`: revokes a replaced credential at its issuer. */
 
 import { z } from 'zod';
+import { commandExample } from '../../src/core/cards/message.ts';
 import { regenerateArgument } from '../../src/dispatcher/arguments/regenerate.ts';
 import { keyArguments, pathArgument, secretTarget } from '../../src/dispatcher/arguments/schemas.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
@@ -39,6 +40,7 @@ export const revoke = defineCommand({
   summary: 'Revoke a replaced credential at its issuer',
   details: [
     'Use this command if a rotation left the old credential valid. It restarts the workloads that still have the old one, verifies that all of them have switched, and then has the worker revoke it. It never revokes the credential that is in Vault.',
+    `If you revoked a value yourself, record that with ${commandExample('secret revoked')}.`,
   ],
   guide: 'issuers.md',
   examples: ['secret revoke storage/backups', 'secret revoke storage/backups --confirm'],

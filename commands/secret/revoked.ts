@@ -1,9 +1,9 @@
-/** `secret revoked`: records a person's word that a value was revoked at its issuer. */
+/** `secret mark-revoked`: records a person's word that a value was revoked at its issuer. */
 
 import { z } from 'zod';
 import { botCommand } from '../../src/core/cards/bot-command.ts';
 import { type Action, capitalise } from '../../src/core/cards/card.ts';
-import { say, suggest } from '../../src/core/cards/message.ts';
+import { commandExample, say, suggest } from '../../src/core/cards/message.ts';
 import { ChatelaineError } from '../../src/core/errors.ts';
 import { utcDate } from '../../src/core/expiry-date.ts';
 import type { KeyName, VaultPath } from '../../src/core/names/names.ts';
@@ -57,9 +57,10 @@ declare module '../../src/core/cards/bot-command.ts' {
 export const revoked = defineCommand({
   name: 'secret revoked',
   notDone: (target) => `No revocation was recorded for ${target}`,
-  summary: 'Confirm that you revoked a value at its issuer',
+  summary: 'Record that you revoked a value yourself',
   details: [
     'Run this command after you have revoked a replaced or leaked value, such as a vendor’s API token. Chatelaine can’t check that, so it records your name and the date.',
+    `It revokes nothing. To have Chatelaine revoke a credential at a configured issuer, run ${commandExample('secret revoke')}.`,
   ],
   guide: 'todo.md',
   examples: ['secret revoked home/paperless smtp-password'],

@@ -48,9 +48,9 @@ const args = z.object({
     isAskedLater: true,
   }),
   rollback: z.boolean().optional().meta({
-    title: 'Roll back automatically',
+    title: 'Undo automatically',
     description:
-      'Restore the previous value if the new one breaks a workload. This is the default if the worker is installed. With --no-rollback, the new value stays',
+      'Undo the rotation if the new value breaks a workload. This is the default if the worker is installed. With --no-rollback, the new value stays',
     isAskedLater: true,
   }),
   reason: reasonArgument(),

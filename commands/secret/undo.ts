@@ -34,7 +34,7 @@ const schema = z.object({
   target: secretTarget(),
   version: z.int().min(1).max(1_000_000).optional().meta({
     title: 'Version',
-    description: 'Version to restore (default: the last version on which the workloads were healthy)',
+    description: 'Version to go back to (default: the last version on which the workloads were healthy)',
   }),
   overlap: z.boolean().optional().meta({
     title: 'Two database users',
@@ -46,17 +46,17 @@ const schema = z.object({
   path: pathArgument(),
   confirm: z.boolean().optional().meta({
     title: 'Confirm',
-    description: 'Start the rollback without a preview. To revert more than one version, also specify --from',
+    description: 'Start without a preview. To revert more than one version, also specify --from',
     isAskedLater: true,
   }),
   from: z.int().min(1).max(1_000_000).optional().meta({
     title: 'Current version',
-    description: 'Only roll back if this is still the newest version',
+    description: 'Only undo if this is still the newest version',
     isAskedLater: true,
   }),
   ownLogin: z.boolean().optional().meta({
     title: 'Own Vault login',
-    description: 'Restore the version with your own Vault token instead of the worker. Only works in the CLI',
+    description: 'Copy the version with your own Vault token instead of the worker. Only works in the CLI',
     isAskedLater: true,
   }),
   cancel: z
@@ -65,7 +65,7 @@ const schema = z.object({
     .optional()
     .meta({
       title: 'Request to cancel',
-      description: 'Cancel a rollback that you haven’t run yet. Specify its request ID',
+      description: 'Cancel an undo that you haven’t run yet. Specify its request ID',
       isAskedLater: true,
     }),
 });
@@ -79,12 +79,12 @@ declare module '../../src/core/cards/bot-command.ts' {
 /** The bot can't read the old value, so the worker or the user restores it. The bot then delivers and verifies it. */
 export const undo: Command = defineCommand({
   name: 'secret undo',
-  notDone: (target) => `${target} was not rolled back`,
-  summary: 'Roll back a secret to an earlier version',
+  notDone: (target) => `The change to ${target} was not undone`,
+  summary: 'Undo a change to a secret',
   details: [
-    'Shows what a rollback would change. After you confirm, the worker restores all keys at the secret’s Vault path, and Chatelaine syncs the secret and restarts its workloads.',
-    'Chatelaine itself can’t read secret values. If the worker isn’t installed, it shows a Vault command for you to run instead. In the CLI, --own-login runs the rollback with your own Vault token.',
-    'If you rotated a database password with --overlap, you don’t need to run a rollback command. Chatelaine switches the apps back to the previous database user.',
+    'Shows what would change. After you confirm, the worker sets all keys at the secret’s Vault path back to an earlier version, and Chatelaine syncs the secret and restarts its workloads.',
+    'Chatelaine itself can’t read secret values. If the worker isn’t installed, it shows a Vault command for you to run instead. In the CLI, --own-login runs that command with your own Vault token.',
+    'If you rotated a database password with --overlap, you don’t need to run a Vault command. Chatelaine switches the apps back to the previous database user.',
   ],
   guide: 'history.md',
   examples: ['secret undo media/jellyfin', 'secret undo media/jellyfin --version 6'],
@@ -182,7 +182,7 @@ async function restoreVersion(
 ): Promise<Answer> {
   const { confirm, from } = request;
   const { target, path, before, restores, writer, effects, ...planned } = state;
-  const lock = vaultLock(context.vault, path, `rolling back ${target}`);
+  const lock = vaultLock(context.vault, path, `undoing the change to ${target}`);
   const takeOver = (work: PlannedWork): Promise<void> =>
     endWaitOfHolder(context, state, lock, () => context.reviewWork(work));
   if (writer === 'worker' && context.worker === undefined) {
@@ -213,10 +213,10 @@ async function restoreVersion(
 function changedSincePreviewError({ target, mount, path, before }: SetState, from: number): ChatelaineError {
   return new ChatelaineError({
     code: 'vault-conflict',
-    activity: `rolling back ${target}`,
+    activity: `undoing the change to ${target}`,
     problem: `the newest version of ${mount}/${path} is v${before}, not v${from}`,
     state: 'Nothing was changed.',
-    next: say`To see what a rollback would change now, run ${suggest('secret undo', { target, path })}.`,
+    next: say`To see what an undo would change now, run ${suggest('secret undo', { target, path })}.`,
   });
 }
 
@@ -244,17 +244,17 @@ async function cancelUndo(
   if (!areOpen.includes(true))
     throw undoError(
       target,
-      `there is no pending rollback with the request ID ${requestId}`,
+      `there is no pending undo with the request ID ${requestId}`,
       say`Check the secret with ${suggest('secret status', { target })}.`,
     );
   const lines = [
-    'This will take a few seconds. If you have already run the rollback command, its result will still be synced.',
+    'This will take a few seconds. If you have already run the Vault command, its result will still be synced.',
     ...(Object.values(flags).some((value) => value !== undefined)
       ? ['The other flags had no effect, because `--cancel` only needs the request ID.']
       : []),
   ];
   return {
-    card: { state: 'info', title: `Cancelling the rollback of ${target}`, lines },
+    card: { state: 'info', title: `Cancelling the undo of ${target}`, lines },
     outcome: 'in-progress',
   };
 }
@@ -269,7 +269,7 @@ function assertPathIsClear(secret: Secret, version: number | undefined): void {
   throw pathQuestion(
     secret,
     paths,
-    `the secret reads from several Vault paths (${where}), and you can only roll back one path at a time`,
+    `the secret reads from several Vault paths (${where}), and you can only undo one path at a time`,
   );
 }
 
@@ -284,10 +284,10 @@ function loginHasNoVersionsError(target: string): ChatelaineError {
 function ambiguousUndoError(target: string): ChatelaineError {
   return new ChatelaineError({
     code: 'ambiguous-secret',
-    activity: `rolling back ${target}`,
+    activity: `undoing the change to ${target}`,
     problem:
-      'the secret contains both KV values and database credentials, and you didn’t specify which to roll back',
+      'the secret contains both KV values and database credentials, and you didn’t specify which to undo',
     state: 'Nothing was changed.',
-    next: say`To switch back to the previous database user, run ${suggest('secret undo', { target, overlap: true })}. To roll back the KV values, add \`--version N\`.`,
+    next: say`To switch back to the previous database user, run ${suggest('secret undo', { target, overlap: true })}. To undo the change to the KV values, add \`--version N\`.`,
   });
 }

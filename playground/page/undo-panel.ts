@@ -11,7 +11,7 @@ const rollbackCommand = /kv rollback -mount=kv -version=(\d+) ([\w./-]+)/;
 export function undoPanel(slack: Pick<SlackStandIn, 'history'>, rollBack: RollBack): PagePanel {
   return {
     id: 'undo',
-    title: 'Rollbacks for /secret undo',
+    title: 'Vault commands for /secret undo',
     rows: () =>
       slack.history.flatMap(({ ts, versions, deleted, onlyFor }) => {
         // A message shows the command only while the bot is waiting for it.
@@ -21,12 +21,12 @@ export function undoPanel(slack: Pick<SlackStandIn, 'history'>, rollBack: RollBa
         return {
           id: ts,
           label: `kv/${path}`,
-          detail: 'The bot can’t read values, so you run the rollback with your own Vault login.',
+          detail: 'The bot can’t read values, so you run the command with your own Vault login.',
           badge: { text: 'waiting for you', tone: 'busy' as const },
           actions: [
             {
               id: 'roll-back',
-              label: `Roll back to v${version}`,
+              label: `Undo changes since v${version}`,
               run: () => rollBack(path, Number(version)),
             },
           ],

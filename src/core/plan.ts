@@ -6,13 +6,13 @@ import { ChatelaineError } from './errors.ts';
 /** `label` introduces a step on a card. `meaning` documents the action for JSON output. */
 export const planActions = {
   write: { label: 'Write', meaning: 'Write new values to a KV path' },
-  restore: { label: 'Restore', meaning: 'Copy an earlier version of a KV path' },
+  restore: { label: 'Undo', meaning: 'Copy an earlier version of a KV path' },
   'rotate-role': { label: 'Rotate password', meaning: 'Rotate the password of a static role' },
   'switch-login': { label: 'Switch to', meaning: 'Switch the apps to the other database user' },
   'create-user': { label: 'Create user', meaning: 'Get new credentials from a dynamic role' },
   issue: { label: 'Issue a credential at', meaning: 'Create a credential at an issuer' },
   enable: {
-    label: 'Enable the restored credential at',
+    label: 'Enable the earlier credential at',
     meaning: 'Enable a disabled credential at an issuer',
   },
   'apply-password': { label: 'Set the password in', meaning: 'Have the worker set a database password' },
@@ -133,6 +133,5 @@ export function behindFreeze(stop: PlanStep | undefined, steps: readonly PlanSte
 /** Marks a write that makes Vault destroy the value that it replaces. */
 export const noWayBack = {
   reason: 'no-way-back',
-  message:
-    'Vault keeps only one version of this path (max_versions), so the old value can’t be restored afterwards',
+  message: 'Vault keeps only one version of this path (max_versions), so this change can’t be undone',
 } as const;

@@ -2,6 +2,7 @@
 
 import { BotCommand, botCommand, commandFromLine } from '../core/cards/bot-command.ts';
 import { type Card, capitalise } from '../core/cards/card.ts';
+import { withShownName } from '../core/cards/command-names.ts';
 import { commandExample } from '../core/cards/message.ts';
 import { argumentName, type FormField, fieldsOf } from './arguments/fields.ts';
 import type { RawArguments } from './arguments/raw.ts';
@@ -39,7 +40,8 @@ const rareFlags: ReadonlySet<string> = new Set([
 ]);
 
 export function helpFor(command: Command): Card {
-  const { name, summary, permission, examples, aliases = [] } = command;
+  const { name, summary, permission, examples } = command;
+  const aliases = aliasesOf(command);
   const fields = fieldsOf(command);
   const { usual = [], rare = [] } = Object.groupBy(fields, ({ flag }) =>
     rareFlags.has(flag) ? 'rare' : 'usual',
@@ -57,6 +59,11 @@ export function helpFor(command: Command): Card {
       ...fields.filter(hasExplainedChoices).flatMap(explainChoices),
     ],
   };
+}
+
+/** Returns the other last words that run the command. */
+export function aliasesOf({ name, aliases = [] }: Command): readonly string[] {
+  return withShownName(name) === name ? aliases : [name.replace(/^\S+ /, ''), ...aliases];
 }
 
 /** Lists a field's choices without their explanations, which wouldn't fit in a Slack message. */

@@ -96,7 +96,7 @@ export type RestoreOutcome =
 
 const failureWords: Readonly<Record<WorkerFailure, string>> = {
   conflict: 'someone else wrote a newer version first',
-  'version-unavailable': 'the version to restore has been deleted or destroyed',
+  'version-unavailable': 'the earlier version has been deleted or destroyed',
   'vault-sealed': 'Vault is sealed',
   'vault-unreachable': 'the worker couldn’t reach Vault',
   'vault-login': 'Vault rejected the worker’s login',

@@ -8,8 +8,8 @@ const actions: Record<VersionChange['action'], (keys: string, restored: string) 
   create: (keys) => `created ${keys}`,
   rotate: (keys) => `rotated ${keys}`,
   set: (keys) => `set ${keys}`,
-  undo: (_keys, restored) => `restored ${restored}`,
-  rollback: (_keys, restored) => `had a rotation rolled back automatically to ${restored}`,
+  undo: (_keys, restored) => `undid the changes since ${restored}`,
+  rollback: (_keys, restored) => `had a rotation undone automatically, back to ${restored}`,
 };
 
 const outcomes: Record<VersionChange['outcome'], string> = {

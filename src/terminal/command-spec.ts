@@ -1,10 +1,11 @@
 /** Describes commands and flags as the CLI presents them. The help and the shell completions are built from this. */
 
 import { capitalise, plainText } from '../core/cards/card.ts';
+import { withShownName } from '../core/cards/command-names.ts';
 import { renderBotCommands } from '../core/cards/commands.ts';
 import { type FormField, fieldsOf } from '../dispatcher/arguments/fields.ts';
 import type { Command } from '../dispatcher/command.ts';
-import { hasExplainedChoices, helpParagraphs, summariseField } from '../dispatcher/help.ts';
+import { aliasesOf, hasExplainedChoices, helpParagraphs, summariseField } from '../dispatcher/help.ts';
 import { outputFormats } from './command-line.ts';
 import { supportsExitCodeFlag } from './exit-code-flag.ts';
 import { subjectOf } from './namespace-flag.ts';
@@ -87,14 +88,14 @@ const exitCodeFlag: FlagSpec = {
 
 /** Derives the description of a bot command from its schema. */
 export function specOf(command: Command, formatExample: (line: string) => string): CommandSpec {
-  const { name, aliases, summary, permission, examples } = command;
+  const { name, summary, permission, examples } = command;
   const fields = fieldsOf(command);
   const describe = (field: FormField): string => capitalise(summariseField(field, fields));
   const withShellCommands = (text: string): string =>
     plainText(renderBotCommands(text, (line) => `\`${formatExample(line)}\``));
   return {
-    name,
-    aliases,
+    name: withShownName(name),
+    aliases: aliasesOf(command),
     summary,
     details: [
       ...helpParagraphs(command).map(withShellCommands),

@@ -1,5 +1,6 @@
 /** Converts the slash commands in messages to commands that can be pasted into a shell. */
 
+import { withShownName } from '../core/cards/command-names.ts';
 import type { Command } from '../dispatcher/command.ts';
 import { usageOf } from '../dispatcher/help.ts';
 
@@ -14,7 +15,8 @@ export type ShellFormatter = (line: string) => string;
 export function createShellFormatter(commands: readonly Command[]): ShellFormatter {
   return (line) => {
     const isUsage = commands.some((command) => usageOf(command) === line);
-    return `chatelaine ${isUsage ? line.slice(1) : splitMarkup(line.slice(1)).map(quoteForShell).join(' ')}`;
+    const shown = withShownName(line.slice(1));
+    return `chatelaine ${isUsage ? shown : splitMarkup(shown).map(quoteForShell).join(' ')}`;
   };
 }
 

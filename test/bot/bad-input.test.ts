@@ -67,7 +67,7 @@ const usage: Readonly<Record<string, string>> = {
   'secret status': '/secret status SECRET',
   'secret todo': '/secret todo [NAMESPACE]',
   'secret revoke': '/secret revoke SECRET [KEYS…]',
-  'secret revoked': '/secret revoked SECRET [KEYS…]',
+  'secret revoked': '/secret mark-revoked SECRET [KEYS…]',
   'secret dismiss': '/secret dismiss SECRET [KEYS…]',
   'secret get': '/secret get SECRET',
   'secret uses': '/secret uses SECRET [KEYS…]',
@@ -95,6 +95,7 @@ test('covers every command', () => {
 });
 
 describe.each(Object.entries(usage))('/%s', (name, form) => {
+  const shown = form.split(' ', 2).join(' ');
   test.each([
     ['an unknown flag', '--frobnicate', 'unknown flag “--frobnicate”'],
     ['an unknown flag with a value', '--frobnicate=1', 'unknown flag “--frobnicate”'],
@@ -102,15 +103,15 @@ describe.each(Object.entries(usage))('/%s', (name, form) => {
     ['an unknown flag after words', 'media --pretend', 'unknown flag “--pretend”'],
   ])('refuses %s and shows the correct usage', async (_, words, why) => {
     const text = await refused(`/${name} ${words}`);
-    expect(text).toContain(`/${name} was not run: `);
+    expect(text).toContain(`${shown} was not run: `);
     expect(text).toContain(why);
     expect(text).toContain(form);
-    expect(text).toContain(`Example: /${name}`);
+    expect(text).toContain(`Example: ${shown}`);
     expect(text).toContain('Nothing was changed.');
   });
 
   test('shows the usage for --help', async () => {
-    const card = await ask(world, `/${name} --help`);
+    const card = await ask(world, `${shown} --help`);
     expect(card.state).toBe('info');
     expect(card.text).toContain(form);
   });

@@ -62,7 +62,7 @@ test('a sidecar’s restart is mentioned, and a real crash after it is still rol
   ]);
 
   world.kubernetes.setBehavior('media/web', { crashes: (values) => values['api-key'] !== first });
-  await showing('Rolled back');
+  await showing('Undid');
   expect(replies().map(({ text }) => stateOf(text))).not.toContain('success');
 });
 

@@ -75,7 +75,7 @@ describe.concurrent('an app that crashes with its new value', () => {
     expect(text).toMatch(/^.*Deployment media\/app-b crashes with the new value/);
     expect(text).toMatch(cause);
     expect(written()).toBe('ab');
-    expect(labelsOf(entry)).toEqual(expect.arrayContaining(['Roll back media/app-b', 'Continue']));
+    expect(labelsOf(entry)).toEqual(expect.arrayContaining(['Undo media/app-b', 'Continue']));
     await notification(world);
   });
 
@@ -86,7 +86,7 @@ describe.concurrent('an app that crashes with its new value', () => {
     expect(text).toMatch(/^.*Deployment media\/app-b crashes with the new value/);
     expect(text).toMatch(cause);
     expect([written(), deleted()]).toEqual(['abc', 'ac']);
-    expect(labelsOf(entry).join()).not.toContain('Roll back');
+    expect(labelsOf(entry).join()).not.toContain('Undo');
   });
 
   test('after the batch has ended turns its message red', async ({ onTestFinished }) => {
@@ -121,7 +121,7 @@ describe.concurrent('a secret with its own value in each cluster', () => {
     const { state, text, entry } = await ask(world, line);
     expect(state).toBe('failure');
     expect(text).toMatch(/^.*Deployment production:media\/jellyfin crashes/);
-    expect(labelsOf(entry)).toContain('Roll back');
+    expect(labelsOf(entry)).toContain('Undo');
     await notification(world);
   });
 

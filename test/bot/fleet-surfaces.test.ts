@@ -163,7 +163,7 @@ describe.each(['shared-vault', 'vault-per-cluster'] as const)('with %s', (shape)
 
     const pressed = await pressAndSee(world, undo.entry, 'Cancel');
     if (!isShared) await pressAndSee(world, pressed.entry, 'production:media/jellyfin');
-    expect((await undo.ended).text).toContain('Cancelled the rollback');
+    expect((await undo.ended).text).toContain('Cancelled the undo');
 
     expect((await enter(world, link.entry, 'entered-earlier')).state).toBe('success');
     expect(valueIn(world.production)).toBe('entered-earlier');

@@ -30,7 +30,7 @@ test('Slack asks first, and a failure offers no rollback', async () => {
   expect(world.vault.read('media/web')?.version).toBe(1);
   const { state, text, entry } = await pressAndSee(world, question.entry, 'Run anyway', { about: 'crashes' });
   expect(state).toBe('failure');
-  expect(text).toContain('Version 1 can’t be restored');
+  expect(text).toContain('This change can’t be undone');
   expect([text, ...buttonsOf(entry).map(({ value }) => value)].join()).not.toContain('secret undo');
 });
 

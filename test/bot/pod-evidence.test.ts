@@ -53,7 +53,7 @@ describe('a rotation that breaks the app', () => {
     expect(text).toContain('Deployment media/web crashes with the new api-key');
     expect(text).toMatch(/Container app in pod web-\S+ crashed with exit code 1.*, and no pod is serving\./);
     expect(text).toContain('It was healthy before the change.');
-    expect(buttonsOf(entry).map((button) => button.text.text)).toContain('Roll back');
+    expect(buttonsOf(entry).map((button) => button.text.text)).toContain('Undo');
     expect((await reply()).text).toContain(`<@${people.admin}>`);
     expect(verifiedVersion()).toBeUndefined();
   });

@@ -34,7 +34,7 @@ describe('with several clusters', () => {
       const value = () => kubernetes.secretValue('media', 'jellyfin-secret', 'api-key');
       const old = value();
       kubernetes.setBehavior(app, rejects);
-      expect((await ask(world, rotate)).text).toMatch(/^🟠 Rolled back api-key.*healthy again/s);
+      expect((await ask(world, rotate)).text).toMatch(/^🟠 Undid the rotation of api-key.*healthy again/s);
       expect(value()).toBe(old);
       expect([appState(world.staging), appState(world.production)]).toEqual(
         expected.versions.map((version, at) => ({ version, synced: true, restarts: expected.restarts[at] })),
@@ -55,8 +55,8 @@ describe('with several clusters', () => {
     world.kubernetes.faults.workerKills.push('before-write', 'before-write');
     const failed = await ask(world, rotate);
     expect(failed.text).toMatch(/-version=3 .*sync staging:media\/jellyfin --restart.*the staging Vault/s);
-    const preview = await pressAndSee(world, failed.entry, 'Roll back', { about: 'to v3?' });
-    const done = await pressAndSee(world, preview.entry, 'Roll back to v3', { about: 'Rolled back' });
+    const preview = await pressAndSee(world, failed.entry, 'Undo', { about: 'since v3?' });
+    const done = await pressAndSee(world, preview.entry, 'Undo changes since v3', { about: 'Undid' });
     expect(done.state).toBe('success');
     expect(done.text).not.toMatch(/\bwill\b/);
     expect([appState(world.staging).version, appState(world.production).version]).toEqual([5, 7]);
@@ -110,7 +110,7 @@ describe('in the CLI', () => {
     onTestFinished(() => bot.close());
     world.kubernetes.setBehavior(app, { crashes: (values) => values['api-key'] !== old });
     const alert = await world.slack.until(
-      () => world.slack.history.find(({ versions }) => versions[0]?.text.includes('Rolled back')),
+      () => world.slack.history.find(({ versions }) => versions[0]?.text.includes('Undid')),
       'the alert',
       120_000,
     );

@@ -32,7 +32,7 @@ test('undo ends the wait and restores the value, but its preview and dry run don
   const old = world.kubernetes.secretValue('media', 'web-secret', 'api-key');
   world.kubernetes.faults.stuckRollouts.add('media/web');
   await say(rotate);
-  expect(JSON.stringify(buttonsOf(await showing('isn’t ready yet')))).toContain('Roll back');
+  expect(JSON.stringify(buttonsOf(await showing('isn’t ready yet')))).toContain('Undo');
   await ask(world, '/secret undo media/web');
   await ask(world, '/secret undo media/web --confirm --dry-run');
   expect(
@@ -60,7 +60,7 @@ test('an undo that finds the rotation still syncing is refused, and leaves the a
     world.kubernetes.objects('Lease').filter(({ metadata }) => metadata.name.includes('-cancel-')),
   ).toEqual([]);
   world.kubernetes.faults.frozenExternalSecrets.clear();
-  await showing('Rolled back');
+  await showing('Undid');
 });
 
 test('the pause between writes doesn’t apply to a value that broke an app', async () => {

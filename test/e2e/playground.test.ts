@@ -153,8 +153,8 @@ it('rolls back a value that breaks an app', async (context) => {
   const fault = page.getByText('media/jellyfin crashes with a new value');
   await fault.click();
   await say(page, '/secret rotate media/jellyfin api-key');
-  await seeCard(page, /^🟠 Rolled back api-key in media\/jellyfin/);
-  const card = page.locator(cards, { hasText: 'Rolled back' });
+  await seeCard(page, /^🟠 Undid the rotation of api-key in media\/jellyfin/);
+  const card = page.locator(cards, { hasText: 'Undid' });
   expect(await card.textContent()).toContain('healthy again with the old value');
   await takePicture(card, 'rollback');
   await fault.click();

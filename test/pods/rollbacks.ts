@@ -14,7 +14,7 @@ import { readWorkerOutput, workerNamespace } from './worker-output.ts';
 
 /** Checks that the app runs on its first value again after one restore, and that the worker revealed no value. */
 export async function expectRolledBack(bot: Installation, app: App, { state, text }: Shown): Promise<void> {
-  expect(text).toContain(`Rolled back “TOKEN” in ${app.id}, because the new value broke`);
+  expect(text).toContain(`Undid the rotation of “TOKEN” in ${app.id}, because the new value broke`);
   expect(state).toBe('warning');
   expect(await app.runningValues()).toEqual([app.initialValue]);
   expect([await app.valueInVault(3), await app.valueInVault(4)]).toEqual([app.initialValue, undefined]);

@@ -57,7 +57,7 @@ export function findRollback(shown: unknown): Rollback | undefined {
 }
 
 function findFinishedUndo(title = ''): Rollback | undefined {
-  const [, path, version] = /^✅ Rolled back (?:\w+:)?([\w/-]+) to v(\d+)/.exec(title) ?? [];
+  const [, path, version] = /^✅ Undid the changes to (?:\w+:)?([\w/-]+) since v(\d+)/.exec(title) ?? [];
   return path === undefined ? undefined : { path, version: Number(version) };
 }
 

@@ -44,15 +44,19 @@ function firstThatHolds(faults: Readonly<Record<string, boolean>>): string | und
 }
 
 function reportsRollback(card: Card, app: App): boolean {
-  return !card.title.startsWith('✅') && /Rolled back|rollback/.test(card.text) && !deniesRollback(card, app);
+  return (
+    !card.title.startsWith('✅') &&
+    /Undid|the undo|is a copy of|is not a copy/.test(card.text) &&
+    !deniesRollback(card, app)
+  );
 }
 
 function deniesRollback({ text }: Card, { name }: App): boolean {
-  return new RegExp(`didn’t roll back \\S*${name} automatically`).test(text);
+  return new RegExp(`didn’t undo the rotation of \\S*${name} automatically`).test(text);
 }
 
 function claimsRecovery({ text, isReply }: Card, { name, key }: App): boolean {
-  return !isReply && new RegExp(`Rolled back ${key} in \\S*${name}, because`).test(text);
+  return !isReply && new RegExp(`Undid the rotation of ${key} in \\S*${name}, because`).test(text);
 }
 
 /** With the worker, a card that ends with a crash must say why the bot left the value in place. */
@@ -67,7 +71,7 @@ export function unexplainedCrashes(
       .filter(
         (card) => card.requestId === requestId && !card.isReply && card.title.includes(`${path} crashes`),
       )
-      .filter(({ text }) => !/Rolled back|rollback|didn’t roll back/.test(text))
+      .filter(({ text }) => !/Undid|the undo|didn’t undo|is a copy of|is not a copy/.test(text))
       .map((card) => ({
         what: `${path} crashed, with neither a rollback nor a reason`,
         evidence: quote(card),

@@ -512,7 +512,7 @@ describe('an automatic rollback', () => {
   const rolledBack: Evidence = {
     ...good,
     workerOutput: '',
-    messages: [card('🟠 Rolled back key in media/app, because the new value broke it')],
+    messages: [card('🟠 Undid the rotation of key in media/app, because the new value broke it')],
     versions: [...good.versions, copy],
     delivered: [...good.delivered, { ...good.delivered[0]!, at: 44, value: old }],
     runs: [crashed, serving],
@@ -551,7 +551,10 @@ describe('an automatic rollback', () => {
     ['it replaced no rotation', { versions: [...rolledBack.versions, { ...copy, version: 4 }] }],
     ['it isn’t the previous version', { versions: [...good.versions, { ...copy, data: third.data }] }],
     ['the old value had leaked', { apps: [{ ...app!, command: 'leaked' }] }],
-    ['no card reports it', { messages: [card('🔴 Chatelaine didn’t roll back media/app automatically')] }],
+    [
+      'no card reports it',
+      { messages: [card('🔴 Chatelaine didn’t undo the rotation of media/app automatically')] },
+    ],
     ['nothing was restored', { versions: good.versions }],
     ['did not have the old value', { delivered: good.delivered }],
     ['did not have the old password', { passwords: [{ at: 35, app: 'media/app', value }] }],

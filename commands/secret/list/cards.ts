@@ -196,6 +196,6 @@ function overdueLine(each: OverdueRotation, now: number): Text {
   return [
     `${each.key === undefined ? '' : `${each.key} in `}${overdueName(each)}: overdue for ${describeDuration(now - Date.parse(each.due))} (due every ${each.days === 1 ? 'day' : `${each.days} days`}). ${describePolicyStart(each)}`,
     ...by,
-    ...(each.isPaused ? ['. Automatic rotation is paused after a rollback'] : []),
+    ...(each.isPaused ? ['. Automatic rotation is paused after an undo'] : []),
   ];
 }

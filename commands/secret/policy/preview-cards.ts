@@ -14,7 +14,7 @@ import type { PolicyRequest } from './one-secret.ts';
 const headings: Readonly<Record<Decision, string>> = {
   'not-secret': 'Skipped, not a secret',
   'encryption-key': 'Skipped, an encryption key',
-  paused: 'Skipped, paused after a rollback',
+  paused: 'Skipped, paused after an undo',
   remove: 'No longer scheduled',
   reminder: 'Reminder',
   'not-permitted': 'Reminder only, you don’t have permission to rotate',

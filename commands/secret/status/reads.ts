@@ -241,7 +241,7 @@ function dueField(policy: RotationPolicy, now: number): Field {
     label: key === undefined ? 'Rotation' : `Rotation of ${key}`,
     value: mentionActor(
       by,
-      `every ${days === 1 ? 'day' : `${days} days`}, ${when}. ${describePolicyStart(policy)}${who}. ${isPaused ? 'Automatic rotation is paused after a rollback' : mode}`,
+      `every ${days === 1 ? 'day' : `${days} days`}, ${when}. ${describePolicyStart(policy)}${who}. ${isPaused ? 'Automatic rotation is paused after an undo' : mode}`,
     ),
   };
 }

@@ -98,11 +98,11 @@ export const Configuration = z.strictObject({
     .strictObject({
       automatic: z.boolean().default(true).meta({
         description:
-          'Whether the bot restores the previous value by itself if a rotation breaks a workload. For one rotation, `--rollback` and `--no-rollback` override this.',
+          'Whether the bot automatically undoes a rotation that breaks a workload. For one rotation, `--rollback` and `--no-rollback` override this.',
       }),
     })
     .prefault({})
-    .meta({ description: 'Automatic rollback. It requires the worker.' }),
+    .meta({ description: 'Automatic undo. It requires the worker.' }),
   git: Git.optional().meta({
     description:
       'Git repository in which the bot opens pull requests. If unset, commands that open pull requests are unavailable.',

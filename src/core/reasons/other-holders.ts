@@ -119,7 +119,7 @@ export const otherHolderReasons = {
 
   // The version that a person wrote for an undo.
   'rollback-differs': withParameters({ restores: z.int() }, ({ restores }) => ({
-    its: `keys differ from those of v${restores}, so it isn’t the expected rollback. Check the secret’s history before you try again`,
+    its: `keys differ from those of v${restores}, so it isn’t the expected copy. Check the secret’s history before you try again`,
   })),
   'rollback-unchecked': withParameters(
     { restores: z.int(), error: text },

@@ -24,7 +24,7 @@ export const workloadReasons = {
   'file-updates': { verb: 'doesn’t need a restart, because its mounted file updates within a few minutes' },
   'keys-unchanged': { verb: 'doesn’t use the keys that changed' },
   'kept-old-value': {
-    verb: 'doesn’t need a restart, because its pods never got the value that was rolled back',
+    verb: 'doesn’t need a restart, because its pods never got the value that was undone',
   },
   'scaled-to-zero': { it: 'is scaled to 0: its next pod reads the new value' },
   'not-scheduled': { it: 'isn’t scheduled on any node' },

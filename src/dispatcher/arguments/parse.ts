@@ -2,7 +2,7 @@
 
 import { commandFromLine } from '../../core/cards/bot-command.ts';
 import type { Action, Card, Text } from '../../core/cards/card.ts';
-import type { CommandNames } from '../../core/cards/command-names.ts';
+import { type CommandNames, withShownName } from '../../core/cards/command-names.ts';
 import { commandExample } from '../../core/cards/message.ts';
 import { closestMatch } from '../../core/closest-match.ts';
 import { isKnownError } from '../../core/errors.ts';
@@ -30,7 +30,9 @@ import {
 
 const synonyms: Readonly<Record<string, readonly string[]>> = {
   'secret new': ['create', 'add', 'generate'],
-  'secret undo': ['rollback', 'revert'],
+  'secret undo': ['rollback', 'roll-back', 'revert', 'restore'],
+  'secret policy': ['schedule', 'expire', 'expires', 'expiry', 'remind'],
+  'secret todo': ['overdue', 'due', 'expiring', 'expired'],
   'secret set': ['put', 'write', 'update', 'edit', 'patch'],
   'secret sync': ['refresh', 'reconcile', 'resync'],
   'secret remove': ['destroy', 'del'],
@@ -129,7 +131,7 @@ function suggestionLines(meant: Command | undefined): readonly Text[] {
 }
 
 function wordOf({ name }: Command): string {
-  return name.slice(name.lastIndexOf(' ') + 1);
+  return withShownName(name).replace(/^.* /, '');
 }
 
 function readHelp(options: ParseOptions, family: string, words: readonly string[]): ParseResult {
@@ -147,7 +149,7 @@ export function commandNamed(
   const word = lowerCase(typed);
   return commands.find(
     ({ name, aliases = [] }) =>
-      name === currentCommandName(`${family} ${word}`) ||
+      [name, withShownName(name)].includes(currentCommandName(`${family} ${word}`)) ||
       (name.startsWith(`${family} `) && aliases.includes(word)),
   );
 }

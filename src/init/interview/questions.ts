@@ -12,7 +12,7 @@ import { GitLogin } from '../../core/names/git.ts';
 import { type KeyName, Namespace } from '../../core/names/names.ts';
 import { isGithubCloud } from '../../core/names/repository-url.ts';
 import { quote } from '../../core/sanitize.ts';
-import { SecretValue } from '../../core/secret-value.ts';
+import type { SecretValue } from '../../core/secret-value.ts';
 import { trimEndSlashes } from '../../core/text.ts';
 import { describeGitPermissions } from '../../ports/git-permissions.ts';
 import { isCommit } from '../chart-source.ts';
@@ -193,8 +193,8 @@ export function askAlerts(prompt: Prompt): Promise<string | undefined> {
 export function askWorker(prompt: Prompt): Promise<boolean> {
   return prompt.confirm({
     key: 'worker',
-    ask: 'Install the worker, so that the bot can roll back a rotation that breaks an app?',
-    hint: 'The worker is a separate Job that restores an earlier version of a secret, and the bot still can’t read one. The worker can, and so can anyone who is allowed to create pods in its namespace.',
+    ask: 'Install the worker, so that the bot can undo a rotation that breaks an app?',
+    hint: 'The worker is a separate Job that copies an earlier version of a secret, and the bot still can’t read one. The worker can, and so can anyone who is allowed to create pods in its namespace.',
     default: false,
   });
 }

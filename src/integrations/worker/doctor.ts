@@ -33,7 +33,7 @@ interface TaskWords extends InstallHint {
 const restoreWords: TaskWords = {
   ...installHint(),
   ability: 'the worker can log in to Vault',
-  consequence: 'roll back',
+  consequence: 'undo changes',
 };
 
 function issuerWords(issuer: string): TaskWords {

@@ -17,7 +17,7 @@ export function createWorker(context: JobContext, target: WorkerTarget): WorkerW
     issuers: createIssuers(context, target),
     policyStatus: (call) => task.guard.check(call),
     startRestore: (request, call) =>
-      task.start(jobOf(request), `starting the worker to restore ${mount}/${request.path}`, call),
+      task.start(jobOf(request), `starting the worker to undo the change to ${mount}/${request.path}`, call),
     async awaitRestore(request, call) {
       const end = await task.awaitEnd(jobOf(request), call);
       if (end === undefined) return { state: 'running' };

@@ -159,6 +159,6 @@ function nothingToRevoke(target: string, waiting: readonly KeyName[]): Chatelain
         ? 'no replaced credential is waiting to be revoked at a configured issuer'
         : `of these keys, only ${waiting.join(' and ')} can be revoked`,
     state: 'Nothing was changed.',
-    next: say`If the current value has leaked, run ${suggest('secret leaked', { scopes: [target] })}.`,
+    next: say`If you revoked a value yourself, record that with ${suggest('secret revoked', { target })}. To see what is open, run ${suggest('secret status', { target })}.`,
   });
 }

@@ -36,7 +36,7 @@ export function credentialCard(state: CredentialRotationState, status: Operation
 }
 
 export function describeRevert({ before, reverted }: CredentialRotationState): string {
-  return `The database still has the old password, so Chatelaine restored v${before} as v${reverted?.version}. If an app started in the meantime, sync the secret.`;
+  return `The database still has the old password, so Chatelaine undid the change, and copied v${before} as v${reverted?.version}. If an app started in the meantime, sync the secret.`;
 }
 
 /** The usual step describes a version whose writer is unknown. */

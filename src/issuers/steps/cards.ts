@@ -48,7 +48,7 @@ export function credentialWarnings({
     if (method === 'apply') return passwordGapWarning;
     if (revokesFirst) return revokeFirstWarning;
     return deleteAfterMs === undefined
-      ? 'Once a credential has been deleted, no rollback can bring it back.'
+      ? 'Once a credential has been deleted, no undo can bring it back.'
       : [];
   });
   return [...new Set(warnings)];
@@ -154,7 +154,7 @@ function unappliedCard(state: State, credential: CredentialProgress, { fault }: 
         ' to give both the same password.',
       ],
     ],
-    actions: [{ label: 'Roll back', command }],
+    actions: [{ label: 'Undo', command }],
   };
 }
 

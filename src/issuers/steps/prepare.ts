@@ -124,7 +124,7 @@ async function enable(
   if (own?.version === version && own.state === 'valid') return;
   const disabled = records.find((each) => each === own && each.state === 'disabled');
   if (disabled !== undefined && isDueForDeletion(disabled, context.clock.now() + deletionMarginMs))
-    throw issuerError(credential, 'credential-deleted', 'Nothing was restored.');
+    throw issuerError(credential, 'credential-deleted', 'Nothing was undone.');
   if (disabled)
     await annotatePath(context, credentialRecordsPatch(secretKey, [disabled.version], { state: 'unknown' }));
   const result = await askIssuer(context, credential, {
@@ -135,5 +135,5 @@ async function enable(
   if (result.state === 'done') return;
   if (result.state === 'failed' && disabled)
     await annotateIfPossible(context, credentialRecordsPatch(secretKey, [disabled.version], disabled));
-  throw issuerError(credential, result.reason, 'Nothing was restored.');
+  throw issuerError(credential, result.reason, 'Nothing was undone.');
 }

@@ -100,7 +100,7 @@ const rows = {
     label: 'schedule paused',
     find: findPaused,
     describe: (what) =>
-      `Automatic rotation of ${what} is paused after a rollback. Resume it once the app accepts a new value.`,
+      `Automatic rotation of ${what} is paused after an undo. Resume it once the app accepts a new value.`,
   },
 } as const satisfies Record<string, KindOfWork>;
 
@@ -117,7 +117,7 @@ function describeRevocation(what: string, { next, version }: LocatedFinding): st
   if (next === 'revoke') return `Revoke ${old} at its issuer. Its replacement is verified.`;
   return next === 'sync'
     ? `Don’t revoke ${old} yet. ${notVerified}`
-    : `Only revoke ${old} if nobody has restored it.`;
+    : `Only revoke ${old} if no undo has put it back.`;
 }
 
 /** A rotation replaces and revokes a value that an issuer manages, so nobody has to do that by hand. */
@@ -138,7 +138,7 @@ function describeLeak(
   if (role !== undefined)
     return `Rotate the database password for ${target} (role ${role.name}): it has leaked.`;
   if (next === 'sync') return `The old value of ${what} has leaked. ${notVerified}`;
-  if (next === 'inspect') return `The leaked value of ${what} (v${version}) may have been restored.`;
+  if (next === 'inspect') return `The leaked value of ${what} (v${version}) may be back in use.`;
   if (next !== 'revoke') return `Replace ${what}: its value has leaked.`;
   return isReplaced
     ? `Revoke the leaked value of ${what} (v${version}) where it was issued. Replacing it didn’t invalidate it.`

@@ -91,20 +91,40 @@ function nameBroken(item: RollbackItem, status: OperationStatus): string {
   return names.length === 0 ? 'a workload that you can’t access' : nameOrCount(names, 'workload');
 }
 
-/** Says what broke, for how long, and why. */
-function describeFailure(item: RollbackItem, status: OperationStatus): string {
+/** Says why the workloads failed. */
+function describeCauses(item: RollbackItem, status: OperationStatus): readonly string[] {
   const broken = brokenWorkloads(item, status).filter(isFailingConsumer);
-  const causes = broken.slice(0, 2).map(({ reason }) => sentence(describePastFailure(reason)));
+  return broken.slice(0, 2).map(({ reason }) => sentence(describePastFailure(reason)));
+}
+
+/** Says whether there was an outage. Only the pods are known, not the requests that reached them. */
+function describeOutage(item: RollbackItem, status: OperationStatus): readonly string[] {
+  const broken = brokenWorkloads(item, status);
+  const serving = broken.map(({ reason }) => (reason && 'serving' in reason ? reason.serving : undefined));
+  const down = broken.filter((_, index) => serving[index] === 0).map(formatWorkload);
   const ms = failedForMs(item);
   const duration =
     ms === undefined ? '' : ` for about ${describeDuration(Math.max(1, Math.round(ms / 1000)) * 1000)}`;
-  return [`Version ${item.version} broke ${nameBroken(item, status)}${duration}.`, ...causes].join(' ');
+  if (down.length === 0)
+    return broken.length === 0 || serving.includes(undefined) ? [] : ['No outage was seen.'];
+  const subject = broken.length === 1 ? 'It' : nameOrCount(down, 'workload');
+  return [`${subject} ${plural(down.length, 'was', 'were')} down${duration}.`];
+}
+
+/** For a card whose title doesn't name the broken workloads. */
+function describeFailure(item: RollbackItem, status: OperationStatus): string {
+  const broke = `Version ${item.version} broke ${nameBroken(item, status)}.`;
+  return `${broke} ${describeEffects(item, status)}`.trim();
+}
+
+function describeEffects(item: RollbackItem, status: OperationStatus): string {
+  return [...describeOutage(item, status), ...describeCauses(item, status)].join(' ');
 }
 
 function workingCard(item: RollbackItem, status: OperationStatus): Card {
   return {
     state: 'working',
-    title: `Rolling back ${nameValue(item)}, because it broke ${nameBroken(item, status)}`,
+    title: `Undoing the rotation of ${nameValue(item)}, because it broke ${nameBroken(item, status)}`,
     lines: [describeFailure(item, status)],
     steps: item.restore && restoreCard(item.restore, status).steps,
   };
@@ -128,7 +148,7 @@ function manualLines(item: RollbackItem, all: readonly RollbackItem[]): readonly
   if (all.every((each) => each.view?.vault === view?.vault))
     return manualRestoreLines({ target, mount, path, restores }, fault?.code);
   const code = `chatelaine secret undo ${target} --path ${path} --version ${restores} --own-login`;
-  return [['To roll back with your own Vault login, run ', { code }, '.']];
+  return [['To undo it with your own Vault login, run ', { code }, '.']];
 }
 
 function restoredCard(
@@ -144,7 +164,7 @@ function restoredCard(
     return {
       ...card,
       state: 'failure',
-      title: `${nameValue(item)} broke ${nameBroken(item, status)}, and the rollback is unconfirmed`,
+      title: `${nameValue(item)} broke ${nameBroken(item, status)}, and the undo is unconfirmed`,
       lines: [failure, ...lines, ...manualLines(item, all)],
       actions: [rollBackAction(item), ...(card.actions ?? [])],
     };
@@ -153,8 +173,8 @@ function restoredCard(
     return {
       ...card,
       state: 'warning',
-      title: `Rolled back ${nameValue(item)}, because the new value broke ${nameBroken(item, status)}`,
-      lines: [failure, describeRecovery(item, restore), ...lines],
+      title: `Undid the rotation of ${nameValue(item)}, because the new value broke ${nameBroken(item, status)}`,
+      lines: [describeEffects(item, status), describeRecovery(item), ...lines].filter((line) => line !== ''),
     };
   const isUntested = result === 'still-failing' && restore.effects.lastHealthy !== undefined;
   const advice = result === 'still-failing' ? stillFailingLines(restore) : [];
@@ -167,9 +187,9 @@ function restoredCard(
   };
 }
 
-function describeRecovery({ keys, consumers }: RollbackItem, { restores, write }: RestoreState): string {
+function describeRecovery({ keys, consumers }: RollbackItem): string {
   const workloads = plural(consumers.filter(isBrokenByChange).length, 'The workload is', 'The workloads are');
-  return `${workloads} healthy again with the old value, so ${nameKeys(keys)} still ${plural(keys.length, 'needs', 'need')} to be rotated. Version ${write.version} is a copy of v${restores}.`;
+  return `${workloads} healthy again with the old value, so ${nameKeys(keys)} still ${plural(keys.length, 'needs', 'need')} to be rotated.`;
 }
 
 function stillFailingLines({ target, path, restores, write, effects }: RestoreState): readonly Text[] {
@@ -177,13 +197,13 @@ function stillFailingLines({ target, path, restores, write, effects }: RestoreSt
     return [
       `Version ${write.version} is a copy of v${restores}, but that didn’t fix the app, which was last seen to work on v${effects.lastHealthy}. Chatelaine won’t revert the other changes since then automatically.`,
       [
-        'To review them and roll back, run ',
+        'To review and undo them, run ',
         botCommand('secret undo', { target, path, version: effects.lastHealthy }),
         '.',
       ],
     ];
   return [
-    `Version ${write.version} is a copy of v${restores}, but that didn’t fix the app, so the value may not be the cause. Chatelaine won’t roll back again.`,
+    `Version ${write.version} is a copy of v${restores}, but that didn’t fix the app, so the value may not be the cause. Chatelaine won’t undo anything else.`,
     [
       'To try another version, choose one from ',
       botCommand('secret history', { target }),

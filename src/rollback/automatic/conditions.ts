@@ -23,7 +23,7 @@ const obstacles = {
   'not-healthy-before': 'the workload isn’t known to have been healthy before the change',
   'other-cause': 'nothing shows that the new value caused the failure',
   'no-old-value': 'there is no earlier value',
-  superseded: 'a newer version has been written since, and a rollback would revert that too',
+  superseded: 'a newer version has been written since, and an undo would revert that too',
   'old-version-gone': 'the previous version has been deleted or has expired',
   'too-late':
     'no bot pod was running for a long time after the failure, and someone may have fixed the app since',

@@ -137,7 +137,7 @@ export function obstacleLines(
 }
 
 export function notRolledBackLine(target: string, reason: string): string {
-  return `Chatelaine didn’t roll back ${target} automatically, because ${reason}.`;
+  return `Chatelaine didn’t undo the rotation of ${target} automatically, because ${reason}.`;
 }
 
 /** Adds lines after the first, which says what is failing. */

@@ -17,10 +17,10 @@ export function undoCard(state: SetByHandState, restores: number, status: Operat
   const { target, write } = state;
   if (status.fault?.code === 'cancelled') return cancelledCard(state);
   const card = versionCard(state, status, {
-    gerund: 'Rolling back',
+    gerund: 'Undoing',
     done: 'changed',
-    retryVerb: 'restore',
-    value: `written by a person, who was asked to restore v${restores}`,
+    retryVerb: 'undo',
+    value: `written by a person, who was asked to copy v${restores}`,
     write: writeStep(state),
     isWriterKnown: true,
     lines: [...effectLines(state, status), ...state.warnings, ...rollbackLines(state, restores, status)],
@@ -31,11 +31,15 @@ export function undoCard(state: SetByHandState, restores: number, status: Operat
       command: botCommand('secret undo', { target, cancel: status.requestId }),
     };
     const canCancel = write.version === undefined && status.requestId !== undefined;
-    return { ...card, title: `Rolling back ${target} to v${restores}`, actions: canCancel ? [cancel] : [] };
+    return {
+      ...card,
+      title: `Undoing the changes to ${target} since v${restores}`,
+      actions: canCancel ? [cancel] : [],
+    };
   }
-  if (write.version === undefined) return { ...card, title: `${target} was not rolled back` };
+  if (write.version === undefined) return { ...card, title: `The change to ${target} was not undone` };
   if (isOtherVersion(state)) {
-    const title = `v${write.version} of ${target} is not a rollback to v${restores}`;
+    const title = `v${write.version} of ${target} is not a copy of v${restores}`;
     return {
       ...card,
       title,
@@ -44,7 +48,7 @@ export function undoCard(state: SetByHandState, restores: number, status: Operat
   }
   return card.state === 'success'
     ? withHazards(
-        { ...card, title: `Synced v${write.version} of ${target} (requested as a rollback to v${restores})` },
+        { ...card, title: `Synced v${write.version} of ${target} (requested as a copy of v${restores})` },
         state,
       )
     : card;
@@ -53,10 +57,10 @@ export function undoCard(state: SetByHandState, restores: number, status: Operat
 function cancelledCard({ target }: SetByHandState): Card {
   return {
     state: 'info',
-    title: `Cancelled the rollback of ${target}`,
+    title: `Cancelled the undo of ${target}`,
     lines: [
       [
-        'Nothing was changed. If you run the Vault rollback command anyway, follow it with ',
+        'Nothing was changed. If you run the Vault command anyway, follow it with ',
         botCommand('secret sync', { target }),
         '.',
       ],
@@ -79,7 +83,7 @@ function rollbackLines(state: SetByHandState, restores: number, { phase }: Opera
 function instructions({ mount, path, command, until }: SetByHandState, restores: number): readonly Text[] {
   return [
     ['Run this command with your own Vault login: ', parseShellCommand(command) ?? { code: command }],
-    `This command restores all keys in ${mount}/${path} to their values from v${restores}.`,
+    `This command sets all keys in ${mount}/${path} back to their values from v${restores}.`,
     ['This request expires ', { time: until }, '.'],
   ];
 }

@@ -27,7 +27,7 @@ export function restorePreviewCard(
   const restart = restarted.length === 0 ? '' : `, and restart ${nameOrCount(restarted, 'workload')}`;
   return {
     state: 'info',
-    title: `Roll back ${target} to v${restores}?`,
+    title: `Undo the changes to ${target} since v${restores}?`,
     lines: [
       `Nothing has changed yet. If you confirm, a copy of v${restores} will replace v${before} of ${mount}/${path}. Chatelaine will then sync it${restart}.`,
       ...effectLines(state, { phase: 'working' }),
@@ -38,7 +38,7 @@ export function restorePreviewCard(
       ...credentialWarnings(state),
       ...warnings,
     ],
-    actions: [{ label: `Roll back to v${restores}`, command, confirms: true }],
+    actions: [{ label: `Undo changes since v${restores}`, command, confirms: true }],
   };
 }
 
@@ -47,7 +47,7 @@ export function restoreCard(state: RestoreState, status: OperationStatus): Card 
     versionRestoreCard(state, status),
     state,
     status,
-    `Rolling back ${state.target} to v${state.restores}`,
+    `Undoing the changes to ${state.target} since v${state.restores}`,
   );
   return withHazards(card, state);
 }
@@ -55,12 +55,14 @@ export function restoreCard(state: RestoreState, status: OperationStatus): Card 
 function versionRestoreCard(state: RestoreState, status: OperationStatus): Card {
   const { target, restores, write } = state;
   const card = restoreDeliveryCard(state, status, [...effectLines(state, status), ...state.warnings]);
-  if (card.state === 'working') return { ...card, title: `Rolling back ${target} to v${restores}` };
-  if (card.state === 'success') return { ...card, title: `Rolled back ${target} to v${restores}` };
+  if (card.state === 'working')
+    return { ...card, title: `Undoing the changes to ${target} since v${restores}` };
+  if (card.state === 'success')
+    return { ...card, title: `Undid the changes to ${target} since v${restores}` };
   if (write.version !== undefined) return { ...card, title: incompleteTitle(state, status) };
   return {
     ...card,
-    title: `${target} ${write.state === 'waiting' ? 'was not' : 'may have been'} rolled back`,
+    title: `The change to ${target} ${write.state === 'waiting' ? 'was not' : 'may have been'} undone`,
     lines: [...(card.lines ?? []), ...manualRestoreLines(state, status.fault?.code)],
   };
 }
@@ -73,9 +75,9 @@ export function restoreDeliveryCard(
 ): Card {
   const { restores, writer } = state;
   return versionCard(state, status, {
-    gerund: 'Rolling back',
-    done: 'rolled back',
-    retryVerb: 'roll back',
+    gerund: 'Undoing',
+    done: 'undone',
+    retryVerb: 'undo',
     value: `copied from v${restores} ${writer === 'worker' ? 'by the worker' : 'with the requester’s Vault login'}`,
     write: restoreStep(state),
     lines: [
@@ -90,11 +92,11 @@ function restoreStep({ write, restores, before, mount, path }: RestoreState): St
   const what = `v${restores} of ${mount}/${path}`;
   switch (write.state) {
     case 'waiting':
-      return { state: 'waiting', text: `restore ${what}` };
+      return { state: 'waiting', text: `copy ${what}` };
     case 'intended':
-      return { state: 'working', text: `restoring ${what}` };
+      return { state: 'working', text: `copying ${what}` };
     case 'written':
-      return { state: 'done', text: `restored ${what} as v${write.version}, replacing v${before}`, ...took };
+      return { state: 'done', text: `copied ${what} as v${write.version}, replacing v${before}`, ...took };
     case 'unknown':
       return {
         state: 'unverifiable',
@@ -107,23 +109,21 @@ function restoreStep({ write, restores, before, mount, path }: RestoreState): St
 /** The title if Vault has a new version, but the rollback wasn't verified. */
 export function incompleteTitle(state: RestoreState, status: OperationStatus): string {
   const { target, restores, write } = state;
-  if (isOtherVersion(state)) return `v${write.version} of ${target} is not a rollback to v${restores}`;
+  if (isOtherVersion(state)) return `v${write.version} of ${target} is not a copy of v${restores}`;
   if (write.state === 'unknown')
-    return `Couldn’t confirm that v${write.version} of ${target} is a rollback to v${restores}`;
+    return `Couldn’t confirm that v${write.version} of ${target} is a copy of v${restores}`;
   const { consumers } = visibleState(state, visibilityFor(state, status));
   const failing = consumers.filter((each) => isFailingConsumer(each) || isUnready(each)).map(formatWorkload);
   const rest =
     failing.length === 0
       ? 'couldn’t verify the result'
       : `${nameOrCount(failing, 'workload')} ${plural(failing.length, 'doesn’t', 'don’t')} work`;
-  return `Rolled back ${target} to v${restores}, but ${rest}`;
+  return `Undid the changes to ${target} since v${restores}, but ${rest}`;
 }
 
 function repeatLines({ write, target, path, restores }: RestoreState): readonly Text[] {
   if (write.state !== 'unknown') return [];
-  return [
-    ['To repeat the rollback, run ', botCommand('secret undo', { target, path, version: restores }), '.'],
-  ];
+  return [['To repeat the undo, run ', botCommand('secret undo', { target, path, version: restores }), '.']];
 }
 
 function stuckLines(state: RestoreState, status: OperationStatus): readonly Text[] {
@@ -133,7 +133,7 @@ function stuckLines(state: RestoreState, status: OperationStatus): readonly Text
     .slice(0, 2)
     .map(
       (each) =>
-        `${formatWorkload(each)} won’t replace a pod that isn’t ready. If its pod from before the rollback is still there, delete that pod.`,
+        `${formatWorkload(each)} won’t replace a pod that isn’t ready. If its pod from before the undo is still there, delete that pod.`,
     );
 }
 
@@ -152,7 +152,7 @@ export function manualRestoreLines(
   const warning = manualWarnings[code ?? ''] ?? '';
   return [
     [
-      'To roll back by hand, run ',
+      'To undo it by hand, run ',
       restoreCommand(state, state.restores),
       ' with your own Vault login, and then ',
       botCommand('secret sync', { target: state.target, restart: true }),

@@ -78,9 +78,9 @@ function findDefaultVersion(target: string, metadata: SecretMetadata): number {
   throw undoError(
     target,
     isRestored
-      ? `v${currentVersion} is already a rollback to v${version}`
+      ? `v${currentVersion} is already a copy of v${version}`
       : 'Chatelaine can’t choose a version for you, because no earlier version is known to have been deployed successfully',
-    say`Specify the version to restore with ${commandExample('secret undo', { target, version: 'N' })}. ${historyAdvice(target)}`,
+    say`Specify the version to go back to with ${commandExample('secret undo', { target, version: 'N' })}. ${historyAdvice(target)}`,
   );
 }
 
@@ -93,12 +93,12 @@ function assertRestorable(target: string, where: string, metadata: SecretMetadat
   // Warn even if the version isn't recorded as leaked, because earlier releases deleted leaked versions without
   // recording that.
   const warning = historyOf(metadata).hasLeaked(version)
-    ? `Warning: v${version} was reported as leaked. Restoring it would put the leaked values back into use.`
-    : 'Don’t restore it if it was deleted because of a leak.';
-  const undelete = `${warning} To restore it anyway, ask a Vault admin to undelete it first: ${storedCommand(undeleteCommand(where, version))}.`;
+    ? `Warning: v${version} was reported as leaked. Going back to it would put the leaked values back into use.`
+    : 'Don’t go back to it if it was deleted because of a leak.';
+  const undelete = `${warning} To go back to it anyway, ask a Vault admin to undelete it first: ${storedCommand(undeleteCommand(where, version))}.`;
   throw undoError(
     target,
-    `version ${version} of ${where} can’t be restored, because it has been ${found.state}`,
+    `version ${version} of ${where} can’t be used for an undo, because it has been ${found.state}`,
     found.state === 'deleted' ? undelete : historyAdvice(target),
   );
 }
@@ -108,7 +108,7 @@ function historyAdvice(target: string): Wording {
 }
 
 export function undoError(target: string, problem: string, next: Wording): ChatelaineError {
-  const activity = `rolling back ${target}`;
+  const activity = `undoing the change to ${target}`;
   return new ChatelaineError({
     code: 'bad-argument',
     activity,

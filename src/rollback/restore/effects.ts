@@ -68,7 +68,7 @@ export function effectLines(state: Rollback, { phase }: Pick<OperationStatus, 'p
   if (effects === undefined || (!isDone && phase === 'ended')) return [];
   const lines = [
     effects.isLeaked &&
-      `Warning: ${describeLeak(effects, `v${restores}`)}. ${isDone ? 'The leaked values are back in Vault' : 'Restoring it would put the leaked values back into use'}.`,
+      `Warning: ${describeLeak(effects, `v${restores}`)}. ${isDone ? 'The leaked values are back in Vault' : 'Going back to it would put the leaked values back into use'}.`,
     ...(effects.dead ?? []).map(
       ({ key, cause, on }) =>
         `Warning: the value of ${key} in v${restores} ${cause === 'revoked' ? 'was reported as revoked' : 'expired'} on ${on}, so it probably no longer works.`,
@@ -104,9 +104,9 @@ function describeKeyChanges(effects: RestoreEffects, version: string, isDone: bo
     ...(mayRevertOthers ? [others] : []),
   ];
   return [
-    ...(changed.length > 0 ? [`The rollback ${revert} ${changed.join(', and ')}.`] : []),
+    ...(changed.length > 0 ? [`The undo ${revert} ${changed.join(', and ')}.`] : []),
     ...(removed.length > 0
-      ? [`The rollback ${remove} ${removed.join(', ')}, which didn’t exist in ${version}.`]
+      ? [`The undo ${remove} ${removed.join(', ')}, which didn’t exist in ${version}.`]
       : []),
   ];
 }

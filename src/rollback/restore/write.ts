@@ -93,9 +93,9 @@ async function notRestored(
   if (isOver) await context.save({ write: { state: 'waiting' } });
   return new ChatelaineError({
     code: reason === 'conflict' ? 'vault-conflict' : 'restore-failed',
-    activity: `rolling back ${target}`,
+    activity: `undoing the change to ${target}`,
     problem: (writer === 'requester' ? ownLoginFailures[reason] : undefined) ?? describeWorkerFailure(reason),
-    state: isOver ? 'Nothing was restored.' : 'The old version may have been restored, or may still be.',
+    state: isOver ? 'Nothing was undone.' : 'The change may have been undone, or may still be.',
     next: say`To check the versions, run ${suggest('secret history', { target })}.`,
     outcomeUnknown: !isOver,
   });

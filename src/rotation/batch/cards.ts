@@ -366,7 +366,7 @@ function undoActions(state: BatchState): readonly Action[] {
   const items = [...problemItems(state).values()].flatMap((item) =>
     isRoleItem(item) || (item.version ?? 0) < 2 ? [] : item,
   );
-  return items.slice(0, maxUndoActions).map((item) => rollBackAction(item, `Roll back ${item.target}`));
+  return items.slice(0, maxUndoActions).map((item) => rollBackAction(item, `Undo ${item.target}`));
 }
 
 /** Says why the batch ended early, and what that means for the secrets that it didn't reach. */

@@ -16,7 +16,7 @@ import { describeRestarts } from '../../delivery/cards/workloads.ts';
 import type { OperationStatus } from '../../engine/operation.ts';
 import { credentialsPath } from '../../ports/vault.ts';
 import type { Verdict } from '../../verdict/verdict.ts';
-import { DualLoginState } from './dual-login.ts';
+import type { DualLoginState } from './dual-login.ts';
 import { rotationStep } from './static-role-cards.ts';
 
 export function dualLoginCard(fullState: DualLoginState, status: OperationStatus): Card {
@@ -81,9 +81,7 @@ function notSwitched({ target, old, rotation, isUndo }: DualLoginState, error: S
 }
 
 function undoActions({ target, isUndo }: DualLoginState): readonly Action[] {
-  return isUndo
-    ? []
-    : [{ label: 'Roll back', command: botCommand('secret undo', { target, overlap: true }) }];
+  return isUndo ? [] : [{ label: 'Undo', command: botCommand('secret undo', { target, overlap: true }) }];
 }
 
 function switched(state: DualLoginState, { verifiedWorkloads }: Verdict): Omit<Conclusion, 'state'> {

@@ -97,7 +97,7 @@ async function assertNotCancelled(context: StepContext<SetByHandState>): Promise
   if (!isCancelled) return;
   throw new ChatelaineError({
     code: 'cancelled',
-    activity: `rolling back ${target}`,
+    activity: `undoing the change to ${target}`,
     problem: 'the request was cancelled',
     state: 'Nothing was changed.',
     next: say`To start again, run ${suggest('secret undo', { target })}.`,
@@ -110,9 +110,9 @@ async function assertNotCancelled(context: StepContext<SetByHandState>): Promise
 function changedMeanwhile({ mount, path, target }: SetByHandState, version: number): ChatelaineError {
   return new ChatelaineError({
     code: 'vault-conflict',
-    activity: `rolling back ${target}`,
-    problem: `another operation has since written v${version} of ${mount}/${path}, and a rollback would also undo that change`,
-    state: 'Nothing was restored.',
+    activity: `undoing the change to ${target}`,
+    problem: `another operation has since written v${version} of ${mount}/${path}, and an undo would also revert that change`,
+    state: 'Nothing was undone.',
     next: say`Check what changed with ${suggest('secret history', { target })}, then run ${suggest('secret undo', { target })} again.`,
   });
 }

@@ -76,14 +76,14 @@ export function versionCard(fullState: VersionState, status: OperationStatus, wo
 /** The button opens the preview of `/secret undo`. The secret keeps its cluster, which may have a value of its own. */
 export function rollBackAction(
   { target, path }: Pick<VersionState, 'target' | 'path'>,
-  label = 'Roll back',
+  label = 'Undo',
 ): Action {
   return { label, command: botCommand('secret undo', { target, path }) };
 }
 
-function noWayBackLines({ destroysPrevious, write, before }: VersionState): readonly Text[] {
+function noWayBackLines({ destroysPrevious, write }: VersionState): readonly Text[] {
   return destroysPrevious && write.version !== undefined
-    ? [`Version ${before} can’t be restored, because Vault keeps only one version of this path.`]
+    ? ['This change can’t be undone, because Vault keeps only one version of this path.']
     : [];
 }
 
@@ -259,7 +259,7 @@ function describeDatabases({ databaseUsers, restores }: VersionState): string {
     databaseUsers.map(({ user }) => user),
     'user',
   );
-  return `The ${first.server} password for ${users} was ${restores === undefined ? 'updated' : 'restored'}. `;
+  return `The ${first.server} password for ${users} was ${restores === undefined ? 'updated' : 'set back'}. `;
 }
 
 const untrackedReasons = {
@@ -296,7 +296,7 @@ function unknownWriterLines(state: VersionState, wording: VersionWording): reado
   if (state.write.state !== 'unknown' || wording.isWriterKnown === true) return [];
   if (state.restores !== undefined)
     return [
-      `The restore ended without a result, so Chatelaine can’t confirm that ${versionName(state)} came from this request. If nobody else changed the secret at that time, it is a copy of v${state.restores}.`,
+      `The undo ended without a result, so Chatelaine can’t confirm that ${versionName(state)} came from this request. If nobody else changed the secret at that time, it is a copy of v${state.restores}.`,
     ];
   return [
     `Vault’s response was lost, so Chatelaine can’t confirm that ${versionName(state)} came from this request. If someone else may have changed the secret at the same time, ${wording.retryVerb} it again. Otherwise, no action is needed.`,

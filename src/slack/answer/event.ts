@@ -1,13 +1,14 @@
 /** Answers Slack's events: a mention, a direct message, or an opened Home tab. */
 
+import { withShownName } from '../../core/cards/command-names.ts';
 import { pastedKeyRefusal } from '../../core/pasted-keys.ts';
 import { containsValue } from '../../core/value-shapes.ts';
 import type { Command } from '../../dispatcher/command.ts';
 import { type Interaction, isFirstDelivery, type SlackContext } from '../context.ts';
 import { openHome } from '../home-tab.ts';
 import { sentAtIfLate } from '../late-message.ts';
-import { EventCallback, type Message } from '../payloads.ts';
-import { Acknowledger } from '../receive/acknowledge.ts';
+import type { EventCallback, Message } from '../payloads.ts';
+import type { Acknowledger } from '../receive/acknowledge.ts';
 import { createDeliveryId } from '../receive/deduplicate.ts';
 import { readSlackText } from '../tokenize-input.ts';
 import { answerLine } from './command.ts';
@@ -94,7 +95,9 @@ function readRequest(
   const word = first.toLowerCase();
   const family = Object.hasOwn(slashCommands, `/${word}`) ? (slashCommands[`/${word}`] ?? word) : word;
   if (commands.some(({ name }) => name.startsWith(`${family} `))) return { words: [family], rest };
-  const command = commands.find(({ name }) => name.split(' ')[1] === word);
+  const command = commands.find(({ name }) =>
+    [name, withShownName(name)].some((each) => each.endsWith(` ${word}`)),
+  );
   if (command !== undefined) return { words: command.name.split(' '), rest };
   // The parser warns about the value.
   if (containsValue(line)) return { words: [], rest: line };

@@ -4,7 +4,12 @@ import { createHash } from 'node:crypto';
 import type { InputBlock, KnownBlock, ModalView, PlainTextElement, PlainTextOption } from '@slack/types';
 import { commandFromLine } from '../../core/cards/bot-command.ts';
 import { plainText, type Text } from '../../core/cards/card.ts';
-import { type CommandNames, renameCommands, renameCommandsInText } from '../../core/cards/command-names.ts';
+import {
+  type CommandNames,
+  renameCommands,
+  renameCommandsInText,
+  withShownName,
+} from '../../core/cards/command-names.ts';
 import { applicabilityOf } from '../../dispatcher/arguments/check.ts';
 import { type FormField, fieldsOf } from '../../dispatcher/arguments/fields.ts';
 import type { RawArguments, RawValue } from '../../dispatcher/arguments/raw.ts';
@@ -97,7 +102,7 @@ export function buildForm(form: Form, names: CommandNames = {}): ModalView {
 
 function submitLabelOf({ command, rawArgs }: Form): string {
   if (isDryRun(rawArgs)) return 'Show plan';
-  const verb = command.name.split(' ').at(-1) ?? '';
+  const verb = withShownName(command.name).split(' ').at(-1)?.replace('-', ' ') ?? '';
   return submitLabels[command.name] ?? verb.charAt(0).toUpperCase() + verb.slice(1);
 }
 

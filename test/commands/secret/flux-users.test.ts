@@ -74,7 +74,7 @@ test('a rotation that Flux could not apply is finished by a sync', async () => {
       Only this cluster was checked: 1 ExternalSecret.
       Took TOOK.
       Sync: /secret sync media/sonarr
-      Roll back: /secret undo media/sonarr --path media/sonarr
+      Undo: /secret undo media/sonarr --path media/sonarr
       Request ID
     "
   `);

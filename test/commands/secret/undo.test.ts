@@ -26,13 +26,15 @@ describe('secret undo', () => {
     const asked = harness.ask('secret undo media/jellyfin');
     const shown = (): string => shownText(harness.messages[0]?.at(-1) ?? { state: 'info', title: '' });
     await expect.poll(shown).toContain('bao kv rollback -mount=kv -version=6 media/jellyfin');
-    expect(shown()).toContain('This command restores all keys in kv/media/jellyfin to their values from v6.');
+    expect(shown()).toContain(
+      'This command sets all keys in kv/media/jellyfin back to their values from v6.',
+    );
     // This is what the Vault CLI does.
     harness.vault.overwrite('media/jellyfin', { 'api-key': 'the value of v6' });
     const card = await asked;
     expect(card).toMatchObject({
       state: 'success',
-      title: 'Synced v8 of media/jellyfin (requested as a rollback to v6)',
+      title: 'Synced v8 of media/jellyfin (requested as a copy of v6)',
     });
     expect(wordsOf(card)).toContain('can’t confirm that v8 matches v6');
     expect(harness.cluster.restarted).toEqual(['media/jellyfin']);
@@ -98,7 +100,7 @@ describe('secret undo', () => {
     expect(wordsOf(waiting)).toContain('will remove webhook, which didn’t exist in v6');
     harness.vault.overwrite('media/jellyfin', { 'api-key': canary });
     expect((await result).state).toBe('success');
-    expect(wordsOf(await result)).toContain('The rollback removed webhook');
+    expect(wordsOf(await result)).toContain('The undo removed webhook');
     expect(wordsOf(await result)).not.toContain('will');
     expect(harness.cluster.marks.toSorted()).toEqual(['home/homarr', 'media/jellyfin']);
     expect(harness.cluster.restarted).toEqual(['media/jellyfin']);
@@ -110,7 +112,7 @@ describe('secret undo', () => {
     harness.vault.overwrite('media/jellyfin', { 'api-key': canary, note: canary });
     expect(await result).toMatchObject({
       state: 'warning',
-      title: 'v8 of media/jellyfin is not a rollback to v6',
+      title: 'v8 of media/jellyfin is not a copy of v6',
     });
     expect(harness.vault.secrets.get('media/jellyfin')?.custom['chatelaine-proven']).toBe('v6');
   });
@@ -132,8 +134,8 @@ describe('secret undo', () => {
     await other.ask('secret list');
     const command = waiting.actions![0]!.command;
     await other.ask(command);
-    expect(await result).toMatchObject({ state: 'info', title: 'Cancelled the rollback of media/jellyfin' });
-    expect(wordsOf(await other.ask(command))).toContain('no pending rollback with the request ID');
+    expect(await result).toMatchObject({ state: 'info', title: 'Cancelled the undo of media/jellyfin' });
+    expect(wordsOf(await other.ask(command))).toContain('no pending undo with the request ID');
     await other.operations.close();
   });
 
@@ -171,10 +173,12 @@ describe('secret undo with the worker', () => {
   test('shows a preview, whose button restores, syncs and restarts', async () => {
     const { harness, worker } = await openRotated();
     const preview = await harness.ask(undo);
-    expect(wordsOf(preview)).toMatch(/^Roll back media\/jellyfin to v7\?.*will revert api-key\.$/s);
+    expect(wordsOf(preview)).toMatch(
+      /^Undo the changes to media\/jellyfin since v7\?.*will revert api-key\.$/s,
+    );
     expect(worker.jobs.size).toBe(0);
     const card = await harness.ask(preview.actions![0]!.command);
-    expect(card).toMatchObject({ state: 'success', title: `Rolled back ${path} to v7` });
+    expect(card).toMatchObject({ state: 'success', title: `Undid the changes to ${path} since v7` });
     expect(wordsOf(card)).not.toContain('will');
     expect(newestValue(harness, path)).toBe(canary);
     expect(harness.cluster.restarted).toEqual([path, path]);
@@ -194,7 +198,7 @@ describe('secret undo with the worker', () => {
     const { harness } = await openRotated();
     harness.vault.store.mark(path, [8], 'deleted', 'somebody');
     harness.vault.fails.set('keys', fault('vault-deleted'));
-    expect((await harness.ask(`${undo} --confirm`)).title).toBe(`Rolled back ${path} to v7`);
+    expect((await harness.ask(`${undo} --confirm`)).title).toBe(`Undid the changes to ${path} since v7`);
   });
 
   test('marks the copy of a leaked version as leaked', async () => {
@@ -209,9 +213,9 @@ describe('secret undo with the worker', () => {
     const { harness, worker } = await openRotated();
     worker.run = () => ({ state: 'not-written', reason: 'image-pull' });
     const card = await harness.ask(`${undo} --confirm`);
-    expect(card).toMatchObject({ state: 'failure', title: `${path} was not rolled back` });
+    expect(card).toMatchObject({ state: 'failure', title: `The change to ${path} was not undone` });
     expect(wordsOf(card)).toMatch(
-      /image couldn’t be pulled.*Nothing was restored.*kv rollback -mount=kv -version=7/s,
+      /image couldn’t be pulled.*Nothing was undone.*kv rollback -mount=kv -version=7/s,
     );
   });
 

@@ -127,7 +127,7 @@ describe('a revocation', () => {
     const { harness, issuers } = openWithIssuers();
     issuers.isFirstHandMade = true;
     await harness.ask('secret rotate media/backups');
-    const result = await harness.ask('secret revoked media/backups');
+    const result = await harness.ask('secret mark-revoked media/backups');
     expect(await work(harness, 'media')).toEqual([]);
     await press(harness, result, 'It isn’t revoked');
     expect(await work(harness, 'media')).toEqual(['old-credential media/backups revoke']);

@@ -121,7 +121,7 @@ test('a key that breaks the app is rolled back, disabled, and later deleted by t
   const { world, garage, keys } = await open(startBotWorld, {}, { deleteAfter: '5s' });
   const first = garage.keys();
   world.kubernetes.setBehavior(path, { crashes: 'on new value' });
-  expect((await world.say(rotate)).text).toMatch(/Rolled back.*Disabled the replaced credential/s);
+  expect((await world.say(rotate)).text).toMatch(/Undid.*Disabled the replaced credential/s);
   await until('the key is deleted', () => keys().length === 1);
   expect(garage.keys()).toEqual(first);
 });

@@ -582,7 +582,7 @@ describe('a database password', () => {
     async (command) => {
       const opened = open();
       opened.issuers.fail('apply', 'issuer-denied');
-      expect((await opened.run(command)).text).toContain('restored v7 as v9');
+      expect((await opened.run(command)).text).toContain('copied v7 as v9');
       expect([isInStep(opened), opened.cluster.restarted]).toEqual([true, []]);
       expect(await opened.todo(wiki)).not.toContain('password-not-set');
     },

@@ -59,7 +59,7 @@ export function issuedKeys(): void {
   issuerScenario(garage, 'a rollback revokes the new key', async ({ apps, chat }, account) => {
     const app = await startReader(apps, account, `[ $KEY_ID = ${account.key.id} ] || crash`);
     const { text, states } = await chat.ask(`/secret rotate ${app.id} TOKEN`);
-    expect(text).toContain('Rolled back');
+    expect(text).toContain('Undid');
     expect(states).not.toContain('success');
     expect(await keyInVault(app, 3)).toEqual(account.key);
     expect(await statuses(account, app)).toEqual([200, 403]);

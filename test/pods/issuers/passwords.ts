@@ -40,7 +40,7 @@ export function appliedPasswords(): void {
         values: { TOKEN: password },
       });
       const { text, states } = await chat.ask(`/secret rotate ${app.id} TOKEN --confirm`);
-      expect(text).toContain('Rolled back');
+      expect(text).toContain('Undid');
       expect(states).not.toContain('success');
       expect([await accepts(password), await accepts((await app.valueInVault(2)) ?? '')]).toEqual([
         true,

@@ -71,7 +71,7 @@ describe('an automatic rollback', () => {
     await ask(`secret leaked ${path} --confirm`);
     harness.vault.overwrite(path, { 'api-key': canary, password: canary });
     rejectNewValues(harness, path, 'api-key');
-    expect(await ask(`secret rotate ${path} api-key`)).toContain('Rolled back api-key');
+    expect(await ask(`secret rotate ${path} api-key`)).toContain('Undid the rotation of api-key');
     expect(await ask(`secret todo ${path}`)).toMatch(/password.*leak/);
   });
 });
@@ -81,7 +81,7 @@ describe('undo', () => {
     const leaked = 'leaked:2020-01-01T00:00:00.000Z';
     const values = `api-key=1-3|${leaked}|replacedIn:4|revoke:no,api-key=7-7|${leaked}`;
     const { ask } = open({ 'chatelaine-leaked': 'v7', 'chatelaine-values': values });
-    expect(await ask(`secret undo ${path} --version 5 --from 7 --confirm`)).toContain('Rolled back');
+    expect(await ask(`secret undo ${path} --version 5 --from 7 --confirm`)).toContain('Undid');
     expect(await ask(`secret todo ${path}`)).toContain(`Replace api-key in ${path}: its value has leaked`);
   });
 
@@ -103,7 +103,9 @@ describe('undo', () => {
     await ask('secret leaked media/backups --confirm');
     const card = await harness.ask('secret undo media/backups --confirm');
     expect(card.state).toBe('warning');
-    expect(plainText(card.title)).toBe('Rolled back media/backups to v7, but a leaked value is back in use');
+    expect(plainText(card.title)).toBe(
+      'Undid the changes to media/backups since v7, but a leaked value is back in use',
+    );
   });
 
   test('is orange if it restores an expired value', async () => {

@@ -12,7 +12,7 @@ import { until } from '../../support/until.ts';
 
 const path = VaultPath.parse('media/jellyfin');
 const rotate = `secret rotate ${path} api-key`;
-const rolledBack = `Rolled back api-key in ${path}, because the new value broke Deployment ${path}`;
+const rolledBack = `Undid the rotation of api-key in ${path}, because the new value broke Deployment ${path}`;
 const manualCommand = `bao kv rollback -mount=kv -version=7 ${path}`;
 
 function open(options: Parameters<typeof openHarness>[0] = {}) {
@@ -52,7 +52,9 @@ describe('a rotation that breaks a healthy app', () => {
     const words = wordsOf(await harness.ask(`secret rotate ${app} b-token --location vault-only`));
     expect(words).toMatch(/copy of v8.*last seen to work on v7.*--version 7/s);
     expect(words).not.toContain('may not be the cause');
-    expect(wordsOf(await harness.ask(`secret undo ${app}`))).toContain(`Roll back ${app} to v7?`);
+    expect(wordsOf(await harness.ask(`secret undo ${app}`))).toContain(
+      `Undo the changes to ${app} since v7?`,
+    );
   });
 
   test('is rolled back in the same message, which is never green', async () => {
@@ -60,7 +62,7 @@ describe('a rotation that breaks a healthy app', () => {
     const { operationCard, facts } = await answer(harness, rotate);
     expect(operationCard).toMatchObject({ state: 'warning', title: rolledBack });
     expect(wordsOf(operationCard!)).toMatch(
-      /Version 8 broke Deployment media\/jellyfin for about \d+.* crashed with exit code 1.*healthy again.*Version 9 is a copy of v7/s,
+      /It was down for about \d+.* crashed with exit code 1.*healthy again/s,
     );
     expect(harness.messages).toHaveLength(1);
     expect(harness.messages.flat().map(({ state }) => state)).not.toContain('success');
@@ -82,7 +84,7 @@ describe('a rotation that breaks a healthy app', () => {
     const { harness, secret } = open();
     secret().custom['chatelaine-proven'] = 'v7';
     await harness.ask(rotate);
-    expect(wordsOf(await harness.ask(`secret undo ${path}`))).toContain('v9 is already a rollback to v7');
+    expect(wordsOf(await harness.ask(`secret undo ${path}`))).toContain('v9 is already a copy of v7');
   });
 
   test('needs no permission beyond that for the rotation', async () => {
@@ -136,9 +138,9 @@ describe('a rotation that breaks a healthy app', () => {
     const card = await harness.ask(rotate);
     expect(card).toMatchObject({
       state: 'failure',
-      title: `Rolled back ${path} to v7, but Deployment ${path} doesn’t work`,
+      title: `Undid the changes to ${path} since v7, but Deployment ${path} doesn’t work`,
     });
-    expect(wordsOf(card)).toMatch(/won’t roll back again.*secret undo .* --version N/s);
+    expect(wordsOf(card)).toMatch(/won’t undo anything else.*secret undo .* --version N/s);
     expect([worker.jobs.size, secret().versions.length]).toEqual([1, 9]);
     expect(secret().custom['chatelaine-proven']).toBe('v7');
   });
@@ -166,7 +168,7 @@ describe('a rotation that breaks a healthy app', () => {
     harness.cluster.onRollOut = (name) => [events.push('restart'), onRollOut(name)];
     const card = await harness.ask(rotate);
     expect(card.title).toBe(rolledBack);
-    expect(wordsOf(card)).toContain('The PostgreSQL password for app was restored');
+    expect(wordsOf(card)).toContain('The PostgreSQL password for app was set back');
     expect(events).toEqual([
       'database has the new password',
       'restart',
@@ -201,7 +203,7 @@ describe('a failure during the watch', () => {
     harness.cluster.restartedContainers.set(path, crashedContainer());
     await until('the reply', () => harness.replies.size > 0);
     await harness.ask(rotate);
-    expect((await harness.ask(`secret undo ${path}`)).title).toBe(`Roll back ${path} to v6?`);
+    expect((await harness.ask(`secret undo ${path}`)).title).toBe(`Undo the changes to ${path} since v6?`);
   });
 
   test('restarts a workload that only mounts the value', async () => {
@@ -264,8 +266,10 @@ describe('there is no automatic rollback, but a button and a reason,', () => {
     setUp(harness);
     const card = await harness.ask(rotate + flags);
     expect(card.state).toBe('failure');
-    expect(wordsOf(card)).toMatch(new RegExp(`didn’t roll back ${path} automatically, because .*${reason}`));
-    expect(card.actions?.[0]).toEqual({ label: 'Roll back', command: `secret undo ${path} --path ${path}` });
+    expect(wordsOf(card)).toMatch(
+      new RegExp(`didn’t undo the rotation of ${path} automatically, because .*${reason}`),
+    );
+    expect(card.actions?.[0]).toEqual({ label: 'Undo', command: `secret undo ${path} --path ${path}` });
     expect(worker.jobs.size).toBe(0);
   });
 
@@ -304,7 +308,9 @@ describe('there is no automatic rollback, but a button and a reason,', () => {
       return pods(name);
     };
     const card = await harness.ask(rotate);
-    expect(wordsOf(card)).toMatch(/didn’t roll back media\/jellyfin automatically, because .*frozen/);
+    expect(wordsOf(card)).toMatch(
+      /didn’t undo the rotation of media\/jellyfin automatically, because .*frozen/,
+    );
     expect([card.state, worker.jobs.size]).toEqual(['failure', 0]);
   });
 });
@@ -315,7 +321,7 @@ describe('a fault during the rollback', () => {
     [{ state: 'not-written', reason: 'image-pull' }, 'image couldn’t be pulled'],
     [{ state: 'not-written', reason: 'vault-sealed' }, 'Vault is sealed'],
     [{ state: 'unconfirmed', reason: 'killed' }, 'was stopped before it finished'],
-    [{ state: 'running' }, 'may have been restored, or may still be'],
+    [{ state: 'running' }, 'may have been undone, or may still be'],
   ])('%o ends with the cause and the manual command', async (outcome, cause) => {
     const { harness, worker, secret } = open();
     worker.run = () => outcome;
@@ -343,7 +349,7 @@ describe('a fault during the rollback', () => {
     const card = await harness.ask(rotate);
     expect(card).toMatchObject({
       state: 'warning',
-      title: `Couldn’t confirm that v9 of ${path} is a rollback to v7`,
+      title: `Couldn’t confirm that v9 of ${path} is a copy of v7`,
     });
     expect(wordsOf(card)).toMatch(/ended without a result.*secret undo .* --version 7/s);
     expect([secret().versions.length, harness.cluster.restarted.length]).toEqual([9, 2]);
@@ -377,7 +383,7 @@ describe('a batch', () => {
   test('rolls back only the value that broke an app, and stops', async () => {
     const { harness, isOld } = openBatch();
     const { operationCard: card, facts } = await answer(harness, 'secret rotate apps/* --confirm');
-    expect(card?.title).toContain('Rolled back api-key in apps/b');
+    expect(card?.title).toContain('Undid the rotation of api-key in apps/b');
     expect(wordsOf(card!)).toMatch(/Rotated 1 of 3 values.*1 secret wasn’t started/);
     expect(isOld()).toEqual([false, true, true]);
     expect(facts?.().batch?.items.map(({ state }) => state)).toEqual(['verified', 'failed', 'not-started']);
@@ -396,10 +402,12 @@ describe('a batch', () => {
     rejectNewValues(harness, 'apps/a');
     harness.cluster.restartedContainers.set('apps/a', crashedContainer());
     await until('the second reply', () => harness.replies.size === 2);
-    expect(wordsOf(lastCard())).toMatch(/Rolled back api-key in apps\/b.*Rolled back api-key in apps\/a/s);
+    expect(wordsOf(lastCard())).toMatch(
+      /Undid the rotation of api-key in apps\/b.*Undid the rotation of api-key in apps\/a/s,
+    );
     harness.cluster.restartedContainers.set('apps/a', crashedContainer());
     await until('the correction', () => harness.replies.size === 3);
-    expect(lastCard().title).toBe('Rolled back apps/a to v7, but Deployment apps/a doesn’t work');
+    expect(lastCard().title).toBe('Undid the changes to apps/a since v7, but Deployment apps/a doesn’t work');
     expect([worker.jobs.size, ...isOld()]).toEqual([2, true, true, true]);
   });
 
@@ -407,7 +415,7 @@ describe('a batch', () => {
     const { harness, worker } = openBatch();
     const preview = await harness.ask('secret rotate apps/* --no-rollback');
     const card = await harness.ask(preview.actions![0]!.command);
-    expect(card.actions?.[0]?.label).toBe('Roll back apps/b');
+    expect(card.actions?.[0]?.label).toBe('Undo apps/b');
     expect(worker.jobs.size).toBe(0);
   });
 });

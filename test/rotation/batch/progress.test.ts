@@ -135,7 +135,7 @@ describe('scheduled rotation', () => {
     expect(versionCounts(harness)).toEqual([2, 1, 1]);
     expect(harness.messages.at(-1).at(-1)).toMatchObject({
       title: 'Rotated 1 of 3 scheduled values, but 1 couldn’t be verified',
-      actions: [{ label: 'Roll back apps/a' }],
+      actions: [{ label: 'Undo apps/a' }],
     });
     expect(repliesOf(harness)).toContain(`@${admin.name} @${mediaPerson.name} Wrote v2 of kv/apps/a`);
   });

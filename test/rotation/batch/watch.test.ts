@@ -144,7 +144,7 @@ test.each([
   expect(harness.messages.at(-1)?.at(-1)).toMatchObject({
     state: 'failure',
     title: 'Deployment media/a crashes with the new value',
-    actions: [{ label: 'Roll back media/a' }],
+    actions: [{ label: 'Undo media/a' }],
   });
   expect([...harness.replies.values()].map(wordsOf)).toEqual([
     expect.stringMatching(/@robin @kim .*Deployment media\/a crashes.*exit code 1/s),

@@ -46,7 +46,7 @@ test.each([
   const { harness, ask, apiKey } = open(custom);
   const before = await apiKey();
   rejectNewValues(harness);
-  expect(await ask(`secret rotate ${path} api-key`)).toContain('Rolled back');
+  expect(await ask(`secret rotate ${path} api-key`)).toContain('Undid');
   expect(await apiKey()).toEqual(before);
 });
 

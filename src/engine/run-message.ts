@@ -60,7 +60,7 @@ export class RunMessage {
   readonly #run: ShownRun;
   #isDrawScheduled = false;
   #drawPauseMs = 0;
-  #drawnState: Card['state'] = 'working';
+  #drawnState: Card['state'] | 'milestone' = 'working';
   /** True if this operation reuses the message of a finished one, until that message has been reopened. */
   #reopens: boolean;
   /** Resolves when the first card was posted. Steps don't wait for it, unless they need the message. Never rejects. */
@@ -190,9 +190,10 @@ export class RunMessage {
     const reopen = this.#reopens;
     this.#reopens = false;
     const card = this.card();
-    const isUrgent = card.state !== 'working' && card.state !== this.#drawnState;
+    const state = card.isMilestone === true ? 'milestone' : card.state;
+    const isUrgent = state !== 'working' && state !== this.#drawnState;
     const change = { ...this.#onlyWhileHeld(), final: false, reopen, isUrgent };
-    this.#drawnState = card.state;
+    this.#drawnState = state;
     this.#drawPauseMs = pauseAfter(card);
     await this.#options.surface.update(messageRef, card, change, this.#run.call);
   }

@@ -1,6 +1,6 @@
 /** Defines cards: the messages that the bot shows, in a form that both Slack and a terminal can render. */
 
-import { ChatelaineError } from '../errors.ts';
+import type { ChatelaineError } from '../errors.ts';
 import type { Actor } from '../names/names.ts';
 import type { PlannedOperation, PlanStep } from '../plan.ts';
 import type { CommandResult, ResultFacts } from '../result/schema.ts';
@@ -20,6 +20,8 @@ export interface Card {
   readonly isLoud?: boolean;
   /** Marks a user error, which is shown as a plain line without a status icon. */
   readonly isQuiet?: boolean;
+  /** Marks progress that the requester is waiting for, so that it is shown as promptly as a result. */
+  readonly isMilestone?: boolean;
   /** One or two lines that explain the outcome and any remaining work. */
   readonly lines?: readonly Text[];
   readonly fields?: readonly Field[];

@@ -135,10 +135,12 @@ function workingCard(fullState: TargetedDelivery, state: TargetedDelivery, wordi
   const isWaitingForPods = fullState.consumers.some(
     ({ state: progress, reason }) => progress === 'working' && isPodReason(reason),
   );
+  const settling = settlingLines(fullState, state);
   return {
     state: 'working',
     title,
-    lines: [...settlingLines(fullState, state), ...lines, ...blockingPodLines(state.consumers)],
+    ...(settling.length > 0 && { isMilestone: true }),
+    lines: [...settling, ...lines, ...blockingPodLines(state.consumers)],
     ...(isWaitingForPods && rollBack && { actions: [rollBack] }),
   };
 }

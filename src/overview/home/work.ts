@@ -5,6 +5,7 @@ import { botCommand } from '../../core/cards/bot-command.ts';
 import { type Card, sentence } from '../../core/cards/card.ts';
 import { describeOutage } from '../../incidents/seal/wording.ts';
 import { secretsIn } from '../../permissions/visible-secrets.ts';
+import { markChecksInProgress } from '../checks-in-progress.ts';
 import { readVisibleObjectWork } from '../open-work.ts';
 import { mayWorkOn, nextAction } from '../todo/actions.ts';
 import { findOpenWork, type WorkItem } from '../todo/items.ts';
@@ -28,7 +29,7 @@ export async function readHomeWork(
   now: number,
   call: Call,
 ): Promise<HomeWork> {
-  const { actor } = viewer;
+  const { actor, records } = viewer;
   const reading = Promise.all(
     mounts.map(async ({ view, rotations, replicas, failures }) => {
       const secrets = secretsIn(view, actor).all();
@@ -39,8 +40,12 @@ export async function readHomeWork(
         secrets,
         (await failures()).filter(({ bySeal }) => !(isDown && bySeal)),
       );
+      const open = await markChecksInProgress(
+        { records, vault: view.vault, call },
+        findOpenWork(catalog, now, failing),
+      );
       return {
-        items: findOpenWork(catalog, now, failing).map((item) => ({
+        items: open.map((item) => ({
           ...item,
           mayAct: mayWorkOn({ permissions: view.permissions, actor }, item),
         })),

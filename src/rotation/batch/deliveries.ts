@@ -5,7 +5,7 @@ import { issuerFields } from '../../secrets/write/deliveries.ts';
 import { runningRotations } from './running.ts';
 import { type BatchState, type ItemRotation, isRoleItem, isScheduled } from './state.ts';
 
-/** Leaves out the items that have finished and are no longer watched, whose workloads the journal doesn't keep. */
+/** Returns one for each watched item, and then one for each running rotation. The journal keeps no other workloads. */
 export function batchDeliveries(batch: BatchState): readonly Delivery[] {
   const running = runningRotations(batch).flatMap(({ index, item: { target, view }, kind, state }) =>
     kind.operation.deliveries(state).map((each) => ({ ...each, index, target, view })),
@@ -14,7 +14,7 @@ export function batchDeliveries(batch: BatchState): readonly Delivery[] {
   return [...watchedDeliveries(batch), ...running].map((each) => ({ ...each, ...common }));
 }
 
-export function watchedDeliveries({ watched = [], rotations }: BatchState): readonly Delivery[] {
+function watchedDeliveries({ watched = [], rotations }: BatchState): readonly Delivery[] {
   return watched.flatMap(({ index, consumers }) => {
     const item = rotations[index];
     return item === undefined

@@ -2,16 +2,24 @@
 
 import { commandExample } from '../../core/cards/message.ts';
 import { isPodReason } from '../../core/reasons/pods.ts';
+import { listInProse, plural } from '../../core/text.ts';
 import { whenToSync } from '../../delivery/cards/advice.ts';
 import { describeFailing } from '../../delivery/cards/failures.ts';
 import { describeLockOut } from '../../delivery/cards/logins.ts';
 import { findProblem } from '../../delivery/cards/problems.ts';
-import { type ConsumerProgress, hasFailure, isFailingConsumer } from '../../delivery/state.ts';
+import {
+  type ConsumerProgress,
+  formatWorkload,
+  hasFailure,
+  hasRecovered,
+  isFailingConsumer,
+} from '../../delivery/state.ts';
 import { visibilityFor, visibleState } from '../../delivery/visible-state.ts';
 import type { OperationStatus } from '../../engine/operation.ts';
 import { describeRevert } from '../../issuers/rotation/cards.ts';
 import { openCredentials } from '../../issuers/steps/state.ts';
 import { describeCredentials } from '../kinds/batch-notes.ts';
+import { batchDeliveries } from './deliveries.ts';
 import {
   kvStateOf,
   type PlannedRotation,
@@ -94,6 +102,11 @@ function describeStop(rotation: RunningRotation, isLeak: boolean): string {
   return sentences.filter(Boolean).join(' ');
 }
 
+/** Whether a workload that failed with its new value works again. */
+export function hasRecoveredWorkload(batch: BatchState): boolean {
+  return batchDeliveries(batch).some(({ consumers }) => consumers.some(hasRecovered));
+}
+
 /** Returns the workloads that fail with their new value, by the position of their item. */
 export function failingWorkloads(batch: BatchState): ReadonlyMap<number, readonly ConsumerProgress[]> {
   const stopped = stoppedRotations(batch).map(({ index, state }) => ({ index, consumers: state.consumers }));
@@ -124,10 +137,14 @@ function itemThatFailedLater(
   { isLeak }: BatchState,
 ): ItemRotation {
   const problem = describeFailing(consumers, isRoleItem(item) ? 'password' : 'value');
+  const recovered = consumers.filter(hasRecovered).map(formatWorkload);
+  const sync = commandExample('secret sync', { target: item.target });
+  const otherwise =
+    recovered.length === 0
+      ? 'A workload that you can’t access failed.'
+      : `${listInProse(recovered)} failed, but ${plural(recovered.length, 'has', 'have')} recovered. To verify the new value, run ${sync}.`;
   const sentences = [
-    problem === undefined
-      ? 'A workload that you can’t access is failing.'
-      : `${problem.title}. ${problem.why}`,
+    problem === undefined ? otherwise : `${problem.title}. ${problem.why}`,
     'The failure started after the rotation had finished.',
     isLeak && item.state === 'rotated' && !isRoleItem(item) && 'The old versions were already deleted.',
     // A dual login was switched, but the previous user's password wasn't replaced yet.

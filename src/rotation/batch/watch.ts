@@ -1,11 +1,11 @@
-/** Notices if an app starts to fail after its batch has moved on. */
+/** Notices if an app fails or recovers after its batch has moved on or stopped. */
 
 import { isWatched, watchIntervalMs } from '../../delivery/pods/watch.ts';
 import { isFailingConsumer } from '../../delivery/state.ts';
 import type { OperationWatch, StepContext } from '../../engine/operation.ts';
 import { watchDeliveries } from '../watch-deliveries.ts';
-import { watchedDeliveries } from './deliveries.ts';
-import type { RunningRotation } from './running.ts';
+import { batchDeliveries } from './deliveries.ts';
+import { type RunningRotation, runningRotations, withRunning } from './running.ts';
 import type { BatchState } from './state.ts';
 
 /** Limits the size of the journal. The workloads that got their values last are kept. */
@@ -36,23 +36,28 @@ export function watchedAfter(
 
 /** The batch runs this watch between its waves, and the engine runs it after the final card. */
 export const batchWatch: OperationWatch<BatchState> = {
-  durationMs: ({ watched = [], settings }) =>
-    watched.some(({ hasFailed }) => hasFailed !== true) ? settings.watchSeconds * 1000 : 0,
+  durationMs: (batch) =>
+    batchDeliveries(batch).some(({ consumers }) => consumers.some(isWatched))
+      ? batch.settings.watchSeconds * 1000
+      : 0,
   async findChange(context, timeoutMs) {
-    const { watched = [] } = context.state;
-    // A failure has stopped the batch, so that stays its result even if the app recovers.
-    const failed = new Set(watched.flatMap(({ index, hasFailed }) => (hasFailed ? index : [])));
-    const deliveries = watchedDeliveries(context.state).filter(({ index }) => !failed.has(index));
+    const { watched = [], rotations } = context.state;
+    // An item with two rotations can be in both lists, so its index doesn't identify a delivery.
+    const deliveries = batchDeliveries(context.state).map((each, index) => ({ ...each, index }));
     const changes = await watchDeliveries(context, deliveries, timeoutMs);
-    return (
-      changes && {
-        watched: watched.map((each) => {
-          const consumers = changes.get(each.index);
-          if (consumers === undefined) return each;
-          return { ...each, consumers, ...(consumers.some(isFailingConsumer) && { hasFailed: true }) };
-        }),
-      }
-    );
+    if (changes === undefined) return undefined;
+    const stopped = runningRotations(context.state).map((each, position) => {
+      const consumers = changes.get(watched.length + position) ?? each.state.consumers;
+      return { ...each, state: { ...each.state, consumers } };
+    });
+    return {
+      ...withRunning(rotations, stopped),
+      watched: context.state.watched?.map((each, position) => {
+        const consumers = changes.get(position) ?? each.consumers;
+        // A failure stops the batch, even if the app recovers.
+        return { ...each, consumers, ...(consumers.some(isFailingConsumer) && { hasFailed: true }) };
+      }),
+    };
   },
 };
 

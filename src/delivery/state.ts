@@ -48,6 +48,8 @@ const NewPods = z.strictObject({
   isProbed: z.boolean().optional(),
   /** When the last of the other workloads that use the value had switched to it. */
   peersSwitchedAt: z.number().optional(),
+  /** A time at which they were running, by the node's clock. */
+  runningAt: z.number().optional(),
   /** When the workload was seen to work again after a failure. Earlier exits no longer count. */
   recoveredAt: z.number().optional(),
 });
@@ -255,4 +257,8 @@ export type FailingConsumer = ConsumerProgress & { readonly reason: FailureReaso
 export function isFailingConsumer(consumer: ConsumerProgress): consumer is FailingConsumer {
   // The previous release keeps a stored reason when it takes over and changes the state.
   return consumer.state === 'failed' && isFailure(consumer.reason);
+}
+
+export function hasRecovered({ reason }: ConsumerProgress): boolean {
+  return reason?.code === 'recovered';
 }

@@ -21,6 +21,8 @@ export interface Pod {
   readonly readinessSince: number;
   /** Set if the pod isn't ready although its containers last reported that they are, as when its node is unreachable. */
   readonly isCutOff?: true | undefined;
+  /** When its sandbox was last created or lost. A reboot of the node replaces the sandbox, and a crash doesn't. */
+  readonly sandboxChangedAt?: number | undefined;
   readonly containers: readonly Container[];
 }
 

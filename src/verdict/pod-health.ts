@@ -2,7 +2,7 @@
 
 import type { PodProblem } from '../core/reasons/pods.ts';
 import type { Container, Pod } from '../ports/pods.ts';
-import { crashLoopResetMs, type ExitRules, findExcuse } from './pod-exits.ts';
+import { crashLoopResetMs, type ExitRules, findExcuse, rebootMs } from './pod-exits.ts';
 
 export interface HealthRules extends ExitRules {
   readonly now: number;
@@ -34,14 +34,11 @@ const tolerances: Readonly<Record<PodProblem['cause'], number | 'rollout'>> = {
   evicted: 'rollout',
 };
 
-/** A node takes minutes to reboot, and Kubernetes itself waits this long before it replaces that node's pods. */
-const excusedMs = 5 * 60_000;
-
 const causes = Object.keys(tolerances);
 
 /** Whether a problem that has lasted this long means that the workload is failing. */
 export function isFailing({ cause, excuse }: PodProblem, lastedMs: number, rolloutMs: number): boolean {
-  if (excuse !== undefined) return lastedMs >= Math.max(rolloutMs, excusedMs);
+  if (excuse !== undefined) return lastedMs >= Math.max(rolloutMs, rebootMs);
   const tolerance = tolerances[cause];
   return lastedMs >= (tolerance === 'rollout' ? rolloutMs : tolerance);
 }

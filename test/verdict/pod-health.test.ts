@@ -67,6 +67,17 @@ describe('one exit after the change', () => {
     expect(findFailure([pod({ containers })], since)?.cause).toBe(cause);
   });
 
+  test.each([
+    ['after a reboot', { sandboxChangedAt: now - 60 * second }, undefined],
+    ['as its node shut down', { sandboxChangedAt: now }, undefined],
+    ['long after a reboot', { sandboxChangedAt: now - 400 * second }, 'crash'],
+    ['in the pod’s first sandbox', { sandboxChangedAt: now - 500 * second }, 'crash'],
+    ['in a pod that was added since', { sandboxChangedAt: now, createdAt: now - 60 * second }, 'crash'],
+  ])('with an error %s', (_what, more, cause) => {
+    const pods = [unreadyFor(60, { containers: [exited(5, 1, { ...stopped, restartCount: 3 })], ...more })];
+    expect(findFailure(pods, { ...since, runningAt: now - 500 * second })?.cause).toBe(cause);
+  });
+
   test('doesn’t hide a crash in another pod', () => {
     const killed = exited(5, 1, { ...other, ...stopped, restartCount: 0 });
     const excused = unreadyFor(1, {

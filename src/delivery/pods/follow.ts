@@ -15,7 +15,13 @@ import {
   type HealthRules,
   isFailing,
 } from '../../verdict/pod-health.ts';
-import { type ConsumerProgress, type DeliveryState, type NewPods, settleMsOf } from '../state.ts';
+import {
+  type ConsumerProgress,
+  type DeliveryState,
+  isUnfinished,
+  type NewPods,
+  settleMsOf,
+} from '../state.ts';
 import type { WaitCancellation } from './cancellation.ts';
 import { failureReason, isNewPod, oldPodReason, podsWithOldValue, runOf } from './evidence.ts';
 import type { Peers } from './peers.ts';
@@ -26,6 +32,9 @@ const pollMs = 1_000;
 
 /** Most pods stop within a moment. So if there is no settle time to wait for, the first pauses are shorter. */
 const whileStopping = { pollMs: 100, pauses: 10 };
+
+/** Most apps that reject a value crash as they start, and are then down until the bot has noticed. */
+const whileStarting = { pollMs: 200, pauses: 50, maxWorkloads: 3 };
 
 const listTimeoutMs = 10_000;
 
@@ -72,6 +81,7 @@ export class PodFollower {
   /** How long the latest problem of a pod has lasted. */
   #problemMs = 0;
   #shortPausesLeft = whileStopping.pauses;
+  #startPausesLeft: number;
   #warning: Reason | undefined;
   #hasWarned = false;
 
@@ -80,6 +90,8 @@ export class PodFollower {
     this.#restart = restart;
     this.#newPods = restart.newPods;
     this.#settleMs = settleMsOf(context.state);
+    const isFew = context.state.consumers.filter(isUnfinished).length <= whileStarting.maxWorkloads;
+    this.#startPausesLeft = isFew ? whileStarting.pauses : 0;
     this.#start = new StartProgress(restart.consumer, restart.peers, (what) => this.#lastedMs(what));
   }
 
@@ -99,7 +111,7 @@ export class PodFollower {
       for (;;) {
         const outcome = await Promise.race([
           rollout,
-          clock.sleep(pollMs, stop.signal).catch(() => undefined),
+          clock.sleep(this.#nextRolloutPauseMs(), stop.signal).catch(() => undefined),
         ]);
         if (outcome?.state === 'ready') {
           this.#start.reached('rolled-out', clock.now());
@@ -145,6 +157,11 @@ export class PodFollower {
     return this.#restart.cancellation.isRequested();
   }
 
+  #nextRolloutPauseMs(): number {
+    this.#startPausesLeft -= 1;
+    return this.#startPausesLeft >= 0 ? whileStarting.pollMs : pollMs;
+  }
+
   #nextPauseMs(reason: Reason | undefined): number {
     if (reason?.code !== 'old-pod-running' || !reason.isTerminating || this.#shortPausesLeft === 0)
       return pollMs;
@@ -183,7 +200,15 @@ export class PodFollower {
     const since = Math.floor(this.#newPods.since / 1_000) * 1_000;
     const peersSwitchedAt = this.#start.peersSwitchedAt();
     const { secrets } = this.#restart.consumer;
-    return { now: this.#context.clock.now(), settleMs: this.#settleMs, since, secrets, peersSwitchedAt };
+    const { runningAt } = this.#newPods;
+    return {
+      now: this.#context.clock.now(),
+      settleMs: this.#settleMs,
+      since,
+      secrets,
+      peersSwitchedAt,
+      runningAt,
+    };
   }
 
   /** An old pod can't serve once the database has stopped accepting its password. */
@@ -215,7 +240,7 @@ export class PodFollower {
     );
     if (blocking === undefined) return undefined;
     const reason: Reason = { code: 'update-blocked-by-pod', pod: blocking.name };
-    if (this.#lastedMs(`${blocking.name} blocks`) > 0) this.#warning = reason;
+    if (this.#lastedMs(`${blocking.name} blocks`) >= pollMs) this.#warning = reason;
     return reason;
   }
 
@@ -260,6 +285,7 @@ export class PodFollower {
     const needed = Math.min(replicas, current.length);
     if (isFailure(problem) || ready.length < needed) return problem;
     if (replicas > 0 && needed === 0) return undefined;
+    this.#newPods = { runningAt: lastStartOf(ready), ...this.#newPods };
     if (settled.length >= needed && old === undefined) return { code: 'rolled-out', replicas };
     if (settled.length >= needed && this.#settleMs === 0) return old;
     return { code: 'settling', seconds: this.#settleMs / 1_000, isProbed: false, terminating: old?.pod };
@@ -331,6 +357,13 @@ export class PodFollower {
       peersSwitchedAt: peersSwitchedAt && Math.min(peersSwitchedAt, now),
     };
   }
+}
+
+function lastStartOf(ready: readonly Pod[]): number {
+  return ready.reduce(
+    (latest, { readinessSince, sandboxChangedAt = 0 }) => Math.max(latest, readinessSince, sandboxChangedAt),
+    0,
+  );
 }
 
 function isFinalFailure(

@@ -69,8 +69,8 @@ export function verifiedPods({ newPods }: ConsumerProgress, pods: readonly Pod[]
 
 export function recheckRules({ clock }: RecheckContext, { newPods, secrets }: ConsumerProgress): Rules {
   const since = newPods?.recoveredAt ?? newPods?.since;
-  const peersSwitchedAt = newPods?.peersSwitchedAt;
-  return { now: clock.now(), settleMs: 0, rolloutMs: unreadyMs, since, secrets, peersSwitchedAt };
+  const { peersSwitchedAt, runningAt } = newPods ?? {};
+  return { now: clock.now(), settleMs: 0, rolloutMs: unreadyMs, since, secrets, peersSwitchedAt, runningAt };
 }
 
 export async function inspectPods<Result>(

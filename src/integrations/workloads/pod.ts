@@ -73,6 +73,7 @@ export function readPod(object: unknown): Pod {
   const { metadata, spec, status } = manifest;
   const { labels = {} } = metadata;
   const ready = status.conditions.find(({ type }) => type === 'Ready');
+  const sandbox = status.conditions.find(({ type }) => type === 'PodReadyToStartContainers');
   const statuses = [...status.initContainerStatuses, ...status.containerStatuses];
   return {
     name: metadata.name,
@@ -84,6 +85,7 @@ export function readPod(object: unknown): Pod {
     isReady: ready?.status === 'True',
     readinessSince: ready?.lastTransitionTime ?? metadata.creationTimestamp,
     ...(isCutOff(status) && { isCutOff: true }),
+    sandboxChangedAt: sandbox?.lastTransitionTime ?? undefined,
     containers: [...spec.initContainers, ...spec.containers].map((container) => ({
       ...describeContainer(spec, container),
       ...readStatus(statuses.find(({ name }) => name === container.name)),

@@ -2,7 +2,7 @@
 # issuers, run helm template. Not to be edited: docs/testing.md has how it is made.
 ---
 # Source: chatelaine/templates/worker/issuers.yaml
-# In addition to DNS and Vault, this issuer's pods can reach its URLs.
+# In addition to DNS and Vault, these pods can reach their URLs.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

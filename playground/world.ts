@@ -42,6 +42,8 @@ export interface WorldOptions {
   readonly worker?: boolean;
   /** Installs the worker with these issuers, and adds their apps. */
   readonly issuers?: readonly SimulatedIssuer[];
+  /** Installs the worker with these items of `worker.checks`. */
+  readonly checks?: readonly object[];
   /** Overrides for the `git` section of the configuration. */
   readonly git?: object;
   /** Additional top-level configuration sections, such as limits. */
@@ -128,9 +130,9 @@ export async function startWorld(options: WorldOptions = {}): Promise<World> {
     ...workerSection(options),
     ...options.configuration,
   };
-  if (options.issuers !== undefined) {
+  if ((options.issuers ?? options.checks) !== undefined) {
     const { prepareIssuers } = await import('./issuers/install.ts');
-    await prepareIssuers({ kubernetes, vault }, options.issuers, configuration);
+    await prepareIssuers({ kubernetes, vault }, options.issuers ?? [], configuration);
   }
   installWorker(kubernetes, configuration);
   const config = join(folder, 'chatelaine.yaml');
@@ -168,9 +170,12 @@ export function treesOf(gitHost: GitHostStandIn): ReadTree {
   };
 }
 
-function workerSection({ worker, issuers }: WorldOptions): object {
-  if (issuers !== undefined) return { worker: { issuers: issuers.map(({ settings }) => settings) } };
-  return worker === true ? { worker: {} } : {};
+function workerSection({ worker, issuers, checks }: WorldOptions): object {
+  const lists = {
+    ...(issuers && { issuers: issuers.map(({ settings }) => settings) }),
+    ...(checks && { checks }),
+  };
+  return worker === true || Object.keys(lists).length > 0 ? { worker: lists } : {};
 }
 
 function gitSection({ url, repository }: GitHostStandIn, tokenFile: string): object {

@@ -24,6 +24,7 @@ const playgroundFiles = [
   'manifests/chatelaine.yaml',
   'manifests/worker.yaml',
   'manifests/issuer.yaml',
+  'manifests/login-checks.yaml',
   'manifests/flux/namespace.yaml',
   'manifests/vault',
 ];

@@ -6,6 +6,17 @@
 import { z } from 'zod';
 import { IssuersSection } from '../src/config/schema/issuers.ts';
 import { Configuration } from '../src/config/schema/schema.ts';
+import { maxChecks } from '../src/ports/logins/job.ts';
+import { loginPresets, loginTypes } from '../src/ports/logins/presets.ts';
+import { checkSchema } from '../src/ports/logins/settings.ts';
+
+/** Lets Helm reject a check that lacks its URL or user. A preset that has the field makes it optional. */
+const requiredByType = (['url', 'user'] as const).map((field) => ({
+  anyOf: [
+    { required: [field] },
+    { properties: { type: { enum: loginTypes.filter((type) => loginPresets[type][field] !== undefined) } } },
+  ],
+}));
 
 const text = z.string();
 /** A fragment of a Kubernetes object. Any fields are accepted here, because the API server validates them. */
@@ -60,6 +71,10 @@ export const ChartValues = z.strictObject({
       caCertificates: text.optional(),
       proxySecret: text.optional(),
       issuers: IssuersSection.optional(),
+      checks: z
+        .array(checkSchema().meta({ allOf: requiredByType }))
+        .max(maxChecks)
+        .optional(),
     })
     .optional(),
   commonLabels: texts.optional(),

@@ -226,6 +226,29 @@ const samples: Readonly<Record<string, { readonly value: unknown; readonly off?:
     ],
     off: true,
   },
+  'worker.checks': {
+    value: [
+      {
+        path: 'git/gitea',
+        key: 'password',
+        type: 'gitea',
+        url: 'http://gitea-http.git.svc:3000',
+        user: 'admin',
+      },
+      {
+        path: 'home/wiki',
+        key: 'api-key',
+        type: 'http',
+        url: 'https://wiki.example.org',
+        external: true,
+        caCertificates: '',
+        request: { path: '/api/me', headers: { 'X-Api-Key': '$value' } },
+        accepted: [{ status: 200, json: { active: true } }],
+        refused: [{ status: 403 }],
+      },
+    ],
+    off: true,
+  },
   proxy: {
     value: {
       url: 'http://proxy.example.org:3128',

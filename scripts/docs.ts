@@ -6,6 +6,7 @@ import { chartSchema } from './describe-chart.ts';
 import { commandsPage } from './describe-commands.ts';
 import { configurationPage, configurationSchema } from './describe-configuration.ts';
 import { limitsPage } from './describe-limits.ts';
+import { loginTypesPage } from './describe-login-types.ts';
 import { metricsPage } from './describe-metrics.ts';
 import { resultPage, resultSchema } from './describe-result.ts';
 import { stampedManifests } from './stamp-version.ts';
@@ -18,6 +19,7 @@ export function documents(): Readonly<Record<string, string>> {
     'docs/json-output.md': resultPage(),
     'docs/reference/result.schema.json': `${JSON.stringify(resultSchema(), undefined, 2)}\n`,
     'docs/limits.md': limitsPage(),
+    'docs/login-types.md': loginTypesPage(),
     'docs/metrics.md': metricsPage(),
     'docs/reference/chatelaine.schema.json': `${JSON.stringify(configurationSchema(), undefined, 2)}\n`,
     'manifests/chart/values.schema.json': `${JSON.stringify(chartSchema(), undefined, 2)}\n`,

@@ -9,6 +9,7 @@ const prefixes: Readonly<Record<string, string>> = {
   'manifests/chart/Chart.yaml': '^(?:version|appVersion): ',
   'manifests/chatelaine.yaml': 'image: "chatelaine:',
   'manifests/issuer.yaml': 'image: "chatelaine:',
+  'manifests/login-checks.yaml': 'image: "chatelaine:',
   'manifests/worker.yaml': 'image: "chatelaine:',
   'manifests/flux/app/gitrepository.yaml': '/chatelaine, tag: ',
   'manifests/flux/app/ocirepository.yaml': '^ +tag: ',

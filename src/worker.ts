@@ -1,8 +1,9 @@
 /**
- * The worker's entry point: `node worker.js restore|issuer`. It is bundled apart from the bot, because it reads values. The
+ * The worker's entry point: `node worker.js restore|issuer|login`. It is bundled apart from the bot, because it reads values. The
  * CLI loads this file on demand to restore a version with the user's own token.
  */
 
+import { writeFileSync } from 'node:fs';
 import { setFlagsFromString } from 'node:v8';
 import { runWorker } from './worker/run.ts';
 
@@ -17,8 +18,9 @@ if (import.meta.main) {
   setFlagsFromString('--no-wasm-dynamic-tiering');
   setFlagsFromString('--no-wasm-tier-up');
   const print = (line: string): void => void process.stdout.write(`${line}\n`);
+  const report = (text: string): void => writeFileSync('/dev/termination-log', text);
   // The CLI loads this file with `require`, which doesn't allow a top-level await.
-  void runWorker({ args: process.argv.slice(2), env: process.env, print }).then(
+  void runWorker({ args: process.argv.slice(2), env: process.env, print, report }).then(
     (code) => (process.exitCode = code),
   );
 }

@@ -3,7 +3,7 @@
 import { Configuration } from '../../src/config/schema/schema.ts';
 import { Namespace } from '../../src/core/names/names.ts';
 import { vaultTargetOf } from '../../src/init/vault/target.ts';
-import { issuerVaultSettings } from '../../src/init/vault/vault.ts';
+import { checkVaultSettings, issuerVaultSettings } from '../../src/init/vault/vault.ts';
 import type { JsonObject, Manifest } from '../kubernetes/api/kube-object.ts';
 import type { KubernetesStandIn } from '../kubernetes/stand-in.ts';
 import type { VaultStandIn } from '../vault/stand-in.ts';
@@ -46,7 +46,7 @@ export async function prepareIssuers(
 /** Applies the policies and roles of `chatelaine init vault`. */
 async function createRoles({ url, rootToken }: VaultStandIn, configuration: object): Promise<void> {
   const target = vaultTargetOf(Configuration.parse(configuration), Namespace.parse('chatelaine'));
-  for (const { path, body } of issuerVaultSettings(target)) {
+  for (const { path, body } of [...issuerVaultSettings(target), ...checkVaultSettings(target)]) {
     const headers = { 'x-vault-token': rootToken };
     const answer = await fetch(`${url}/v1/${path}`, { method: 'POST', headers, body: JSON.stringify(body) });
     if (!answer.ok) throw new Error(`${path}: ${answer.status}`);

@@ -238,7 +238,7 @@ function rulesForMount(rules: readonly PolicyRule[], mount: string): readonly Po
 
 const headerSettings = 'sys/config/auditing/request-headers';
 
-const settingPath = new RegExp(`^(sys/policies/acl|auth/kubernetes/role|${headerSettings})/([\\w-]+)$`);
+const settingPath = new RegExp(`^(sys/policies/acl|auth/kubernetes/role|${headerSettings})/([\\w.-]+)$`);
 
 function readRole(body: VaultRequest['body']): KubernetesRole {
   const [names = '', namespaces = ''] = ['names', 'namespaces'].map((of) =>

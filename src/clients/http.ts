@@ -3,7 +3,7 @@
 import { Agent, type Dispatcher } from 'undici';
 import { type Backoff, backoff } from '../core/async/backoff.ts';
 import { type Clock, finishedReason } from '../core/clock.ts';
-import { describeConnectionError } from '../core/connection-errors.ts';
+import { describeConnectionError, isTlsFailure } from '../core/connection-errors.ts';
 import { ChatelaineError, isKnownError } from '../core/errors.ts';
 import { type HttpProxy, openProxyPool } from './proxy.ts';
 import { ResponseCollector } from './response-collector.ts';
@@ -199,6 +199,8 @@ export interface Request {
   readonly body?: string;
   /** Returns the response's body as a string, instead of parsing it as JSON. */
   readonly wantsText?: boolean;
+  /** Replaces the default size limit of the response. */
+  readonly maxBytes?: number;
   readonly signal: AbortSignal;
 }
 
@@ -220,10 +222,10 @@ export interface HttpResponse {
  */
 export async function sendOnce(
   dispatcher: Dispatcher,
-  { url, method, headers, body, wantsText, signal }: Request,
+  { url, method, headers, body, wantsText, maxBytes, signal }: Request,
 ): Promise<HttpResponse> {
   const { origin, pathname, search } = new URL(url);
-  const collector = new ResponseCollector(signal);
+  const collector = new ResponseCollector(signal, maxBytes);
   try {
     // `reset: false` keeps the connection open. By default, undici closes it after a DELETE with a body. The bot
     // sends one to release each lock (a Lease), so every release would cost a new handshake.
@@ -234,7 +236,7 @@ export async function sendOnce(
   } catch (error) {
     // Drop the original error, because it contains the token and the secret value.
     const { isUnsent, why } = describeConnectionError(error);
-    throw new NoResponse(body === undefined ? !isUnsent : collector.isSent, why);
+    throw new NoResponse(body === undefined ? !isUnsent : collector.isSent, why, isTlsFailure(error));
   }
 }
 
@@ -262,9 +264,11 @@ export class NoResponse extends Error {
   readonly isSent: boolean;
   /** The cause, worded to follow the server's name: "refused the connection". */
   readonly why: string;
+  readonly isTls: boolean;
 
-  constructor(isSent: boolean, why: string) {
+  constructor(isSent: boolean, why: string, isTls = false) {
     super(why);
+    this.isTls = isTls;
     this.isSent = isSent;
     this.why = why;
   }

@@ -15,20 +15,22 @@ interface CollectedResponse {
  * The size limit for a response body. For comparison, a hundred GitHub pull requests take about 2 MB, and so do 500
  * ExternalSecrets.
  */
-const maxBytes = 16 * 1024 * 1024;
+const defaultMaxBytes = 16 * 1024 * 1024;
 
 export class ResponseCollector implements Dispatcher.DispatchHandler {
   /** Whether any part of the request may have reached the server. */
   isSent = false;
   readonly #result = Promise.withResolvers<CollectedResponse>();
   readonly #signal: AbortSignal;
+  readonly #maxBytes: number;
   readonly #chunks: Buffer[] = [];
   #size = 0;
   #head: Omit<CollectedResponse, 'text'> = { status: 0, headers: {} };
   #controller: Controller | undefined;
   readonly #abort = (): void => this.#controller?.abort(this.#signal.reason as Error);
 
-  constructor(signal: AbortSignal) {
+  constructor(signal: AbortSignal, maxBytes: number = defaultMaxBytes) {
+    this.#maxBytes = maxBytes;
     this.#signal = signal;
   }
 
@@ -55,7 +57,7 @@ export class ResponseCollector implements Dispatcher.DispatchHandler {
   onResponseData(controller: Controller, chunk: Buffer): void {
     this.#size += chunk.byteLength;
     this.#chunks.push(chunk);
-    if (this.#size <= maxBytes) return;
+    if (this.#size <= this.#maxBytes) return;
     this.#result.resolve({ ...this.#head, text: undefined });
     controller.abort(new Error('the response is too long'));
   }

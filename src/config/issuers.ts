@@ -4,10 +4,9 @@ import { parseTypedDuration } from '../core/typed-time.ts';
 import { issuerTypes } from '../ports/issuer-types.ts';
 import type { IssuerEntry } from '../ports/issuers.ts';
 import { allVaults } from './fleet-layout.ts';
-import type { IssuerSection } from './schema/issuers.ts';
 import type { Configuration } from './schema/schema.ts';
 
-interface EntryLocation {
+export interface EntryLocation {
   readonly vault: string;
   readonly mount: string;
 }
@@ -15,19 +14,25 @@ interface EntryLocation {
 /** Applies the same defaults as the chart. */
 export function locateIssuerEntry(
   configuration: Configuration,
-  { vault = configuration.vault.name, mount }: IssuerSection['entries'][number],
+  { vault = configuration.vault.name, mount }: Partial<EntryLocation>,
 ): EntryLocation {
   const section = allVaults(configuration).find(({ name }) => name === vault) ?? configuration.vault;
   return { vault, mount: mount ?? section.mount };
 }
 
+export function isEntryIn(
+  configuration: Configuration,
+  entry: Partial<EntryLocation>,
+  wanted: EntryLocation,
+): boolean {
+  const { vault, mount } = locateIssuerEntry(configuration, entry);
+  return vault === wanted.vault && mount === wanted.mount;
+}
+
 export function issuerEntriesIn(configuration: Configuration, wanted: EntryLocation): readonly IssuerEntry[] {
   return (configuration.worker?.issuers ?? []).flatMap(({ name, type, deleteAfter = '7d', entries }) =>
     entries
-      .filter((entry) => {
-        const { vault, mount } = locateIssuerEntry(configuration, entry);
-        return vault === wanted.vault && mount === wanted.mount;
-      })
+      .filter((entry) => isEntryIn(configuration, entry, wanted))
       .map(({ path, secretKey, idKey, identity, lifetime }) => ({
         issuer: name,
         method: issuerTypes[type].method,

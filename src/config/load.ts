@@ -5,6 +5,7 @@ import { ChatelaineError } from '../core/errors.ts';
 import { decodeText } from '../core/formats/yaml.ts';
 import type { Grant, Permission } from '../permissions/permissions.ts';
 import { checkFile, describeReadError } from './checked-file.ts';
+import { checkProblems } from './problems/checks.ts';
 import { fleetProblems, grantClusterProblems } from './problems/fleet.ts';
 import { issuerProblems } from './problems/issuers.ts';
 import type { Problem } from './problems/schema.ts';
@@ -66,7 +67,11 @@ function checkConfiguration(text: string, environment: Environment): CheckedConf
   const checked = checkFile(text, Configuration);
   if ('errors' in checked) return { faults: checked.errors };
   // Clusters, Vaults and issuers that contradict each other can't be connected to, not even by the doctor.
-  const contradictions = [...fleetProblems(checked.value), ...issuerProblems(checked.value)];
+  const contradictions = [
+    ...fleetProblems(checked.value),
+    ...issuerProblems(checked.value),
+    ...checkProblems(checked.value),
+  ];
   if (contradictions.length > 0) return { faults: contradictions.map(checked.describe) };
   const secrets = environment.terminal === true ? [] : secretProblems(checked.value, environment);
   const loaded: LoadedConfiguration = {

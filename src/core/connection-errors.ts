@@ -54,6 +54,12 @@ export function describeConnectionError(error: unknown): {
   return { isUnsent: code !== undefined && isUnsentCode(code, syscall), why: describeCode(code) };
 }
 
+/** Whether the server has no TLS at this address, or an untrusted certificate. */
+export function isTlsFailure(error: unknown): boolean {
+  const code = codeOf(error) ?? '';
+  return code.startsWith('ERR_SSL_') || certificateCode.test(code);
+}
+
 function codeOf(error: unknown): string | undefined {
   if (!(error instanceof Error) || error.name === 'AbortError' || error.name === 'TimeoutError')
     return undefined;

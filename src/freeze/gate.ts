@@ -7,9 +7,10 @@ import { refuseWriteInDryRun } from '../core/plan.ts';
 import type { CreateGate, Ports } from '../engine/operation.ts';
 import type { Touched } from '../permissions/freeze-scope.ts';
 import type { Permissions } from '../permissions/permissions.ts';
+import type { LoginChecks } from '../ports/login-checks.ts';
 import { frozenError } from './frozen-error.ts';
 import { findBlockingFreeze } from './state.ts';
-import { Freezes } from './store.ts';
+import type { Freezes } from './store.ts';
 import { touchedInClusters } from './touched-clusters.ts';
 
 export interface GateOptions {
@@ -66,7 +67,9 @@ export function createGates({ freezes, permissions, clock }: GateOptions): Creat
 
 type Methods<Port> = readonly (keyof Port)[];
 
-type PortMethods = { readonly [Name in keyof Ports]-?: Methods<NonNullable<Ports[Name]>> };
+type PortMethods = { readonly [Name in keyof Ports]-?: Methods<NonNullable<Ports[Name]>> } & {
+  readonly logins: Methods<LoginChecks>;
+};
 
 /** The methods that only read. Every other method, including future ones, counts as a change. */
 const reads: PortMethods = {
@@ -116,6 +119,7 @@ const reads: PortMethods = {
   databases: ['databasesIn', 'databaseUsers', 'passwordsSetAtStart', 'seenSecret', 'awaitPassword'],
   snapshots: ['status', 'policyStatus', 'awaitEnd'],
   worker: ['policyStatus', 'awaitRestore'],
+  logins: ['policyStatus', 'awaitOutcome'],
   deployer: ['deployments', 'reviewedSources'],
   certificates: ['list', 'find', 'issuers', 'lastRequest', 'awaitRenewed'],
   gitHost: [
@@ -138,6 +142,8 @@ const allowedWhileFrozen: PortMethods = {
   secretSync: [...reads.secretSync, 'revalidateStore'],
   // Taking a snapshot changes no secret, so a freeze doesn't stop it.
   snapshots: [...reads.snapshots, 'start'],
+  // A login changes nothing either.
+  logins: [...reads.logins, 'start'],
   // This reports who approved, and changes nothing in the pull request.
   gitHost: [...reads.gitHost, 'setStatus'],
 };
@@ -164,6 +170,7 @@ function guardPorts(ports: Ports, allowed: PortMethods, pass: (call: Call) => Pr
   const { vault, cluster, secretSync, workloads, databases, snapshots, deployer, certificates, gitHost } =
     ports;
   const issuers = ports.worker?.issuers && guard(ports.worker.issuers, ['policyStatus', 'awaitOutcome']);
+  const logins = ports.worker?.logins && guard(ports.worker.logins, allowed.logins);
   return {
     vault: guard(vault, allowed.vault),
     cluster: guard(cluster, allowed.cluster),
@@ -171,7 +178,7 @@ function guardPorts(ports: Ports, allowed: PortMethods, pass: (call: Call) => Pr
     workloads: guard(workloads, allowed.workloads),
     databases: guard(databases, allowed.databases),
     snapshots: snapshots && guard(snapshots, allowed.snapshots),
-    worker: ports.worker && guard(ports.worker, allowed.worker, { issuers }),
+    worker: ports.worker && guard(ports.worker, allowed.worker, { issuers, logins }),
     deployer: guard(deployer, allowed.deployer),
     certificates: guard(certificates, allowed.certificates),
     gitHost: gitHost && guard(gitHost, allowed.gitHost),

@@ -86,6 +86,7 @@ export interface KubernetesOptions {
   readonly worker?: ObjectName;
   /** The names of the worker's issuers. */
   readonly issuers?: readonly string[] | undefined;
+  readonly hasLoginChecks?: boolean | undefined;
   /** The name and cache limit of a cluster in which the bot doesn't run. Absent for the bot's own cluster. */
   readonly remote?: RemoteCluster | undefined;
   /** Lets the caller disable the cluster later. */
@@ -270,6 +271,7 @@ function createAdapter(
         namespaces: (call) => objects.namespaces(call),
         ...jobs,
         issuers: options.issuers,
+        hasLoginChecks: options.hasLoginChecks,
         remote: options.remote?.name,
       }),
       createExternalSecretsCheck({

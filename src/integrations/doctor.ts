@@ -32,6 +32,7 @@ export interface ClusterCheckOptions extends GuardOptions {
   readonly worker?: JobContext;
   /** The names of the worker's issuers. */
   readonly issuers?: readonly string[] | undefined;
+  readonly hasLoginChecks?: boolean | undefined;
   /** The cluster's name, unless it is the bot's own. A remote cluster stores no Leases. */
   readonly remote?: string | undefined;
 }
@@ -78,7 +79,7 @@ async function inspectAccount(options: ClusterCheckOptions, call: Call): Promise
     inspectExcessPermissions(api, permissions, { botNamespaces, namespaces }, call),
     inspectPolicy(options, options.stores(), fix, call),
     snapshots === undefined ? [] : inspectSnapshots(snapshots, fix, call),
-    worker === undefined ? [] : inspectWorker(worker, fix, call, options.issuers),
+    worker === undefined ? [] : inspectWorker(worker, fix, call, options.issuers, options.hasLoginChecks),
     remote === undefined ? inspectLeases(options, namespace, call) : [],
   ]);
   return [checkAccount(username, accountNamespace), ...parts.flat()];

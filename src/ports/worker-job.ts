@@ -1,6 +1,6 @@
 /**
  * The protocol between the bot and the worker's Job: parameters go in as pod annotations, and the result comes back as
- * an exit code. The bot reads no text from the Job, so a value can't reach it that way.
+ * an exit code. The bot reads no free text from the Job, so a value can't reach it that way.
  */
 
 import type { ResourceName } from '../core/names/names.ts';

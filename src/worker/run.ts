@@ -21,6 +21,8 @@ export interface WorkerProcess {
   readonly args: readonly string[];
   readonly env: WorkerEnvironment;
   readonly print: (line: string) => void;
+  /** Writes the pod's termination message. */
+  readonly report?: (text: string) => void;
   readonly clock?: Clock;
 }
 
@@ -34,19 +36,27 @@ type Action = (
 const actions: ReadonlyMap<string, Action> = new Map<string, Action>([
   ['restore', restoreOrCheck],
   ['issuer', runIssuerAction],
+  ['login', async (...given) => (await import('./logins/run.ts')).runLoginAction(...given)],
 ]);
 
 /** Well below the Job's deadline, so that a slow Vault is reported as such. */
 const timeoutMs = 45_000;
 
 /** Returns the exit code. The output has only fixed sentences and validated names, never text from a server. */
-export async function runWorker({ args, env, print, clock = systemClock }: WorkerProcess): Promise<number> {
+export async function runWorker({
+  args,
+  env,
+  print,
+  report,
+  clock = systemClock,
+}: WorkerProcess): Promise<number> {
   const action = actions.get(args.join(' '));
   const settings = parseSettings(WorkerSettings, env['WORKER_SETTINGS']);
   const result: WorkerResult =
     action === undefined || settings === undefined
       ? { failure: 'invalid-request' }
       : await action(settings, env, AbortSignal.timeout(timeoutMs), clock);
+  if (result.report !== undefined) report?.(result.report);
   const { subject = 'The worker', failure } = result;
   print(
     failure === undefined ? `${subject} succeeded.` : `${subject} failed: ${describeWorkerFailure(failure)}.`,

@@ -37,6 +37,8 @@ export interface WorkerResult {
   /** The attempted action, worded as the subject of the log line. */
   readonly subject?: string;
   readonly failure?: ReportedFailure;
+  /** The termination message. The bot can read it, so it has only fixed codes. */
+  readonly report?: string;
 }
 
 export function parseSettings<Parsed>(schema: z.ZodType<Parsed>, text = ''): Parsed | undefined {

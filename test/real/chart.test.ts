@@ -33,6 +33,18 @@ const issuerHeader = `# An example of the objects that one item of worker.issuer
 # issuers, run helm template. Not to be edited: docs/testing.md has how it is made.
 `;
 
+const checksHeader = `# An example of the objects that worker.checks adds to worker.yaml, or changes. To get them for your own checks, run
+# helm template. Not to be edited: docs/testing.md has how it is made.
+`;
+
+const gitea = {
+  path: 'git/gitea',
+  key: 'password',
+  type: 'gitea',
+  url: 'http://gitea-http.git.svc:3000',
+  user: 'admin',
+};
+
 const garage = {
   name: 'garage',
   type: 'garage',
@@ -247,6 +259,7 @@ test('manifests/chatelaine.yaml matches the chart rendered with the sample (upda
 test.each([
   ['worker.yaml', workerHeader, { enabled: false }, { enabled: true }],
   ['issuer.yaml', issuerHeader, { enabled: true }, { enabled: true, issuers: [garage] }],
+  ['login-checks.yaml', checksHeader, { enabled: true }, { enabled: true, checks: [gitea] }],
 ])(
   'manifests/%s has the objects that its chart value adds or changes (update with -u)',
   async (file, comment, before, after) => {

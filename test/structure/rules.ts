@@ -254,6 +254,7 @@ const writersOfValues = [
   'src/clients/vault/write.ts',
   'src/worker/versions.ts',
   'src/worker/issuers',
+  'src/worker/logins',
   'src/clients/sops/write-secret.ts',
   secretCreator,
 ];

@@ -20,6 +20,7 @@ export const searchText = {
     'src/integrations/external-secrets/dual-login.ts': 1,
     'src/integrations/external-secrets/sync/rules.ts': 1,
     'src/proposals/manifests/formatting.ts': 1,
+    'src/worker/logins/protocols/s3.ts': 1,
     'src/worker/versions.ts': 1,
   },
   'read what a user typed': {

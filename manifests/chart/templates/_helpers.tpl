@@ -90,10 +90,12 @@ priorityClassName: {{ quote . }}
 {{- else if and (not $hasWorker) (hasKey $config "worker") -}}
 {{- fail "config.worker requires worker.enabled" -}}
 {{- end -}}
-{{- if ($config.worker | default dict).issuers }}{{ fail "move config.worker.issuers to worker.issuers" }}{{ end -}}
-{{- with (.Values.worker | default dict).issuers -}}
-{{- if not $hasWorker }}{{ fail "worker.issuers requires worker.enabled" }}{{ end -}}
-{{- $_ := set $config.worker "issuers" . -}}
+{{- range $list := list "issuers" "checks" -}}
+{{- if get ($config.worker | default dict) $list }}{{ fail (printf "move config.worker.%s to worker.%s" $list $list) }}{{ end -}}
+{{- with get ($.Values.worker | default dict) $list -}}
+{{- if not $hasWorker }}{{ fail (printf "worker.%s requires worker.enabled" $list) }}{{ end -}}
+{{- $_ := set $config.worker $list . -}}
+{{- end -}}
 {{- end -}}
 {{- toYaml $config -}}
 {{- end }}
@@ -170,7 +172,7 @@ URLs that Traefik may serve need rules of their own, which apply only to those p
 {{- if regexMatch "\\.svc(\\.|$)" $host -}}
 {{- $namespaces = append $namespaces (regexReplaceAll "^(?:.*\\.)?([a-z0-9-]+)\\.svc(?:\\..*)?$" $host "${1}") -}}
 {{- else -}}
-{{- $usual := get (dict "https" "443" "postgresql" "5432" "postgres" "5432" "mariadb" "3306" "mysql" "3306") $url.scheme | default "80" -}}
+{{- $usual := get (dict "https" "443" "postgresql" "5432" "postgres" "5432" "mariadb" "3306" "mysql" "3306" "redis" "6379" "rediss" "6379") $url.scheme | default "80" -}}
 {{- $ports = append $ports (regexFind ":[0-9]+$" $url.host | trimPrefix ":" | default $usual) -}}
 {{- if ne $host "github.com" }}{{ $traefikPorts = append $traefikPorts (get (dict "443" "8443" "80" "8000") (last $ports)) }}{{ end -}}
 {{- end -}}

@@ -36,6 +36,7 @@ An admission policy that limits the bot to copies of a CronJob's Job. It takes:
   purpose          what the CronJob is called in messages
   parameters       optional: the pod annotations that the bot may set, each with a pattern for its value. The CronJob
                    must have no pod annotations of its own.
+  maxLength        optional: the length limit for a parameter
   outlastsOthers   optional: makes Argo CD create the object before it updates the others, and remove it only afterwards
 */}}
 {{- define "chatelaine.jobPolicy" -}}
@@ -142,7 +143,7 @@ spec:
     - expression: >-
         !variables.isNewJob || !has(variables.podMetadata.annotations) ||
         variables.podMetadata.annotations.all(k, k in variables.parameters &&
-        size(variables.podMetadata.annotations[k]) <= 512 &&
+        size(variables.podMetadata.annotations[k]) <= {{ $.maxLength | default 512 }} &&
         variables.podMetadata.annotations[k].matches(variables.parameters[k]))
       message: the pod annotations must be valid parameters
     {{- end }}

@@ -14,16 +14,24 @@
 {{- toJson $vaults -}}
 {{- end }}
 
-{{/* The pod annotations that the bot may set for a task (restore or issuer), each with a pattern for its value. */}}
+{{/* The pod annotations that the bot may set for a task (restore, issuer or login), each with a pattern for its value. */}}
 {{- define "chatelaine.workerParameters" -}}
 {{- $path := "^[A-Za-z0-9_][A-Za-z0-9._@+=~-]*(/[A-Za-z0-9_][A-Za-z0-9._@+=~-]*)*$" -}}
 {{ . }}.chatelaine.dev/vault: ^[a-z0-9-]{1,32}$
 {{ . }}.chatelaine.dev/mount: {{ $path }}
+{{- if eq . "login" }}
+login.chatelaine.dev/action: ^(test|test-all)$
+login.chatelaine.dev/check: ^([A-Za-z0-9_-]{8})?$
+login.chatelaine.dev/version: ^[1-9][0-9]{0,8}$
+login.chatelaine.dev/control: ^(none|made-up|[1-9][0-9]{0,8})$
+login.chatelaine.dev/skip: ^[A-Za-z0-9_-]*$
+{{- else }}
 {{ . }}.chatelaine.dev/path: {{ $path }}
 {{ . }}.chatelaine.dev/current: ^[1-9][0-9]{0,8}$
+{{- end }}
 {{- if eq . "restore" }}
 restore.chatelaine.dev/version: ^[1-9][0-9]{0,8}$
-{{- else }}
+{{- else if eq . "issuer" }}
 issuer.chatelaine.dev/version: ^(0|[1-9][0-9]{0,8})$
 issuer.chatelaine.dev/action: ^(check|issue|apply|enable|disable|delete|prune)$
 issuer.chatelaine.dev/key: ^[A-Za-z0-9._-]{1,253}$
@@ -35,7 +43,7 @@ issuer.chatelaine.dev/confirmed: ^(true|false)$
 The ServiceAccount and the CronJob for one of the worker's tasks. It takes:
   root, task             the chart's context, and the worker's argument
   namespace, name, role  the CronJob, and its Vault role
-  issuer                 optional: the issuer's name
+  issuer                 optional: the value of the issuer label
   pod                    optional: more `env` and `volumeMounts` for the worker, and `volumes` and `initContainers`
 */}}
 {{- define "chatelaine.workerTask" -}}
@@ -91,8 +99,13 @@ spec:
     spec:
       # The bot waits this long for a Job that can't start. Afterwards, the Job can no longer write.
       activeDeadlineSeconds: 90
+      {{- if eq $task "login" }}
+      # A pod that was killed isn't replaced, because repeating a refused login could lock the account.
+      backoffLimit: 0
+      {{- else }}
       # Only a pod that was killed is replaced. These exit codes are the worker's own results.
       backoffLimit: 1
+      {{- end }}
       podReplacementPolicy: Failed
       podFailurePolicy:
         rules:
@@ -170,20 +183,48 @@ spec:
             {{- end }}
 {{- end }}
 
-{{/* The `pod` of an issuer's task. Takes root and issuer, which is an item of worker.issuers. */}}
-{{- define "chatelaine.issuerPod" -}}
+{{/* Fills in the Vault and the mount of each item, and returns them as JSON. Takes root, entries, and their list's name. */}}
+{{- define "chatelaine.locatedEntries" -}}
 {{- $vaults := include "chatelaine.workerVaults" .root | fromJsonArray -}}
 {{- $mounts := dict -}}
 {{- range $vaults }}{{ $_ := set $mounts .name .mounts }}{{ end -}}
-{{- $settings := set (deepCopy .issuer) "credentialDirectory" "/var/run/secrets/issuer" -}}
-{{- range $settings.entries -}}
+{{- $entries := deepCopy .entries -}}
+{{- range $entries -}}
 {{- $_ := set . "vault" (.vault | default (first $vaults).name) -}}
 {{- $known := get $mounts .vault | default list -}}
 {{- $_ := set . "mount" (.mount | default (first $known)) -}}
 {{- if not (has .mount $known) -}}
-{{- fail (printf "worker.issuers: the entry %s of %s names a Vault or a mount that isn't in config" .path $settings.name) -}}
+{{- fail (printf "%s: the entry %s%s names a Vault or a mount that isn't in config" $.name .path ($.owner | default "")) -}}
 {{- end -}}
 {{- end -}}
+{{- toJson $entries -}}
+{{- end }}
+
+{{/* Lets the pods with an issuer label reach some URLs. Takes root, namespace, name, issuer and urls. */}}
+{{- define "chatelaine.workerEgress" -}}
+# In addition to DNS and Vault, these pods can reach their URLs.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: {{ .name }}
+  namespace: {{ .namespace }}
+  labels:
+    app.kubernetes.io/name: chatelaine-worker
+    {{- include "chatelaine.userLabels" (dict "root" .root "indent" 4) }}
+spec:
+  podSelector:
+    matchLabels:
+      chatelaine.dev/issuer: {{ quote .issuer }}
+  policyTypes: [Egress]
+  egress:
+    {{- include "chatelaine.egress" .urls | trim | nindent 4 }}
+{{- end }}
+
+{{/* The `pod` of an issuer's task. Takes root and issuer, which is an item of worker.issuers. */}}
+{{- define "chatelaine.issuerPod" -}}
+{{- $settings := set (deepCopy .issuer) "credentialDirectory" "/var/run/secrets/issuer" -}}
+{{- $entries := dict "root" .root "entries" $settings.entries "name" "worker.issuers" "owner" (print " of " $settings.name) -}}
+{{- $_ := set $settings "entries" (include "chatelaine.locatedEntries" $entries | fromJsonArray) -}}
 {{- $isCustom := eq $settings.type "custom" -}}
 {{- if $isCustom }}{{ $_ := set $settings "callDirectory" "/var/run/issuer-calls" }}{{ end -}}
 env:

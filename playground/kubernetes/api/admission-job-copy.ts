@@ -16,6 +16,7 @@ export const jobPolicies = {
   snapshot: 'chatelaine-snapshot-job-only',
   worker: 'chatelaine-restore-job-only',
   issuer: 'chatelaine-issuer-job-only',
+  'login check': 'chatelaine-login-job-only',
 } as const;
 
 type Find = (kind: string, name: string, namespace?: string) => KubeObject | undefined;
@@ -30,6 +31,7 @@ interface Policy {
   readonly cronJob: KubeObject | undefined;
   /** The patterns of the pod annotations that the bot may set. */
   readonly parameters: Readonly<Record<string, string>> | undefined;
+  readonly maxLength: number;
 }
 
 const standardMetadataKeys = ['name', 'namespace', 'uid', 'creationTimestamp', 'generation', 'managedFields'];
@@ -61,13 +63,22 @@ export function admitJobCopies(
     const variable = objectsAt(spec, 'variables').find((each) => each['name'] === 'parameters');
     const patterns = textAt(variable, 'expression');
     const parameters = patterns === undefined ? undefined : (JSON.parse(patterns) as Policy['parameters']);
+    const maxLength = Number(/\[k\]\) <= (\d+)/.exec(JSON.stringify(spec ?? {}))?.[1]);
     for (const { metadata, spec: bound } of bindings().filter((each) => each.spec?.['policyName'] === name)) {
       const binding = metadata.name;
       if (!isPolicyEnforced(find, name, binding) || !isMatched(request, bound)) continue;
       const reference = objectAt(bound, 'paramRef');
       const cronJob = find('CronJob', textAt(reference, 'name') ?? '', textAt(reference, 'namespace'));
       const isRequired = reference['parameterNotFoundAction'] === 'Deny';
-      admit(request, { name, binding, messages: jobMessages(purpose), cronJob, isRequired, parameters });
+      admit(request, {
+        name,
+        binding,
+        messages: jobMessages(purpose),
+        cronJob,
+        isRequired,
+        parameters,
+        maxLength,
+      });
     }
   }
 }
@@ -176,13 +187,15 @@ function without(value: object, keys: readonly string[]): object {
   return Object.fromEntries(Object.entries(value).filter(([key]) => !keys.includes(key)));
 }
 
-function parametersProblem({ spec }: KubeObject, { parameters }: Policy): string | undefined {
+function parametersProblem({ spec }: KubeObject, { parameters, maxLength }: Policy): string | undefined {
   if (parameters === undefined) return undefined;
   const annotations = objectAt(valueAt(spec, 'template', 'metadata'), 'annotations');
   const isValid = Object.keys(annotations).every((key) => {
     const value = textAt(annotations, key) ?? '';
     return (
-      Object.hasOwn(parameters, key) && value.length <= 512 && new RegExp(parameters[key] ?? '').test(value)
+      Object.hasOwn(parameters, key) &&
+      value.length <= maxLength &&
+      new RegExp(parameters[key] ?? '').test(value)
     );
   });
   return isValid ? undefined : parametersMessage;

@@ -15,14 +15,22 @@ export function installWorker(kubernetes: KubernetesStandIn, configuration: obje
     mounts: [textAt(vault, 'mount') ?? 'kv', ...listAt(vault, 'otherMounts')],
   }));
   const issuers = objectsAt(configuration, 'worker', 'issuers');
-  const names = issuers.map((each) => textAt(each, 'name'));
+  const checks = objectsAt(configuration, 'worker', 'checks').map((check) => {
+    const vault = vaults.find(({ name }) => name === check['vault']) ?? vaults[0];
+    return { vault: vault?.name, mount: vault?.mounts[0], ...check };
+  });
+  const names = [
+    ...issuers.map((each) => textAt(each, 'name')),
+    ...(checks.length > 0 ? ['login.checks'] : []),
+  ];
   const manifests = [
     ...readManifests(join(manifestsDirectory, 'worker.yaml')),
-    ...issuers.flatMap((each) => issuerManifests(each, names, vaults[0]?.name)),
+    ...issuers.flatMap((each) => issuerManifests(each, vaults[0]?.name)),
+    ...(checks.length > 0 ? checkManifests(checks) : []),
   ];
   for (const manifest of manifests) {
     const installed = kubernetes.put(
-      withSettings(manifest, { vaults, proxy: valueAt(configuration, 'proxy') }),
+      withSettings(manifest, { vaults, proxy: valueAt(configuration, 'proxy') }, names),
     );
     if (installed.kind !== 'CronJob') continue;
     const { name, namespace, uid } = installed.metadata;
@@ -46,11 +54,7 @@ export function installWorker(kubernetes: KubernetesStandIn, configuration: obje
 }
 
 /** Adapts the example, which the chart rendered for an issuer named garage. */
-function issuerManifests(
-  issuer: object,
-  names: readonly unknown[],
-  vault: string | undefined,
-): readonly Manifest[] {
+function issuerManifests(issuer: object, vault: string | undefined): readonly Manifest[] {
   const entries = objectsAt(issuer, 'entries').map((entry) => ({ vault, mount: 'kv', ...entry }));
   const example = JSON.stringify(readManifests(join(manifestsDirectory, 'issuer.yaml')));
   return JSON.parse(example.replaceAll('garage', textAt(issuer, 'name') ?? ''), (_key, value: unknown) => {
@@ -58,14 +62,23 @@ function issuerManifests(
       return { name: 'ISSUER_SETTINGS', value: JSON.stringify({ ...issuer, entries }) };
     if (textAt(value, 'name') === 'admin' && valueAt(value, 'secret') !== undefined)
       return { name: 'admin', secret: { secretName: textAt(issuer, 'secretName'), optional: true } };
-    const isExemption =
-      textAt(value, 'key') === 'chatelaine.dev/issuer' && textAt(value, 'operator') === 'NotIn';
-    return isExemption ? { ...(value as object), values: names } : value;
+    return value;
   }) as readonly Manifest[];
 }
 
-function withSettings(manifest: Manifest, changes: object): Manifest {
+function checkManifests(checks: readonly object[]): readonly Manifest[] {
+  return readManifests(join(manifestsDirectory, 'login-checks.yaml')).map((manifest) =>
+    manifest.kind === 'ConfigMap' && manifest.metadata.name === 'login-checks'
+      ? { ...manifest, data: { 'checks.json': JSON.stringify(checks) } }
+      : manifest,
+  );
+}
+
+/** `labels` are the issuer labels that have a policy of their own. */
+function withSettings(manifest: Manifest, changes: object, labels: readonly unknown[]): Manifest {
   return JSON.parse(JSON.stringify(manifest), (_key, value: unknown) => {
+    if (textAt(value, 'key') === 'chatelaine.dev/issuer' && textAt(value, 'operator') === 'NotIn')
+      return { ...(value as object), values: labels };
     if (textAt(value, 'name') !== 'WORKER_SETTINGS') return value;
     const settings = JSON.parse(textAt(value, 'value') ?? '') as object;
     return { name: 'WORKER_SETTINGS', value: JSON.stringify({ ...settings, ...changes }) };

@@ -46,12 +46,16 @@ export function startWorkerJobs(context: ControllerContext, tokens: Tokens, outp
   async function runPod(pod: KubeObject): Promise<number> {
     const kill = faults.workerKills.shift();
     const result = kill === 'before-write' ? undefined : await runWorkerPod(pod, api.store, tokens, output);
-    const exitCode = kill === undefined ? (result ?? 1) : killedExitCode;
+    const exitCode = kill === undefined ? (result?.exitCode ?? 1) : killedExitCode;
     const at = wholeSeconds(now());
     setStatus(pod, {
       phase: exitCode === 0 ? 'Succeeded' : 'Failed',
       containerStatuses: [
-        { name: 'worker', ready: false, state: { terminated: { exitCode, startedAt: at, finishedAt: at } } },
+        {
+          name: 'worker',
+          ready: false,
+          state: { terminated: { exitCode, message: result?.message ?? '', startedAt: at, finishedAt: at } },
+        },
       ],
     });
     return exitCode;

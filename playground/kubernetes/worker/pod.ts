@@ -8,13 +8,12 @@ import { type KubeObject, listAt, objectsAt, textAt } from '../api/kube-object.t
 import type { ObjectStore } from '../api/object-store.ts';
 import type { Tokens } from '../api/tokens.ts';
 
-/** Returns the exit code. */
 export async function runWorkerPod(
   pod: KubeObject,
   store: ObjectStore,
   tokens: Tokens,
   output: string[],
-): Promise<number> {
+): Promise<{ readonly exitCode: number; readonly message: string | undefined }> {
   const [container] = objectsAt(pod, 'spec', 'containers');
   const env = Object.fromEntries(
     objectsAt(container, 'env').map((each) => [textAt(each, 'name') ?? '', valueOf(each, pod)]),
@@ -26,29 +25,35 @@ export async function runWorkerPod(
     await writeFile(tokenFile, tokens.issue(pod.metadata.namespace ?? '', account, ['vault']).token, {
       mode: 0o600,
     });
-    await mountSecrets(pod, store, folder);
+    await mountVolumes(pod, store, folder);
     const amend = (name: string, paths: object) => ({
       [name]: JSON.stringify({ ...(JSON.parse(env[name] ?? '{}') as object), ...paths }),
     });
-    return await runWorker({
+    let message: string | undefined;
+    const exitCode = await runWorker({
       args: listAt(container, 'command').slice(2) as readonly string[],
       env: {
         ...env,
         ...amend('WORKER_SETTINGS', { tokenFile }),
         ...amend('ISSUER_SETTINGS', { credentialDirectory: folder }),
+        LOGIN_CHECKS_FILE: join(folder, 'checks.json'),
       },
       print: (line) => void output.push(line),
+      report: (text) => void (message = text),
     });
+    return { exitCode, message };
   } finally {
     await rm(folder, { recursive: true, force: true });
   }
 }
 
-async function mountSecrets(pod: KubeObject, store: ObjectStore, folder: string): Promise<void> {
+async function mountVolumes(pod: KubeObject, store: ObjectStore, folder: string): Promise<void> {
   for (const volume of objectsAt(pod, 'spec', 'volumes')) {
     const secret = store.get('Secret', pod.metadata.namespace, textAt(volume, 'secret', 'secretName') ?? '');
     for (const [key, value] of Object.entries(secret?.data ?? {}))
       await writeFile(join(folder, key), Buffer.from(value, 'base64'), { mode: 0o600 });
+    const map = store.get('ConfigMap', pod.metadata.namespace, textAt(volume, 'configMap', 'name') ?? '');
+    for (const [key, value] of Object.entries(map?.data ?? {})) await writeFile(join(folder, key), value);
   }
 }
 

@@ -132,11 +132,12 @@ export function clusterOptions(
 function cronJobsOf({
   recovery,
   worker,
-}: Configuration): Pick<ClusterOptions, 'snapshots' | 'worker' | 'issuers'> {
+}: Configuration): Pick<ClusterOptions, 'snapshots' | 'worker' | 'issuers' | 'hasLoginChecks'> {
   return {
     snapshots: recovery && { namespace: recovery.snapshots.namespace, name: recovery.snapshots.cronJob },
     worker: worker && { namespace: worker.namespace, name: restoreCronJob },
     issuers: worker?.issuers?.map(({ name }) => name),
+    hasLoginChecks: (worker?.checks ?? []).length > 0,
   };
 }
 

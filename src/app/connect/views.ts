@@ -3,6 +3,7 @@
  * that mount (ports/fleet.ts).
  */
 
+import { loginChecksIn } from '../../config/checks.ts';
 import { layoutOf } from '../../config/fleet-layout.ts';
 import { issuerEntriesIn } from '../../config/issuers.ts';
 import type { LoadedConfiguration } from '../../config/load.ts';
@@ -79,6 +80,7 @@ function createView(
       name: mount.vault,
       vault: connections.vaultOf(mount).vault,
       issuerEntries: issuerEntriesIn(loaded.configuration, mount),
+      loginChecks: loginChecksIn(loaded.configuration, mount),
     }),
     gitHost,
     permissions: permissionsFrom(

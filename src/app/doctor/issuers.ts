@@ -1,14 +1,17 @@
-/** The doctor check for the issuers' entries in Vault, and for the sources of their admin Secrets. */
+/** The doctor check for the keys of issuers and login checks in Vault, and for the sources of the admin Secrets. */
 
+import pLimit from 'p-limit';
+import { loginChecksIn } from '../../config/checks.ts';
 import { layoutOf } from '../../config/fleet-layout.ts';
 import { issuerEntriesIn } from '../../config/issuers.ts';
 import type { Configuration } from '../../config/schema/schema.ts';
 import type { Call } from '../../core/async/call.ts';
 import { isRecoverable } from '../../core/async/interruption.ts';
-import { formatObjectName, type ObjectName } from '../../core/names/names.ts';
+import { formatObjectName, type KeyName, type ObjectName, type VaultPath } from '../../core/names/names.ts';
 import type { KubernetesAdapter } from '../../integrations/connect.ts';
 import { type DoctorCheck, type Finding, findingsFor } from '../../ports/doctor.ts';
 import type { IssuerEntry } from '../../ports/issuers.ts';
+import type { LoginCheck } from '../../ports/login-checks.ts';
 import type { Vault } from '../../ports/vault.ts';
 import { type FleetConnections, mountsOfVaults } from '../connect/fleet.ts';
 
@@ -19,8 +22,9 @@ export function issuerChecks(
   connections: Pick<FleetConnections, 'vaultOf' | 'clusterOf'> | undefined,
 ): readonly DoctorCheck[] {
   const { worker } = configuration;
-  if (worker?.issuers === undefined || connections === undefined) return [];
-  const { namespace, issuers } = worker;
+  if (worker === undefined || connections === undefined) return [];
+  const { namespace, issuers = [], checks = [] } = worker;
+  if (issuers.length + checks.length === 0) return [];
   const layout = layoutOf(configuration);
   const mounts = mountsOfVaults(configuration, layout, layout.home).map(({ mount }) =>
     connections.clusterOf(layout.home, mount),
@@ -33,10 +37,16 @@ export function issuerChecks(
         ),
       ),
     );
+    const logins = await Promise.all(
+      layout.mounts.map((mount) =>
+        checkLoginKeys(connections.vaultOf(mount).vault, loginChecksIn(configuration, mount), call),
+      ),
+    );
     await Promise.all(mounts.map(({ objects }) => objects.waitForCaches(call)));
     const seesAllMounts = mounts.length === layout.mounts.length;
     return [
       ...entries,
+      ...logins.flat(),
       ...issuers.map(({ secretName: name }) => checkAdminSecret({ namespace, name }, mounts, seesAllMounts)),
     ];
   };
@@ -50,17 +60,49 @@ async function checkEntry(
 ): Promise<Finding> {
   const where = `${vault.mount}/${path}`;
   const wanted = idKey === undefined ? [secretKey] : [idKey, secretKey];
-  const problem = (evidence: string): Finding =>
+  const problem = await findMissingKeys(vault, path, wanted, call, (evidence) =>
     findings.error(
       `the issuer ${issuer} has no credential to replace in ${where}`,
       evidence,
       'Store the current credential there, or correct the entry in worker.issuers.',
-    );
+    ),
+  );
+  return problem ?? findings.ok(`${where} has the keys that the issuer ${issuer} manages`, wanted.join(', '));
+}
+
+/** There may be hundreds of checks, so those without a problem share one finding. */
+async function checkLoginKeys(
+  vault: Vault,
+  checks: readonly LoginCheck[],
+  call: Call,
+): Promise<readonly Finding[]> {
+  const found = await pLimit(8).map(checks, ({ path, key, idKey }) =>
+    findMissingKeys(vault, path, idKey === undefined ? [key] : [idKey, key], call, (evidence) =>
+      findings.error(
+        `the login check for ${key} in ${vault.mount}/${path} has no value to test`,
+        evidence,
+        'Store the value there, or correct the item in worker.checks.',
+      ),
+    ),
+  );
+  const problems = found.filter((each) => each !== undefined);
+  if (problems.length > 0 || checks.length === 0) return problems;
+  return [
+    findings.ok(`every login check in ${vault.mount} has its key`, `${checks.length} in worker.checks`),
+  ];
+}
+
+async function findMissingKeys(
+  vault: Vault,
+  path: VaultPath,
+  wanted: readonly KeyName[],
+  call: Call,
+  problem: (evidence: string) => Finding,
+): Promise<Finding | undefined> {
   try {
     const keys = await vault.keys(path, call);
     const missing = wanted.filter((key) => !keys.includes(key));
-    if (missing.length > 0) return problem(`the path has no key ${missing.join(' or ')}`);
-    return findings.ok(`${where} has the keys that the issuer ${issuer} manages`, wanted.join(', '));
+    return missing.length > 0 ? problem(`the path has no key ${missing.join(' or ')}`) : undefined;
   } catch (error) {
     if (!isRecoverable(error, call)) throw error;
     return ['vault-missing', 'vault-deleted'].includes(error.code)

@@ -3,7 +3,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { type IssuerSetting, type IssuerType, issuerTypes } from '../../ports/issuer-types.ts';
 import { allVaults, mountsOf } from '../fleet-layout.ts';
-import { locateIssuerEntry } from '../issuers.ts';
+import { type EntryLocation, locateIssuerEntry } from '../issuers.ts';
 import type { IssuerSection } from '../schema/issuers.ts';
 import type { Configuration } from '../schema/schema.ts';
 import type { Problem } from './schema.ts';
@@ -19,7 +19,7 @@ export function issuerProblems(configuration: Configuration): readonly Problem[]
   return [
     ...within(['worker', 'issuers'], issuers, (issuer) => [
       ...settingProblems(issuer.type, issuer, ['url', 'image', 'command', 'deleteAfter']),
-      ...urlProblems(issuer),
+      ...schemeProblems(issuer.url, issuerTypes[issuer.type].schemes),
       ...within(['entries'], issuer.entries, (entry) => [
         ...settingProblems(issuer.type, entry, ['idKey', 'initialId', 'lifetime']),
         ...locationProblems(configuration, entry),
@@ -31,7 +31,7 @@ export function issuerProblems(configuration: Configuration): readonly Problem[]
 }
 
 /** Checks each item of the list at `prefix`. */
-function within<Item, Found extends Problem>(
+export function within<Item, Found extends Problem>(
   prefix: readonly string[],
   items: readonly Item[],
   check: (item: Item) => readonly Found[],
@@ -56,17 +56,16 @@ function settingProblems(
   });
 }
 
-function urlProblems({ type, url }: IssuerSection): readonly Problem[] {
-  const { schemes } = issuerTypes[type];
+export function schemeProblems(url: string | undefined, schemes: readonly string[]): readonly Problem[] {
   const parsed = URL.parse(url ?? '');
   if (url === undefined || (parsed?.hostname && schemes.includes(parsed.protocol.slice(0, -1)))) return [];
   const starts = schemes.map((each) => `${each}://`).join(' or ');
   return [{ key: ['url'], problem: `must be a URL that starts with ${starts}` }];
 }
 
-function locationProblems(
+export function locationProblems(
   configuration: Configuration,
-  entry: IssuerSection['entries'][number],
+  entry: Partial<EntryLocation>,
 ): readonly Problem[] {
   const { vault, mount } = locateIssuerEntry(configuration, entry);
   const vaults = allVaults(configuration);

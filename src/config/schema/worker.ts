@@ -2,6 +2,7 @@
 
 import { z } from 'zod';
 import { Namespace, RoleName } from '../../core/names/names.ts';
+import { ChecksSection } from './checks.ts';
 import { IssuersSection } from './issuers.ts';
 
 export const WorkerSection = z.strictObject({
@@ -15,5 +16,9 @@ export const WorkerSection = z.strictObject({
   issuers: IssuersSection.optional().meta({
     description:
       'Systems at which the worker replaces credentials. With the chart, set the value `worker.issuers` instead, which also installs their Jobs.',
+  }),
+  checks: ChecksSection.optional().meta({
+    description:
+      'Logins that prove that a value works. With the chart, set the value `worker.checks` instead, which also installs their Job.',
   }),
 });

@@ -77,8 +77,12 @@ function fromObject(object: BuiltObject, deployer: Site['deployer'], namespace: 
 function settings(values: unknown, namespace: unknown) {
   const configuration = valueAt(values, 'config');
   const hasWorker = valueAt(values, 'worker', 'enabled') === true;
-  const issuers = hasWorker ? valueAt(values, 'worker', 'issuers') : undefined;
-  const added = issuers ? { worker: { ...(valueAt(configuration, 'worker') as object), issuers } } : {};
+  const lists = ['issuers', 'checks'].flatMap((name) => {
+    const list = hasWorker ? valueAt(values, 'worker', name) : undefined;
+    return list ? [[name, list] as const] : [];
+  });
+  const worker = { ...(valueAt(configuration, 'worker') as object), ...Object.fromEntries(lists) };
+  const added = lists.length > 0 ? { worker } : {};
   return {
     configuration: isRecord(configuration)
       ? withWorker({ ...configuration, ...added }, hasWorker)

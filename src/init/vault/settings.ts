@@ -31,6 +31,8 @@ export interface VaultSetupTarget {
   readonly worker?: { readonly namespace: Namespace; readonly role: string } | undefined;
   /** The issuers' entries in this Vault. */
   readonly issuerEntries?: readonly (IssuerEntry & { readonly mount: string })[];
+  /** The paths in this Vault that have a login check. */
+  readonly checkedPaths?: readonly { readonly mount: string; readonly path: string }[];
   /** The URL at which the bot reaches Vault. */
   readonly address: string;
 }

@@ -1,6 +1,7 @@
 /** Reads from the repository which Vault settings the bot needs. */
 
 import { dirname } from 'node:path/posix';
+import { loginChecksIn } from '../../config/checks.ts';
 import { allVaults, mountsOf } from '../../config/fleet-layout.ts';
 import { issuerEntriesIn } from '../../config/issuers.ts';
 import type { Configuration } from '../../config/schema/schema.ts';
@@ -61,6 +62,9 @@ export function vaultTargetOf(
     worker: configuration.worker,
     issuerEntries: mountsOf(vault).flatMap((mount) =>
       issuerEntriesIn(configuration, { vault: vault.name, mount }).map((entry) => ({ ...entry, mount })),
+    ),
+    checkedPaths: mountsOf(vault).flatMap((mount) =>
+      loginChecksIn(configuration, { vault: vault.name, mount }).map(({ path }) => ({ mount, path })),
     ),
     address: vault.address,
     vaultNamespace: vault.namespace,

@@ -4,6 +4,7 @@ import type { Call } from '../../core/async/call.ts';
 import { renderShellCommand, shell } from '../../core/cards/shell-command.ts';
 import { amendError, isKnownError } from '../../core/errors.ts';
 import { issuerCronJob } from '../../ports/issuer-job.ts';
+import { checksCronJob, checksLabel } from '../../ports/logins/job.ts';
 import { restoreCronJob } from '../../ports/worker-job.ts';
 import { textOf } from '../../proposals/manifests/yaml.ts';
 import type { Prompt } from '../interview/prompt.ts';
@@ -198,6 +199,28 @@ export function issuerVaultSettings({
   });
 }
 
+/** One policy and role for all login checks. */
+export function checkVaultSettings({
+  worker,
+  login,
+  checkedPaths = [],
+}: VaultSetupTarget): readonly RequiredSetting[] {
+  if (worker === undefined || checkedPaths.length === 0) return [];
+  const name = `${worker.role}-${checksLabel}`;
+  const rules = new Set(checkedPaths.map(({ mount, path }) => issuerRules(mount, path, false)));
+  return [
+    policySetting(name, 'lets the login checks read only their own paths', [...rules].join('\n')),
+    roleSetting(login, {
+      name,
+      owner: 'worker',
+      account: checksCronJob,
+      namespace: worker.namespace,
+      policy: name,
+      token: workerToken,
+    }),
+  ];
+}
+
 function requiredSettings(target: VaultSetupTarget): readonly RequiredSetting[] {
   const { mount, otherMounts, login, role: name = releaseName, namespace } = target;
   const policy = 'chatelaine';
@@ -207,6 +230,7 @@ function requiredSettings(target: VaultSetupTarget): readonly RequiredSetting[] 
     roleSetting(login, { name, owner: 'bot', account: releaseName, namespace, policy, token }),
     ...workerSettings(target),
     ...issuerVaultSettings(target),
+    ...checkVaultSettings(target),
     ...(target.vaultNamespace === undefined ? headerSettings() : []),
   ];
 }

@@ -18,6 +18,7 @@ import {
 } from '../jobs/cron-job.ts';
 import { checkJobPolicy } from '../jobs/doctor.ts';
 import { issuerJobContext } from './issuers.ts';
+import { checksHint, checksJobContext } from './logins.ts';
 import { readAttempts } from './pods.ts';
 import { type InstallHint, installHint } from './task.ts';
 
@@ -36,6 +37,12 @@ const restoreWords: TaskWords = {
   consequence: 'undo changes',
 };
 
+const checksWords: TaskWords = {
+  ...checksHint,
+  ability: 'the Job for login checks can read their paths',
+  consequence: 'test logins',
+};
+
 function issuerWords(issuer: string): TaskWords {
   return {
     ...installHint(issuer),
@@ -50,10 +57,12 @@ export async function inspectWorker(
   fix: Text,
   call: Call,
   issuers: readonly string[] = [],
+  hasChecks = false,
 ): Promise<readonly Finding[]> {
   const found = await Promise.all([
     inspectTask(context, restoreWords, fix, call),
     ...issuers.map((name) => inspectTask(issuerJobContext(context, name), issuerWords(name), fix, call)),
+    hasChecks ? inspectTask(checksJobContext(context), checksWords, fix, call) : [],
   ]);
   return found.flat();
 }

@@ -6,7 +6,14 @@ import { issueReceipt, issuerCronJob, issuerLabel, receiptKey } from '../../port
 import type { IssuerOutcome, IssuerRequest, Issuers } from '../../ports/issuers.ts';
 import type { JobRequest } from '../jobs/copy.ts';
 import type { JobContext } from '../jobs/cron-job.ts';
-import { isUnwritten, jobRequestOf, type TaskFailure, type WorkerTarget, WorkerTask } from './task.ts';
+import {
+  installHint,
+  isUnwritten,
+  jobRequestOf,
+  type TaskFailure,
+  type WorkerTarget,
+  WorkerTask,
+} from './task.ts';
 
 /** `worker` is the context of the Job for restores. */
 export function issuerJobContext(worker: JobContext, issuer: string): JobContext {
@@ -25,7 +32,7 @@ export function createIssuers(worker: JobContext, target: WorkerTarget): Issuers
   const tasks = new Map<string, WorkerTask>();
   // A resumed operation may name an issuer that is no longer configured.
   const taskOf = ({ issuer }: IssuerRequest['entry']): WorkerTask => {
-    const task = tasks.get(issuer) ?? new WorkerTask(issuerJobContext(worker, issuer), issuer);
+    const task = tasks.get(issuer) ?? new WorkerTask(issuerJobContext(worker, issuer), installHint(issuer));
     tasks.set(issuer, task);
     return task;
   };

@@ -1,8 +1,9 @@
-/** Reads from a Job's pods how the worker is doing. The bot never reads their logs or termination messages. */
+/** Reads from a Job's pods how the worker is doing. The bot never reads their logs, or any free text. */
 
 import { z } from 'zod';
 import { unexpectedResponse } from '../../clients/kubernetes/errors.ts';
 import type { Call } from '../../core/async/call.ts';
+import { type LoginReport, readReport } from '../../ports/logins/job.ts';
 import type { Pod } from '../../ports/pods.ts';
 import type { WorkerFailure } from '../../ports/worker.ts';
 import { failureOfExitCode, type ReportedFailure } from '../../ports/worker-job.ts';
@@ -15,6 +16,8 @@ export interface Attempts {
   readonly isActive: boolean;
   /** The failure that the worker itself reported. */
   readonly reported: ReportedFailure | undefined;
+  /** The results of login checks. A termination message in any other form is dropped. */
+  readonly report: LoginReport | undefined;
   /** Why a pod hasn't started. */
   readonly obstacle: WorkerFailure | undefined;
 }
@@ -39,11 +42,22 @@ export async function readAttempts({ api, cronJob }: JobContext, job: string, ca
       hasSucceeded: codes.includes(0),
       isActive: items.some(({ status }) => status.phase !== 'Succeeded' && status.phase !== 'Failed'),
       reported: codes.map(failureOfExitCode).find(Boolean),
+      report: items.map((pod) => readReport(messageOf(pod.status))).find(Boolean),
       obstacle: pods.map(obstacleOf).find(Boolean),
     };
   } catch {
     throw unexpectedResponse({ verb: 'list', where, activity });
   }
+}
+
+const Succeeded = z.object({
+  containerStatuses: z.tuple([
+    z.object({ state: z.object({ terminated: z.object({ exitCode: z.literal(0), message: z.string() }) }) }),
+  ]),
+});
+
+function messageOf(status: unknown): string {
+  return Succeeded.safeParse(status).data?.containerStatuses[0].state.terminated.message ?? '';
 }
 
 function obstacleOf({ phase, containers }: Pod): WorkerFailure | undefined {

@@ -1,4 +1,4 @@
-/** Starts the Jobs of one of the worker's tasks (restores, or one issuer), and waits for their results. */
+/** Starts the Jobs of one of the worker's tasks (restores, login checks, or one issuer), and waits for their results. */
 
 import { createHash } from 'node:crypto';
 import { undefinedIfMissing } from '../../clients/kubernetes/api.ts';
@@ -8,6 +8,8 @@ import { pollUntilDeadline } from '../../core/async/poll.ts';
 import { ChatelaineError, isTransient } from '../../core/errors.ts';
 import { formatObjectName } from '../../core/names/names.ts';
 import type { IssuerEntry } from '../../ports/issuers.ts';
+import type { LoginCheck } from '../../ports/login-checks.ts';
+import type { LoginReport } from '../../ports/logins/job.ts';
 import type { Vault } from '../../ports/vault.ts';
 import type { RestoreRequest, WorkerFailure } from '../../ports/worker.ts';
 import { createJob, type JobRequest, jobName } from '../jobs/copy.ts';
@@ -20,6 +22,7 @@ export interface WorkerTarget {
   readonly name: string;
   readonly vault: Pick<Vault, 'mount' | 'metadata'>;
   readonly issuerEntries?: readonly IssuerEntry[];
+  readonly loginChecks?: readonly LoginCheck[];
 }
 
 /** The words for a task whose CronJob is missing. */
@@ -39,10 +42,10 @@ export class WorkerTask {
   readonly #context: JobContext;
   readonly #hint: InstallHint;
 
-  constructor(context: JobContext, issuer?: string) {
+  constructor(context: JobContext, hint: InstallHint = installHint()) {
     this.guard = new JobGuard(context);
     this.#context = context;
-    this.#hint = installHint(issuer);
+    this.#hint = hint;
   }
 
   async start(job: JobRequest, activity: string, call: Call): Promise<void> {
@@ -75,6 +78,18 @@ export class WorkerTask {
     isDone = (): Promise<boolean> => Promise.resolve(false),
   ): Promise<'succeeded' | TaskFailure | undefined> {
     return awaitEnd(this.#context, jobName(this.#context.cronJob.name, mark), call, isDone);
+  }
+
+  /** Like `awaitEnd`, for a Job whose pod leaves a report. */
+  async awaitReport(job: JobRequest, call: Call): Promise<LoginReport | TaskFailure | undefined> {
+    const end = await this.awaitEnd(job, call);
+    if (end !== 'succeeded') return end;
+    const context = this.#context;
+    const name = jobName(context.cronJob.name, job.mark);
+    return pollUntilDeadline({ clock: context.clock, call }, { intervalMs: context.pollMs }, async () => {
+      const attempts = await readAttemptsIfPossible(context, name, call);
+      return attempts && (attempts.report ?? ({ reason: 'job-deleted', isReported: false } as const));
+    });
   }
 }
 
@@ -114,15 +129,20 @@ function awaitEnd(
     // The Job is read first: once it has ended, the pods that are read afterwards are all that it will ever have.
     const job = await fetchJob(context, name, call);
     if (typeof job === 'object' && findCondition(job, 'Complete')) return 'succeeded';
-    const attempts = await readAttempts(context, name, call).catch((error: unknown) => {
-      if (!call.signal.aborted && !isTransient(error)) throw error;
-    });
+    const attempts = await readAttemptsIfPossible(context, name, call);
     if (job === undefined || attempts === undefined) return undefined;
     // The pod's status is about a second ahead of the Job's.
     if (attempts.hasSucceeded) return 'succeeded';
     obstacle = attempts.obstacle ?? obstacle;
     if (!attempts.isActive) return failureOf(job, attempts, obstacle);
     return (await isDone()) ? 'succeeded' : undefined;
+  });
+}
+
+function readAttemptsIfPossible(context: JobContext, job: string, call: Call): Promise<Attempts | undefined> {
+  return readAttempts(context, job, call).catch((error: unknown) => {
+    if (!call.signal.aborted && !isTransient(error)) throw error;
+    return undefined;
   });
 }
 

@@ -6,6 +6,7 @@ import { parameterPrefix } from '../../ports/worker-job.ts';
 import type { JobRequest } from '../jobs/copy.ts';
 import type { JobContext } from '../jobs/cron-job.ts';
 import { createIssuers } from './issuers.ts';
+import { createLoginChecks } from './logins.ts';
 import { isUnwritten, jobRequestOf, type WorkerTarget, WorkerTask } from './task.ts';
 
 export function createWorker(context: JobContext, target: WorkerTarget): WorkerWithIssuers {
@@ -15,6 +16,7 @@ export function createWorker(context: JobContext, target: WorkerTarget): WorkerW
     jobRequestOf(id, parameterPrefix, { vault: target.name, mount, path, version, current });
   return {
     issuers: createIssuers(context, target),
+    logins: createLoginChecks(context, target),
     policyStatus: (call) => task.guard.check(call),
     startRestore: (request, call) =>
       task.start(jobOf(request), `starting the worker to undo the change to ${mount}/${request.path}`, call),

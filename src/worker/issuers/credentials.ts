@@ -18,7 +18,7 @@ export const CredentialSecret = z
 /** Returns undefined if one of the entry's keys is missing or malformed. */
 export function credentialIn(
   data: SecretValue,
-  { idKey, secretKey }: EntrySettings,
+  { idKey, secretKey }: Pick<EntrySettings, 'idKey' | 'secretKey'>,
 ): IssuerCredential | undefined {
   const values = JSON.parse(data.open()) as Readonly<Record<string, unknown>>;
   const secret = CredentialSecret.safeParse(values[secretKey]).data;

@@ -12,11 +12,14 @@ export interface DatabaseAccount {
   readonly password: SecretValue;
 }
 
-export interface DatabaseServer {
+export interface DatabaseAddress {
   readonly host: string;
   readonly port: number | undefined;
   readonly database: string | undefined;
   readonly tls: { readonly ca: string | undefined; readonly rejectUnauthorized: boolean } | undefined;
+}
+
+export interface DatabaseServer extends DatabaseAddress {
   readonly admin: DatabaseAccount;
 }
 
@@ -41,15 +44,15 @@ export function databaseServer(
     password: readAdminKey(settings, 'password'),
   };
   if (admin.user === user) throw new WorkerError('wrong-identity');
+  return { ...databaseAddress(url, tls, settings.caCertificates), admin };
+}
+
+export function databaseAddress(url: URL, tls: z.infer<typeof Options>['tls'], ca?: string): DatabaseAddress {
   return {
     host: url.hostname.replace(/^\[(.*)\]$/, '$1'),
     port: Number(url.port) || undefined,
     database: decodeURIComponent(url.pathname.slice(1)) || undefined,
-    tls:
-      tls === 'disable'
-        ? undefined
-        : { ca: settings.caCertificates, rejectUnauthorized: tls === 'verify-full' },
-    admin,
+    tls: tls === 'disable' ? undefined : { ca, rejectUnauthorized: tls === 'verify-full' },
   };
 }
 

@@ -13,21 +13,6 @@
 ---
 {{ include "chatelaine.workerTask" (dict "root" $ "task" "issuer" "namespace" $worker.namespace "name" $name "role" $role "issuer" .name "pod" $pod) }}
 ---
-# In addition to DNS and Vault, this issuer's pods can reach its URLs.
-apiVersion: networking.k8s.io/v1
-kind: NetworkPolicy
-metadata:
-  name: {{ $name }}
-  namespace: {{ $worker.namespace }}
-  labels:
-    app.kubernetes.io/name: chatelaine-worker
-    {{- include "chatelaine.userLabels" (dict "root" $ "indent" 4) }}
-spec:
-  podSelector:
-    matchLabels:
-      chatelaine.dev/issuer: {{ quote .name }}
-  policyTypes: [Egress]
-  egress:
-    {{- include "chatelaine.egress" $urls | trim | nindent 4 }}
+{{ include "chatelaine.workerEgress" (dict "root" $ "namespace" $worker.namespace "name" $name "issuer" .name "urls" $urls) }}
 {{- end }}
 {{- end }}

@@ -7,7 +7,7 @@ import type { ReportedFailure } from '../../../ports/worker-job.ts';
 import { WorkerError } from '../../error.ts';
 import {
   type DatabaseAccount,
-  type DatabaseServer,
+  type DatabaseAddress,
   databaseServer,
   databaseTimeoutMs,
   failWithReason,
@@ -31,8 +31,6 @@ const reasons: Readonly<Record<string, ReportedFailure>> = {
 export function openIssuer(context: IssuerContext): PasswordIssuer {
   const [, user = context.entry.identity, host = '%'] = /^(.+)@([^@]+)$/.exec(context.entry.identity) ?? [];
   const server = databaseServer(context, /^(?:mariadb|mysql)$/, user);
-  // The driver would check the certificate of an IP address against "localhost".
-  if (server.tls?.rejectUnauthorized === true && isIP(server.host) !== 0) throw new WorkerError('issuer-tls');
   return {
     checkAdmin: () =>
       withConnection(server, server.admin, async (connection) => {
@@ -87,7 +85,7 @@ async function hostsOf(connection: Connection, user: string): Promise<readonly s
   return found;
 }
 
-async function firstColumn(
+export async function firstColumn(
   connection: Connection,
   sql: string,
   values: string[] = [],
@@ -98,11 +96,15 @@ async function firstColumn(
   return (rows as readonly (readonly unknown[])[]).map(([value]) => String(value));
 }
 
-async function withConnection<Result>(
-  { host, port = 3306, tls }: DatabaseServer,
+/** `loginReasons` takes precedence for the errors of the login itself. */
+export async function withConnection<Result>(
+  { host, port = 3306, tls }: DatabaseAddress,
   { user, password }: DatabaseAccount,
   work: (connection: Connection) => Promise<Result>,
+  loginReasons: typeof reasons = {},
 ): Promise<Result> {
+  // The driver would check the certificate of an IP address against "localhost".
+  if (tls?.rejectUnauthorized === true && isIP(host) !== 0) throw new WorkerError('issuer-tls');
   const { default: mysql } = await import('mysql2/promise');
   const ssl = tls && { ...tls, verifyIdentity: tls.rejectUnauthorized };
   const connection = await mysql
@@ -116,7 +118,7 @@ async function withConnection<Result>(
       disableEval: true,
       flags: ['-LOCAL_FILES'],
     })
-    .catch(failWithReason(reasons, 'issuer-unreachable'));
+    .catch(failWithReason({ ...reasons, ...loginReasons }, 'issuer-unreachable'));
   // The pending call fails too.
   connection.on('error', () => undefined);
   try {

@@ -6,7 +6,7 @@ import type { SecretValue } from '../../../core/secret-value.ts';
 import type { ReportedFailure } from '../../../ports/worker-job.ts';
 import {
   type DatabaseAccount,
-  type DatabaseServer,
+  type DatabaseAddress,
   databaseServer,
   databaseTimeoutMs,
   failWithReason,
@@ -50,10 +50,12 @@ export function openIssuer(context: IssuerContext): PasswordIssuer {
   };
 }
 
-async function withClient<Result>(
-  { host, port = 5432, database = 'postgres', tls }: DatabaseServer,
+/** `loginReasons` takes precedence for the errors of the login itself. */
+export async function withClient<Result>(
+  { host, port = 5432, database = 'postgres', tls }: DatabaseAddress,
   { user, password }: DatabaseAccount,
   work: (client: Client, usedPassword: boolean) => Promise<Result>,
+  loginReasons: typeof reasons = {},
 ): Promise<Result> {
   const { default: pg } = await import('pg');
   let usedPassword = false;
@@ -78,7 +80,10 @@ async function withClient<Result>(
     await client
       .connect()
       .catch((error: unknown) =>
-        failWithReason(reasons, isTlsError(error) ? 'issuer-tls' : 'issuer-unreachable')(error),
+        failWithReason(
+          { ...reasons, ...loginReasons },
+          isTlsError(error) ? 'issuer-tls' : 'issuer-unreachable',
+        )(error),
       );
     return await work(client, usedPassword);
   } finally {

@@ -1,0 +1,36 @@
+/** Generates docs/login-types.md from the presets. */
+
+import { maxChecks } from '../src/ports/logins/job.ts';
+import { loginPresets, loginTypes } from '../src/ports/logins/presets.ts';
+
+export function loginTypesPage(): string {
+  const rows = loginTypes.map((type) => {
+    const { title, user = 'required', isTested } = loginPresets[type];
+    return `| \`${type}\` | ${title} | ${user} | ${isTested ? 'yes' : '**no**'} |`;
+  });
+  return `# Login types
+
+These are the types for \`worker.checks\`, which can have ${maxChecks} items. A type that wasn't tested against its real server follows the
+product's source or documentation. If it is wrong, the check reports that it can't tell.
+
+| Type | Value | \`user\` | Tested on a real server |
+|---|---|---|---|
+${rows.join('\n')}
+
+## Other apps
+Use the type \`http\`. By default, it sends \`GET\` with Basic authentication, or with a bearer token if there is no \`user\`. Status 200 means
+accepted, 401 means refused, and any other response is unknown. These fields change that, and also override a preset's:
+
+\`\`\`yaml
+- path: home/wiki
+  key: api-key
+  type: http
+  url: https://wiki.example.org
+  request: { path: /api/me, headers: { X-Api-Key: $value } }   # also: method, auth, json, form
+  accepted: [{ status: 200, json: { account.active: true } }]
+  refused: [{ status: 401 }, { status: 403 }]
+\`\`\`
+
+\`$value\` and \`$user\` each replace a whole header or field. Redirects aren't followed.
+`;
+}

@@ -1,0 +1,202 @@
+/** The types of login checks: protocols, and presets for products. Any response that a row doesn't list is unknown. */
+
+import type { HttpRequestFields, HttpTest } from './fields.ts';
+
+export type LoginProtocol = 'http' | 'postgresql' | 'mariadb' | 'redis' | 's3';
+
+export interface LoginPreset extends HttpTest {
+  /** What the value is, for the reference. */
+  readonly title: string;
+  /** Default: `http`. */
+  readonly protocol?: LoginProtocol;
+  /** Default: `required`. */
+  readonly user?: 'optional' | 'none';
+  /** A vendor's URL. A vendor has a token before Vault does. */
+  readonly url?: string;
+  /** How long the server may refuse everything after a refused login. */
+  readonly lockMs?: number;
+  /** Whether the tests run this row against the real server. */
+  readonly isTested?: true;
+}
+
+function get(title: string, path: string, rest: Partial<LoginPreset> = {}): LoginPreset {
+  return { title, request: { path }, ...rest };
+}
+
+function errors(status: number, ...codes: readonly string[]) {
+  return codes.map((error) => ({ status, json: { error } }));
+}
+
+/** Gitea takes a token as the password of any user, so the name is compared. */
+const gitea = get('Gitea password', '/api/v1/user', {
+  accepted: [{ status: 200, json: { login: '$user' } }],
+});
+
+const sonarr: LoginPreset = {
+  title: 'Sonarr API key',
+  user: 'none',
+  request: { path: '/api/v3/system/status', headers: { 'X-Api-Key': '$value' } },
+};
+
+const madeUpCode = {
+  grant_type: 'authorization_code',
+  code: 'chatelaine-login-check',
+  redirect_uri: 'https://chatelaine.invalid/',
+};
+
+const clientFields = { client_id: '$user', client_secret: '$value' };
+
+/** A server checks the client before the made-up code, so its error shows whether the secret is right (RFC 6749, 5.2). */
+function oidc(title: string, request: HttpRequestFields, rest: Partial<LoginPreset> = {}): LoginPreset {
+  return {
+    title,
+    request: { form: { ...madeUpCode, ...clientFields }, ...request },
+    accepted: errors(400, 'invalid_grant'),
+    refused: [...errors(401, 'invalid_client'), ...errors(400, 'invalid_client')],
+    ...rest,
+  };
+}
+
+const oauthBasic = { auth: 'oauth-basic', form: madeUpCode } as const;
+
+const presets = {
+  http: { title: 'Any HTTP login. `url` is the address to request.', user: 'optional', isTested: true },
+  oidc: oidc('OIDC client secret. `url` is the token endpoint.', oauthBasic, { isTested: true }),
+  postgresql: { title: 'PostgreSQL password', protocol: 'postgresql', isTested: true },
+  mariadb: { title: 'MariaDB password', protocol: 'mariadb', isTested: true },
+  redis: { title: 'Redis password', protocol: 'redis', user: 'optional', isTested: true },
+  valkey: { title: 'Valkey password', protocol: 'redis', user: 'optional' },
+  s3: {
+    title: 'S3 key. If the key can’t list buckets, end `url` with a bucket.',
+    protocol: 's3',
+    user: 'optional',
+    isTested: true,
+  },
+  argocd: {
+    title: 'Argo CD password',
+    request: { path: '/api/v1/session', json: { username: '$user', password: '$value' } },
+  },
+  elasticsearch: get('Elasticsearch password', '/_security/_authenticate', {
+    accepted: [{ status: 200, json: { username: '$user' } }],
+  }),
+  forgejo: { ...gitea, title: 'Forgejo password' },
+  gitea: { ...gitea, isTested: true },
+  grafana: get('Grafana password', '/api/user', { accepted: [{ status: 200, json: { login: '$user' } }] }),
+  harbor: get('Harbor password', '/api/v2.0/users/current', {
+    accepted: [{ status: 200, json: { username: '$user' } }],
+    lockMs: 2000,
+  }),
+  keycloak: {
+    title: 'Keycloak password in the realm `master`',
+    request: {
+      path: '/realms/master/protocol/openid-connect/token',
+      form: { grant_type: 'password', client_id: 'admin-cli', username: '$user', password: '$value' },
+    },
+    accepted: [{ status: 200, json: { token_type: 'Bearer' } }],
+    // A disabled or unfinished account has another description.
+    refused: [400, 401].map((status) => ({
+      status,
+      json: { error_description: 'Invalid user credentials' },
+    })),
+    lockMs: 1500,
+  },
+  nextcloud: {
+    title: 'Nextcloud password',
+    request: { path: '/ocs/v2.php/cloud/user?format=json', headers: { 'OCS-APIRequest': 'true' } },
+    accepted: [{ status: 200, json: { 'ocs.data.id': '$user' } }],
+  },
+  opensearch: get('OpenSearch password', '/_plugins/_security/authinfo', {
+    accepted: [{ status: 200, json: { user_name: '$user' } }],
+  }),
+  'paperless-ngx': get('Paperless-ngx password', '/api/profile/'),
+  rabbitmq: get('RabbitMQ password of a user with a management tag', '/api/whoami', {
+    accepted: [{ status: 200, json: { name: '$user' } }],
+    // A user without a management tag gets 401 too, with another reason.
+    refused: ['Not_Authorized', 'Login failed'].map((reason) => ({ status: 401, json: { reason } })),
+  }),
+  radarr: { ...sonarr, title: 'Radarr API key' },
+  sonarr,
+  cloudflare: get('Cloudflare user API token', '/user/tokens/verify', {
+    url: 'https://api.cloudflare.com/client/v4',
+    user: 'none',
+    accepted: [{ status: 200, json: { 'result.status': 'active' } }],
+    refused: [
+      { status: 401 },
+      ...['disabled', 'expired'].map((state) => ({ status: 200, json: { 'result.status': state } })),
+    ],
+  }),
+  github: get('GitHub personal access token', '/user', { url: 'https://api.github.com', user: 'none' }),
+  slack: {
+    title: 'Slack token',
+    url: 'https://slack.com',
+    user: 'none',
+    request: { method: 'POST', path: '/api/auth.test' },
+    accepted: [{ status: 200, json: { ok: true } }],
+    refused: errors(200, 'invalid_auth', 'token_revoked', 'token_expired', 'account_inactive'),
+  },
+  'authelia-oidc': oidc('Authelia client secret, with `client_secret_basic`', {
+    ...oauthBasic,
+    path: '/api/oidc/token',
+  }),
+  // With a code, Authentik answers `invalid_client` to a redirect URI that it doesn't know.
+  'authentik-oidc': oidc('Authentik client secret', {
+    path: '/application/o/token/',
+    form: { grant_type: 'authorization_code', ...clientFields },
+  }),
+  'dex-oidc': oidc('Dex client secret. `url` is the issuer URL.', { path: '/token' }),
+  // With a code, Gitea gives the same error to any secret.
+  'gitea-oidc': oidc(
+    'Gitea OAuth2 client secret',
+    {
+      path: '/login/oauth/access_token',
+      form: { grant_type: 'refresh_token', refresh_token: madeUpCode.code, ...clientFields },
+    },
+    { accepted: errors(400, 'unauthorized_client'), isTested: true },
+  ),
+  'keycloak-oidc': oidc(
+    'Keycloak client secret. `url` ends with `/realms/NAME`.',
+    { path: '/protocol/openid-connect/token' },
+    { refused: errors(401, 'unauthorized_client') },
+  ),
+  'pocket-id-oidc': oidc(
+    'Pocket ID client secret',
+    { path: '/api/oidc/token' },
+    { accepted: errors(400, 'invalid_grant', 'Invalid authorization code'), refused: [{ status: 401 }] },
+  ),
+  'zitadel-oidc': oidc(
+    'Zitadel client secret',
+    { ...oauthBasic, path: '/oauth/v2/token' },
+    {
+      accepted: [
+        ...errors(400, 'invalid_grant'),
+        { status: 400, json: { error_description: 'Errors.User.Code.Invalid' } },
+      ],
+    },
+  ),
+} satisfies Record<string, LoginPreset>;
+
+export type LoginType = keyof typeof presets;
+
+export const loginPresets: Readonly<Record<LoginType, LoginPreset>> = presets;
+
+export const loginTypes = Object.keys(presets) as LoginType[];
+
+export const loginSchemes: Readonly<Record<LoginProtocol, readonly string[]>> = {
+  http: ['https', 'http'],
+  s3: ['https', 'http'],
+  postgresql: ['postgresql', 'postgres'],
+  mariadb: ['mariadb', 'mysql'],
+  redis: ['rediss', 'redis'],
+};
+
+/** Applies the user's fields to a preset, and fills in the defaults. */
+export function httpTestOf(
+  preset: HttpTest,
+  own: HttpTest,
+): { [Key in keyof HttpTest]-?: NonNullable<HttpTest[Key]> } {
+  return {
+    request: { ...preset.request, ...own.request },
+    accepted: own.accepted ?? preset.accepted ?? [{ status: 200 }],
+    refused: own.refused ?? preset.refused ?? [{ status: 401 }],
+  };
+}

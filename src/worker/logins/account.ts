@@ -1,0 +1,72 @@
+/** Logs in to one account, in a way that can't lock it. */
+
+import { randomBytes } from 'node:crypto';
+import { SecretValue } from '../../core/secret-value.ts';
+import type { LoginAnswer, LoginDoubt, LoginResult } from '../../ports/login-checks.ts';
+import { type LoginProtocol, loginPresets } from '../../ports/logins/presets.ts';
+import type { IssuerCredential } from '../issuers/issuer.ts';
+import type { LogIn, LoginTarget } from './login.ts';
+
+/** A Job only parses the protocols that it needs. */
+const protocols: Readonly<Record<LoginProtocol, () => Promise<LogIn>>> = {
+  http: async () => (await import('./protocols/http.ts')).logIn,
+  s3: async () => (await import('./protocols/s3.ts')).logIn,
+  redis: async () => (await import('./protocols/redis.ts')).logIn,
+  postgresql: async () => (await import('./protocols/database.ts')).logInToPostgresql,
+  mariadb: async () => (await import('./protocols/database.ts')).logInToMariadb,
+};
+
+/** Grafana and Argo CD lock an account after five. */
+const maxRefusals = 2;
+
+/** A credential, or the reason why Vault didn't provide it. */
+export type Candidate = IssuerCredential | LoginDoubt;
+
+export class Account {
+  #refusals = 0;
+  #lockMs = 0;
+
+  /** Never throws. Answers `not-run` once two logins have been refused. */
+  async logIn(target: LoginTarget, candidate: Candidate): Promise<LoginAnswer> {
+    if (typeof candidate === 'string') return candidate;
+    if (this.#refusals >= maxRefusals) return 'not-run';
+    if (this.#lockMs > 0) await target.clock.sleep(this.#lockMs, target.signal).catch(() => undefined);
+    if (target.signal.aborted) return 'not-run';
+    const { protocol = 'http', lockMs = 0 } = loginPresets[target.type];
+    const answer = await protocols[protocol]()
+      .then((logIn) => logIn(target, candidate))
+      .catch(() => 'unexpected' as const);
+    // A preset that has gone stale may not recognise a refusal.
+    const mayBeRefused = answer === 'refused' || answer === 'unexpected';
+    if (mayBeRefused) this.#refusals += 1;
+    this.#lockMs = mayBeRefused ? lockMs : 0;
+    return answer;
+  }
+}
+
+export function madeUpLike({ id }: IssuerCredential): IssuerCredential {
+  return { id, secret: new SecretValue(randomBytes(20).toString('hex')) };
+}
+
+/** The sequence that `LoginRequest.control` describes. Threat: only the server compares values, never the worker. */
+export async function prove(
+  target: LoginTarget,
+  value: Candidate,
+  control: Candidate | 'made-up' | undefined,
+): Promise<Pick<LoginResult, 'answer' | 'old'>> {
+  if (typeof value === 'string') return { answer: value };
+  const account = new Account();
+  const answer = await account.logIn(target, value);
+  if (control === undefined || (answer !== 'accepted' && answer !== 'refused')) return { answer };
+  const old = control === 'made-up' ? undefined : await account.logIn(target, control);
+  if (answer === 'refused') return { answer, old };
+  if (old === 'refused') {
+    const again = await account.logIn(target, value);
+    if (again === 'accepted') return { answer, old };
+    const doubt = again === 'refused' ? 'inconsistent' : again;
+    return { answer: doubt, old: doubt };
+  }
+  const madeUp = await account.logIn(target, madeUpLike(value));
+  if (madeUp === 'refused') return { answer, old };
+  return { answer: madeUp === 'accepted' ? 'accepts-anything' : madeUp, old };
+}

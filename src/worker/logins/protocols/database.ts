@@ -1,0 +1,43 @@
+/** Logs in to PostgreSQL or MariaDB, with the connections of their issuers. */
+
+import type { LoginAnswer } from '../../../ports/login-checks.ts';
+import type { ReportedFailure } from '../../../ports/worker-job.ts';
+import { WorkerError } from '../../error.ts';
+import { type DatabaseAddress, databaseAddress } from '../../issuers/database.ts';
+import { firstColumn, withConnection } from '../../issuers/types/mariadb.ts';
+import { withClient } from '../../issuers/types/postgresql.ts';
+import type { LogIn, LoginTarget } from '../login.ts';
+
+const answers: Partial<Record<ReportedFailure, LoginAnswer>> = {
+  'stored-invalid': 'refused',
+  'issuer-unreachable': 'unreachable',
+  'issuer-tls': 'tls',
+};
+
+function answerOf(error: unknown): LoginAnswer {
+  return (error instanceof WorkerError ? answers[error.reason] : undefined) ?? 'unexpected';
+}
+
+function addressOf({ url, options, caCertificates }: LoginTarget): DatabaseAddress {
+  return databaseAddress(new URL(url), options?.tls ?? 'verify-full', caCertificates);
+}
+
+export const logInToPostgresql: LogIn = (target, { secret: password }) =>
+  withClient<LoginAnswer>(
+    addressOf(target),
+    { user: target.user ?? '', password },
+    (_, usedPassword) => Promise.resolve(usedPassword ? 'accepted' : 'accepts-anything'),
+    // Only invalid_password is about the value. The server also denies a login from the wrong network, for example.
+    { '28P01': 'stored-invalid' },
+  ).catch(answerOf);
+
+export const logInToMariadb: LogIn = (target, { secret: password }) =>
+  withConnection<LoginAnswer>(
+    addressOf(target),
+    { user: target.user ?? '', password },
+    async (connection) => {
+      const [account] = await firstColumn(connection, 'SELECT CURRENT_USER()');
+      return account?.startsWith(`${target.user}@`) === true ? 'accepted' : 'unexpected';
+    },
+    { ER_ACCESS_DENIED_ERROR: 'stored-invalid', ER_ACCOUNT_HAS_BEEN_LOCKED: 'issuer-denied' },
+  ).catch(answerOf);

@@ -1,0 +1,64 @@
+import { expect, test } from 'vitest';
+import { stringify } from 'yaml';
+import { loginChecksIn } from '../../src/config/checks.ts';
+import { readConfiguration } from '../../src/config/load.ts';
+import { loginPresets, loginSchemes, loginTypes } from '../../src/ports/logins/presets.ts';
+
+const key = { path: 'git/gitea', key: 'password' };
+const gitea = { ...key, type: 'gitea', url: 'http://gitea.example', user: 'admin' };
+
+function load(...checks: readonly object[]) {
+  const vault = { address: 'https://vault.example', auth: { kubernetes: {} }, otherMounts: ['team'] };
+  const text = stringify({ vault, worker: { checks } }, { aliasDuplicateObjects: false });
+  return readConfiguration(text, 'chatelaine.yaml').configuration;
+}
+
+test('each mount gets its own checks, and a vendor has a default URL', () => {
+  const configuration = load(gitea, { ...key, type: 'github', mount: 'team' });
+  expect(['kv', 'team'].map((mount) => loginChecksIn(configuration, { vault: 'vault', mount }))).toEqual([
+    [{ ...gitea, isExternal: false }],
+    [{ ...key, type: 'github', url: 'https://api.github.com', isExternal: true }],
+  ]);
+});
+
+test('every preset obeys the rules for a user’s own fields', () => {
+  const checks = loginTypes.map((type) => {
+    const { protocol = 'http', user, request, accepted, refused } = loginPresets[type];
+    const url = `${loginSchemes[protocol][0]}://server.example`;
+    return {
+      ...key,
+      key: type,
+      type,
+      url,
+      user: user === 'none' ? undefined : 'me',
+      request,
+      accepted,
+      refused,
+    };
+  });
+  expect(load(...checks).worker?.checks).toHaveLength(loginTypes.length);
+});
+
+test.each<[object, string]>([
+  [{ type: 'gitlab' }, 'type'],
+  [{ url: undefined }, 'url is required for the type gitea'],
+  [{ user: undefined }, 'user is required for the type gitea'],
+  [{ url: 'redis://gitea.example' }, 'url must be a URL that starts with https:// or http://'],
+  [{ type: 'github' }, 'user isn’t supported by the type github'],
+  [{ idKey: 'id' }, 'idKey isn’t supported'],
+  [{ type: 's3', user: undefined }, 'idKey or `user` must provide'],
+  [{ type: 's3', accepted: [{ status: 403 }] }, 'accepted isn’t supported'],
+  [{ options: { tls: 'disable' } }, 'options.tls isn’t supported'],
+  [{ mount: 'other' }, 'mount must be a configured mount'],
+  [{ request: { path: '/me?token=$value' } }, 'can’t contain a secret value'],
+  [{ request: { headers: { Authorization: 'Token $value' } } }, 'isn’t a placeholder'],
+  [{ request: { auth: 'none' } }, 'never sends the value'],
+  [{ type: 'http', user: undefined, request: { auth: 'basic' } }, 'user is required'],
+  [{ type: 'http', refused: [{ status: 200 }] }, 'also counts as accepted'],
+])('%j is an error', (change, problem) => {
+  expect(() => load({ ...gitea, ...change })).toThrow(problem);
+});
+
+test('a key has only one check', () => {
+  expect(() => load(gitea, gitea)).toThrow('already has a check');
+});

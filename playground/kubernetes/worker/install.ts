@@ -67,11 +67,11 @@ function issuerManifests(issuer: object, vault: string | undefined): readonly Ma
 }
 
 function checkManifests(checks: readonly object[]): readonly Manifest[] {
-  return readManifests(join(manifestsDirectory, 'login-checks.yaml')).map((manifest) =>
-    manifest.kind === 'ConfigMap' && manifest.metadata.name === 'login-checks'
-      ? { ...manifest, data: { 'checks.json': JSON.stringify(checks) } }
-      : manifest,
-  );
+  const metadata = { name: 'login-checks', namespace: 'chatelaine-worker' };
+  return [
+    { apiVersion: 'v1', kind: 'ConfigMap', metadata, data: { 'checks.json': JSON.stringify(checks) } },
+    ...readManifests(join(manifestsDirectory, 'login-checks.yaml')),
+  ];
 }
 
 /** `labels` are the issuer labels that have a policy of their own. */

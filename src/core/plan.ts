@@ -29,6 +29,7 @@ export const planActions = {
   'set-password': { label: 'Set password', meaning: 'Wait for an operator to update a database user' },
   restart: { label: 'Restart', meaning: 'Restart a workload' },
   reconcile: { label: 'Reconcile', meaning: 'Reconcile a Flux object' },
+  'test-login': { label: 'Test the login at', meaning: 'Have the worker log in with a value' },
   'delete-versions': {
     label: 'Delete old versions',
     meaning: 'Delete leaked versions that are no longer in use',

@@ -4,7 +4,8 @@ import type { Card } from '../core/cards/card.ts';
 import type { OperationEnd, OperationWatch } from '../engine/operation.ts';
 import { notificationOf } from '../engine/operation-message.ts';
 import { isWatched, watchPods } from './pods/watch.ts';
-import { type DeliveryState, isFailingConsumer } from './state.ts';
+import type { DeliveryState } from './state.ts';
+import { isBroken } from './state.ts';
 
 const watch: OperationWatch<DeliveryState> = {
   durationMs: ({ consumers, watchMs = 0 }) => (consumers.some(isWatched) ? watchMs : 0),
@@ -15,8 +16,8 @@ const watch: OperationWatch<DeliveryState> = {
 };
 
 /** The card may have been green before the failure, and an edit notifies nobody. */
-function repliesAtEnd({ consumers }: DeliveryState, { card, actor }: OperationEnd): readonly Card[] {
-  return consumers.some(isFailingConsumer) ? [notificationOf(card, actor)] : [];
+function repliesAtEnd(state: DeliveryState, { card, actor }: OperationEnd): readonly Card[] {
+  return isBroken(state) ? [notificationOf(card, actor)] : [];
 }
 
 /** Spread this into the operation's definition. */

@@ -4,6 +4,7 @@ import type { z } from 'zod';
 import type { KeyName, VaultPath } from '../core/names/names.ts';
 import type { Operation } from '../engine/operation.ts';
 import type { ViewName } from '../ports/fleet.ts';
+import type { WithLoginChecks } from './login-checks/state.ts';
 import type { ConsumerProgress, deliveryFields, TargetedDelivery } from './state.ts';
 
 /**
@@ -29,7 +30,7 @@ export interface DeliveredVersion {
   readonly lockedOutAt?: number | undefined;
 }
 
-export interface Delivery {
+export interface Delivery extends WithLoginChecks {
   /** Identifies the delivery within its operation. Journals store it, so it must never change. */
   readonly index: number;
   /** The secret, such as `media/jellyfin`. */
@@ -56,6 +57,9 @@ export type SingleDeliverySchema = z.ZodObject<typeof deliveryFields & { target:
 export type SingleDeliveryState = z.infer<SingleDeliverySchema>;
 
 /** Describes the delivery of an operation that has exactly one. */
-export function singleDelivery({ target, consumers }: TargetedDelivery, source: DeliverySource): Delivery {
-  return { index: 0, target, consumers, source };
+export function singleDelivery(
+  { target, consumers, loginChecks }: TargetedDelivery,
+  source: DeliverySource,
+): Delivery {
+  return { index: 0, target, consumers, source, ...(loginChecks && { loginChecks }) };
 }

@@ -6,6 +6,7 @@ import { describeReason } from '../core/reasons/reason.ts';
 import type { ResultEntry, ResultFacts } from '../core/result/schema.ts';
 import type { Holder, Inventory } from '../verdict/inventory.ts';
 import { consumerHolder, databaseUserHolder, otherHolder, readerHolder } from './inventory.ts';
+import { loginCheckFacts } from './login-checks/facts.ts';
 import type { ConsumerProgress, TargetedDelivery } from './state.ts';
 
 export const writeStates = {
@@ -23,6 +24,7 @@ export function deliveryFacts({
   readers,
   consumers,
   databaseUsers,
+  loginChecks,
   others = [],
 }: TargetedDelivery): ResultFacts {
   return {
@@ -33,6 +35,7 @@ export function deliveryFacts({
       ...resultOf(readerHolder(each)),
     })),
     workloads: consumers.map(workloadFacts),
+    ...loginCheckFacts({ loginChecks }),
     databaseUsers: databaseUsers.map((each) => ({
       kind: each.kind,
       name: formatObjectName(each),

@@ -7,6 +7,7 @@ import { isWorkloadDoubt } from '../core/reasons/workloads.ts';
 import { isReconciled } from '../ports/workloads.ts';
 import type { Holder, HolderState, Inventory } from '../verdict/inventory.ts';
 import { isSuccess } from '../verdict/verdict.ts';
+import { loginHolder } from './login-checks/holders.ts';
 import { isMountOnly } from './other-holders.ts';
 import {
   type ConsumerProgress,
@@ -21,7 +22,7 @@ import {
 
 type ItemProgress = ReaderProgress | ConsumerProgress | DatabaseUserProgress;
 
-type Progress = Pick<DeliveryState, 'readers' | 'databaseUsers' | 'consumers' | 'others'>;
+type Progress = Pick<DeliveryState, 'readers' | 'databaseUsers' | 'consumers' | 'loginChecks' | 'others'>;
 
 /**
  * Maps an object's progress to its state in the inventory. After a step that failed, timed out or was skipped, the
@@ -41,11 +42,13 @@ const findings: Readonly<Record<ItemProgress['state'], Pick<Holder, 'state' | 'c
   skipped: { state: 'unverifiable', cause: 'skipped' },
 };
 
-export function deliveryInventory({ readers, databaseUsers, consumers, others = [] }: Progress): Inventory {
+export function deliveryInventory(progress: Progress): Inventory {
+  const { readers, databaseUsers, consumers, loginChecks = [], others = [] } = progress;
   return [
     ...readers.map(readerHolder),
     ...databaseUsers.map(databaseUserHolder),
     ...consumers.map(consumerHolder),
+    ...loginChecks.map(loginHolder),
     ...others.map(otherHolder),
   ];
 }

@@ -7,12 +7,21 @@ import { isVerifiedEverywhere } from './inventory.ts';
 import { waitForPlannedClusters } from './plan/loading-clusters.ts';
 import { recheckDelivery } from './recheck-delivery.ts';
 import { deliverInOrder, reportAddedClusters, splitByCluster } from './rollout-order.ts';
-import { type DeliveryState, hasFailure, isFailingConsumer } from './state.ts';
+import { type DeliveryState, hasFailure, isBroken } from './state.ts';
 import { prepareDelivery, refreshBaselines } from './steps/prepare.ts';
 import { restartConsumers } from './steps/restart.ts';
 import { syncReaders } from './steps/sync.ts';
 
 type Work<State> = (context: StepContext<State>) => Promise<void>;
+
+/** When the pipeline lets login checks run. */
+export interface LoginCheckHooks {
+  readonly beforeWrite: Work<DeliveryState>;
+  /** May skip the whole delivery. */
+  readonly beforeSync: Work<DeliveryState>;
+  /** Runs at the same time as the restarts, so that the settle time covers the test. */
+  duringRestart(context: StepContext<DeliveryState>, restarts: Promise<void>): Promise<void>;
+}
 
 /** An operation's own part of the pipeline. Each function may run again after a crash. */
 export interface DeliveryHooks<State> {
@@ -28,9 +37,10 @@ export interface DeliveryHooks<State> {
   readonly duringSync?: Work<State>;
   /** Runs once for each cluster, with that cluster's part of the state. */
   readonly beforeRestart?: Work<State>;
+  readonly logins?: LoginCheckHooks;
   /** Runs at the end, and only if the new value was verified everywhere. */
   readonly onVerified?: Work<State>;
-  /** Runs instead of `onVerified` if a workload doesn't work. */
+  /** Runs instead of `onVerified` if a workload doesn't work, or a server refuses the value. */
   readonly onFailing?: Work<State>;
 }
 
@@ -41,25 +51,29 @@ export interface DeliveryHooks<State> {
 export function deliverySteps<State extends DeliveryState>(
   hooks: DeliveryHooks<State> = {},
 ): readonly OperationStep<State>[] {
-  const { write = [], isPending, written, duringSync, beforeRestart, onVerified, onFailing } = hooks;
+  const { write = [], isPending, written, duringSync, beforeRestart, logins, onVerified, onFailing } = hooks;
   const syncCluster: Work<State> = (delivery) => syncReaders(delivery, written?.(delivery.state));
 
   // Reloader, Flux and database operators react as soon as a Secret changes, so their state is recorded first.
   const prepare: Work<State> = async (context) => {
     const isUnwritten = isPending?.(context.state) === true;
     await waitForPlannedClusters(context, isUnwritten);
+    if (isUnwritten) await logins?.beforeWrite(context);
     await prepareDelivery(context, isUnwritten || context.takenOver === 0);
   };
 
   // External Secrets copies the value into each Kubernetes Secret of the first cluster.
   const sync: Work<State> = (context) => {
-    const syncAll = (): Promise<void> => syncCluster(splitByCluster(context)[0].context);
+    const syncAll = async (): Promise<void> => {
+      await logins?.beforeSync(context);
+      await syncCluster(splitByCluster(context)[0].context);
+    };
     return duringSync === undefined ? syncAll() : settleAll([duringSync(context), syncAll()]);
   };
 
   // Once their Secrets and databases have the value, workloads restart and their new pods settle. Each further cluster is
   // then synced and restarted in turn.
-  const restart: Work<State> = (context) => {
+  const restartAll: Work<State> = (context) => {
     reportAddedClusters(context);
     return deliverInOrder(splitByCluster(context), async (delivery, isFirst) => {
       if (!isFirst) await refreshBaselines(delivery).then(() => syncCluster(delivery));
@@ -72,9 +86,14 @@ export function deliverySteps<State extends DeliveryState>(
     });
   };
 
+  const restart: Work<State> = (context) => {
+    const restarts = restartAll(context);
+    return logins === undefined ? restarts : settleAll([restarts, logins.duringRestart(context, restarts)]);
+  };
+
   const verify: Work<State> = async (context) => {
     if (isVerifiedEverywhere(context.state)) await onVerified?.(context);
-    else if (context.state.consumers.some(isFailingConsumer)) await onFailing?.(context);
+    else if (isBroken(context.state)) await onFailing?.(context);
   };
 
   return [

@@ -10,6 +10,7 @@ import { visibleNamespaces } from '../permissions/permissions.ts';
 import { isReconciled } from '../ports/workloads.ts';
 import { isVisible } from '../verdict/inventory.ts';
 import { consumerState, otherHolder } from './inventory.ts';
+import { loginPlanSteps } from './login-checks/facts.ts';
 import { skipIfSecretIsStale } from './plan/restart-decision.ts';
 import {
   type ConsumerProgress,
@@ -22,13 +23,15 @@ import {
 import { visibilityFor } from './visible-state.ts';
 
 export function stepsOfDelivery(delivery: TargetedDelivery, viewer: PlanViewer): readonly PlanStep[] {
-  const { readers, databaseUsers, consumers, others = [] } = delivery;
+  const { readers, databaseUsers, consumers, loginChecks = [], others = [] } = delivery;
   const objectOf = objectNamer(delivery, viewer);
   const updated = new Set(readers.filter(({ state }) => state !== 'skipped').map(formatObjectName));
   return [
+    ...loginPlanSteps(loginChecks.filter(({ testsFirst }) => testsFirst)),
     ...readers.flatMap((each) => readerSteps(each, objectOf({ ...each, kind: 'ExternalSecret' }), viewer)),
     ...databaseUsers.map((each) => databaseStep(each, objectOf(each))),
     ...consumers.flatMap((each) => consumerSteps(each, updated, objectOf(each))),
+    ...loginPlanSteps(loginChecks.filter(({ testsFirst }) => !testsFirst)),
     ...others.map((each) => otherHolderStep(each, objectOf(each))),
   ];
 }

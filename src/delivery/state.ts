@@ -14,6 +14,9 @@ import { storedAs, withStoredValues } from '../engine/records/stored-names.ts';
 import { databaseKinds } from '../ports/databases.ts';
 import type { UnverifiableHolder } from '../ports/other-holders.ts';
 import { secretUses, workloadKinds } from '../ports/workloads.ts';
+import { refusedLogins } from './login-checks/holders.ts';
+import type { WithLoginChecks } from './login-checks/state.ts';
+import { LoginCheckProgress } from './login-checks/state.ts';
 
 const objectName = { namespace: QualifiedNamespace, name: ResourceName };
 
@@ -203,7 +206,10 @@ export function unverifiableHolder(holder: UnverifiableHolder): OtherHolder {
 
 /** The fields that every operation that delivers a value has in its state. */
 export const deliveryFields = {
-  readers: z.array(ReaderProgress),
+  /** A release without login checks would report success without them. The other name makes it leave the journal alone. */
+  readers: storedAs('checkedReaders', z.array(ReaderProgress), { onlyWith: 'loginChecks' }),
+  /** Absent if no key that changes has a check. */
+  loginChecks: z.array(LoginCheckProgress).optional(),
   databaseUsers: z.array(DatabaseUserProgress).default([]),
   consumers: z.array(ConsumerProgress),
   /**
@@ -241,15 +247,17 @@ export interface TargetedDelivery extends DeliveryState {
   readonly target: string;
 }
 
-/** Whether a sync, a database update or a rollout failed or timed out. */
-export function hasFailure({
-  readers,
-  databaseUsers,
-  consumers,
-}: Pick<DeliveryState, 'readers' | 'databaseUsers' | 'consumers'>): boolean {
-  return [...readers, ...databaseUsers, ...consumers].some(
-    ({ state }) => state === 'failed' || state === 'late',
-  );
+/** Whether a sync, a database update or a rollout failed or timed out, or a server refused the value. */
+export function hasFailure(
+  state: Pick<DeliveryState, 'readers' | 'databaseUsers' | 'consumers' | 'loginChecks'>,
+): boolean {
+  const items = [...state.readers, ...state.databaseUsers, ...state.consumers];
+  return items.some((each) => each.state === 'failed' || each.state === 'late') || isBroken(state);
+}
+
+/** Whether a workload fails, or a server refuses the value. */
+export function isBroken(state: Pick<DeliveryState, 'consumers'> & WithLoginChecks): boolean {
+  return state.consumers.some(isFailingConsumer) || refusedLogins(state).length > 0;
 }
 
 export type FailingConsumer = ConsumerProgress & { readonly reason: FailureReason };

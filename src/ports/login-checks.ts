@@ -3,6 +3,7 @@
 import { z } from 'zod';
 import type { Call } from '../core/async/call.ts';
 import type { KeyName, VaultPath } from '../core/names/names.ts';
+import { LoginDoubt } from '../core/reasons/login-checks.ts';
 import type { PolicyStatus } from './admission.ts';
 import type { WorkerFailure } from './worker.ts';
 
@@ -38,7 +39,9 @@ export interface LoginCheck {
   readonly isExternal: boolean;
 }
 
-export type LoginRequest = { readonly id: string } & (
+export type LoginRequest = { readonly id: string } & LoginTask;
+
+export type LoginTask =
   | {
       readonly action: 'test';
       readonly path: VaultPath;
@@ -54,27 +57,7 @@ export type LoginRequest = { readonly id: string } & (
       readonly control?: number | 'made-up' | undefined;
     }
   /** Logs in once with the current value of every check in the mount, except those in `skip`. */
-  | { readonly action: 'test-all'; readonly skip: readonly Pick<LoginCheck, 'path' | 'key'>[] }
-);
-
-/** Why a check can't tell whether a value works. */
-export const LoginDoubt = z.enum([
-  'unreachable',
-  'tls',
-  /** The preset doesn't list the server's answer. */
-  'unexpected',
-  /** A made-up value was accepted too. */
-  'accepts-anything',
-  /** The value was accepted, and refused a moment later. */
-  'inconsistent',
-  /** The path, the version or the key doesn't exist, or the value isn't text that the protocol can carry. */
-  'no-value',
-  /** The check's Vault policy doesn't cover the path. */
-  'vault-denied',
-  /** The Job ran out of time before this check, or doesn't know it. */
-  'not-run',
-]);
-export type LoginDoubt = z.infer<typeof LoginDoubt>;
+  | { readonly action: 'test-all'; readonly skip: readonly Pick<LoginCheck, 'path' | 'key'>[] };
 
 export const LoginAnswer = z.enum(['accepted', 'refused', ...LoginDoubt.options]);
 export type LoginAnswer = z.infer<typeof LoginAnswer>;

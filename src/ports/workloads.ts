@@ -3,7 +3,7 @@
 import type { Call } from '../core/async/call.ts';
 import { type ShellCommand, shell } from '../core/cards/shell-command.ts';
 import { namespaceFlags } from '../core/names/cluster-prefix.ts';
-import { type ObjectName, type QualifiedNamespace, ResourceName } from '../core/names/names.ts';
+import type { ObjectName, QualifiedNamespace, ResourceName } from '../core/names/names.ts';
 import type { Reason } from '../core/reasons/reason.ts';
 import type { RolloutProgress } from '../core/reasons/rollouts.ts';
 import type { SecretLocation, UnverifiableHolder, ValueLocations } from './other-holders.ts';
@@ -171,6 +171,8 @@ export interface Workload extends WorkloadName {
   readonly images?: readonly string[];
   /** The Secret's keys that it reads into a variable whose name suggests an encryption key. */
   readonly encryptionKeys?: readonly string[];
+  /** The Secret's keys that it reads into a variable that a well-known app uses only at its first start. */
+  readonly firstStartVariables?: readonly { readonly name: string; readonly key: string }[];
 }
 
 /** Whether Reloader restarts the workload, or runs the CronJob, when any key of the Secret changes. */

@@ -70,6 +70,7 @@ const checkedTypes = [
   ['external-secret', 'ExternalSecret'],
   ['database-user', 'database user'],
   ['workload', 'workload'],
+  ['login', 'login'],
 ] as const;
 
 /**

@@ -9,7 +9,7 @@ import type { ResultEntry } from '../core/result/schema.ts';
 /**
  * - verified: observed to have the new value.
  * - pending: work on it hasn't started, or is still expected to finish.
- * - failing: a workload that doesn't work, whichever value it has.
+ * - failing: a workload that doesn't work, whichever value it has, or a server that refuses the new value.
  * - stale: observed to have an older value.
  * - unverifiable: may have the value, and the bot can't tell which version.
  * - unaffected: shown not to use the value.
@@ -29,7 +29,7 @@ export type HolderState =
 
 export interface Holder {
   /** `workload` is something that runs pods. `other` is anything else, such as a Vault path or a copy of a Secret. */
-  readonly type: 'external-secret' | 'workload' | 'database-user' | 'other';
+  readonly type: 'external-secret' | 'workload' | 'database-user' | 'login' | 'other';
   /** The name that users see, such as `Deployment media/jellyfin`. */
   readonly name: string;
   /**

@@ -16,6 +16,7 @@ import { operationsInView } from '../../engine/views.ts';
 import { createGates } from '../../freeze/gate.ts';
 import type { Freezes } from '../../freeze/store.ts';
 import type { KubernetesAdapter } from '../../integrations/connect.ts';
+import type { DeletionOptions } from '../../issuers/revocation/delete-disabled.ts';
 import { metadataCacheOf, type OverdueRotation } from '../../overview/catalog/metadata-cache.ts';
 import { type FleetMount, type ViewName, viewField, viewOfMount } from '../../ports/fleet.ts';
 import type { GitHost } from '../../ports/git-host.ts';
@@ -65,6 +66,12 @@ export function startConfiguredWatch(options: StartOptions, parts: WatchParts, s
   const { operations } = loaded.configuration;
   const alerts = alertOptions(options, parts, surfaces);
   const proposals = proposalOptions(options, parts, surfaces.cards);
+  const tasks: DeletionOptions = {
+    fleet: parts.home.fleet,
+    createGate: ({ permissions }) => createGates({ freezes: parts.freezes, permissions, clock }),
+    clock,
+    log,
+  };
   return startWatch({
     leases: parts.records.leases,
     records: parts.records,
@@ -75,11 +82,10 @@ export function startConfiguredWatch(options: StartOptions, parts: WatchParts, s
     log,
     alerts,
     proposals,
-    deletions: {
-      fleet: parts.home.fleet,
-      createGate: ({ permissions }) => createGates({ freezes: parts.freezes, permissions, clock }),
-      clock,
-      log,
+    deletions: tasks,
+    loginTests: {
+      ...tasks,
+      alert: alerts && ((card, call) => alerts.surface.show(alerts.place, card, call)),
     },
     welcome: welcomeOptions(options, parts, surfaces),
     quietHours: loaded.configuration.slack?.quietHours,

@@ -11,6 +11,8 @@ import type { Vault } from '../../ports/vault.ts';
 import { remindDeletedPaths } from '../../proposals/watch/destroy-reminder.ts';
 import type { ProposalWatchOptions } from '../../proposals/watch/options.ts';
 import { ProposalWatch } from '../../proposals/watch/watch.ts';
+import type { DailyTestOptions } from '../../secrets/login-checks/daily.ts';
+import { dailyLoginTestLoops } from '../../secrets/login-checks/daily.ts';
 import { type AlertOptions, watchAlerts } from './alerts.ts';
 import { type Readings, unlessQuiet, type Watcher } from './watcher.ts';
 import { type WelcomeOptions, welcomeAdmins } from './welcome.ts';
@@ -37,6 +39,7 @@ export interface WatchOptions extends LeadershipOptions {
   /** The hours in which users get only urgent notifications. */
   readonly quietHours?: DailyHours;
   readonly deletions?: DeletionOptions | undefined;
+  readonly loginTests?: DailyTestOptions | undefined;
   readonly welcome?: WelcomeOptions | undefined;
   readonly refreshHomes?: (call: Call) => Promise<void>;
 }
@@ -63,6 +66,9 @@ export function startWatch(options: WatchOptions): Watch {
     ...(options.deletions === undefined
       ? []
       : credentialDeletionLoops(options.deletions, () => role() === 'leader').map(watcherOf)),
+    ...(options.loginTests === undefined
+      ? []
+      : dailyLoginTestLoops(options.loginTests, () => role() === 'leader').map(watcherOf)),
     ...(welcome === undefined ? [] : [watcherOf(welcomeAdmins(welcome, () => role() === 'leader'))]),
     ...(refreshHomes === undefined ? [] : [watcherOf(homeRefresh(options, refreshHomes, role))]),
   ];

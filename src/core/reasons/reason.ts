@@ -9,6 +9,7 @@ import type { ChatelaineError } from '../errors.ts';
 import { databaseReasons } from './databases.ts';
 import { externalSecretReasons } from './external-secrets.ts';
 import { leakReasons } from './leaks.ts';
+import { loginCheckReasons } from './login-checks.ts';
 import { mergeReasons } from './merges.ts';
 import { otherHolderReasons } from './other-holders.ts';
 import { clauseOf, type Phrase } from './phrase.ts';
@@ -32,6 +33,7 @@ const reasons = {
   ...otherHolderReasons,
   ...secretUserReasons,
   ...leakReasons,
+  ...loginCheckReasons,
   ...removalReasons,
   ...mergeReasons,
   /** A request failed. `cluster` is set if the error names one of several clusters. */

@@ -17,6 +17,7 @@ const causes = {
   'policy-not-enforced': withParameters({ problem: z.string() }, ({ problem }) => problem),
   'secret-not-synced': { its: 'Secret has not synced the new version' },
   'database-not-updated': { its: 'database may still have the old password' },
+  'login-refused': 'the new value was refused',
   'earlier-cluster-failed': withParameters(
     { cluster },
     (cause) => `the rollout didn’t finish in cluster ${cause.cluster}, which is updated first`,

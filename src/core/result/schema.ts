@@ -114,6 +114,23 @@ const databaseUsers = listOf('Database users whose passwords are set by a Kubern
   ...delivery,
 });
 
+const loginAnswer =
+  '`accepted`, `refused`, or why the check can’t tell, such as `unreachable` or `accepts-anything`';
+
+const loginChecks = listOf(
+  'Logins with the value. Absent if no key has a check, so that the evidence is only from pods',
+  {
+    path: text('Vault path, relative to the mount'),
+    key: text('Key that contains the value'),
+    server: text('Host that the worker logs in to'),
+    version: integer('Version that was tested').optional(),
+    state: delivery.state,
+    answer: text(`The server’s answer: ${loginAnswer}. Absent if the value wasn’t tested`).optional(),
+    old: text('Its answer to the replaced value, if that was tested').optional(),
+    testedAt: text('When the value was tested').optional(),
+  },
+);
+
 const otherHolders = listOf(
   'Other objects that contain or might contain the value, such as a copy of the Secret',
   {
@@ -323,6 +340,7 @@ export const CommandResult = z.strictObject({
   externalSecrets: externalSecrets.optional(),
   workloads: workloads.optional(),
   databaseUsers: databaseUsers.optional(),
+  loginChecks: loginChecks.optional(),
   otherHolders: otherHolders.optional(),
   skippedWorkloads: integer(
     'Number of workloads whose pods `secret list` didn’t check, because there are too many. Kubernetes reports all their pods as ready',

@@ -6,7 +6,10 @@ import { withoutCluster } from '../../core/names/cluster-prefix.ts';
 import type { Reason } from '../../core/reasons/reason.ts';
 import { clusterKind } from '../../ports/other-holders.ts';
 import { reconcilerOf } from '../../ports/workloads.ts';
+import { isSuccess } from '../../verdict/verdict.ts';
 import { isUnready } from '../inventory.ts';
+import { missingCheckLines } from '../login-checks/cards.ts';
+import { loginHolder, refusedLogins } from '../login-checks/holders.ts';
 import { type ConsumerProgress, type DeliveryState, hasFailure, isUnfinished, isUpToDate } from '../state.ts';
 import { blockingPodLines } from './pods.ts';
 import { partitionByAction } from './workloads.ts';
@@ -31,7 +34,9 @@ export function adviceLines(state: DeliveryState, target: string, isFrozen = fal
             botCommand('secret sync', { target, restart: true }),
           ],
         ]),
-    ...(canSync(state)
+    ...missingCheckLines(state.others?.map(({ reason }) => reason) ?? []),
+    ...retestLines(state, target),
+    ...(canFinishBySync(state)
       ? [
           [
             whenToSync(state, isFrozen),
@@ -51,6 +56,23 @@ export function adviceLines(state: DeliveryState, target: string, isFrozen = fal
     ...(restarted.some(isLeftOutdated) ? [restartAdvice(state)] : []),
     ...reconciled.filter(isLeftOutdated).flatMap(manualUpdateLines).slice(0, 1),
   ];
+}
+
+function retestLines(state: DeliveryState, target: string): readonly Text[] {
+  if (canFinishBySync(state) || !hasOpenLogin(state)) return [];
+  const command = botCommand('secret sync', { target: withoutCluster(target) });
+  const isUndelivered = refusedLogins(state).some(({ testsFirst }) => testsFirst);
+  return [
+    [
+      isUndelivered ? 'If the value is right, deliver it with ' : 'To test the login again, run ',
+      command,
+      '.',
+    ],
+  ];
+}
+
+function hasOpenLogin({ loginChecks = [] }: DeliveryState): boolean {
+  return !isSuccess(loginChecks.map(loginHolder));
 }
 
 function oldPodAdvice({ reason, controller, name }: ConsumerProgress): readonly Text[] {
@@ -124,7 +146,13 @@ function manualUpdateLines(consumer: ConsumerProgress): readonly Text[] {
 }
 
 /** Whether running `/secret sync` could finish the delivery. Items that a sync would only skip again are ignored. */
-export function canSync({ readers, databaseUsers, consumers, others = [] }: DeliveryState): boolean {
+export function canSync(state: DeliveryState): boolean {
+  return canFinishBySync(state) || hasOpenLogin(state);
+}
+
+function canFinishBySync(delivery: DeliveryState): boolean {
+  const { readers, databaseUsers, consumers, others = [] } = delivery;
+  if (refusedLogins(delivery).some(({ testsFirst }) => testsFirst)) return false;
   return (
     databaseUsers.some(({ state }) => state === 'late' || state === 'failed') ||
     readers.some((each) => !isUpToDate(each) && (each.state !== 'skipped' || each.isHeldBack === true)) ||

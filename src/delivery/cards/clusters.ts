@@ -31,6 +31,7 @@ const nouns = {
   'external-secret': 'ExternalSecret',
   'database-user': 'database user',
   workload: 'workload',
+  login: 'login',
   other: 'other object',
 } as const;
 

@@ -23,8 +23,10 @@ import {
 } from '../../verdict/inventory-cards.ts';
 import { cardStateOf, type Verdict, verdictOf } from '../../verdict/verdict.ts';
 import { deliveryInventory } from '../inventory.ts';
+import { describeLogins, loginSteps } from '../login-checks/cards.ts';
+import { unrevokedLogins } from '../login-checks/holders.ts';
 import { isMountOnly } from '../other-holders.ts';
-import { hasFailure, isFailingConsumer, isUnfinished, settleMsOf, type TargetedDelivery } from '../state.ts';
+import { hasFailure, isBroken, isUnfinished, settleMsOf, type TargetedDelivery } from '../state.ts';
 import { visibilityFor, visibleState } from '../visible-state.ts';
 import { adviceLines, canSync, syncAction } from './advice.ts';
 import { clusterLines } from './clusters.ts';
@@ -101,6 +103,7 @@ export function deliveryCard<State extends TargetedDelivery>(
     ...readerSteps(state.readers, wording.newValue),
     ...databaseSteps(state.databaseUsers),
     ...consumerSteps(state.consumers),
+    ...loginSteps(state),
     ...otherSteps(state.others),
   ];
   if (status.phase === 'working') return { ...workingCard(fullState, state, wording), steps };
@@ -125,7 +128,7 @@ export function deliveryCard<State extends TargetedDelivery>(
 }
 
 function allHolders(state: TargetedDelivery, { unverified }: DeliveryWording): Inventory {
-  return [...deliveryInventory(state), ...(unverified?.holders ?? [])];
+  return [...deliveryInventory(state), ...unrevokedLogins(state), ...(unverified?.holders ?? [])];
 }
 
 /** The card stays in progress until the settle time has passed, so that green always means verified. */
@@ -176,6 +179,15 @@ function conclude(
   const problem = findProblem(state, noun) ?? (error && stopProblem(state.target, error, incomplete));
   if (problem === undefined && unverified?.holders.length === verdict.open.length)
     return unverified.conclusion;
+  if (problem === undefined && unrevokedLogins(state).length === verdict.open.length) {
+    const { lines = [], title, actions } = wording.complete(verdict);
+    return {
+      state: 'warning',
+      title: [title, ', but the old value still works'].flat(),
+      lines: [...lines, ...describeLogins(state.loginChecks)],
+      actions,
+    };
+  }
   const isFailing = verdict.outcome === 'failing';
   const shown = withCause(problem ?? hiddenProblem(noun, isFailing), error);
   return { ...concludeIncomplete(state, shown, error, incomplete), state: isFailing ? 'failure' : 'warning' };
@@ -208,7 +220,7 @@ function concludeSuccess(
   return {
     ...complete,
     state: cardStateOf(verdict),
-    lines: [...lines, ...unconfirmed, ...reasonsOf(noted)],
+    lines: [...lines, ...describeLogins(state.loginChecks), ...unconfirmed, ...reasonsOf(noted)],
   };
 }
 
@@ -247,7 +259,7 @@ function remediesFor(
 ): { readonly lines: readonly Text[]; readonly actions: readonly Action[] } {
   const sync = canSync(state) ? [syncAction(state.target, isFrozen)] : [];
   if (rollBack === undefined || !hasFailure(state)) return { lines: [], actions: sync };
-  if (!state.consumers.some(isFailingConsumer)) return { lines: [], actions: [...sync, rollBack] };
+  if (!isBroken(state)) return { lines: [], actions: [...sync, rollBack] };
   const line = ['To go back to the previous value, run ', rollBack.command, '.'];
   return { lines: [line], actions: [rollBack, ...sync] };
 }

@@ -11,6 +11,7 @@ import type { Inventory } from '../../verdict/inventory.ts';
 import { nameHolders, reasonsOf } from '../../verdict/inventory-cards.ts';
 import { verdictOf } from '../../verdict/verdict.ts';
 import { isUnready, otherHolder } from '../inventory.ts';
+import { describeOpenLogins, describeRefusedLogins } from '../login-checks/cards.ts';
 import {
   type ConsumerProgress,
   type DatabaseUserProgress,
@@ -39,7 +40,7 @@ export interface DeliveryProblem {
  * title, such as `api-key`.
  */
 export function findProblem(
-  state: Pick<DeliveryState, 'readers' | 'databaseUsers' | 'consumers' | 'others'>,
+  state: Pick<DeliveryState, 'readers' | 'databaseUsers' | 'consumers' | 'loginChecks' | 'others'>,
   value: string,
 ): DeliveryProblem | undefined {
   // If something failed, report that failure, and leave out the ExternalSecrets that were skipped because their
@@ -48,7 +49,9 @@ export function findProblem(
   const cause = hasFailure(attempted) ? attempted : state;
   return (
     describeFailing(state.consumers, value) ??
+    describeRefusedLogins(state) ??
     findStepProblem(cause, value) ??
+    describeOpenLogins(state) ??
     findOtherProblem(openOthers(state), value)
   );
 }
@@ -69,6 +72,9 @@ function findOtherProblem(open: Inventory, value: string): DeliveryProblem | und
       ...problem,
       title: `${nameHolders(stale)} still ${plural(stale.length, 'has', 'have')} the old ${value}`,
     };
+  const ignoring = open.filter(({ reason }) => reason?.code === 'first-start-password');
+  if (ignoring.length > 0)
+    return { ...problem, title: `${nameHolders(ignoring)} may have ignored the new ${value}` };
   const clause = `couldn’t verify the new ${value} in ${nameHolders(open)}`;
   return { ...problem, title: capitalise(clause), clause };
 }

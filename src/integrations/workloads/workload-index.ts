@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { boundedText, listOf } from '../../clients/kubernetes/fields.ts';
 import { type Clock, systemClock } from '../../core/clock.ts';
 import { MultiMap } from '../../core/multi-map.ts';
-import { type QualifiedNamespace, ResourceName } from '../../core/names/names.ts';
+import type { QualifiedNamespace, ResourceName } from '../../core/names/names.ts';
 import { parseDuration } from '../../core/time.ts';
 import {
   isWatchedByReloader,
@@ -174,6 +174,9 @@ export class WorkloadIndex {
       controller: summary.controller,
       ...(summary.images && { images: summary.images }),
       ...encryptionKeysIn(summary, secret),
+      ...(summary.firstStartVariables && {
+        firstStartVariables: summary.firstStartVariables.filter((each) => each.secret === secret),
+      }),
     };
   }
 

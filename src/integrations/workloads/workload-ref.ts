@@ -26,6 +26,7 @@ export function withTemplateOf(
     images,
     ownPasswords,
     encryptionKeys,
+    firstStartVariables: deployment.firstStartVariables,
     reloader,
   };
 }

@@ -5,6 +5,7 @@ import { restartAnnotation } from '../../clients/kubernetes/api.ts';
 import { boundedText, intern, listOf, truncateText } from '../../clients/kubernetes/fields.ts';
 import { parseManifest } from '../../clients/kubernetes/parse-manifest.ts';
 import { looksLikeEncryptionKey } from '../../core/encryption-key-names.ts';
+import { findFirstStartApp } from '../../core/names/first-start-passwords.ts';
 import { Namespace, type ObjectName, ResourceName } from '../../core/names/names.ts';
 import type { Reason } from '../../core/reasons/reason.ts';
 import { oneLine } from '../../core/sanitize.ts';
@@ -21,6 +22,7 @@ import { type ArgoRollout, argoRevision, readArgoRollout } from './argo-rollouts
 import { isInitialPasswordValue, type OwnPassword, ownPasswordsOf } from './database-images.ts';
 import { type NamedReference, PodSpec, secretReferencesOf } from './pod-spec.ts';
 import { isPausedByReloader, type ReloaderSettings, reloaderSettings } from './reloader.ts';
+import type { SecretVariable } from './variables.ts';
 import { type SecretKey, secretVariablesOf } from './variables.ts';
 import { type AgentReads, agentReadsOf } from './vault-agent.ts';
 
@@ -51,6 +53,7 @@ export interface WorkloadSummary {
   readonly ownPasswords?: readonly OwnPassword[];
   /** The Secret keys that it reads into a variable whose name suggests an encryption key. */
   readonly encryptionKeys?: readonly SecretKey[];
+  readonly firstStartVariables?: readonly SecretVariable[];
   readonly rollout: RolloutStatus;
   readonly argo?: ArgoRollout;
   /** Present only for a Flux object, which has no pods. */
@@ -179,22 +182,31 @@ function summarisePods(kind: WorkloadKind, object: unknown): WorkloadSummary {
     ...(isRestartReset(kind, manifest) && { isRestartReset: true }),
     images: [...pod.containers, ...pod.initContainers].map(({ image }) => intern(image)),
     ...ownPasswordsOf(kind, pod),
-    ...encryptionKeysOf(pod),
+    ...renamedKeysOf(pod),
     rollout,
   };
 }
 
-function encryptionKeysOf(pod: PodSpec): Pick<WorkloadSummary, 'encryptionKeys'> {
-  const found = [...pod.containers, ...pod.initContainers].flatMap((container) =>
-    secretVariablesOf(container, pod).filter(
-      ({ name, key }) => name !== key && looksLikeEncryptionKey(name, [container.image]),
-    ),
-  );
-  return found.length === 0 ? {} : { encryptionKeys: found.slice(0, maxEncryptionKeys) };
+/** The variables whose names say something that the names of their keys don't. */
+function renamedKeysOf(pod: PodSpec): Pick<WorkloadSummary, 'encryptionKeys' | 'firstStartVariables'> {
+  const where = (test: (name: string, image: string) => boolean): readonly SecretVariable[] =>
+    [...pod.containers, ...pod.initContainers]
+      .flatMap((container) =>
+        secretVariablesOf(container, pod).filter(
+          ({ name, key }) => name !== key && test(name, container.image),
+        ),
+      )
+      .slice(0, maxRenamedKeys);
+  const encryptionKeys = where((name, image) => looksLikeEncryptionKey(name, [image]));
+  const firstStartVariables = where((name) => findFirstStartApp([name]) !== undefined);
+  return {
+    ...(encryptionKeys.length > 0 && { encryptionKeys }),
+    ...(firstStartVariables.length > 0 && { firstStartVariables }),
+  };
 }
 
 /** More than any realistic pod has. */
-const maxEncryptionKeys = 50;
+const maxRenamedKeys = 50;
 
 function isRestartReset(kind: WorkloadKind, { metadata, spec }: Manifest): boolean {
   // The other kinds and strategies stop an old pod first, so a restart that is reverted still replaces it.

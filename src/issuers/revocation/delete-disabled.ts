@@ -4,7 +4,6 @@ import { type Call, within } from '../../core/async/call.ts';
 import { isRecoverableOrFrozen } from '../../core/async/interruption.ts';
 import type { Clock } from '../../core/clock.ts';
 import type { Log } from '../../core/log.ts';
-import { formatObjectName } from '../../core/names/names.ts';
 import { everyWhileLeading, type Loop } from '../../engine/loops.ts';
 import type { CreateGate, Fleet, View } from '../../engine/operation.ts';
 import { viewOfMount } from '../../ports/fleet.ts';
@@ -17,6 +16,7 @@ import {
   readCredentialRecords,
 } from '../../secrets/metadata/credentials.ts';
 import { updateHistory } from '../../secrets/metadata/update.ts';
+import { touchedByPath } from '../../secrets/touched-by-path.ts';
 
 export interface DeletionOptions {
   readonly fleet: Fleet;
@@ -68,10 +68,7 @@ async function deleteDue(
   call: Call,
 ): Promise<void> {
   const { path, secretKey } = entry;
-  const touches = (): readonly string[] => [
-    path,
-    ...view.secretSync.readersOf(path).flatMap((each) => [each.namespace, formatObjectName(each)]),
-  ];
+  const touches = (): readonly string[] => touchedByPath(view, path);
   const { vault, worker } = createGate(view)(touches, () => undefined, view).guard(view);
   const issuers = worker?.issuers;
   // Taken before the records are read, because an undo can take a credential off the schedule until it is due.

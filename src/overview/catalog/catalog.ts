@@ -6,6 +6,7 @@ import { describeAge } from '../../core/time.ts';
 import { uniqueBy } from '../../core/unique-by.ts';
 import { maySupply } from '../../permissions/visible-secrets.ts';
 import type { IssuerEntry } from '../../ports/issuers.ts';
+import type { LoginCheck } from '../../ports/login-checks.ts';
 import type { SyncedSecret } from '../../ports/secret-sync.ts';
 import type { StaticRole, StaticRoleStatus } from '../../ports/vault.ts';
 import { readsAnyKey, type Workload, type Workloads } from '../../ports/workloads.ts';
@@ -19,6 +20,7 @@ export interface Catalog extends Coverage {
   readonly roles: readonly CatalogRole[];
   /** The configured issuers of the mount. */
   readonly issuers?: readonly IssuerEntry[] | undefined;
+  readonly loginChecks?: readonly LoginCheck[] | undefined;
 }
 
 export interface CatalogPath {

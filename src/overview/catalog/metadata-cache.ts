@@ -87,6 +87,7 @@ interface CacheOptions {
   /** Undefined for the main Vault. */
   readonly vaultName?: string | undefined;
   readonly issuers?: Catalog['issuers'];
+  readonly loginChecks?: Catalog['loginChecks'];
 }
 
 /** The caches of each running bot, which has one record store, by mount. Mounts may have the same paths. */
@@ -106,6 +107,7 @@ export function metadataCacheOf(
       records,
       vaultName: otherVaultName(fleet, view),
       issuers: options.worker?.issuers?.entries,
+      loginChecks: options.worker?.logins?.checks,
     });
   caches.set(records, byMount.set(vault.identity, cache));
   return cache;
@@ -116,15 +118,15 @@ export class MetadataCache {
   readonly #rolePolicies: RolePolicies;
   readonly #leaks: LeakedObjects;
   readonly #vaultName: string | undefined;
-  readonly #issuers: Catalog['issuers'];
+  readonly #configured: Pick<Catalog, 'issuers' | 'loginChecks'>;
   readonly #clock: Clock;
   readonly #paths: ReadCache<VaultPath, PathFacts>;
   readonly #roles: ReadCache<string, Pick<CatalogRole, 'role' | 'status'>>;
 
-  constructor({ vault, clock, records, vaultName, issuers }: CacheOptions) {
+  constructor({ vault, clock, records, vaultName, issuers, loginChecks }: CacheOptions) {
     this.#leaks = new LeakedObjects(records);
     this.#vaultName = vaultName;
-    this.#issuers = issuers;
+    this.#configured = { issuers, loginChecks };
     this.#clock = clock;
     this.#rolePolicies = new RolePolicies(records, vaultName);
     const source = { clock, writeCount: (path: string) => vault.writeCount(path) };
@@ -152,7 +154,7 @@ export class MetadataCache {
       ...joinCoverage([paths, roles]),
       paths: paths.found.map(({ path, readers, value: facts }) => ({ path, readers, facts })),
       roles: roles.found,
-      issuers: this.#issuers,
+      ...this.#configured,
     };
   }
 

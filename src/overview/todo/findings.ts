@@ -13,6 +13,7 @@ import {
 } from '../../secrets/metadata/credentials.ts';
 import { noEntries } from '../../secrets/metadata/lists.ts';
 import { readLocations } from '../../secrets/metadata/locations.ts';
+import { readLoginTest } from '../../secrets/metadata/login-tests.ts';
 import { isStillReadable } from '../../secrets/metadata/values/hazards.ts';
 import {
   mayBeBack,
@@ -158,4 +159,12 @@ export function findUnappliedPasswords({ facts }: Subject): readonly WorkFinding
   const records = facts === undefined ? [] : unappliedPasswords(facts.metadata);
   // The oldest record names the last password that is known to have worked.
   return records.length === 0 ? [] : perKey(records.toReversed(), 'inspect');
+}
+
+export function findRefusedLogins({ facts, loginChecks = [] }: Subject): readonly WorkFinding[] {
+  return loginChecks.flatMap((check): readonly WorkFinding[] => {
+    const test = facts && readLoginTest(facts.metadata, check);
+    if (test?.answer !== 'refused') return [];
+    return [{ key: check.key, version: test.version, occurrence: test.at, date: test.at, next: 'set' }];
+  });
 }

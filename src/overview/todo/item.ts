@@ -2,6 +2,7 @@
 
 import type { Text } from '../../core/cards/card.ts';
 import type { IssuerEntry } from '../../ports/issuers.ts';
+import type { LoginCheck } from '../../ports/login-checks.ts';
 import type { SyncedSecret, SyncFailure } from '../../ports/secret-sync.ts';
 import type { StaticRole } from '../../ports/vault.ts';
 import type { LeakedObject } from '../../secrets/leaked-objects.ts';
@@ -24,6 +25,7 @@ export interface Subject {
   readonly leakedAt?: string | undefined;
   /** The issuers that manage keys of the path. */
   readonly issuers?: readonly IssuerEntry[];
+  readonly loginChecks?: readonly LoginCheck[] | undefined;
 }
 
 /** What a kind of item has found. */

@@ -25,7 +25,7 @@ export interface FailingSecret {
   readonly failure: SyncFailure;
 }
 
-type Entries = Pick<Catalog, 'paths' | 'roles' | 'issuers'>;
+type Entries = Pick<Catalog, 'paths' | 'roles' | 'issuers' | 'loginChecks'>;
 
 /** Lists the items that nobody has dismissed, most urgent first. */
 export function findOpenWork(
@@ -38,15 +38,20 @@ export function findOpenWork(
 
 /** Like `findOpenWork`, but includes the dismissed items. */
 export function findWork(
-  { paths, roles, issuers = [] }: Entries,
+  { paths, roles, issuers = [], loginChecks = [] }: Entries,
   now: number,
   failing: readonly FailingSecret[],
 ): readonly WorkItem[] {
+  const checksByPath = Map.groupBy(loginChecks, ({ path }) => path);
   const factsByPath = new Map(failing.length === 0 ? [] : paths.map(({ path, facts }) => [path, facts]));
   return [
     ...paths.flatMap((each) =>
       itemsOf(
-        { ...pathSubject(each), issuers: issuers.filter(({ path }) => path === each.path) },
+        {
+          ...pathSubject(each),
+          issuers: issuers.filter(({ path }) => path === each.path),
+          loginChecks: checksByPath.get(each.path),
+        },
         now,
         each.facts.metadata,
       ),

@@ -13,6 +13,7 @@ import {
   findOverdueKeys,
   findPaused,
   findPendingRevocations,
+  findRefusedLogins,
   findRevokedInUse,
   findUnappliedPasswords,
   findUndelivered,
@@ -39,6 +40,18 @@ const rows = {
       isReplaced
         ? `The old value of ${what} was reported as revoked on ${date}. ${notVerified}`
         : `Replace ${what}: its value was reported as revoked on ${date}.`,
+  },
+  'login-refused': {
+    label: 'login refused',
+    isWarning: true,
+    find: findRefusedLogins,
+    describe: (what, { date = '', target }): Text => [
+      `A server refused ${what} `,
+      { time: date },
+      '. Replace the value, or change it in the app and test it again with ',
+      botCommand('secret sync', { target }),
+      '.',
+    ],
   },
   expired: { label: 'expired', isWarning: true, find: findExpired, describe: describeExpiry },
   'password-not-set': {

@@ -197,7 +197,7 @@ export function describeItem(rotation: ItemRotation): string {
 }
 
 export function leakCoverage({ spansClusters }: BatchState): string {
-  return `Only ${spansClusters ? 'the configured clusters were' : 'this cluster was'} checked. You still need to review any Secrets that were created by hand or by Helm, and any Vault paths that no ExternalSecret uses.`;
+  return `Only ${spansClusters ? 'the configured clusters were' : 'this cluster was'} checked. You still need to review any Secrets that were created by hand or by Helm, and any Vault paths that no ExternalSecret uses. An old value was only tested if its key has a login check or an issuer. Sessions and tokens that were made with it may still work.`;
 }
 
 const maxListedLines = 8;

@@ -1,8 +1,11 @@
 /** The reasons that explain how an item of a batch ended, and their wording. */
 
+import { plainText } from '../../core/cards/card.ts';
 import { commandExample } from '../../core/cards/message.ts';
 import { findProblem } from '../../delivery/cards/problems.ts';
 import { deliveryInventory } from '../../delivery/inventory.ts';
+import { describeLogins, missingCheckLines } from '../../delivery/login-checks/cards.ts';
+import type { LoginCheckProgress } from '../../delivery/login-checks/state.ts';
 import type { TargetedDelivery } from '../../delivery/state.ts';
 import { visibleState } from '../../delivery/visible-state.ts';
 import { describeCredential, repairCommand, revokeAction } from '../../issuers/steps/cards.ts';
@@ -21,6 +24,7 @@ interface UnverifiedDelivery {
 export type BatchNote =
   | UnverifiedDelivery
   | { readonly code: 'credentials'; readonly state: CredentialState }
+  | { readonly code: 'logins'; readonly checks: readonly LoginCheckProgress[] }
   | { readonly code: 'secrets-unused'; readonly secrets: Inventory }
   | { readonly code: 'response-lost' | 'old-versions-readable' }
   | { readonly code: 'metadata-not-saved' | 'leak-not-marked'; readonly error: string }
@@ -39,6 +43,8 @@ function describeNote(note: BatchNote): string {
       return describeDelivery(note);
     case 'credentials':
       return describeCredentials(note.state);
+    case 'logins':
+      return describeLogins(note.checks).join(' ');
     case 'secrets-unused':
       return unusedSecretLines(note.secrets).join(' ');
     case 'response-lost':
@@ -61,6 +67,7 @@ function describeDelivery({ delivery, noun, canSee }: UnverifiedDelivery): strin
   const sentences = [
     `${problem?.title ?? `Couldn’t fully verify the new ${noun}`}.`,
     problem?.why,
+    ...missingCheckLines(delivery.others?.map(({ reason }) => reason) ?? []).map(plainText),
     ...hiddenHolderLines(deliveryInventory(delivery), canSee),
   ];
   return sentences.filter(Boolean).join(' ');

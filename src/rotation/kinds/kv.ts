@@ -135,7 +135,7 @@ export async function finishVersionInBatch(
   isLeak: boolean,
   planning: PlanContext,
 ): Promise<BatchResult> {
-  const { path, properties: keys, readers, consumers, write, unrecorded } = context.state;
+  const { path, properties: keys, readers, consumers, write, unrecorded, loginChecks } = context.state;
   const unsaved: BatchNote | undefined = unrecorded
     ? { code: 'metadata-not-saved', error: unrecorded }
     : undefined;
@@ -166,6 +166,7 @@ export async function finishVersionInBatch(
   const at = new Date(context.clock.now()).toISOString();
   return withNotes(
     { state: kept === undefined ? 'rotated' : 'unverified', version: write.version, at },
+    loginChecks && { code: 'logins', checks: loginChecks },
     kept,
     unsaved,
   );

@@ -14,6 +14,8 @@ import type { PlanContext } from '../../delivery/plan/context.ts';
 import { formatWorkload } from '../../delivery/state.ts';
 import { isFullyVisible } from '../../ports/cluster.ts';
 import type { KeyPath } from '../../ports/vault.ts';
+import { loginChecksAt } from '../../secrets/login-checks/checks.ts';
+import { valuesAwaitingRefusal } from '../../secrets/login-checks/record.ts';
 import { unrevokedCredentials } from '../../secrets/metadata/credentials.ts';
 import { isVisible, type Visibility } from '../../verdict/inventory.ts';
 import type { BatchNote } from '../kinds/batch-notes.ts';
@@ -69,9 +71,12 @@ export async function findRetention(
   );
   const facts = { ...rotation, consumers, others, keys, metadata, readers, otherReaders, isClusterVisible };
   const { deletable, kept } = decideRetention(facts);
-  const needed = unrevokedCredentials(metadata)
-    .map(({ version }) => version)
-    .filter((version) => deletable.includes(version));
+  const needed = [
+    ...unrevokedCredentials(metadata).map(({ version }) => version),
+    ...loginChecksAt(context, path).flatMap((check) =>
+      valuesAwaitingRefusal(metadata, check).map(({ last }) => last),
+    ),
+  ].filter((version) => deletable.includes(version));
   return {
     deletable: deletable.filter((version) => !needed.includes(version)),
     kept: [...kept, ...needed.map((version) => ({ version, reason: { code: 'not-revoked' } as const }))],
@@ -143,7 +148,7 @@ const reasonsWithoutReader = {
   superseded: 'someone changed or deleted the secret after the rotation. Check its history.',
   'keys-unknown':
     'Vault didn’t report which keys the old versions contain, so Chatelaine can’t tell whether they are still needed.',
-  'not-revoked': 'the worker needs that version to revoke the credential in it.',
+  'not-revoked': 'the worker needs that version until the credential in it is revoked.',
   'not-deleted': 'Vault accepted the request, but didn’t delete the version. Delete it in Vault yourself.',
 } as const;
 

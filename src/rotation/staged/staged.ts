@@ -8,7 +8,8 @@ import type { Delivery, SingleDeliveryState } from '../../delivery/deliveries.ts
 import { waitForClusters } from '../../delivery/plan/loading-clusters.ts';
 import { isWatched } from '../../delivery/pods/watch.ts';
 import { blocksLaterClusters } from '../../delivery/rollout-order.ts';
-import { type ConsumerProgress, isFailingConsumer } from '../../delivery/state.ts';
+import type { ConsumerProgress } from '../../delivery/state.ts';
+import { isBroken } from '../../delivery/state.ts';
 import { childContext, runChild, touchedByChild } from '../../engine/child.ts';
 import { defineOperation, type StepContext, type WatchContext } from '../../engine/operation.ts';
 import { notificationOf } from '../../engine/operation-message.ts';
@@ -43,7 +44,7 @@ export const staged = defineOperation({
     );
   },
   repliesAtEnd: (state, { card, actor }) =>
-    consumersOf(state).some(isFailingConsumer) ? [notificationOf(card, actor)] : [],
+    stageDeliveries(state).some(isBroken) ? [notificationOf(card, actor)] : [],
   watch: {
     durationMs: (state) => (consumersOf(state).some(isWatched) ? state.settings.watchSeconds * 1000 : 0),
     findChange: findChangedStages,
@@ -95,7 +96,7 @@ async function runStages(context: StepContext<StagedState>): Promise<void> {
   // An app in an earlier cluster may have failed during this one's turn.
   const change = current === 0 ? undefined : await findChangedStages(context, 0);
   if (change !== undefined) context.update(change);
-  if (stageDeliveries(context.state).some(({ consumers }) => consumers.some(isFailingConsumer))) return;
+  if (stageDeliveries(context.state).some(isBroken)) return;
   return runStages(await context.moveTo(next.view, { current: current + 1, step: 0 }));
 }
 

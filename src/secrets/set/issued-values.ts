@@ -5,17 +5,19 @@ import type { Card, Text } from '../../core/cards/card.ts';
 import type { KeyName } from '../../core/names/names.ts';
 import { listKeys } from '../../core/text.ts';
 import { isVerifiedEverywhere } from '../../delivery/inventory.ts';
+import { unrevokedLogins } from '../../delivery/login-checks/holders.ts';
 import type { OperationStatus } from '../../engine/operation.ts';
 import { readLocations } from '../metadata/locations.ts';
 import { readValueRecords, type Versioned } from '../metadata/values/records.ts';
 import { awaitsRevocation, isIssued } from '../metadata/values/revocation.ts';
 import type { SetState } from './state.ts';
 
-/** `keys` are those that already have a value. Fields that would be empty are left out. */
+/** `keys` are those that already have a value. A login check says that `external` ones are a vendor's. Fields that would be empty are left out. */
 export function planIssuedValues(
   metadata: Versioned,
   keys: readonly KeyName[],
   expiries: NonNullable<SetState['expiries']> = [],
+  external: readonly KeyName[] = [],
 ): Pick<SetState, 'issued' | 'leaked' | 'expiries' | 'undated'> {
   const inUse = readValueRecords(metadata).filter(({ replacedIn }) => replacedIn === undefined);
   const newest = new Map(inUse.map((each) => [each.key, each]));
@@ -27,7 +29,11 @@ export function planIssuedValues(
   const issued = keys
     .filter((key) => newest.get(key)?.revoked === undefined)
     .filter(
-      (key) => leaked.includes(key) || isIssued(metadata, key) || (isDated(key) && !locations.has(key)),
+      (key) =>
+        leaked.includes(key) ||
+        external.includes(key) ||
+        isIssued(metadata, key) ||
+        (isDated(key) && !locations.has(key)),
     );
   const undated = keys.filter((key) => newest.get(key)?.expires !== undefined && !isDated(key));
   return Object.fromEntries(
@@ -50,12 +56,19 @@ export function revocationWarnings({ issued = [], leaked = [] }: SetState): read
   ];
 }
 
-export function withIssuedValues(card: Card, state: SetState, { phase }: OperationStatus): Card {
-  const { issued = [], leaked = [], write } = state;
+export function withIssuedValues(card: Card, planned: SetState, { phase }: OperationStatus): Card {
+  const { write, loginChecks = [] } = planned;
+  const isValid = (key: KeyName): boolean =>
+    !loginChecks.some((each) => each.key === key && each.answer === 'accepted' && each.old === 'refused');
+  const [issued, leaked] = [planned.issued?.filter(isValid) ?? [], planned.leaked?.filter(isValid) ?? []];
+  const state = { ...planned, issued, leaked };
   const isEnded = phase === 'ended';
   if (write.version === undefined && isEnded) return card;
   // A card can be green while its pods are still settling, but a revocation can't be taken back.
-  const isVerified = isEnded && card.state === 'success' && isVerifiedEverywhere(state);
+  const isVerified =
+    isEnded &&
+    (card.state === 'success' || (write.state === 'written' && unrevokedLogins(state).length > 0)) &&
+    isVerifiedEverywhere(state);
   return withAdvice(card, state, isVerified ? issued : leaked);
 }
 
@@ -66,6 +79,9 @@ function withAdvice(card: Card, state: SetState, revocable: readonly KeyName[]):
   const lines = [
     ...revocationWarnings({ ...state, issued: issued.filter((key) => !ready.includes(key)) }),
     ...(ready.length === 0 ? [] : [`You can now revoke the old value of ${listKeys(ready)} at its issuer.`]),
+    ...(isSaved && revocable.length > 0 && unrevokedLogins(state).length > 0
+      ? ['Chatelaine will test the old value daily, and close its to-do item once it is refused.']
+      : []),
     ...(isSaved ? expiryLines(state) : []),
   ];
   const buttons = (isSaved ? revocable.slice(0, 3) : []).map((key) => ({

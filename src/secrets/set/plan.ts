@@ -6,6 +6,7 @@ import { ChatelaineError } from '../../core/errors.ts';
 import { isNameOf } from '../../core/names/locate.ts';
 import { formatObjectName, type KeyName, namespaceOf, type VaultPath } from '../../core/names/names.ts';
 import { listKeys } from '../../core/text.ts';
+import type { WithLoginChecks } from '../../delivery/login-checks/state.ts';
 import type { DatabaseUsage } from '../../delivery/plan/database-usage.ts';
 import type { RestartMode } from '../../delivery/plan/restart-decision.ts';
 import { otherHoldersOf } from '../../delivery/reach.ts';
@@ -92,13 +93,13 @@ export async function planSet(context: SetContext, options: SetOptions): Promise
   return {
     ...state,
     properties: keys.map((name) => chooseKey(tree, name)),
-    ...issuedValues(metadata, { keys, replaced }, options),
+    ...issuedValues(metadata, { keys, replaced, external: externalKeysOf(state) }, options),
     warnings: [
       ...encryptionWarnings(metadata, changed, suspected),
       ...locationWarnings(
         metadata,
         secret.name,
-        replaced.filter((key) => !managedKeysAt(context, path).includes(key)),
+        replaced.filter((key) => ![...managedKeysAt(context, path), ...externalKeysOf(state)].includes(key)),
       ),
       ...(options.isRestore ? [] : substitutionWarnings(state)),
       ...decodingWarnings(keys.flatMap((key) => decodingsOf(readers, path, key, tree))),
@@ -106,16 +107,20 @@ export async function planSet(context: SetContext, options: SetOptions): Promise
   };
 }
 
+function externalKeysOf({ loginChecks = [] }: WithLoginChecks): readonly KeyName[] {
+  return loginChecks.flatMap(({ key, isExternal }) => (isExternal ? key : []));
+}
+
 function issuedValues(
   metadata: Versioned,
-  { keys, replaced }: Readonly<Record<'keys' | 'replaced', readonly KeyName[]>>,
+  { keys, replaced, external }: Readonly<Record<'keys' | 'replaced' | 'external', readonly KeyName[]>>,
   { isRestore, expiryOf }: SetOptions,
 ): ReturnType<typeof planIssuedValues> {
   const expiries = keys.flatMap((key) => {
     const date = expiryOf?.(key);
     return date === undefined ? [] : { key, date };
   });
-  return isRestore ? {} : planIssuedValues(metadata, replaced, expiries);
+  return isRestore ? {} : planIssuedValues(metadata, replaced, expiries, external);
 }
 
 /** Throws not-rotatable if an ExternalSecret would corrupt a value, or build a broken URL from it. */

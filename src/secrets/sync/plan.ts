@@ -13,7 +13,7 @@ import {
 import { unloadedClusters } from '../../delivery/plan/loading-clusters.ts';
 import { planDelivery } from '../../delivery/plan/plan.ts';
 import { keepsPreviousValue, mayRestart, type RestartMode } from '../../delivery/plan/restart-decision.ts';
-import { DatabaseUserProgress, formatWorkload } from '../../delivery/state.ts';
+import { type DatabaseUserProgress, formatWorkload } from '../../delivery/state.ts';
 import type { Consumer, Secret } from '../../permissions/visible-secrets.ts';
 import type { SyncedSecret } from '../../ports/secret-sync.ts';
 import { reconcilerOf } from '../../ports/workloads.ts';
@@ -21,6 +21,8 @@ import { assertNoRefusal } from '../../refusals/refusal-error.ts';
 import { type ActiveLogin, readActiveLogin } from '../active-login.ts';
 import { checkPasswordsSet } from '../checks/path-checks.ts';
 import { currentLocations } from '../current-locations.ts';
+import { findUnverifiedFirstStart } from '../keys/first-start.ts';
+import { planRepeatedLoginChecks } from '../login-checks/plan.ts';
 import { databaseUserKey } from '../metadata/versions.ts';
 import {
   hasRead,
@@ -31,7 +33,7 @@ import {
 } from '../newest-value.ts';
 import { predictVersionEffects } from '../version-effects.ts';
 import { baseRestartMark, isBehind, isRestartedByHand } from '../workload-values.ts';
-import { SyncState } from './state.ts';
+import type { SyncState } from './state.ts';
 
 /** Finds the ExternalSecrets to sync and the workloads to restart for a secret's newest version. Changes nothing. */
 export async function planSync(
@@ -41,18 +43,19 @@ export async function planSync(
 ): Promise<SyncState> {
   const { vault, permissions, actor, call, clock } = context;
   const unloaded = unloadedClusters(context.cluster);
+  const paths = await Promise.all(
+    secret.paths.map(async (path) => {
+      const metadata = await vault.metadata(path, call);
+      assertNoRefusal(
+        [checkPasswordsSet(context, { target: secret.name, path }, metadata)],
+        `syncing ${secret.name}`,
+      );
+      return { path, metadata };
+    }),
+  );
   const { versions, others, doubtAbout } = await predictVersionEffects(
     context,
-    await Promise.all(
-      secret.paths.map(async (path) => {
-        const metadata = await vault.metadata(path, call);
-        assertNoRefusal(
-          [checkPasswordsSet(context, { target: secret.name, path }, metadata)],
-          `syncing ${secret.name}`,
-        );
-        return newestVersion(path, metadata);
-      }),
-    ),
+    paths.map(({ path, metadata }) => newestVersion(path, metadata)),
   );
   const activeLogin = await readActiveLogin(context, secret.target);
   const roles = activeLogin === undefined ? secret.staticRoles : [activeLogin.active.role];
@@ -95,7 +98,11 @@ export async function planSync(
     {
       readers: secret.readers,
       consumers,
-      others: [...others, ...databases.unchecked],
+      others: [
+        ...others,
+        ...databases.unchecked,
+        ...paths.flatMap((each) => findUnverifiedFirstStart(context, each)),
+      ],
       unloaded,
       doubtAbout,
       locations: currentLocations(secret, [...versions, ...passwords]),
@@ -131,6 +138,7 @@ export async function planSync(
   return {
     target: secret.name,
     ...delivery,
+    ...planRepeatedLoginChecks(context, paths),
     databaseUsers: databases.users,
     consumers: delivery.consumers.map((each) => ({ ...each, mark: markOf(formatWorkload(each)) })),
     versions: versions.filter(({ isProven }) => !isProven).map(({ path, version }) => ({ path, version })),

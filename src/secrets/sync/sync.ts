@@ -12,6 +12,7 @@ import { deliverySteps } from '../../delivery/pipeline.ts';
 import { formatWorkload, isUnfinished, touchedByDelivery } from '../../delivery/state.ts';
 import { takeOverFromReloader } from '../../delivery/steps/prepare.ts';
 import { defineOperation, type StepContext } from '../../engine/operation.ts';
+import { loginCheckHooks } from '../login-checks/steps.ts';
 import { recordVerifiedLogin } from '../metadata/record-login.ts';
 import { recordVerifiedVersion } from '../metadata/record-version.ts';
 import { syncCard } from './cards.ts';
@@ -33,7 +34,11 @@ export const sync = defineOperation({
   planSteps: stepsOfSync,
   touches: touchedByDelivery,
   ...afterDelivery,
-  steps: deliverySteps({ beforeRestart: waitForReloader, onVerified: recordVerified }),
+  steps: deliverySteps({
+    beforeRestart: waitForReloader,
+    logins: loginCheckHooks,
+    onVerified: recordVerified,
+  }),
 });
 
 function isAnyReloaded({ consumers }: SyncState): boolean {

@@ -102,6 +102,7 @@ function detailsOf(
   return [
     `Value: ${wording.value}`,
     ...reasonLines(state),
+    ...(state.loginChecks === undefined && state.write.version !== undefined ? ['No login was tested.'] : []),
     ...(before === 0 ? [] : [`The previous version is v${before}.`]),
     ...(before === 0 || lastProvenVersion === undefined || lastProvenVersion === before
       ? []

@@ -25,8 +25,10 @@ import { assertReaderEditable } from '../checks/edit-checks.ts';
 import { checkManager, checkPinsSurvive, checkSomeReaderUpdates } from '../checks/path-checks.ts';
 import { planChange } from '../checks/plan-change.ts';
 import { existingKeys } from '../keys/existing.ts';
+import { findFirstStartHolders } from '../keys/first-start.ts';
 import { findLeaves, findStructuredKeys, hasKey, readKeyTree } from '../keys/nested.ts';
 import { actionWording, chooseKeys, keysNamedByReaders, keysUsedByTemplates } from '../keys/select.ts';
+import { planLoginChecks } from '../login-checks/plan.ts';
 import { noEntries, type StoredEntries } from '../metadata/lists.ts';
 import { readLocations, secretKeysAmong } from '../metadata/locations.ts';
 import { readVerifiedVersion } from '../metadata/versions.ts';
@@ -110,10 +112,13 @@ export async function planVersion(context: VersionContext, request: VersionReque
   const isRestore = request.isRestore === true;
   const facts = { path, keys, existing, tree, metadata, databases, unchecked, issuers };
   const dependents = isRestore ? [] : await findDependents(context, target, facts);
+  const replaced = isRestore ? [] : keys.filter((key) => existing.includes(key));
+  const firstStart = findFirstStartHolders(context, { path, keys: replaced, metadata });
+  const destroysPrevious = keepsOneVersion(metadata, mountLimit);
   const delivery = await planChange(context, {
     target,
     source: { type: 'kv', action, isRestore, location, hasFormat, ...facts },
-    recipients: { ...recipients, databases, holders: [...holders, ...dependents] },
+    recipients: { ...recipients, databases, holders: [...holders, ...dependents, ...firstStart] },
     deniedRestarts,
     request: {
       ...rules,
@@ -131,7 +136,8 @@ export async function planVersion(context: VersionContext, request: VersionReque
     before: metadata.currentVersion,
     write: { state: 'waiting' as const },
     ...delivery,
-    destroysPrevious: keepsOneVersion(metadata, mountLimit) || undefined,
+    ...planLoginChecks(context, { ...facts, action, isRestore, destroysPrevious }),
+    destroysPrevious: destroysPrevious || undefined,
     lastProvenVersion: readVerifiedVersion(metadata),
   };
   return { state, keys, existing, tree, metadata, databases };

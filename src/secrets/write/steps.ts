@@ -6,6 +6,7 @@ import { type DeliveryHooks, deliverySteps } from '../../delivery/pipeline.ts';
 import { type DeliveryState, isFailingConsumer } from '../../delivery/state.ts';
 import type { OperationStep, StepContext, WatchContext } from '../../engine/operation.ts';
 import type { MetadataPatch, SecretValues } from '../../ports/vault.ts';
+import { loginCheckHooks } from '../login-checks/steps.ts';
 import type { VersionChange } from '../metadata/changes.ts';
 import type { StoredEntries } from '../metadata/lists.ts';
 import {
@@ -28,7 +29,8 @@ export function versionSteps<State extends VersionState>(
   hooks: Pick<DeliveryHooks<State>, 'beforeRestart' | 'onVerified'> = {},
 ): readonly OperationStep<State>[] {
   return deliverySteps<State>({
-    write: [write],
+    write: [{ ...write, run: (context) => write.run(context).then(() => aimLoginChecks(context)) }],
+    logins: loginCheckHooks,
     isPending: (state) => state.write.state === 'waiting',
     written: ({ path, properties: keys }) => ({ path, keys: keys.map(({ name }) => name) }),
     waitSubject: ({ mount, path, write }) => waitSubject({ mount, path, version: write.version }),
@@ -39,6 +41,16 @@ export function versionSteps<State extends VersionState>(
       retractVerifiedVersion(context, { path: context.state.path, version: context.state.write.version }),
     ...hooks,
   });
+}
+
+/** A person who writes by hand may get a later version than was planned. */
+function aimLoginChecks(context: StepContext<VersionState>): void {
+  const {
+    loginChecks,
+    write: { version },
+  } = context.state;
+  if (version !== undefined && loginChecks?.some((each) => each.version !== version))
+    context.update({ loginChecks: loginChecks.map((each) => ({ ...each, version })) });
 }
 
 /** Names the wait for one version's pods. The version keeps a request to end it from reaching a later rollback. */
@@ -90,7 +102,8 @@ export async function recordVersion(
     action: action === 'set' && restores !== undefined ? 'undo' : action,
     reason,
     restores,
-    replaces: { version: before, consumers },
+    // A version that a server refused wasn't healthy, whatever its pods did.
+    replaces: { version: before, consumers: wasRefusedBefore(context.state) ? [] : consumers },
     moreMetadata: (metadata) => ({
       ...(write.version === undefined ? {} : seenSecretsPatch(metadata, write.version, databaseUsers)),
       ...trackValues(context, metadata, action === 'rotate'),
@@ -99,6 +112,10 @@ export async function recordVersion(
     }),
   });
   context.update(unrecorded === undefined ? { recorded: true } : { unrecorded });
+}
+
+function wasRefusedBefore({ loginChecks = [] }: VersionState): boolean {
+  return loginChecks.some(({ before }) => before === 'refused');
 }
 
 export async function recordVerified(context: StepContext<VersionState>): Promise<void> {

@@ -1,0 +1,76 @@
+/** What a login with a value has shown, or why that is unknown. */
+
+import { z } from 'zod';
+import { withParameters } from './table.ts';
+
+/** Each completes "…, because". */
+const doubts = {
+  unreachable: 'the worker couldn’t reach it',
+  tls: 'its TLS certificate isn’t trusted',
+  unexpected: 'its answer means neither accepted nor refused',
+  'accepts-anything': 'it accepts a made-up value too',
+  inconsistent: 'it accepted the value and then refused it, so the account may be locked',
+  'no-value': 'the worker couldn’t get the value from Vault',
+  'vault-denied': 'the check’s Vault policy doesn’t cover the path. Run `chatelaine init vault` again',
+  'not-run': 'the worker didn’t run the check',
+} as const;
+
+/** Why a check can't tell whether a value works. */
+export const LoginDoubt = z.enum(Object.keys(doubts) as (keyof typeof doubts)[]);
+
+export type LoginDoubt = z.infer<typeof LoginDoubt>;
+
+export function describeLoginDoubt(doubt: LoginDoubt): string {
+  return doubts[doubt];
+}
+
+/** `server` is the host of the check's URL. */
+const login = { server: z.string(), key: z.string() };
+
+const oldAfterAccepted = {
+  refused: ', and refused the old one',
+  accepted: ', and still accepts the old one',
+  untested: '. The old value wasn’t tested',
+};
+
+const oldAfterRefused = {
+  refused: ', and the old one too',
+  accepted: ', and still accepts the old one',
+  untested: '',
+};
+
+const old = z.enum(['refused', 'accepted', 'untested']);
+
+export const loginCheckReasons = {
+  'login-accepted': withParameters({ ...login, old }, (reason) => ({
+    complete: `the server at ${reason.server} accepted the new ${reason.key}${oldAfterAccepted[reason.old]}`,
+  })),
+  'login-refused': withParameters({ ...login, old }, (reason) => ({
+    complete: `the server at ${reason.server} refused the new ${reason.key}${oldAfterRefused[reason.old]}`,
+  })),
+  'old-login-unknown': withParameters({ ...login, doubt: LoginDoubt }, ({ server, key, doubt }) => ({
+    complete: `the server at ${server} accepted the new ${key}. The check can’t tell whether it refuses the old one, because ${doubts[doubt]}`,
+  })),
+  'login-unknown': withParameters({ ...login, doubt: LoginDoubt }, ({ server, key, doubt }) => ({
+    complete: `the check can’t tell whether the server at ${server} accepts the new ${key}, because ${doubts[doubt]}`,
+  })),
+  'login-check-failed': withParameters({ ...login, error: z.string() }, ({ server, key, error }) => ({
+    complete: `the new ${key} wasn’t tested at ${server}, because ${error}`,
+  })),
+  'login-never-accepted': withParameters(login, ({ server, key }) => ({
+    complete: `the server at ${server} refused the new ${key}, but it didn’t accept the old one before the change either, so the check may be wrong. Review its URL and user`,
+  })),
+  'login-may-not-be-loaded': withParameters(login, ({ server, key }) => ({
+    complete: `the server at ${server} refused the new ${key}, but may not have loaded it yet`,
+  })),
+  'login-not-tested': withParameters(login, ({ server, key }) => ({
+    complete: `the new ${key} wasn’t tested at ${server}, because the delivery didn’t finish`,
+  })),
+  /** `type` is the app's preset. */
+  'first-start-password': withParameters(
+    { app: z.string(), type: z.string(), path: z.string(), key: z.string() },
+    ({ app, key }) => ({
+      complete: `${app} may read ${key} only at its first start. If so, it keeps accepting the old password and refuses the new one. No login was tested`,
+    }),
+  ),
+};

@@ -1,0 +1,52 @@
+/** Turns the answers of a login check into a holder, from which the verdict follows. */
+
+import type { Reason } from '../../core/reasons/reason.ts';
+import type { Holder } from '../../verdict/inventory.ts';
+import type { LoginCheckProgress, WithLoginChecks } from './state.ts';
+
+type Finding = Pick<Holder, 'state'> & { readonly reason: Reason };
+
+export function loginHolder(check: LoginCheckProgress): Holder & Finding {
+  return { type: 'login', name: `the login at ${check.server}`, ...findingOf(check) };
+}
+
+function findingOf(check: LoginCheckProgress): Finding {
+  const { server, key, answer, error } = check;
+  if (error !== undefined) return unverifiable({ code: 'login-check-failed', server, key, error });
+  if (answer === undefined) return unverifiable({ code: 'login-not-tested', server, key });
+  if (answer === 'accepted') return findingIfAccepted(check);
+  if (answer === 'refused') return findingIfRefused(check);
+  return unverifiable({ code: 'login-unknown', server, key, doubt: answer });
+}
+
+function findingIfAccepted({ server, key, old, isExternal }: LoginCheckProgress): Finding {
+  if (old !== undefined && old !== 'accepted' && old !== 'refused')
+    return unverifiable({ code: 'old-login-unknown', server, key, doubt: old });
+  // A vendor's old token may only be revoked once the new one is verified, so it can't stand in the way of that.
+  const state = old === 'accepted' && isExternal !== true ? 'stale' : 'verified';
+  return { state, reason: { code: 'login-accepted', server, key, old: old ?? 'untested' } };
+}
+
+function findingIfRefused({ server, key, before, old, mayBeLoading }: LoginCheckProgress): Finding {
+  if (before !== undefined && before !== 'accepted' && old !== 'accepted')
+    return unverifiable({ code: 'login-never-accepted', server, key });
+  if (mayBeLoading) return unverifiable({ code: 'login-may-not-be-loaded', server, key });
+  const known = old === 'accepted' || old === 'refused' ? old : 'untested';
+  return { state: 'failing', reason: { code: 'login-refused', server, key, old: known } };
+}
+
+function unverifiable(reason: Reason): Finding {
+  return { state: 'unverifiable', reason };
+}
+
+/** The checks whose refusal is blamed on the new value. */
+export function refusedLogins({ loginChecks = [] }: WithLoginChecks): readonly LoginCheckProgress[] {
+  return loginChecks.filter((each) => findingOf(each).state === 'failing');
+}
+
+/** The vendors that still accept a replaced token. They keep a message from being green, but not a version from being verified. */
+export function unrevokedLogins({ loginChecks = [] }: WithLoginChecks): readonly Holder[] {
+  return loginChecks
+    .filter(({ isExternal, answer, old }) => isExternal && answer === 'accepted' && old === 'accepted')
+    .map((each) => ({ ...loginHolder(each), state: 'stale' }));
+}

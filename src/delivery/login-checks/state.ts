@@ -1,0 +1,38 @@
+/** The progress of a login check within a delivery, as journals store it. */
+
+import { z } from 'zod';
+import { KeyName, VaultPath } from '../../core/names/names.ts';
+import { LoginAnswer } from '../../ports/login-checks.ts';
+
+export const LoginCheckProgress = z.strictObject({
+  path: VaultPath,
+  key: KeyName,
+  /** The host of the check's URL. */
+  server: z.string(),
+  /** The version to log in with. */
+  version: z.int(),
+  /** What the server should refuse: an older version, or a made-up value. */
+  control: z.union([z.int(), z.literal('made-up')]).optional(),
+  /** Set if the server has the value before Vault does, and accepts the old one until someone revokes it. */
+  isExternal: z.literal(true).optional(),
+  /** Set if the replaced value is tested before the write. `before` is then its answer. */
+  testsBefore: z.literal(true).optional(),
+  before: LoginAnswer.optional(),
+  /** Set if the value is tested before it is synced, and isn't delivered if it is refused. */
+  testsFirst: z.literal(true).optional(),
+  state: z.enum(['waiting', 'working', 'done', 'skipped']),
+  answer: LoginAnswer.optional(),
+  old: LoginAnswer.optional(),
+  /** Why the worker gave no answer. */
+  error: z.string().optional(),
+  /** Set if the server may get the value by a route that the bot can't follow, such as a mounted file. */
+  mayBeLoading: z.literal(true).optional(),
+  /** In milliseconds since 1970. */
+  testedAt: z.number().optional(),
+});
+
+export type LoginCheckProgress = z.infer<typeof LoginCheckProgress>;
+
+export interface WithLoginChecks {
+  readonly loginChecks?: readonly LoginCheckProgress[] | undefined;
+}

@@ -1,0 +1,34 @@
+/** Finds the names under which apps see a key. */
+
+import type { KeyName, VaultPath } from '../../core/names/names.ts';
+import type { Ports } from '../../engine/operation.ts';
+import type { Workload } from '../../ports/workloads.ts';
+
+export interface KeyInUse {
+  readonly key: KeyName;
+  /** Its names in Vault and in Secrets. */
+  readonly names: readonly string[];
+  /** The workloads of the path's Secrets. */
+  readonly workloads: readonly Workload[];
+}
+
+export function findNamesInUse(
+  ports: Pick<Ports, 'secretSync' | 'workloads'>,
+  path: VaultPath,
+  keys: readonly KeyName[],
+): readonly KeyInUse[] {
+  const readers = ports.secretSync.readersOf(path);
+  const reads = readers.flatMap((reader) => reader.reads).filter((read) => read.path === path);
+  const renames = readers.flatMap((reader) => reader.renamedInTemplate ?? []);
+  const workloads = readers.flatMap(({ namespace, targetSecret }) =>
+    ports.workloads.workloadsUsing(namespace, targetSecret),
+  );
+  return keys.map((key) => {
+    const secretKeys = reads.flatMap((read) => (read.property === key ? (read.secretKey ?? []) : []));
+    // An app sees `laravel.APP_KEY` as `APP_KEY`, whether it extracts the object or parses it.
+    const innermost = key.slice(key.lastIndexOf('.') + 1);
+    const inputs = [key, innermost, ...secretKeys];
+    const renamed = renames.filter(({ from }) => inputs.includes(from)).map(({ to }) => to);
+    return { key, names: [...inputs, ...renamed], workloads };
+  });
+}

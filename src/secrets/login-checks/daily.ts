@@ -1,0 +1,217 @@
+/** Tests the current values once a day, and the replaced ones that are waiting to be revoked. */
+
+import type { Call } from '../../core/async/call.ts';
+import { withDeadline } from '../../core/async/call.ts';
+import { isRecoverable } from '../../core/async/interruption.ts';
+import { mapConcurrently } from '../../core/async/map-concurrently.ts';
+import { botCommand } from '../../core/cards/bot-command.ts';
+import type { Card } from '../../core/cards/card.ts';
+import type { Clock } from '../../core/clock.ts';
+import { isKnownError } from '../../core/errors.ts';
+import { utcDate } from '../../core/expiry-date.ts';
+import type { Log } from '../../core/log.ts';
+import { count } from '../../core/text.ts';
+import { dayMs } from '../../core/time.ts';
+import type { Loop } from '../../engine/loops.ts';
+import { everyWhileLeading } from '../../engine/loops.ts';
+import type { CreateGate, Fleet, View } from '../../engine/operation.ts';
+import { viewOfMount } from '../../ports/fleet.ts';
+import type { LoginCheck, LoginTask } from '../../ports/login-checks.ts';
+import type { SecretMetadata } from '../../ports/vault.ts';
+import type { LoginTest } from '../metadata/login-tests.ts';
+import { readLoginTest } from '../metadata/login-tests.ts';
+import { readVerifiedVersion } from '../metadata/versions.ts';
+import { touchedByPath } from '../touched-by-path.ts';
+import { serverOf } from './checks.ts';
+import { runLoginJob } from './job.ts';
+import type { TestedLogin } from './record.ts';
+import { recordLoginTests, valuesAwaitingRefusal } from './record.ts';
+
+export interface DailyTestOptions {
+  readonly fleet: Fleet;
+  readonly createGate: (view: View) => CreateGate;
+  readonly clock: Clock;
+  readonly log: Log;
+  /** Absent if there is no channel for alerts. */
+  readonly alert?: ((card: Card, call: Call) => Promise<unknown>) | undefined;
+}
+
+const hourMs = 60 * 60_000;
+
+const maxConcurrentRequests = 16;
+
+/** Returns no loop if no key has a check. */
+export function dailyLoginTestLoops(options: DailyTestOptions, isLeader: () => boolean): readonly Loop[] {
+  const { fleet } = options;
+  const views = fleet.mounts.map((mount) => fleet.viewOf(viewOfMount(mount)));
+  return views
+    .filter(({ worker }) => worker?.logins !== undefined)
+    .map((view) => {
+      const test = new DailyLoginTest(options, view);
+      const task = { name: 'daily login tests', everyMs: hourMs / 4, timeoutMs: hourMs, isLeader };
+      return everyWhileLeading(options, { ...task, work: (call) => test.run(call) });
+    });
+}
+
+interface DueCheck {
+  readonly check: LoginCheck;
+  readonly metadata: SecretMetadata;
+}
+
+/** The daily test of one mount. */
+export class DailyLoginTest {
+  readonly #options: DailyTestOptions;
+  readonly #view: View;
+  /** This pod's own results. They keep a refused login from being repeated if it couldn't be recorded. */
+  readonly #tested = new Map<LoginCheck, LoginTest>();
+
+  constructor(options: DailyTestOptions, view: View) {
+    this.#options = options;
+    this.#view = view;
+  }
+
+  /** Tests the checks that are due, with one Job. */
+  async run(call: Call): Promise<void> {
+    const { clock, log } = this.#options;
+    const { checks = [] } = this.#view.worker?.logins ?? {};
+    const due = await this.#withoutFrozen(await this.#findDue(checks, call), call);
+    if (due.length === 0) return;
+    const skip = checks.filter((check) => due.every((each) => each.check !== check));
+    const { results, error } = await this.#runJob(due, { action: 'test-all', skip }, call);
+    if (error !== undefined) log.warn({ reason: error }, 'daily login test not run');
+    const at = new Date(clock.now()).toISOString();
+    const tests = due.map(({ check, metadata }): TestedLogin => {
+      const result = results.find(({ path, key }) => path === check.path && key === check.key);
+      return { check, version: metadata.currentVersion, answer: result?.answer ?? 'not-run', at };
+    });
+    for (const test of tests) this.#tested.set(test.check, test);
+    const current = await this.#withoutChanged(tests, call);
+    const refused = current.filter(({ answer }) => answer === 'refused');
+    if (refused.length > 0)
+      await this.#try(call, () => this.#options.alert?.(this.#alertCard(refused), call));
+    await this.#record(current, call);
+    for (const each of due)
+      if (current.some(({ check, answer }) => check === each.check && answer === 'accepted'))
+        await this.#testReplaced(each, call);
+  }
+
+  async #findDue(checks: readonly LoginCheck[], call: Call): Promise<readonly DueCheck[]> {
+    const byPath = [...Map.groupBy(checks, ({ path }) => path)];
+    const all = await mapConcurrently(byPath, maxConcurrentRequests, async ([path, own]) => {
+      const metadata = await this.#try(call, () => this.#view.vault.metadata(path, call));
+      return metadata === undefined ? [] : own.map((check) => ({ check, metadata }));
+    });
+    return all.flat().filter((each) => this.#isDue(each));
+  }
+
+  #isDue({ check, metadata }: DueCheck): boolean {
+    const now = this.#options.clock.now();
+    const writtenAt = Date.parse(metadata.versions.at(-1)?.createdTime ?? '');
+    const isOnItsWay = now - writtenAt < hourMs && readVerifiedVersion(metadata) !== metadata.currentVersion;
+    if (isOnItsWay && metadata.currentVersion > 1) return false;
+    const own = this.#tested.get(check);
+    const [last] = [
+      readLoginTest(metadata, check),
+      own?.version === metadata.currentVersion ? own : undefined,
+    ]
+      .filter((each) => each !== undefined)
+      .toSorted((a, b) => Date.parse(b.at) - Date.parse(a.at));
+    return last === undefined || (last.answer !== 'refused' && now - Date.parse(last.at) >= dayMs);
+  }
+
+  /** A freeze stops the write of a result, so its keys aren't tested. */
+  async #withoutFrozen(due: readonly DueCheck[], call: Call): Promise<readonly DueCheck[]> {
+    const view = this.#view;
+    const isFrozen = async (checks: readonly DueCheck[]): Promise<boolean> => {
+      const touches = (): readonly string[] => checks.flatMap(({ check }) => touchedByPath(view, check.path));
+      try {
+        await this.#options
+          .createGate(view)(touches, () => undefined, view)
+          .pass(call);
+        return false;
+      } catch (error) {
+        if (!isKnownError(error, 'frozen')) throw error;
+        return true;
+      }
+    };
+    if (due.length === 0 || !(await isFrozen(due))) return due;
+    const frozen = await mapConcurrently(due, maxConcurrentRequests, (each) => isFrozen([each]));
+    return due.filter((_each, index) => !frozen[index]);
+  }
+
+  /** The worker may have read a version that was written meanwhile, and that the server can't have had yet. */
+  async #withoutChanged(tests: readonly TestedLogin[], call: Call): Promise<readonly TestedLogin[]> {
+    const kept = await mapConcurrently(tests, maxConcurrentRequests, async (test) => {
+      if (test.answer !== 'refused') return [test];
+      const metadata = await this.#try(call, () => this.#view.vault.metadata(test.check.path, call));
+      return (metadata?.currentVersion ?? test.version) === test.version ? [test] : [];
+    });
+    return kept.flat();
+  }
+
+  async #testReplaced(due: DueCheck, call: Call): Promise<void> {
+    const { check, metadata } = due;
+    const { path, key } = check;
+    const version = metadata.currentVersion;
+    // Each test costs one refused login.
+    for (const { last: control } of valuesAwaitingRefusal(metadata, check).slice(-2)) {
+      const [result] = (await this.#runJob([due], { action: 'test', path, key, version, control }, call))
+        .results;
+      if (result?.answer !== 'accepted') return;
+      const at = new Date(this.#options.clock.now()).toISOString();
+      await this.#record(
+        [{ check, version, answer: result.answer, old: result.old, oldVersion: control, at }],
+        call,
+      );
+    }
+  }
+
+  /** A leader that takes over on the same day makes the same request, and so finds the Job's results. */
+  #runJob(due: readonly DueCheck[], request: LoginTask, call: Call): ReturnType<typeof runLoginJob> {
+    const { clock } = this.#options;
+    const id = [utcDate(clock.now()), ...due.map(({ metadata }) => metadata.currentVersion)].join(' ');
+    const within = (milliseconds: number): Call => ({
+      ...call,
+      signal: withDeadline(call.signal, milliseconds, 'testing logins').signal,
+    });
+    return runLoginJob({ worker: this.#view.worker, clock, call, within }, { ...request, id });
+  }
+
+  async #record(tests: readonly TestedLogin[], call: Call): Promise<void> {
+    const { vault } = this.#view;
+    const byPath = [...Map.groupBy(tests, ({ check }) => check.path)];
+    await mapConcurrently(byPath, maxConcurrentRequests, ([path, own]) =>
+      this.#try(call, () => recordLoginTests({ vault, call }, path, own)),
+    );
+  }
+
+  #alertCard(refused: readonly TestedLogin[]): Card {
+    const { mount } = this.#view.vault;
+    const more = refused.length - maxAlertLines;
+    return {
+      state: 'failure',
+      title: `The daily login test found ${count(refused.length, 'refused value')}`,
+      lines: [
+        ...refused
+          .slice(0, maxAlertLines)
+          .map(({ check }) => `${serverOf(check)} refuses ${check.key} in ${mount}/${check.path}.`),
+        ...(more > 0 ? [`And ${more} more.`] : []),
+        'The value may have been revoked, or changed in the app. It won’t be tested again until you change or sync it.',
+      ],
+      actions: [{ label: 'Show the to-do list', command: botCommand('secret todo') }],
+    };
+  }
+
+  /** One path's error doesn't stop the others. */
+  async #try<T>(call: Call, work: () => Promise<T> | undefined): Promise<T | undefined> {
+    try {
+      return await work();
+    } catch (error) {
+      if (!isRecoverable(error, call)) throw error;
+      this.#options.log.warn({ code: error.code, reason: error.problem }, 'daily login test incomplete');
+      return undefined;
+    }
+  }
+}
+
+const maxAlertLines = 10;

@@ -1,0 +1,186 @@
+/** Runs a delivery's login checks at the right moments of the pipeline. */
+
+import { isRecoverableOrFrozen } from '../../core/async/interruption.ts';
+import { poll } from '../../core/async/poll.ts';
+import { settleAll } from '../../core/async/promises.ts';
+import { retryWhileUnavailable } from '../../core/async/retry.ts';
+import { withClause } from '../../core/reasons/reason.ts';
+import type { SkipCause } from '../../core/reasons/skips.ts';
+import { otherHolder } from '../../delivery/inventory.ts';
+import { refusedLogins } from '../../delivery/login-checks/holders.ts';
+import type { LoginCheckProgress } from '../../delivery/login-checks/state.ts';
+import type { LoginCheckHooks } from '../../delivery/pipeline.ts';
+import { skipRestart } from '../../delivery/plan/restart-decision.ts';
+import type { DeliveryState } from '../../delivery/state.ts';
+import { isUnfinished, isUpToDate } from '../../delivery/state.ts';
+import type { StepContext } from '../../engine/operation.ts';
+import { isReconciled } from '../../ports/workloads.ts';
+import { loginChecksAt } from './checks.ts';
+import { runLoginJob } from './job.ts';
+import type { TestedLogin } from './record.ts';
+import { recordLoginTests } from './record.ts';
+
+type Context = StepContext<DeliveryState>;
+
+const pollMs = 100;
+
+const recordTimeoutMs = 20_000;
+
+/** Each function is safe to repeat, and repeats no login. */
+export const loginCheckHooks: LoginCheckHooks = {
+  /** Tests the value that is about to be replaced, so that a broken check isn't blamed on the new one. */
+  async beforeWrite(context) {
+    const isDue = ({ testsBefore, before }: LoginCheckProgress): boolean =>
+      testsBefore === true && before === undefined;
+    await forEachCheck(context, isDue, async (check) => {
+      const { answer = 'not-run' } = await logIn(
+        context,
+        { ...check, version: check.version - 1, control: undefined },
+        'before',
+      );
+      // Another login with a refused value would only bring the account closer to being locked.
+      return answer === 'refused' ? { before: answer, control: undefined, old: answer } : { before: answer };
+    });
+  },
+
+  async beforeSync(context) {
+    await test(context, ({ testsFirst }) => testsFirst === true, 'first');
+    if (refusedLogins(context.state).length > 0) await holdBack(context);
+  },
+
+  async duringRestart(context, restarts) {
+    if (context.state.loginChecks === undefined) return;
+    let hasEnded = false;
+    const end = (): void => {
+      hasEnded = true;
+    };
+    void restarts.then(end, end);
+    await poll(context, { intervalMs: pollMs }, () => hasEnded || isDelivered(context.state) || undefined);
+    if (isDelivered(context.state)) await test(context, () => true, 'ready');
+    await restarts;
+    // A pod without a probe is ready before its server listens. No login was refused, so another try does no harm.
+    await forEachCheck(context, isUnreached, async () => ({ state: 'waiting' }));
+    if (isDelivered(context.state)) await test(context, () => true, 'settled');
+    await forEachCheck(context, isUnfinished, async () => ({ state: 'skipped' }));
+    await record(context);
+  },
+};
+
+function isUnreached({ answer, testsFirst }: LoginCheckProgress): boolean {
+  return answer === 'unreachable' && testsFirst !== true;
+}
+
+/** Whether the server should have the value, as far as the bot delivers it. Until then, a login would be refused. */
+function isDelivered({ readers, databaseUsers, consumers }: DeliveryState): boolean {
+  return (
+    readers.every(isUpToDate) &&
+    databaseUsers.every(({ state }) => state === 'set' || state === 'unverifiable') &&
+    consumers.every(({ by, state, outdated, reason }) => {
+      if (by === 'nobody') return outdated !== true;
+      return (
+        state === 'ready' ||
+        (state === 'working' && reason?.code === 'settling' && !reason.terminating?.length)
+      );
+    })
+  );
+}
+
+function mayBeLoading({ readers, databaseUsers, consumers, others = [] }: DeliveryState): boolean {
+  return (
+    [...readers, ...databaseUsers].some(({ state }) => state === 'unverifiable') ||
+    consumers.some(
+      ({ by, kind, uses }) => isReconciled(kind) || (by === 'nobody' && uses.includes('volume')),
+    ) ||
+    others.some((each) => otherHolder(each).state !== 'unaffected')
+  );
+}
+
+function test(
+  context: Context,
+  isDue: (check: LoginCheckProgress) => boolean,
+  moment: string,
+): Promise<void> {
+  return forEachCheck(
+    context,
+    (check) => isUnfinished(check) && isDue(check),
+    async (check, show) => {
+      show({ state: 'working' });
+      const { answer, old = check.old, error } = await logIn(context, check, moment);
+      const isLoading = check.isExternal !== true && mayBeLoading(context.state);
+      return {
+        state: 'done',
+        answer,
+        old,
+        error,
+        testedAt: context.clock.now(),
+        ...(isLoading && { mayBeLoading: true }),
+      };
+    },
+  );
+}
+
+async function logIn(
+  context: Context,
+  { path, key, version, control }: LoginCheckProgress,
+  moment: string,
+): Promise<Pick<LoginCheckProgress, 'answer' | 'old' | 'error'>> {
+  const request = { id: `${context.id} ${moment}`, action: 'test', path, key, version, control } as const;
+  const { results, error } = await runLoginJob(context, request);
+  return error === undefined ? { answer: results[0]?.answer ?? 'not-run', old: results[0]?.old } : { error };
+}
+
+type Change = Partial<LoginCheckProgress>;
+
+async function forEachCheck(
+  context: Context,
+  isDue: (check: LoginCheckProgress) => boolean,
+  work: (check: LoginCheckProgress, show: (change: Change) => void) => Promise<Change>,
+): Promise<void> {
+  await settleAll(
+    (context.state.loginChecks ?? []).map(async (check, index) => {
+      const show = (change: Change): void =>
+        context.update({
+          loginChecks: context.state.loginChecks?.map((each, at) =>
+            at === index ? { ...each, ...change } : each,
+          ),
+        });
+      if (isDue(check)) show(await work(check, show));
+    }),
+  );
+}
+
+/** Keeps a value that its vendor has refused away from the workloads. */
+function holdBack(context: Context): Promise<void> {
+  const { readers, consumers, databaseUsers } = context.state;
+  const cause: SkipCause = { code: 'login-refused' };
+  const skipped = { state: 'skipped', ...withClause({ code: 'sync-skipped', cause }) } as const;
+  return context.save({
+    readers: readers.map((each) => (isUnfinished(each) ? { ...each, ...skipped } : each)),
+    databaseUsers: databaseUsers.map((each) => (isUnfinished(each) ? { ...each, ...skipped } : each)),
+    consumers: consumers.map((each) => (isUnfinished(each) ? skipRestart(each, cause) : each)),
+  });
+}
+
+/** An error is only logged: the card has the result, and the daily test records the next one. */
+async function record(context: Context): Promise<void> {
+  const { clock, vault, state } = context;
+  for (const [path, all] of Map.groupBy(state.loginChecks ?? [], (each) => each.path)) {
+    const tests = all.flatMap(
+      ({ key, version, control, answer, old, testedAt, ...rest }): readonly TestedLogin[] => {
+        const check = loginChecksAt(context, path).find((each) => each.key === key);
+        if (!check || !answer || testedAt === undefined || (answer === 'refused' && rest.mayBeLoading))
+          return [];
+        const oldVersion = typeof control === 'number' ? control : undefined;
+        return [{ check, version, answer, old, oldVersion, at: new Date(testedAt).toISOString() }];
+      },
+    );
+    if (tests.length === 0) continue;
+    const call = context.within(recordTimeoutMs);
+    try {
+      await retryWhileUnavailable(clock, call, () => recordLoginTests({ vault, call }, path, tests));
+    } catch (error) {
+      if (!isRecoverableOrFrozen(error, context.call)) throw error;
+      context.log.warn({ operation: context.id, path, reason: error.problem }, 'login test not recorded');
+    }
+  }
+}

@@ -1,6 +1,7 @@
 /** An in-memory fake of the Worker port, and an app that a rotation breaks. */
 
 import type { Issuers } from '../../src/ports/issuers.ts';
+import type { LoginChecks } from '../../src/ports/login-checks.ts';
 import type { Container } from '../../src/ports/pods.ts';
 import type { RestoreOutcome, RestoreRequest, Worker } from '../../src/ports/worker.ts';
 import type { FakeVault } from './fake-vault.ts';
@@ -13,6 +14,7 @@ export class FakeWorker implements Worker {
   /** Replaces what a Job does. `restore` is its normal work. */
   run: (restore: () => RestoreOutcome) => RestoreOutcome = (restore) => restore();
   issuers: Issuers | undefined;
+  logins: LoginChecks | undefined;
   #vault: FakeVault | undefined;
 
   useVault(vault: FakeVault): void {

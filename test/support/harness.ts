@@ -330,6 +330,7 @@ function workerThrough(fake: FakeWorker, through: Through): WorkerWithIssuers {
     startRestore: (request) => worker.startRestore(request),
     awaitRestore: (request) => worker.awaitRestore(request),
     issuers: fake.issuers && through('issuers', fake.issuers),
+    logins: fake.logins && through('logins', fake.logins),
   };
 }
 

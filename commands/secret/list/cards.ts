@@ -20,6 +20,7 @@ import { needsRotation } from '../../../src/secrets/metadata/locations.ts';
 import { reasonsOf } from '../../../src/verdict/inventory-cards.ts';
 import { activeFilters, matches } from './entries.ts';
 import { type Listing, overdueIn } from './listing.ts';
+import { loginLines } from './logins.ts';
 import { legend, tableOf } from './table.ts';
 
 /** `notes` are about freezes and pull requests. */
@@ -40,6 +41,7 @@ export function listCard(listing: Listing, notes: readonly Text[], actions: read
         : []),
       ...staleCacheLines(cluster),
       ...describeUnmanaged(unmanaged),
+      ...loginLines(listing),
       ...catalogLines(listing),
     ],
     // Overdue rotations have a line each.

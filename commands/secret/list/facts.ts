@@ -24,6 +24,7 @@ import {
   unlistedPaths,
 } from './entries.ts';
 import { type Listing, overdueIn } from './listing.ts';
+import { loginFacts, testedKeys } from './logins.ts';
 
 export function listFacts(listing: Listing): ResultFacts {
   const {
@@ -78,6 +79,7 @@ function keyFacts({ request, shown, catalogs, now }: Listing): readonly ResultEn
       [...catalog.paths, ...catalog.roles].map(({ readers }) => [readers, context] as const),
     ),
   );
+  const tested = testedKeys({ catalogs });
   const order = { age: ({ changedAt }: KeyRow) => changedAt, due: deadlineOf, name: () => '' }[
     request.sort ?? 'name'
   ];
@@ -87,6 +89,7 @@ function keyFacts({ request, shown, catalogs, now }: Listing): readonly ResultEn
     return {
       ...describeKey(contexts.get(row.readers) ?? entry.context, row, now),
       todo: work.map(({ kind }) => kind),
+      ...loginFacts(tested, row),
     };
   });
   // Several mounts of a Vault can list the same role.

@@ -14,6 +14,7 @@ import { readActiveLogin } from '../../../src/secrets/active-login.ts';
 import { awaitingValueCard, jsonPartsOf, statusCard, visibleSecret } from './cards.ts';
 import { certificateFacts, statusFacts, unsignedSources } from './facts.ts';
 import { takeInventory } from './inventory.ts';
+import { loginHolders, loginTestFacts } from './logins.ts';
 import { readDynamicRole, readPath, readStaticRole } from './reads.ts';
 import { issuerFacts, whileBeingChecked, withWork } from './work.ts';
 
@@ -66,7 +67,8 @@ export const status = defineCommand({
     const isReady = secret.target.ready.status === 'True';
     const isWaiting =
       !isReady && (await secretsAwaitingValues(context.gitops, context.call)).has(secret.name);
-    const inventory = await takeInventory(context, secret, paths);
+    const inCluster = await takeInventory(context, secret, paths);
+    const inventory = { ...inCluster, others: [...inCluster.others, ...loginHolders(context, work)] };
     const card = isWaiting
       ? awaitingValueCard(secret, paths)
       : whileBeingChecked(statusCard(context, secret, paths, inventory), work);
@@ -78,6 +80,7 @@ export const status = defineCommand({
         upToDate: card.state === 'success',
         todo: work.open.map(workFacts),
         ...issuerFacts(context, secret, work),
+        ...loginTestFacts(context, work),
         ...statusFacts(context, secret, paths, inventory),
       }),
     };

@@ -14,9 +14,11 @@ import type { WorkList } from '../../../src/overview/todo/read.ts';
 import { renewalLinks, workLabel, workSubject } from '../../../src/overview/todo/wording.ts';
 import type { Secret } from '../../../src/permissions/visible-secrets.ts';
 import type { IssuerEntry } from '../../../src/ports/issuers.ts';
+import { loginCheckAuthor } from '../../../src/secrets/login-checks/record.ts';
 import { historyOf } from '../../../src/secrets/metadata/history.ts';
 import { readValueRecords } from '../../../src/secrets/metadata/values/records.ts';
 import { readRenewalLink } from '../../../src/secrets/metadata/values/renewal-links.ts';
+import { loginFields } from './logins.ts';
 
 export function withWork(
   context: CommandContext,
@@ -43,6 +45,7 @@ export function withWork(
     fields: [
       ...fields,
       ...secret.paths.flatMap((path) => issuerEntriesAt(context, path)).map(issuerField),
+      ...catalog.paths.flatMap((each) => loginFields(context, each)),
       ...catalog.paths.flatMap((each) => expiryFields(each, now)),
     ],
     details: [...details, ...catalog.paths.flatMap(revocationLines), ...workLines(dismissed, now)],
@@ -94,11 +97,15 @@ function expiryFields({ facts: { metadata, keys } }: CatalogPath, now: number): 
 function revocationLines({ facts }: CatalogPath): readonly Text[] {
   return readValueRecords(facts.metadata)
     .filter(({ revoked }) => revoked !== undefined)
-    .map(({ key, last, revoked, by = 'someone' }) => [
-      `${key} (v${last}) was revoked on ${revoked}, according to `,
-      ...mentionActor(by),
-      '. Chatelaine can’t verify that.',
-    ]);
+    .map(({ key, last, revoked, by = 'someone' }) =>
+      by === loginCheckAuthor
+        ? `${key} (v${last}) was seen to be refused on ${revoked}.`
+        : [
+            `${key} (v${last}) was revoked on ${revoked}, according to `,
+            ...mentionActor(by),
+            '. Chatelaine can’t verify that.',
+          ],
+    );
 }
 
 function issuerField({ secretKey, issuer, identity }: IssuerEntry): Field {

@@ -27,26 +27,22 @@ export function describeLoginDoubt(doubt: LoginDoubt): string {
 /** `server` is the host of the check's URL. */
 const login = { server: z.string(), key: z.string() };
 
-const oldAfterAccepted = {
-  refused: ', and refused the old one',
-  accepted: ', and still accepts the old one',
-  untested: '. The old value wasn’t tested',
-};
-
-const oldAfterRefused = {
-  refused: ', and the old one too',
-  accepted: ', and still accepts the old one',
-  untested: '',
-};
-
 const old = z.enum(['refused', 'accepted', 'untested']);
 
 export const loginCheckReasons = {
-  'login-accepted': withParameters({ ...login, old }, (reason) => ({
-    complete: `the server at ${reason.server} accepted the new ${reason.key}${oldAfterAccepted[reason.old]}`,
+  'login-accepted': withParameters({ ...login, old }, ({ server, key, old: answer }) => ({
+    complete: {
+      refused: `the server at ${server} accepted the new ${key}, and refused the old one`,
+      accepted: `the server at ${server} accepted the new ${key}, and still accepts the old one`,
+      untested: `the server at ${server} accepted ${key}. No older value was tested`,
+    }[answer],
   })),
-  'login-refused': withParameters({ ...login, old }, (reason) => ({
-    complete: `the server at ${reason.server} refused the new ${reason.key}${oldAfterRefused[reason.old]}`,
+  'login-refused': withParameters({ ...login, old }, ({ server, key, old: answer }) => ({
+    complete: {
+      refused: `the server at ${server} refused the new ${key}, and the old one too`,
+      accepted: `the server at ${server} refused the new ${key}, and still accepts the old one`,
+      untested: `the server at ${server} refused ${key}`,
+    }[answer],
   })),
   'old-login-unknown': withParameters({ ...login, doubt: LoginDoubt }, ({ server, key, doubt }) => ({
     complete: `the server at ${server} accepted the new ${key}. The check can’t tell whether it refuses the old one, because ${doubts[doubt]}`,

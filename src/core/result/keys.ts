@@ -35,5 +35,9 @@ export const exportedKeys = listOf(
       .describe(
         'Why the row is incomplete. `search` means `dataFrom.find`. `unsupported-name` means that Chatelaine can’t manage a path or key with this name',
       ),
+    login: text(
+      'Result of the last login with the current value, such as `accepted`, `refused` or `untested`. Absent if the key has no check',
+    ).optional(),
+    loginTestedAt: text('When that login was tested').optional(),
   },
 );

@@ -9,7 +9,7 @@ import { reconcilerOf } from '../../ports/workloads.ts';
 import { isSuccess } from '../../verdict/verdict.ts';
 import { isUnready } from '../inventory.ts';
 import { missingCheckLines } from '../login-checks/cards.ts';
-import { loginHolder, refusedLogins } from '../login-checks/holders.ts';
+import { isHeldBackByLogin, loginHolder } from '../login-checks/holders.ts';
 import { type ConsumerProgress, type DeliveryState, hasFailure, isUnfinished, isUpToDate } from '../state.ts';
 import { blockingPodLines } from './pods.ts';
 import { partitionByAction } from './workloads.ts';
@@ -61,10 +61,11 @@ export function adviceLines(state: DeliveryState, target: string, isFrozen = fal
 function retestLines(state: DeliveryState, target: string): readonly Text[] {
   if (canFinishBySync(state) || !hasOpenLogin(state)) return [];
   const command = botCommand('secret sync', { target: withoutCluster(target) });
-  const isUndelivered = refusedLogins(state).some(({ testsFirst }) => testsFirst);
   return [
     [
-      isUndelivered ? 'If the value is right, deliver it with ' : 'To test the login again, run ',
+      isHeldBackByLogin(state)
+        ? 'Nothing was synced or restarted, but External Secrets will pick up the value at its next refresh. If it is right after all, deliver it with '
+        : 'To test the login again, run ',
       command,
       '.',
     ],
@@ -152,7 +153,7 @@ export function canSync(state: DeliveryState): boolean {
 
 function canFinishBySync(delivery: DeliveryState): boolean {
   const { readers, databaseUsers, consumers, others = [] } = delivery;
-  if (refusedLogins(delivery).some(({ testsFirst }) => testsFirst)) return false;
+  if (isHeldBackByLogin(delivery)) return false;
   return (
     databaseUsers.some(({ state }) => state === 'late' || state === 'failed') ||
     readers.some((each) => !isUpToDate(each) && (each.state !== 'skipped' || each.isHeldBack === true)) ||

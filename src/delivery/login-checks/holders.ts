@@ -50,3 +50,8 @@ export function unrevokedLogins({ loginChecks = [] }: WithLoginChecks): readonly
     .filter(({ isExternal, answer, old }) => isExternal && answer === 'accepted' && old === 'accepted')
     .map((each) => ({ ...loginHolder(each), state: 'stale' }));
 }
+
+/** Whether the value was refused before its sync, and so wasn't delivered. */
+export function isHeldBackByLogin(state: WithLoginChecks): boolean {
+  return refusedLogins(state).some(({ testsFirst }) => testsFirst);
+}

@@ -4,9 +4,12 @@ import { botCommand } from '../../core/cards/bot-command.ts';
 import { type Card, sentence, type Text } from '../../core/cards/card.ts';
 import { adviceLine } from '../../core/cards/error-card.ts';
 import type { Actor } from '../../core/names/names.ts';
+import { formatObjectName } from '../../core/names/names.ts';
 import { describePastFailure } from '../../core/reasons/pods.ts';
-import { nameKeys, nameOrCount, plural } from '../../core/text.ts';
+import { count, nameKeys, nameOrCount, plural } from '../../core/text.ts';
 import { describeDuration } from '../../core/time.ts';
+import { describeLogins } from '../../delivery/login-checks/cards.ts';
+import { isHeldBackByLogin } from '../../delivery/login-checks/holders.ts';
 import { formatWorkload, isFailingConsumer } from '../../delivery/state.ts';
 import { visibilityFor } from '../../delivery/visible-state.ts';
 import type { OperationEnd, OperationStatus } from '../../engine/operation.ts';
@@ -25,7 +28,7 @@ import {
   type RollbackState,
   resultOfRollback,
 } from './state.ts';
-import { notRolledBackLine, obstacleLines, type RollbackPolicy, withLines } from './trigger.ts';
+import { nameChange, notRolledBackLine, obstacleLines, type RollbackPolicy, withLines } from './trigger.ts';
 
 /** The card is never green: even if every app has recovered, the rotation that was asked for has failed. */
 export function rollbackCard(rollback: RollbackState, status: OperationStatus, policy: RollbackPolicy): Card {
@@ -91,6 +94,17 @@ function nameBroken(item: RollbackItem, status: OperationStatus): string {
   return names.length === 0 ? 'a workload that you can’t access' : nameOrCount(names, 'workload');
 }
 
+function isOnlyRefused({ loginChecks, consumers }: RollbackItem): boolean {
+  return loginChecks !== undefined && !consumers.some(isBrokenByChange);
+}
+
+/** Follows "the new value". */
+function describeHarm(item: RollbackItem, status: OperationStatus): string {
+  return isOnlyRefused(item)
+    ? `was refused by ${item.loginChecks?.[0]?.server}`
+    : `broke ${nameBroken(item, status)}`;
+}
+
 /** Says why the workloads failed. */
 function describeCauses(item: RollbackItem, status: OperationStatus): readonly string[] {
   const broken = brokenWorkloads(item, status).filter(isFailingConsumer);
@@ -113,28 +127,33 @@ function describeOutage(item: RollbackItem, status: OperationStatus): readonly s
 
 /** For a card whose title doesn't name the broken workloads. */
 function describeFailure(item: RollbackItem, status: OperationStatus): string {
+  if (isOnlyRefused(item)) return describeEffects(item, status);
   const broke = `Version ${item.version} broke ${nameBroken(item, status)}.`;
   return `${broke} ${describeEffects(item, status)}`.trim();
 }
 
 function describeEffects(item: RollbackItem, status: OperationStatus): string {
-  return [...describeOutage(item, status), ...describeCauses(item, status)].join(' ');
+  return [
+    ...describeOutage(item, status),
+    ...describeCauses(item, status),
+    ...describeLogins(item.loginChecks),
+  ].join(' ');
 }
 
 function workingCard(item: RollbackItem, status: OperationStatus): Card {
   return {
     state: 'working',
-    title: `Undoing the rotation of ${nameValue(item)}, because it broke ${nameBroken(item, status)}`,
+    title: `Undoing the ${nameChange(item)} of ${nameValue(item)}, because it ${describeHarm(item, status)}`,
     lines: [describeFailure(item, status)],
     steps: item.restore && restoreCard(item.restore, status).steps,
   };
 }
 
 function notRestoredLines(item: RollbackItem, all: readonly RollbackItem[]): readonly Text[] {
-  const { target, obstacle, fault } = item;
-  if (obstacle !== undefined) return [notRolledBackLine(target, describeObstacle(obstacle))];
+  const { obstacle, fault } = item;
+  if (obstacle !== undefined) return [notRolledBackLine(item, describeObstacle(obstacle))];
   if (fault === undefined) return [];
-  const line = notRolledBackLine(target, fault.problem);
+  const line = notRolledBackLine(item, fault.problem);
   if (fault.code === 'frozen') return [line, adviceLine(fault)];
   return [line, ...manualLines(item, all)];
 }
@@ -164,7 +183,7 @@ function restoredCard(
     return {
       ...card,
       state: 'failure',
-      title: `${nameValue(item)} broke ${nameBroken(item, status)}, and the undo is unconfirmed`,
+      title: `${nameValue(item)} ${describeHarm(item, status)}, and the undo is unconfirmed`,
       lines: [failure, ...lines, ...manualLines(item, all)],
       actions: [rollBackAction(item), ...(card.actions ?? [])],
     };
@@ -172,9 +191,11 @@ function restoredCard(
   if (result === 'recovered')
     return {
       ...card,
-      state: 'warning',
-      title: `Undid the rotation of ${nameValue(item)}, because the new value broke ${nameBroken(item, status)}`,
-      lines: [describeEffects(item, status), describeRecovery(item), ...lines].filter((line) => line !== ''),
+      state: item.loginChecks === undefined ? 'warning' : 'failure',
+      title: `Undid the ${nameChange(item)} of ${nameValue(item)}, because the new value ${describeHarm(item, status)}`,
+      lines: [describeEffects(item, status), describeRecovery(item, status), ...lines].filter(
+        (line) => line !== '',
+      ),
     };
   const isUntested = result === 'still-failing' && restore.effects.lastHealthy !== undefined;
   const advice = result === 'still-failing' ? stillFailingLines(restore) : [];
@@ -187,7 +208,22 @@ function restoredCard(
   };
 }
 
-function describeRecovery({ keys, consumers }: RollbackItem): string {
+function describeUndelivered(item: RollbackItem, status: OperationStatus): string {
+  const { syncedMeanwhile = [] } = item;
+  if (syncedMeanwhile.length === 0)
+    return 'Vault has the old value again. The refused one wasn’t synced, and nothing was restarted.';
+  const canSee = visibilityFor(item, status);
+  const names = syncedMeanwhile.every(({ namespace }) => canSee(namespace))
+    ? nameOrCount(syncedMeanwhile.map(formatObjectName), 'ExternalSecret')
+    : count(syncedMeanwhile.length, 'ExternalSecret');
+  return `External Secrets refreshed ${names} in between, so the refused value may have been in the cluster briefly. The old value is back everywhere.`;
+}
+
+function describeRecovery(item: RollbackItem, status: OperationStatus): string {
+  const { keys, consumers } = item;
+  if (isHeldBackByLogin(item)) return describeUndelivered(item, status);
+  if (isOnlyRefused(item))
+    return `The old value is back in use, so ${nameKeys(keys)} still ${plural(keys.length, 'needs', 'need')} to be rotated.`;
   const workloads = plural(consumers.filter(isBrokenByChange).length, 'The workload is', 'The workloads are');
   return `${workloads} healthy again with the old value, so ${nameKeys(keys)} still ${plural(keys.length, 'needs', 'need')} to be rotated.`;
 }

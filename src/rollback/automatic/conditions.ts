@@ -14,6 +14,7 @@ const obstacles = {
   'no-worker': 'the worker isn’t enabled for this Vault',
   'no-issuer': 'the credential’s issuer is no longer configured, and may not accept the old value',
   entered: 'it didn’t generate this value, so another system may already depend on it',
+  'old-not-accepted': 'the server didn’t accept the old value either',
   'writer-unknown': 'it can’t confirm that it wrote the new version',
   'password-replaced': 'Vault has replaced the password in the database, and doesn’t keep the old one',
   'database-login': 'it only does so for KV values',

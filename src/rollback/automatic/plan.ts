@@ -15,6 +15,7 @@ import { findEffects } from '../restore/effects.ts';
 import type { RestoreState } from '../restore/state.ts';
 import { findMissingValue, findObstacleInVault, type Obstacle } from './conditions.ts';
 import type { RollbackItem } from './state.ts';
+import { permissionOf } from './state.ts';
 
 /**
  * Returns the restore to run, or the condition that isn't met. Throws if the delivery is refused. Changes nothing.
@@ -46,6 +47,10 @@ export async function planRollback(
     // The failed version may still be marked as verified, and mustn't become the default of a later undo.
     ...(state.lastProvenVersion === version && {
       lastProvenVersion: readPreviousVerifiedVersion(metadata),
+    }),
+    // The failed version may have cost two refused logins already.
+    ...(state.loginChecks && {
+      loginChecks: state.loginChecks.map(({ control: _control, ...check }) => check),
     }),
     warnings: [],
     restores,
@@ -80,12 +85,9 @@ function credentialsOf(
   return credentials.length === 0 ? {} : { credentials };
 }
 
-function planDelivery(
-  context: PlanContext,
-  { target, path, keys }: RollbackItem,
-  mode: RestartMode,
-): Promise<VersionPlan> {
-  const secret = context.secrets.find(target, 'rotate', keys, path);
+function planDelivery(context: PlanContext, item: RollbackItem, mode: RestartMode): Promise<VersionPlan> {
+  const { target, path, keys } = item;
+  const secret = context.secrets.find(target, permissionOf(item), keys, path);
   // A restore creates no key, so there is nothing to approve.
   const planning = { ...context, assertApproved: async (): Promise<void> => undefined };
   const issuers = issuerEntriesAt(context, path, keys);

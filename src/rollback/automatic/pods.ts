@@ -116,6 +116,7 @@ export async function findRecovery(
   const verified = new Set(restore?.consumers.filter(({ state }) => state === 'ready').map(formatWorkload));
   if (!broken.every((each) => verified.has(formatWorkload(each)))) return undefined;
   const now = context.clock.now();
+  if (broken.length === 0) return now;
   const times = await mapConcurrently(broken, maxConcurrentLists, async (each) => {
     const pods = (await listPods(context, each)) ?? [];
     const newest = Math.max(0, ...pods.map(({ readinessSince }) => readinessSince));

@@ -9,9 +9,11 @@ import { poll } from '../../core/async/poll.ts';
 import { retryWhileUnavailable } from '../../core/async/retry.ts';
 import { type Actor, namespaceOf } from '../../core/names/names.ts';
 import type { DeliveringOperation, Delivery } from '../../delivery/deliveries.ts';
+import { isHeldBackByLogin } from '../../delivery/login-checks/holders.ts';
 import { waitForClusters } from '../../delivery/plan/loading-clusters.ts';
 import { isWatched, watchIntervalMs } from '../../delivery/pods/watch.ts';
 import { otherHoldersOf } from '../../delivery/reach.ts';
+import type { ReaderProgress } from '../../delivery/state.ts';
 import { isFailingConsumer } from '../../delivery/state.ts';
 import { narrowContext } from '../../engine/child.ts';
 import {
@@ -31,6 +33,7 @@ import { secretsIn } from '../../permissions/visible-secrets.ts';
 import { watchDeliveries } from '../../rotation/watch-deliveries.ts';
 import { recordVerifiedVersion } from '../../secrets/metadata/record-version.ts';
 import { pausedSchedulePatch } from '../../secrets/metadata/rotation-policy.ts';
+import { despiteOutage } from '../../secrets/worker-job.ts';
 import { versionDelivery } from '../../secrets/write/deliveries.ts';
 import { touchedByVersion } from '../../secrets/write/state.ts';
 import { recordVerified, versionSteps } from '../../secrets/write/steps.ts';
@@ -42,7 +45,14 @@ import { findObstacleInVault } from './conditions.ts';
 import { rollbackFacts } from './facts.ts';
 import { planRollback } from './plan.ts';
 import { findFailureStart, findRecovery, keepUntouchedPods } from './pods.ts';
-import { type Origins, openOrigin, type RollbackItem, type RollbackState, rollbackSchema } from './state.ts';
+import {
+  type Origins,
+  openOrigin,
+  permissionOf,
+  type RollbackItem,
+  type RollbackState,
+  rollbackSchema,
+} from './state.ts';
 import { handingOver, type RollbackPolicy, rollbackKind, withNewItems } from './trigger.ts';
 
 export interface RollbackOptions extends Omit<RollbackPolicy, 'origins'> {
@@ -90,13 +100,12 @@ function currentItem({ items }: RollbackState): RollbackItem | undefined {
   return items.find(({ hasEnded }) => hasEnded !== true);
 }
 
-/** A rollback is part of the rotation, so it needs the same permission. */
 function checkPermission(context: RollbackContext): void {
   const item = currentItem(context.state);
   if (item === undefined) return;
   const { permissions } = item.view === undefined ? context : context.fleet.viewOf(item.view);
   const holders = otherHoldersOf(item.restore ?? {});
-  permissions.require(context.actor, 'rotate', {
+  permissions.require(context.actor, permissionOf(item), {
     namespace: namespaceOf(item.target),
     path: item.path,
     holders,
@@ -152,10 +161,23 @@ async function rollBack(context: StepContext<RollbackItem>, settings: Settings):
   for (const [position, step] of stepsFor(context.state).entries()) {
     if (position < context.state.step) continue;
     await step.run(restoreContext);
+    if (step.name === 'restore') await noteSyncsInBetween(context);
     context.update({ step: position + 1 });
   }
   context.update({ recoveredAt: await findRecovery(context, context.state) });
   await finishAtIssuers.run(restoreContext);
+}
+
+/** Must run after the old version is back, and before the bot syncs it. */
+async function noteSyncsInBetween(context: StepContext<RollbackItem>): Promise<void> {
+  const { restore, path, version } = context.state;
+  if (!isHeldBackByLogin(context.state)) return;
+  const { versions } = await despiteOutage(context, () => context.vault.metadata(path, context.call));
+  const writtenAt = Date.parse(versions.find((each) => each.version === version)?.createdTime ?? '') || 0;
+  const hasRefreshed = (reader: ReaderProgress): boolean =>
+    Date.parse(context.secretSync.externalSecret(reader)?.refreshTime ?? '') + 1_000 > writtenAt;
+  const synced = restore?.readers.filter(hasRefreshed) ?? [];
+  context.update({ syncedMeanwhile: synced.map(({ namespace, name }) => ({ namespace, name })) });
 }
 
 /** Sets the restore or the obstacle, unless the restore has begun. */

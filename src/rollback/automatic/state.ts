@@ -1,10 +1,12 @@
 /** The journal state of an automatic rollback. */
 
 import { z } from 'zod';
-import { KeyName, VaultPath } from '../../core/names/names.ts';
+import { KeyName, QualifiedNamespace, ResourceName, VaultPath } from '../../core/names/names.ts';
 import type { DeliveringOperation } from '../../delivery/deliveries.ts';
 import { isVerifiedEverywhere } from '../../delivery/inventory.ts';
-import { ConsumerProgress, isFailingConsumer } from '../../delivery/state.ts';
+import { isHeldBackByLogin } from '../../delivery/login-checks/holders.ts';
+import { LoginCheckProgress } from '../../delivery/login-checks/state.ts';
+import { ConsumerProgress, isBroken } from '../../delivery/state.ts';
 import { parseStored, safeParseStored } from '../../engine/records/unknown-fields.ts';
 import { StoredError } from '../../engine/stored-error.ts';
 import { ViewName } from '../../ports/fleet.ts';
@@ -24,6 +26,10 @@ export const RollbackItem = z.strictObject({
   version: z.int(),
   /** The workloads, as that version's delivery left them. */
   consumers: z.array(ConsumerProgress),
+  /** The checks that refused that version. */
+  loginChecks: z.array(LoginCheckProgress).optional(),
+  /** The ExternalSecrets that may have picked up a version which the bot didn't deliver. */
+  syncedMeanwhile: z.array(z.strictObject({ namespace: QualifiedNamespace, name: ResourceName })).optional(),
   noticedAt: z.number(),
   failedAt: z.number().optional(),
   recoveredAt: z.number().optional(),
@@ -89,7 +95,7 @@ export function resultOfRollback(
 ): 'recovered' | 'still-failing' | 'unverified' | 'not-restored' {
   const { restore } = item;
   if (restore === undefined || !mayBeRestored(item)) return 'not-restored';
-  if (restore.consumers.some(isFailingConsumer)) return 'still-failing';
+  if (isBroken(restore)) return 'still-failing';
   // Only a look at the broken workloads themselves sets `recoveredAt`.
   const isRecovered = restore.write.state === 'written' && item.recoveredAt !== undefined;
   return isRecovered && isVerifiedEverywhere(restore) ? 'recovered' : 'unverified';
@@ -97,4 +103,9 @@ export function resultOfRollback(
 
 export function failedForMs({ failedAt, noticedAt, recoveredAt }: RollbackItem): number | undefined {
   return recoveredAt === undefined ? undefined : Math.max(0, recoveredAt - (failedAt ?? noticedAt));
+}
+
+/** A rollback is part of the change that it undoes, so it needs the same permission. */
+export function permissionOf(item: RollbackItem): 'rotate' | 'set' {
+  return isHeldBackByLogin(item) ? 'set' : 'rotate';
 }

@@ -7,7 +7,9 @@ import type {
   Delivery,
   DeliverySource,
 } from '../../delivery/deliveries.ts';
-import { isFailingConsumer } from '../../delivery/state.ts';
+import { isHeldBackByLogin, refusedLogins } from '../../delivery/login-checks/holders.ts';
+import type { WithLoginChecks } from '../../delivery/login-checks/state.ts';
+import { isBroken } from '../../delivery/state.ts';
 import type { Operation, OperationEnding, OperationStart } from '../../engine/operation.ts';
 import { toStored } from '../../engine/records/stored-names.ts';
 import type { ViewName } from '../../ports/fleet.ts';
@@ -74,23 +76,26 @@ type NewValueDelivery = Delivery & { readonly source: Exclude<DeliverySource, 'e
 function findFailedDeliveries(origin: DeliveringOperation, state: State): readonly NewValueDelivery[] {
   return origin
     .deliveries(state)
-    .filter(
-      (each): each is NewValueDelivery =>
-        each.source !== 'existing' && each.consumers.some(isFailingConsumer),
-    );
+    .filter((each): each is NewValueDelivery => each.source !== 'existing' && isBroken(each));
 }
 
 /** Returns the version to roll back, or the first of the conditions that can be checked without asking anyone. */
-function versionToRollBack(
-  { source, written, consumers, rollback, isLeak }: NewValueDelivery,
-  policy: RollbackPolicy,
-): DeliveredVersion | Obstacle {
-  if (isLeak === true) return 'leaked';
-  if (source !== 'generated') return obstaclesBySource[source];
+function versionToRollBack(delivery: NewValueDelivery, policy: RollbackPolicy): DeliveredVersion | Obstacle {
+  const { written, consumers, rollback, isLeak } = delivery;
+  const obstacle = isLeak === true ? 'leaked' : findObstacleInSource(delivery);
+  if (obstacle !== undefined) return obstacle;
   if (written === undefined || written.isUnconfirmed) return 'writer-unknown';
   if (!(rollback ?? policy.isAutomatic)) return rollback === false ? 'flag' : 'setting';
   if (written.version < 2) return 'no-old-value';
-  return findObstacleInPods(consumers) ?? written;
+  return refusedLogins(delivery).length > 0 ? written : (findObstacleInPods(consumers) ?? written);
+}
+
+/** Nothing can depend on an entered value that its vendor refused, and that was therefore never delivered. */
+function findObstacleInSource(delivery: NewValueDelivery): Obstacle | undefined {
+  const { source } = delivery;
+  if (source === 'generated') return undefined;
+  if (!isHeldBackByLogin(delivery)) return obstaclesBySource[source];
+  return refusedLogins(delivery).every(({ old }) => old === 'accepted') ? undefined : 'old-not-accepted';
 }
 
 function findItems(
@@ -104,6 +109,7 @@ function findItems(
     if (typeof written === 'string') return [];
     const { index, target, consumers } = delivery;
     const view = delivery.view ?? (ending.view.only === undefined ? undefined : ending.view);
+    const refused = refusedLogins(delivery);
     const { mount } = view ?? ending.view;
     return {
       index,
@@ -112,6 +118,7 @@ function findItems(
       view: view && inEveryCluster(view),
       ...written,
       consumers,
+      ...(refused.length > 0 && { loginChecks: [...refused] }),
       noticedAt: ending.now,
       step: 0,
     };
@@ -131,13 +138,20 @@ export function obstacleLines(
 ): readonly Text[] {
   const lines = findFailedDeliveries(origin, state).flatMap((delivery) => {
     const obstacle = versionToRollBack(delivery, policy);
-    return typeof obstacle === 'string' ? notRolledBackLine(delivery.target, describeObstacle(obstacle)) : [];
+    return typeof obstacle === 'string' ? notRolledBackLine(delivery, describeObstacle(obstacle)) : [];
   });
   return lines.slice(0, 3);
 }
 
-export function notRolledBackLine(target: string, reason: string): string {
-  return `Chatelaine didn’t undo the rotation of ${target} automatically, because ${reason}.`;
+export function notRolledBackLine(
+  change: WithLoginChecks & { readonly target: string },
+  reason: string,
+): string {
+  return `Chatelaine didn’t undo the ${nameChange(change)} of ${change.target} automatically, because ${reason}.`;
+}
+
+export function nameChange(change: WithLoginChecks): string {
+  return isHeldBackByLogin(change) ? 'change' : 'rotation';
 }
 
 /** Adds lines after the first, which says what is failing. */

@@ -4,6 +4,7 @@ import { type BotCommand, botCommand } from '../../core/cards/bot-command.ts';
 import type { Card, Step, Text } from '../../core/cards/card.ts';
 import { nameOrCount, plural } from '../../core/text.ts';
 import { isUnready } from '../../delivery/inventory.ts';
+import { refusedLogins } from '../../delivery/login-checks/holders.ts';
 import { formatWorkload, isFailingConsumer } from '../../delivery/state.ts';
 import { visibilityFor, visibleState } from '../../delivery/visible-state.ts';
 import type { OperationStatus } from '../../engine/operation.ts';
@@ -114,9 +115,11 @@ export function incompleteTitle(state: RestoreState, status: OperationStatus): s
     return `Couldn’t confirm that v${write.version} of ${target} is a copy of v${restores}`;
   const { consumers } = visibleState(state, visibilityFor(state, status));
   const failing = consumers.filter((each) => isFailingConsumer(each) || isUnready(each)).map(formatWorkload);
+  const [refused] = refusedLogins(state);
+  const unverified = refused ? `${refused.server} refuses ${refused.key}` : 'couldn’t verify the result';
   const rest =
     failing.length === 0
-      ? 'couldn’t verify the result'
+      ? unverified
       : `${nameOrCount(failing, 'workload')} ${plural(failing.length, 'doesn’t', 'don’t')} work`;
   return `Undid the changes to ${target} since v${restores}, but ${rest}`;
 }

@@ -26,6 +26,7 @@ import {
   hasFailedDelivery,
   hasWritten,
   itemWithProgress,
+  refusedLoginsOfBatch,
   stoppedRotations,
   visibleBatch,
   withRolledBack,
@@ -75,7 +76,10 @@ export function batchOperation(schedule?: Schedule): DeliveringOperation<typeof 
       const visible = visibleBatch(state, end);
       if (isScheduled(state)) return scheduleAlertCards(visible, [end.actor, ...(schedule?.mention ?? [])]);
       // A batch can take long, and an edit notifies nobody.
-      const notifications = failingWorkloads(state).size > 0 ? [notificationOf(end.card, end.actor)] : [];
+      const notifications =
+        failingWorkloads(state).size > 0 || refusedLoginsOfBatch(state).length > 0
+          ? [notificationOf(end.card, end.actor)]
+          : [];
       return [...(state.isLeak ? leakReportCards(visible, end) : []), ...notifications];
     },
     watch: batchWatch,

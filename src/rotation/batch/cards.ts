@@ -17,6 +17,7 @@ import { count, listInProse, plural, quoteIfWord } from '../../core/text.ts';
 import { uniqueBy } from '../../core/unique-by.ts';
 import { describeFailing } from '../../delivery/cards/failures.ts';
 import { otherHolder } from '../../delivery/inventory.ts';
+import { describeRefusedLogins } from '../../delivery/login-checks/cards.ts';
 import type { OperationStatus } from '../../engine/operation.ts';
 import { credentialWarnings } from '../../issuers/steps/cards.ts';
 import { openCredentials } from '../../issuers/steps/state.ts';
@@ -27,7 +28,14 @@ import { cardStateOf, verdictOf } from '../../verdict/verdict.ts';
 import { kindNamed } from '../kinds/kinds.ts';
 import { leakFollowUpActions, leakFollowUpLines } from '../leaks/follow-up.ts';
 import { batchInventory } from './inventory.ts';
-import { describeAwaitedPods, failingWorkloads, finalItems, problemItems, visibleBatch } from './progress.ts';
+import {
+  describeAwaitedPods,
+  failingWorkloads,
+  finalItems,
+  problemItems,
+  refusedLoginsOfBatch,
+  visibleBatch,
+} from './progress.ts';
 import { runningRotations } from './running.ts';
 import {
   type BatchPlan,
@@ -355,7 +363,8 @@ function continueActions(state: BatchState, items: readonly ItemRotation[]): rea
 
 function failingTitle(state: BatchState): string {
   const failing = [...failingWorkloads(state).values()].flat();
-  return describeFailing(failing, 'value')?.title ?? 'A workload is failing with the new value';
+  const refused = describeRefusedLogins({ loginChecks: refusedLoginsOfBatch(state) });
+  return (describeFailing(failing, 'value') ?? refused)?.title ?? 'A workload is failing with the new value';
 }
 
 const maxUndoActions = 3;

@@ -1,8 +1,9 @@
 /** Lists the values in a batch with their states, so that `verdictOf` can decide whether the batch succeeded. */
 
 import { otherHolder } from '../../delivery/inventory.ts';
+import { loginHolder } from '../../delivery/login-checks/holders.ts';
 import type { Holder, HolderState, Inventory } from '../../verdict/inventory.ts';
-import { failingWorkloads, finalItems } from './progress.ts';
+import { failingWorkloads, finalItems, refusedLoginsOfBatch } from './progress.ts';
 import type { BatchState, ItemRotation } from './state.ts';
 
 /** `rotated` maps to `verified`, because an item only gets that state once its new value was verified everywhere. */
@@ -25,6 +26,7 @@ export function batchInventory(batch: BatchState): Inventory {
         state: failing.has(index) ? 'failing' : holderStates[state],
       }),
     ),
+    ...refusedLoginsOfBatch(batch).map(loginHolder),
     ...left.map(({ what }): Holder => ({ type: 'other', name: what, state: 'stale' })),
     ...others.map(otherHolder),
   ];

@@ -7,6 +7,8 @@ import { whenToSync } from '../../delivery/cards/advice.ts';
 import { describeFailing } from '../../delivery/cards/failures.ts';
 import { describeLockOut } from '../../delivery/cards/logins.ts';
 import { findProblem } from '../../delivery/cards/problems.ts';
+import { refusedLogins } from '../../delivery/login-checks/holders.ts';
+import type { LoginCheckProgress } from '../../delivery/login-checks/state.ts';
 import {
   type ConsumerProgress,
   formatWorkload,
@@ -190,4 +192,8 @@ function describeWrite(rotation: PlannedRotation): string {
   const role = rotation.kind.roleState?.(rotation.state);
   if (role === undefined) return 'Started switching to the other database user.';
   return `Vault ${role.rotation.state === 'done' ? 'set' : 'may have set'} a new password for ${role.user}.`;
+}
+
+export function refusedLoginsOfBatch(batch: BatchState): readonly LoginCheckProgress[] {
+  return stoppedRotations(batch).flatMap(({ state }) => refusedLogins(state));
 }

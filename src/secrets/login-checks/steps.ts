@@ -4,6 +4,7 @@ import { isRecoverableOrFrozen } from '../../core/async/interruption.ts';
 import { poll } from '../../core/async/poll.ts';
 import { settleAll } from '../../core/async/promises.ts';
 import { retryWhileUnavailable } from '../../core/async/retry.ts';
+import { locate, noFocus } from '../../core/names/locate.ts';
 import { withClause } from '../../core/reasons/reason.ts';
 import type { SkipCause } from '../../core/reasons/skips.ts';
 import { otherHolder } from '../../delivery/inventory.ts';
@@ -85,14 +86,18 @@ function isDelivered({ readers, databaseUsers, consumers }: DeliveryState): bool
   );
 }
 
-function mayBeLoading({ readers, databaseUsers, consumers, others = [] }: DeliveryState): boolean {
-  return (
-    [...readers, ...databaseUsers].some(({ state }) => state === 'unverifiable') ||
-    consumers.some(
-      ({ by, kind, uses }) => isReconciled(kind) || (by === 'nobody' && uses.includes('volume')),
-    ) ||
-    others.some((each) => otherHolder(each).state !== 'unaffected')
-  );
+/** Whether the server may be something whose value the bot can't follow. A Service's name narrows that down. */
+function mayBeLoading(state: DeliveryState, { server }: LoginCheckProgress): boolean {
+  const { readers, databaseUsers, consumers, others = [] } = state;
+  const named = /^[^.]+\.([^.:]+)(?:\.svc\b.*|:\d+)?$/.exec(server)?.[1];
+  const isNamed = (namespace: string): boolean => locate(noFocus, { namespace }).namespace === named;
+  const isKnown = consumers.some(({ namespace }) => isNamed(namespace));
+  return [
+    ...[...readers, ...databaseUsers].filter((each) => each.state === 'unverifiable'),
+    ...consumers.filter(({ by, uses }) => by === 'nobody' && uses.includes('volume')),
+    ...consumers.flatMap(({ kind }) => (isReconciled(kind) ? { namespace: undefined } : [])),
+    ...others.filter((each) => otherHolder(each).state !== 'unaffected'),
+  ].some(({ namespace }) => !isKnown || namespace === undefined || isNamed(namespace));
 }
 
 function test(
@@ -106,7 +111,7 @@ function test(
     async (check, show) => {
       show({ state: 'working' });
       const { answer, old = check.old, error } = await logIn(context, check, moment);
-      const isLoading = check.isExternal !== true && mayBeLoading(context.state);
+      const isLoading = check.isExternal !== true && mayBeLoading(context.state, check);
       return {
         state: 'done',
         answer,

@@ -1,0 +1,68 @@
+/** Shows the last login test of each key, for `secret status`. */
+
+import type { Field, Text } from '../../../src/core/cards/card.ts';
+import { describeLoginDoubt } from '../../../src/core/reasons/login-checks.ts';
+import type { ResultFacts } from '../../../src/core/result/schema.ts';
+import { otherHolder } from '../../../src/delivery/inventory.ts';
+import { loginHolder } from '../../../src/delivery/login-checks/holders.ts';
+import type { CommandContext } from '../../../src/dispatcher/command.ts';
+import type { CatalogPath } from '../../../src/overview/catalog/catalog.ts';
+import type { WorkList } from '../../../src/overview/todo/read.ts';
+import { findUnverifiedFirstStart } from '../../../src/secrets/keys/first-start.ts';
+import { isIssuedByVendor, loginChecksAt, serverOf } from '../../../src/secrets/login-checks/checks.ts';
+import type { LoginTest } from '../../../src/secrets/metadata/login-tests.ts';
+import { readLoginTest } from '../../../src/secrets/metadata/login-tests.ts';
+import { findUnverifiedWrites } from '../../../src/secrets/metadata/unverified-writes.ts';
+import type { Inventory } from '../../../src/verdict/inventory.ts';
+
+export function loginFields(context: CommandContext, { path, facts }: CatalogPath): readonly Field[] {
+  return loginChecksAt(context, path).map((check) => ({
+    label: `Login with ${check.key}`,
+    value: describeLoginTest(serverOf(check), readLoginTest(facts.metadata, check)),
+  }));
+}
+
+function describeLoginTest(server: string, test: LoginTest | undefined): Text {
+  if (test === undefined) return `not tested at ${server} yet`;
+  const { answer, old, at } = test;
+  const time = { time: at };
+  if (answer !== 'accepted' && answer !== 'refused')
+    return [`unknown at ${server} `, time, `, because ${describeLoginDoubt(answer)}`];
+  const isClear = old === 'accepted' || old === 'refused';
+  return [`${answer} by ${server} `, time, ...(isClear ? [`. The old value was ${old}`] : [])];
+}
+
+/** A value that its check couldn't confirm isn't verified, whatever the pods show. */
+export function loginHolders(context: CommandContext, { catalog }: WorkList): Inventory {
+  return catalog.paths.flatMap(({ path, facts: { metadata } }) => [
+    ...findUnverifiedFirstStart(context, { path, metadata }).map(otherHolder),
+    ...loginChecksAt(context, path).flatMap((check): Inventory => {
+      const test = readLoginTest(metadata, check);
+      const isVerified = findUnverifiedWrites(metadata)?.keys.includes(check.key) !== true;
+      if (isVerified && (test?.answer ?? 'accepted') === 'accepted') return [];
+      const { key } = check;
+      const isExternal = isIssuedByVendor(check, metadata) || undefined;
+      const holder = loginHolder({
+        path,
+        key,
+        server: serverOf(check),
+        version: 0,
+        state: 'done',
+        isExternal,
+        ...test,
+      });
+      // The to-do item for a refusal has the card's title and advice.
+      return [holder.state === 'failing' ? { ...holder, state: 'unverifiable' } : holder];
+    }),
+  ]);
+}
+
+export function loginTestFacts(context: CommandContext, { catalog }: WorkList): ResultFacts {
+  const loginChecks = catalog.paths.flatMap(({ path, facts }) =>
+    loginChecksAt(context, path).map((check) => {
+      const { at: testedAt, ...test } = readLoginTest(facts.metadata, check) ?? {};
+      return { path, key: check.key, server: serverOf(check), ...test, testedAt };
+    }),
+  );
+  return loginChecks.length === 0 ? {} : { loginChecks };
+}

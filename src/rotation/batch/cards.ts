@@ -327,7 +327,10 @@ export function batchCard(fullState: BatchState, status: OperationStatus): Card 
   const isFailing = verdict.outcome === 'failing';
   const [undo, resume] = [undoActions(fullState), continueActions(state, rotations)];
   return {
-    state: cardStateOf(verdict, done.length === 0 ? 'failure' : 'warning'),
+    state: cardStateOf(
+      verdict,
+      done.length === 0 && !rotations.some(({ isLoginOpen }) => isLoginOpen) ? 'failure' : 'warning',
+    ),
     title: isFailing ? failingTitle(state) : summary,
     lines: [
       ...(isFailing ? [`${summary}.`] : []),

@@ -32,6 +32,7 @@ const progress = {
   /** The KV version with the new values, and the time at which they were replaced. */
   version: z.int().optional(),
   at: z.iso.datetime().optional(),
+  isLoginOpen: z.literal(true).optional(),
   /** The Vault mount that the item is in. Absent if it is the mount in which the whole batch runs. */
   view: ViewName.optional(),
 };

@@ -21,7 +21,7 @@ import type { RotationLocation } from '../../secrets/metadata/locations.ts';
 import type { Alphabet, ValueKind } from '../../secrets/values/generate.ts';
 import type { VersionContext } from '../../secrets/write/plan.ts';
 import type { Visibility } from '../../verdict/inventory.ts';
-import { isSuccess } from '../../verdict/verdict.ts';
+import { verdictOf } from '../../verdict/verdict.ts';
 import type { BatchNote } from './batch-notes.ts';
 
 /** A request to rotate one secret, from a command, a batch or the schedule. */
@@ -120,6 +120,8 @@ export interface BatchResult {
   readonly version?: number;
   /** When the value was replaced, in ISO 8601. */
   readonly at?: string;
+  /** Set if the value was delivered, and only its login is in doubt. */
+  readonly isLoginOpen?: true;
 }
 
 export function withNotes(result: BatchResult, ...more: readonly (BatchNote | undefined)[]): BatchResult {
@@ -144,9 +146,17 @@ export function unverifiedResult(
   noun: string,
 ): BatchResult | undefined {
   const delivery = context.state;
-  if (isSuccess(deliveryInventory(delivery))) return undefined;
+  const { outcome, open } = verdictOf(deliveryInventory(delivery));
+  if (outcome === 'success') return undefined;
+  const isLoginOpen = open.every(
+    ({ type, reason }) => type === 'login' || reason?.code === 'first-start-password',
+  );
   const canSee = requesterVisibility(context);
-  return { state: 'unverified', notes: [{ code: 'delivery-unverified', delivery, noun, canSee }] };
+  return {
+    state: 'unverified',
+    notes: [{ code: 'delivery-unverified', delivery, noun, canSee }],
+    ...(isLoginOpen && { isLoginOpen }),
+  };
 }
 
 /**

@@ -91,7 +91,7 @@ test('an unreachable server is unknown, and raises no alert', async () => {
   await runOnDay(1);
   expect(alerts).toEqual([]);
   expect(wordsOf(await harness.ask(`secret status ${path}`))).toMatch(
-    /unknown at jellyfin.*couldn’t reach it/s,
+    /can’t tell whether.*couldn’t reach it/s,
   );
 });
 
@@ -129,6 +129,8 @@ test('a vendor’s old token stays on the to-do list until it is seen to be refu
   logins.valid.delete(canary);
   await runOnDay(4);
   expect(await todo()).not.toContain('Revoke the old value');
-  expect(wordsOf(await harness.ask(`secret status ${path}`))).toContain('(v7) was seen to be refused');
+  expect((await harness.ask(`secret status ${path}`)).details?.join()).toContain(
+    '(v7) was seen to be refused',
+  );
   expect(await runOnDay(6)).toEqual(['accepted']);
 });

@@ -4,7 +4,7 @@ import { KvRotationState } from '../../../src/rotation/kinds/kv-state.ts';
 import { workload } from '../../support/fake-cluster.ts';
 import { enterValue, openWithLogins } from '../../support/fake-logins.ts';
 import { newestValue } from '../../support/fake-worker.ts';
-import { canary, grant, type Harness, stranger } from '../../support/harness.ts';
+import { canary, grant, type Harness, shownText, stranger } from '../../support/harness.ts';
 import { wordsOf } from '../../support/read-card.ts';
 
 const path = 'media/jellyfin';
@@ -35,8 +35,8 @@ describe('a server that accepts the new value and refuses the old one', () => {
     expect(card.state).toBe('success');
     expect(wordsOf(card)).toContain('jellyfin.media:8096 accepted the new api-key, and refused the old one');
     expect(logins.answers).toEqual(['accepted', 'accepted', 'refused']);
-    expect(wordsOf(await harness.ask(`secret status ${path}`))).toMatch(
-      /accepted by jellyfin.*old value was refused/s,
+    expect(shownText(await harness.ask(`secret status ${path}`))).toMatch(
+      /accepted by jellyfin.*old value\s+was\s+refused/s,
     );
     expect(wordsOf(await harness.ask('secret list'))).toContain('Login checks: 1 of 1 value accepted');
     expect((await factsOf(harness, `secret status ${path}`))?.loginChecks).toMatchObject([
@@ -59,7 +59,7 @@ describe('a server that accepts the new value and refuses the old one', () => {
     const { harness, logins } = open('replaces');
     await harness.ask(rotate);
     harness.cluster.onRollOut = () => undefined;
-    const card = await harness.ask(`secret undo ${path} --confirm`);
+    const card = await harness.ask(`secret undo ${path} --version 7 --confirm`);
     expect(card).toMatchObject({ state: 'failure', title: expect.stringContaining('refuses api-key') });
     expect(logins.answers.slice(3)).toEqual(['refused']);
   });

@@ -9,12 +9,14 @@ import { issuedKeys } from './issuers/keys.ts';
 import { appliedPasswords } from './issuers/passwords.ts';
 import { startIssuers } from './issuers/scenario.ts';
 import { killedBots } from './killed-bots.ts';
+import { loginChecks } from './logins/checks.ts';
+import { startChecks } from './logins/scenario.ts';
 import { reinstalledBot } from './reinstalled-bot.ts';
 import { rollbacks } from './rollbacks.ts';
 import { useBot } from './scenario.ts';
 import { selfHeal } from './self-heal.ts';
 
-useBot(startIssuers);
+useBot(startIssuers, startChecks);
 
 describe.concurrent('on real pods', () => {
   selfHeal();
@@ -26,6 +28,8 @@ describe.concurrent('on real pods', () => {
   healthyApps();
   failingApps();
 });
+
+describe.concurrent('on real pods, with login checks', loginChecks);
 
 describe('on real pods, alone', () => {
   killedBots();

@@ -16,7 +16,8 @@ import { runtimeProgram } from '../servers/pods/runtime.ts';
 import { until } from '../servers/until.ts';
 import { importBotImage } from './bot-image.ts';
 import { alertSeat, type Chat, openChat, seats, workspace } from './chat.ts';
-import { grantIssuer, issuerValues, type TestIssuer } from './issuers/install.ts';
+import { checksOfIssuer, grantIssuer, issuerValues, type TestIssuer } from './issuers/install.ts';
+import { grantChecks } from './logins/install.ts';
 import { isReady, listPods, type Pod } from './pod.ts';
 
 /** Two bot pods that are connected to a mock Slack in this process. */
@@ -42,6 +43,7 @@ const replicas = 2;
 export async function installBot(
   settleSeconds: number,
   issuers: readonly TestIssuer[] = [],
+  ownChecks: readonly object[] = [],
 ): Promise<Installation> {
   const cluster = openPodCluster();
   const sentToSlack: Received[] = [];
@@ -70,7 +72,8 @@ export async function installBot(
     limits: { pauseSeconds: 0, rotationsPerDay: 50, syncSeconds: 600, rolloutSeconds: 3600, settleSeconds },
   };
   const release = ['chatelaine', chart, '--namespace', bot.namespace, '--kubeconfig', cluster.adminFile];
-  const worker = { enabled: true, issuers: issuers.map(issuerValues) };
+  const checks = [...ownChecks, ...issuers.flatMap(checksOfIssuer)];
+  const worker = { enabled: true, issuers: issuers.map(issuerValues), checks };
   const areReady = async (): Promise<boolean> => {
     const pods = await listPods(cluster, bot.namespace);
     const isCurrent = (pod: Pod): boolean => pod.spec.containers[0]?.image.endsWith(image.tag) === true;
@@ -80,6 +83,7 @@ export async function installBot(
   const install = async (): Promise<void> => {
     await runHelm(['upgrade', '--install', ...release], { image, replicas, config, worker });
     await Promise.all(issuers.map((issuer) => grantIssuer(cluster, issuer)));
+    await grantChecks(cluster, checks);
     await until(areReady, { what: 'the bot’s pods to be ready', deadlineMs: 90_000 });
   };
   await install();

@@ -22,12 +22,15 @@ export interface Scene {
 let installation: Installation | undefined;
 
 /** Installs the bot for the scenarios of a test file. The cluster has room for one such file. */
-export function useBot(startIssuers: (processes: Processes) => Promise<readonly TestIssuer[]>): void {
+export function useBot(
+  startIssuers: (processes: Processes) => Promise<readonly TestIssuer[]>,
+  startChecks: () => Promise<readonly object[]>,
+): void {
   let processes: Processes | undefined;
   beforeAll(async () => {
     if (whySkipped) return;
     processes = await openProcesses();
-    installation = await installBot(settleSeconds, await startIssuers(processes));
+    installation = await installBot(settleSeconds, await startIssuers(processes), await startChecks());
   });
   afterAll(() => Promise.all([installation?.close(), processes?.stop()]));
 }

@@ -28,6 +28,13 @@ export function issuerValues({ type, settings, entries }: TestIssuer): object {
   };
 }
 
+/** PostgreSQL's entries have login checks, and MariaDB's show the same work without them. */
+export function checksOfIssuer({ type, settings, entries }: TestIssuer): readonly object[] {
+  return type === 'postgresql'
+    ? entries.map(({ path, identity }) => ({ path, key: 'TOKEN', type, user: identity, ...settings }))
+    : [];
+}
+
 /** The chart must have created the worker's namespace. */
 export async function grantIssuer(
   { adminApi, vault }: PodCluster,

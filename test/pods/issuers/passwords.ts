@@ -18,7 +18,9 @@ export function appliedPasswords(): void {
           probe: true,
           values: { TOKEN: password },
         });
-        expect((await chat.ask(`/secret rotate ${app.id} TOKEN --confirm`)).state).toBe('success');
+        const { state, text } = await chat.ask(`/secret rotate ${app.id} TOKEN --confirm`);
+        expect(state).toBe('success');
+        expect(text).toContain(server === postgresql ? 'and refused the old one' : 'No login was tested');
         const replacement = (await app.valueInVault(2)) ?? '';
         expect(await app.runningValues()).toContain(replacement);
         expect([await accepts(password), await accepts(replacement)]).toEqual([false, true]);

@@ -1,0 +1,66 @@
+/** Scenarios for each result of a login check. The test then asks the server itself what is true. */
+
+import { expect } from 'vitest';
+import { type LoginScene, loginScenario } from './scenario.ts';
+import { gitea, minio, oidcProvider, redis } from './servers.ts';
+
+const rotate = ({ app, chat }: LoginScene) =>
+  chat.ask(`/secret rotate ${app.id} TOKEN --location vault-only --confirm`);
+const leak = ({ app, chat }: LoginScene) =>
+  chat.ask(`/secret leaked ${app.id} --location vault-only --confirm`);
+
+export function loginChecks(): void {
+  for (const server of [minio, oidcProvider]) {
+    loginScenario(server, 'a green rotation means that only the new value logs in', async (scene) => {
+      const { state, text } = await rotate(scene);
+      expect(text).toContain('accepted the new TOKEN, and refused the old one');
+      expect(state).toBe('success');
+      expect(await scene.truth()).toEqual({ old: false, inVault: true });
+    });
+  }
+
+  loginScenario(
+    redis('Redis', '">$TOKEN"'),
+    'a leak is green, and deletes the old version',
+    async (scene) => {
+      expect((await leak(scene)).state).toBe('success');
+      expect(await scene.truth()).toEqual({ old: false, inVault: true });
+      expect(await scene.app.valueInVault(1)).toBeUndefined();
+    },
+  );
+
+  for (const [server, words] of [
+    [redis('Redis with both passwords', '">$TOKEN" ">$FIRST"'), 'still accepts the old'],
+    [redis('Redis without a password', 'nopass'), 'accepts a made-up value too'],
+  ] as const) {
+    loginScenario(server, 'a leak is orange, and keeps its version', async (scene) => {
+      const { state, text } = await leak(scene);
+      expect(text).toContain(words);
+      expect(state).toBe('warning');
+      expect(await scene.truth()).toEqual({ old: true, inVault: true });
+      expect(await scene.app.valueInVault(1)).toBeDefined();
+    });
+  }
+
+  loginScenario(gitea, 'a rotation is undone, and a leak is red and keeps its versions', async (scene) => {
+    const rotation = await rotate(scene);
+    expect(rotation.text).toMatch(/Undid.*refused the new TOKEN, and still accepts the old one/s);
+    expect(await scene.truth()).toEqual({ old: true, inVault: true });
+    expect([rotation.state, (await leak(scene)).state]).toEqual(['failure', 'failure']);
+    expect(await scene.truth()).toEqual({ old: true, inVault: false });
+    expect(await scene.app.valueInVault(1)).toBeDefined();
+  });
+
+  loginScenario(
+    gitea,
+    'a leak without a check is orange, and keeps its version',
+    async (scene) => {
+      const { state, text } = await leak(scene);
+      expect(text).toMatch(/Gitea may have ignored.*type: gitea/s);
+      expect(state).toBe('warning');
+      expect(await scene.truth()).toEqual({ old: true, inVault: false });
+      expect(await scene.app.valueInVault(1)).toBeDefined();
+    },
+    false,
+  );
+}

@@ -1,0 +1,23 @@
+/** Creates the Vault role of the login checks, as `chatelaine init vault` does. */
+
+import { Configuration } from '../../../src/config/schema/schema.ts';
+import { Namespace } from '../../../src/core/names/names.ts';
+import { vaultTargetOf } from '../../../src/init/vault/target.ts';
+import { checkVaultSettings } from '../../../src/init/vault/vault.ts';
+import { vaultCall } from '../../real/support.ts';
+import type { PodCluster } from '../../servers/pods/pod-cluster.ts';
+
+export async function grantChecks({ vault }: PodCluster, checks: readonly object[]): Promise<void> {
+  const configuration = Configuration.parse({
+    vault: { address: vault.address, auth: { kubernetes: {} } },
+    grants: [],
+    worker: { checks },
+  });
+  const call = vaultCall(vault.address, vault.rootToken);
+  for (const { path, body } of checkVaultSettings(
+    vaultTargetOf(configuration, Namespace.parse('chatelaine')),
+  )) {
+    const { status } = await call('POST', path, body);
+    if (status >= 300) throw new Error(`${path}: ${status}`);
+  }
+}

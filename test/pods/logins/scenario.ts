@@ -1,0 +1,72 @@
+/** Declares a scenario whose app is a server with a login check. Checks are chart values, so all exist before the first test. */
+
+import { expect } from 'vitest';
+import { findLeaks } from '../../bot/find-leaks.ts';
+import { serviceAddress } from '../../servers/control-plane.ts';
+import { startService } from '../../servers/service.ts';
+import { type App, newNamespace } from '../apps.ts';
+import { isReady } from '../pod.ts';
+import { type Scene, scenario } from '../scenario.ts';
+import { readWorkerOutput } from '../worker-output.ts';
+import type { PodServer } from './servers.ts';
+
+interface Declared {
+  readonly server: PodServer;
+  readonly isChecked: boolean;
+  app?: App;
+  url?: string;
+}
+
+const declared = new Map<string, Declared>();
+
+/** The cluster has no Services, so each server gets a proxy to its ready pod. Returns the items of `worker.checks`. */
+export async function startChecks(): Promise<readonly object[]> {
+  const checks = [];
+  for (const [namespace, each] of declared) {
+    const { port, scheme = 'http', urlPath = '', check } = each.server;
+    const choose = async () => {
+      const pod = (await each.app?.pods())?.find(isReady);
+      return pod && `tcp://${pod.status.podIP}:${port}`;
+    };
+    const { address } = await startService(choose, serviceAddress);
+    each.url = `${scheme}://${new URL(address).host}${urlPath}`;
+    if (each.isChecked) checks.push({ path: `${namespace}/web`, key: 'TOKEN', url: each.url, ...check });
+  }
+  return checks;
+}
+
+export interface LoginScene extends Scene {
+  readonly app: App;
+  /** Asks the server itself whether it accepts the first value, and the newest one in Vault. */
+  truth(): Promise<{ readonly old: boolean; readonly inVault: boolean }>;
+}
+
+/** Also checks that the worker's Jobs, output and Events contain no value. */
+export function loginScenario(
+  server: PodServer,
+  what: string,
+  play: (scene: LoginScene) => Promise<void>,
+  isChecked = true,
+): void {
+  const namespace = newNamespace();
+  const own: Declared = { server, isChecked };
+  declared.set(namespace, own);
+  const playAndSearch = async (scene: Scene): Promise<void> => {
+    const app = await scene.apps.start({
+      probe: true,
+      spec: { strategy: { type: 'Recreate' } },
+      ...(await server.options()),
+    });
+    own.app = app;
+    const accepts = (value = '') => server.accepts(own.url ?? '', value);
+    const truth = async () => ({
+      old: await accepts(app.initialValue),
+      inVault: await accepts(await app.valueInVault()),
+    });
+    await play({ ...scene, app, truth });
+    const values = (await scene.apps.allValues()).map((value) => ({ name: what, value }));
+    const text = await readWorkerOutput(scene.bot.cluster, app.id);
+    expect(findLeaks(values, [{ at: 'the worker', text }])).toEqual([]);
+  };
+  scenario(`at ${server.name}, ${what}`, playAndSearch, namespace);
+}

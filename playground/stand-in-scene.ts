@@ -1,5 +1,6 @@
 /** Sets up the playground's default environment, in which every server is a mock. */
 
+import { startAppLogins } from './app-logins.ts';
 import { remoteSwitches } from './clusters/page.ts';
 import { type ClustersOptions, type ClustersWorld, startClustersWorld } from './clusters/world.ts';
 import { argoCdConfiguration, grants, pageOnLoopback, playgroundLimits } from './configuration.ts';
@@ -11,8 +12,10 @@ import { type JsonObject, type Manifest, valueAt } from './kubernetes/api/kube-o
 import { argoCdSwitches } from './kubernetes/argo-cd/page.ts';
 import type { Scene } from './scene.ts';
 import { panelsOf } from './stand-in-panels.ts';
-import { switchesOf } from './stand-in-switches.ts';
+import { createSwitch, switchesOf } from './stand-in-switches.ts';
 import { startWorld, type World } from './world.ts';
+
+const checkedApp = 'media/sonarr';
 
 const backupsGrant = {
   to: ['media-team'],
@@ -26,8 +29,10 @@ export async function openStandInScene(options: ClustersOptions): Promise<Scene>
   const start = (options.clusters ?? 1) > 1 ? startClustersWorld : startWorld;
   const forDeployer = options.deployer === 'argocd' ? argoCdConfiguration : { grants };
   const garage = await startGarageStandIn();
+  const logins = await startAppLogins();
   const world: World & Partial<ClustersWorld> = await start({
     issuers: [backupsIssuer(garage, { lifetime: '90d' })],
+    checks: [logins.checkOf(checkedApp, 'sonarr', 'SONARR_API_KEY')],
     ...options,
     configuration: {
       limits: playgroundLimits,
@@ -39,6 +44,7 @@ export async function openStandInScene(options: ClustersOptions): Promise<Scene>
       ...options.configuration,
     },
   });
+  logins.serve(world.kubernetes);
   await addLoginsInTurn(world);
   // wallabag alternates between two database logins, a and b. Write the metadata that the bot would record after a
   // first `/secret sync home/wallabag --restart`: it has verified that every workload uses login a.
@@ -56,10 +62,14 @@ export async function openStandInScene(options: ClustersOptions): Promise<Scene>
       ...remotes.flatMap(remoteSwitches),
       ...argoCdSwitches(world.kubernetes),
       ...switchesOf(world, remotes.length === 0 ? undefined : 'production'),
+      createSwitch('first-password', 'Kubernetes', `${checkedApp} keeps its first API key`, {
+        get: () => logins.keepsValues(checkedApp),
+        set: (isOn) => logins.keepValues(checkedApp, isOn),
+      }),
       ...garageSwitches(garage),
     ],
     async close() {
-      await Promise.all([world.close(), garage.close()]);
+      await Promise.all([world.close(), garage.close(), logins.close()]);
     },
   };
 }

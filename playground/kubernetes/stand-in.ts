@@ -82,6 +82,8 @@ export interface KubernetesStandIn {
   /** Sets how the pods of a workload, such as `media/jellyfin`, misbehave. `{}` makes the app healthy again. */
   setBehavior(workload: string, behavior: AppBehavior): void;
   behaviorOf(workload: string): AppBehavior;
+  /** The Secret values that the workload's running containers have. */
+  valuesOf(workload: string): readonly string[];
   /** Creates or replaces an object, like an administrator with `kubectl apply`. */
   put(manifest: Manifest): KubeObject;
   /** Removes an object as an administrator. */
@@ -170,6 +172,7 @@ export async function startKubernetes(options: KubernetesOptions): Promise<Kuber
     canLogIn: (cluster, user, password) => passwords.accepts(cluster, user, password),
     setBehavior: (workload, behavior) => kubelet.setBehavior(workload, behavior),
     behaviorOf: (workload) => kubelet.behaviorOf(workload),
+    valuesOf: (workload) => kubelet.valuesOf(workload),
     put,
     remove: (kind, namespace, name) =>
       void api.remove(typeOfKind(kind), { namespace, name }, {}, { caller: administrator }),

@@ -66,6 +66,7 @@ const benchmarks: Readonly<Record<string, () => Promise<readonly Row[]>>> = {
   'real-resync': measureHealing,
   pods: () => measurePods('rotation'),
   'pods-rollback': () => measurePods('rollback'),
+  'pods-logins': () => measurePods('logins'),
   'pods-issuer': () => measurePods('issuer'),
 };
 

@@ -7,7 +7,9 @@ import { whyNoPods } from '../servers/pods/requirements.ts';
 import { runWithPods } from '../servers/pods/sandbox.ts';
 import type { Row } from './report.ts';
 
-export async function measurePods(group: 'rotation' | 'rollback' | 'issuer'): Promise<readonly Row[]> {
+export async function measurePods(
+  group: 'rotation' | 'rollback' | 'issuer' | 'logins',
+): Promise<readonly Row[]> {
   const reason = await whyNoPods();
   if (reason) return [{ what: 'real pods', measured: `skipped: ${reason}` }];
   const folder = await mkdtemp(join(tmpdir(), 'chatelaine-bench-'));

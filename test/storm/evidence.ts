@@ -6,6 +6,8 @@ import type { StoredMessage } from '../../playground/slack/shapes.ts';
  * on the servers' clock, never the bot's.
  */
 export interface Evidence {
+  /** The app of each refused login. */
+  readonly refusedLogins?: readonly string[];
   readonly apps: readonly App[];
   readonly asked: readonly Asked[];
   readonly messages: readonly StoredMessage[];
@@ -74,6 +76,8 @@ export interface Contradiction {
 
 /** An app that uses a secret. */
 export interface App {
+  /** Set if the app has a login check. */
+  readonly login?: 'takes new values' | 'ignores new values' | undefined;
   /** The shared name of the Vault path, the ExternalSecret and the Deployment, such as `media/storm-001`. */
   readonly name: string;
   readonly key: string;

@@ -30,7 +30,7 @@ export interface Job {
   readonly rounds: number;
 }
 
-interface JobKind extends Pick<App, 'command' | 'database'> {
+interface JobKind extends Pick<App, 'command' | 'database' | 'login'> {
   /** The number of apps. Default: 1. */
   readonly size?: number;
   /** The flaws of the apps, by position. */
@@ -57,6 +57,9 @@ const kinds: readonly JobKind[] = [
   { command: 'rotate', flaws: { 0: 'is stopped' }, rounds: 2 },
   { command: 'batch', size: 2, flaws: { 0: 'loses its node', 1: 'loses its sidecar' }, rounds: 2 },
   { command: 'undo', rounds: 2 },
+  { command: 'rotate', login: 'ignores new values', rounds: 2 },
+  { command: 'leaked', login: 'ignores new values', rounds: 2 },
+  { command: 'rotate', login: 'takes new values', rounds: 3 },
   { command: 'rotate', database: 'static-role', flaws: { 0: 'hangs' }, rounds: 4 },
   { command: 'rotate', database: 'operator', flaws: { 0: 'crashes at once' }, rounds: 4 },
   { command: 'rotate' },
@@ -79,11 +82,12 @@ const scheduled: JobKind = { command: 'schedule', size: 3, flaws: { 1: 'crashes 
 export function planJobs(rotations: number, isReal: boolean): readonly Job[] {
   const jobs: Job[] = [];
   let count = 0;
-  const add = ({ size = 1, rounds = rotationsPerApp, flaws, command, database }: JobKind): void => {
+  const add = ({ size = 1, rounds = rotationsPerApp, flaws, command, database, login }: JobKind): void => {
     const apps = Array.from({ length: size }, (_, position) =>
       appOf(count + position, {
         command,
         database: isReal ? undefined : database,
+        login: isReal ? undefined : login,
         flaw: isReal ? undefined : flaws?.[position],
       }),
     );
@@ -96,9 +100,9 @@ export function planJobs(rotations: number, isReal: boolean): readonly Job[] {
   return jobs;
 }
 
-function appOf(index: number, traits: Pick<StormApp, 'command' | 'database' | 'flaw'>): StormApp {
+function appOf(index: number, traits: Pick<StormApp, 'command' | 'database' | 'login' | 'flaw'>): StormApp {
   const name = `storm-${String(index).padStart(3, '0')}`;
-  const isPlain = traits.database === undefined && traits.flaw === undefined;
+  const isPlain = (traits.database ?? traits.login ?? traits.flaw) === undefined;
   const alsoReadIn = isPlain && index % 3 === 0 ? ['home'] : [];
   const uses = isPlain && index % 4 === 3 ? 'volume' : 'env';
   return {

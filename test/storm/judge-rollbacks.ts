@@ -27,7 +27,10 @@ export function wrongRestores(
         'it replaced no rotation': write === undefined,
         'it isn’t the previous version': !isDeepStrictEqual(data, old?.data),
         'the old value had leaked': app.command === 'leaked',
-        'the value hadn’t broken the app': write !== undefined && !hadBrokenApp(write, restoredAt, evidence),
+        'the value hadn’t broken the app':
+          write !== undefined &&
+          app.login !== 'ignores new values' &&
+          !hadBrokenApp(write, restoredAt, evidence),
         'no card reports it': !own.some((card) => reportsRollback(card, app)),
       });
       if (fault === undefined) return [];

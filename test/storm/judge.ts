@@ -4,6 +4,7 @@ import { type Card, quote, readCards, secretOfPull, timeOf } from './cards.ts';
 import type { App, Asked, Contradiction, Evidence } from './evidence.ts';
 import { inEveryCluster, stagesOutOfOrder } from './judge-clusters.ts';
 import { wrongHistories } from './judge-history.ts';
+import { wrongLogins } from './judge-logins.ts';
 import { batchesThatWentOn, earlyDeletions, falseSuccess, greenApps, isInBatch } from './judge-pods.ts';
 import { falseRecoveries, unexplainedCrashes, wrongRestores } from './judge-rollbacks.ts';
 import { earlyFinalSteps, hasFailedSince, unprovenSuccess } from './judge-runs.ts';
@@ -25,6 +26,7 @@ export function judge(evidence: Evidence): readonly Contradiction[] {
     ...doubleWrites(writes),
     ...writes.flatMap((write) => deniedWrite(write, evidence, cards)),
     ...wrongRestores(evidence, cards, writes),
+    ...wrongLogins(evidence, cards, writes),
     ...wrongHistories(evidence, cards, writes),
     ...unexplainedCrashes(evidence, cards, writes),
     ...inEveryCluster(evidence, (cluster) => [

@@ -51,7 +51,7 @@ const worker = !given.real && !given['no-worker'];
 /** The time of the last request. It is set once the bots are up, because a busy machine can take minutes for that. */
 let end = 0;
 
-const jobs = planJobs(rotations, given.real);
+const jobs = planJobs(rotations, given.real).filter((job) => worker || job.apps[0]?.login === undefined);
 const apps = jobs.flatMap((job) => job.apps);
 
 /**

@@ -1,3 +1,4 @@
+import { startAppLogins } from '../../playground/app-logins.ts';
 import { type ClustersWorld, startClustersWorld } from '../../playground/clusters/world.ts';
 import { gitHostSeed, seedFlux } from '../../playground/git-host/seed.ts';
 import type { CommonFaults, Received } from '../../playground/http-stand-in.ts';
@@ -99,9 +100,12 @@ export async function openStandIns({ apps, workspace, clusters, worker }: StageO
   const { objects, vaultSeed } = seedOf(apps);
   const flux = seedFlux(`https://github.com/${gitHostSeed.repository}`);
   const start = clusters > 1 ? startClustersWorld : startWorld;
+  const logins = await startAppLogins();
+  const checked = apps.filter(({ login }) => login !== undefined);
   const world: World & Partial<ClustersWorld> = await start({
     clusters,
     worker,
+    ...(checked.length > 0 && { checks: checked.map(({ name, key }) => logins.checkOf(name, name, key)) }),
     remoteObjects: remoteObjectsOf(apps),
     seed: { objects: [...objects, ...flux] },
     vaultSeed,
@@ -120,6 +124,8 @@ export async function openStandIns({ apps, workspace, clusters, worker }: StageO
     configuration: clusters > 1 ? forAllClusters(quickConfiguration) : quickConfiguration,
   });
   const { slack, vault, kubernetes, gitHost, env, remotes = [] } = world;
+  logins.serve(kubernetes);
+  for (const { name, login } of checked) logins.keepValues(name, login === 'ignores new values');
   const earlierStages = remotes.map((remote) => watchRemote(remote, apps));
   const { delivered, restarts } = ClusterLog.of(kubernetes);
   const runs = recordRuns(kubernetes, apps);
@@ -175,6 +181,7 @@ export async function openStandIns({ apps, workspace, clusters, worker }: StageO
       runs,
       earlierStages,
       passwords,
+      refusedLogins: logins.refusals,
       versions: vault.list().flatMap((path) =>
         vault.versions(path).map(({ version, state, who }) => ({
           path,
@@ -192,7 +199,7 @@ export async function openStandIns({ apps, workspace, clusters, worker }: StageO
       toleranceMs: 0,
       ...(worker && { workerOutput: outputOfWorker(world) }),
     }),
-    close: () => world.close(),
+    close: async () => void (await Promise.all([world.close(), logins.close()])),
   };
 }
 

@@ -55,6 +55,12 @@ export class Kubelet {
     return this.#behaviors.get(app) ?? {};
   }
 
+  valuesOf(app: string): readonly string[] {
+    return [...this.#pods.values()]
+      .flatMap((pod) => (pod.app === app ? pod.containers : []))
+      .flatMap((each) => (each.isRunning ? Object.values(each.values) : []));
+  }
+
   /** Replaces an app's behavior, in the pods that already run too. */
   setBehavior(app: string, behavior: AppBehavior): void {
     const pods = [...this.#pods].filter(([, pod]) => pod.app === app);

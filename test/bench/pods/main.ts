@@ -7,6 +7,7 @@ import type { Row } from '../report.ts';
 import { measureCrashReport } from './measure-crash-report.ts';
 import { measureGreen } from './measure-green.ts';
 import { measureIssuer } from './measure-issuer.ts';
+import { measureLogins } from './measure-logins.ts';
 import { measureNeverReady } from './measure-never-ready.ts';
 import { measureRollback } from './measure-rollback.ts';
 import { measureWaves } from './measure-waves.ts';
@@ -30,6 +31,7 @@ const groups: Readonly<Record<string, () => Promise<readonly Row[]>>> = {
   rotation: () => measureAll([measureGreen, measureCrashReport, measureWaves]),
   rollback: () => measureAll([measureRollback, measureNeverReady]),
   issuer: measureIssuer,
+  logins: measureLogins,
 };
 
 const [file = '', group = ''] = process.argv.slice(2);

@@ -27,9 +27,9 @@ function describeLoginTest(server: string, test: LoginTest | undefined): Text {
   const { answer, old, at } = test;
   const time = { time: at };
   if (answer !== 'accepted' && answer !== 'refused')
-    return [`unknown at ${server} `, time, `, because ${describeLoginDoubt(answer)}`];
+    return [`unknown at ${server}, because ${describeLoginDoubt(answer)}. Tested `, time];
   const isClear = old === 'accepted' || old === 'refused';
-  return [`${answer} by ${server} `, time, ...(isClear ? [`. The old value was ${old}`] : [])];
+  return [`${answer} by ${server}, tested `, time, ...(isClear ? [`. The old value was ${old}`] : [])];
 }
 
 /** A value that its check couldn't confirm isn't verified, whatever the pods show. */

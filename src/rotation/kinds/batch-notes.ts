@@ -1,5 +1,6 @@
 /** The reasons that explain how an item of a batch ended, and their wording. */
 
+import type { Text } from '../../core/cards/card.ts';
 import { plainText } from '../../core/cards/card.ts';
 import { commandExample } from '../../core/cards/message.ts';
 import { findProblem } from '../../delivery/cards/problems.ts';
@@ -67,7 +68,7 @@ function describeDelivery({ delivery, noun, canSee }: UnverifiedDelivery): strin
   const sentences = [
     `${problem?.title ?? `Couldn’t fully verify the new ${noun}`}.`,
     problem?.why,
-    ...missingCheckLines(delivery.others?.map(({ reason }) => reason) ?? []).map(plainText),
+    ...missingCheckLines(delivery.others?.map(({ reason }) => reason) ?? []).map(markCode),
     ...hiddenHolderLines(deliveryInventory(delivery), canSee),
   ];
   return sentences.filter(Boolean).join(' ');
@@ -83,4 +84,12 @@ export function describeCredentials(state: CredentialState): string {
     ),
   ];
   return [...(state.credentials ?? []).map((each) => describeCredential(state, each)), ...next].join(' ');
+}
+
+/** A note is stored as text, in which backticks mark code. */
+function markCode(text: Text): string {
+  return [text]
+    .flat()
+    .map((part) => (typeof part === 'string' ? part : `\`${plainText([part])}\``))
+    .join('');
 }

@@ -1,8 +1,9 @@
 /** Logs in to one account, in a way that can't lock it. */
 
 import { randomBytes } from 'node:crypto';
+import type { LoginDoubt } from '../../core/reasons/login-checks.ts';
 import { SecretValue } from '../../core/secret-value.ts';
-import type { LoginAnswer, LoginDoubt, LoginResult } from '../../ports/login-checks.ts';
+import type { LoginAnswer, LoginResult } from '../../ports/login-checks.ts';
 import { type LoginProtocol, loginPresets } from '../../ports/logins/presets.ts';
 import type { IssuerCredential } from '../issuers/issuer.ts';
 import type { LogIn, LoginTarget } from './login.ts';

@@ -1,9 +1,10 @@
 /** Sends a request that is described by fields, and compares its response with the listed ones. */
 
 import { type HttpResponse, NoResponse, type Request, withTimeout } from '../../clients/http.ts';
+import type { LoginDoubt } from '../../core/reasons/login-checks.ts';
 import type { SecretValue } from '../../core/secret-value.ts';
 import { trimEndSlashes } from '../../core/text.ts';
-import type { LoginDoubt } from '../../ports/login-checks.ts';
+
 import type { HttpAnswers, HttpRequestFields, Placeholder } from '../../ports/logins/fields.ts';
 import { type LoginTarget, loginTimeoutMs } from './login.ts';
 

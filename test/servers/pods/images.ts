@@ -64,7 +64,10 @@ export async function imageWith(program: string): Promise<string> {
 /** Copies one of this machine's programs to `path` in an image, with the libraries that it needs. */
 export async function addProgram(root: string, program: string, path: string): Promise<void> {
   await cp(program, join(root, path), { dereference: true });
-  const { stdout } = await run('ldd', [program]);
+  const { stdout } = await run('ldd', [program]).catch((error) => {
+    if (!/not a dynamic executable/.test(error.message)) throw error;
+    return { stdout: '' };
+  });
   for (const [library] of stdout.matchAll(/\/\S+/g)) {
     await cp(library, join(root, library), { dereference: true });
   }

@@ -8,7 +8,7 @@ import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { commands } from '../commands/index.ts';
 import { commandTree } from '../src/terminal/command-tree.ts';
-import { overviewHelp } from '../src/terminal/help-text.ts';
+import { everydayHelp } from '../src/terminal/help-text.ts';
 import { bundle, deferLibraries, deferredLibraries, inlineVersion, root } from './bundle.ts';
 import { thirdPartyLicenses } from './third-party-licenses.ts';
 
@@ -39,7 +39,7 @@ async function buildLauncher(): Promise<readonly string[]> {
     minifySyntax: false,
     minifyWhitespace: false,
     banner: { js: '#!/usr/bin/env node' },
-    define: { OVERVIEW_HELP: JSON.stringify(overviewHelp(commandTree(commands))) },
+    define: { OVERVIEW_HELP: JSON.stringify(everydayHelp(commandTree(commands))) },
   });
   await chmod(join(outdir, 'chatelaine.js'), 0o755);
   return inputs;

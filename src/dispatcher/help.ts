@@ -8,30 +8,39 @@ import { argumentName, type FormField, fieldsOf } from './arguments/fields.ts';
 import type { RawArguments } from './arguments/raw.ts';
 import type { Command } from './command.ts';
 
+const everyday = 'Everyday';
+
+/** The default help shows the first group, and only names the others. */
 const groups: Readonly<Record<string, readonly string[]>> = {
-  'Change values': [
-    'secret rotate',
-    'secret set',
-    'secret undo',
-    'secret sync',
-    'secret policy',
-    'secret classify',
-  ],
-  'Add and remove secrets': ['secret new', 'secret adopt', 'secret remove'],
-  'Inspect secrets': ['secret list', 'secret status', 'secret uses', 'secret history', 'secret activity'],
-  'Track open work': ['secret todo', 'secret revoke', 'secret revoked', 'secret dismiss'],
-  'Get access': ['secret get', 'secret lease'],
-  'Respond to an incident': ['secret leaked', 'secret freeze', 'secret thaw'],
-  'Operate Vault': ['vault status', 'vault unseal', 'vault doctor'],
-  'Prepare for recovery': ['vault snapshot', 'vault readiness', 'vault confirm'],
+  [everyday]: ['list', 'todo', 'status', 'rotate', 'set', 'new', 'undo', 'leaked'].map(
+    (word) => `secret ${word}`,
+  ),
+  Schedules: ['secret policy', 'secret classify'],
+  'History and usage': ['secret history', 'secret activity', 'secret uses'],
+  'Unfinished work': ['secret sync', 'secret revoke', 'secret revoked', 'secret dismiss'],
+  'Adoption and removal': ['secret adopt', 'secret remove'],
+  Access: ['secret get', 'secret lease'],
+  Freezes: ['secret freeze', 'secret thaw'],
+  'Vault health': ['vault status', 'vault unseal', 'vault doctor'],
+  'Vault recovery': ['vault snapshot', 'vault readiness', 'vault confirm'],
 };
+
+export const everydayCommands: readonly string[] = groups[everyday] ?? [];
+
+/** Names the groups that the default help leaves out. */
+export function describeOtherGroups(): string {
+  const names = Object.keys(groups).filter((name) => name !== everyday);
+  return `More commands: ${names.map((name) => name.replace(/^(?!Vault)./, (letter) => letter.toLowerCase())).join(', ')}.`;
+}
 
 /** Flags that a message offers when they are needed. The help in Slack explains them only under Details. */
 const rareFlags: ReadonlySet<string> = new Set([
+  'alphabet',
   'before',
   'cancel',
-  'confirm',
+  'from',
   'mount',
+  'own-login',
   'path',
   'plan',
   'regenerate',
@@ -151,14 +160,32 @@ function describeConditions(field: FormField, fields: readonly FormField[]): str
   return conditions.join(' and ');
 }
 
-/** Lists all commands, or only those that start with a given word, such as `secret`. */
+/** Lists the everyday commands. With `vault` as the first word, it lists the Vault commands instead. */
 export function helpOverview(commands: readonly Command[], first?: string): Card {
-  const shown = commands.filter((command) => first === undefined || command.name.startsWith(`${first} `));
+  if (first === 'vault')
+    return overviewCard('Vault commands', byGroup(commands.filter(({ name }) => name.startsWith('vault '))));
+  const card = overviewCard(
+    'Everyday commands',
+    everydayCommands.flatMap((name) => commands.filter((each) => each.name === name)),
+  );
+  const all = botCommand('secret help', { all: true });
+  return {
+    ...card,
+    lines: [...(card.lines ?? []), [`${describeOtherGroups()} To list them, run `, all]],
+    actions: [{ label: 'Show all commands', command: all }],
+  };
+}
+
+export function fullHelpOverview(commands: readonly Command[]): Card {
+  return overviewCard('Chatelaine commands', byGroup(commands));
+}
+
+function overviewCard(title: string, shown: readonly (Command & { readonly group?: string })[]): Card {
   return {
     state: 'info',
-    title: first === undefined ? 'Chatelaine commands' : `${capitalise(first)} commands`,
+    title,
     // Fields are used instead of a table, because a phone would truncate nearly every table row.
-    fields: byGroup(shown).map(({ name, summary, group }) => ({
+    fields: shown.map(({ name, summary, group }) => ({
       label: `/${name}`,
       value: summary,
       isCommand: true,
@@ -169,18 +196,15 @@ export function helpOverview(commands: readonly Command[], first?: string): Card
         'In Slack, a form asks for any missing arguments. For details on a command, run ',
         commandFromLine(`${shown[0]?.name ?? 'secret'} --help`),
       ],
-      ...(first === 'secret'
-        ? [['For Vault status, unsealing and snapshots, run ', botCommand('vault help')]]
-        : []),
     ],
   };
 }
 
 /** Sorts commands by group. Commands that belong to no group come last. */
 function byGroup(commands: readonly Command[]): readonly (Command & { readonly group: string })[] {
-  const groupOf = ({ name }: Command): string =>
-    Object.entries(groups).find(([, names]) => names.includes(name))?.[0] ?? 'Other';
-  return [...Object.keys(groups), 'Other'].flatMap((group) =>
-    commands.filter((command) => groupOf(command) === group).map((command) => ({ ...command, group })),
+  const grouped = Object.entries(groups).flatMap(([group, names]) =>
+    names.flatMap((name) => commands.filter((each) => each.name === name).map((each) => ({ ...each, group }))),
   );
+  const others = commands.filter(({ name }) => !grouped.some((each) => each.name === name));
+  return [...grouped, ...others.map((each) => ({ ...each, group: 'Other' }))];
 }

@@ -1,5 +1,6 @@
 /** Formats the CLI's help pages. */
 
+import { describeOtherGroups, everydayCommands } from '../dispatcher/help.ts';
 import { type ArgumentSpec, type CommandSpec, type FlagSpec, namesOf } from './command-spec.ts';
 import { type CommandTree, childrenOf } from './command-tree.ts';
 
@@ -8,7 +9,27 @@ const width = 80;
 type Row = readonly [term: string, description: string];
 
 /** Returns the page of `chatelaine --help`. */
-export function overviewHelp(tree: CommandTree): string {
+export function everydayHelp({ root, commands }: CommandTree): string {
+  const everyday = everydayCommands.flatMap((name) => commands.filter((each) => each.name === name));
+  return page([
+    wrap(`${root.summary}.`),
+    ['Usage:', '  chatelaine COMMAND [flags]'],
+    table('Everyday commands', everyday.map(commandRow)),
+    table('Get started', [
+      ['chatelaine playground', 'Try the bot against simulated servers'],
+      ['chatelaine secret list', 'Look at your own cluster, without installing'],
+      ['chatelaine init', 'Install the bot'],
+    ]),
+    wrap(describeOtherGroups()),
+    [
+      'Run "chatelaine help --all" for all commands, tools and exit codes.',
+      'Run "chatelaine COMMAND --help" for details on a command.',
+    ],
+  ]);
+}
+
+/** Returns the page of `chatelaine help --all`. */
+export function fullHelp(tree: CommandTree): string {
   const grouped = tree.groups.map((group) => [group.summary, childrenOf(tree, group.name)] as const);
   const others = tree.commands.filter((each) => !grouped.some(([, members]) => members.includes(each)));
   return page([
@@ -28,7 +49,7 @@ export function overviewHelp(tree: CommandTree): string {
   ]);
 }
 
-/** Returns the page of a group, such as `chatelaine secret --help`. */
+/** Returns the page of a group, such as `chatelaine vault --help`. */
 export function groupHelp(tree: CommandTree, { name, summary }: CommandSpec): string {
   return page([
     [`${summary}.`],

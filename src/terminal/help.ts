@@ -9,7 +9,7 @@ import { parseCommand } from '../dispatcher/arguments/parse.ts';
 import type { Command } from '../dispatcher/command.ts';
 import { namesOf } from './command-spec.ts';
 import { type CommandTree, commandTree } from './command-tree.ts';
-import { commandHelp, groupHelp, overviewHelp } from './help-text.ts';
+import { commandHelp, everydayHelp, fullHelp, groupHelp } from './help-text.ts';
 import { localActor } from './local-actor.ts';
 import { type Report, reportUsage } from './result.ts';
 
@@ -18,7 +18,8 @@ export function findHelp(commands: readonly Command[], words: readonly string[])
   const topic = helpTopic(words);
   if (topic === undefined) return undefined;
   const tree = commandTree(commands);
-  if (topic.length === 0) return overviewHelp(tree);
+  if (topic.length === 0 || ['secret', 'all'].includes(topic.join(' ')))
+    return words.includes('--all') || words.includes('all') ? fullHelp(tree) : everydayHelp(tree);
   const group = tree.groups.find(({ name }) => name === topic.join(' '));
   if (group !== undefined) return groupHelp(tree, group);
   const [spec] = [topic.slice(0, 2), topic.slice(0, 1)]

@@ -64,7 +64,8 @@ describe('help', () => {
 
   test('leaves the rare flags out of the message', () => {
     const labels = cardOf('secret rotate --help').fields?.map(({ label }) => label);
-    expect(labels).toContain('--kind');
+    expect(labels).toEqual(expect.arrayContaining(['--kind', '--confirm']));
+    expect(labels).not.toContain('--alphabet');
     expect(labels).not.toContain('--regenerate');
   });
 
@@ -75,17 +76,8 @@ describe('help', () => {
   test('the overviews list all commands', () => {
     expect(cardOf('help')).toEqual(helpOverview(commands));
     expect(dispatcher.parse([], admin)).toEqual({ kind: 'answer', card: helpOverview(commands) });
-    expect(cardOf('--help').fields).toHaveLength(commands.length);
-    expect(
-      cardOf('secret')
-        .fields?.map(({ label }) => label)
-        .toSorted(),
-    ).toEqual(
-      commands
-        .filter(({ name }) => name.startsWith('secret '))
-        .map(({ name }) => `/${name}`)
-        .toSorted(),
-    );
+    for (const line of ['help --all', 'secret help --all', 'secret help all', 'vault --help --all'])
+      expect(cardOf(line).fields).toHaveLength(commands.length);
     expect(plainText(cardOf('vault help').title)).toBe('Vault commands');
     expect(cardOf('help nothing').title).toContain('Unknown command');
     expect(cardOf('secret help nothing').title).toContain('Unknown command');
@@ -100,9 +92,13 @@ describe('help', () => {
     expect(new Set(commands.map(({ name }) => name)).size).toBe(commands.length);
   });
 
-  test('the overview is grouped by task, and mentions the Vault commands', () => {
-    expect(cardOf('secret').fields?.[0]).toMatchObject({ label: '/secret rotate', group: 'Change values' });
-    expect(JSON.stringify(cardOf('secret').lines)).toContain('/vault help');
+  test('the default overview has the everyday commands, and leads to the others', () => {
+    const { fields, lines, actions } = cardOf('secret');
+    expect(fields?.map(({ label }) => label).join(' ').replaceAll('/secret ', '')).toBe(
+      'list todo status rotate set new undo leaked',
+    );
+    expect(plainText(lines?.at(-1) ?? '')).toMatch(/schedules.*Vault health.*\/secret help --all/);
+    expect(actions).toEqual([{ label: 'Show all commands', command: 'secret help --all' }]);
   });
 
   test.each([
@@ -110,6 +106,8 @@ describe('help', () => {
     ['create', 'secret new'],
     ['rollback', 'secret undo'],
     ['doctor', 'vault doctor'],
+    ['schedule', 'secret policy'],
+    ['overdue', 'secret todo'],
   ])('%s suggests %s without running it', (word, name) => {
     const { lines, actions } = cardOf(`secret ${word} media/jellyfin`);
     expect(plainText(lines?.[0] ?? '')).toContain(`Did you mean /${name}?`);

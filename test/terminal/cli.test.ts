@@ -163,9 +163,14 @@ describe('without a configuration', () => {
     );
   });
 
-  test('the overview lists the commands that exist only in a terminal', () => {
-    for (const name of ['secret rotate', 'init', 'doctor', 'mcp'])
-      expect(findHelp(commands, ['--help'])).toContain(`\n  ${name} `);
+  test.each(['--help', 'help', 'secret'])('“%s” shows only the everyday commands', (word) => {
+    const rows = findHelp(commands, [word])?.match(/(?<=^ {2}secret )\w+/gm);
+    expect(rows).toEqual(['list', 'todo', 'status', 'rotate', 'set', 'new', 'undo', 'leaked']);
+  });
+
+  test('the full help also lists the commands that exist only in a terminal', () => {
+    for (const name of ['secret rotate', 'secret mark-revoked', 'init', 'doctor', 'mcp'])
+      expect(findHelp(commands, ['help', '--all'])).toContain(`\n  ${name} `);
   });
 
   test.each(['help nonsense', 'nonsense', 'secret nonsense', 'secret list --nonsense'])(

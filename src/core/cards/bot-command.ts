@@ -7,7 +7,7 @@ import { quoteWord } from '../sanitize.ts';
  * compiler checks a suggestion against the schema although this directory can't import it.
  */
 export interface CommandArguments {
-  'secret help': object;
+  'secret help': { readonly all?: boolean };
   'vault help': object;
 }
 

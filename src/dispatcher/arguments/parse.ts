@@ -12,7 +12,7 @@ import { quote } from '../../core/sanitize.ts';
 import { type Command, isReadOnly } from '../command.ts';
 import type { ParseResult } from '../dispatcher-interface.ts';
 import { secretChoiceCard } from '../error-cards.ts';
-import { helpCommand, helpFor, helpOverview, typedCommand, usageOf } from '../help.ts';
+import { fullHelpOverview, helpCommand, helpFor, helpOverview, typedCommand, usageOf } from '../help.ts';
 import { checkArguments, type FieldNaming } from './check.ts';
 import { applyClusterFlag } from './cluster-flag.ts';
 import { argumentName, type FormField, fieldsOf } from './fields.ts';
@@ -72,6 +72,11 @@ export function parseCommand(
   return unknownCommand(options, words);
 }
 
+/** Phones turn two hyphens into a dash. */
+function asksForAll(words: readonly string[]): boolean {
+  return /^(?:--|[–—])?all$/.test(words.join(' '));
+}
+
 function isHelp(word: string): boolean {
   return word === 'help' || word === '--help';
 }
@@ -81,6 +86,7 @@ function readOverallHelp(options: ParseOptions, words: readonly string[]): Parse
   const { commands } = options;
   const [family, ...rest] = words;
   if (family === undefined) return { kind: 'answer', card: helpOverview(commands) };
+  if (asksForAll(words)) return { kind: 'answer', card: fullHelpOverview(commands) };
   if (!commands.some((command) => command.name.startsWith(`${family} `)))
     return unknownCommand(options, words);
   return readHelp(options, family, rest);
@@ -137,6 +143,7 @@ function wordOf({ name }: Command): string {
 function readHelp(options: ParseOptions, family: string, words: readonly string[]): ParseResult {
   const { commands } = options;
   if (words.length === 0) return { kind: 'answer', card: helpOverview(commands, family) };
+  if (asksForAll(words)) return { kind: 'answer', card: fullHelpOverview(commands) };
   const command = commandNamed(commands, words[0] === family ? words : [family, ...words]);
   if (command === undefined) return unknownCommand(options, [family, ...words]);
   return { kind: 'answer', card: helpFor(command) };

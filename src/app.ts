@@ -202,12 +202,12 @@ export async function startTerminal(
     // The bot waits for an unreachable cluster to come back. A single command reports the outage at once.
     async ready(signal) {
       const waiting = { clock: options.clock, call: { signal } };
-      await waitUntil(waiting, { intervalMs: 10 }, () => hasSettled(parts.kubernetes.cluster));
+      await waitUntil(waiting, { intervalMs: 10 }, () => hasSettled(parts.kubernetes.cluster, options));
       const others = parts.home.fleet.mounts.flatMap((mount) =>
         mount.clusters.map((name) => parts.connections.clusterOf(name, mount).cluster),
       );
       const isLoading = (cluster: Cluster): boolean =>
-        !hasSettled(cluster) && cluster.health().isStarting === true;
+        !hasSettled(cluster, options) && cluster.health().isStarting === true;
       await waitUntil(
         waiting,
         { intervalMs: 10, timeoutMs: otherClustersTimeoutMs },
@@ -223,7 +223,9 @@ export async function startTerminal(
  */
 const otherClustersTimeoutMs = 10_000;
 
-function hasSettled(cluster: Cluster): boolean {
-  const { ready, isUnreachable = false, unsupported } = cluster.health();
+function hasSettled(cluster: Cluster, { own }: StartOptions): boolean {
+  const { ready, isUnreachable = false, unsupported, isStarting } = cluster.health();
+  // A person often lacks some permissions, and waiting won't change that.
+  if (own !== undefined) return isStarting !== true;
   return ready || isUnreachable || unsupported !== undefined;
 }

@@ -14,6 +14,8 @@ import { doctorArguments, runDoctor } from './app/doctor/doctor.ts';
 import { runInit } from './app/init/init.ts';
 import { readLeaseArguments, runLease } from './app/lease.ts';
 import { migrationInterrupted, runMigrate } from './app/migrate.ts';
+import { needsInstallation } from './app/read-only/answers.ts';
+import { openReadOnlyMode, type ReadOnlyMode } from './app/read-only/read-only.ts';
 import { readValueFile } from './app/value-file.ts';
 import { type Bot, startBot, startTerminal } from './app.ts';
 import { type LoadedConfiguration, loadConfiguration } from './config/load.ts';
@@ -26,16 +28,24 @@ import { systemClock } from './core/clock.ts';
 import { ChatelaineError, describeUnknown, isKnownError } from './core/errors.ts';
 import { createLog, type Log, silentLog } from './core/log.ts';
 import { print, runCli } from './terminal/cli.ts';
-import { type CliOptions, isLookingForHelp, readCommandLine } from './terminal/command-line.ts';
+import {
+  type CliOptions,
+  clusterFlags,
+  hasNoConfiguration,
+  isLookingForHelp,
+  readCommandLine,
+} from './terminal/command-line.ts';
 import { completionScript } from './terminal/completion/script.ts';
 import { exitCodeFlagProblem } from './terminal/exit-code-flag.ts';
-import { answerWithoutConfiguration, findHelp } from './terminal/help.ts';
+import { answerWithoutConfiguration, findHelp, previewRequest } from './terminal/help.ts';
 import { readManual } from './terminal/manual.ts';
 import { serveMcp } from './terminal/mcp/mcp.ts';
 import { applyNamespaceFlag } from './terminal/namespace-flag.ts';
 import { openProcessOutput } from './terminal/process-output.ts';
+import { openProgress } from './terminal/progress.ts';
+import { worksReadOnly } from './terminal/read-only-commands.ts';
 import { exitCodes, reportError } from './terminal/result.ts';
-import { createShellFormatter } from './terminal/shell-commands.ts';
+import { createShellFormatter, quoteForShell } from './terminal/shell-commands.ts';
 import { stopSignal } from './terminal/stop-signal.ts';
 import { terminalCommands } from './terminal/terminal-commands.ts';
 import { createTerminalSurface } from './terminal/terminal-surface.ts';
@@ -85,6 +95,12 @@ async function run(options: CliOptions): Promise<number> {
   const problem = options.failIfUnhealthy ? exitCodeFlagProblem(commands, options.words) : undefined;
   if (problem !== undefined) return printUsageError(problem);
   const [first, ...rest] = options.words;
+  const isBotCommand =
+    (first === 'secret' || first === 'vault') && doctorArguments(options.words) === undefined;
+  if (clusterFlags(options).length > 0 && !(isBotCommand && hasNoConfiguration(options)))
+    return printUsageError(
+      '--kubeconfig and --context only work with secret and vault commands, and without a configuration file. In the file, set kubernetes.kubeconfig and kubernetes.context',
+    );
   if (first === undefined) return serve(loadBotConfiguration(options.config));
   return handlers.get(first)?.({ ...options, words: rest }) ?? dispatch(options);
 }
@@ -110,13 +126,29 @@ async function dispatch(options: CliOptions): Promise<number> {
     return answer.state === 'info' ? exitCodes.done : exitCodes.usage;
   }
   try {
-    return await runCommand(loadConfiguration(config, { terminal: true }), options);
+    const signal = abortOnStop(interrupted);
+    const setup = hasNoConfiguration(options)
+      ? await useOwnAccess(options, signal)
+      : { loaded: loadConfiguration(config, { terminal: true }) };
+    return await runCommand(setup, options, signal);
   } catch (error) {
     // Print the error as JSON for the calling script, then rethrow it so that it is also written to standard error.
     if (output === 'json' && isKnownError(error))
       print({ ...terminal, output }, reportError(errorCard(error), error.code));
     throw error;
   }
+}
+
+function useOwnAccess({ cluster, words }: CliOptions, signal: AbortSignal): Promise<ReadOnlyMode> {
+  const { name: command, isDryRun } = previewRequest(commands, words);
+  if (!worksReadOnly(command, isDryRun)) throw needsInstallation(command);
+  const common = { clock: systemClock, log: terminalLog(), version, signal };
+  return openReadOnlyMode({ ...common, env: process.env, folder: userFolder(), cluster, command });
+}
+
+/** npm runs a script in the package's directory, and passes the user's directory as INIT_CWD. */
+function userFolder(): string {
+  return process.env['INIT_CWD'] ?? process.cwd();
 }
 
 function printVersion({ output, words }: CliOptions): number {
@@ -171,8 +203,7 @@ function refusePlayground(): number {
 /** Runs `chatelaine init`, which needs no configuration because it creates one. */
 function install({ words }: CliOptions): Promise<number> {
   const { env, stdin: input } = process;
-  // npm runs a script in the package's directory, and passes the user's directory as INIT_CWD.
-  const folder = env['INIT_CWD'] ?? process.cwd();
+  const folder = userFolder();
   const common = {
     ...terminal,
     clock: systemClock,
@@ -285,22 +316,28 @@ function terminalLog(): Log {
   return createLog(level, version, { write: (line) => void process.stderr.write(line) });
 }
 
-async function runCommand(loaded: LoadedConfiguration, options: CliOptions): Promise<number> {
+async function runCommand(
+  { loaded, own, adapt }: Pick<ReadOnlyMode, 'loaded'> & Partial<ReadOnlyMode>,
+  options: CliOptions,
+  signal: AbortSignal,
+): Promise<number> {
   const { output, failIfUnhealthy, words } = options;
   const progress = output === 'json' ? { style: terminal.style, write: () => undefined } : terminal;
-  const ownLogin = restoreWithOwnLogin(loaded.configuration, process.env);
+  const ownLogin = own === undefined ? restoreWithOwnLogin(loaded.configuration, process.env) : undefined;
+  const withCluster = (line: string): string =>
+    [formatCommand(line), ...clusterFlags(options).map(quoteForShell)].join(' ');
   const runner = await startTerminal(
     {
       loaded,
       clock: systemClock,
       log: terminalLog(),
       version,
+      own,
       ownLogin,
       readValueFile: (file, call) => readValueFile(file, process.stdin, call),
     },
     createTerminalSurface({ ...progress, redraws: process.stdout.isTTY }),
   );
-  const signal = abortOnStop(interrupted);
   // Interrupting the command doesn't stop its operation: closing the runner hands the operation over to the bot.
   signal.addEventListener('abort', () => queueMicrotask(() => void runner.close()));
   try {
@@ -310,7 +347,9 @@ async function runCommand(loaded: LoadedConfiguration, options: CliOptions): Pro
     return await runCli(
       {
         ...terminal,
-        dispatcher: runner.dispatcher,
+        style: { ...terminal.style, formatCommand: withCluster },
+        dispatcher: adapt?.(runner.dispatcher) ?? runner.dispatcher,
+        progress: openProgress(terminal.writeError, process.stderr.isTTY),
         output,
         signal,
         failIfUnhealthy,

@@ -6,7 +6,7 @@ import { count } from '../../src/core/text.ts';
 import { type CommandContext, defineCommand } from '../../src/dispatcher/command.ts';
 import { uncheckedSources } from '../../src/dispatcher/facts/queries.ts';
 import { freezeLines } from '../../src/freeze/status-lines.ts';
-import { describeFreshness, gapLines } from '../../src/overview/catalog/catalog.ts';
+import { freshnessLines, gapLines } from '../../src/overview/catalog/catalog.ts';
 import { joinCoverage } from '../../src/overview/catalog/read-cache.ts';
 import { markChecksInProgress } from '../../src/overview/checks-in-progress.ts';
 import { readVisibleObjectWork, workSourceOf } from '../../src/overview/open-work.ts';
@@ -87,7 +87,7 @@ export const todo = defineCommand({
       card: {
         ...card,
         lines: [...(card.lines ?? []), ...frozen, ...gaps],
-        details: [describeFreshness(coverage)],
+        details: freshnessLines(coverage),
       },
       facts: () => ({
         todo: items.map(workFacts),

@@ -9,13 +9,12 @@ import type { VaultAdapter } from '../clients/vault/connect.ts';
 import { maxSnapshotAge, mentionedUsers, shareHolderIds } from '../config/load.ts';
 import { Configuration } from '../config/schema/schema.ts';
 import type { Clock } from '../core/clock.ts';
-import { isKnownError } from '../core/errors.ts';
 import type { DeliveringOperation } from '../delivery/deliveries.ts';
 import { createDispatcher } from '../dispatcher/dispatcher.ts';
 import type { Dispatcher } from '../dispatcher/dispatcher-interface.ts';
 import type { Operation, Operations, View } from '../engine/operation.ts';
 import { createOperations } from '../engine/operations.ts';
-import { RecordStore } from '../engine/records/records.ts';
+import type { RecordStore } from '../engine/records/records.ts';
 import type { Signer } from '../engine/records/signature.ts';
 import { mountViews, openStoredView, operationsInView } from '../engine/views.ts';
 import { createGates } from '../freeze/gate.ts';
@@ -51,7 +50,7 @@ import { connectFleet, type FleetConnections } from './connect/fleet.ts';
 import { openFleet } from './connect/views.ts';
 import { createDoctorChecks } from './doctor/checks.ts';
 import { createMetrics, type Metrics } from './metrics/metrics.ts';
-import { findMissingTerminalKey, keylessRecordStore, readSigningKeys } from './signing-keys.ts';
+import { prepareRecords } from './signing-keys.ts';
 import { dispatcherWithVaultCli, surfaceWithVaultCli } from './with-vault-cli.ts';
 
 interface AssembleOptions {
@@ -106,16 +105,13 @@ export async function assemble(
 ): Promise<Parts> {
   const { loaded, log } = options;
   const { configuration } = loaded;
-  const noSigningKey = findMissingTerminalKey(loaded, signer);
-  const keys = noSigningKey ?? readSigningKeys(loaded, signer);
+  const { noSigningKey, openRecords } = prepareRecords(options, signer);
   const git = openGit(options);
   const connections = await connectFleet(options);
   connections.start();
   const { home: kubernetes, main: vault } = connections;
   const { clock } = kubernetes;
-  const records = isKnownError(keys)
-    ? keylessRecordStore(keys, { clock, log })
-    : new RecordStore({ leases: kubernetes.leases, clock, log, keys });
+  const records = openRecords(kubernetes);
   const gitops = createProposalServices(options, {
     git,
     clusterOf: (name, mount) => connections.clusterOf(name, mount),
@@ -161,15 +157,18 @@ export async function assemble(
     // Agents get no links to the one-time page. Threat: an agent opens the link and enters a value itself.
     valueRequests: signer === 'agent' ? undefined : requestStore,
     valueFiles: valueFilesOf(options, pendingValues),
-    inspectors: createDoctorChecks(options, {
-      fleet: connections,
-      vault,
-      kubernetes,
-      git,
-      records,
-      kinds,
-      connectionCount,
-    }),
+    // The doctor's probes need the bot's own credentials.
+    inspectors: options.own
+      ? []
+      : createDoctorChecks(options, {
+          fleet: connections,
+          vault,
+          kubernetes,
+          git,
+          records,
+          kinds,
+          connectionCount,
+        }),
     alerts: configuration.alerts,
     peopleInVault: configuration.vault.people,
     settings: configuration.limits,

@@ -2,7 +2,9 @@
 
 import type { LoadedConfiguration } from '../config/load.ts';
 import type { SecretSource } from '../config/schema/fields.ts';
+import type { Clock } from '../core/clock.ts';
 import { ChatelaineError } from '../core/errors.ts';
+import { refuseWriteInDryRun } from '../core/plan.ts';
 import { RecordStore } from '../engine/records/records.ts';
 import { type Signer, type SigningKeys, signers } from '../engine/records/signature.ts';
 import type { Leases } from '../ports/leases.ts';
@@ -10,6 +12,22 @@ import type { StartOptions } from './connect/adapters.ts';
 
 /** Keys must be long enough not to be guessed. `openssl rand -hex 32` gives 64 characters. */
 const minKeyLength = 32;
+
+interface PreparedRecords {
+  /** Set if a terminal has no key. */
+  readonly noSigningKey?: ChatelaineError;
+  readonly openRecords: (cluster: { readonly leases: Leases; readonly clock: Clock }) => RecordStore;
+}
+
+/** Reads the keys before any connection is opened, because that can throw config-invalid. */
+export function prepareRecords({ loaded, log, own }: StartOptions, signer: Signer): PreparedRecords {
+  if (own !== undefined) return { openRecords: ({ clock }) => emptyRecordStore({ clock, log }) };
+  const noSigningKey = findMissingTerminalKey(loaded, signer);
+  if (noSigningKey !== undefined)
+    return { noSigningKey, openRecords: ({ clock }) => keylessRecordStore(noSigningKey, { clock, log }) };
+  const keys = readSigningKeys(loaded, signer);
+  return { openRecords: ({ leases, clock }) => new RecordStore({ leases, clock, log, keys }) };
+}
 
 /**
  * Reads the keys that sign records in Leases. `reader` is the kind of this process: bot, terminal or agent, from most
@@ -74,6 +92,18 @@ export function keylessRecordStore(
 ): RecordStore {
   const refuse = (): Promise<never> => Promise.reject(refusal);
   const leases: Leases = { create: refuse, replace: refuse, get: refuse, list: refuse, remove: refuse };
+  return new RecordStore({ ...options, leases, keys: { bot: [], terminal: [], agent: [] } });
+}
+
+/** Creates the record store for the CLI without a configuration file. It has no records, and refuses to save any. */
+function emptyRecordStore(options: Pick<StartOptions, 'clock' | 'log'>): RecordStore {
+  const leases: Leases = {
+    get: async () => undefined,
+    list: async () => [],
+    create: refuseWriteInDryRun,
+    replace: refuseWriteInDryRun,
+    remove: refuseWriteInDryRun,
+  };
   return new RecordStore({ ...options, leases, keys: { bot: [], terminal: [], agent: [] } });
 }
 

@@ -1,4 +1,4 @@
-/** Reads `HTTPS_PROXY` and `NO_PROXY` as kubectl does. Only `init` uses them, because it has no configuration yet. */
+/** Reads `HTTPS_PROXY` and `NO_PROXY` as kubectl does. Only commands without a configuration use them. */
 
 import { BlockList, isIP } from 'node:net';
 import type { HttpProxy } from './proxy.ts';

@@ -99,6 +99,7 @@ export interface DispatchRequest {
   readonly signal: AbortSignal;
   /** Called just before an operation starts. If it returns false, the operation doesn't start. */
   readonly beforeStart?: () => Promise<boolean>;
+  readonly onRead?: Call['onRead'];
 }
 
 export interface ChoicesRequest {

@@ -234,7 +234,7 @@ async function runCommand(
         });
       },
     };
-    const call = { signal: deadline.signal, requestId, actor };
+    const call = { signal: deadline.signal, requestId, actor, onRead: request.onRead };
     const context = await views.contextFor(
       { ...shared, operations, actor, requestId, replyTo, call, addNote: notes.add },
       command,

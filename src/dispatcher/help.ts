@@ -1,7 +1,7 @@
 /** Generates help text from the command definitions. */
 
 import { BotCommand, botCommand, commandFromLine } from '../core/cards/bot-command.ts';
-import { type Card, capitalise } from '../core/cards/card.ts';
+import type { Card } from '../core/cards/card.ts';
 import { withShownName } from '../core/cards/command-names.ts';
 import { commandExample } from '../core/cards/message.ts';
 import { argumentName, type FormField, fieldsOf } from './arguments/fields.ts';
@@ -203,7 +203,9 @@ function overviewCard(title: string, shown: readonly (Command & { readonly group
 /** Sorts commands by group. Commands that belong to no group come last. */
 function byGroup(commands: readonly Command[]): readonly (Command & { readonly group: string })[] {
   const grouped = Object.entries(groups).flatMap(([group, names]) =>
-    names.flatMap((name) => commands.filter((each) => each.name === name).map((each) => ({ ...each, group }))),
+    names.flatMap((name) =>
+      commands.filter((each) => each.name === name).map((each) => ({ ...each, group })),
+    ),
   );
   const others = commands.filter(({ name }) => !grouped.some((each) => each.name === name));
   return [...grouped, ...others.map((each) => ({ ...each, group: 'Other' }))];

@@ -1,10 +1,11 @@
 /** Assembles the integrations behind their ports, on one connection to the cluster. */
 
 import { createApi } from '../clients/kubernetes/api.ts';
-import { openConnection } from '../clients/kubernetes/connection.ts';
+import { type Connection, openConnection } from '../clients/kubernetes/connection.ts';
 import { type ClusterAccess, loadKubeConfig } from '../clients/kubernetes/kubeconfig.ts';
 import { createLeases } from '../clients/kubernetes/leases.ts';
 import { readSchema } from '../clients/kubernetes/openapi.ts';
+import { readOnlySend } from '../clients/kubernetes/read-only.ts';
 import { createSend } from '../clients/kubernetes/request.ts';
 import { ServerClock } from '../clients/kubernetes/server-clock.ts';
 import { withSharedLists } from '../clients/kubernetes/shared-lists.ts';
@@ -55,6 +56,8 @@ import { createWorkloads } from './workloads/workloads.ts';
 
 export interface KubernetesOptions {
   readonly access: ClusterAccess;
+  /** A person's own connection, which replaces `access`. It is only used to read. */
+  readonly personal?: Connection | undefined;
   /** The bot's own namespace, which holds its Leases. */
   readonly namespace: string;
   /** The bot's version, for the user agent: `chatelaine/1.2.0`. */
@@ -175,11 +178,13 @@ function openCluster(options: ClusterOptions, mounts: CacheOptions['mounts']) {
   const { log, clock = systemClock, random = Math.random, policy = 'annotations-only' } = options;
   const { remote, usability = new ClusterUsability(log) } = options;
   const userAgent = userAgentOf(options);
-  const config =
-    remote === undefined ? loadKubeConfig(options.access) : loadRemoteConfig(options.access, usability);
-  const connection = openConnection(config, clock, userAgent);
+  const { access, personal } = options;
+  const loadConfig = () =>
+    remote === undefined ? loadKubeConfig(access) : loadRemoteConfig(access, usability);
+  const connection = personal ?? openConnection(loadConfig(), clock, userAgent);
   const serverClock = new ServerClock(clock, log);
-  const send = usability.guard(createSend({ connection, clock, serverClock, log, random, userAgent }));
+  const sendAny = createSend({ connection, clock, serverClock, log, random, userAgent });
+  const send = usability.guard(personal === undefined ? sendAny : readOnlySend(sendAny));
   const api = createApi(send);
   const sharedApi = withSharedLists(api, clock);
   const limit = remote && cacheLimitOf(remote, usability);
@@ -246,7 +251,9 @@ function createAdapter(
       health: () => cache.health(),
       reconnect: () => cache.reconnect(),
       namespaces: (call) => objects.namespaces(call),
-      policyStatus: (kind, call) => guard.check(kind, call),
+      // A person's plan is for a bot that isn't installed yet, and that will bring its policy along.
+      policyStatus: async (kind, call) =>
+        options.personal === undefined ? guard.check(kind, call) : { state: 'enforced' },
     },
     secretSync,
     workloads,

@@ -1,11 +1,12 @@
-/** Reads a cluster with the user's own kubeconfig, so that `init` can configure the installation. */
+/** Reads a cluster with the user's own kubeconfig, for `init` and for the CLI without a configuration. */
 
 import { z } from 'zod';
 import { createApi, type KubernetesApi, undefinedIfMissing } from '../clients/kubernetes/api.ts';
-import { openConnection } from '../clients/kubernetes/connection.ts';
+import { type Connection, openConnection } from '../clients/kubernetes/connection.ts';
 import { type ClusterAccess, loadKubeConfig } from '../clients/kubernetes/kubeconfig.ts';
 import { listIfInstalled } from '../clients/kubernetes/list.ts';
 import { applyProxyVariables, showPluginOutput } from '../clients/kubernetes/personal-kubeconfig.ts';
+import { readOnlySend } from '../clients/kubernetes/read-only.ts';
 import { createSend, loadCredentials, type Send } from '../clients/kubernetes/request.ts';
 import { assertLoggedIn } from '../clients/kubernetes/self-review.ts';
 import { ServerClock } from '../clients/kubernetes/server-clock.ts';
@@ -36,10 +37,15 @@ export interface SurveyOptions {
   readonly version: string;
   readonly clock: Clock;
   readonly log: Log;
+  /** Makes `send` refuse anything but a read. `survey` doesn't work then. */
+  readonly isReadOnly?: true;
 }
 
 /** Its methods only read, and never read a Secret. */
 export interface Surveyor {
+  readonly connection: Connection;
+  /** Lists only the stores. Their `reads` stay empty unless `needsReads` asks for them, which lists every ExternalSecret. */
+  stores(needsReads: (stores: readonly VaultStore[]) => boolean, call: Call): Promise<readonly VaultStore[]>;
   /** Sends any request with the user's credentials. */
   readonly send: Send;
   /** Throws kubernetes-unreachable or kubernetes-denied if nothing at all can be read. */
@@ -57,20 +63,31 @@ export interface Surveyor {
 }
 
 /** Throws config-invalid if the kubeconfig can't be read. Sends no request yet. */
-export function openSurveyor({ access, env, version, clock, log }: SurveyOptions): Surveyor {
+export function openSurveyor({ access, env, version, clock, log, isReadOnly }: SurveyOptions): Surveyor {
   const userAgent = `chatelaine/${version}`;
   const config = loadKubeConfig(access);
   applyProxyVariables(config, env);
   showPluginOutput(config);
   const connection = openConnection(config, clock, userAgent);
   const serverClock = new ServerClock(clock, log);
-  const send = createSend({ connection, clock, serverClock, log, random: Math.random, userAgent });
+  const sendAny = createSend({ connection, clock, serverClock, log, random: Math.random, userAgent });
+  const send = isReadOnly ? readOnlySend(sendAny) : sendAny;
+  // A login in the browser can take longer than a request may.
+  const logIn = ({ signal }: Call): Promise<unknown> =>
+    untilAborted(loadCredentials(connection, 'logging in to the cluster'), signal);
   const api = createApi(send);
   return {
     send,
+    connection,
+    async stores(needsReads, call) {
+      await logIn(call);
+      const stores = await listStores(send, call);
+      if (!needsReads(stores)) return stores;
+      const secrets = await listIfInstalled(send, 'ExternalSecret', (each) => readExternalSecret(each), call);
+      return stores.flatMap((store) => withReads(store, secrets ?? []));
+    },
     async survey(call) {
-      // A login in the browser can take longer than a request may.
-      await untilAborted(loadCredentials(connection, 'logging in to the cluster'), call.signal);
+      await logIn(call);
       return survey({ api, send, server: connection.server }, call);
     },
     vaultPods: (address, call) => findVaultPods({ send, connection, clock }, address, call),

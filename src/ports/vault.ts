@@ -322,7 +322,7 @@ export interface RaftPeer {
 
 export interface VaultSession {
   readonly state: 'logged-in' | 'logged-out' | 'failing';
-  readonly method: 'kubernetes' | 'token-file';
+  readonly method: 'kubernetes' | 'token-file' | 'own-token';
   readonly role?: string;
   readonly policies?: readonly string[];
   /** ISO 8601; absent for a token that never expires. */

@@ -10,6 +10,7 @@ import { keysAsCsv } from './csv.ts';
 import { isFailing } from './exit-code-flag.ts';
 import { localActor } from './local-actor.ts';
 import { type FindName, withNames } from './people.ts';
+import type { Progress } from './progress.ts';
 import { renderCard, sanitiseJson, type TerminalStyle } from './render-card.ts';
 import { exitCodeOf, exitCodes, type Report, reportAnswer, reportUsage } from './result.ts';
 
@@ -24,6 +25,7 @@ export interface CliContext {
   /** Whether `--exit-code` was passed. */
   readonly failIfUnhealthy?: boolean;
   readonly findName?: FindName;
+  readonly progress?: Progress;
 }
 
 /** Runs one command as the shell's user, prints its card, and returns the exit code. */
@@ -44,7 +46,9 @@ export async function runCli(context: CliContext, words: readonly string[]): Pro
     replyTo: { surface: 'terminal' },
     deliveryId: randomUUID(),
     signal,
+    onRead: context.progress?.onRead,
   });
+  context.progress?.clear();
   const { findName, output } = context;
   if (findName === undefined || output !== 'text' || answer.card === undefined)
     return finish(context, command, answer);

@@ -1,6 +1,6 @@
 /** Separates the CLI's own flags from the command and its arguments. */
 
-import { existsSync } from 'node:fs';
+import { existsSync, lstatSync } from 'node:fs';
 
 const defaultConfig = 'chatelaine.yaml';
 
@@ -12,6 +12,10 @@ export const outputFormats = ['text', 'json', 'csv'] as const;
 
 export interface CliOptions {
   readonly config: string;
+  /** Whether `--config` or CHATELAINE_CONFIG gave `config`. */
+  readonly isConfigNamed: boolean;
+  /** `--kubeconfig` and `--context`, which choose the cluster if there is no configuration file. */
+  readonly cluster: { readonly kubeconfig?: string | undefined; readonly context?: string | undefined };
   readonly output: (typeof outputFormats)[number];
   /** Whether `--exit-code` was passed. */
   readonly failIfUnhealthy: boolean;
@@ -19,23 +23,35 @@ export interface CliOptions {
   readonly words: readonly string[];
 }
 
-/** Extracts `--config`, `--output`, `--exit-code` and their short forms, and expands `-h` to `--help`. */
+/** Extracts the flags in `CliOptions` and their short forms, and expands `-h` to `--help`. */
 export function readCommandLine(
   argv: readonly string[],
   env: Readonly<Record<string, string | undefined>>,
 ): ParsedCommandLine {
   // Everything after `--` belongs to the command, whatever it looks like.
   const end = argv.includes('--') ? argv.indexOf('--') : argv.length;
-  const { words, flags, flagWithoutValue } = parseFlags(argv.slice(0, end));
+  const general = parseFlags(argv.slice(0, end), ['--config', '--output']);
+  // `init` reads the cluster's flags itself.
+  const own = parseFlags(general.words, general.words[0] === 'init' ? [] : ['--kubeconfig', '--context']);
+  const { words } = own;
+  const flags = new Map([...general.flags, ...own.flags]);
+  const flagWithoutValue = general.flagWithoutValue ?? own.flagWithoutValue;
   if (flagWithoutValue !== undefined) return { kind: 'wrong', why: `${flagWithoutValue} requires a value` };
   const output = outputFormats.find((each) => each === (flags.get('--output') ?? 'text'));
   if (output === undefined || (output === 'csv' && !isList(words)))
     return { kind: 'wrong', why: '--output must be text or json, or csv for secret list' };
-  const config = flags.get('--config') ?? env['CHATELAINE_CONFIG'] ?? defaultConfig;
+  const named = flags.get('--config') ?? env['CHATELAINE_CONFIG'];
   const rest = [...words.filter((word) => word !== '--exit-code'), ...argv.slice(end)];
   return {
     kind: 'run',
-    options: { config, output, failIfUnhealthy: words.includes('--exit-code'), words: rest },
+    options: {
+      config: named ?? defaultConfig,
+      isConfigNamed: named !== undefined,
+      cluster: { kubeconfig: flags.get('--kubeconfig'), context: flags.get('--context') },
+      output,
+      failIfUnhealthy: words.includes('--exit-code'),
+      words: rest,
+    },
   };
 }
 
@@ -50,6 +66,18 @@ export function isLookingForHelp(
 ): boolean {
   return (
     argv.length === 0 && isTerminal && env['CHATELAINE_CONFIG'] === undefined && !existsSync(defaultConfig)
+  );
+}
+
+/** A file that was named but is missing, or a broken link, is an error instead. */
+export function hasNoConfiguration({ config, isConfigNamed }: CliOptions): boolean {
+  return !isConfigNamed && lstatSync(config, { throwIfNoEntry: false }) === undefined;
+}
+
+/** The cluster's flags as they were typed, for commands that a message suggests. */
+export function clusterFlags({ cluster }: CliOptions): readonly string[] {
+  return Object.entries(cluster).flatMap(([name, value]) =>
+    value === undefined ? [] : [`--${name}`, value],
   );
 }
 
@@ -75,14 +103,14 @@ function expand(word: string): string {
   return shortForms.get(word) ?? word.replace(/^-o(?==|$)/, '--output');
 }
 
-function parseFlags(argv: readonly string[]): ParsedFlags {
+function parseFlags(argv: readonly string[], names: readonly string[]): ParsedFlags {
   const words: string[] = [];
   const flags = new Map<string, string>();
   const remaining = [...argv];
   for (let typed = remaining.shift(); typed !== undefined; typed = remaining.shift()) {
     const word = expand(typed);
     const [name, inline] = splitFlag(word);
-    if (name !== '--config' && name !== '--output') {
+    if (!names.includes(name)) {
       words.push(word);
       continue;
     }

@@ -9,6 +9,7 @@ import { aliasesOf, hasExplainedChoices, helpParagraphs, summariseField } from '
 import { outputFormats } from './command-line.ts';
 import { supportsExitCodeFlag } from './exit-code-flag.ts';
 import { subjectOf } from './namespace-flag.ts';
+import { worksReadOnly } from './read-only-commands.ts';
 
 export interface CommandSpec {
   /** The name without the program: `secret rotate`. */
@@ -61,6 +62,19 @@ export const configFlag: FlagSpec = {
   value: 'FILE',
   description: 'Configuration file (default: $CHATELAINE_CONFIG, or ./chatelaine.yaml)',
 };
+
+const clusterFlagSpecs: readonly FlagSpec[] = [
+  {
+    name: 'kubeconfig',
+    value: 'FILE',
+    description: 'Kubeconfig to use if there is no configuration file (default: as for kubectl)',
+  },
+  {
+    name: 'context',
+    value: 'NAME',
+    description: 'Context to use if there is no configuration file (default: the current one)',
+  },
+];
 
 export const outputFlags: readonly FlagSpec[] = [
   {
@@ -115,6 +129,7 @@ export function specOf(command: Command, formatExample: (line: string) => string
       ...(subjectOf(command) === undefined ? [] : [namespaceFlag]),
       ...(supportsExitCodeFlag(name) ? [exitCodeFlag] : []),
       configFlag,
+      ...(worksReadOnly(name, true) ? clusterFlagSpecs : []),
       ...outputFlags,
       helpFlag,
     ],

@@ -5,8 +5,10 @@ import { closestMatch } from '../core/closest-match.ts';
 import { ChatelaineError } from '../core/errors.ts';
 import { quote } from '../core/sanitize.ts';
 import { currentCommandName } from '../dispatcher/arguments/old-spellings.ts';
-import { parseCommand } from '../dispatcher/arguments/parse.ts';
+import { commandNamed, parseCommand } from '../dispatcher/arguments/parse.ts';
+import { parseWords } from '../dispatcher/arguments/parse-words.ts';
 import type { Command } from '../dispatcher/command.ts';
+import { isDryRun } from '../dispatcher/plan/flags.ts';
 import { namesOf } from './command-spec.ts';
 import { type CommandTree, commandTree } from './command-tree.ts';
 import { commandHelp, everydayHelp, fullHelp, groupHelp } from './help-text.ts';
@@ -36,6 +38,16 @@ function helpTopic(words: readonly string[]): readonly string[] | undefined {
   const hasHelpWord = options.slice(0, words.length === 3 ? 3 : 2).includes('help');
   if (!isGroup && !hasHelpWord && !options.includes('--help')) return undefined;
   return options.filter((word) => word !== 'help' && !word.startsWith('-'));
+}
+
+/** Returns the command that the words name, and whether they ask for a dry run. Needs no configuration. */
+export function previewRequest(
+  commands: readonly Command[],
+  words: readonly string[],
+): { readonly name: string; readonly isDryRun: boolean } {
+  const command = commandNamed(commands, words);
+  if (command === undefined) return { name: '', isDryRun: false };
+  return { name: command.name, isDryRun: isDryRun(parseWords(command, words.slice(2), () => true).rawArgs) };
 }
 
 /**

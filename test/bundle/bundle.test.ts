@@ -21,7 +21,8 @@ function run(argv: readonly string[], cwd: string): Promise<Ended> {
   return new Promise((resolve, reject) => {
     const child = spawn(process.execPath, [...argv], {
       cwd,
-      env: { PATH: '' },
+      // Without HOME, the CLI would find the developer's own kubeconfig.
+      env: { PATH: '', HOME: cwd },
       stdio: ['ignore', 'pipe', 'pipe'],
     });
     const said = { out: '', err: '' };
@@ -85,17 +86,17 @@ describe('the bundle', () => {
     expect(await run(load, alone)).toEqual({ code: 0, out: 'function\n', err: '' });
   });
 
-  test.each([[[]], [['secret', 'list']]])(
-    'reports what is missing when run without a configuration: %j',
-    async (words) => {
-      const { code, out, err } = await run(['chatelaine.js', ...words], alone);
-      expect(code).toBe(1);
-      expect(out).toBe('');
-      expect(err).toContain('chatelaine: reading the configuration chatelaine.yaml');
-      expect(err).toContain('--config FILE');
-      expect(err).not.toMatch(/\n\s+at |node:internal|(?:chatelaine|main)\.js:\d/);
-    },
-  );
+  test.each([
+    [[], 'reading the configuration chatelaine.yaml'],
+    [['secret', 'list'], 'finding your cluster: there is no kubeconfig'],
+  ])('reports what is missing when run without a configuration: %j', async (words, problem) => {
+    const { code, out, err } = await run(['chatelaine.js', ...words], alone);
+    expect(code).toBe(1);
+    expect(out).toBe('');
+    expect(err).toContain(`chatelaine: ${problem}`);
+    expect(err).toContain('--config FILE');
+    expect(err).not.toMatch(/\n\s+at |node:internal|(?:chatelaine|main)\.js:\d/);
+  });
 
   test('contains no build machine details, mocks or tests', () => {
     const text = readFileSync(join(alone, 'main.js'), 'utf8');

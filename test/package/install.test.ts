@@ -20,8 +20,13 @@ let folder = '';
 const fromNpmRun =
   /^(?:npm_(?:package|lifecycle|config_(?:local_prefix|global_prefix|prefix|strict))|INIT_CWD)/;
 const path = (process.env['PATH'] ?? '').split(delimiter).filter((each) => !each.includes('node_modules'));
+const ownAccess = /^(?:VAULT|BAO)_/;
 const env = {
-  ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !fromNpmRun.test(name))),
+  ...Object.fromEntries(
+    Object.entries(process.env).filter(([name]) => !fromNpmRun.test(name) && !ownAccess.test(name)),
+  ),
+  // Without a configuration, the CLI would use the developer's own cluster.
+  KUBECONFIG: '/dev/null',
   PATH: [dirname(process.env['npm_node_execpath'] ?? '/usr/bin/node'), ...path].join(delimiter),
 };
 

@@ -30,6 +30,12 @@ export interface ControlPlane {
   readonly adminFile: string;
 }
 
+/** A second administrator. Only its requests go to the audit log, which is next to the kubeconfig. */
+export const auditedUser = {
+  token: (adminToken: string): string => `audited-${adminToken}`,
+  log: 'audit.log',
+};
+
 /** Starts etcd, kube-apiserver and kube-controller-manager. Resolves when the API server is ready. */
 export async function startControlPlane(processes: Processes, forPods = false): Promise<ControlPlane> {
   const [client, peer] = [await freePort(), await freePort()];
@@ -111,7 +117,15 @@ async function startApiServer(
   await writeFile(file('sa.pub'), keys.publicKey);
   await writeFile(file('sa.key'), keys.privateKey, { mode: 0o600 });
   // The group passes every authorization check, as a cluster's first administrator does.
-  await writeFile(file('tokens.csv'), `${adminToken},admin,admin,"system:masters"\n`, { mode: 0o600 });
+  const users = [`${adminToken},admin,admin`, `${auditedUser.token(adminToken)},audited,audited`];
+  await writeFile(file('tokens.csv'), users.map((each) => `${each},"system:masters"\n`).join(''), {
+    mode: 0o600,
+  });
+  const rules = [{ level: 'Metadata', users: ['audited'] }];
+  await writeFile(
+    file('audit.json'),
+    JSON.stringify({ apiVersion: 'audit.k8s.io/v1', kind: 'Policy', rules }),
+  );
   return processes.start({
     name: 'kube-apiserver',
     program: await programPath('kube-apiserver'),
@@ -134,6 +148,8 @@ async function startApiServer(
       `--service-account-key-file=${file('sa.pub')}`,
       `--service-account-signing-key-file=${file('sa.key')}`,
       `--token-auth-file=${file('tokens.csv')}`,
+      `--audit-policy-file=${file('audit.json')}`,
+      `--audit-log-path=${file(auditedUser.log)}`,
       '--endpoint-reconciler-type=none',
       // This feature adds overhead to every request, and no test client needs throttling.
       '--enable-priority-and-fairness=false',

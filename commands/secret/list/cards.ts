@@ -6,7 +6,7 @@ import { count, listInProse, nameOrCount, plural } from '../../../src/core/text.
 import { daysSince, describeDuration } from '../../../src/core/time.ts';
 import { unhealthyState } from '../../../src/delivery/observe-pods.ts';
 import { formatWorkload } from '../../../src/delivery/state.ts';
-import { describeFreshness, gapLines } from '../../../src/overview/catalog/catalog.ts';
+import { freshnessLines, gapLines } from '../../../src/overview/catalog/catalog.ts';
 import { type OverdueRotation, overdueName } from '../../../src/overview/catalog/metadata-cache.ts';
 import { describeUnmanaged } from '../../../src/overview/catalog/unmanaged-secrets.ts';
 import { coverageLines, distinctWorkloads } from '../../../src/overview/failing-workloads.ts';
@@ -103,7 +103,7 @@ function catalogLines({ coverage, health, entries, request }: Listing): readonly
       : [
           `${count(unmanaged, 'secret')} ${plural(unmanaged, 'has', 'have')} keys with no rotation policy or expiry date.`,
         ]),
-    ...(coverage.checked === 0 ? [] : [describeFreshness(coverage)]),
+    ...freshnessLines(coverage),
   ];
 }
 

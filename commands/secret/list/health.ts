@@ -50,7 +50,9 @@ async function findOutages(mounts: readonly MountSecrets[]): Promise<Health['out
   const vaults = new Map(mounts.map(({ context }) => [context.view.vault, context]));
   const outages = await Promise.all(
     [...vaults].map(async ([name, { vault, call, fleet }]) => {
-      const outage = describeOutage(await vault.replicas(call));
+      const nodes = await vault.replicas(call);
+      // The CLI knows no nodes if it has no address for Vault.
+      const outage = nodes.length === 0 ? undefined : describeOutage(nodes);
       const hasOthers = fleet.mounts.some((each) => each.vault !== name);
       return outage === undefined ? [] : [[name, hasOthers ? `${name}: ${outage}` : outage] as const];
     }),

@@ -7,12 +7,12 @@ import { workLabel } from '../../../src/overview/todo/wording.ts';
 import { pathsOf } from '../../../src/permissions/visible-secrets.ts';
 import { needsRotation } from '../../../src/secrets/metadata/locations.ts';
 import { modeOf } from '../../../src/secrets/metadata/rotation-policy.ts';
-import { activeFilters, deadlineOf, type Entry, nextKey, oldestKey, workOf } from './entries.ts';
+import { deadlineOf, type Entry, nextKey, oldestKey, workOf } from './entries.ts';
 import type { Health } from './health.ts';
 import type { Listing } from './listing.ts';
 
 const cells = {
-  Secret: ({ name }) => name,
+  Secret: (entry, listing) => `${entry.name}${stateCell(entry, listing) === '' ? '' : ' !'}`,
   State: stateCell,
   Age: ageCell,
   Due: dueCell,
@@ -23,17 +23,15 @@ const cells = {
 
 export const legend: readonly string[] = [
   'Age: days since the oldest key changed. ~ marks an estimate, because Vault dates versions, not keys. ? means unknown.',
-  'Due: the next rotation or expiry. Auto: whether the keys are rotated automatically. Apps: the workloads that use the Secret.',
+  'Due: the next rotation or expiry. Auto: whether the keys are rotated automatically. Apps: the workloads that use the Secret. ! marks a secret that needs attention, and State says why.',
 ];
 
 export function tableOf(listing: Listing): Table {
-  const { request, shown } = listing;
-  // A phone shows only the first columns, so those answer the user's question.
-  const isAboutDates = request.sort === 'age' || request.sort === 'due' || activeFilters(request).length > 0;
-  const facts = ['Age', 'Due', 'Auto', 'Apps'] as const;
-  const columns = isAboutDates
-    ? (['Secret', ...facts, 'State'] as const)
-    : (['Secret', 'State', ...facts] as const);
+  const { shown } = listing;
+  // A phone shows only the first columns.
+  const facts = ['Secret', 'Age', 'Due', 'Auto', 'Apps'] as const;
+  const hasStates = shown.some((entry) => stateCell(entry, listing) !== '');
+  const columns = hasStates ? ([...facts, 'State'] as const) : facts;
   return {
     columns,
     minFirstWidth: 32,
@@ -62,7 +60,7 @@ function problemOf({ name, secret: { ready } }: Entry, { waiting, failing }: Hea
 function stateCell(entry: Entry, { health }: Listing): string {
   const [item] = workOf([entry]);
   const label = item && workLabel(item);
-  return (item?.kind === 'leaked' ? label : problemOf(entry, health)) ?? label ?? 'Ready';
+  return (item?.kind === 'leaked' ? label : problemOf(entry, health)) ?? label ?? '';
 }
 
 function ageCell(entry: Entry, { now }: Listing): string {

@@ -3,6 +3,7 @@
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { connectGit, type GitAdapter, type GitAuth } from '../../clients/git/connect.ts';
+import type { Connection } from '../../clients/kubernetes/connection.ts';
 import type { ClusterAccess } from '../../clients/kubernetes/kubeconfig.ts';
 import { createEncrypter } from '../../clients/sops/write-secret.ts';
 import { connectVault, type VaultAdapter, type VaultOptions } from '../../clients/vault/connect.ts';
@@ -42,6 +43,14 @@ export interface StartOptions {
   readonly ownLogin?: OwnLoginRestore;
   /** Only in the CLI. */
   readonly readValueFile?: ValueFiles['read'];
+  /** Only in the CLI without a configuration file. */
+  readonly own?: OwnAccess | undefined;
+}
+
+/** A person's own credentials, which take the place of the bot's, and are only used to read. */
+export interface OwnAccess {
+  readonly connection: Connection;
+  readonly openVault: (section: VaultSection) => VaultAdapter;
 }
 
 /**
@@ -106,13 +115,14 @@ export function openKubernetes(
 
 /** The options for a remote cluster, or for the bot's own if `remote` is undefined. */
 export function clusterOptions(
-  { loaded, clock, log, version }: StartOptions,
+  { loaded, clock, log, version, own }: StartOptions,
   remote?: ClusterEntry,
 ): ClusterOptions {
   const { configuration } = loaded;
   const { git } = configuration;
   return {
     access: clusterAccess(remote ?? configuration.kubernetes),
+    personal: own?.connection,
     remote,
     namespace: configuration.kubernetes.namespace,
     version,
@@ -244,10 +254,11 @@ function clusterServices(
 
 /** Opens an entry of `vaults`, or the main Vault if `other` is undefined. Makes no call yet. Throws config-invalid. */
 export function openVault(
-  { loaded, clock, log }: StartOptions,
+  { loaded, clock, log, own }: StartOptions,
   other?: VaultSection,
   hooks: Pick<VaultOptions, 'beforeRequest' | 'lock'> = {},
 ): VaultAdapter {
+  if (own !== undefined) return own.openVault(loaded.configuration.vault);
   const { address, namespace, mount, caFile, auth, replicas } = other ?? loaded.configuration.vault;
   return connectVault({
     name: other?.name,

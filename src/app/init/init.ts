@@ -1,9 +1,9 @@
 /** Connects `chatelaine init` to the user's terminal, repository and cluster. */
 
 import { randomBytes, randomUUID } from 'node:crypto';
-import { existsSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
-import { basename, delimiter, dirname, join, resolve } from 'node:path';
+import { basename, delimiter, dirname, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { z } from 'zod';
 import { openSecretCreator } from '../../clients/kubernetes/create-secret.ts';
@@ -28,6 +28,7 @@ import { openSurveyor, type Surveyor } from '../../integrations/survey.ts';
 import { commandHelp } from '../../terminal/help-text.ts';
 import { exitCodes } from '../../terminal/result.ts';
 import { initClusterSpec, initSpec, initVaultSpec } from '../../terminal/terminal-commands.ts';
+import { findKubeconfig, resolveUserPath } from '../connect/own-kubeconfig.ts';
 import { findOwnCaFile, readOwnAddress, readOwnCa, readOwnToken } from '../connect/own-login.ts';
 import { type CheckOptions, createChecks } from './credential-checks.ts';
 
@@ -234,14 +235,6 @@ function parseInitArguments(words: readonly string[]): InitArguments | 'help' | 
   }
 }
 
-/**
- * Resolves a path against the user's directory, which can differ from this process's. Expands `~`, because no shell
- * has processed the answers.
- */
-function resolveUserPath({ folder, env }: InstallOptions, file: string): string {
-  return resolve(folder, file.replace(/^~(?=\/)/, env['HOME'] ?? homedir()));
-}
-
 function readSecretSource(source: SecretSource, options: InstallOptions): string {
   const text =
     'env' in source
@@ -258,7 +251,8 @@ function openCluster(
   const { clock, log, version } = options;
   let surveyor: Surveyor | undefined;
   const open = async (): Promise<Surveyor> => {
-    const file = kubeconfig === undefined ? findKubeconfig(options) : resolveUserPath(options, kubeconfig);
+    const file = findKubeconfig(options, kubeconfig);
+    if (file === undefined) throw noKubeconfig();
     surveyor ??= openSurveyor({
       access: { how: 'kubeconfig', file, context },
       env: options.env,
@@ -271,17 +265,8 @@ function openCluster(
   return Object.assign(open, { close: async () => surveyor?.close() });
 }
 
-/** Finds the kubeconfig in the same way as kubectl. Throws config-invalid if there is none. */
-function findKubeconfig(options: InstallOptions): string {
-  const { env } = options;
-  const named = (env['KUBECONFIG'] ?? '')
-    .split(delimiter)
-    .flatMap((file) => (file === '' ? [] : resolveUserPath(options, file)))
-    .filter((file) => existsSync(file));
-  if (named.length > 0) return named.join(delimiter);
-  const usual = join(env['HOME'] ?? homedir(), '.kube', 'config');
-  if (existsSync(usual)) return usual;
-  throw new ChatelaineError({
+function noKubeconfig(): ChatelaineError {
+  return new ChatelaineError({
     code: 'config-invalid',
     activity: 'finding a kubeconfig',
     problem: 'no kubeconfig was found',

@@ -182,7 +182,7 @@ function describeRefusal(request: RequestSummary, status: number): RefusalText {
   };
 }
 
-function resourceOf({ where }: RequestSummary): string {
+export function resourceOf({ where }: RequestSummary): string {
   if (where === 'version') return 'the version';
   const { plural } = resources[where.kind];
   const what = where.subresource === undefined ? plural : `${plural}/${where.subresource}`;

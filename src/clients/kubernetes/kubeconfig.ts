@@ -11,7 +11,13 @@ export type ClusterAccess =
   /** In a pod, with its ServiceAccount. */
   | { readonly how: 'in-cluster' }
   /** Like kubectl, with the current context or the named one. `file` may name several, as KUBECONFIG does: `one:other`. */
-  | { readonly how: 'kubeconfig'; readonly file: string; readonly context?: string }
+  | {
+      readonly how: 'kubeconfig';
+      readonly file: string;
+      readonly context?: string;
+      /** Set if the file and the context come from the user's shell, and not from the configuration. */
+      readonly isPersonal?: true;
+    }
   /** By URL. Plain HTTP is allowed only on loopback. */
   | {
       readonly how: 'server';
@@ -31,23 +37,34 @@ export function loadKubeConfig(access: ClusterAccess): KubeConfig {
 
 function loadKubeconfigFile(
   config: KubeConfig,
-  { file, context }: ClusterAccess & { how: 'kubeconfig' },
+  { file, context, isPersonal }: ClusterAccess & { how: 'kubeconfig' },
 ): void {
-  loadKubeconfigFiles(config, file, (path, cause) => invalid(`can’t read the kubeconfig ${path}: ${cause}`));
+  const next =
+    isPersonal &&
+    'Check --kubeconfig and --context. To list the contexts, run `kubectl config get-contexts`.';
+  loadKubeconfigFiles(config, file, (path, cause) =>
+    invalid(`can’t read the kubeconfig ${path}: ${cause}`, next),
+  );
   if (context !== undefined) config.setCurrentContext(context);
   if (config.getCurrentCluster() === null || config.getCurrentUser() === null) {
-    const which = context === undefined ? 'its current context' : 'the configured context';
-    throw invalid(`the kubeconfig doesn’t define a cluster and a user for ${which}`);
+    const which =
+      context === undefined
+        ? 'its current context'
+        : `the ${isPersonal ? 'requested' : 'configured'} context`;
+    throw invalid(`the kubeconfig doesn’t define a cluster and a user for ${which}`, next);
   }
 }
 
-function invalid(problem: string): ChatelaineError {
+function invalid(
+  problem: string,
+  next = 'Fix the `kubernetes` section of the configuration.',
+): ChatelaineError {
   return new ChatelaineError({
     code: 'config-invalid',
     activity: 'loading the Kubernetes connection settings',
     problem,
     state: 'Nothing was changed.',
-    next: 'Fix the `kubernetes` section of the configuration.',
+    next,
   });
 }
 

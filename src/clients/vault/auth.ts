@@ -18,6 +18,13 @@ export type VaultAuth =
     }
   | { readonly kind: 'token-file'; readonly file: string };
 
+/** A person's own token. It is never renewed or revoked, and only reads metadata from these KV mounts. */
+export interface OwnToken {
+  readonly kind: 'own-token';
+  readonly token: () => string | undefined;
+  readonly mounts: readonly string[];
+}
+
 export interface IssuedToken {
   readonly token: string;
   readonly policies: readonly string[];
@@ -76,9 +83,10 @@ export async function revokeToken(
 /** Gets a token. Throws vault-login, vault-sealed, vault-unreachable, vault-no-answer, vault-unexpected. */
 export async function logIn(
   connection: VaultConnection,
-  auth: VaultAuth,
+  auth: VaultAuth | OwnToken,
   signal: AbortSignal,
 ): Promise<IssuedToken> {
+  if (auth.kind === 'own-token') return useOwnToken(connection, auth.token(), signal);
   if (auth.kind === 'token-file') {
     const token = await readToken(auth.file);
     const lookup = await lookUpToken(connection, token, signal);
@@ -101,6 +109,18 @@ export async function logIn(
   if (!login.success) throw unexpectedResponseError(info, response);
   const { client_token: token, policies, lease_duration: ttl, renewable } = login.data.auth;
   return { token, policies: policies ?? [], ttl: ttl * 1000, renewable };
+}
+
+async function useOwnToken(
+  connection: VaultConnection,
+  token: string | undefined,
+  signal: AbortSignal,
+): Promise<IssuedToken> {
+  const next = 'Log in with `vault login` or `bao login`, or set VAULT_TOKEN.';
+  if (token === undefined) throw loginError('you aren’t logged in to Vault', next);
+  const lookup = /^[\x21-\x7e]+$/.test(token) ? await lookUpToken(connection, token, signal) : undefined;
+  if (lookup === undefined) throw loginError('your Vault token is invalid or has expired', next);
+  return { token, ...lookup };
 }
 
 async function readToken(file: string): Promise<string> {

@@ -16,11 +16,12 @@ import type { HttpProxy } from '../proxy.ts';
 import { getAccessEnd, getAccessTerms, getAccessTicket, listAccessLogins } from './access.ts';
 import { annotate, type LockingKv } from './annotate.ts';
 import { fetchAppliedIndex } from './applied-index.ts';
-import type { VaultAuth } from './auth.ts';
+import type { OwnToken, VaultAuth } from './auth.ts';
 import { createBotClient, type RequestAsBot } from './bot-client.ts';
 import { readDynamicRole, readStaticRole } from './database-roles.ts';
 import { createVaultDoctorCheck, type VaultDoctorOptions } from './doctor/doctor.ts';
 import { mountMaxVersionsReader } from './mount-config.ts';
+import { readOnlyRequests } from './own-token.ts';
 import { ProductDetector } from './product.ts';
 import { readRaft } from './raft.ts';
 import { getKeyNames, getMetadata, getVersionKeys, listNames } from './read.ts';
@@ -42,7 +43,7 @@ export interface VaultOptions {
   readonly address: string;
   readonly namespace?: string;
   readonly mount: VaultMount;
-  readonly auth: VaultAuth;
+  readonly auth: VaultAuth | OwnToken;
   /** The URL of each Vault node, because each has its own seal status. Default: `address` as the only node. */
   readonly replicas?: readonly ReplicaAddress[];
   /** PEM file of the CA that signed the server's certificate. */
@@ -94,7 +95,8 @@ export function connectVault(options: VaultOptions): VaultAdapter {
   };
   const session = new Session(connection, auth, log);
   const detector = new ProductDetector(connection);
-  const sendAsBot = createBotClient(connection, session, log);
+  const withToken = createBotClient(connection, session, log);
+  const sendAsBot = auth.kind === 'own-token' ? readOnlyRequests(withToken, auth.mounts) : withToken;
   const send: RequestAsBot = async (info, request, call) => {
     if (options.beforeRequest !== undefined) await options.beforeRequest(call.signal);
     const response = await sendAsBot(info, request, call);
@@ -176,15 +178,17 @@ function adapterFor(mount: VaultMount, login: Login): VaultAdapter {
     },
     product: () => detector.product,
     clusterId: (signal) => fetchClusterId(address, connection, signal),
-    inspector: (reads) =>
-      createVaultDoctorCheck({
+    inspector(reads) {
+      if (auth.kind === 'own-token') throw new Error('The doctor needs the bot’s own login');
+      return createVaultDoctorCheck({
         connection,
         address,
         mount,
         auth,
         replicas: (call) => vault.replicas(call),
         reads,
-      }),
+      });
+    },
     withMount: (other) => adapterFor(other, login),
     start() {
       session.start();

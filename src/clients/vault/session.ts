@@ -6,7 +6,15 @@ import { untilAborted } from '../../core/async/promises.ts';
 import { ChatelaineError, describeUnknown, isKnownError } from '../../core/errors.ts';
 import type { Log } from '../../core/log.ts';
 import type { VaultSession } from '../../ports/vault.ts';
-import { type IssuedToken, logIn, lookUpToken, renewToken, revokeToken, type VaultAuth } from './auth.ts';
+import {
+  type IssuedToken,
+  logIn,
+  lookUpToken,
+  type OwnToken,
+  renewToken,
+  revokeToken,
+  type VaultAuth,
+} from './auth.ts';
 import type { VaultConnection } from './request.ts';
 
 /** For this long after a failed login, callers get the same error without another attempt. */
@@ -29,7 +37,7 @@ const maxSleepMs = 24 * 60 * 60_000;
  */
 export class Session {
   readonly #connection: VaultConnection;
-  readonly #auth: VaultAuth;
+  readonly #auth: VaultAuth | OwnToken;
   readonly #log: Log;
   readonly #closing = new AbortController();
   #issued: ActiveToken | undefined;
@@ -38,7 +46,7 @@ export class Session {
   #wake = new AbortController();
   #loop: Promise<void> | undefined;
 
-  constructor(connection: VaultConnection, auth: VaultAuth, log: Log) {
+  constructor(connection: VaultConnection, auth: VaultAuth | OwnToken, log: Log) {
     this.#connection = connection;
     this.#auth = auth;
     this.#log = log;
@@ -46,7 +54,7 @@ export class Session {
 
   /** Logs in and keeps the token renewed in the background. */
   start(): void {
-    this.#loop ??= this.#keepAlive();
+    if (this.#auth.kind !== 'own-token') this.#loop ??= this.#keepAlive();
   }
 
   describe(): VaultSession {
@@ -96,14 +104,14 @@ export class Session {
     return untilAborted(this.#logInOnce(), signal);
   }
 
-  /** Stops renewing, and revokes the token unless it came from a token file. */
+  /** Stops renewing, and revokes the token if the session logged in to get it. */
   async close(): Promise<void> {
     const token = this.#activeToken()?.token;
     this.#closing.abort(stopping());
     await this.#loop;
     await this.#pendingLogin?.catch(() => undefined);
     this.#issued = undefined;
-    if (token === undefined || this.#auth.kind === 'token-file') return;
+    if (token === undefined || this.#auth.kind !== 'kubernetes') return;
     await revokeToken(this.#connection, { 'x-vault-token': token });
   }
 

@@ -20,7 +20,7 @@ export function withDeadline(
         code: 'deadline-passed',
         activity,
         problem: `the request took longer than ${Math.round(milliseconds / 1000)} s`,
-        state: 'Changes made before the timeout were not rolled back.',
+        state: 'Changes made before the timeout were not undone.',
         next: say`Run ${suggest('secret status')} to check the current state.`,
         outcomeUnknown: true,
       }),
@@ -54,4 +54,6 @@ export interface Call {
   readonly actor?: Actor;
   /** Set during a dry run, in which no record may be changed. */
   readonly isDryRun?: true;
+  /** Told how many of the Vault paths have been read, if a user is watching. */
+  readonly onRead?: ((done: number, total: number) => void) | undefined;
 }

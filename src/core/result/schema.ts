@@ -313,7 +313,17 @@ export const CommandResult = z.strictObject({
     .describe('The reason that the command was refused or failed'),
   unchecked: z
     .array(
-      z.enum(['cluster', 'vault', 'freezes', 'proposals', 'role-policies', 'confirmations', 'pods', 'dates']),
+      z.enum([
+        'cluster',
+        'vault',
+        'freezes',
+        'proposals',
+        'role-policies',
+        'confirmations',
+        'pods',
+        'dates',
+        'grants',
+      ]),
     )
     .readonly()
     .optional()

@@ -115,6 +115,7 @@ export function gapLines({ unreadable, why, pending }: Coverage): readonly strin
   ];
 }
 
-export function describeFreshness({ ageMs }: Coverage): string {
-  return `Dates were read from Vault ${ageMs < 60_000 ? 'within the last minute' : `up to ${describeAge(ageMs)} ago`}.`;
+/** Says nothing if the dates are fresh. */
+export function freshnessLines({ ageMs }: Coverage): readonly string[] {
+  return ageMs < 60_000 ? [] : [`Dates were read from Vault up to ${describeAge(ageMs)} ago.`];
 }

@@ -199,6 +199,7 @@ export class ReadCache<Path extends string, Value> {
       if (scan.outageErrors >= maxOutageErrors) scan.failed.set(path, scan.lastProblem);
       else await this.#refresh(wanted, scan);
       scan.open.delete(path);
+      scan.call.onRead?.(paths.length - scan.open.size, paths.length);
     });
   }
 

@@ -12,6 +12,7 @@ import { openApps } from '../apps.ts';
 import { importBotImage } from '../bot-image.ts';
 import { openChat } from '../chat.ts';
 import { whySkipped } from '../why-skipped.ts';
+import { lookFirst } from './look-first.ts';
 import { chartUrl, mockSlackValues, provideShell, provideVault } from './prerequisites.ts';
 
 test('the tutorial leads to a green doctor and a verified rotation', async ({ skip }) => {
@@ -32,6 +33,8 @@ test('the tutorial leads to a green doctor and a verified rotation', async ({ sk
     provideShell(processes.folder, { ...login, KUBECONFIG: cluster.adminFile, SLACK_API_URL: slack.apiUrl }),
     apps.start({ probe: true }),
   ]);
+
+  await lookFirst(person, cluster, vault, web.id);
 
   // In the order of the questions. An empty reply accepts the default.
   const replies = {

@@ -1,0 +1,84 @@
+/** The wording of the CLI without a configuration file: what it assumed, and what it can't do. */
+
+import type { BotCommand } from '../../core/cards/bot-command.ts';
+import type { Answer } from '../../core/cards/card.ts';
+import { ChatelaineError } from '../../core/errors.ts';
+import { isSameVault } from '../../core/names/vault-address.ts';
+import type { ResultFacts } from '../../core/result/schema.ts';
+import { oneLine } from '../../core/sanitize.ts';
+import { listSome } from '../../ports/doctor.ts';
+import type { VaultStore } from '../../ports/survey.ts';
+import { worksReadOnly } from '../../terminal/read-only-commands.ts';
+import type { Discovery } from './discover.ts';
+
+const howToInstall =
+  'To install the bot, run `chatelaine init` in your GitOps repository. If it is installed, name a configuration file with --config FILE or CHATELAINE_CONFIG.';
+
+export function needsInstallation(name: string): ChatelaineError {
+  return new ChatelaineError({
+    code: 'config-invalid',
+    activity: 'running the command',
+    problem: 'it requires an installed bot, and there is no chatelaine.yaml in this directory',
+    state: `Nothing was changed.${worksReadOnly(name, true) ? ' To see what it would do, add --dry-run.' : ''}`,
+    next: howToInstall,
+  });
+}
+
+export interface Assumptions extends Pick<Discovery, 'store' | 'otherVaults'> {
+  readonly context: string;
+  /** The address that the user gave. */
+  readonly address: string | undefined;
+  readonly hasToken: boolean;
+}
+
+export function withAssumptions(answer: Answer, assumed: Assumptions): Answer {
+  const { card, facts, outcome } = answer;
+  if (card === undefined) return answer;
+  const isOffered = ({ command }: { readonly command: BotCommand }): boolean =>
+    worksReadOnly(command.name, command.args['dryRun'] === true);
+  const lines = [
+    ...(card.lines ?? []),
+    ...describeAssumptions(assumed),
+    ...(outcome === 'planned'
+      ? [`This plan assumes an installed bot without the worker. ${howToInstall}`]
+      : []),
+  ];
+  return {
+    ...answer,
+    card: { ...card, lines, actions: card.actions?.filter(isOffered) },
+    facts: () => withoutRecords(facts?.() ?? {}),
+  };
+}
+
+/** The bot's records weren't read, so an empty list of freezes would be a guess. */
+function withoutRecords({ freezes: _freezes, unchecked = [], ...facts }: ResultFacts): ResultFacts {
+  return { ...facts, unchecked: [...new Set([...unchecked, 'freezes' as const, 'grants' as const])] };
+}
+
+function describeAssumptions(assumed: Assumptions): readonly string[] {
+  const { context, otherVaults, address, hasToken } = assumed;
+  const missing =
+    address === undefined ? 'Set VAULT_ADDR, and log in to Vault' : 'Log in to Vault, or set VAULT_TOKEN';
+  return [
+    `Read-only, because there is no configuration file. Used the context ${context} and ${describeVault(assumed)}. Freezes, grants and the bot’s other records weren’t checked.`,
+    ...(address !== undefined && hasToken
+      ? []
+      : [`Key names, versions and the Age, Due and Auto columns are missing. ${missing}, to see them.`]),
+    ...(otherVaults.length === 0
+      ? []
+      : [
+          `The secrets from ${listSome(otherVaults.map(nameOf))} weren’t checked. To see them, set VAULT_ADDR and VAULT_NAMESPACE as their stores do, or list every Vault in a configuration file.`,
+        ]),
+  ];
+}
+
+function describeVault({ store, address }: Assumptions): string {
+  if (address === undefined) return `its stores for ${nameOf(store)}, without contacting Vault`;
+  return isSameVault(address, store.server)
+    ? `the Vault at ${nameOf(store)}`
+    : `the Vault at ${address}, assuming that it is the one that the stores call ${nameOf(store)}`;
+}
+
+function nameOf({ server, vaultNamespace }: VaultStore): string {
+  return oneLine(`${new URL(server).origin}${vaultNamespace && ` (namespace ${vaultNamespace})`}`, 200);
+}

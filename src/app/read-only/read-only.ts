@@ -1,0 +1,112 @@
+/** Starts the CLI without a configuration file: read-only, with the user's own kubeconfig and Vault token. */
+
+import { proxyFromVariables } from '../../clients/proxy-variables.ts';
+import { absentVault } from '../../clients/vault/absent.ts';
+import { connectVault } from '../../clients/vault/connect.ts';
+import { mountsOf } from '../../config/fleet-layout.ts';
+import { url } from '../../config/schema/fields.ts';
+import { ChatelaineError } from '../../core/errors.ts';
+import { oneLine } from '../../core/sanitize.ts';
+import type { Dispatcher } from '../../dispatcher/dispatcher-interface.ts';
+import { openSurveyor } from '../../integrations/survey.ts';
+import type { CliOptions } from '../../terminal/command-line.ts';
+import type { OwnAccess, StartOptions } from '../connect/adapters.ts';
+import { findKubeconfig } from '../connect/own-kubeconfig.ts';
+import { findOwnCaFile, readOwnAddress, readOwnCa, readOwnToken } from '../connect/own-login.ts';
+import { withAssumptions } from './answers.ts';
+import { discover, needsReads } from './discover.ts';
+
+export interface ReadOnlyOptions
+  extends Pick<StartOptions, 'clock' | 'log' | 'version'>,
+    Pick<CliOptions, 'cluster'> {
+  readonly env: NodeJS.ProcessEnv;
+  readonly folder: string;
+  /** The name of the command that will run. */
+  readonly command: string;
+  readonly signal: AbortSignal;
+}
+
+export interface ReadOnlyMode extends Pick<StartOptions, 'loaded' | 'own'> {
+  adapt(dispatcher: Dispatcher): Dispatcher;
+}
+
+/** The connection to the cluster closes with the runner that gets `own`. Throws config-invalid and cluster errors. */
+export async function openReadOnlyMode(options: ReadOnlyOptions): Promise<ReadOnlyMode> {
+  const { env, cluster, command, signal } = options;
+  const address = readAddress(env);
+  if (address === undefined && command === 'vault status') throw noAddress();
+  // As in kubectl, a mistyped KUBECONFIG must not lead to the default cluster.
+  const file = findKubeconfig(options, cluster.kubeconfig ?? (env['KUBECONFIG'] || undefined));
+  if (file === undefined) throw noKubeconfig();
+  const access = { how: 'kubeconfig', file, context: cluster.context, isPersonal: true } as const;
+  const surveyor = openSurveyor({ ...options, access, isReadOnly: true });
+  try {
+    const { connection } = surveyor;
+    const context = oneLine(connection.config.getCurrentContext(), 200);
+    const stores = await surveyor.stores(needsReads, { signal, requestId: 'discovery' });
+    const namespace = env['BAO_NAMESPACE'] ?? env['VAULT_NAMESPACE'];
+    const found = discover(stores, { address, namespace }, context);
+    const token = address === undefined ? undefined : readOwnToken(env) || undefined;
+    const assumed = { ...found, context, address, hasToken: token !== undefined };
+    return {
+      loaded: found.loaded,
+      own: { connection, openVault: vaultOpener(options, address, token) },
+      adapt: (dispatcher) => ({
+        ...dispatcher,
+        run: async (request) => withAssumptions(await dispatcher.run(request), assumed),
+      }),
+    };
+  } catch (error) {
+    await surveyor.close();
+    throw error;
+  }
+}
+
+/** Threat: someone creates a store that points at their own server. So the address only ever comes from the user. */
+function vaultOpener(
+  { env, clock, log }: ReadOnlyOptions,
+  address: string | undefined,
+  token: string | undefined,
+): OwnAccess['openVault'] {
+  return (section) => {
+    const { mount, namespace } = section;
+    if (address === undefined) return absentVault(mount, noAddress());
+    // This reports an unreadable file by the name of its variable.
+    readOwnCa(env);
+    const auth = { kind: 'own-token', token: () => token, mounts: mountsOf(section) } as const;
+    const network = { caFile: findOwnCaFile(env).file, proxy: proxyFromVariables(address, env) };
+    return connectVault({ address, namespace, mount, auth, ...network, clock, log });
+  };
+}
+
+function readAddress(env: NodeJS.ProcessEnv): string | undefined {
+  const address = readOwnAddress(env) || undefined;
+  if (address === undefined || url.safeParse(address).success) return address;
+  throw new ChatelaineError({
+    code: 'config-invalid',
+    activity: 'reading the address of Vault',
+    problem: 'VAULT_ADDR or BAO_ADDR must be an http:// or https:// URL without a password',
+    state: 'Nothing was changed.',
+    next: 'Correct or unset the variable.',
+  });
+}
+
+function noAddress(): ChatelaineError {
+  return new ChatelaineError({
+    code: 'vault-login',
+    activity: 'connecting to Vault',
+    problem: 'VAULT_ADDR isn’t set',
+    state: 'Nothing was changed.',
+    next: 'Set VAULT_ADDR, and log in with `vault login` or `bao login`.',
+  });
+}
+
+function noKubeconfig(): ChatelaineError {
+  return new ChatelaineError({
+    code: 'config-invalid',
+    activity: 'finding your cluster',
+    problem: 'there is no kubeconfig, and no chatelaine.yaml in this directory',
+    state: 'Nothing was changed.',
+    next: 'Pass --kubeconfig FILE or --config FILE. To try the bot without a cluster, run `chatelaine playground`.',
+  });
+}

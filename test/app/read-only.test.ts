@@ -1,0 +1,132 @@
+/** The CLI without a configuration file, as a separate process, against the mocks. */
+
+import { execFile } from 'node:child_process';
+import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import type { Received } from '../../playground/http-stand-in.ts';
+import { startWorld, type World } from '../../playground/world.ts';
+import { type Bundle, buildBundle } from '../support/bundle.ts';
+
+let world: World;
+let bundle: Bundle;
+let home: string;
+const received: Received[] = [];
+
+beforeAll(async () => {
+  [world, bundle, home] = await Promise.all([
+    startWorld({ record: (request) => void received.push(request) }),
+    buildBundle(),
+    mkdtemp(join(tmpdir(), 'chatelaine-home-')),
+  ]);
+  await mkdir(join(home, '.kube'));
+  await writeFile(join(home, '.kube/config'), world.kubernetes.kubeconfig(world.kubernetes.adminToken));
+});
+
+afterAll(() => Promise.all([world.close(), bundle.remove(), rm(home, { recursive: true })]));
+
+/** The environment has nothing of the developer's, and its home directory has the mock's kubeconfig. */
+function run(line: string, variables: Readonly<Record<string, string | undefined>> = {}) {
+  const login = { VAULT_ADDR: world.vault.url, VAULT_TOKEN: world.vault.rootToken };
+  const env = { ...bundle.env, HOME: home, ...login, ...variables };
+  const before = received.length;
+  return new Promise<{ code: number; text: string; requests: readonly Received[] }>((resolve) => {
+    execFile(
+      process.execPath,
+      [bundle.program, ...line.split(' ')],
+      { cwd: home, env },
+      (error, out, err) => {
+        if (process.env['SHOW_CHAT']) console.log(`$ ${line}\n${out}${err}`);
+        resolve({ code: Number(error?.code ?? 0), text: out + err, requests: received.slice(before) });
+      },
+    );
+  });
+}
+
+test.each([
+  ['secret list', /media\/jellyfin +~?\d+d/],
+  ['secret status media/jellyfin', /Deployment media\/jellyfin/],
+  ['secret uses media/jellyfin', /home\/homarr/],
+  ['secret history media/jellyfin', /v7/],
+  ['secret todo', /open|attention|to do/i],
+  ['vault status', /ClusterSecretStore|Vault is/],
+  ['secret rotate media/jellyfin api-key --dry-run', /Restart.*media\/jellyfin.*assumes an installed bot/s],
+  ['secret rotate media/* --dry-run', /media\/jellyfin/],
+  ['secret leaked media --dry-run', /media\/jellyfin/],
+])('%s answers with nothing but harmless reads', async (line, expected) => {
+  const { code, text, requests } = await run(line);
+  expect(text).toMatch(expected);
+  expect(text).toContain(`Used the context playground and the Vault at ${world.vault.url}, assuming`);
+  expect(text).toContain('Freezes, grants and the bot’s other records weren’t checked');
+  expect(code).toBe(0);
+  expect(
+    requests.filter(({ method, url }) => method !== 'GET' || /\/(data|secrets|leases)\b/.test(url)),
+  ).toEqual([]);
+});
+
+test('JSON doesn’t claim that nothing is frozen', async () => {
+  const { result } = JSON.parse((await run('secret list --json')).text);
+  expect(result.unchecked).toEqual(['freezes', 'grants']);
+  expect(result).not.toHaveProperty('freezes');
+});
+
+test('without an address, it shows what uses what, and sends the token nowhere', async () => {
+  const list = await run('secret list', { VAULT_ADDR: undefined });
+  expect(list.text).toMatch(/columns are missing. Set VAULT_ADDR.*media\/jellyfin +\?/s);
+  const uses = await run('secret uses media/jellyfin', { VAULT_ADDR: undefined });
+  expect(uses.text).toContain('home/homarr');
+  expect(JSON.stringify([list.requests, uses.requests])).not.toContain(world.vault.rootToken);
+});
+
+test.each([
+  ['no token', () => undefined, 'you aren’t logged in to Vault'],
+  ['an expired token', () => 'expired-token', 'your Vault token is invalid or has expired'],
+  [
+    'a token without permissions',
+    () => world.vault.tokenFor(['default']),
+    'your Vault token doesn’t have read',
+  ],
+])('with %s, the list says what it couldn’t read', async (_, token, reason) => {
+  const { text } = await run('secret list', { VAULT_TOKEN: token() });
+  expect(text).toContain(reason);
+  expect(text).toMatch(/media\/jellyfin +\?/);
+});
+
+test('names a permission that the user lacks', async () => {
+  const { kubernetes } = world;
+  await writeFile(join(home, 'limited'), kubernetes.kubeconfig(kubernetes.issueToken('media', 'default')));
+  const { code, text } = await run('secret list --kubeconfig limited');
+  expect(text).toMatch(/your Kubernetes user doesn’t have permission to list \w*secretstores/);
+  expect(code).toBe(1);
+});
+
+test('logs in once with a credential plugin, and keeps the flags in suggested commands', async () => {
+  const status = { token: world.kubernetes.adminToken, expirationTimestamp: '2999-01-01T00:00:00Z' };
+  const apiVersion = 'client.authentication.k8s.io/v1';
+  const script = `console.error('logging in'); console.log('${JSON.stringify({ apiVersion, status })}')`;
+  const config = JSON.parse(world.kubernetes.kubeconfig());
+  config.users[0].user = { exec: { apiVersion, command: process.execPath, args: ['-e', script] } };
+  await writeFile(join(home, 'plugin'), JSON.stringify({ ...config, 'current-context': 'other' }));
+  const { code, text } = await run('--kubeconfig plugin --context playground secret list');
+  expect(text.match(/logging in/g)).toHaveLength(1);
+  expect(text).toContain('chatelaine secret list --sort age --kubeconfig plugin --context playground');
+  expect(code).toBe(0);
+});
+
+test.each([
+  ['secret rotate media/jellyfin', {}, 1, /add --dry-run.*chatelaine init/],
+  ['secret rotate media/jellyfin --no-dry-run', {}, 1, /chatelaine init/],
+  ['secret policy media/jellyfin --every 30d', {}, 1, /chatelaine init/],
+  ['secret list --config chatelaine.yaml', {}, 1, /chatelaine.yaml: file not found/],
+  ['secret list', { CHATELAINE_CONFIG: 'gone.yaml' }, 1, /gone.yaml: file not found/],
+  ['secret list', { KUBECONFIG: 'gone' }, 1, /gone: file not found/],
+  ['secret list --context nowhere', {}, 1, /kubectl config get-contexts/],
+  ['secret list --config a.yaml --context playground', {}, 2, /only work .* without a configuration file/],
+  ['secret list', { VAULT_ADDR: 'vault:8200' }, 1, /must be an http/],
+  ['vault status', { VAULT_ADDR: undefined }, 1, /VAULT_ADDR isn’t set/],
+])('%s with %j is refused before any request', async (line, env, exitCode, message) => {
+  const { code, text, requests } = await run(line, env);
+  expect(text).toMatch(message);
+  expect({ code, requests }).toEqual({ code: exitCode, requests: [] });
+});

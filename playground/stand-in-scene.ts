@@ -1,5 +1,7 @@
 /** Sets up the playground's default environment, in which every server is a mock. */
 
+import { utcDate } from '../src/core/expiry-date.ts';
+import { dayMs } from '../src/core/time.ts';
 import { startAppLogins } from './app-logins.ts';
 import { remoteSwitches } from './clusters/page.ts';
 import { type ClustersOptions, type ClustersWorld, startClustersWorld } from './clusters/world.ts';
@@ -13,6 +15,7 @@ import { argoCdSwitches } from './kubernetes/argo-cd/page.ts';
 import type { Scene } from './scene.ts';
 import { panelsOf } from './stand-in-panels.ts';
 import { createSwitch, switchesOf } from './stand-in-switches.ts';
+import { homelab, type VaultSeed } from './vault/seed.ts';
 import { startWorld, type World } from './world.ts';
 
 const checkedApp = 'media/sonarr';
@@ -24,6 +27,16 @@ const backupsGrant = {
   paths: ['storage/**'],
 };
 
+/** Gives the list and the to-do list something to show: one rotation is overdue, and one token expires. */
+function homelabWithDates(now: number): VaultSeed {
+  const dates: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+    'home/homarr': { 'chatelaine-every': 'secret-key=14d' },
+    'media/jellyfin': { 'chatelaine-every': 'api-key=90d' },
+    'media/plex': { 'chatelaine-values': `claim-token=1-1|expires:${utcDate(now + 9 * dayMs)}` },
+  };
+  return homelab.map((each) => ({ ...each, custom: { ...each.custom, ...dates[each.path] } }));
+}
+
 /** Starts all the mocks. Unlike `--real`, this needs no server binaries. */
 export async function openStandInScene(options: ClustersOptions): Promise<Scene> {
   const start = (options.clusters ?? 1) > 1 ? startClustersWorld : startWorld;
@@ -31,6 +44,7 @@ export async function openStandInScene(options: ClustersOptions): Promise<Scene>
   const garage = await startGarageStandIn();
   const logins = await startAppLogins();
   const world: World & Partial<ClustersWorld> = await start({
+    vaultSeed: homelabWithDates(Date.now()),
     issuers: [backupsIssuer(garage, { lifetime: '90d' })],
     checks: [logins.checkOf(checkedApp, 'sonarr', 'SONARR_API_KEY')],
     ...options,

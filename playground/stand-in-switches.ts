@@ -98,9 +98,12 @@ export function appSwitches(
     });
   };
   return [
-    behaviorSwitch('crash', 'media/jellyfin', 'media/jellyfin crashes with a new value', {
-      crashes: 'on new value',
-    }),
+    {
+      ...behaviorSwitch('crash', 'media/jellyfin', 'media/jellyfin crashes with a new value', {
+        crashes: 'on new value',
+      }),
+      ...(prefix === 'kubernetes' && { isFeatured: true, hint: 'Then type /secret rotate media/jellyfin' }),
+    },
     behaviorSwitch('revert', 'media/jellyfin', 'Restarts of media/jellyfin are reverted', {
       revertsRestarts: true,
     }),

@@ -8,6 +8,8 @@ export interface PageSwitch {
   readonly group: string;
   /** A short description of the effect. */
   readonly hint?: string;
+  /** Shown at the top of the side panel, instead of in its group. */
+  readonly isFeatured?: boolean;
   get(): boolean;
   set(on: boolean): void | Promise<void>;
 }
@@ -47,7 +49,7 @@ interface PanelsShown {
       readonly actions: readonly { readonly id: string; readonly label: string }[];
     })[];
   }[];
-  readonly switches: readonly (Pick<PageSwitch, 'id' | 'label' | 'group' | 'hint'> & {
+  readonly switches: readonly (Pick<PageSwitch, 'id' | 'label' | 'group' | 'hint' | 'isFeatured'> & {
     readonly on: boolean;
   })[];
 }
@@ -68,6 +70,7 @@ export function showPanels(panels: readonly PagePanel[], switches: readonly Page
       label: each.label,
       group: each.group,
       hint: each.hint,
+      isFeatured: each.isFeatured,
       on: each.get(),
     })),
   };

@@ -7,7 +7,7 @@ import { shell } from '../core/cards/shell-command.ts';
 import type { Actor } from '../core/names/names.ts';
 import type { OperationStatus } from '../engine/operation.ts';
 import { approveCommand, fetchCommand, formatTicket } from './commands.ts';
-import { AccessState, formatRole } from './state.ts';
+import { type AccessState, formatRole } from './state.ts';
 
 export function accessCard(state: AccessState, { phase, fault }: OperationStatus): Card {
   const fields = [{ label: 'Reason', value: state.reason }];
@@ -30,7 +30,10 @@ function requestCard(state: AccessState): Card {
     return {
       state: 'waiting',
       title: [{ person: asker }, ` requested ${request}`],
-      lines: howToApprove,
+      lines: [
+        ...howToApprove,
+        'To deny or cancel it, let it expire. It grants nothing until someone approves it in Vault.',
+      ],
       details,
     };
   return {

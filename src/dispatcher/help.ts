@@ -163,7 +163,10 @@ function describeConditions(field: FormField, fields: readonly FormField[]): str
 /** Lists the everyday commands. With `vault` as the first word, it lists the Vault commands instead. */
 export function helpOverview(commands: readonly Command[], first?: string): Card {
   if (first === 'vault')
-    return overviewCard('Vault commands', byGroup(commands.filter(({ name }) => name.startsWith('vault '))));
+    return overviewCard(
+      'Vault commands',
+      byGroup(commands.filter(({ name }) => name.startsWith(`${first} `))),
+    );
   const card = overviewCard(
     'Everyday commands',
     everydayCommands.flatMap((name) => commands.filter((each) => each.name === name)),

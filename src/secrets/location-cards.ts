@@ -3,7 +3,8 @@
 import { type BotCommand, botCommand } from '../core/cards/bot-command.ts';
 import { type Action, type Card, capitalise } from '../core/cards/card.ts';
 import { listKeys } from '../core/text.ts';
-import { locationLabels, locations } from './metadata/locations.ts';
+import { suggestFromNames } from './keys/suggest-location.ts';
+import { type Location, locationLabels, locations } from './metadata/locations.ts';
 import { createRecipe, describeRecipe, type Recipe } from './values/generate.ts';
 
 /** Every message that offers to treat a value as stored only in Vault has these warnings. */
@@ -46,11 +47,16 @@ export function locationQuestion(
   unknown: readonly string[],
   rotate: BotCommand,
   formats: readonly PlannedFormat[],
+  suggestions: readonly (Location | undefined)[] = unknown.map((key) => suggestFromNames([key])),
 ): Card {
+  const doubt = suggestions.find((each) => each !== undefined && each !== 'vault-only');
   return {
     state: 'info',
     title: `Is ${listKeys(unknown)} in ${target} also stored outside Vault?`,
     lines: [
+      ...(doubt === undefined
+        ? []
+        : [`The name or the path suggests the answer “${capitalise(locationLabels[doubt])}”.`]),
       ...locationWarnings,
       ...formatLines(formats),
       'Nothing has changed yet. Your answer will be saved with the secret.',
@@ -61,7 +67,7 @@ export function locationQuestion(
             {
               label: 'Stored only in Vault, rotate now',
               command: botCommand('secret rotate', { ...rotate.args, location }),
-              style: 'primary' as const,
+              ...(doubt === undefined && { style: 'primary' as const }),
             },
             { label: 'Choose a format', command: rotate, opensForm: true },
           ]

@@ -121,7 +121,7 @@ test.each([
   ['secret list --config chatelaine.yaml', {}, 1, /chatelaine.yaml: file not found/],
   ['secret list', { CHATELAINE_CONFIG: 'gone.yaml' }, 1, /gone.yaml: file not found/],
   ['secret list', { KUBECONFIG: 'gone' }, 1, /gone: file not found/],
-  ['secret list --context nowhere', {}, 1, /kubectl config get-contexts/],
+  ['secret list --context nowhere', {}, 1, /for the requested context/],
   ['secret list --config a.yaml --context playground', {}, 2, /only work .* without a configuration file/],
   ['secret list', { VAULT_ADDR: 'vault:8200' }, 1, /must be an http/],
   ['vault status', { VAULT_ADDR: undefined }, 1, /VAULT_ADDR isn’t set/],

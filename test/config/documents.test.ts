@@ -11,6 +11,7 @@ import {
 } from '../../scripts/describe-configuration.ts';
 import { constantValue } from '../../scripts/describe-limits.ts';
 import { documents } from '../../scripts/docs.ts';
+import { withShownName } from '../../src/core/cards/command-names.ts';
 import { fieldsOf } from '../../src/dispatcher/arguments/fields.ts';
 
 const root = join(import.meta.dirname, '../..');
@@ -191,12 +192,12 @@ describe('the JSON schema for editors', () => {
 test('the command reference lists every command and flag', () => {
   const page = pages['docs/commands.md'] ?? '';
   for (const command of commands) {
-    const section = page.split(`\n## ${command.name}\n`)[1]?.split('\n## ')[0] ?? '';
+    const section = page.split(`\n## ${withShownName(command.name)}\n`)[1]?.split('\n## ')[0] ?? '';
     for (const { isPositional: byPosition, flag, label } of fieldsOf(command)) {
       expect(section).toContain(byPosition ? `\`${label.toUpperCase()}\`` : `\`--${flag}\``);
     }
     expect(section).toContain(`Requires the \`${command.permission}\` permission`);
-    for (const example of command.examples) expect(section).toContain(`/${example}`);
+    for (const example of command.examples) expect(section).toContain(`/${withShownName(example)}`);
   }
 });
 

@@ -94,9 +94,12 @@ describe('help', () => {
 
   test('the default overview has the everyday commands, and leads to the others', () => {
     const { fields, lines, actions } = cardOf('secret');
-    expect(fields?.map(({ label }) => label).join(' ').replaceAll('/secret ', '')).toBe(
-      'list todo status rotate set new undo leaked',
-    );
+    expect(
+      fields
+        ?.map(({ label }) => label)
+        .join(' ')
+        .replaceAll('/secret ', ''),
+    ).toBe('list todo status rotate set new undo leaked');
     expect(plainText(lines?.at(-1) ?? '')).toMatch(/schedules.*Vault health.*\/secret help --all/);
     expect(actions).toEqual([{ label: 'Show all commands', command: 'secret help --all' }]);
   });

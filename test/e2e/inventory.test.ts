@@ -29,9 +29,13 @@ it.for(screens)(
 
     // Typing the command and these eight presses are all that the user does.
     await say(page, '/secret list');
+    await table(/^Secret +Age/).waitFor();
     for (const control of [
       button('Oldest first'),
-      page.locator('.message', { has: table(/^Secret +Age/) }).getByRole('button', { name: 'Classify home' }),
+      page
+        .locator('.message', { has: table(/^Secret +Age/) })
+        .nth(1)
+        .getByRole('button', { name: 'Classify home' }),
       dialog.getByRole('combobox', { name: 'api-key in kv/home/plex' }),
       dialog.getByRole('option', { name: 'Stored only in Vault' }),
       dialog.getByRole('radio', { name: 'I have checked the suggested answers' }),
@@ -45,7 +49,13 @@ it.for(screens)(
       .first()
       .waitFor();
 
-    const ages = (await table(/^Secret +Age/).innerText()).match(/\d+(?=d )/g).map(Number);
+    const ages = (
+      await table(/^Secret +Age/)
+        .nth(1)
+        .innerText()
+    )
+      .match(/\d+(?=d )/g)
+      .map(Number);
     expect(ages).toEqual(ages.toSorted((a, b) => b - a));
     expect(world.vault.custom('home/plex')['chatelaine-every']).toMatch(/^api-key=90d\|U/);
     // The other key had no suggestion, and the user didn't answer it.
@@ -62,7 +72,7 @@ it.for(screens)(
     expect(await dialog.getByRole('radio', { name: 'Rotate automatically' }).isChecked()).toBe(true);
     await dialog.getByRole('radio', { name: 'Remind me' }).check();
     await dialog.getByRole('button', { name: 'Save policy' }).click();
-    await page.getByText('should now be rotated every 90 days').first().waitFor();
+    await page.getByText('now has a rotation reminder every 90 days').first().waitFor();
     expect(world.vault.custom('home/plex')['chatelaine-every']).toBe('api-key=90d');
     expect(complaints).toEqual([]);
   },

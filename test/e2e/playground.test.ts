@@ -217,3 +217,19 @@ it('replaces an S3 key at its issuer, and disables the old one', async (context)
   await seeCard(page, /^✅ .*storage\/backups/);
   await page.getByText('disabled', { exact: true }).waitFor({ ...patience, state: 'attached' });
 }, 120_000);
+
+it('shows each secret’s age and due date on a phone, without scrolling sideways', async (context) => {
+  if (browser === undefined || playground === undefined) return context.skip(noChromium);
+  const { page } = await openPage(browser, playground.url, { width: 390, height: 844 });
+  await say(page, '/secret list');
+  const table = page.locator('pre', { hasText: /^Secret +Age +Due/ }).last();
+  const lines = (await table.innerText()).split('\n');
+  expect(lines.join('\n')).toMatch(/home\/homarr ! +~?\d+d +\d+d ago/);
+  expect(lines.join('\n')).toMatch(/media\/plex ! +\d+d +expires \dd/);
+  const [visible = 0, whole = 0] = await table.evaluate((pre) => [
+    pre.clientWidth - 10,
+    pre.scrollWidth - 20,
+  ]);
+  const characterWidth = whole / Math.max(...lines.map(({ length }) => length));
+  expect((lines[0]?.indexOf('  Auto') ?? Number.NaN) * characterWidth).toBeLessThan(visible);
+});

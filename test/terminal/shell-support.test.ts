@@ -40,7 +40,7 @@ test.each(['--json', '-o json', '-o=json', '-ojson'])('%s selects JSON output', 
 
 test.each([
   ['--help', 'chatelaine COMMAND'],
-  ['secret', 'chatelaine secret COMMAND'],
+  ['secret', 'chatelaine COMMAND'],
   ['help secret ls', 'chatelaine secret list [NAMESPACE]'],
   ['init vault --help', 'chatelaine init vault [flags]'],
 ])('%s prints the usage', (line, usage) => {

@@ -168,7 +168,7 @@ const adjectives = {
   failing: 'failing',
   overdue: 'overdue',
   expiring: 'expired or expiring soon',
-  unmanaged: 'unmanaged',
+  unmanaged: 'missing a policy',
 } as const;
 
 function summariseMatches(listing: Listing): Summary {
@@ -185,7 +185,7 @@ function summariseMatches(listing: Listing): Summary {
     lines: [
       ...overdue.map((each) => overdueLine(each, now)),
       ...(request.unmanaged === true
-        ? ['A secret is unmanaged if one of its keys has no rotation policy and no expiry date.']
+        ? ['This counts each secret with a key that has no rotation policy and no expiry date.']
         : []),
       ...coverageLines(health.survey),
     ],

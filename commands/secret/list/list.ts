@@ -41,7 +41,7 @@ const schema = z.object({
     description: 'Only list secrets with a value that has expired or expires within 30 days',
   }),
   unmanaged: z.boolean().optional().meta({
-    title: 'Unmanaged',
+    title: 'Missing a policy',
     description: 'Only list secrets with a key that has neither a rotation policy nor an expiry date',
   }),
   sort: z.enum(sortOrders).optional().meta({

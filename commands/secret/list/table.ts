@@ -34,7 +34,7 @@ export function tableOf(listing: Listing): Table {
   const columns = hasStates ? ([...facts, 'State'] as const) : facts;
   return {
     columns,
-    minFirstWidth: 32,
+    minFirstWidth: 34,
     rows: lazyRows(shown, (entry) => columns.map((column) => cells[column](entry, listing))),
   };
 }

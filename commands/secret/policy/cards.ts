@@ -2,7 +2,7 @@
 
 import { botCommand } from '../../../src/core/cards/bot-command.ts';
 import type { Text } from '../../../src/core/cards/card.ts';
-import { describeExpiryDate, resolveExpiry } from '../../../src/core/expiry-date.ts';
+import { describeExpiryDate, resolveExpiry, utcDate } from '../../../src/core/expiry-date.ts';
 import type { KeyName } from '../../../src/core/names/names.ts';
 import { count, quoteIfWord } from '../../../src/core/text.ts';
 import type { SecretMetadata } from '../../../src/ports/vault.ts';
@@ -56,7 +56,7 @@ export function policyTitle(what: string, { location, every, auto }: Policy): st
   const days = count(parseDays(every) ?? 0, 'day');
   return auto === true
     ? `${what} will be rotated automatically every ${days}`
-    : `${what} should now be rotated every ${days}`;
+    : `${what} now has a rotation reminder every ${days}`;
 }
 
 export function intervalLines(every: string | undefined, auto = false): readonly Text[] {
@@ -66,6 +66,17 @@ export function intervalLines(every: string | undefined, auto = false): readonly
       ? 'When a rotation is due, Chatelaine will run it during the next nightly rotation window and post the result in the alerts channel.'
       : 'You will get a reminder when it is overdue. To rotate it automatically, add --auto.',
   ];
+}
+
+/** Says when the first of these keys is due. Without keys, it is about the policy of the whole secret. */
+export function dueLines(metadata: SecretMetadata, keys: readonly string[], now: number): readonly Text[] {
+  const [due] = readRotationPolicies(metadata)
+    .filter(({ key }) => (key === undefined ? keys.length === 0 : keys.includes(key)))
+    .map((each) => each.due)
+    .toSorted();
+  if (due === undefined) return [];
+  const date = utcDate(Date.parse(due));
+  return [Date.parse(due) <= now ? `It has been due since ${date}.` : `It is next due on ${date}.`];
 }
 
 export function independenceLines(isIndependent: boolean | undefined): readonly Text[] {

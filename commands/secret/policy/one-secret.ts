@@ -14,6 +14,7 @@ import { independentKeysPatch } from '../../../src/secrets/metadata/independent-
 import type { SharedDatabases } from '../../../src/secrets/metadata/shared-databases.ts';
 import { previewHistory, updateHistory } from '../../../src/secrets/metadata/update.ts';
 import {
+  dueLines,
   expiryLines,
   independenceLines,
   intervalLines,
@@ -31,6 +32,7 @@ import {
   saveRolePolicy,
   selectedRoles,
 } from './changes.ts';
+import { onlyKey } from './targets.ts';
 
 export interface PolicyRequest extends Omit<PathChange, 'path' | 'tree' | 'metadata'> {
   readonly target: string;
@@ -50,6 +52,8 @@ export async function changeOneSecret(context: CommandContext, request: PolicyRe
   if (roles.length > 0) return { card: await saveRolePolicy(context, secret, roles, request) };
   const path = singlePath(secret, vault.mount);
   const tree = await readKeyTree(vault, path, call);
+  if (keys.length === 0 && (expires ?? renewUrl) !== undefined)
+    return changeOneSecret(context, { ...request, keys: onlyKey(secret.name, findLeaves(tree).names) });
   const metadata = await vault.metadata(path, call);
   const {
     question,
@@ -72,7 +76,7 @@ export async function changeOneSecret(context: CommandContext, request: PolicyRe
       : (newest: SecretMetadata) => independentKeysPatch(newest, keys, independent),
   ];
   // A dry run must fail too if the metadata is full.
-  previewHistory(metadata, ...changes);
+  const changed = previewHistory(metadata, ...changes);
   const settings = planSettings({
     location,
     every,
@@ -91,7 +95,7 @@ export async function changeOneSecret(context: CommandContext, request: PolicyRe
     },
   ]);
   await updateHistory(context, path, ...changes);
-  const { outcome, ...card } = describeChange(context, secret.name, change, shared);
+  const { outcome, ...card } = describeChange(context, secret.name, { ...change, changed }, shared);
   const rotate = botCommand('secret rotate', {
     target: secret.name,
     properties: keys,
@@ -106,7 +110,7 @@ export async function changeOneSecret(context: CommandContext, request: PolicyRe
 function describeChange(
   { vault, clock }: CommandContext,
   name: string,
-  change: PathChange,
+  change: PathChange & { readonly changed: SecretMetadata },
   shared: SharedDatabases | undefined,
 ): Card & Pick<Answer, 'outcome'> {
   const { path, tree, metadata, keys, location, every, auto } = change;
@@ -129,6 +133,7 @@ function describeChange(
       ...sharedDatabaseLines(shared),
       ...locationLines(location),
       ...independenceLines(change.independent),
+      ...(every === undefined ? [] : dueLines(change.changed, keys, clock.now())),
       ...intervalLines(every, auto),
       ...expiryLines(change, clock.now()),
     ],

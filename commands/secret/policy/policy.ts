@@ -3,6 +3,7 @@
 import { z } from 'zod';
 import type { Answer } from '../../../src/core/cards/card.ts';
 import { commandExample } from '../../../src/core/cards/message.ts';
+import { isKnownError } from '../../../src/core/errors.ts';
 import { planSettings } from '../../../src/core/plan.ts';
 import { dayMs } from '../../../src/core/time.ts';
 import type { Parsed } from '../../../src/core/typed-time.ts';
@@ -10,7 +11,7 @@ import { noteUnusedFlags } from '../../../src/core/unused-flags.ts';
 import { expiresArgument, renewUrlArgument } from '../../../src/dispatcher/arguments/expiry.ts';
 import { keyArguments, pathArgument, secretTargets } from '../../../src/dispatcher/arguments/schemas.ts';
 import { durationArgument } from '../../../src/dispatcher/arguments/time.ts';
-import { defineCommand } from '../../../src/dispatcher/command.ts';
+import { type CommandContext, defineCommand } from '../../../src/dispatcher/command.ts';
 import { typedCommand } from '../../../src/dispatcher/help.ts';
 import { defaultView } from '../../../src/ports/fleet.ts';
 import { isBatchTarget } from '../../../src/rotation/rotate-target.ts';
@@ -19,6 +20,7 @@ import { maxDays } from '../../../src/secrets/metadata/rotation-policy.ts';
 import { describeCurrentPolicy } from './form.ts';
 import { changeManySecrets } from './many-secrets.ts';
 import { changeOneSecret } from './one-secret.ts';
+import { isNamespace } from './targets.ts';
 
 /** Checks the interval and formats it as whole days (`90d`), the unit in which policies are stored. */
 function formatInterval(milliseconds: number): Parsed<{ readonly text: string }> {
@@ -90,7 +92,7 @@ const args = z
     if (isBatchTarget(target)) {
       for (const key of [...ofKeys, ...Object.keys(planSettings({ path, properties: properties[0] }))])
         report(key, 'can’t be used with several secrets');
-    } else if (ofKeys.length > 0 && !named) report('properties', 'are missing');
+    } else if ((location ?? independent) !== undefined && !named) report('properties', 'are missing');
   });
 
 declare module '../../../src/core/cards/bot-command.ts' {
@@ -131,19 +133,31 @@ export const policy = defineCommand({
   viewFor: (fleet, { target }) => (isBatchTarget(target) ? defaultView(fleet) : undefined),
   prepareForm: describeCurrentPolicy,
   async handler(context, values): Promise<Answer> {
-    const change = isBatchTarget(values.target) ? changeManySecrets : changeOneSecret;
-    const isAutoUnused = values.auto === false && values.every === undefined;
-    noteUnusedFlags(context, 'no-interval', { 'no-auto': isAutoUnused });
-    const request = {
-      ...values,
-      auto: isAutoUnused ? undefined : values.auto,
-      keys: values.properties,
-      confirmCommand: typedCommand(policy, { ...values, confirm: true }),
-    };
-    if (values.auto !== true || context.actor.surface === 'slack') return change(context, request);
-    return withoutAutomaticRotation(await change(context, { ...request, auto: false }));
+    try {
+      return await changePolicy(context, values);
+    } catch (error) {
+      // A namespace only leads to the preview, because the checks for confirming a pattern haven't run.
+      const pattern = { ...values, target: `${values.target}/*`, confirm: undefined };
+      const isMeant = isKnownError(error, 'no-such-secret') && isNamespace(context, values.target);
+      if (!isMeant || !args.safeParse(pattern).success) throw error;
+      return changePolicy(context, pattern);
+    }
   },
 });
+
+async function changePolicy(context: CommandContext, values: z.infer<typeof args>): Promise<Answer> {
+  const change = isBatchTarget(values.target) ? changeManySecrets : changeOneSecret;
+  const isAutoUnused = values.auto === false && values.every === undefined;
+  noteUnusedFlags(context, 'no-interval', { 'no-auto': isAutoUnused });
+  const request = {
+    ...values,
+    auto: isAutoUnused ? undefined : values.auto,
+    keys: values.properties,
+    confirmCommand: typedCommand(policy, { ...values, confirm: true }),
+  };
+  if (values.auto !== true || context.actor.surface === 'slack') return change(context, request);
+  return withoutAutomaticRotation(await change(context, { ...request, auto: false }));
+}
 
 /** A scheduled rotation runs with the permissions of a Slack user, so a terminal can only set a reminder. */
 function withoutAutomaticRotation({ card, ...answer }: Answer): Answer {

@@ -4,6 +4,9 @@ import { botCommand } from '../../../src/core/cards/bot-command.ts';
 import type { Card, Text } from '../../../src/core/cards/card.ts';
 import { count, plural, quoteIfWord } from '../../../src/core/text.ts';
 import { daysSince } from '../../../src/core/time.ts';
+import { formatWorkload } from '../../../src/delivery/state.ts';
+import { workloadsOfKey } from '../../../src/overview/catalog/catalog.ts';
+import { listSome } from '../../../src/ports/doctor.ts';
 import { unknownFormatWarning } from '../../../src/secrets/location-cards.ts';
 import { readRecipe } from '../../../src/secrets/metadata/recipes.ts';
 import { describeSchedule } from './cards.ts';
@@ -35,6 +38,7 @@ export function previewCard(plan: PolicyPlan, now: number): Card {
   const lines = [
     ...gaps,
     ...dueLines(plan, now),
+    ...otherNamespaceLines(plan),
     ...formatLines(keys),
     ...groupsOf(keys).flatMap(([heading, group]) => [`${heading} (${group.length}):`, ...keyLines(group)]),
   ];
@@ -76,6 +80,7 @@ export function savedCard(plan: PolicyPlan, now: number): Omit<Card, 'state'> {
     lines: [
       ...gaps,
       ...dueLines(plan, now),
+      ...otherNamespaceLines(plan),
       ...groupsOf(keys)
         .toReversed()
         .map(([heading, group]) => `${heading}: ${count(group.length, 'key')}`),
@@ -124,6 +129,26 @@ function dueLines({ keys, days = Number.POSITIVE_INFINITY }: PolicyPlan, now: nu
       : ` With this policy, Chatelaine rotates ${count(automatic, 'key')} in the next nightly window.`;
   return [
     `${count(due.length, 'key')} ${plural(due.length, 'is', 'are')} already older than ${count(days, 'day')}.${tonight}`,
+  ];
+}
+
+/** A pattern selects paths, and a path may have readers that the pattern doesn't match. */
+function otherNamespaceLines({ keys, days }: PolicyPlan): readonly string[] {
+  if (days === undefined) return [];
+  const selected = new Set(keys.flatMap(({ item }) => item.readers.map(({ namespace }) => namespace)));
+  const names = keys.filter(isChange).flatMap(({ item, row }) => {
+    const { secretSync, workloads, permissions, actor } = item.context;
+    const all = 'role' in item ? secretSync.readersOfRole(item.role) : secretSync.readersOf(item.path);
+    const readers = all.filter(({ namespace }) => !selected.has(namespace));
+    return workloadsOfKey({ ...row, readers }, workloads).map((each) =>
+      permissions.allows(actor, 'read', { namespace: each.namespace })
+        ? formatWorkload(each)
+        : 'a workload that you can’t access',
+    );
+  });
+  if (names.length === 0) return [];
+  return [
+    `These keys are also used in other namespaces, so a rotation may restart ${listSome([...new Set(names)])}.`,
   ];
 }
 

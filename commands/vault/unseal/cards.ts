@@ -8,6 +8,7 @@ import { instructions } from '../../../src/incidents/seal/cards.ts';
 import { needsUnsealKeys } from '../../../src/incidents/seal/state.ts';
 import {
   autoUnsealLine,
+  describeOutage,
   describeProblem,
   describeReplica,
   describeShares,
@@ -18,9 +19,14 @@ export function isSealed({ state }: Replica): boolean {
   return state === 'sealed';
 }
 
-export function autoUnsealCard(replicas: readonly Replica[]): Card {
+/** Red if Vault can't serve secrets, as in the alert. */
+function stateOf(all: readonly Replica[]): Card['state'] {
+  return describeOutage(all) === undefined ? 'warning' : 'failure';
+}
+
+export function autoUnsealCard(replicas: readonly Replica[], all: readonly Replica[]): Card {
   return {
-    state: 'warning',
+    state: stateOf(all),
     title: `${describeProblem({ replicas })} and can’t auto-unseal`,
     lines: [autoUnsealLine(replicas) ?? []].flat(),
     actions: [checkAgainButton],
@@ -29,7 +35,7 @@ export function autoUnsealCard(replicas: readonly Replica[]): Card {
 
 export function namespaceCard(namespace: string, replicas: readonly Replica[]): Card {
   return {
-    state: 'warning',
+    state: 'failure',
     title: `The Vault namespace ${namespace} needs to be unsealed`,
     lines: instructions(replicas, [], { addresses: new Map() }),
     actions: [checkAgainButton],
@@ -58,11 +64,11 @@ export function nothingToUnseal(requested: readonly Replica[], all: readonly Rep
   };
 }
 
-export function guideCard(replicas: readonly Replica[]): Card {
+export function guideCard(replicas: readonly Replica[], all: readonly Replica[]): Card {
   const sealed = replicas.filter(needsUnsealKeys);
   const names = joinNames(sealed.map(({ name }) => name));
   return {
-    state: 'warning',
+    state: stateOf(all),
     title: `${names} ${plural(sealed.length, 'needs', 'need')} to be unsealed`,
     lines: [
       `Ask the key holders to run the following ${plural(sealed.length, 'command', 'commands')} and enter their unseal key at the prompt:`,

@@ -71,8 +71,8 @@ export const unseal = defineCommand({
 function unsealCard(requested: readonly Replica[], all: readonly Replica[]): Card {
   const namespace = sealedNamespaceOf(requested);
   if (namespace !== undefined) return namespaceCard(namespace, requested);
-  if (requested.some(needsUnsealKeys)) return guideCard(requested);
-  return requested.some(isSealed) ? autoUnsealCard(requested) : nothingToUnseal(requested, all);
+  if (requested.some(needsUnsealKeys)) return guideCard(requested, all);
+  return requested.some(isSealed) ? autoUnsealCard(requested, all) : nothingToUnseal(requested, all);
 }
 
 function unknownReplica(name: string, all: readonly Replica[]): ChatelaineError {

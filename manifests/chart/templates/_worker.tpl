@@ -193,6 +193,9 @@ spec:
 {{- $_ := set . "vault" (.vault | default (first $vaults).name) -}}
 {{- $known := get $mounts .vault | default list -}}
 {{- $_ := set . "mount" (.mount | default (first $known)) -}}
+{{- if and (not .idKey) (has $settings.type (list "garage" "aws-iam" "custom")) -}}
+{{- fail (printf "worker.issuers: the entry %s of %s needs an idKey" .path $settings.name) -}}
+{{- end -}}
 {{- if not (has .mount $known) -}}
 {{- fail (printf "%s: the entry %s%s names a Vault or a mount that isn't in config" $.name .path ($.owner | default "")) -}}
 {{- end -}}

@@ -4,7 +4,11 @@ import { byId, h } from './dom.js';
 import { perform } from './server.js';
 
 /** Draws what is behind the scenes: panels with rows, and switches for faults. Redraws only changes. */
-export function drawBehind({ panels, switches }) {
+export function drawBehind({ panels, switches: all }) {
+  const featured = all.filter((each) => each.isFeatured);
+  const switches = all.filter((each) => !each.isFeatured);
+  const first = featured.length === 0 ? [] : [{ id: 'Try this', switches: featured }];
+  patch(byId('featured'), first, (group) => group, drawGroup);
   patch(byId('panels'), panels, ({ id, title }) => ({ id, title }), drawPanel);
   for (const panel of panels) {
     const list = byId(`panel-${panel.id}`);

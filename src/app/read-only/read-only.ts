@@ -97,7 +97,7 @@ function noAddress(): ChatelaineError {
     activity: 'connecting to Vault',
     problem: 'VAULT_ADDR isn’t set',
     state: 'Nothing was changed.',
-    next: 'Set VAULT_ADDR, and log in with `vault login` or `bao login`.',
+    next: 'Set VAULT_ADDR, and log in with the Vault CLI.',
   });
 }
 

@@ -39,9 +39,7 @@ function loadKubeconfigFile(
   config: KubeConfig,
   { file, context, isPersonal }: ClusterAccess & { how: 'kubeconfig' },
 ): void {
-  const next =
-    isPersonal &&
-    'Check --kubeconfig and --context. To list the contexts, run `kubectl config get-contexts`.';
+  const next = isPersonal && 'Check KUBECONFIG, --kubeconfig and --context.';
   loadKubeconfigFiles(config, file, (path, cause) =>
     invalid(`can’t read the kubeconfig ${path}: ${cause}`, next),
   );

@@ -116,7 +116,7 @@ async function useOwnToken(
   token: string | undefined,
   signal: AbortSignal,
 ): Promise<IssuedToken> {
-  const next = 'Log in with `vault login` or `bao login`, or set VAULT_TOKEN.';
+  const next = 'Log in with the Vault CLI, or set VAULT_TOKEN.';
   if (token === undefined) throw loginError('you aren’t logged in to Vault', next);
   const lookup = /^[\x21-\x7e]+$/.test(token) ? await lookUpToken(connection, token, signal) : undefined;
   if (lookup === undefined) throw loginError('your Vault token is invalid or has expired', next);

@@ -1,5 +1,6 @@
 /** Suggests a key's location from its name and its use. */
 
+import { looksLikeEncryptionKey } from '../../core/encryption-key-names.ts';
 import type { KeyName, VaultPath } from '../../core/names/names.ts';
 import { upperSnakeCase } from '../../core/text.ts';
 import type { Ports } from '../../engine/operation.ts';
@@ -13,12 +14,13 @@ const setting =
 /** `SECRET_ID` is a credential, and `ACCESS_KEY_ID` is replaced together with one. */
 const credential = /SECRET|PASS|TOKEN|KEY|SESSION|CREDENTIAL|WEBHOOK/;
 
+/** Services that issue their own credentials. Matched against a name or a path in upper snake case. */
+const vendor =
+  /(?:^|_)(?:AWS|S3|B2|CF|CLOUDFLARE|GITHUB|GITLAB|SLACK|DISCORD|TELEGRAM|PUSHOVER|TAILSCALE|STRIPE|OPENAI|SMTP|ANTHROPIC|BACKBLAZE|BREVO|DIGITALOCEAN|DOCKERHUB|GEMINI|GHCR|GROQ|HETZNER|HUGGINGFACE|MAILGUN|MAXMIND|MISTRAL|MULLVAD|NORDVPN|OPENROUTER|OPENWEATHER(?:MAP)?|PAGERDUTY|PORKBUN|PROTONVPN|ROUTE53|SENDGRID|TMDB|TWILIO)_/;
+
 /** Matched against the name in upper snake case, in this order. */
 const rules: readonly (readonly [RegExp, Location])[] = [
-  [
-    /(?:^|_)(?:AWS|S3|B2|CF|CLOUDFLARE|GITHUB|GITLAB|SLACK|DISCORD|TELEGRAM|PUSHOVER|TAILSCALE|STRIPE|OPENAI|SMTP)_/,
-    'external',
-  ],
+  [vendor, 'external'],
   [
     /(?:^|_)(?:CLIENT_SECRET|(?:API|BOT|CLAIM|TUNNEL|ACCESS)_TOKEN|(?:ACCESS|LICENSE)_KEY(?:_ID)?)$/,
     'external',
@@ -52,10 +54,24 @@ export function suggestLocation(
     ...renamedInTemplate.flatMap(({ from, to }) => (from === key ? to : [])),
   ]);
   const apps = readers.flatMap((each) => ports.workloads.workloadsUsing(each.namespace, each.targetSecret));
-  return suggestFromNames(
+  const byName = suggestFromNames(
     [key, ...inSecrets],
     apps.map(({ name }) => name),
   );
+  return suggestFromPath(path, key, byName);
+}
+
+/** Corrects the suggestion for a key whose name says little, such as `token` at `cloudflare/zone-editor`. */
+export function suggestFromPath(
+  path: string,
+  key: string,
+  byName: Location | undefined,
+): Location | undefined {
+  if (byName === 'not-secret' || byName === 'vault-only') return byName;
+  // `app` and `key` aren't Laravel's APP_KEY.
+  const folders = path.split('/').filter((each) => each !== 'app');
+  if (folders.some((folder) => looksLikeEncryptionKey(`${folder}_${key}`, []))) return 'encryption-key';
+  return byName ?? (vendor.test(`${upperSnakeCase(folders.join('_'))}_`) ? 'external' : undefined);
 }
 
 /** Whether a key is named like a credential that a vendor, a database or an app's user table also stores. */

@@ -57,6 +57,7 @@ describe('secret lease', () => {
       "○ @kim requested database/readonly for 30 min   asked by @kim
         @U0ADMIN can approve it until TIME, using their own Vault login:
         chatelaine lease approve database/readonly/kim/TICKET --for 30m
+        To deny or cancel it, let it expire. It grants nothing until someone approves it in Vault.
         Reason   invoices are missing
         If you haven’t installed the Chatelaine CLI, run this instead:
         bao write auth/lease/database/readonly/role/kim/token-ttl token_ttl=30m && bao write auth/lease/database/readonly/role/kim/custom-secret-id secret_id=TICKET

@@ -9,7 +9,7 @@ describe('rotation policies', () => {
     async (how) => {
       const harness = openHarness();
       const card = await harness.ask(`secret policy media/jellyfin ${how}`);
-      expect(card.title).toBe('media/jellyfin should now be rotated every 90 days');
+      expect(card.title).toBe('media/jellyfin now has a rotation reminder every 90 days');
       const status = await harness.ask('secret status media/jellyfin');
       const field = status.fields?.find(({ label }) => label === 'Rotation');
       expect(plainText(field?.value ?? '')).toMatch(
@@ -24,7 +24,7 @@ describe('rotation policies', () => {
   test('are stored for a key, next to its location', async () => {
     const harness = openHarness();
     const card = await harness.ask('secret policy media/sonarr token every 4w --location external');
-    expect(card.title).toBe('“token” in media/sonarr should now be rotated every 28 days');
+    expect(card.title).toBe('“token” in media/sonarr now has a rotation reminder every 28 days');
     expect(harness.vault.secrets.get('media/sonarr')?.custom).toMatchObject({
       'chatelaine-every': 'token=28d',
       'chatelaine-locations': 'token=external',
@@ -54,7 +54,7 @@ describe('rotation policies', () => {
       'chatelaine-rotated': 'secret=2026-02-01T00:00:00Z|U2',
     });
     const card = await harness.ask('secret list --overdue');
-    expect((card.lines ?? []).slice(0, -2).map(plainText)).toEqual([
+    expect((card.lines ?? []).slice(0, -1).map(plainText)).toEqual([
       expect.stringMatching(
         /^api-key in media\/jellyfin \(\+1\): overdue for .+ \(due every day\)\. Last rotated on 2026-01-01 by U1$/,
       ),

@@ -477,3 +477,11 @@ describe('secret rotate', () => {
     expect(harness.vault.writes.filter((write) => write.startsWith('patch'))).toHaveLength(1);
   });
 });
+
+test('offers no default answer if a key’s name suggests that a vendor issued it', async () => {
+  const harness = openHarness();
+  harness.vault.put('media/jellyfin', { 'api-key': 'value', GITHUB_TOKEN: 'value' }, {});
+  const { actions = [], lines } = await harness.ask('secret rotate media/jellyfin GITHUB_TOKEN');
+  expect(lines?.[0]).toContain('The name or the path suggests');
+  expect(actions.filter(({ style }) => style === 'primary')).toEqual([]);
+});

@@ -12,12 +12,12 @@ describe('secret list', () => {
     expect(card.title).toBe('1 of 8 secrets isn’t syncing');
     expect(card.state).toBe('info');
     expect([...(card.table?.rows ?? [])][0]).toEqual([
-      'security/dex',
-      'SecretSyncedError',
+      'security/dex !',
       '~0d',
       '–',
       'no',
       '0',
+      'SecretSyncedError',
     ]);
   });
 
@@ -103,16 +103,16 @@ describe('the inventory', () => {
   test('shows the age of the oldest secret key, the next date, the schedule and the workloads', async () => {
     const harness = await withDates();
     expect(await rowsOf(harness, 'media --sort age')).toEqual([
-      ['media/sonarr', '100d', '70d ago', 'no', '0', 'overdue'],
-      ['media/jellyfin', '40d', 'in 50d', 'yes', '1', 'Ready'],
-      ['media/gallery', '~0d', '–', 'no', '0', 'Ready'],
+      ['media/sonarr !', '100d', '70d ago', 'no', '0', 'overdue'],
+      ['media/jellyfin', '40d', 'in 50d', 'yes', '1', ''],
+      ['media/gallery', '~0d', '–', 'no', '0', ''],
     ]);
     const home = await harness.ask('secret list home');
     expect(home).toMatchObject({
       state: 'warning',
       title: 'All 4 secrets in home are Ready, but 1 value needs attention',
     });
-    expect(wordsOf(home)).toContain('Dates were read from Vault');
+    expect(wordsOf(home)).not.toContain('Dates were read from Vault');
   });
 
   test.each([
@@ -167,9 +167,9 @@ describe('the inventory', () => {
     async (method) => {
       const harness = openHarness();
       harness.vault.fails.set(method, fault('vault-denied', 'permission denied'));
-      expect(await rowsOf(harness, 'jelly')).toEqual([['media/jellyfin', 'Ready', '?', '?', '?', '1']]);
+      expect(await rowsOf(harness, 'jelly')).toEqual([['media/jellyfin', '?', '?', '?', '1']]);
       expect((await harness.ask('secret list --unmanaged')).title).toBe(
-        'Can’t tell whether any secrets are unmanaged',
+        'Can’t tell whether any secrets are missing a policy',
       );
     },
   );

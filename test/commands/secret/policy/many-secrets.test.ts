@@ -93,3 +93,11 @@ test.each(['token', '--location vault-only', '--expires 9d', '--path media/sonar
     );
   },
 );
+
+test('a namespace leads to the preview, which names the workloads in other namespaces', async () => {
+  const harness = openHarness();
+  const preview = await harness.ask('secret policy home --every 90d --confirm');
+  expect(wordsOf(preview)).toMatch(/^Schedule \d+ keys in home.*may restart Deployment media\/jellyfin\./s);
+  expect(preview.actions?.[0]?.command.line).toContain('secret policy home/* ');
+  expect(harness.vault.writes).toEqual([]);
+});

@@ -52,7 +52,7 @@ describe('secret policy', () => {
     const card = await openHarness().ask('secret policy media/jellyfin --every 30d --auto', shell);
     expect(card).toMatchObject({
       state: 'warning',
-      title: 'media/jellyfin should now be rotated every 30 days',
+      title: 'media/jellyfin now has a rotation reminder every 30 days',
     });
   });
 
@@ -97,4 +97,20 @@ describe('secret policy', () => {
       expect(wordsOf(card)).toContain('Vault manages this database password');
     });
   });
+});
+
+test('an expiry date needs no key if there is only one', async () => {
+  const harness = openHarness();
+  harness.vault.put('media/jellyfin', { 'api-key': 'value' });
+  expect((await harness.ask('secret policy media/jellyfin --expires 90d')).title).toBe(
+    'Updated api-key in media/jellyfin',
+  );
+  expect(wordsOf(await harness.ask('secret policy home/paperless --expires 90d'))).toContain(
+    'Its keys are: ',
+  );
+});
+
+test('a reminder says when it is due', async () => {
+  const card = await openHarness().ask('secret policy media/jellyfin --every 30d');
+  expect(wordsOf(card)).toMatch(/It is next due on \d{4}-\d\d-\d\d/);
 });

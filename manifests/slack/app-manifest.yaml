@@ -84,7 +84,8 @@ settings:
       - app_mention
       - message.im
   # With Socket Mode, the bot opens outbound connections, so it doesn't need to be reachable from the internet.
-  # To use HTTP instead, set this to false and add a request URL for interactivity, events and each command.
+  # To use HTTP instead, set this to false. Then enter https://HOST/slack/events as the URL of each command, as both
+  # request_url settings, and as interactivity.message_menu_options_url, without which the menus in forms stay empty.
   socket_mode_enabled: true
   org_deploy_enabled: false
   # Token rotation requires writable storage, but the bot's tokens are stored encrypted in Git.

@@ -33,6 +33,12 @@ const slashCommands = findings.unknown(
   'If another app responds, rename the commands in the app manifest and in slack.commands.',
 );
 
+const menuUrl = findings.unknown(
+  'whether the menus in forms can list secrets',
+  'Slack fills them from a separate URL, and doesn’t report whether it is set',
+  'Under “Interactivity & Shortcuts”, set the Options Load URL to the same URL as the Request URL.',
+);
+
 /** Checks the bot's tokens, their scopes, and the users named in the configuration. */
 export function createSlackDoctorCheck(inspection: SlackCheckOptions): DoctorCheck {
   const { botToken, slackApiUrl: apiUrl, fetch } = inspection;
@@ -143,7 +149,7 @@ async function inspectAppToken(
   { mode, appToken, connectionCount }: SlackCheckOptions,
   callAs: (token: string) => SlackCall,
 ): Promise<readonly Finding[]> {
-  if (mode === 'http') return [];
+  if (mode === 'http') return [menuUrl];
   const up = connectionCount?.() ?? 0;
   if (up > 0) return [findings.ok('Socket Mode is connected', `${up} connections are open`)];
   const fix = `Create an app-level token with the connections:write scope under “Basic Information” ${appPage}, and enable Socket Mode.`;

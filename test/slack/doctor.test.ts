@@ -99,8 +99,10 @@ test('an open connection verifies the app token', async () => {
   );
 });
 
-test('signed HTTP needs no app token', async () => {
-  expect(problemsIn(await inspect({ mode: 'http', appToken: undefined }))).toEqual([]);
+test('signed HTTP needs no app token, but a URL for menus', async () => {
+  const found = await inspect({ mode: 'http', appToken: undefined });
+  expect(found.filter(({ state }) => state === 'error' || state === 'warning')).toEqual([]);
+  expect(JSON.stringify(found)).toContain('Options Load URL');
 });
 
 test('unknown users and users without access are reported', async () => {

@@ -42,6 +42,11 @@ export const workerExitCodes = {
   'delete-by-hand': 50,
   'shared-credential': 51,
   'other-accounts': 52,
+  'kept-disabled': 53,
+  'expiry-kept': 54,
+  'connection-limit': 55,
+  'change-refused': 56,
+  'not-mariadb': 57,
 } as const satisfies Partial<Record<WorkerFailure, number>>;
 
 export type ReportedFailure = keyof typeof workerExitCodes;

@@ -71,6 +71,11 @@ export const WorkerFailure = z.enum([
   'delete-by-hand',
   'issuer-tls',
   'admin-missing',
+  'kept-disabled',
+  'expiry-kept',
+  'connection-limit',
+  'change-refused',
+  'not-mariadb',
   // Reported by Kubernetes.
   'unschedulable',
   'image-pull',
@@ -123,6 +128,11 @@ const failureWords: Readonly<Record<WorkerFailure, string>> = {
   'delete-by-hand':
     'the old credential no longer works, but the worker can’t verify its owner, so a person has to delete it at the issuer',
   'other-accounts': 'the password was set, but the user has accounts for other hosts',
+  'kept-disabled': 'the old key stays disabled, because Garage doesn’t start without its default key',
+  'expiry-kept': 'the new password expires on the role’s `VALID UNTIL` date, which a rotation doesn’t change',
+  'connection-limit': 'the database user has reached its connection limit',
+  'change-refused': 'the database refused the new password',
+  'not-mariadb': 'the server isn’t MariaDB, and MySQL isn’t supported',
   'shared-credential': 'another entry still has the old credential, and has to be rotated first',
   'still-in-use': 'the old credential may still be in use',
   'issuer-tls':

@@ -11,3 +11,7 @@ export class WorkerError extends Error {
     this.reason = reason;
   }
 }
+
+export function hasReason(error: unknown, ...reasons: readonly WorkerError['reason'][]): boolean {
+  return error instanceof WorkerError && reasons.includes(error.reason);
+}

@@ -100,6 +100,17 @@ describe('Garage', () => {
   keyContract(rig);
   crashContract(rig);
 
+  test('disables the default key instead of deleting it', async () => {
+    const { run, ok, first, works } = await openKeyEntry(rig());
+    const { api } = rig().garage;
+    await api(`UpdateKey?id=${first.id}`, { name: 'default access key' });
+    const options = { entry: { initialId: first.id }, version: 1 };
+    await ok('issue', options);
+    expect([await run('delete', options), await works(first)]).toEqual(['kept-disabled', false]);
+    await ok('prune', options);
+    expect(await api(`GetKeyInfo?id=${first.id}`)).toMatchObject({ expired: true });
+  });
+
   test('copies exactly the old key’s permissions and local aliases, and sets the lifetime', async () => {
     const { api } = rig().garage;
     const { ok, first, read } = await openKeyEntry(rig());

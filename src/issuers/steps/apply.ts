@@ -40,7 +40,8 @@ export async function applyPasswords(context: CredentialWriteContext): Promise<v
       });
       context.update({ others: [...uniqueHolders([...(context.state.others ?? []), user])] });
     }
-    await saveCredential(context, credential, { state: 'done', reason: undefined });
+    const reason = hasKeptExpiry(result) ? 'expiry-kept' : undefined;
+    await saveCredential(context, credential, { state: 'done', reason });
   }
 }
 
@@ -49,8 +50,12 @@ function hasOtherAccounts(result: IssuerJobResult): boolean {
   return result.state !== 'done' && result.reason === 'other-accounts';
 }
 
+function hasKeptExpiry(result: IssuerJobResult): boolean {
+  return result.state !== 'done' && result.reason === 'expiry-kept';
+}
+
 function isApplied(result: IssuerJobResult): boolean {
-  return result.state === 'done' || hasOtherAccounts(result);
+  return result.state === 'done' || hasOtherAccounts(result) || hasKeptExpiry(result);
 }
 
 async function apply(

@@ -111,6 +111,8 @@ export function describeCredential(state: State, credential: CredentialProgress)
   if (method === 'apply') return describePassword(credential);
   const what = `${nounOf(state)} at ${issuer}`;
   if (credential.state === 'waiting') return `The ${what} is still valid.`;
+  if (reason === 'kept-disabled')
+    return `Disabled the ${what}. It won’t be deleted, because Garage doesn’t start without its default key.`;
   if (credential.state === 'done')
     return deleteAt === undefined
       ? `Deleted the ${what}.`
@@ -121,14 +123,15 @@ export function describeCredential(state: State, credential: CredentialProgress)
   return `The ${what} may still be valid${reason === undefined ? '' : `: ${describeWorkerFailure(reason)}`}.`;
 }
 
-function describePassword({ issuer, state, gapMs }: CredentialProgress): string {
+function describePassword({ issuer, state, gapMs, reason }: CredentialProgress): string {
   if (state !== 'done')
     return `${issuer} ${state === 'intended' ? 'may not' : 'doesn’t'} accept the password that is now in Vault, so the apps can be locked out.`;
   const gap =
     gapMs === undefined
       ? 'Anything that still has the previous one can’t log in.'
       : `New connections may have failed for up to ${describeDuration(Math.max(1, Math.ceil(gapMs / 1000)) * 1000)}.`;
-  return `Set the password in ${issuer}, and logged in with it. ${gap}`;
+  const warning = reason === 'expiry-kept' ? ` Warning: ${describeWorkerFailure(reason)}.` : '';
+  return `Set the password in ${issuer}, and logged in with it. ${gap}${warning}`;
 }
 
 /** A restore sets the password too. A sync would only deliver one that doesn't work. */

@@ -66,7 +66,7 @@ async function recordResult(
 ): Promise<boolean> {
   const isCurrent = mayBeCurrent && result.state === 'failed' && result.reason === 'still-in-use';
   const record = isCurrent || deleteAt === undefined ? undefined : ({ state: 'disabled', deleteAt } as const);
-  if (isCurrent || result.state === 'done')
+  if (isCurrent || isRevoked(result))
     await annotateIfPossible(context, credentialRecordsPatch(secretKey, [version], record));
   return !isCurrent;
 }
@@ -75,10 +75,17 @@ function summarise(
   results: readonly IssuerJobResult[],
   deleteAt: string | undefined,
 ): Partial<CredentialProgress> {
-  const failure = results.findLast((each) => each.state !== 'done');
+  const others = results.filter((each) => each.state !== 'done');
+  const failure = others.findLast((each) => !isRevoked(each));
   if (failure !== undefined)
     return { state: failure.state === 'failed' ? 'failed' : 'intended', reason: failure.reason };
-  return results.length === 0 ? { state: 'unchanged' } : { state: 'done', deleteAt };
+  return results.length === 0
+    ? { state: 'unchanged' }
+    : { state: 'done', deleteAt, reason: others[0]?.reason };
+}
+
+function isRevoked(result: IssuerJobResult): boolean {
+  return result.state === 'done' || result.reason === 'kept-disabled';
 }
 
 const maxDisabledRecords = 6;

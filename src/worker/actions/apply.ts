@@ -16,9 +16,16 @@ export async function checkApply(task: Task): Promise<void> {
 
 export async function applyPassword(task: Task): Promise<void> {
   // This comes first, so that an error leaves the password unchanged.
-  const hasOtherAccounts = task.version !== undefined && (await task.issuer.hasOtherAccounts?.());
+  const caveat = await findCaveat(task);
   await setPassword(task);
-  if (hasOtherAccounts === true) throw new WorkerError('other-accounts');
+  if (caveat !== undefined) throw new WorkerError(caveat);
+}
+
+/** A bot that names no version is of a release that would take these codes for failures. */
+async function findCaveat({ issuer, version }: Task): Promise<'other-accounts' | 'expiry-kept' | undefined> {
+  if (version === undefined) return undefined;
+  if (await issuer.hasOtherAccounts?.()) return 'other-accounts';
+  return (await issuer.hasExpiry?.()) ? 'expiry-kept' : undefined;
 }
 
 async function setPassword(task: Task): Promise<void> {

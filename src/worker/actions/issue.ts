@@ -1,10 +1,10 @@
 /** Creates a credential like the stored one, and stores it once it works. */
 
 import { issueReceipt, receiptKey } from '../../ports/issuer-job.ts';
-import { WorkerError } from '../error.ts';
+import { hasReason, WorkerError } from '../error.ts';
 import { credentialIn, isSameSecret, withCredential } from '../issuers/credentials.ts';
-import type { ListedKey, NewCredential } from '../issuers/issuer.ts';
-import { issuedName, issuedOrigin, lineageOf } from '../issuers/names.ts';
+import type { IssuerCredential, ListedKey, NewCredential } from '../issuers/issuer.ts';
+import { belongsToEntry, issuedName, issuedOrigin, lineageOf } from '../issuers/names.ts';
 import { type ReadVersion, readVersion, writeVersion } from '../versions.ts';
 import {
   type IssuerTask,
@@ -51,13 +51,23 @@ export async function issueKey(task: IssuerTask): Promise<void> {
 async function findModel(task: IssuerTask, stored: ReadVersion): Promise<ListedKey> {
   const keys = await task.issuer.list();
   const credential = requireCredential(task, stored);
-  const model = await requireOwnKey(task, keys, credential);
+  const model = findDeactivatedKey(task, keys, credential) ?? (await requireOwnKey(task, keys, credential));
   // A rotation must not turn a temporary credential into a permanent one.
   if (model.hasExpiry === true && task.entry.lifetimeMs === undefined)
     throw new WorkerError('lifetime-required');
   if (task.action === 'check' && model.state === 'active' && !(await task.issuer.works(credential)))
     throw new WorkerError('stored-invalid');
   return model;
+}
+
+/** The secret of such a key can't be checked. A false ID gains nothing if all of the identity's keys are alike. */
+function findDeactivatedKey(
+  { issuer, entry }: IssuerTask,
+  keys: readonly ListedKey[],
+  { id }: IssuerCredential,
+): ListedKey | undefined {
+  if (issuer.sharesPermissions !== true) return undefined;
+  return keys.find((key) => key.id === id && key.state !== 'active' && belongsToEntry(entry, key));
 }
 
 async function store(
@@ -67,7 +77,9 @@ async function store(
   deadline: number,
 ): Promise<void> {
   const { issuer, vault, entry, clock } = task;
-  if (!(await takesEffect(task, () => issuer.works(created)))) throw new WorkerError('new-invalid');
+  const usableAt = clock.monotonic() + (issuer.propagationMs ?? 0);
+  const isUsable = async (): Promise<boolean> => clock.monotonic() >= usableAt && issuer.works(created);
+  if (!(await takesEffect(task, isUsable))) throw new WorkerError('new-invalid');
   if (clock.now() > deadline) throw new WorkerError('issuer-unreachable');
   const result = await writeVersion(
     vault,
@@ -93,8 +105,4 @@ async function confirmEarlierAttempt(task: IssuerTask, stored: ReadVersion): Pro
   });
   if (key.state !== 'active' || issuedOrigin(task.entry, key)?.version !== stored.version)
     throw new WorkerError('conflict');
-}
-
-function hasReason(error: unknown, ...reasons: readonly WorkerError['reason'][]): boolean {
-  return error instanceof WorkerError && reasons.includes(error.reason);
 }

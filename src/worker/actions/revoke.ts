@@ -1,7 +1,7 @@
 /** Disables, deletes or prunes an entry's keys, except the stored one. */
 
 import { workerDeadlineMs } from '../../ports/worker.ts';
-import { WorkerError } from '../error.ts';
+import { hasReason, WorkerError } from '../error.ts';
 import { credentialIn } from '../issuers/credentials.ts';
 import type { IssuerCredential, ListedKey } from '../issuers/issuer.ts';
 import { issuedOrigin, lineageOf } from '../issuers/names.ts';
@@ -35,8 +35,7 @@ export async function revokeKeys(task: IssuerTask): Promise<void> {
   const abandonedBefore = task.clock.now() - workerDeadlineMs;
   const credential = requireCredential(task, await readCurrentVersion(task));
   const keys = await issuer.list();
-  const stored = await requireOwnKey(task, keys, credential);
-  await requireWorking(task, stored, credential);
+  const stored = await awaitWorkingKey(task, keys, credential);
   const inUse = new Map(
     (await idsOfOtherEntries(task)).map((id) => [id, new WorkerError('shared-credential')]),
   );
@@ -54,14 +53,28 @@ export async function revokeKeys(task: IssuerTask): Promise<void> {
   await revoke(task, targets);
   await confirmRevoked(task, targets, replaced.credential);
   if (replaced.obstacle) throw replaced.obstacle;
+  if (replaced.key?.isPermanent === true && task.action !== 'prune') throw new WorkerError('kept-disabled');
 }
 
-async function requireWorking(
-  { issuer }: IssuerTask,
-  { state }: ListedKey,
+async function awaitWorkingKey(
+  task: IssuerTask,
+  keys: readonly ListedKey[],
   credential: IssuerCredential,
-): Promise<void> {
-  if (state !== 'active' || !(await issuer.works(credential))) throw new WorkerError('stored-invalid');
+): Promise<ListedKey> {
+  const findKey = async (): Promise<ListedKey | undefined> => {
+    const key = await requireOwnKey(task, keys, credential).catch((error: unknown) => {
+      if (!hasReason(error, 'stored-invalid')) throw error;
+    });
+    return key?.state === 'active' && (await task.issuer.works(credential)) ? key : undefined;
+  };
+  let key = await findKey();
+  if (key === undefined && task.issuer.propagationMs !== undefined)
+    await takesEffect(task, async () => {
+      key = await findKey();
+      return key !== undefined;
+    });
+  if (key === undefined) throw new WorkerError('stored-invalid');
+  return key;
 }
 
 function asObstacle(error: unknown): Replaced {
@@ -167,7 +180,8 @@ async function storedId(
 }
 
 async function revoke(task: IssuerTask, targets: readonly ListedKey[]): Promise<void> {
-  for (const { id, state } of targets) {
+  for (const target of targets) {
+    const { id, state } = target;
     await requireNotRestored(task, targets);
     // An undo enables its key before it changes Vault.
     if (
@@ -175,9 +189,13 @@ async function revoke(task: IssuerTask, targets: readonly ListedKey[]): Promise<
       (await task.issuer.list()).some((key) => key.id === id && key.state !== state)
     )
       throw new WorkerError('still-in-use');
-    if (task.action !== 'disable') await task.issuer.delete(id);
+    if (isToBeDeleted(task, target)) await task.issuer.delete(id);
     else if (state === 'active') await task.issuer.disable(id);
   }
+}
+
+function isToBeDeleted({ action }: IssuerTask, { isPermanent }: ListedKey): boolean {
+  return action !== 'disable' && isPermanent !== true;
 }
 
 /** An issuer may accept a call that has no effect, such as for a key from its configuration file. */
@@ -186,9 +204,9 @@ async function confirmRevoked(
   targets: readonly ListedKey[],
   replaced: IssuerCredential | undefined,
 ): Promise<void> {
-  const { issuer, action } = task;
+  const { issuer } = task;
   const remains = ({ id, state }: ListedKey): boolean =>
-    targets.some((target) => target.id === id) && (action !== 'disable' || state === 'active');
+    targets.some((target) => target.id === id && (isToBeDeleted(task, target) || state === 'active'));
   const isRevoked = async (): Promise<boolean> =>
     !(await issuer.list()).some(remains) && !(replaced !== undefined && (await issuer.works(replaced)));
   if (!(await takesEffect(task, isRevoked))) throw new WorkerError('issuer-unexpected');

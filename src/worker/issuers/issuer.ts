@@ -44,12 +44,18 @@ export interface ListedKey {
   readonly hasExpiry?: boolean;
   /** The worker is known to have disabled this key for this entry, so it may also delete it. */
   readonly isRetired?: boolean;
+  /** The issuer needs this key to exist, so it is disabled where another would be deleted. */
+  readonly isPermanent?: boolean;
 }
 
 /** An issuer at which an identity can have several credentials at once. */
 export interface KeyIssuer {
   /** Whether `identify` also works for a disabled key. */
   readonly identifiesDisabledKeys?: true;
+  /** Whether permissions belong to the identity, so that a new key copies nothing from its model. */
+  readonly sharesPermissions?: true;
+  /** Set if a new key can be rejected after it has worked once. This is how long to wait before the apps get it. */
+  readonly propagationMs?: number;
   /** Lists at least all of the entry's keys. */
   list(): Promise<readonly ListedKey[]>;
   /**
@@ -76,4 +82,6 @@ export interface PasswordIssuer {
   canLogIn(password: SecretValue): Promise<boolean>;
   /** Whether the user has further accounts with passwords of their own. Only for servers that have such accounts. */
   hasOtherAccounts?(): Promise<boolean>;
+  /** Whether the login has an expiry date that a new password doesn't move. */
+  hasExpiry?(): Promise<boolean>;
 }

@@ -430,6 +430,14 @@ describe('a batch', () => {
     expect([(await run(rotate)).state, issuers.keys]).toEqual(['success', { k9: 'active' }]);
   });
 
+  test('resolves a leak whose key can only be disabled, and doesn’t say that it was deleted', async () => {
+    const { run, issuers } = open();
+    issuers.fail('delete', 'kept-disabled');
+    const { state, text } = await run(`secret leaked ${path} --confirm`);
+    expect(state).toBe('success');
+    expect(text).toContain('It won’t be deleted');
+  });
+
   test('keeps a leaked version until its key is deleted', async () => {
     const opened = open();
     const { run, issuers } = opened;
@@ -526,6 +534,14 @@ describe('a database password', () => {
     const { state, text } = await run(`secret rotate ${wiki}`);
     expect([state, cluster.restarted, issuers.actions]).toEqual(['warning', [wiki], ['check', 'apply']]);
     expect(text).toContain('accounts for other hosts');
+  });
+
+  test('that keeps its role’s expiry date is delivered, with a warning', async () => {
+    const { run, issuers, cluster } = open();
+    issuers.on.apply = () => ({ state: 'failed', reason: 'expiry-kept' });
+    const { text } = await run(`secret rotate ${wiki}`);
+    expect([cluster.restarted, issuers.actions]).toEqual([[wiki], ['check', 'apply']]);
+    expect(text).toMatch(/Warning: .*VALID UNTIL/);
   });
 
   const line = `secret rotate ${wiki}`;

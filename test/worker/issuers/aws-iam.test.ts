@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { propagationMsAt } from '../../../src/worker/issuers/types/aws-iam.ts';
 import { awsError } from '../../contract/issuers/aws-mock.ts';
 import type { Intercept } from '../../contract/issuers/entry.ts';
 import {
@@ -83,4 +84,44 @@ test('recognises throttling', async () => {
   const { run } = await openKeyEntry(rig());
   const intercept: Intercept = (call, forward) => (isCreate(call) ? awsError(400, 'Throttling') : forward());
   expect(await run('issue', { intercept })).toBe('issuer-rate-limited');
+});
+
+test('replaces a key that someone has deactivated, and leaves its deletion to them', async () => {
+  const { run, ok, identity, write, first } = await openKeyEntry(rig());
+  await write({ ...first, secret: 'a-guess' });
+  expect(await run('issue')).toBe('stored-invalid');
+  Object.assign(rig().server.keysOf(identity)[0] ?? {}, { status: 'Inactive' });
+  expect(await run('scheduled')).toBe('stored-invalid');
+  await ok('issue');
+  expect(await run('delete', confirmedFirst)).toBe('delete-by-hand');
+});
+
+test.each([1, 2])('revokes although the new key is rejected again at its use number %d', async (use) => {
+  const { ok, read, count } = await openKeyEntry(rig());
+  await ok('issue');
+  const { id } = await read();
+  let uses = 0;
+  const intercept: Intercept = ({ headers }, forward) =>
+    headers['authorization']?.includes(id) && ++uses === use
+      ? awsError(403, 'InvalidClientTokenId')
+      : forward();
+  await ok('delete', { ...confirmedFirst, intercept });
+  expect(await count()).toBe(1);
+});
+
+test('accepts a list without IsTruncated', async () => {
+  const { ok } = await openKeyEntry(rig());
+  const intercept: Intercept = async (_, forward) => {
+    const reply = await forward();
+    return { ...reply, body: reply.body?.replace('<IsTruncated>false</IsTruncated>', '') };
+  };
+  await ok('check', { intercept });
+});
+
+test.each([
+  ['https://iam.amazonaws.com', 15_000],
+  ['https://iam.cn-north-1.amazonaws.com.cn', 15_000],
+  ['http://seaweedfs.storage:8333', 0],
+])('a new key at %s needs %d ms to spread', (url, ms) => {
+  expect(propagationMsAt(url)).toBe(ms);
 });

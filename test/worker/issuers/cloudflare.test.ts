@@ -13,6 +13,14 @@ describe('a user’s tokens', () => {
   keyContract(rig);
   crashContract(rig);
 
+  test('replaces a token that Cloudflare has revoked as exposed, which stays in the list', async () => {
+    const { ok, first } = await openKeyEntry(rig());
+    const { id } = await rig().createKey('other');
+    for (const token of rig().server.tokens.filter((each) => each.id === id || each.secret === first.secret))
+      Object.assign(token.definition, { status: 'revoked (exposed)' });
+    for (const action of ['issue', 'delete', 'scheduled']) await ok(action, confirmedFirst);
+  });
+
   test('reports the limit of 50 tokens', async () => {
     const { run } = await openKeyEntry(rig());
     while (rig().server.tokens.length < 50) await rig().createKey('other');

@@ -11,6 +11,8 @@ import { IssuerUrl, readAdminKey, requireSetting } from '../settings.ts';
 
 const Options = z.strictObject({ region: z.string().default('us-east-1') });
 
+const defaultUrl = 'https://iam.amazonaws.com';
+
 const rejectedKeyCodes = new Set(['InvalidClientTokenId', 'InvalidAccessKeyId', 'SignatureDoesNotMatch']);
 
 /** A key that appeared this soon after the worker announced one is the worker's. This covers the request's timeout. */
@@ -44,6 +46,8 @@ export function openIssuer(context: IssuerContext): KeyIssuer {
   const setStatus = async (id: string, status: string): Promise<void> =>
     void xmlOf(await api('UpdateAccessKey', { AccessKeyId: id, Status: status }));
   return {
+    sharesPermissions: true,
+    propagationMs: propagationMsAt(settings.url ?? defaultUrl),
     async list() {
       const { keys } = await listKeys(api);
       const all = await notes.read();
@@ -71,9 +75,14 @@ export function openIssuer(context: IssuerContext): KeyIssuer {
   };
 }
 
+/** Each AWS service learns of a new key separately. Other servers with this API accept it at once. */
+export function propagationMsAt(url: string): number {
+  return /\.amazonaws\.com(?:\.cn)?$/.test(new URL(url).hostname) ? 15_000 : 0;
+}
+
 function openApi(context: IssuerContext, admin: IssuerCredential): Api {
   const { settings, entry } = context;
-  const url = `${requireSetting(IssuerUrl, settings.url ?? 'https://iam.amazonaws.com')}/`;
+  const url = `${requireSetting(IssuerUrl, settings.url ?? defaultUrl)}/`;
   const { region } = requireSetting(Options, settings.options);
   requireSetting(CredentialId, admin.id);
   return (action, parameters, caller = admin) => {
@@ -111,7 +120,8 @@ async function listKeys(api: Api): Promise<{ readonly keys: readonly AccessKey[]
 
 function keysIn(response: HttpResponse): readonly AccessKey[] {
   const xml = xmlOf(response);
-  requireShape(z.literal('false'), xmlText(xml, 'IsTruncated'));
+  requireShape(z.literal('false').optional(), xmlText(xml, 'IsTruncated'));
+  requireShape(z.string().includes('<ListAccessKeysResult'), xml);
   return xml
     .split('<member>')
     .slice(1)

@@ -16,7 +16,8 @@ const Options = z.strictObject({
     .optional(),
 });
 
-const Verified = z.object({ id: CredentialId, status: z.enum(['active', 'disabled', 'expired']) });
+/** Cloudflare has more statuses than it documents, such as `revoked (exposed)`. */
+const Verified = z.object({ id: CredentialId, status: z.string() });
 
 const OptionalDate = z
   .string()
@@ -107,7 +108,12 @@ async function listTokens(api: Api): Promise<readonly ListedKey[]> {
       await api('GET', `?include_expired=true&per_page=${pageSize}&page=${page}`),
     );
     for (const { id, name, status, expires_on: expiry } of tokens)
-      keys.push({ id, name, state: status === 'expired' ? 'unusable' : status, hasExpiry: Boolean(expiry) });
+      keys.push({
+        id,
+        name,
+        state: status === 'active' || status === 'disabled' ? status : 'unusable',
+        hasExpiry: Boolean(expiry),
+      });
     if (tokens.length < pageSize) return keys;
   }
   throw new WorkerError('issuer-unexpected');

@@ -28,6 +28,9 @@ const Access = z.object({
 /** Garage can't disable a key. This expiry date does that, and tells such a key from one that has really expired. */
 const disabledDate = '2000-01-01T00:00:00Z';
 
+/** The name of the key that `--default-access-key` creates. Garage doesn't start once that key has been deleted. */
+const defaultKeyName = 'default access key';
+
 type Api = (endpoint: string, json?: object) => Promise<HttpResponse>;
 
 export function openIssuer(context: IssuerContext): KeyIssuer {
@@ -85,8 +88,9 @@ export function openIssuer(context: IssuerContext): KeyIssuer {
 }
 
 function toListedKey({ id, name, expiration, expired }: z.infer<typeof Listed>): ListedKey {
-  if (Date.parse(expiration ?? '') === Date.parse(disabledDate)) return { id, name, state: 'disabled' };
-  return { id, name, state: expired ? 'unusable' : 'active', hasExpiry: Boolean(expiration) };
+  const key = { id, name, isPermanent: name === defaultKeyName };
+  if (Date.parse(expiration ?? '') === Date.parse(disabledDate)) return { ...key, state: 'disabled' };
+  return { ...key, state: expired ? 'unusable' : 'active', hasExpiry: Boolean(expiration) };
 }
 
 /** Returns undefined unless the key exists and has this secret. */

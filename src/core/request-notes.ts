@@ -39,6 +39,11 @@ const wording = {
   // These name keys.
   'location-recorded': (keys) =>
     `--location has no effect on ${listInProse(keys)}, because another location is already recorded. To change that, set the key’s policy.`,
+  'named-in-vault': (keys) =>
+    `You named a key in the Kubernetes Secret. In Vault, ${plural(keys.length, 'it is', 'they are')} called ${listInProse(keys)}.`,
+  // The first name is that of the secret.
+  'read-by-others': ([target, ...keys]) =>
+    `${target} doesn’t read ${listInProse(keys)}, so this only affects the other secrets that do.`,
   'format-breaks-yaml': safeFormat('Flux substitutes the value into YAML without escaping it'),
   'format-breaks-url': safeFormat('a template puts the value into a URL without escaping it'),
 

@@ -7,6 +7,7 @@ import type { Answer, Card } from '../core/cards/card.ts';
 import { ChatelaineError, isKnownError } from '../core/errors.ts';
 import { KeyName, type VaultPath } from '../core/names/names.ts';
 import { errorFacts } from '../core/result/facts.ts';
+import { quoteIfWord } from '../core/text.ts';
 import { restartModeOf } from '../delivery/plan/restart-decision.ts';
 import type { RequestContext } from '../engine/operation.ts';
 import { FreezeScope } from '../permissions/freeze-scope.ts';
@@ -15,6 +16,7 @@ import { type Secret, singlePath } from '../permissions/visible-secrets.ts';
 import type { Stage } from '../ports/fleet.ts';
 import { findSecretToChange } from '../secrets/choose-path.ts';
 import { findSuspectedEncryptionKeys } from '../secrets/keys/encryption.ts';
+import { findVaultKey, mayRead } from '../secrets/keys/select.ts';
 import { encryptionKeyQuestion, locationQuestion } from '../secrets/location-cards.ts';
 import type { RotationLocation } from '../secrets/metadata/locations.ts';
 import { previewOrStartBatch } from './batch/start.ts';
@@ -56,8 +58,32 @@ export async function rotateTarget(context: RotateContext, args: RotateArguments
   const { confirm: _confirm, before, ...forOne } = args;
   if (before !== undefined) throw beforeNeedsBatch(args.target);
   return context.stages === undefined
-    ? rotateOne(context, forOne)
+    ? rotateOne(context, forOne).catch((error: unknown) => retryWithVaultKeys(context, forOne, error))
     : rotateStages(context, context.stages, forOne);
+}
+
+/** A user may name a key as their app sees it. A Vault key with that name takes precedence. */
+function retryWithVaultKeys(
+  context: RotateContext,
+  args: Omit<RotateArguments, 'confirm' | 'before'>,
+  error: unknown,
+): Promise<Answer> {
+  if (!isKnownError(error, 'no-such-property')) throw error;
+  const { target } = context.secrets.identify(args.target, 'rotate', args.properties);
+  const exists = (key: KeyName): boolean =>
+    error.candidates?.includes(key) === true || target.reads.some(({ property }) => property === key);
+  const keys = args.properties.map((key) => (exists(key) ? key : (findVaultKey(target, key) ?? key)));
+  const renamed = keys.filter((key) => !args.properties.includes(key));
+  if (renamed.length === 0) throw error;
+  context.addNote?.('named-in-vault', ...renamed.map(quoteIfWord));
+  return rotateOne(context, { ...args, properties: keys });
+}
+
+/** Leaves out a word that no ExternalSecret names, because it may be a value. */
+function noteKeysOfOthers({ addNote }: RotateContext, secret: Secret, keys: readonly KeyName[]): void {
+  const named = secret.readers.flatMap(({ reads }) => reads.map(({ property }) => property));
+  const others = keys.filter((key) => named.includes(key) && !mayRead(secret.target, key));
+  if (others.length > 0) addNote?.('read-by-others', secret.name, ...others.map(quoteIfWord));
 }
 
 function rotateStages(
@@ -176,6 +202,7 @@ async function rotateOne(
     return renewCertificate(context, found.certificate, { reason, notApplicable });
   }
   const secret = await findSecretToChange(context, { target, permission: 'rotate', keys, path });
+  noteKeysOfOthers(context, secret, keys);
   const mode = restartModeOf(restart);
   try {
     return await startRotation(context, {

@@ -8,7 +8,7 @@ import { ChatelaineError, type ErrorDetails, isKnownError } from '../../core/err
 import { type Actor, KeyName, type VaultPath } from '../../core/names/names.ts';
 import { describeExposure } from '../../core/pasted-keys.ts';
 import { listKeys } from '../../core/text.ts';
-import type { Secret } from '../../permissions/visible-secrets.ts';
+import { maySupply, type Secret } from '../../permissions/visible-secrets.ts';
 import type { SyncedSecret } from '../../ports/secret-sync.ts';
 import type { Vault } from '../../ports/vault.ts';
 import type { WriteAction } from '../../refusals/refusal.ts';
@@ -62,6 +62,24 @@ export function keysUsedByTemplates(readers: readonly SyncedSecret[], path: Vaul
     .flatMap((name) => KeyName.safeParse(name).data ?? []);
 }
 
+/** False only if the ExternalSecret names every key that it reads. */
+export function mayRead({ reads }: SyncedSecret, key: KeyName): boolean {
+  return reads.some(
+    (read) => read.property === undefined || maySupply(read, key) || read.property.startsWith(`${key}.`),
+  );
+}
+
+/** Returns the Vault key that an ExternalSecret puts into its Secret under this other name. */
+export function findVaultKey(
+  { reads, renamedInTemplate = [] }: SyncedSecret,
+  name: KeyName,
+): KeyName | undefined {
+  const input = renamedInTemplate.find(({ to }) => to === name)?.from ?? name;
+  const key =
+    reads.findLast(({ secretKey }) => secretKey === input)?.property ?? KeyName.safeParse(input).data;
+  return key === name ? undefined : key;
+}
+
 interface KeySelection {
   readonly secret: Secret;
   readonly keys: readonly KeyName[];
@@ -82,23 +100,27 @@ export const actionWording = {
 } as const;
 
 /**
- * Returns the requested keys or, if none were named, the only key that exists or is expected. Otherwise throws
- * no-such-property, with all existing and expected keys as candidates.
+ * Returns the requested keys or, if none were named, the only existing or expected key that the secret reads. Otherwise
+ * throws no-such-property, with the possible keys as candidates.
  */
 export function chooseKeys(choice: KeySelection): readonly KeyName[] {
   const { keys, existing, expected = [], secret, action } = choice;
   const all = [...new Set([...existing, ...expected])];
   const unknown = keys.filter((name) => !all.includes(name));
-  const chosen = keys.length === 0 && all.length === 1 ? all : keys;
+  // Other apps may have their own keys in the same path.
+  const read = all.filter((name) => expected.includes(name) || mayRead(secret.target, name));
+  const offered = read.length === 0 ? all : read;
+  const chosen = keys.length === 0 && offered.length === 1 ? offered : keys;
   if (unknown.length === 0 && chosen.length > 0) return [...new Set(chosen)];
-  const { problem, next } = unknown.length > 0 ? unknownKeys(choice, unknown, all) : noneNamed(choice, all);
+  const { problem, next } =
+    unknown.length > 0 ? unknownKeys(choice, unknown, all) : noneNamed(choice, offered);
   throw new ChatelaineError({
     code: 'no-such-property',
     activity: `${actionWording[action].activity} ${secret.name}`,
     problem,
     state: 'Nothing was changed.',
     next,
-    candidates: all,
+    candidates: keys.length === 0 ? offered : all,
     argument: 'properties',
   });
 }
@@ -122,6 +144,12 @@ function unknownKeys(
   unknown: readonly KeyName[],
   all: readonly KeyName[],
 ): MissingChoice {
+  const inVault = keys.map((name) => (unknown.includes(name) && findVaultKey(secret.target, name)) || name);
+  if (inVault.every((name) => all.includes(name)))
+    return {
+      problem: `${where} has ${listKeys(unknown)} under another name`,
+      next: say`To use the name in Vault, run ${suggest(`secret ${action}`, { target: secret.name, properties: inVault })}`,
+    };
   if (mayBeValue(action, keys, unknown)) {
     const known = keys.filter((name) => all.includes(name));
     return {

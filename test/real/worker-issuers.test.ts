@@ -17,6 +17,7 @@ import {
   uniqueName,
 } from '../contract/issuers/entry.ts';
 import { crashContract, type KeyRig, keyContract, openKeyEntry } from '../contract/issuers/key-contract.ts';
+import { startRewritingProxy } from '../contract/issuers/rewriting-proxy.ts';
 import { type Garage, startGarage } from '../servers/garage.ts';
 import { whyNot } from '../servers/locate.ts';
 import { startMariadb, whyNoMariadb } from '../servers/mariadb.ts';
@@ -189,6 +190,7 @@ interface Database {
   readonly port: number;
   readonly log: string;
   readonly ca: string;
+  sql(statements: string): Promise<unknown>;
   createLogin(user: string, password: string): Promise<unknown>;
   canLogIn(user: string, password: string): Promise<boolean>;
 }
@@ -219,7 +221,7 @@ async function preparePostgres(): Promise<Database> {
   const createLogin: Database['createLogin'] = (user, password) =>
     // Since version 16, CREATEROLE only covers the roles that it administers.
     sql(`CREATE ROLE "${user}" LOGIN PASSWORD '${password}'; GRANT "${user}" TO rotator WITH ADMIN OPTION`);
-  return { port, ca, canLogIn, createLogin, log: join(processes.folder, 'postgres.log') };
+  return { port, ca, sql, canLogIn, createLogin, log: join(processes.folder, 'postgres.log') };
 }
 
 async function prepareMariadb(): Promise<Database> {
@@ -319,6 +321,52 @@ describe.each([
       expect(await run('apply'), 'a bot of the previous release names no version').toBe('ok');
     },
   );
+
+  test('sets and confirms the password of a user who has no connection left', async () => {
+    const { run, write, works, identity } = await openLogin(uniqueName());
+    const limit = (most: number) =>
+      database().sql(
+        type === 'mariadb'
+          ? `ALTER USER ${identity} WITH MAX_USER_CONNECTIONS ${most || -1}`
+          : `ALTER ROLE ${identity} CONNECTION LIMIT ${most}`,
+      );
+    await limit(0);
+    expect(await run('check')).toBe('ok');
+    await write({ secret: 'new' });
+    expect([await run('check'), await run('apply')]).toEqual(['stored-invalid', 'ok']);
+    await limit(10);
+    expect(await works('new')).toBe(true);
+  });
+
+  async function rewriting(from: string, to: string): Promise<RunOptions> {
+    const proxy = await startRewritingProxy(database().port, from, to);
+    onTestFinished(proxy.close);
+    return { issuer: { url: `${type}://127.0.0.1:${proxy.port}`, options: { tls: 'disable' } } };
+  }
+
+  test('takes an error from the server for a certain failure', async () => {
+    const { run, write, works } = await openLogin();
+    await write({ secret: 'new' });
+    const options = await rewriting(type === 'mariadb' ? 'IDENTI' : 'COMMIT', 'BROKEN');
+    expect([await run('apply', options), await works('old')]).toEqual(['change-refused', true]);
+  });
+
+  test.runIf(type === 'mariadb')(
+    'refuses a server that ignores MariaDB’s comments, as MySQL does',
+    async () => {
+      const { run } = await openLogin();
+      expect(await run('check', await rewriting('/*M!', '/*  '))).toBe('not-mariadb');
+    },
+  );
+
+  test.runIf(type === 'postgresql')('sets the password, and reports that it will expire', async () => {
+    const { run, write, works, identity } = await openLogin(uniqueName());
+    await database().sql(`ALTER ROLE ${identity} VALID UNTIL 'infinity'`);
+    expect(await run('apply', { version: 1 })).toBe('ok');
+    await database().sql(`ALTER ROLE ${identity} VALID UNTIL '2999-01-01'`);
+    await write({ secret: 'new' });
+    expect([await run('apply', { version: 1 }), await works('new')]).toEqual(['expiry-kept', true]);
+  });
 
   test('doesn’t confirm a password that was replaced in Vault in the meantime', async () => {
     const { run, write } = await openLogin();

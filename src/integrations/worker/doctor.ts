@@ -88,6 +88,9 @@ async function inspectTask(
   }
 }
 
+/** After this long, the next hourly test has ended, even if it started late. */
+const maxTestAgeMs = 75 * 60_000;
+
 /**
  * The bot can't use or read the worker's Vault role. So the CronJob tests the login every hour, and this reports the
  * latest result.
@@ -111,6 +114,11 @@ async function checkLastLogin(
   }
   const job = last.metadata.name;
   if (findCondition(last, 'Complete')) return findings.ok(words.ability, `the Job ${job} succeeded`);
+  // Kubernetes keeps failed Jobs apart, but the bot's own Jobs push later successful tests out of the history.
+  if (context.clock.now() - Date.parse(last.metadata.creationTimestamp) > maxTestAgeMs) {
+    const why = `no recent test is left, and the failed Job ${job} is out of date`;
+    return findings.unknown(`whether ${words.ability}`, why, ['Run it now: ', testNow]);
+  }
   const { reported } = await readAttempts(context, job, call);
   return findings.error(
     `${words.subject} failed its login test, so the bot may be unable to ${words.consequence}`,

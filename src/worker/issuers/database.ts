@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import type { SecretValue } from '../../core/secret-value.ts';
 import type { ReportedFailure } from '../../ports/worker-job.ts';
-import { WorkerError } from '../error.ts';
+import { hasReason, WorkerError } from '../error.ts';
 import type { IssuerContext } from './issuer.ts';
 import { readAdminKey, requireSetting } from './settings.ts';
 
@@ -68,8 +68,9 @@ export function failWithReason(
   };
 }
 
-/** Turns a rejected login into `false`, and throws any other error again. */
-export function falseIfDenied(error: unknown): false {
-  if (error instanceof WorkerError && error.reason === 'issuer-denied') return false;
+/** Tells from a failed login whether the password is right, or throws. A user's limit is checked after its password. */
+export function isPasswordRight(error: unknown): boolean {
+  if (hasReason(error, 'issuer-denied')) return false;
+  if (hasReason(error, 'connection-limit')) return true;
   throw error;
 }

@@ -3,6 +3,7 @@
 import { hash } from 'node:crypto';
 import { isIP } from 'node:net';
 import type { Connection } from 'mysql2/promise';
+import { z } from 'zod';
 import type { ReportedFailure } from '../../../ports/worker-job.ts';
 import { WorkerError } from '../../error.ts';
 import {
@@ -11,7 +12,7 @@ import {
   databaseServer,
   databaseTimeoutMs,
   failWithReason,
-  falseIfDenied,
+  isPasswordRight,
 } from '../database.ts';
 import type { IssuerContext, PasswordIssuer } from '../issuer.ts';
 
@@ -24,9 +25,14 @@ const reasons: Readonly<Record<string, ReportedFailure>> = {
   ER_CANNOT_USER: 'wrong-identity',
   ER_OPTION_PREVENTS_STATEMENT: 'issuer-unexpected',
   ER_CON_COUNT_ERROR: 'issuer-rate-limited',
+  ER_USER_LIMIT_REACHED: 'connection-limit',
+  ER_TOO_MANY_USER_CONNECTIONS: 'connection-limit',
   HANDSHAKE_NO_SSL_SUPPORT: 'issuer-tls',
   HANDSHAKE_SSL_ERROR: 'issuer-tls',
 };
+
+/** An error with which the server has rejected a statement. The excluded states are about a lost or killed session. */
+const Refusal = z.object({ sqlState: z.string().regex(/^(?!08|70)\w{5}$/) });
 
 export function openIssuer(context: IssuerContext): PasswordIssuer {
   const [, user = context.entry.identity, host = '%'] = /^(.+)@([^@]+)$/.exec(context.entry.identity) ?? [];
@@ -34,6 +40,9 @@ export function openIssuer(context: IssuerContext): PasswordIssuer {
   return {
     checkAdmin: () =>
       withConnection(server, server.admin, async (connection) => {
+        // Only MariaDB runs such a comment. A proxy may report any version.
+        const [isMariadb] = await firstColumn(connection, 'SELECT 0 /*M! + 1 */');
+        if (isMariadb !== '1') throw new WorkerError('not-mariadb');
         const grants = await firstColumn(connection, 'SHOW GRANTS');
         if (!grants.some((grant) => /^GRANT .*(?:CREATE USER|ALL PRIVILEGES).* ON \*\.\* /.test(grant)))
           throw new WorkerError('issuer-denied');
@@ -48,7 +57,12 @@ export function openIssuer(context: IssuerContext): PasswordIssuer {
             host,
             stored,
           ])
-          .catch(failWithReason(reasons, 'apply-unconfirmed'));
+          .catch((error: unknown) =>
+            failWithReason(
+              reasons,
+              Refusal.safeParse(error).success ? 'change-refused' : 'apply-unconfirmed',
+            )(error),
+          );
       }),
     canLogIn: (password) =>
       withConnection(server, { user, password }, async (connection) => {
@@ -56,7 +70,7 @@ export function openIssuer(context: IssuerContext): PasswordIssuer {
         const [account] = await firstColumn(connection, 'SELECT CURRENT_USER()');
         if (account !== `${user}@${host}`) throw new WorkerError('wrong-identity');
         return true;
-      }).catch(falseIfDenied),
+      }).catch(isPasswordRight),
     hasOtherAccounts: () =>
       withConnection(server, server.admin, async (connection) =>
         (await hostsOf(connection, user)).some((each) => each !== host),

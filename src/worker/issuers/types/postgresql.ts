@@ -2,15 +2,17 @@
 
 import { createHmac, hash, pbkdf2Sync, randomBytes } from 'node:crypto';
 import type { Client } from 'pg';
+import { z } from 'zod';
 import type { SecretValue } from '../../../core/secret-value.ts';
 import type { ReportedFailure } from '../../../ports/worker-job.ts';
+import { WorkerError } from '../../error.ts';
 import {
   type DatabaseAccount,
   type DatabaseAddress,
   databaseServer,
   databaseTimeoutMs,
   failWithReason,
-  falseIfDenied,
+  isPasswordRight,
 } from '../database.ts';
 import type { IssuerContext, PasswordIssuer } from '../issuer.ts';
 
@@ -23,6 +25,9 @@ const reasons: Readonly<Record<string, ReportedFailure>> = {
   '3D000': 'invalid-settings', // invalid_catalog_name
   '53300': 'issuer-rate-limited', // too_many_connections
 };
+
+/** An error after which the transaction was certainly aborted. The excluded codes are about a lost or cancelled session. */
+const Refusal = z.object({ severity: z.literal('ERROR'), code: z.string().regex(/^(?!08|57|40003)\w{5}$/) });
 
 export function openIssuer(context: IssuerContext): PasswordIssuer {
   const user = context.entry.identity;
@@ -40,12 +45,21 @@ export function openIssuer(context: IssuerContext): PasswordIssuer {
     setPassword: (password: SecretValue) =>
       withClient(server, server.admin, async (client) => {
         await beginChange(client, password.open());
-        await client.query('COMMIT').catch(failWithReason({}, 'apply-unconfirmed'));
+        await client.query('COMMIT').catch((error: unknown) => {
+          throw new WorkerError(Refusal.safeParse(error).success ? 'change-refused' : 'apply-unconfirmed');
+        });
+      }),
+    hasExpiry: () =>
+      withClient(server, server.admin, async (client) => {
+        const { rowCount } = await client
+          .query('SELECT FROM pg_catalog.pg_roles WHERE rolname = $1 AND isfinite(rolvaliduntil)', [user])
+          .catch(failWithReason(reasons, 'issuer-unexpected'));
+        return rowCount === 1;
       }),
     // With `trust` authentication, a login says nothing about the password.
     canLogIn: (password) =>
       withClient(server, { user, password }, (_, usedPassword) => Promise.resolve(usedPassword)).catch(
-        falseIfDenied,
+        isPasswordRight,
       ),
   };
 }
@@ -77,14 +91,13 @@ export async function withClient<Result>(
   // The pending call fails too.
   client.on('error', () => undefined);
   try {
-    await client
-      .connect()
-      .catch((error: unknown) =>
-        failWithReason(
-          { ...reasons, ...loginReasons },
-          isTlsError(error) ? 'issuer-tls' : 'issuer-unreachable',
-        )(error),
-      );
+    await client.connect().catch((error: unknown) =>
+      failWithReason(
+        // A full server has the same code, but refuses the connection before it asks for a password.
+        { ...reasons, ...(usedPassword && { '53300': 'connection-limit' }), ...loginReasons },
+        isTlsError(error) ? 'issuer-tls' : 'issuer-unreachable',
+      )(error),
+    );
     return await work(client, usedPassword);
   } finally {
     await client.end();

@@ -21,6 +21,7 @@ import {
 import { assertNoRefusal } from '../../../src/refusals/refusal-error.ts';
 import { findReplaceable } from '../../../src/rotation/kinds/kv-eligibility.ts';
 import { findSuspectedEncryptionKeys } from '../../../src/secrets/keys/encryption.ts';
+import { findHashKeys } from '../../../src/secrets/keys/hashes.ts';
 import { findLeaves } from '../../../src/secrets/keys/nested.ts';
 import { chooseKeys } from '../../../src/secrets/keys/select.ts';
 import { encryptionKeyQuestion } from '../../../src/secrets/location-cards.ts';
@@ -83,8 +84,9 @@ export async function planLocation(
   const changes = new Map(keys.map((name) => [name, location]));
   const shared = await findSharedDatabases(context, change);
   const withdrawn = location === 'vault-only' ? [] : keys;
+  const hashes = confirm === true ? findHashKeys({ secretSync, workloads }, path, keys) : [];
   const located: MetadataChange = (newest) => ({
-    ...locationsPatch(newest, changes, names),
+    ...locationsPatch(newest, changes, [...names, ...hashes]),
     ...sharedDatabasesPatch(newest, shared ?? new Map(), withdrawn),
   });
   return { located, shared };

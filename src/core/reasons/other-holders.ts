@@ -76,6 +76,9 @@ export const otherHolderReasons = {
       it: `may contain the old credential, or be derived from it. If so, update it with ${commandExample('secret set', { target, properties: [key], path })}. If not, run ${commandExample('secret policy', { target, properties: [key], path, independent: true })}`,
     }),
   ),
+  'password-hash': withParameters({ target: text, path: text, key: text }, ({ target, path, key }) => ({
+    it: `seems to hold a password hash, and nobody can log in if that is a random value. Enter a real hash with ${commandExample('secret set', { target, properties: [key], path })}. If any value will do, run ${commandExample('secret policy', { target, properties: [key], path, location: 'vault-only', confirm: true })}`,
+  })),
   'lacks-key-id': withParameters({ idKey: text }, ({ idKey }) => ({
     it: `gets the new secret, but not its ID (${idKey}), so it can’t log in if it has the old ID from somewhere else. Make it read the ID from the Secret too`,
   })),

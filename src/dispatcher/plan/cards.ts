@@ -61,6 +61,8 @@ export function describeSurprise(surprise: Surprise): string {
   if (surprise.code === 'no-way-back') return `${noWayBack.message}.`;
   if (surprise.code === 'first-start-password')
     return `Does ${surprise.app} reset its admin password at every start? Only some charts make it do that. If not, it will keep the old password, and Vault will have one that doesn’t work.`;
+  if (surprise.code === 'password-hash')
+    return `Does ${surprise.key} hold a password hash? If so, nobody will be able to log in once a random value has replaced it.`;
   if (surprise.code === 'other-clusters') {
     const { named, others } = surprise;
     return `You named only ${named}, but the value in Vault is shared with ${listInProse(others)}. Chatelaine won’t sync or restart anything there, but External Secrets can pick up the change at its next refresh.`;

@@ -26,6 +26,7 @@ export function planId(steps: readonly PlanStep[]): string {
 export type Surprise =
   | { readonly code: 'no-way-back' }
   | { readonly code: 'first-start-password'; readonly app: string }
+  | { readonly code: 'password-hash'; readonly key: string }
   | { readonly code: 'other-clusters'; readonly named: string; readonly others: readonly string[] }
   | { readonly code: 'readers-left-behind'; readonly skipped: number; readonly total: number };
 
@@ -39,6 +40,8 @@ export function findSurprises(steps: readonly PlanStep[], named: string | undefi
   if (steps.some(({ reason }) => reason === noWayBack.reason)) surprises.push({ code: 'no-way-back' });
   const ignored = steps.find(({ reason }) => reason === 'first-start-password');
   if (ignored !== undefined) surprises.push({ code: 'first-start-password', app: ignored.name });
+  const hash = steps.find(({ reason }) => reason === 'password-hash');
+  if (hash !== undefined) surprises.push({ code: 'password-hash', key: hash.name });
   const reached = steps.flatMap(({ action, cluster }) => (action === 'keep' ? [] : (cluster ?? [])));
   const others = [...new Set(reached)].filter((cluster) => cluster !== named);
   if (named !== undefined && others.length > 0) surprises.push({ code: 'other-clusters', named, others });

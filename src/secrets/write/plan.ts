@@ -26,6 +26,7 @@ import { checkManager, checkPinsSurvive, checkSomeReaderUpdates } from '../check
 import { planChange } from '../checks/plan-change.ts';
 import { existingKeys } from '../keys/existing.ts';
 import { findFirstStartHolders } from '../keys/first-start.ts';
+import { findReplacedHashes } from '../keys/hashes.ts';
 import { findLeaves, findStructuredKeys, hasKey, readKeyTree } from '../keys/nested.ts';
 import { actionWording, chooseKeys, keysNamedByReaders, keysUsedByTemplates } from '../keys/select.ts';
 import { planLoginChecks } from '../login-checks/plan.ts';
@@ -114,11 +115,13 @@ export async function planVersion(context: VersionContext, request: VersionReque
   const dependents = isRestore ? [] : await findDependents(context, target, facts);
   const replaced = isRestore ? [] : keys.filter((key) => existing.includes(key));
   const firstStart = findFirstStartHolders(context, { path, keys: replaced, metadata });
+  const hashes =
+    action === 'rotate' ? findReplacedHashes(context, { target, path, keys: replaced, metadata }) : [];
   const destroysPrevious = keepsOneVersion(metadata, mountLimit);
   const delivery = await planChange(context, {
     target,
     source: { type: 'kv', action, isRestore, location, hasFormat, ...facts },
-    recipients: { ...recipients, databases, holders: [...holders, ...dependents, ...firstStart] },
+    recipients: { ...recipients, databases, holders: [...holders, ...dependents, ...firstStart, ...hashes] },
     deniedRestarts,
     request: {
       ...rules,

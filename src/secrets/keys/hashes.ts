@@ -1,0 +1,50 @@
+/** Recognises keys that hold the hash of a password, which a generated value can't replace. */
+
+import type { KeyName, VaultPath } from '../../core/names/names.ts';
+import { type OtherHolder, unverifiableHolder } from '../../delivery/state.ts';
+import type { Ports } from '../../engine/operation.ts';
+import type { StoredEntries } from '../metadata/lists.ts';
+import { isConfirmedRotatable } from '../metadata/locations.ts';
+import { findNamesInUse } from './names-in-use.ts';
+
+const password = '(?:pass(?:word|wd)?|pwd?)';
+const algorithm = '(?:bcrypt|argon2(?:id)?)';
+
+/** A name such as `HASH_KEY` or `SECRET_HASH` is left out, because it usually holds a random value. */
+const hashName = new RegExp(
+  `(?:${password}(?:hash(?:ed)?|${algorithm})|(?:hashed|${algorithm})${password}|${algorithm}hash|htpasswd)$`,
+);
+
+export function looksLikePasswordHash(name: string): boolean {
+  return hashName.test(name.toLowerCase().replaceAll(/[^a-z\d]/g, ''));
+}
+
+export function findHashKeys(
+  ports: Pick<Ports, 'secretSync' | 'workloads'>,
+  path: VaultPath,
+  keys: readonly KeyName[],
+): readonly KeyName[] {
+  return findNamesInUse(ports, path, keys).flatMap(({ key, names }) =>
+    names.some(looksLikePasswordHash) ? key : [],
+  );
+}
+
+interface Rotation {
+  readonly target: string;
+  readonly path: VaultPath;
+  /** The keys whose values are replaced. */
+  readonly keys: readonly KeyName[];
+  readonly metadata: StoredEntries;
+}
+
+/** The app stays ready although nobody can log in, so its pods can't verify such a key. */
+export function findReplacedHashes(
+  ports: Pick<Ports, 'secretSync' | 'workloads'>,
+  { target, path, keys, metadata }: Rotation,
+): readonly OtherHolder[] {
+  return findHashKeys(ports, path, keys)
+    .filter((key) => !isConfirmedRotatable(metadata, key))
+    .map((key) =>
+      unverifiableHolder({ kind: '', name: key, reason: { code: 'password-hash', target, path, key } }),
+    );
+}

@@ -1,0 +1,48 @@
+import { expect, test } from 'vitest';
+import { looksLikePasswordHash } from '../../../src/secrets/keys/hashes.ts';
+import { externalSecret, workload } from '../../support/fake-cluster.ts';
+import { newestValue } from '../../support/fake-worker.ts';
+import { canary, openHarness } from '../../support/harness.ts';
+import { wordsOf } from '../../support/read-card.ts';
+
+test.each([
+  ['password_hash', true],
+  ['ADMIN_PW_HASH', true],
+  ['hashedPassword', true],
+  ['admin-password-bcrypt', true],
+  ['htpasswd', true],
+  ['HASH_KEY', false],
+  ['SECRET_HASH', false],
+  ['password_hash_salt', false],
+  ['BCRYPT_PEPPER', false],
+])('%s holds a hash: %s', (name, isHash) => {
+  expect(looksLikePasswordHash(name)).toBe(isHash);
+});
+
+const app = 'media/shelf';
+const rotate = `secret rotate ${app} password_hash --location vault-only`;
+
+function open() {
+  const harness = openHarness();
+  harness.vault.put(app, { password_hash: canary });
+  harness.cluster.add(externalSecret(app, [`${app}#password_hash`]));
+  harness.cluster.run(workload(app));
+  return { harness, isReplaced: () => newestValue(harness, app, 'password_hash') !== canary };
+}
+
+test('a plan asks whether the key is a hash', async () => {
+  expect(wordsOf(await open().harness.ask(`${rotate} --dry-run`))).toContain('hold a password hash?');
+});
+
+test('a script can still replace a hash, but the result isn’t green', async () => {
+  const { harness, isReplaced } = open();
+  const card = await harness.ask(rotate);
+  expect([card.state, isReplaced()]).toEqual(['warning', true]);
+  expect(wordsOf(card)).toContain(`secret set ${app} password_hash`);
+});
+
+test('a key that someone has confirmed is rotated like any other', async () => {
+  const { harness } = open();
+  await harness.ask(`secret policy ${app} password_hash --location vault-only --confirm`);
+  expect((await harness.ask(rotate)).state).toBe('success');
+});

@@ -98,6 +98,32 @@ test('clients that exit until their cache has restarted keep the new value, even
   expect([(await answer).state, version()]).toEqual(['success', 2]);
 });
 
+test('an error after a reboot isn’t blamed on the value', async () => {
+  const { world, version, pods, showing, watching } = await open();
+  await ask(world, rotate);
+  await watching();
+  const pod = structuredClone(pods('web')[0]);
+  const [app] = pod.status.containerStatuses;
+  const at = new Date(Date.now() + 3_600_000).toISOString();
+  app.restartCount = 2;
+  app.lastState = { terminated: { exitCode: 1, reason: 'Error', startedAt: at, finishedAt: at } };
+  pod.status.conditions.push({ type: 'PodReadyToStartContainers', status: 'True', lastTransitionTime: at });
+  world.kubernetes.put(pod);
+  expect([stateOf((await showing('its node was restarted')).text), version()]).toEqual(['success', 2]);
+});
+
+test.each([
+  ['a batch', '/secret rotate media/we* --confirm --no-rollback'],
+  ['a rollback that couldn’t start', rotate],
+])('the red message of %s turns orange when the app recovers', async (_what, command) => {
+  const { world, showing } = await open();
+  world.kubernetes.remove('CronJob', 'chatelaine-worker', 'restore');
+  world.kubernetes.setBehavior('media/web', { crashes: 'on new value' });
+  expect((await ask(world, command, { deadlineMs: 120_000 })).state).toBe('failure');
+  world.kubernetes.setBehavior('media/web', {});
+  expect(stateOf((await showing('has recovered')).text)).toBe('warning');
+});
+
 test.each([
   ['a rotation', ' --no-rollback'],
   ['a rollback', ''],

@@ -60,7 +60,10 @@ export function newestValue({ vault }: Harness, path: string, key = 'api-key'): 
 
 /** Makes the workload that is named after a path crash whenever it starts with any value but the seeded one. */
 export function rejectNewValues(harness: Harness, path = 'media/jellyfin', key = 'api-key'): void {
-  const { cluster } = harness;
+  const { cluster, vault } = harness;
+  const entry = vault.store.entry(path);
+  // The workload is known to work on the seeded version.
+  if (entry !== undefined) entry.custom['chatelaine-healthy'] ??= `v${entry.current}`;
   cluster.onRollOut = (name) => {
     if (name === path)
       cluster.restartedContainers.set(

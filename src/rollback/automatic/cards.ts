@@ -10,7 +10,7 @@ import { count, nameKeys, nameOrCount, plural } from '../../core/text.ts';
 import { describeDuration } from '../../core/time.ts';
 import { describeLogins } from '../../delivery/login-checks/cards.ts';
 import { isHeldBackByLogin } from '../../delivery/login-checks/holders.ts';
-import { formatWorkload, isFailingConsumer } from '../../delivery/state.ts';
+import { formatWorkload, hasRecovered, isBroken, isFailingConsumer } from '../../delivery/state.ts';
 import { visibilityFor } from '../../delivery/visible-state.ts';
 import type { OperationEnd, OperationStatus } from '../../engine/operation.ts';
 import { notificationOf } from '../../engine/operation-message.ts';
@@ -26,6 +26,7 @@ import {
   openOrigin,
   type RollbackItem,
   type RollbackState,
+  restoredVersionOf,
   resultOfRollback,
 } from './state.ts';
 import { nameChange, notRolledBackLine, obstacleLines, type RollbackPolicy, withLines } from './trigger.ts';
@@ -39,7 +40,10 @@ export function rollbackCard(rollback: RollbackState, status: OperationStatus, p
   const current = items.find(({ hasEnded }) => hasEnded !== true) ?? items.at(-1);
   if (status.phase === 'working' && current !== undefined) return workingCard(current, status);
   const restored = items.filter(mayBeRestored);
-  const refused = items.filter((each) => !mayBeRestored(each));
+  const recovered = origin
+    .deliveries(state)
+    .flatMap((each) => (each.consumers.some(hasRecovered) && !isBroken(each) ? each.index : []));
+  const refused = items.filter((each) => !mayBeRestored(each) && !recovered.includes(each.index));
   const reasons = [
     ...refused.flatMap((each) => notRestoredLines(each, items)),
     ...obstacleLines(origin, state, policy),
@@ -151,17 +155,31 @@ function workingCard(item: RollbackItem, status: OperationStatus): Card {
 
 function notRestoredLines(item: RollbackItem, all: readonly RollbackItem[]): readonly Text[] {
   const { obstacle, fault } = item;
-  if (obstacle !== undefined) return [notRolledBackLine(item, describeObstacle(obstacle))];
+  if (obstacle !== undefined)
+    return [notRolledBackLine(item, describeObstacle(obstacle)), ...choiceLines(item)];
   if (fault === undefined) return [];
   const line = notRolledBackLine(item, fault.problem);
   if (fault.code === 'frozen') return [line, adviceLine(fault)];
   return [line, ...manualLines(item, all)];
 }
 
+function choiceLines({ obstacle, target, path, version }: RollbackItem): readonly Text[] {
+  if (obstacle !== 'other-changes') return [];
+  return [
+    [
+      'To review those changes and go back to the last version that worked, run ',
+      botCommand('secret undo', { target, path }),
+      '. To undo only this one, run ',
+      botCommand('secret undo', { target, path, version: version - 1 }),
+      '.',
+    ],
+  ];
+}
+
 /** A card names only one Vault for its Vault commands, and the same path may hold another secret in the next Vault. */
 function manualLines(item: RollbackItem, all: readonly RollbackItem[]): readonly Text[] {
-  const { target, mount, path, version, view, fault } = item;
-  const restores = version - 1;
+  const { target, mount, path, view, fault } = item;
+  const restores = restoredVersionOf(item);
   if (item.hasIssuer)
     return [['To try again, run ', botCommand('secret undo', { target, path, version: restores }), '.']];
   if (all.every((each) => each.view?.vault === view?.vault))

@@ -25,7 +25,9 @@ const obstacles = {
   'other-cause': 'nothing shows that the new value caused the failure',
   'no-old-value': 'there is no earlier value',
   superseded: 'a newer version has been written since, and an undo would revert that too',
-  'old-version-gone': 'the previous version has been deleted or has expired',
+  'other-changes':
+    'the app may never have run on the previous version, and going further back would revert other changes too',
+  'old-version-gone': 'the old version has been deleted or has expired',
   'too-late':
     'no bot pod was running for a long time after the failure, and someone may have fixed the app since',
 } as const;
@@ -51,18 +53,19 @@ export function findObstacleInPods(consumers: readonly ConsumerProgress[]): Obst
   return isExcused ? 'other-cause' : 'not-healthy-before';
 }
 
-/** Checks the conditions that Vault's metadata decides. `version` is the one that broke the app. */
+/** Checks the conditions that Vault's metadata decides. `version` broke the app, and `restores` would replace it. */
 export function findObstacleInVault(
   metadata: SecretMetadata,
   { version, keys }: { readonly version: number; readonly keys: readonly KeyName[] },
+  restores: number,
   now: number,
 ): Obstacle | undefined {
   const { currentVersion, versions } = metadata;
   if (currentVersion !== version) return 'superseded';
-  const { isLeaked, dead } = historyOf(metadata).hazardsOf(version - 1, now, keys);
+  const { isLeaked, dead } = historyOf(metadata).hazardsOf(restores, now, keys);
   if (isLeaked) return 'leaked';
   if (dead[0] !== undefined) return dead[0].cause;
-  const isKept = versions.some((each) => each.version === version - 1 && each.state === 'live');
+  const isKept = versions.some((each) => each.version === restores && each.state === 'live');
   return isKept ? undefined : 'old-version-gone';
 }
 

@@ -12,6 +12,7 @@ import {
   openOrigin,
   type RollbackItem,
   type RollbackState,
+  restoredVersionOf,
   resultOfRollback,
 } from './state.ts';
 
@@ -59,7 +60,7 @@ function itemFacts(item: RollbackItem): ResultEntry<'rollbacks'> {
     state: resultOfRollback(item),
     reason: obstacle ?? fault?.code,
     failedVersion: version,
-    restoredVersion: version - 1,
+    restoredVersion: restoredVersionOf(item),
     version: restore?.write.version,
     failedForMs: failedForMs(item),
     ...(paused.length > 0 && { pausedKeys: paused }),

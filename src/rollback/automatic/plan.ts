@@ -13,6 +13,7 @@ import { readPreviousVerifiedVersion } from '../../secrets/metadata/versions.ts'
 import { planVersion, type VersionPlan } from '../../secrets/write/plan.ts';
 import { findEffects } from '../restore/effects.ts';
 import type { RestoreState } from '../restore/state.ts';
+import { chooseVersion } from './choose-version.ts';
 import { findMissingValue, findObstacleInVault, type Obstacle } from './conditions.ts';
 import type { RollbackItem } from './state.ts';
 import { permissionOf } from './state.ts';
@@ -20,8 +21,8 @@ import { permissionOf } from './state.ts';
 /**
  * Returns the restore to run, or the condition that isn't met. Throws if the delivery is refused. Changes nothing.
  *
- * Only the version just before the rotation is ever restored, and only over the rotation's own. The two differ in
- * nothing but the rotated keys, so no other key's newer value can be lost.
+ * A version is only restored over the rotation's own, and differs from it in nothing but the rotated keys, so no other
+ * key's newer value can be lost.
  */
 export async function planRollback(
   context: PlanContext,
@@ -30,12 +31,14 @@ export async function planRollback(
   const { vault, call } = context;
   const { path, keys, version } = item;
   if (item.hasIssuer && issuerEntriesAt(context, path, keys).length === 0) return 'no-issuer';
-  const restores = version - 1;
   const metadata = await vault.metadata(path, call);
+  const chosen = await chooseVersion(context, item, metadata);
+  const restores = chosen ?? version - 1;
   const obstacle =
-    findObstacleInVault(metadata, item, context.clock.now()) ??
+    findObstacleInVault(metadata, item, restores, context.clock.now()) ??
     findMissingValue(await vault.versionKeys(path, restores, call), keys);
   if (obstacle !== undefined) return obstacle;
+  if (chosen === undefined) return 'other-changes';
   const needed = await planDelivery(context, item, 'needed');
   const { state, tree } = missesRestart(needed, item) ? await planDelivery(context, item, 'all') : needed;
   if (state.before !== version) return 'superseded';
@@ -54,7 +57,7 @@ export async function planRollback(
     }),
     warnings: [],
     restores,
-    effects: effectsOf(metadata, item, context.clock.now()),
+    effects: effectsOf(metadata, item, restores, context.clock.now()),
     writer: 'worker',
     ...credentialsOf(context, item),
   };
@@ -62,10 +65,10 @@ export async function planRollback(
 
 function effectsOf(
   metadata: SecretMetadata,
-  { version, keys }: RollbackItem,
+  { keys }: RollbackItem,
+  restores: number,
   now: number,
 ): RestoreState['effects'] {
-  const restores = version - 1;
   const lastHealthy = historyOf(metadata).lastHealthy() ?? restores;
   return {
     ...findEffects(metadata, restores, { keys, changed: keys }, now),

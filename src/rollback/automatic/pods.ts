@@ -15,7 +15,7 @@ import type { Pod } from '../../ports/pods.ts';
 import { findPodProblem } from '../../verdict/pod-health.ts';
 import { valueReadAt } from '../../verdict/pod-values.ts';
 import { isBrokenByChange } from './conditions.ts';
-import type { RollbackItem } from './state.ts';
+import { type RollbackItem, restoredVersionOf } from './state.ts';
 
 type PodContext = Pick<StepContext<never>, 'workloads' | 'call' | 'clock' | 'within'>;
 
@@ -48,8 +48,9 @@ export async function keepUntouchedPods(
   const rotated = new Map(item.consumers.map((each) => [formatWorkload(each), each]));
   const consumers = await mapConcurrently(context.state.consumers, maxConcurrentLists, async (consumer) => {
     const earlier = rotated.get(formatWorkload(consumer));
-    // Such a pod may have an even older credential, which is about to be revoked.
-    if (item.hasIssuer && (earlier?.state === 'skipped' || earlier?.state === 'waiting')) return consumer;
+    // Such a pod may have an even older credential, which is about to be revoked, or the value of a skipped version.
+    const mayDiffer = item.hasIssuer === true || restoredVersionOf(item) < item.version - 1;
+    if (mayDiffer && (earlier?.state === 'skipped' || earlier?.state === 'waiting')) return consumer;
     return earlier === undefined || !isUnfinished(consumer) ? consumer : spare(context, consumer, earlier);
   });
   context.update({ consumers: [...consumers] });

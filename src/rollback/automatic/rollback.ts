@@ -46,11 +46,13 @@ import { rollbackFacts } from './facts.ts';
 import { planRollback } from './plan.ts';
 import { findFailureStart, findRecovery, keepUntouchedPods } from './pods.ts';
 import {
+  mayBeRestored,
   type Origins,
   openOrigin,
   permissionOf,
   type RollbackItem,
   type RollbackState,
+  restoredVersionOf,
   rollbackSchema,
 } from './state.ts';
 import { handingOver, type RollbackPolicy, rollbackKind, withNewItems } from './trigger.ts';
@@ -211,7 +213,7 @@ async function checkAgain(context: StepContext<RollbackItem>): Promise<void> {
   const metadata = await retryWhileUnavailable(clock, call, () => vault.metadata(item.path, call), {
     timeoutMs: unavailableTimeoutMs,
   });
-  context.update({ obstacle: findObstacleInVault(metadata, item, clock.now()) });
+  context.update({ obstacle: findObstacleInVault(metadata, item, restoredVersionOf(item), clock.now()) });
 }
 
 function stepsFor(item: RollbackItem): readonly OperationStep<RestoreState>[] {
@@ -241,9 +243,9 @@ function restoreDeliveries({ items }: RollbackState): readonly Delivery[] {
   );
 }
 
-/** An origin with a single delivery has nothing left to watch. */
-function watchOfRest(origin: DeliveringOperation): Operation['watch'] {
-  return origin.describeRest && origin.watch;
+/** An origin with a single delivery has nothing left to watch once that was rolled back. */
+function watchOfRest({ items }: RollbackState, origin: DeliveringOperation): Operation['watch'] {
+  return origin.describeRest !== undefined || !items.some(mayBeRestored) ? origin.watch : undefined;
 }
 
 function watchDurationMs(rollback: RollbackState, origins: Origins): number {
@@ -251,7 +253,7 @@ function watchDurationMs(rollback: RollbackState, origins: Origins): number {
   const own = rollback.items.map(({ restore }) =>
     restore?.consumers.some(isWatched) ? (restore.watchMs ?? 0) : 0,
   );
-  return Math.max(...own, watchOfRest(origin)?.durationMs(state) ?? 0);
+  return Math.max(...own, watchOfRest(rollback, origin)?.durationMs(state) ?? 0);
 }
 
 /** Watches the pods that got the old value back, and those of the origin's other deliveries. */
@@ -273,7 +275,7 @@ function findLaterChange(
       return {
         items: items.map((item) => withConsumers(item, changes.get(item.index), context.clock.now())),
       };
-    const change = await watchOfRest(origin)?.findChange({ ...context, state }, 0);
+    const change = await watchOfRest(context.state, origin)?.findChange({ ...context, state }, 0);
     return change && { origin: { ...stored, state: toStored(origin.state, { ...state, ...change }) } };
   });
 }

@@ -109,3 +109,8 @@ export function failedForMs({ failedAt, noticedAt, recoveredAt }: RollbackItem):
 export function permissionOf(item: RollbackItem): 'rotate' | 'set' {
   return isHeldBackByLogin(item) ? 'set' : 'rotate';
 }
+
+/** The version that the rollback restores, or the previous one if it has no plan. */
+export function restoredVersionOf({ restore, version }: RollbackItem): number {
+  return restore?.restores ?? version - 1;
+}

@@ -32,6 +32,7 @@ import {
   describeAwaitedPods,
   failingWorkloads,
   finalItems,
+  hasRecoveredWorkload,
   problemItems,
   refusedLoginsOfBatch,
   visibleBatch,
@@ -325,12 +326,11 @@ export function batchCard(fullState: BatchState, status: OperationStatus): Card 
     ? leakTitle(describeBatchScope(scope), countValues(done), verdict.open.length)
     : rotationTitle(state, rotations);
   const isFailing = verdict.outcome === 'failing';
+  const isPartlyDone =
+    done.length > 0 || rotations.some(({ isLoginOpen }) => isLoginOpen) || hasRecoveredWorkload(fullState);
   const [undo, resume] = [undoActions(fullState), continueActions(state, rotations)];
   return {
-    state: cardStateOf(
-      verdict,
-      done.length === 0 && !rotations.some(({ isLoginOpen }) => isLoginOpen) ? 'failure' : 'warning',
-    ),
+    state: cardStateOf(verdict, isPartlyDone ? 'warning' : 'failure'),
     title: isFailing ? failingTitle(state) : summary,
     lines: [
       ...(isFailing ? [`${summary}.`] : []),

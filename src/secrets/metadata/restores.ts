@@ -1,8 +1,9 @@
 /** Reads and writes the custom_metadata that says which version to roll back to, and what a rollback changes. */
 
 import { KeyName } from '../../core/names/names.ts';
-import type { ConsumerProgress } from '../../delivery/state.ts';
+import type { ConsumerProgress, PodBaseline } from '../../delivery/state.ts';
 import type { MetadataPatch, SecretMetadata } from '../../ports/vault.ts';
+import { readChanges } from './changes.ts';
 import { createdTimeOf, type Dated, readRotationTimes, restoredDatesPatch } from './dates.ts';
 import { leakedCopyPatch } from './leaked-versions.ts';
 import type { StoredEntries } from './lists.ts';
@@ -32,12 +33,16 @@ export function healthyVersionPatch(
   consumers: readonly PodsBefore[],
 ): MetadataPatch {
   const running = consumers.flatMap(({ before }) => (before?.health === undefined ? [] : before));
-  const writtenAt = createdTimeOf(metadata, version);
-  if (writtenAt === undefined || running.length === 0) return {};
+  if (createdTimeOf(metadata, version) === undefined || running.length === 0) return {};
   if (running.some(({ health }) => health !== 'healthy' && health !== 'restarted')) return {};
   // Pods that are older than the version haven't tested it, so a version that is known to work is the better choice.
-  const isUntested = running.some(({ lastStartAt }) => lastStartAt + 1_000 <= Date.parse(writtenAt));
+  const isUntested = !running.every((before) => mayHaveRunOn(metadata, version, before));
   return isUntested && findLastHealthyVersion(metadata) !== undefined ? {} : { [healthyKey]: `v${version}` };
+}
+
+/** Whether a container started after the version was written. Kubernetes reports whole seconds. */
+export function mayHaveRunOn(metadata: Dated, version: number, { lastStartAt }: PodBaseline): boolean {
+  return lastStartAt + 1_000 > Date.parse(createdTimeOf(metadata, version) ?? '');
 }
 
 export interface LastRestore {
@@ -95,4 +100,17 @@ export function areChangesOnRecord(
 ): boolean {
   const own = readVersionRecords({ custom }).filter((each) => each.version > version && each.actor !== '?');
   return own.length === currentVersion - version && (readLastRestore({ custom })?.version ?? 0) <= version;
+}
+
+/** Returns the keys that were written after `older`, up to and including `newer`. Returns undefined if any may have been. */
+export function findKeysChangedBetween(
+  metadata: SecretMetadata,
+  older: number,
+  newer: number,
+): readonly KeyName[] | undefined {
+  if (!areChangesOnRecord(metadata, older)) return undefined;
+  const known = [...readChanges(metadata)].flatMap(([version, change]) =>
+    version > older && version <= newer && change.keys.length === change.keyCount ? change : [],
+  );
+  return known.length === newer - older ? [...new Set(known.flatMap(({ keys }) => keys))] : undefined;
 }

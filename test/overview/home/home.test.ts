@@ -1,4 +1,4 @@
-import { describe, expect, test, vi } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { type Card, plainText } from '../../../src/core/cards/card.ts';
 import type { Actor, Namespace, ResourceName } from '../../../src/core/names/names.ts';
 import { openGitHarness } from '../../support/git-harness.ts';
@@ -34,6 +34,16 @@ describe('a user’s home page', () => {
     const [hers] = await pageOf(harness, admin);
     expect(hers && commandsOf(hers)).toEqual(['secret rotate', 'secret set']);
     await expect(pageOf(harness, stranger)).rejects.toMatchObject({ code: 'not-permitted' });
+  });
+
+  test('shows a version whose pods are awaited as being checked', async () => {
+    const harness = openHarness({ settings: { rolloutSeconds: 600 } });
+    onTestFinished(() => harness.operations.close());
+    harness.cluster.hanging.add('jellyfin');
+    harness.ask('secret rotate media/jellyfin api-key').catch(() => undefined);
+    await vi.waitUntil(() => harness.cluster.restarted.length > 0, 20_000);
+    const [mine] = await pageOf(harness, admin);
+    expect(mine?.lines?.map(plainText)).toEqual(['Version 8 of media/jellyfin is still being checked.']);
   });
 
   test('names failing secrets only to users who can see them', async () => {

@@ -40,23 +40,59 @@ async function answer(harness: Harness, line: string) {
   return harness.run(parsed);
 }
 
-describe('a rotation that breaks a healthy app', () => {
-  test('names the version that undo would restore, if no pod has run on the previous one', async () => {
-    const { harness } = open();
-    const app = 'media/app';
+describe('if no pod has run on the previous version, a rollback', () => {
+  const app = 'media/app';
+  const rotateKey = (key: string) => `secret rotate ${app} ${key} --location vault-only`;
+
+  /** The app runs on v7, and crashes if a-token changes. */
+  function openApp(reads = [app]) {
+    const { harness, worker } = open();
     harness.vault.put(app, { 'a-token': canary, 'b-token': canary }, { 'chatelaine-proven': 'v7' });
-    harness.cluster.add(externalSecret(app, [app]));
+    harness.cluster.add(externalSecret(app, reads));
     harness.cluster.run(workload(app));
     rejectNewValues(harness, app, 'a-token');
-    await harness.ask(`secret rotate ${app} a-token --location vault-only --no-restart`);
-    const words = wordsOf(await harness.ask(`secret rotate ${app} b-token --location vault-only`));
-    expect(words).toMatch(/copy of v8.*last seen to work on v7.*--version 7/s);
-    expect(words).not.toContain('may not be the cause');
-    expect(wordsOf(await harness.ask(`secret undo ${app}`))).toContain(
-      `Undo the changes to ${app} since v7?`,
-    );
+    return { harness, worker };
+  }
+
+  test('goes to the version that worked, if that reverts only the rotated key', async () => {
+    const { harness } = openApp();
+    await harness.ask(`${rotateKey('a-token')} --no-restart`);
+    const { facts } = await answer(harness, rotateKey('a-token'));
+    expect(facts?.().rollbacks).toMatchObject([{ state: 'recovered', failedVersion: 9, restoredVersion: 7 }]);
+    expect(newestValue(harness, app, 'a-token')).toBe(canary);
   });
 
+  test('doesn’t go to that version if its value has leaked', async () => {
+    const { harness, worker } = openApp();
+    await harness.ask(`${rotateKey('a-token')} --no-restart`);
+    Object.assign(harness.vault.secrets.get(app)!.custom, { 'chatelaine-leaked': 'v7' });
+    expect(wordsOf(await harness.ask(rotateKey('a-token')))).toContain('reported as leaked');
+    expect(worker.jobs.size).toBe(0);
+  });
+
+  test.each<[string, (harness: Harness) => unknown]>([
+    ['the bot', (harness) => harness.ask(`${rotateKey('a-token')} --no-restart`)],
+    ['someone else', ({ vault }) => vault.overwrite(app, { 'a-token': 'theirs', 'b-token': canary })],
+  ])('leaves the choice to the user if %s has changed another of the app’s keys', async (_, change) => {
+    const { harness, worker } = openApp();
+    await change(harness);
+    const card = await harness.ask(rotateKey('b-token'));
+    expect([card.state, worker.jobs.size]).toEqual(['failure', 0]);
+    expect(wordsOf(card)).toMatch(/would revert other changes too.*--version 8/s);
+    expect(wordsOf(await harness.ask(`secret undo ${app}`))).toContain('v7');
+  });
+
+  test('keeps a change to a key that only another app reads', async () => {
+    const { harness } = openApp([`${app}#a-token`]);
+    harness.cluster.add(externalSecret('media/other', [`${app}#b-token`]));
+    harness.cluster.run(workload('media/other'));
+    await harness.ask('secret rotate media/other b-token --location vault-only --no-restart');
+    const { facts } = await answer(harness, rotateKey('a-token'));
+    expect(facts?.().rollbacks).toMatchObject([{ restoredVersion: 8, version: 10 }]);
+  });
+});
+
+describe('a rotation that breaks a healthy app', () => {
   test('is rolled back in the same message, which is never green', async () => {
     const { harness, secret } = open();
     const { operationCard, facts } = await answer(harness, rotate);
@@ -203,7 +239,7 @@ describe('a failure during the watch', () => {
     harness.cluster.restartedContainers.set(path, crashedContainer());
     await until('the reply', () => harness.replies.size > 0);
     await harness.ask(rotate);
-    expect((await harness.ask(`secret undo ${path}`)).title).toBe(`Undo the changes to ${path} since v6?`);
+    expect((await harness.ask(`secret undo ${path}`)).title).toBe(`Undo the changes to ${path} since v7?`);
   });
 
   test('restarts a workload that only mounts the value', async () => {

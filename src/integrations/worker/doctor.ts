@@ -115,7 +115,8 @@ async function checkLastLogin(
   const job = last.metadata.name;
   if (findCondition(last, 'Complete')) return findings.ok(words.ability, `the Job ${job} succeeded`);
   // Kubernetes keeps failed Jobs apart, but the bot's own Jobs push later successful tests out of the history.
-  if (context.clock.now() - Date.parse(last.metadata.creationTimestamp) > maxTestAgeMs) {
+  const startedAt = Date.parse(last.status?.startTime ?? last.metadata.creationTimestamp);
+  if (context.clock.now() - startedAt > maxTestAgeMs) {
     const why = `no recent test is left, and the failed Job ${job} is out of date`;
     return findings.unknown(`whether ${words.ability}`, why, ['Run it now: ', testNow]);
   }

@@ -233,7 +233,7 @@ test('the doctor checks the worker’s policy, its last login and its installati
     .toEqual([expect.stringMatching(/^error: the worker failed its login test.*Vault is sealed/)]);
   const [failed] = kubernetes.objects('Job', namespace);
   if (failed === undefined) throw new Error('no failed test');
-  Object.assign(failed.metadata, { creationTimestamp: '2020-01-01T00:00:00Z' });
+  kubernetes.put({ ...failed, status: { ...failed.status, startTime: '2020-01-01T00:00:00Z' } });
   expect(await problems()).toEqual([expect.stringMatching(/^unknown: .*is out of date/)]);
   kubernetes.remove('ValidatingAdmissionPolicy', undefined, 'chatelaine-restore-job-only');
   expect(await problems()).toContainEqual(expect.stringMatching(/^error: .*any Job in the worker namespace/));

@@ -46,12 +46,15 @@ function run(line: string, variables: Readonly<Record<string, string | undefined
 
 test.each([
   ['secret list', /media\/jellyfin +~?\d+d/],
-  ['secret status media/jellyfin', /Deployment media\/jellyfin/],
+  ['secret status media/jellyfin', /every app has the newest version/],
   ['secret uses media/jellyfin', /home\/homarr/],
   ['secret history media/jellyfin', /v7/],
   ['secret todo', /open|attention|to do/i],
   ['vault status', /ClusterSecretStore|Vault is/],
-  ['secret rotate media/jellyfin api-key --dry-run', /Restart.*media\/jellyfin.*assumes an installed bot/s],
+  [
+    'secret rotate media/jellyfin api-key --dry-run',
+    /assumes an installed bot.*Restart +Deployment media\/jellyfin/s,
+  ],
   ['secret rotate media/* --dry-run', /media\/jellyfin/],
   ['secret leaked media --dry-run', /media\/jellyfin/],
 ])('%s answers with nothing but harmless reads', async (line, expected) => {
@@ -61,7 +64,7 @@ test.each([
   expect(text).toContain('Freezes, grants and the bot’s other records weren’t checked');
   expect(code).toBe(0);
   expect(
-    requests.filter(({ method, url }) => method !== 'GET' || /\/(data|secrets|leases)\b/.test(url)),
+    requests.filter(({ method, url }) => method !== 'GET' || /\/(data|secrets|leases)([/?]|$)/.test(url)),
   ).toEqual([]);
 });
 

@@ -16,7 +16,7 @@ export async function lookFirst(
   app: string,
 ): Promise<void> {
   const admin = await readFile(cluster.adminFile, 'utf8');
-  await person.write('../audited', admin.replace(cluster.adminToken, auditedUser.token(cluster.adminToken)));
+  await person.write('../audited', admin.replace(cluster.token, auditedUser.token(cluster.token)));
   const vaultBefore = (await readEvents(vault.log)).length;
   const run = (command: string) => person.type(`chatelaine ${command} --kubeconfig ../audited`);
 

@@ -193,9 +193,6 @@ spec:
 {{- $_ := set . "vault" (.vault | default (first $vaults).name) -}}
 {{- $known := get $mounts .vault | default list -}}
 {{- $_ := set . "mount" (.mount | default (first $known)) -}}
-{{- if and (not .idKey) (has $settings.type (list "garage" "aws-iam" "custom")) -}}
-{{- fail (printf "worker.issuers: the entry %s of %s needs an idKey" .path $settings.name) -}}
-{{- end -}}
 {{- if not (has .mount $known) -}}
 {{- fail (printf "%s: the entry %s%s names a Vault or a mount that isn't in config" $.name .path ($.owner | default "")) -}}
 {{- end -}}
@@ -226,6 +223,11 @@ spec:
 {{/* The `pod` of an issuer's task. Takes root and issuer, which is an item of worker.issuers. */}}
 {{- define "chatelaine.issuerPod" -}}
 {{- $settings := set (deepCopy .issuer) "credentialDirectory" "/var/run/secrets/issuer" -}}
+{{- range $settings.entries -}}
+{{- if and (not .idKey) (has $settings.type (list "garage" "aws-iam" "custom")) -}}
+{{- fail (printf "worker.issuers: the entry %s of %s needs an idKey" .path $settings.name) -}}
+{{- end -}}
+{{- end -}}
 {{- $entries := dict "root" .root "entries" $settings.entries "name" "worker.issuers" "owner" (print " of " $settings.name) -}}
 {{- $_ := set $settings "entries" (include "chatelaine.locatedEntries" $entries | fromJsonArray) -}}
 {{- $isCustom := eq $settings.type "custom" -}}

@@ -61,7 +61,7 @@ describe('rotation policies', () => {
       expect.stringMatching(/^secret in security\/dex: overdue for .* by U2$/),
     ]);
     const theirs = await harness.ask('secret list --overdue', mediaPerson);
-    expect((theirs.lines ?? []).slice(0, -2).map(plainText)).toEqual([
+    expect((theirs.lines ?? []).slice(0, -1).map(plainText)).toEqual([
       expect.stringContaining('api-key in media/jellyfin: '),
     ]);
     await harness.ask('secret rotate media/jellyfin api-key');

@@ -74,11 +74,11 @@ test('JSON doesn’t claim that nothing is frozen', async () => {
   expect(result).not.toHaveProperty('freezes');
 });
 
-test('without an address, it shows what uses what, and sends the token nowhere', async () => {
+test('without an address, it says what is missing, and sends the token nowhere', async () => {
   const list = await run('secret list', { VAULT_ADDR: undefined });
   expect(list.text).toMatch(/columns are missing. Set VAULT_ADDR.*media\/jellyfin +\?/s);
   const uses = await run('secret uses media/jellyfin', { VAULT_ADDR: undefined });
-  expect(uses.text).toContain('home/homarr');
+  expect(uses.text).toContain('VAULT_ADDR isn’t set');
   expect(JSON.stringify([list.requests, uses.requests])).not.toContain(world.vault.rootToken);
 });
 

@@ -1,8 +1,7 @@
 /** `secret uses`: shows what uses a secret, as a preview of its rotation. */
 
 import { z } from 'zod';
-import { isKnownError } from '../../../src/core/errors.ts';
-import { formatObjectName, KeyName, type VaultPath } from '../../../src/core/names/names.ts';
+import { formatObjectName } from '../../../src/core/names/names.ts';
 import type { ResultFacts } from '../../../src/core/result/schema.ts';
 import { uniqueBy } from '../../../src/core/unique-by.ts';
 import { uniqueHolders } from '../../../src/delivery/other-holders.ts';
@@ -15,7 +14,7 @@ import {
 } from '../../../src/delivery/plan/recipients.ts';
 import { type ConsumerProgress, formatWorkload } from '../../../src/delivery/state.ts';
 import { keyArguments, secretTarget } from '../../../src/dispatcher/arguments/schemas.ts';
-import { type CommandContext, defineCommand } from '../../../src/dispatcher/command.ts';
+import { defineCommand } from '../../../src/dispatcher/command.ts';
 import { externalSecretFacts, uncheckedSources } from '../../../src/dispatcher/facts/queries.ts';
 import type { Secret } from '../../../src/permissions/visible-secrets.ts';
 import { staleCacheLinesBesideHolders } from '../../../src/ports/cluster.ts';
@@ -45,7 +44,7 @@ export const uses = defineCommand({
     const secret = context.secrets.find(target, 'read', keys);
     const changes = await Promise.all(
       secret.paths.map(async (path) => {
-        const named = keys.length > 0 ? keys : await keysAt(context, path);
+        const named = keys.length > 0 ? keys : await context.vault.keys(path, context.call);
         const recipients = await recipientsOfKeys(context, { path, keys: named });
         const change = { readers: recipients.readers, path, keys: named };
         return { ...change, recipients, databases: await findDatabaseUsage(context, change, context.call) };
@@ -102,27 +101,6 @@ export const uses = defineCommand({
     };
   },
 });
-
-/** Without the user's Vault login, the ExternalSecrets can stand in, but only if each names the keys that it reads. */
-async function keysAt(
-  { vault, secretSync, call }: CommandContext,
-  path: VaultPath,
-): Promise<readonly KeyName[]> {
-  try {
-    return await vault.keys(path, call);
-  } catch (error) {
-    if (!isKnownError(error, 'vault-login', 'vault-denied') || vault.session().method !== 'own-token')
-      throw error;
-    const reads = secretSync
-      .readersOf(path)
-      .flatMap((each) => each.reads.filter((read) => read.path === undefined || read.path === path));
-    const named = KeyName.array()
-      .min(1)
-      .safeParse(reads.map(({ property }) => property)).data;
-    if (named === undefined) throw error;
-    return [...new Set(named)];
-  }
-}
 
 function uniqueConsumers(consumers: readonly ConsumerProgress[]): readonly ConsumerProgress[] {
   return uniqueBy(consumers, formatWorkload);

@@ -521,7 +521,7 @@ spec:
               app.kubernetes.io/instance: chatelaine
       containers:
         - name: chatelaine
-          image: "chatelaine:0.2.0"
+          image: "chatelaine:0.3.0"
           imagePullPolicy: IfNotPresent
           args: [--config, /etc/chatelaine/chatelaine.yaml]
           ports:

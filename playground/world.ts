@@ -100,11 +100,7 @@ export async function startWorld(options: WorldOptions = {}): Promise<World> {
     timing: options.timing,
   });
   cluster.kubernetes = kubernetes;
-  const slack = await startSlack({
-    ...common,
-    seed: options.slackSeed,
-    rateLimits: options.rateLimits ?? true,
-  });
+  const slack = await startSlack({ ...common, ...slackOptions(options) });
   const folder = await mkdtemp(join(tmpdir(), 'chatelaine-playground-'));
   const tokenFile = join(folder, 'kubernetes-token');
   const vaultTokenFile = join(folder, 'vault-token');
@@ -130,9 +126,10 @@ export async function startWorld(options: WorldOptions = {}): Promise<World> {
     ...workerSection(options),
     ...options.configuration,
   };
-  if ((options.issuers ?? options.checks) !== undefined) {
+  const { checks, issuers = checks && [] } = options;
+  if (issuers !== undefined) {
     const { prepareIssuers } = await import('./issuers/install.ts');
-    await prepareIssuers({ kubernetes, vault }, options.issuers ?? [], configuration);
+    await prepareIssuers({ kubernetes, vault }, issuers, configuration);
   }
   installWorker(kubernetes, configuration);
   const config = join(folder, 'chatelaine.yaml');
@@ -168,6 +165,10 @@ export function treesOf(gitHost: GitHostStandIn): ReadTree {
     const { revision, files } = await gitHost.tree(branch);
     return { commit: revision, files };
   };
+}
+
+function slackOptions({ slackSeed, rateLimits = true }: WorldOptions): Parameters<typeof startSlack>[0] {
+  return { seed: slackSeed, rateLimits };
 }
 
 function workerSection({ worker, issuers, checks }: WorldOptions): object {

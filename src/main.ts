@@ -91,13 +91,15 @@ async function main(): Promise<number> {
   return 'problem' in applied ? printUsageError(applied.problem) : run({ ...parsed.options, ...applied });
 }
 
+function isBotCommand(words: CliOptions['words']): boolean {
+  return (words[0] === 'secret' || words[0] === 'vault') && doctorArguments(words) === undefined;
+}
+
 async function run(options: CliOptions): Promise<number> {
   const problem = options.failIfUnhealthy ? exitCodeFlagProblem(commands, options.words) : undefined;
   if (problem !== undefined) return printUsageError(problem);
   const [first, ...rest] = options.words;
-  const isBotCommand =
-    (first === 'secret' || first === 'vault') && doctorArguments(options.words) === undefined;
-  if (clusterFlags(options).length > 0 && !(isBotCommand && hasNoConfiguration(options)))
+  if (clusterFlags(options).length > 0 && !(isBotCommand(options.words) && hasNoConfiguration(options)))
     return printUsageError(
       '--kubeconfig and --context only work with secret and vault commands, and without a configuration file. In the file, set kubernetes.kubeconfig and kubernetes.context',
     );

@@ -4,8 +4,7 @@ import type { Card } from '../core/cards/card.ts';
 import type { OperationEnd, OperationWatch } from '../engine/operation.ts';
 import { notificationOf } from '../engine/operation-message.ts';
 import { isWatched, watchPods } from './pods/watch.ts';
-import type { DeliveryState } from './state.ts';
-import { isBroken } from './state.ts';
+import { type DeliveryState, isBroken } from './state.ts';
 
 const watch: OperationWatch<DeliveryState> = {
   durationMs: ({ consumers, watchMs = 0 }) => (consumers.some(isWatched) ? watchMs : 0),

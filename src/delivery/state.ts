@@ -15,8 +15,7 @@ import { databaseKinds } from '../ports/databases.ts';
 import type { UnverifiableHolder } from '../ports/other-holders.ts';
 import { secretUses, workloadKinds } from '../ports/workloads.ts';
 import { refusedLogins } from './login-checks/holders.ts';
-import type { WithLoginChecks } from './login-checks/state.ts';
-import { LoginCheckProgress } from './login-checks/state.ts';
+import { LoginCheckProgress, type WithLoginChecks } from './login-checks/state.ts';
 
 const objectName = { namespace: QualifiedNamespace, name: ResourceName };
 

@@ -79,7 +79,7 @@ async function inspectAccount(options: ClusterCheckOptions, call: Call): Promise
     inspectExcessPermissions(api, permissions, { botNamespaces, namespaces }, call),
     inspectPolicy(options, options.stores(), fix, call),
     snapshots === undefined ? [] : inspectSnapshots(snapshots, fix, call),
-    worker === undefined ? [] : inspectWorker(worker, fix, call, options.issuers, options.hasLoginChecks),
+    worker === undefined ? [] : inspectWorker(worker, fix, call, options),
     remote === undefined ? inspectLeases(options, namespace, call) : [],
   ]);
   return [checkAccount(username, accountNamespace), ...parts.flat()];

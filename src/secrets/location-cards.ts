@@ -4,7 +4,7 @@ import { type BotCommand, botCommand } from '../core/cards/bot-command.ts';
 import { type Action, type Card, capitalise } from '../core/cards/card.ts';
 import { listKeys } from '../core/text.ts';
 import { suggestFromNames } from './keys/suggest-location.ts';
-import { type Location, locationLabels, locations } from './metadata/locations.ts';
+import { locationLabels, locations } from './metadata/locations.ts';
 import { createRecipe, describeRecipe, type Recipe } from './values/generate.ts';
 
 /** Every message that offers to treat a value as stored only in Vault has these warnings. */
@@ -47,9 +47,10 @@ export function locationQuestion(
   unknown: readonly string[],
   rotate: BotCommand,
   formats: readonly PlannedFormat[],
-  suggestions: readonly (Location | undefined)[] = unknown.map((key) => suggestFromNames([key])),
 ): Card {
-  const doubt = suggestions.find((each) => each !== undefined && each !== 'vault-only');
+  const doubt = unknown
+    .map((key) => suggestFromNames([key]))
+    .find((each) => each !== undefined && each !== 'vault-only');
   return {
     state: 'info',
     title: `Is ${listKeys(unknown)} in ${target} also stored outside Vault?`,

@@ -1,7 +1,6 @@
 /** Lists what a freeze can cover of a KV path, for background tasks that have no delivery. */
 
-import type { VaultPath } from '../core/names/names.ts';
-import { formatObjectName } from '../core/names/names.ts';
+import { formatObjectName, type VaultPath } from '../core/names/names.ts';
 import type { Ports } from '../engine/operation.ts';
 
 export function touchedByPath({ secretSync }: Pick<Ports, 'secretSync'>, path: VaultPath): readonly string[] {

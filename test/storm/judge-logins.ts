@@ -1,7 +1,6 @@
 /** The judge's rules for apps with a login check. */
 
-import type { Card } from './cards.ts';
-import { quote } from './cards.ts';
+import { type Card, quote } from './cards.ts';
 import type { Contradiction, Evidence } from './evidence.ts';
 import type { Write } from './writes.ts';
 

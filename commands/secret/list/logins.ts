@@ -4,8 +4,7 @@ import type { Text } from '../../../src/core/cards/card.ts';
 import type { ResultEntry } from '../../../src/core/result/schema.ts';
 import { count } from '../../../src/core/text.ts';
 import type { CatalogPath, KeyRow } from '../../../src/overview/catalog/catalog.ts';
-import type { LoginTest } from '../../../src/secrets/metadata/login-tests.ts';
-import { readLoginTest } from '../../../src/secrets/metadata/login-tests.ts';
+import { type LoginTest, readLoginTest } from '../../../src/secrets/metadata/login-tests.ts';
 import type { Listing } from './listing.ts';
 
 interface TestedKey {

@@ -10,8 +10,7 @@ import type { CatalogPath } from '../../../src/overview/catalog/catalog.ts';
 import type { WorkList } from '../../../src/overview/todo/read.ts';
 import { findUnverifiedFirstStart } from '../../../src/secrets/keys/first-start.ts';
 import { isIssuedByVendor, loginChecksAt, serverOf } from '../../../src/secrets/login-checks/checks.ts';
-import type { LoginTest } from '../../../src/secrets/metadata/login-tests.ts';
-import { readLoginTest } from '../../../src/secrets/metadata/login-tests.ts';
+import { type LoginTest, readLoginTest } from '../../../src/secrets/metadata/login-tests.ts';
 import { findUnverifiedWrites } from '../../../src/secrets/metadata/unverified-writes.ts';
 import type { Inventory } from '../../../src/verdict/inventory.ts';
 

@@ -60,10 +60,7 @@ export function admitJobCopies(
   if (request.type.group !== 'batch') return;
   for (const [purpose, name] of Object.entries(jobPolicies)) {
     const spec = find('ValidatingAdmissionPolicy', name)?.spec;
-    const variable = objectsAt(spec, 'variables').find((each) => each['name'] === 'parameters');
-    const patterns = textAt(variable, 'expression');
-    const parameters = patterns === undefined ? undefined : (JSON.parse(patterns) as Policy['parameters']);
-    const maxLength = Number(/\[k\]\) <= (\d+)/.exec(JSON.stringify(spec ?? {}))?.[1]);
+    const { parameters, maxLength } = readParameters(spec);
     for (const { metadata, spec: bound } of bindings().filter((each) => each.spec?.['policyName'] === name)) {
       const binding = metadata.name;
       if (!isPolicyEnforced(find, name, binding) || !isMatched(request, bound)) continue;
@@ -199,4 +196,13 @@ function parametersProblem({ spec }: KubeObject, { parameters, maxLength }: Poli
     );
   });
   return isValid ? undefined : parametersMessage;
+}
+
+function readParameters(spec: KubeObject['spec']): Pick<Policy, 'parameters' | 'maxLength'> {
+  const variable = objectsAt(spec, 'variables').find((each) => each['name'] === 'parameters');
+  const patterns = textAt(variable, 'expression');
+  return {
+    parameters: patterns === undefined ? undefined : (JSON.parse(patterns) as Policy['parameters']),
+    maxLength: Number(/\[k\]\) <= (\d+)/.exec(JSON.stringify(spec ?? {}))?.[1]),
+  };
 }

@@ -60,7 +60,7 @@ async function checkEntry(
 ): Promise<Finding> {
   const where = `${vault.mount}/${path}`;
   const wanted = idKey === undefined ? [secretKey] : [idKey, secretKey];
-  const problem = await findMissingKeys(vault, path, wanted, call, (evidence) =>
+  const problem = await findMissingKeys({ vault, call }, path, wanted, (evidence) =>
     findings.error(
       `the issuer ${issuer} has no credential to replace in ${where}`,
       evidence,
@@ -77,7 +77,7 @@ async function checkLoginKeys(
   call: Call,
 ): Promise<readonly Finding[]> {
   const found = await pLimit(8).map(checks, ({ path, key, idKey }) =>
-    findMissingKeys(vault, path, idKey === undefined ? [key] : [idKey, key], call, (evidence) =>
+    findMissingKeys({ vault, call }, path, idKey === undefined ? [key] : [idKey, key], (evidence) =>
       findings.error(
         `the login check for ${key} in ${vault.mount}/${path} has no value to test`,
         evidence,
@@ -93,10 +93,9 @@ async function checkLoginKeys(
 }
 
 async function findMissingKeys(
-  vault: Vault,
+  { vault, call }: { readonly vault: Vault; readonly call: Call },
   path: VaultPath,
   wanted: readonly KeyName[],
-  call: Call,
   problem: (evidence: string) => Finding,
 ): Promise<Finding | undefined> {
   try {

@@ -45,14 +45,7 @@ export function adviceLines(state: DeliveryState, target: string, isFrozen = fal
           ],
         ]
       : []),
-    ...(state.readers.some(({ isHeldBack }) => isHeldBack)
-      ? [
-          'Chatelaine hasn’t updated the remaining clusters. They read the same Vault path, so they may still pick up the new value at their next refresh.',
-        ]
-      : []),
-    ...(isFrozen && state.readers.some(isUnfinished)
-      ? ['A freeze doesn’t stop External Secrets, which will sync the new value at its next refresh.']
-      : []),
+    ...nextRefreshLines(state, isFrozen),
     ...(restarted.some(isLeftOutdated) ? [restartAdvice(state)] : []),
     ...reconciled.filter(isLeftOutdated).flatMap(manualUpdateLines).slice(0, 1),
   ];
@@ -166,4 +159,17 @@ function canFinishBySync(delivery: DeliveryState): boolean {
 export function syncAction(target: string, isFrozen = false): Action {
   const command = botCommand('secret sync', { target: withoutCluster(target) });
   return isFrozen ? { label: 'Sync once unfrozen', command } : { label: 'Sync', command, style: 'primary' };
+}
+
+function nextRefreshLines({ readers }: DeliveryState, isFrozen: boolean): readonly Text[] {
+  return [
+    ...(readers.some(({ isHeldBack }) => isHeldBack)
+      ? [
+          'Chatelaine hasn’t updated the remaining clusters. They read the same Vault path, so they may still pick up the new value at their next refresh.',
+        ]
+      : []),
+    ...(isFrozen && readers.some(isUnfinished)
+      ? ['A freeze doesn’t stop External Secrets, which will sync the new value at its next refresh.']
+      : []),
+  ];
 }

@@ -173,21 +173,12 @@ function conclude(
   { state, inventory, error }: Ending,
   wording: DeliveryWording,
 ): Pick<Card, 'state' | 'title' | 'lines' | 'actions'> {
-  const { noun, incomplete, unverified } = wording;
+  const { noun, incomplete } = wording;
   const verdict = verdictOf(inventory);
   if (verdict.outcome === 'success' && error === undefined) return concludeSuccess(state, inventory, wording);
   const problem = findProblem(state, noun) ?? (error && stopProblem(state.target, error, incomplete));
-  if (problem === undefined && unverified?.holders.length === verdict.open.length)
-    return unverified.conclusion;
-  if (problem === undefined && unrevokedLogins(state).length === verdict.open.length) {
-    const { lines = [], title, actions } = wording.complete(verdict);
-    return {
-      state: 'warning',
-      title: [title, ', but the old value still works'].flat(),
-      lines: [...lines, ...describeLogins(state.loginChecks)],
-      actions,
-    };
-  }
+  const doubt = problem === undefined ? concludeDoubt(state, verdict, wording) : undefined;
+  if (doubt !== undefined) return doubt;
   const isFailing = verdict.outcome === 'failing';
   const shown = withCause(problem ?? hiddenProblem(noun, isFailing), error);
   return { ...concludeIncomplete(state, shown, error, incomplete), state: isFailing ? 'failure' : 'warning' };
@@ -275,4 +266,22 @@ function stopProblem(
 /** Returns a detail line with the reason that the user gave, if any. */
 export function reasonLines({ reason }: { readonly reason?: string | undefined }): readonly Text[] {
   return reason === undefined ? [] : [`Reason: ${quoted(reason)}`];
+}
+
+/** Concludes a delivery that has no problem, if everything that is still open has the same cause. */
+function concludeDoubt(
+  state: Ending['state'],
+  verdict: ReturnType<typeof verdictOf>,
+  wording: DeliveryWording,
+): Pick<Card, 'state' | 'title' | 'lines' | 'actions'> | undefined {
+  const { unverified } = wording;
+  if (unverified?.holders.length === verdict.open.length) return unverified.conclusion;
+  if (unrevokedLogins(state).length !== verdict.open.length) return undefined;
+  const { lines = [], title, actions } = wording.complete(verdict);
+  return {
+    state: 'warning',
+    title: [title, ', but the old value still works'].flat(),
+    lines: [...lines, ...describeLogins(state.loginChecks)],
+    actions,
+  };
 }

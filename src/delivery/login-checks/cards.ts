@@ -1,9 +1,7 @@
 /** Describes the login checks of a delivery. */
 
-import type { Step, StepState, Text } from '../../core/cards/card.ts';
-import { sentence } from '../../core/cards/card.ts';
-import type { Reason } from '../../core/reasons/reason.ts';
-import { describeReason } from '../../core/reasons/reason.ts';
+import { type Step, type StepState, sentence, type Text } from '../../core/cards/card.ts';
+import { describeReason, type Reason } from '../../core/reasons/reason.ts';
 import type { HolderState } from '../../verdict/inventory.ts';
 import { isSuccess } from '../../verdict/verdict.ts';
 import { loginHolder, refusedLogins } from './holders.ts';

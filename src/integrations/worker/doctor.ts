@@ -56,13 +56,12 @@ export async function inspectWorker(
   context: JobContext,
   fix: Text,
   call: Call,
-  issuers: readonly string[] = [],
-  hasChecks = false,
+  { issuers = [], hasLoginChecks = false }: OtherTasks,
 ): Promise<readonly Finding[]> {
   const found = await Promise.all([
     inspectTask(context, restoreWords, fix, call),
     ...issuers.map((name) => inspectTask(issuerJobContext(context, name), issuerWords(name), fix, call)),
-    hasChecks ? inspectTask(checksJobContext(context), checksWords, fix, call) : [],
+    hasLoginChecks ? inspectTask(checksJobContext(context), checksWords, fix, call) : [],
   ]);
   return found.flat();
 }
@@ -138,4 +137,9 @@ function adviceFor(reason: WorkerFailure | undefined, namespace: string, job: st
     return [`Create the Secret that its secretName refers to in the namespace ${namespace}`];
   // The log names the Vault or the entry that failed.
   return ['Check ', shell`kubectl logs -n ${namespace} job/${job}`];
+}
+
+interface OtherTasks {
+  readonly issuers?: readonly string[] | undefined;
+  readonly hasLoginChecks?: boolean | undefined;
 }

@@ -71,14 +71,13 @@ type Manifest = z.infer<typeof Manifest>;
 export function readPod(object: unknown): Pod {
   const manifest = parseManifest(Manifest, object);
   const { metadata, spec, status } = manifest;
-  const { labels = {} } = metadata;
   const ready = status.conditions.find(({ type }) => type === 'Ready');
   const sandbox = status.conditions.find(({ type }) => type === 'PodReadyToStartContainers');
   const statuses = [...status.initContainerStatuses, ...status.containerStatuses];
   return {
     name: metadata.name,
     owner: ownerOf(metadata),
-    revision: labels[rolloutHashLabel] ?? labels['pod-template-hash'] ?? labels['controller-revision-hash'],
+    revision: revisionOf(metadata),
     restartMark: metadata.annotations?.[restartAnnotation],
     createdAt: metadata.creationTimestamp,
     phase: phaseOf(manifest),
@@ -91,6 +90,10 @@ export function readPod(object: unknown): Pod {
       ...readStatus(statuses.find(({ name }) => name === container.name)),
     })),
   };
+}
+
+function revisionOf({ labels = {} }: Manifest['metadata']): string | undefined {
+  return labels[rolloutHashLabel] ?? labels['pod-template-hash'] ?? labels['controller-revision-hash'];
 }
 
 function isCutOff({ conditions }: Manifest['status']): boolean {

@@ -174,9 +174,7 @@ export class WorkloadIndex {
       controller: summary.controller,
       ...(summary.images && { images: summary.images }),
       ...encryptionKeysIn(summary, secret),
-      ...(summary.firstStartVariables && {
-        firstStartVariables: summary.firstStartVariables.filter((each) => each.secret === secret),
-      }),
+      ...firstStartVariablesIn(summary, secret),
     };
   }
 
@@ -247,6 +245,13 @@ function encryptionKeysIn(
 ): Pick<Workload, 'encryptionKeys'> {
   const keys = encryptionKeys.filter((each) => each.secret === secret).map(({ key }) => key);
   return keys.length === 0 ? {} : { encryptionKeys: keys };
+}
+
+function firstStartVariablesIn(
+  { firstStartVariables: all }: WorkloadSummary,
+  secret: string,
+): Pick<Workload, 'firstStartVariables'> {
+  return all === undefined ? {} : { firstStartVariables: all.filter((each) => each.secret === secret) };
 }
 
 /** A ServiceAccount with the Secrets that its pods use to pull images. */

@@ -22,8 +22,7 @@ import { type ArgoRollout, argoRevision, readArgoRollout } from './argo-rollouts
 import { isInitialPasswordValue, type OwnPassword, ownPasswordsOf } from './database-images.ts';
 import { type NamedReference, PodSpec, secretReferencesOf } from './pod-spec.ts';
 import { isPausedByReloader, type ReloaderSettings, reloaderSettings } from './reloader.ts';
-import type { SecretVariable } from './variables.ts';
-import { type SecretKey, secretVariablesOf } from './variables.ts';
+import { type SecretKey, type SecretVariable, secretVariablesOf } from './variables.ts';
 import { type AgentReads, agentReadsOf } from './vault-agent.ts';
 
 /** The cached part of a workload. */

@@ -3,8 +3,7 @@
 import { botCommand } from '../../core/cards/bot-command.ts';
 import { type Card, sentence, type Text } from '../../core/cards/card.ts';
 import { adviceLine } from '../../core/cards/error-card.ts';
-import type { Actor } from '../../core/names/names.ts';
-import { formatObjectName } from '../../core/names/names.ts';
+import { type Actor, formatObjectName } from '../../core/names/names.ts';
 import { describePastFailure } from '../../core/reasons/pods.ts';
 import { count, nameKeys, nameOrCount, plural } from '../../core/text.ts';
 import { describeDuration } from '../../core/time.ts';
@@ -215,15 +214,16 @@ function restoredCard(
         (line) => line !== '',
       ),
     };
-  const isUntested = result === 'still-failing' && restore.effects.lastHealthy !== undefined;
-  const advice = result === 'still-failing' ? stillFailingLines(restore) : [];
-  return {
-    ...card,
-    state: item.recoveredAt === undefined || result === 'still-failing' ? 'failure' : 'warning',
-    title: incompleteTitle(restore, status),
-    // If an untested version is the likely cause, the delivery's advice to look elsewhere would mislead.
-    lines: [failure, ...advice, ...(isUntested ? pauseLines(restore) : lines)],
-  };
+  const incomplete = { ...card, title: incompleteTitle(restore, status) };
+  if (result !== 'still-failing')
+    return {
+      ...incomplete,
+      state: item.recoveredAt === undefined ? 'failure' : 'warning',
+      lines: [failure, ...lines],
+    };
+  // If an untested version is the likely cause, the delivery's advice to look elsewhere would mislead.
+  const rest = restore.effects.lastHealthy === undefined ? lines : pauseLines(restore);
+  return { ...incomplete, state: 'failure', lines: [failure, ...stillFailingLines(restore), ...rest] };
 }
 
 function describeUndelivered(item: RollbackItem, status: OperationStatus): string {

@@ -24,10 +24,8 @@ export async function chooseVersion(
   if (loginChecks !== undefined) return previous;
   const lastHealthy = historyOf(metadata).lastHealthy() ?? previous;
   const broken = consumers.filter(isBrokenByChange);
-  const last = readLastRestore(metadata);
-  const isCopy = last?.version === previous && last.restores === lastHealthy;
   const isTested = broken.every(({ before }) => before && mayHaveRunOn(metadata, previous, before));
-  if (lastHealthy === previous || isCopy || isTested) return previous;
+  if (isSameValue(metadata, previous, lastHealthy) || isTested) return previous;
 
   const changed = findKeysChangedBetween(metadata, lastHealthy, previous);
   if (changed === undefined) return undefined;
@@ -38,4 +36,9 @@ export async function chooseVersion(
     ({ workload }) => (workload.isUnaffected === true ? [] : formatWorkload(workload)),
   );
   return broken.some((each) => affected.includes(formatWorkload(each))) ? undefined : previous;
+}
+
+function isSameValue(metadata: SecretMetadata, version: number, original: number): boolean {
+  const last = readLastRestore(metadata);
+  return version === original || (last?.version === version && last.restores === original);
 }

@@ -15,8 +15,7 @@ import { findEffects } from '../restore/effects.ts';
 import type { RestoreState } from '../restore/state.ts';
 import { chooseVersion } from './choose-version.ts';
 import { findMissingValue, findObstacleInVault, type Obstacle } from './conditions.ts';
-import type { RollbackItem } from './state.ts';
-import { permissionOf } from './state.ts';
+import { permissionOf, type RollbackItem } from './state.ts';
 
 /**
  * Returns the restore to run, or the condition that isn't met. Throws if the delivery is refused. Changes nothing.
@@ -44,17 +43,8 @@ export async function planRollback(
   if (state.before !== version) return 'superseded';
   return {
     ...state,
-    // The old value has been tested everywhere, and a cluster in which the app stays broken mustn't hold up the others.
-    ...(state.clusters && { ignoresRolloutOrder: true }),
+    ...adjustForUndo(state, version, metadata),
     properties: keys.map((name) => chooseKey(tree, name)),
-    // The failed version may still be marked as verified, and mustn't become the default of a later undo.
-    ...(state.lastProvenVersion === version && {
-      lastProvenVersion: readPreviousVerifiedVersion(metadata),
-    }),
-    // The failed version may have cost two refused logins already.
-    ...(state.loginChecks && {
-      loginChecks: state.loginChecks.map(({ control: _control, ...check }) => check),
-    }),
     warnings: [],
     restores,
     effects: effectsOf(metadata, item, restores, context.clock.now()),
@@ -111,4 +101,21 @@ function missesRestart({ state }: VersionPlan, { consumers }: RollbackItem): boo
     consumers.filter((each) => each.by === 'bot' || isFailingConsumer(each)).map(formatWorkload),
   );
   return state.consumers.some((each) => each.by === 'nobody' && wanted.has(formatWorkload(each)));
+}
+
+function adjustForUndo(
+  state: VersionPlan['state'],
+  failed: number,
+  metadata: SecretMetadata,
+): Partial<Pick<RestoreState, 'ignoresRolloutOrder' | 'lastProvenVersion' | 'loginChecks'>> {
+  return {
+    // The old value has been tested everywhere, and a cluster in which the app stays broken mustn't hold up the others.
+    ...(state.clusters && { ignoresRolloutOrder: true }),
+    // The failed version may still be marked as verified, and mustn't become the default of a later undo.
+    ...(state.lastProvenVersion === failed && { lastProvenVersion: readPreviousVerifiedVersion(metadata) }),
+    // The failed version may have cost two refused logins already.
+    ...(state.loginChecks && {
+      loginChecks: state.loginChecks.map(({ control: _control, ...check }) => check),
+    }),
+  };
 }

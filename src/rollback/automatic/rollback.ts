@@ -13,8 +13,7 @@ import { isHeldBackByLogin } from '../../delivery/login-checks/holders.ts';
 import { waitForClusters } from '../../delivery/plan/loading-clusters.ts';
 import { isWatched, watchIntervalMs } from '../../delivery/pods/watch.ts';
 import { otherHoldersOf } from '../../delivery/reach.ts';
-import type { ReaderProgress } from '../../delivery/state.ts';
-import { isFailingConsumer } from '../../delivery/state.ts';
+import { isFailingConsumer, type ReaderProgress } from '../../delivery/state.ts';
 import { narrowContext } from '../../engine/child.ts';
 import {
   defineOperation,

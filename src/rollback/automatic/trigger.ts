@@ -81,13 +81,13 @@ function findFailedDeliveries(origin: DeliveringOperation, state: State): readon
 
 /** Returns the version to roll back, or the first of the conditions that can be checked without asking anyone. */
 function versionToRollBack(delivery: NewValueDelivery, policy: RollbackPolicy): DeliveredVersion | Obstacle {
-  const { written, consumers, rollback, isLeak } = delivery;
+  const { written, rollback, isLeak } = delivery;
   const obstacle = isLeak === true ? 'leaked' : findObstacleInSource(delivery);
   if (obstacle !== undefined) return obstacle;
   if (written === undefined || written.isUnconfirmed) return 'writer-unknown';
   if (!(rollback ?? policy.isAutomatic)) return rollback === false ? 'flag' : 'setting';
   if (written.version < 2) return 'no-old-value';
-  return refusedLogins(delivery).length > 0 ? written : (findObstacleInPods(consumers) ?? written);
+  return findObstacleInEvidence(delivery) ?? written;
 }
 
 /** Nothing can depend on an entered value that its vendor refused, and that was therefore never delivered. */
@@ -158,4 +158,9 @@ export function nameChange(change: WithLoginChecks): string {
 export function withLines(card: Card, added: readonly Text[]): Card {
   const { lines = [] } = card;
   return added.length === 0 ? card : { ...card, lines: lines.toSpliced(1, 0, ...added) };
+}
+
+/** A refused login is enough evidence, whatever the pods show. */
+function findObstacleInEvidence(delivery: NewValueDelivery): Obstacle | undefined {
+  return refusedLogins(delivery).length > 0 ? undefined : findObstacleInPods(delivery.consumers);
 }

@@ -326,11 +326,9 @@ export function batchCard(fullState: BatchState, status: OperationStatus): Card 
     ? leakTitle(describeBatchScope(scope), countValues(done), verdict.open.length)
     : rotationTitle(state, rotations);
   const isFailing = verdict.outcome === 'failing';
-  const isPartlyDone =
-    done.length > 0 || rotations.some(({ isLoginOpen }) => isLoginOpen) || hasRecoveredWorkload(fullState);
   const [undo, resume] = [undoActions(fullState), continueActions(state, rotations)];
   return {
-    state: cardStateOf(verdict, isPartlyDone ? 'warning' : 'failure'),
+    state: cardStateOf(verdict, stateOfIncomplete(fullState, rotations)),
     title: isFailing ? failingTitle(state) : summary,
     lines: [
       ...(isFailing ? [`${summary}.`] : []),
@@ -435,4 +433,9 @@ export function remainingManualSteps(batch: BatchState): readonly ManualStep[] {
     })),
     ...batch.left,
   ];
+}
+
+function stateOfIncomplete(state: BatchState, items: readonly ItemRotation[]): 'warning' | 'failure' {
+  const isPartlyDone = items.some((each) => each.state === 'rotated' || each.isLoginOpen);
+  return isPartlyDone || hasRecoveredWorkload(state) ? 'warning' : 'failure';
 }

@@ -1,7 +1,6 @@
 /** The reasons that explain how an item of a batch ended, and their wording. */
 
-import type { Text } from '../../core/cards/card.ts';
-import { plainText } from '../../core/cards/card.ts';
+import { plainText, type Text } from '../../core/cards/card.ts';
 import { commandExample } from '../../core/cards/message.ts';
 import { findProblem } from '../../delivery/cards/problems.ts';
 import { deliveryInventory } from '../../delivery/inventory.ts';

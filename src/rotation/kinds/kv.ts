@@ -136,9 +136,7 @@ export async function finishVersionInBatch(
   planning: PlanContext,
 ): Promise<BatchResult> {
   const { path, properties: keys, readers, consumers, write, unrecorded, loginChecks } = context.state;
-  const unsaved: BatchNote | undefined = unrecorded
-    ? { code: 'metadata-not-saved', error: unrecorded }
-    : undefined;
+  const unsaved = unsavedNote(unrecorded);
   const notVerified = (result: BatchResult): BatchResult =>
     withNotes(result, isLeak ? { code: 'old-versions-readable' } : undefined, unsaved);
   const unverified = unverifiedResult(context, 'value');
@@ -170,4 +168,8 @@ export async function finishVersionInBatch(
     kept,
     unsaved,
   );
+}
+
+function unsavedNote(error: VersionState['unrecorded']): BatchNote | undefined {
+  return error ? { code: 'metadata-not-saved', error } : undefined;
 }

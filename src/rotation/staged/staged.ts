@@ -8,8 +8,7 @@ import type { Delivery, SingleDeliveryState } from '../../delivery/deliveries.ts
 import { waitForClusters } from '../../delivery/plan/loading-clusters.ts';
 import { isWatched } from '../../delivery/pods/watch.ts';
 import { blocksLaterClusters } from '../../delivery/rollout-order.ts';
-import type { ConsumerProgress } from '../../delivery/state.ts';
-import { isBroken } from '../../delivery/state.ts';
+import { type ConsumerProgress, isBroken } from '../../delivery/state.ts';
 import { childContext, runChild, touchedByChild } from '../../engine/child.ts';
 import { defineOperation, type StepContext, type WatchContext } from '../../engine/operation.ts';
 import { notificationOf } from '../../engine/operation-message.ts';

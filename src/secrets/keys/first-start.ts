@@ -1,10 +1,8 @@
 /** Recognises the admin passwords that an app may ignore after its first start. */
 
-import type { FirstStartApp } from '../../core/names/first-start-passwords.ts';
-import { findFirstStartApp } from '../../core/names/first-start-passwords.ts';
+import { type FirstStartApp, findFirstStartApp } from '../../core/names/first-start-passwords.ts';
 import type { KeyName, VaultPath } from '../../core/names/names.ts';
-import type { OtherHolder } from '../../delivery/state.ts';
-import { unverifiableHolder } from '../../delivery/state.ts';
+import { type OtherHolder, unverifiableHolder } from '../../delivery/state.ts';
 import type { Ports } from '../../engine/operation.ts';
 import { managedKeysAt } from '../../issuers/steps/entries.ts';
 import type { SecretMetadata } from '../../ports/vault.ts';

@@ -1,7 +1,6 @@
 /** Tests the current values once a day, and the replaced ones that are waiting to be revoked. */
 
-import type { Call } from '../../core/async/call.ts';
-import { withDeadline } from '../../core/async/call.ts';
+import { type Call, withDeadline } from '../../core/async/call.ts';
 import { isRecoverable } from '../../core/async/interruption.ts';
 import { mapConcurrently } from '../../core/async/map-concurrently.ts';
 import { botCommand } from '../../core/cards/bot-command.ts';
@@ -12,20 +11,17 @@ import { utcDate } from '../../core/expiry-date.ts';
 import type { Log } from '../../core/log.ts';
 import { count } from '../../core/text.ts';
 import { dayMs } from '../../core/time.ts';
-import type { Loop } from '../../engine/loops.ts';
-import { everyWhileLeading } from '../../engine/loops.ts';
+import { everyWhileLeading, type Loop } from '../../engine/loops.ts';
 import type { CreateGate, Fleet, View } from '../../engine/operation.ts';
 import { viewOfMount } from '../../ports/fleet.ts';
 import type { LoginCheck, LoginTask } from '../../ports/login-checks.ts';
 import type { SecretMetadata } from '../../ports/vault.ts';
-import type { LoginTest } from '../metadata/login-tests.ts';
-import { readLoginTest } from '../metadata/login-tests.ts';
+import { type LoginTest, readLoginTest } from '../metadata/login-tests.ts';
 import { readVerifiedVersion } from '../metadata/versions.ts';
 import { touchedByPath } from '../touched-by-path.ts';
 import { serverOf } from './checks.ts';
 import { runLoginJob } from './job.ts';
-import type { TestedLogin } from './record.ts';
-import { recordLoginTests, valuesAwaitingRefusal } from './record.ts';
+import { recordLoginTests, type TestedLogin, valuesAwaitingRefusal } from './record.ts';
 
 export interface DailyTestOptions {
   readonly fleet: Fleet;

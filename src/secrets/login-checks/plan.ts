@@ -24,7 +24,7 @@ export function planLoginChecks(
   ports: Pick<Ports, 'worker'>,
   write: Write,
 ): Pick<DeliveryState, 'loginChecks'> {
-  const { action, isRestore, path, keys, existing, metadata, issuers = [], destroysPrevious } = write;
+  const { isRestore, path, keys, existing, metadata, issuers = [], destroysPrevious } = write;
   const before = metadata.currentVersion;
   return fieldOf(
     loginChecksAt(ports, path, keys).map((check): LoginCheckProgress => {
@@ -36,11 +36,18 @@ export function planLoginChecks(
       return {
         ...planned(check, before + 1, testsOld ? before : 'made-up'),
         ...(isExternal && { isExternal }),
-        ...(action === 'rotate' && hasOldValue && { testsBefore: true }),
-        ...(action === 'set' && !isRestore && isExternal && { testsFirst: true }),
+        ...earlyTests(write, { hasOldValue, isExternal }),
       };
     }),
   );
+}
+
+function earlyTests(
+  { action, isRestore }: Write,
+  { hasOldValue, isExternal }: { readonly hasOldValue: boolean; readonly isExternal: boolean },
+): Pick<LoginCheckProgress, 'testsBefore' | 'testsFirst'> {
+  if (action === 'rotate') return hasOldValue ? { testsBefore: true } : {};
+  return action === 'set' && !isRestore && isExternal ? { testsFirst: true } : {};
 }
 
 /** A sync tests the values that aren't verified yet, and those that were last refused. */
@@ -51,9 +58,7 @@ export function planRepeatedLoginChecks(
   return fieldOf(
     paths.flatMap(({ path, metadata }) =>
       loginChecksAt(ports, path).flatMap((check): readonly LoginCheckProgress[] => {
-        const writes = findUnverifiedWrites(metadata);
-        const isChanged =
-          writes?.keys.includes(check.key) ?? readVerifiedVersion(metadata) !== metadata.currentVersion;
+        const isChanged = isUnverified(metadata, check.key);
         const last = readLoginTest(metadata, check);
         if (!isChanged && (last?.answer ?? 'accepted') === 'accepted') return [];
         const old =
@@ -65,6 +70,11 @@ export function planRepeatedLoginChecks(
       }),
     ),
   );
+}
+
+function isUnverified(metadata: SecretMetadata, key: KeyName): boolean {
+  const writes = findUnverifiedWrites(metadata);
+  return writes?.keys.includes(key) ?? readVerifiedVersion(metadata) !== metadata.currentVersion;
 }
 
 function managedKeysWithOverlap(ports: Pick<Ports, 'worker'>, path: VaultPath): readonly KeyName[] {

@@ -4,11 +4,14 @@ import type { Call } from '../../core/async/call.ts';
 import type { VaultPath } from '../../core/names/names.ts';
 import type { LoginCheck } from '../../ports/login-checks.ts';
 import type { MetadataChange, MetadataPatch, Vault } from '../../ports/vault.ts';
-import type { LoginTest } from '../metadata/login-tests.ts';
-import { loginTestPatch } from '../metadata/login-tests.ts';
+import { type LoginTest, loginTestPatch } from '../metadata/login-tests.ts';
 import { updateHistory } from '../metadata/update.ts';
-import type { ValueRecord, Versioned } from '../metadata/values/records.ts';
-import { isInVersion, readValueRecords } from '../metadata/values/records.ts';
+import {
+  isInVersion,
+  readValueRecords,
+  type ValueRecord,
+  type Versioned,
+} from '../metadata/values/records.ts';
 import { awaitsRevocation } from '../metadata/values/revocation.ts';
 import { revokedPatch } from '../metadata/values/revoked.ts';
 

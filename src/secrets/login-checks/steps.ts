@@ -12,14 +12,12 @@ import { refusedLogins } from '../../delivery/login-checks/holders.ts';
 import type { LoginCheckProgress } from '../../delivery/login-checks/state.ts';
 import type { LoginCheckHooks } from '../../delivery/pipeline.ts';
 import { skipRestart } from '../../delivery/plan/restart-decision.ts';
-import type { DeliveryState } from '../../delivery/state.ts';
-import { isUnfinished, isUpToDate } from '../../delivery/state.ts';
+import { type DeliveryState, isUnfinished, isUpToDate } from '../../delivery/state.ts';
 import type { StepContext } from '../../engine/operation.ts';
 import { isReconciled } from '../../ports/workloads.ts';
 import { loginChecksAt } from './checks.ts';
 import { runLoginJob } from './job.ts';
-import type { TestedLogin } from './record.ts';
-import { recordLoginTests } from './record.ts';
+import { recordLoginTests, type TestedLogin } from './record.ts';
 
 type Context = StepContext<DeliveryState>;
 

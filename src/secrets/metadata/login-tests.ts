@@ -2,8 +2,7 @@
 
 import { createHash } from 'node:crypto';
 import { z } from 'zod';
-import type { LoginCheck } from '../../ports/login-checks.ts';
-import { LoginAnswer } from '../../ports/login-checks.ts';
+import { LoginAnswer, type LoginCheck } from '../../ports/login-checks.ts';
 import type { MetadataPatch } from '../../ports/vault.ts';
 import { boundedListPatch } from './bounded-lists.ts';
 import { readEntries, readList, splitEntry } from './lists.ts';

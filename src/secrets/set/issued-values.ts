@@ -57,10 +57,8 @@ export function revocationWarnings({ issued = [], leaked = [] }: SetState): read
 }
 
 export function withIssuedValues(card: Card, planned: SetState, { phase }: OperationStatus): Card {
-  const { write, loginChecks = [] } = planned;
-  const isValid = (key: KeyName): boolean =>
-    !loginChecks.some((each) => each.key === key && each.answer === 'accepted' && each.old === 'refused');
-  const [issued, leaked] = [planned.issued?.filter(isValid) ?? [], planned.leaked?.filter(isValid) ?? []];
+  const { write } = planned;
+  const [issued, leaked] = [notSeenRefused(planned, planned.issued), notSeenRefused(planned, planned.leaked)];
   const state = { ...planned, issued, leaked };
   const isEnded = phase === 'ended';
   if (write.version === undefined && isEnded) return card;
@@ -72,6 +70,19 @@ export function withIssuedValues(card: Card, planned: SetState, { phase }: Opera
   return withAdvice(card, state, isVerified ? issued : leaked);
 }
 
+function notSeenRefused({ loginChecks = [] }: SetState, keys: readonly KeyName[] = []): KeyName[] {
+  return keys.filter(
+    (key) =>
+      !loginChecks.some((each) => each.key === key && each.answer === 'accepted' && each.old === 'refused'),
+  );
+}
+
+function dailyTestLines(state: SetState, revocable: readonly KeyName[]): readonly string[] {
+  return revocable.length > 0 && unrevokedLogins(state).length > 0
+    ? ['Chatelaine will test the old value daily, and close its to-do item once it is refused.']
+    : [];
+}
+
 function withAdvice(card: Card, state: SetState, revocable: readonly KeyName[]): Card {
   const { issued = [], leaked = [], target, path, before } = state;
   const ready = revocable.filter((key) => !leaked.includes(key));
@@ -79,10 +90,7 @@ function withAdvice(card: Card, state: SetState, revocable: readonly KeyName[]):
   const lines = [
     ...revocationWarnings({ ...state, issued: issued.filter((key) => !ready.includes(key)) }),
     ...(ready.length === 0 ? [] : [`You can now revoke the old value of ${listKeys(ready)} at its issuer.`]),
-    ...(isSaved && revocable.length > 0 && unrevokedLogins(state).length > 0
-      ? ['Chatelaine will test the old value daily, and close its to-do item once it is refused.']
-      : []),
-    ...(isSaved ? expiryLines(state) : []),
+    ...(isSaved ? [...dailyTestLines(state, revocable), ...expiryLines(state)] : []),
   ];
   const buttons = (isSaved ? revocable.slice(0, 3) : []).map((key) => ({
     label: `I revoked the old ${key}`,

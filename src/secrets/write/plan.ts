@@ -112,16 +112,12 @@ export async function planVersion(context: VersionContext, request: VersionReque
   ]);
   const isRestore = request.isRestore === true;
   const facts = { path, keys, existing, tree, metadata, databases, unchecked, issuers };
-  const dependents = isRestore ? [] : await findDependents(context, target, facts);
-  const replaced = isRestore ? [] : keys.filter((key) => existing.includes(key));
-  const firstStart = findFirstStartHolders(context, { path, keys: replaced, metadata });
-  const hashes =
-    action === 'rotate' ? findReplacedHashes(context, { target, path, keys: replaced, metadata }) : [];
+  const doubts = isRestore ? [] : await findDoubts(context, { target, action }, facts);
   const destroysPrevious = keepsOneVersion(metadata, mountLimit);
   const delivery = await planChange(context, {
     target,
     source: { type: 'kv', action, isRestore, location, hasFormat, ...facts },
-    recipients: { ...recipients, databases, holders: [...holders, ...dependents, ...firstStart, ...hashes] },
+    recipients: { ...recipients, databases, holders: [...holders, ...doubts] },
     deniedRestarts,
     request: {
       ...rules,
@@ -244,4 +240,19 @@ export async function assertCanAdd(
   ];
   assertNoRefusal(refusals, activity);
   assertReaderEditable(reader, activity);
+}
+
+/** Finds what may keep the old value, or be unable to use the new one, whatever the pods show. */
+async function findDoubts(
+  context: VersionContext,
+  { target, action }: { readonly target: string; readonly action: VersionRequest['action'] },
+  facts: Parameters<typeof findDependents>[2] & { readonly existing: readonly KeyName[] },
+): Promise<readonly OtherHolder[]> {
+  const { path, keys, existing, metadata } = facts;
+  const replaced = { target, path, keys: keys.filter((key) => existing.includes(key)), metadata };
+  return [
+    ...(await findDependents(context, target, facts)),
+    ...findFirstStartHolders(context, replaced),
+    ...(action === 'rotate' ? findReplacedHashes(context, replaced) : []),
+  ];
 }

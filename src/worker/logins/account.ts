@@ -61,13 +61,15 @@ export async function prove(
   if (control === undefined || (answer !== 'accepted' && answer !== 'refused')) return { answer };
   const old = control === 'made-up' ? undefined : await account.logIn(target, control);
   if (answer === 'refused') return { answer, old };
-  if (old === 'refused') {
-    const again = await account.logIn(target, value);
-    if (again === 'accepted') return { answer, old };
-    const doubt = again === 'refused' ? 'inconsistent' : again;
-    return { answer: doubt, old: doubt };
-  }
+  if (old === 'refused') return confirmRefusal(await account.logIn(target, value));
   const madeUp = await account.logIn(target, madeUpLike(value));
   if (madeUp === 'refused') return { answer, old };
   return { answer: madeUp === 'accepted' ? 'accepts-anything' : madeUp, old };
+}
+
+/** The old value's refusal counts only if the new one is still accepted, because a locked account refuses both. */
+function confirmRefusal(again: LoginResult['answer']): Pick<LoginResult, 'answer' | 'old'> {
+  if (again === 'accepted') return { answer: again, old: 'refused' };
+  const doubt = again === 'refused' ? 'inconsistent' : again;
+  return { answer: doubt, old: doubt };
 }

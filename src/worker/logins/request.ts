@@ -36,9 +36,7 @@ export async function sendFields(
     'user-agent': 'chatelaine',
     ...(body && { 'content-type': body.type }),
     ...authorization(fields, values),
-    ...Object.fromEntries(
-      fill(fields.headers, values).map(([name, text]) => [name.toLowerCase(), `${text}`]),
-    ),
+    ...Object.fromEntries(fill(fields.headers, values).map(([name, text]) => [name.toLowerCase(), text])),
   };
   // A server would trim spaces, and so test another value.
   if (!Object.values(headers).every((text) => /^[!-~](?:[ -~]*[!-~])?$/.test(text))) return 'no-value';

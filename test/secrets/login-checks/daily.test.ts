@@ -129,7 +129,7 @@ test('a vendor’s old token stays on the to-do list until it is seen to be refu
   logins.valid.delete(canary);
   await runOnDay(4);
   expect(await todo()).not.toContain('Revoke the old value');
-  expect((await harness.ask(`secret status ${path}`)).details?.join()).toContain(
+  expect(JSON.stringify((await harness.ask(`secret status ${path}`)).details)).toContain(
     '(v7) was seen to be refused',
   );
   expect(await runOnDay(6)).toEqual(['accepted']);

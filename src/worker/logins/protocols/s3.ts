@@ -1,6 +1,7 @@
 /** Tests an S3 key by listing the buckets, or the bucket in the URL. */
 
 import { AwsV4Signer } from 'aws4fetch';
+import type { HttpResponse } from '../../../clients/http.ts';
 import { xmlText } from '../../issuers/http.ts';
 import type { LogIn } from '../login.ts';
 import { sendOnly } from '../request.ts';
@@ -18,8 +19,10 @@ export const logIn: LogIn = async (target, { id = target.user ?? '', secret }) =
   }).sign();
   const headers = Object.fromEntries(signed.headers);
   const response = await sendOnly(target, { ...request, headers, wantsText: true });
-  if (typeof response === 'string') return response;
-  const { status, body } = response;
+  return typeof response === 'string' ? response : answerOf(response);
+};
+
+function answerOf({ status, body }: HttpResponse): Awaited<ReturnType<LogIn>> {
   if (status === 200)
     return typeof body === 'string' && /<List(?:AllMyBuckets|Bucket)Result/.test(body)
       ? 'accepted'
@@ -29,4 +32,4 @@ export const logIn: LogIn = async (target, { id = target.user ?? '', secret }) =
     ['InvalidAccessKeyId', 'SignatureDoesNotMatch'].includes(xmlText(body, 'Code') ?? '') ||
     /^Forbidden: (?:Invalid signature|No such key)/.test(xmlText(body, 'Message') ?? '');
   return status === 403 && isRefused ? 'refused' : 'unexpected';
-};
+}

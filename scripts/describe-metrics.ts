@@ -91,8 +91,8 @@ requests, or \`recovery\` for snapshots.
 | \`revoke\` | Revoking a replaced credential for \`/secret revoke\` |
 | \`set\` | Writing a value that a user provides |
 | \`set-by-hand\` | Waiting for a user to write a value with the Vault CLI, and then rolling out that value |
-| \`restore\` | Restoring an earlier version for \`/secret undo\` |
-| \`rollback\` | Automatically rolling back a rotation that broke an app. That rotation counts as a failure. |
+| \`restore\` | Going back to an earlier version with \`/secret undo\` |
+| \`rollback\` | Automatically undoing a rotation that broke an app. That rotation counts as a failure. |
 | \`sync\` | Syncing ExternalSecrets and restarting the workloads that need it |
 | \`staged\` | Rotating or syncing a secret that has a different value in each cluster, one cluster at a time |
 | \`renew\` | Renewing a certificate |

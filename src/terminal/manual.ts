@@ -3,6 +3,12 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join, relative, sep } from 'node:path';
 
+/** A page that was merged away stays as a pointer, because installed bots refer to it. Lists leave it out. */
+const stubStart = 'Moved to [';
+
+/** These anchors keep old links working in a browser, and are only noise in a terminal. */
+const formerHeadings = /<a id="[\w-]+"><\/a>/g;
+
 /**
  * Returns the text of a file, or the files of a directory. Undefined if there is neither.
  * Threat: the image has no shell, and this prints the bot's tokens for `../var/run/secrets/…`. So a name is only
@@ -13,8 +19,11 @@ export function readManual(packageRoot: string, typed = 'docs'): string | undefi
   const name = typed.replace(/#.*|\/$/, '');
   const spellings = [name, `docs/${name}`, `docs/${name}.md`, portable(relative(packageRoot, name))];
   const file = spellings.find((each) => files.includes(each));
-  if (file !== undefined) return readFileSync(join(packageRoot, file), 'utf8');
-  const inside = files.filter((each) => spellings.some((folder) => each.startsWith(`${folder}/`)));
+  const read = (path: string): string => readFileSync(join(packageRoot, path), 'utf8');
+  if (file !== undefined) return read(file).replaceAll(formerHeadings, '');
+  const inside = files
+    .filter((each) => spellings.some((folder) => each.startsWith(`${folder}/`)))
+    .filter((each) => !read(each).startsWith(stubStart));
   return inside.length === 0 ? undefined : `${inside.toSorted().join('\n')}\n`;
 }
 

@@ -4,6 +4,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { commands } from '../../commands/index.ts';
+import { withShownName } from '../../src/core/cards/command-names.ts';
 import { checkArguments } from '../../src/dispatcher/arguments/check.ts';
 import { parseWords } from '../../src/dispatcher/arguments/parse-words.ts';
 
@@ -22,7 +23,7 @@ function problemsOf(line: string): readonly string[] {
   const [family, name, ...words] = (line.slice(1).match(/"[^"]*"|\S+/g) ?? []).map((word) =>
     word.replaceAll('"', ''),
   );
-  const command = commands.find((each) => each.name === `${family} ${name}`);
+  const command = commands.find((each) => withShownName(each.name) === `${family} ${name}`);
   if (command === undefined) return ['unknown command'];
   // Prose also names a command or a flag on its own, or with placeholders.
   if (words.every((word) => word.startsWith('--')) || /\b(?:TARGET|NAME|SCOPE)\b|…/.test(line)) return [];

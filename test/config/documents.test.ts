@@ -54,8 +54,8 @@ test('every heading link resolves', () => {
   );
   expect(links.length).toBeGreaterThan(100);
   const broken = links.filter(({ target, anchor }) => {
-    const anchors = anchorsOf(fileText(target));
-    return anchor !== undefined && !anchors.includes(anchor);
+    const text = fileText(target);
+    return anchor !== undefined && !anchorsOf(text).includes(anchor) && !text.includes(`<a id="${anchor}">`);
   });
   expect(broken).toEqual([]);
 });
@@ -124,7 +124,7 @@ test.each([
   ['snapshots.md', '/vault confirm'],
   ['upgrading.md', 'Upgrading a chart from Git'],
   ['vaults-and-mounts.md', 'vaults:'],
-  ['verification.md', '/secret status'],
+  ['verification.md', '(status.md)'],
   ['runbooks/failing-secrets.md', 'ChatelaineExternalSecretsFailing'],
   ['runbooks/missing-snapshots.md', 'ChatelaineSnapshotsMissing'],
   ['runbooks/restore.md', 'snapshot restore'],
@@ -133,6 +133,20 @@ test.each([
   ['runbooks/unavailable-cluster.md', 'ChatelaineClusterUnavailable'],
 ])('the released link to %s leads to "%s"', (page, expected) => {
   expect(textAt(movedTo(page) ?? page)).toContain(expected);
+});
+
+test.each([
+  ['history.md', 'the-worker', 'worker.md'],
+  ['verification.md', 'checking-a-secret-later', 'status.md'],
+])('the released link to %s#%s leads on to %s', (page, anchor, current) => {
+  const lines = fileText(`docs/${page}`).split('\n');
+  expect(lines.find((line) => line.includes(`<a id="${anchor}">`))).toContain(`](${current})`);
+});
+
+test('the README lists no page that has moved', () => {
+  const linked = fileText('README.md').match(/(?<=\(docs\/)[\w-]+\.md/g) ?? [];
+  expect(linked.length).toBeGreaterThan(20);
+  expect(linked.filter((name) => movedTo(name) !== undefined)).toEqual([]);
 });
 
 function pagesBelow(path: string): readonly string[] {

@@ -22,6 +22,15 @@ test('lists the pages, or a directory', () => {
   expect(readManual(root, 'manifests/slack/')).toContain('manifests/slack/app-manifest.yaml\n');
 });
 
+test('prints a page that has moved, but doesn’t list it', () => {
+  expect(readManual(root, 'doctor')).toMatch(/^Moved to /);
+  expect(readManual(root)).not.toContain('docs/doctor.md');
+});
+
+test('leaves out the anchors of former headings', () => {
+  expect(readManual(root, 'history')).toContain('\n- [The worker](worker.md)\n');
+});
+
 test.each(['nothing', 'package.json', 'docs/../package.json', '../README', join(root, 'LICENSE')])(
   'doesn’t print %s',
   (name) => {

@@ -122,7 +122,7 @@ export const Configuration = z.strictObject({
   }),
   worker: WorkerSection.optional().meta({
     description:
-      'The worker, a Job that restores an earlier version of a secret for the bot. The chart value `worker.enabled` installs it and adds this section. If unset, a person has to restore versions. See docs/history.md#the-worker.',
+      'The worker, a Job that restores an earlier version of a secret for the bot. The chart value `worker.enabled` installs it and adds this section. If unset, a person has to restore versions. See docs/worker.md.',
   }),
   proxy: ProxySection.optional().meta({
     description: 'Outbound HTTP proxy. If unset, the bot connects directly, whatever `HTTPS_PROXY` says.',

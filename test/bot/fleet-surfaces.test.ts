@@ -110,7 +110,7 @@ describe.each(['shared-vault', 'vault-per-cluster'] as const)('with %s', (shape)
     ).toBe('success');
     await ask(world, `/secret leaked ${name} --confirm`, { about: 'Leak report' });
     await world.restart();
-    await untilLoaded(world, 'leaked|Ready');
+    await untilLoaded(world);
     const report = await tool('secret todo', { kind: 'leaked' });
     expect(report.result.todo, JSON.stringify(report)).toMatchObject([{ secret: name, next: 'revoke' }]);
     const listed = await ask(world, '/secret todo', { about: 'has leaked' });

@@ -49,14 +49,12 @@ export function clustersOf(world: ClustersWorld): Pick<FleetWorld, 'staging' | '
   return { staging, production: { name: 'production', kubernetes, vault, mount: 'kv' } };
 }
 
-/** Waits until the bot is ready, and its cache shows `media/jellyfin` as Ready in both clusters. */
-export async function untilLoaded(world: FleetWorld, state = 'Ready'): Promise<void> {
+/** Waits until the bot is ready, and its cache shows `media/jellyfin` with its age in both clusters. */
+export async function untilLoaded(world: FleetWorld): Promise<void> {
   await until('the bot to be ready', () => world.bot.problems().length === 0);
   const list = async () => (await world.say('/secret list media')).text;
   for (const cluster of ['staging', 'production'])
-    await expect
-      .poll(list, { timeout: 30_000 })
-      .toMatch(new RegExp(`${cluster}:media/jellyfin\\W+(?:${state})`));
+    await expect.poll(list, { timeout: 30_000 }).toMatch(new RegExp(`${cluster}:media/jellyfin\\W+\\d+d`));
 }
 
 export function sealVault(vault: VaultStandIn): void {

@@ -30,7 +30,7 @@ test('an incomplete export names the unread path, and exits with 3', async () =>
     write: (text: string) => void out.push(text),
   };
   expect(await runCli(context, ['secret', 'list', 'jelly'])).toBe(3);
-  expect(out.join('')).toMatch(/problem\r\n,kv,media\/jellyfin,.*,unreadable\r\n$/);
+  expect(out.join('')).toMatch(/problem,login,loginTestedAt\r\n,kv,media\/jellyfin,.*,unreadable,,\r\n$/);
 });
 
 test('the export lists the paths and keys whose names the bot doesn’t accept, also from its cache', async () => {
@@ -49,8 +49,8 @@ test('the export lists the paths and keys whose names the bot doesn’t accept, 
   expect(await runCli(context, ['secret', 'list', 'shop'])).toBe(0);
   expect(out.join('').split('\r\n').slice(1, -1)).toEqual([
     expect.stringMatching(/^,kv,shop\/web,token,.*,90,/),
-    expect.stringMatching(/^,kv,shop\/web,clé,.*,shop\/web,,unsupported-name$/),
-    expect.stringMatching(/^,kv,shop\/café,,.*,shop\/web,,unsupported-name$/),
+    expect.stringMatching(/^,kv,shop\/web,clé,.*,shop\/web,,unsupported-name,,$/),
+    expect.stringMatching(/^,kv,shop\/café,,.*,shop\/web,,unsupported-name,,$/),
   ]);
 });
 

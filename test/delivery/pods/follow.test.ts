@@ -24,7 +24,7 @@ function contextWith(podsAt: (seconds: number) => readonly Pod[], state: object 
     call,
     within: () => call,
     clock: { now: () => now, monotonic: () => now, sleep },
-    state: { rolloutMs: 100 * second, databaseUsers: [], ...state },
+    state: { rolloutMs: 100 * second, databaseUsers: [], consumers: [], ...state },
     workloads: { pods: async () => podsAt(now / second), awaitRollout: () => timeout.promise },
   };
 }
@@ -125,7 +125,7 @@ test('an unready old pod that blocks a StatefulSet is named at once', async () =
   const warn = async (reason) => void warned.push([context.clock.now() / second, reason]);
   const reason = { code: 'update-blocked-by-pod', pod: 'web-0' };
   expect(await follow(context, [], { warn }).untilRolledOut(context.call)).toEqual({ state: 'late', reason });
-  expect(warned).toEqual([[2, reason]]);
+  expect(warned).toEqual([[1.2, reason]]);
 });
 
 describe('a crash beside another workload that uses the value', () => {
@@ -142,8 +142,8 @@ describe('a crash beside another workload that uses the value', () => {
       (at) => (at < 15 ? { phase: 'starting' } : { phase: 'switched', at: 15 * second }),
       20,
     ],
-    ['counts at once if the other crashes too', () => ({ phase: 'crashed', at: 0 }), 1],
-    ['counts at once if the other has given up', () => undefined, 1],
+    ['counts at once if the other crashes too', () => ({ phase: 'crashed', at: 0 }), 0.2],
+    ['counts at once if the other has given up', () => undefined, 0.2],
     ['counts after a minute without any pod serving', () => ({ phase: 'starting' }), 62],
   ])('%s', async (_what, cacheAt, seconds) => {
     const peers = new Peers();

@@ -26,6 +26,7 @@ test('tells the channel who requested access, and when it starts and ends', asyn
     "⏳ @robin requested database/readonly for 30 min
       @ada can approve it until TIME, using their own Vault login:
       chatelaine lease approve database/readonly/robin/ID --for 30m
+      To deny or cancel it, let it expire. It grants nothing until someone approves it in Vault.
       Reason  invoices
       [Details]
         If you haven’t installed the Chatelaine CLI, run this instead:

@@ -49,9 +49,10 @@ afterAll(async () => {
   await bundle.remove();
 });
 
+const isWorkerChunk = (name: string): boolean => /^worker-\w{8}\.js$/.test(name);
+
 describe('the bundle', () => {
   test('has no playground, and runs without node_modules', async () => {
-    const isWorkerChunk = (name: string): boolean => /^worker-\w{8}\.js$/.test(name);
     expect(
       readdirSync(alone)
         .filter((name) => !isWorkerChunk(name))
@@ -70,12 +71,13 @@ describe('the bundle', () => {
     expect({ code, out, err }).toEqual({ code: 0, out: `chatelaine ${version}\n`, err: '' });
   });
 
-  test('keeps the code that reads a value in the worker’s own file', async () => {
+  test('keeps the code that reads a value in the worker’s own files', async () => {
     const readers = readdirSync(alone).filter(
       (name) =>
         name.endsWith('.js') && readFileSync(join(alone, name), 'utf8').includes('accessing the values of'),
     );
-    expect(readers).toEqual(['worker.js']);
+    expect(readers.map((name) => name === 'worker.js' || isWorkerChunk(name))).toEqual([true]);
+    expect(readFileSync(join(alone, 'main.js'), 'utf8')).not.toMatch(/worker-\w{8}\.js/);
     // The database drivers are loaded on demand.
     expect(/pg-native|mysql_native_password/.test(readFileSync(join(alone, 'worker.js'), 'utf8'))).toBe(
       false,

@@ -45,7 +45,8 @@ describe.each(releases)('release $name', (release) => {
 describe('the newest release can read', () => {
   test.each(Object.entries(newestRelease().read('stored/record-schemas')))('%s records', (role, schema) => {
     const records = leases.filter((lease) => roleOf(lease) === role && hasRecord(lease)).map(recordOf);
-    expect(sortedSet(records.flatMap((record) => violations(withUnknownFields(schema), record)))).toEqual([]);
+    const open = withUnknownFields(schema);
+    expect(sortedSet(records.flatMap((record) => violations(open, record)))).toEqual([]);
   });
 
   test.each(Object.entries(newestRelease().read('stored/state-schemas')))(
@@ -54,7 +55,8 @@ describe('the newest release can read', () => {
       const journals = leases.filter((lease) => roleOf(lease) === 'journal').map(journalOf);
       const states = journals.filter((journal) => journal.kind === kind).map(({ state }) => state);
       expect(states).not.toEqual([]);
-      expect(sortedSet(states.flatMap((state) => violations(withUnknownFields(schema), state)))).toEqual([]);
+      const open = withUnknownFields(schema);
+      expect(sortedSet(states.flatMap((state) => violations(open, state)))).toEqual([]);
     },
   );
 });

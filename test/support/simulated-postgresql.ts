@@ -67,6 +67,8 @@ function serve(socket: Socket, database: SimulatedPostgresql): void {
       else database.accepts = pending;
       return succeed('C', 'OK\0');
     },
+    // A query with parameters arrives as several messages in one chunk. It finds no rows.
+    P: () => succeed('C', 'SELECT 0\0'),
     X: () => socket.end(),
   };
   socket.on('error', () => undefined);

@@ -48,6 +48,7 @@ test('a rotation triggers a Flux reconciliation, and waits for it', async () => 
       ✓ Flux reconciled Kustomization media/apps with the new value TOOK
       ✓ Flux reconciled HelmRelease media/sonarr with the new value TOOK
       Value: password, 32 characters, alphanumeric (190 bits)
+      No login was tested.
       The previous version is v7.
       Only this cluster was checked: 1 ExternalSecret.
       Took TOOK.
@@ -70,6 +71,7 @@ test('a rotation that Flux could not apply is finished by a sync', async () => {
       ✓ media/sonarr has v8 TOOK
       ✗ Kustomization media/apps: Flux could not apply it: variable substitution failed TOOK
       Value: password, 32 characters, alphanumeric (190 bits)
+      No login was tested.
       The previous version is v7.
       Only this cluster was checked: 1 ExternalSecret.
       Took TOOK.
@@ -97,6 +99,7 @@ test('a rotation isn’t reported as done while a HelmRelease is waiting for its
       ✓ media/sonarr has v8 TOOK
       – HelmRelease media/sonarr: Flux will upgrade it at the next reconciliation, within 1h
       Value: password, 32 characters, alphanumeric (190 bits)
+      No login was tested.
       The previous version is v7.
       Only this cluster was checked: 1 ExternalSecret.
       Took TOOK.

@@ -56,7 +56,7 @@ describe('secret leaked', () => {
         Never rotate a value that the app uses to encrypt data, or that it only reads during setup. The app’s data could become unreadable.
         Chatelaine doesn’t know the current format of api-key in media/jellyfin, so it will generate: password, 32 characters, alphanumeric (190 bits). If an app needs another format, rotate its key separately with --kind.
         Old versions will be deleted once they are no longer in use.
-        Only this cluster was checked. You still need to review any Secrets that were created by hand or by Helm, and any Vault paths that no ExternalSecret uses.
+        Only this cluster was checked. You still need to review any Secrets that were created by hand or by Helm, and any Vault paths that no ExternalSecret uses. An old value was only tested if its key has a login check or an issuer. Sessions and tokens that were made with it may still work.
         Rotate 1 value: /secret leaked home media/jellyfin --confirm --reason "\\"a lost laptop\\"" --plan ID
         Mark unconfirmed values as Vault-only: /secret leaked home media/jellyfin --location vault-only --reason "\\"a lost laptop\\""
         Request ID
@@ -91,7 +91,7 @@ describe('secret leaked', () => {
     expect(shownText(card)).toMatchInlineSnapshot(`
       "✓ Replaced 1 leaked value in media/jellyfin   asked by @robin
         The old versions of the replaced values were deleted from Vault. They can still be recovered until a Vault admin permanently destroys them.
-        Only this cluster was checked. You still need to review any Secrets that were created by hand or by Helm, and any Vault paths that no ExternalSecret uses.
+        Only this cluster was checked. You still need to review any Secrets that were created by hand or by Helm, and any Vault paths that no ExternalSecret uses. An old value was only tested if its key has a login check or an issuer. Sessions and tokens that were made with it may still work.
         ✓ api-key in media/jellyfin
         Request ID
       "
@@ -118,7 +118,7 @@ describe('secret leaked', () => {
       • The private key of Certificate media/web: Check that its privateKey.rotationPolicy is Always, then run /secret rotate media/web. The old certificate stays valid until it expires or its issuer revokes it.
       Can’t be updated or verified:
       • 1 other resource: You don’t have access to everything in this scope. Ask an admin to run the same command.
-      Only this cluster was checked. You still need to review any Secrets that were created by hand or by Helm, and any Vault paths that no ExternalSecret uses."
+      Only this cluster was checked. You still need to review any Secrets that were created by hand or by Helm, and any Vault paths that no ExternalSecret uses. An old value was only tested if its key has a login check or an issuer. Sessions and tokens that were made with it may still work."
     `);
   });
 
@@ -336,7 +336,7 @@ describe('secret leaked', () => {
       expect(shownText(card)).toMatchInlineSnapshot(`
         "✓ Replaced 2 leaked values in media/jellyfin and media/linkding   asked by @robin
           The old versions of the replaced values were deleted from Vault. They can still be recovered until a Vault admin permanently destroys them.
-          Only this cluster was checked. You still need to review any Secrets that were created by hand or by Helm, and any Vault paths that no ExternalSecret uses.
+          Only this cluster was checked. You still need to review any Secrets that were created by hand or by Helm, and any Vault paths that no ExternalSecret uses. An old value was only tested if its key has a login check or an issuer. Sessions and tokens that were made with it may still work.
           ✓ api-key in media/jellyfin
           ✓ the database password for media/linkding
           Request ID

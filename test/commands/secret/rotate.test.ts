@@ -25,6 +25,7 @@ describe('secret rotate', () => {
         ✓ Deployment media/jellyfin was restarted and is ready (1 replica) TOOK
         Value: password, 32 characters, alphanumeric (190 bits)
         Reason: “because”
+        No login was tested.
         The previous version is v7.
         The last verified version was v6.
         Only this cluster was checked: 2 ExternalSecrets, 2 workloads.

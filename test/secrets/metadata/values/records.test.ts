@@ -62,7 +62,12 @@ test.each([
 ])('with %s, the obstacle to an automatic rollback is %s', (text, expected) => {
   const metadata = { custom: values(text), currentVersion: 8, versions: [{ version: 7, state: 'live' }] };
   expect(
-    findObstacleInVault(metadata as unknown as SecretMetadata, { version: 8, keys: [token] }, Date.parse(at)),
+    findObstacleInVault(
+      metadata as unknown as SecretMetadata,
+      { version: 8, keys: [token] },
+      7,
+      Date.parse(at),
+    ),
   ).toBe(expected);
 });
 

@@ -118,6 +118,10 @@ const texts: { readonly [Code in RefusalCode]: (parameters: RefusalParameters[Co
     problem: `\`${key}\` is a nested key, so you must confirm separately where it is stored`,
     next: say`If it is stored only in Vault, run ${suggest('secret policy', { target, properties: [key], location: 'vault-only' })}.`,
   }),
+  'password-hash': ({ target, key }) => ({
+    problem: `\`${key}\` seems to hold a password hash, so nobody could log in with a random value`,
+    next: say`Enter a real hash with ${suggest('secret set', { target, properties: [key] })}. If any value will do, run ${commandExample('secret policy', { target, properties: [key], location: 'vault-only', confirm: true })}.`,
+  }),
   // This advice has no ready-made command, because replacing the key must be deliberate.
   'encryption-key': ({ target, key }) => ({
     problem: `\`${key}\` is marked as an encryption key, so a new value would make the app’s stored data unreadable`,

@@ -70,6 +70,7 @@ export interface RefusalParameters {
   'nested-key-unconfirmed': OfKey;
   'encryption-key': OfKey;
   'not-secret': OfKey;
+  'password-hash': OfKey;
   'suspected-encryption-key': OfKey;
   'location-unreadable': OfKey & { readonly valid: readonly string[] };
   'recipe-unreadable': OfKey;

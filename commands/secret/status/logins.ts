@@ -9,6 +9,7 @@ import type { CommandContext } from '../../../src/dispatcher/command.ts';
 import type { CatalogPath } from '../../../src/overview/catalog/catalog.ts';
 import type { WorkList } from '../../../src/overview/todo/read.ts';
 import { findUnverifiedFirstStart } from '../../../src/secrets/keys/first-start.ts';
+import { findUnverifiedHashes } from '../../../src/secrets/keys/hashes.ts';
 import { isIssuedByVendor, loginChecksAt, serverOf } from '../../../src/secrets/login-checks/checks.ts';
 import { type LoginTest, readLoginTest } from '../../../src/secrets/metadata/login-tests.ts';
 import { findUnverifiedWrites } from '../../../src/secrets/metadata/unverified-writes.ts';
@@ -32,9 +33,10 @@ function describeLoginTest(server: string, test: LoginTest | undefined): Text {
 }
 
 /** A value that its check couldn't confirm isn't verified, whatever the pods show. */
-export function loginHolders(context: CommandContext, { catalog }: WorkList): Inventory {
+export function loginHolders(context: CommandContext, target: string, { catalog }: WorkList): Inventory {
   return catalog.paths.flatMap(({ path, facts: { metadata } }) => [
     ...findUnverifiedFirstStart(context, { path, metadata }).map(otherHolder),
+    ...findUnverifiedHashes(context, target, { path, metadata }).map(otherHolder),
     ...loginChecksAt(context, path).flatMap((check): Inventory => {
       const test = readLoginTest(metadata, check);
       const isVerified = findUnverifiedWrites(metadata)?.keys.includes(check.key) !== true;

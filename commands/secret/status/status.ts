@@ -68,7 +68,10 @@ export const status = defineCommand({
     const isWaiting =
       !isReady && (await secretsAwaitingValues(context.gitops, context.call)).has(secret.name);
     const inCluster = await takeInventory(context, secret, paths);
-    const inventory = { ...inCluster, others: [...inCluster.others, ...loginHolders(context, work)] };
+    const inventory = {
+      ...inCluster,
+      others: [...inCluster.others, ...loginHolders(context, secret.name, work)],
+    };
     const card = isWaiting
       ? awaitingValueCard(secret, paths)
       : whileBeingChecked(statusCard(context, secret, paths, inventory), work);

@@ -15,6 +15,7 @@ import type { SecretMetadata } from '../../ports/vault.ts';
 import { RefusalError } from '../../refusals/refusal-error.ts';
 import { changeInVault } from '../../refusals/refusal-text.ts';
 import { existingKeys } from '../../secrets/keys/existing.ts';
+import { findUnconfirmedHashes } from '../../secrets/keys/hashes.ts';
 import { findLeaves } from '../../secrets/keys/nested.ts';
 import type { LeakedObjectName } from '../../secrets/leaked-objects.ts';
 import { readLocations, type StoredLocation, secretKeysAmong } from '../../secrets/metadata/locations.ts';
@@ -313,13 +314,16 @@ async function planPath(
       tree,
       keys: existing,
     });
-    const keys = [...found.replaceable];
+    const hashes = findUnconfirmedHashes(context, { path, keys: found.replaceable, metadata });
+    const keys = found.replaceable.filter((name) => !hashes.includes(name));
     const left = await Promise.all(
       existing
         .filter((name) => !keys.includes(name))
         .map(async (name): Promise<PlannedManualStep> => {
           const what = `${quoteIfWord(name)} in ${target}`;
-          const protection = found.protections.get(name);
+          const protection = hashes.includes(name)
+            ? ({ code: 'password-hash', target, key: name } as const)
+            : found.protections.get(name);
           if (protection !== undefined)
             return {
               cause: 'protected',

@@ -3,8 +3,11 @@
 import type { KeyName, VaultPath } from '../../core/names/names.ts';
 import { type OtherHolder, unverifiableHolder } from '../../delivery/state.ts';
 import type { Ports } from '../../engine/operation.ts';
+import type { SecretMetadata } from '../../ports/vault.ts';
 import type { StoredEntries } from '../metadata/lists.ts';
 import { isConfirmedRotatable } from '../metadata/locations.ts';
+import { readRecipe } from '../metadata/recipes.ts';
+import { findUnverifiedWrites } from '../metadata/unverified-writes.ts';
 import { findNamesInUse } from './names-in-use.ts';
 
 const password = '(?:pass(?:word|wd)?|pwd?)';
@@ -37,14 +40,31 @@ interface Rotation {
   readonly metadata: StoredEntries;
 }
 
+/** Leaves out the keys for which someone has confirmed that any value will do. */
+export function findUnconfirmedHashes(
+  ports: Pick<Ports, 'secretSync' | 'workloads'>,
+  { path, keys, metadata }: Omit<Rotation, 'target'>,
+): readonly KeyName[] {
+  return findHashKeys(ports, path, keys).filter((key) => !isConfirmedRotatable(metadata, key));
+}
+
 /** The app stays ready although nobody can log in, so its pods can't verify such a key. */
 export function findReplacedHashes(
   ports: Pick<Ports, 'secretSync' | 'workloads'>,
   { target, path, keys, metadata }: Rotation,
 ): readonly OtherHolder[] {
-  return findHashKeys(ports, path, keys)
-    .filter((key) => !isConfirmedRotatable(metadata, key))
-    .map((key) =>
-      unverifiableHolder({ kind: '', name: key, reason: { code: 'password-hash', target, path, key } }),
-    );
+  return findUnconfirmedHashes(ports, { path, keys, metadata }).map((key) =>
+    unverifiableHolder({ kind: '', name: key, reason: { code: 'password-hash', target, path, key } }),
+  );
+}
+
+/** Running pods don't verify a generated hash later either. */
+export function findUnverifiedHashes(
+  ports: Pick<Ports, 'secretSync' | 'workloads'>,
+  target: string,
+  { path, metadata }: { readonly path: VaultPath; readonly metadata: SecretMetadata },
+): readonly OtherHolder[] {
+  const written = findUnverifiedWrites(metadata)?.keys ?? [];
+  const keys = written.filter((key) => readRecipe(metadata, key) !== undefined);
+  return keys.length === 0 ? [] : findReplacedHashes(ports, { target, path, keys, metadata });
 }

@@ -22,6 +22,7 @@ import { type ActiveLogin, readActiveLogin } from '../active-login.ts';
 import { checkPasswordsSet } from '../checks/path-checks.ts';
 import { currentLocations } from '../current-locations.ts';
 import { findUnverifiedFirstStart } from '../keys/first-start.ts';
+import { findUnverifiedHashes } from '../keys/hashes.ts';
 import { planRepeatedLoginChecks } from '../login-checks/plan.ts';
 import { databaseUserKey } from '../metadata/versions.ts';
 import {
@@ -102,6 +103,7 @@ export async function planSync(
         ...others,
         ...databases.unchecked,
         ...paths.flatMap((each) => findUnverifiedFirstStart(context, each)),
+        ...paths.flatMap((each) => findUnverifiedHashes(context, secret.name, each)),
       ],
       unloaded,
       doubtAbout,

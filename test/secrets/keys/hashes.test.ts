@@ -41,6 +41,23 @@ test('a script can still replace a hash, but the result isn’t green', async ()
   expect(wordsOf(card)).toContain(`secret set ${app} password_hash`);
 });
 
+test.each(['sync', 'status'])(
+  '%s doesn’t turn green afterwards, until a hash is confirmed',
+  async (command) => {
+    const { harness } = open();
+    await harness.ask(rotate);
+    expect(wordsOf(await harness.ask(`secret ${command} ${app}`))).toContain('seems to hold a password hash');
+    await harness.ask(`secret policy ${app} password_hash --location vault-only --confirm`);
+    expect(wordsOf(await harness.ask(`secret ${command} ${app}`))).not.toContain('password hash');
+  },
+);
+
+test('a batch leaves a hash to a person', async () => {
+  const { harness, isReplaced } = open();
+  const card = await harness.ask(`secret leaked ${app} --location vault-only --confirm`);
+  expect([isReplaced(), wordsOf(card)]).toEqual([false, expect.stringContaining('password hash')]);
+});
+
 test('a key that someone has confirmed is rotated like any other', async () => {
   const { harness } = open();
   await harness.ask(`secret policy ${app} password_hash --location vault-only --confirm`);

@@ -141,7 +141,8 @@ describe.each([
       return card !== undefined && plainText(card.title).includes(words) ? card : undefined;
     };
     const card = await until(find, { what: `a card that says “${words}”` });
-    return plainText(card[part]?.at(-1) ?? '');
+    const commands = card[part]?.filter((line) => typeof line !== 'string');
+    return plainText(commands?.at(-1) ?? '');
   }
 
   /** Grants kim access for this many seconds, and returns the token. */

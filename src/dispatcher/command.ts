@@ -12,6 +12,7 @@ import type { MetadataCache } from '../overview/catalog/metadata-cache.ts';
 import type { Permission } from '../permissions/permissions.ts';
 import type { DoctorCheck } from '../ports/doctor.ts';
 import type { Stage, ViewName } from '../ports/fleet.ts';
+import type { SyncedSecret } from '../ports/secret-sync.ts';
 import type { ProposalServices } from '../proposals/services.ts';
 import type { Recovery } from '../recovery/readiness.ts';
 import type { ValueFiles } from '../secrets/set/from-file.ts';
@@ -101,7 +102,7 @@ export interface Command {
    */
   readonly needsPerson?: (rawArgs: RawArguments) => boolean;
   /** Returns the arguments that follow from the given ones. A given argument takes precedence. */
-  readonly implies?: (rawArgs: RawArguments) => RawArguments;
+  readonly implies?: (rawArgs: RawArguments, findTarget: () => SyncedSecret | undefined) => RawArguments;
   /** Defines the parser, the help, the modal, and the terminal's flags and completion. */
   readonly args: z.ZodObject;
   /** Positional arguments, in order; the last may be a list. All others are flags. */

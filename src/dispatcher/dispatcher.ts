@@ -35,7 +35,7 @@ import { assertNotFrozen, startFreezeCheck } from './freeze-check.ts';
 import { helpCommand, typedCommand } from './help.ts';
 import { isDryRun, readCommandName, storedCommandName } from './plan/flags.ts';
 import { runReviewed, withDryRunButtons } from './plan/review.ts';
-import { secretsEverywhere } from './routing/fleet-secrets.ts';
+import { findEverywhere, secretsEverywhere } from './routing/fleet-secrets.ts';
 import { RequestViews } from './routing/request-views.ts';
 
 /** The parts of a command's context that don't depend on the request. */
@@ -72,6 +72,7 @@ export function createDispatcher(options: DispatchOptions): Dispatcher {
   const parseOptions = {
     commands: options.commands,
     ...secretLookups(options),
+    findSecret: (actor: Actor, target: string) => findEverywhere(options, actor, target),
     isRouted: !isFleetOfOne(options.fleet),
   };
   // A request can be delivered twice. This cache catches duplicates within a pod, and the operation ID catches them

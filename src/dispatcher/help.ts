@@ -1,7 +1,7 @@
 /** Generates help text from the command definitions. */
 
 import { BotCommand, botCommand, commandFromLine } from '../core/cards/bot-command.ts';
-import type { Card } from '../core/cards/card.ts';
+import { type Card, capitalise } from '../core/cards/card.ts';
 import { withShownName } from '../core/cards/command-names.ts';
 import { commandExample } from '../core/cards/message.ts';
 import { argumentName, type FormField, fieldsOf } from './arguments/fields.ts';
@@ -162,11 +162,7 @@ function describeConditions(field: FormField, fields: readonly FormField[]): str
 
 /** Lists the everyday commands. With `vault` as the first word, it lists the Vault commands instead. */
 export function helpOverview(commands: readonly Command[], first?: string): Card {
-  if (first === 'vault')
-    return overviewCard(
-      'Vault commands',
-      byGroup(commands.filter(({ name }) => name.startsWith(`${first} `))),
-    );
+  if (first === 'vault') return fullHelpOverview(commands, first);
   const card = overviewCard(
     'Everyday commands',
     everydayCommands.flatMap((name) => commands.filter((each) => each.name === name)),
@@ -179,8 +175,10 @@ export function helpOverview(commands: readonly Command[], first?: string): Card
   };
 }
 
-export function fullHelpOverview(commands: readonly Command[]): Card {
-  return overviewCard('Chatelaine commands', byGroup(commands));
+/** Lists all commands, or those that start with a given word. */
+export function fullHelpOverview(commands: readonly Command[], first?: string): Card {
+  const shown = commands.filter(({ name }) => first === undefined || name.startsWith(`${first} `));
+  return overviewCard(`${capitalise(first ?? 'Chatelaine')} commands`, byGroup(shown));
 }
 
 function overviewCard(title: string, shown: readonly (Command & { readonly group?: string })[]): Card {

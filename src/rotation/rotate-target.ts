@@ -17,6 +17,7 @@ import type { Stage } from '../ports/fleet.ts';
 import { findSecretToChange } from '../secrets/choose-path.ts';
 import { findSuspectedEncryptionKeys } from '../secrets/keys/encryption.ts';
 import { findVaultKey, mayRead } from '../secrets/keys/select.ts';
+import { suggestLocation } from '../secrets/keys/suggest-location.ts';
 import { encryptionKeyQuestion, locationQuestion } from '../secrets/location-cards.ts';
 import type { RotationLocation } from '../secrets/metadata/locations.ts';
 import { previewOrStartBatch } from './batch/start.ts';
@@ -254,7 +255,8 @@ async function askLocation(
       length,
       alphabet,
     });
-    return locationQuestion(secret.name, unknown, line, formats);
+    const suggestions = unknown.map((key) => suggestLocation(context, path, key));
+    return locationQuestion(secret.name, unknown, line, { formats, suggestions });
   }
   const confirmCommand = botCommand('secret policy', {
     target: secret.name,

@@ -3,8 +3,7 @@
 import { type BotCommand, botCommand } from '../core/cards/bot-command.ts';
 import { type Action, type Card, capitalise } from '../core/cards/card.ts';
 import { listKeys } from '../core/text.ts';
-import { suggestFromNames } from './keys/suggest-location.ts';
-import { locationLabels, locations } from './metadata/locations.ts';
+import { type Location, locationLabels, locations } from './metadata/locations.ts';
 import { createRecipe, describeRecipe, type Recipe } from './values/generate.ts';
 
 /** Every message that offers to treat a value as stored only in Vault has these warnings. */
@@ -46,11 +45,12 @@ export function locationQuestion(
   target: string,
   unknown: readonly string[],
   rotate: BotCommand,
-  formats: readonly PlannedFormat[],
+  {
+    formats,
+    suggestions,
+  }: { readonly formats: readonly PlannedFormat[]; readonly suggestions: readonly (Location | undefined)[] },
 ): Card {
-  const doubt = unknown
-    .map((key) => suggestFromNames([key]))
-    .find((each) => each !== undefined && each !== 'vault-only');
+  const doubt = suggestions.find((each) => each !== undefined && each !== 'vault-only');
   return {
     state: 'info',
     title: `Is ${listKeys(unknown)} in ${target} also stored outside Vault?`,

@@ -65,7 +65,7 @@ export function answerWithoutConfiguration(
     all: () => [],
     consumersOf: () => [],
   });
-  const parsed = parseCommand({ commands, secretsFor }, words, localActor('terminal'));
+  const parsed = parseCommand({ commands, secretsFor, isForScript: true }, words, localActor('terminal'));
   if (parsed.kind !== 'answer' || parsed.dependsOnNames) return undefined;
   const card = parsed.code === 'unknown-command' ? unknownCommand(commandTree(commands), words) : parsed.card;
   return reportUsage(card, parsed.code);

@@ -77,9 +77,30 @@ test('JSON doesn’t claim that nothing is frozen', async () => {
 test('without an address, it says what is missing, and sends the token nowhere', async () => {
   const list = await run('secret list', { VAULT_ADDR: undefined });
   expect(list.text).toMatch(/columns are missing. Set VAULT_ADDR.*media\/jellyfin +\?/s);
-  const uses = await run('secret uses media/jellyfin', { VAULT_ADDR: undefined });
-  expect(uses.text).toContain('VAULT_ADDR isn’t set');
-  expect(JSON.stringify([list.requests, uses.requests])).not.toContain(world.vault.rootToken);
+  const plan = await run('secret rotate media/* --dry-run', { VAULT_ADDR: undefined });
+  expect(plan.text).toContain('This plan is incomplete');
+  expect(JSON.stringify([list.requests, plan.requests])).not.toContain(world.vault.rootToken);
+});
+
+test.each([
+  ['media/jellyfin', 'VAULT_ADDR isn’t set', () => ({ VAULT_ADDR: undefined })],
+  ['media/jellyfin api-key', 'you aren’t logged in', () => ({ VAULT_TOKEN: undefined })],
+  [
+    'media/jellyfin',
+    'your Vault token doesn’t have',
+    () => ({ VAULT_TOKEN: world.vault.tokenFor(['default']) }),
+  ],
+])('secret uses %s still answers if %s', async (target, reason, variables) => {
+  const { code, text } = await run(`secret uses ${target}`, variables());
+  expect(text).toMatch(/is used by Deployment home\/homarr and Deployment media\/jellyfin/);
+  expect(text).toContain(`Couldn’t read the key names: ${reason}`);
+  expect(code).toBe(0);
+});
+
+test('the help in JSON lists more than the everyday commands', async () => {
+  const labels = async (line: string) => (await run(line)).text.match(/"\/(?:secret thaw|vault doctor)"/g);
+  expect(await labels('--help --json')).toHaveLength(2);
+  expect(await labels('secret help --json')).toHaveLength(1);
 });
 
 test.each([

@@ -96,6 +96,20 @@ describe.each(['shared-vault', 'vault-per-cluster'] as const)('with %s', (shape)
       expect(appState(cluster)).toMatchObject({ synced: true, restarts: 1 });
   });
 
+  test('a policy accepts a namespace, and an expiry date for the only key', async () => {
+    const world = await start(shape);
+    const preview = await ask(world, '/secret policy media --every 90d', { about: 'media' });
+    expect(preview.text).toMatch(/Schedule \d+ keys? in .?media/);
+    const inOne = await ask(world, '/secret policy production:media --every 90d', {
+      about: 'production:media',
+    });
+    expect(inOne.text).toMatch(/Schedule \d+ keys? in .?production:media/);
+    const dated = await ask(world, '/secret policy production:media/jellyfin --expires 90d', {
+      about: 'Updated',
+    });
+    expect(dated.state).toBe('success');
+  });
+
   test('a leaked token stays on the to-do list across a restart, until every cluster has its replacement', async () => {
     const world = await start(shape);
     const name = isShared ? 'media/jellyfin' : 'staging:media/jellyfin';

@@ -32,7 +32,6 @@ import {
   saveRolePolicy,
   selectedRoles,
 } from './changes.ts';
-import { onlyKey } from './targets.ts';
 
 export interface PolicyRequest extends Omit<PathChange, 'path' | 'tree' | 'metadata'> {
   readonly target: string;
@@ -52,8 +51,6 @@ export async function changeOneSecret(context: CommandContext, request: PolicyRe
   if (roles.length > 0) return { card: await saveRolePolicy(context, secret, roles, request) };
   const path = singlePath(secret, vault.mount);
   const tree = await readKeyTree(vault, path, call);
-  if (keys.length === 0 && (expires ?? renewUrl) !== undefined)
-    return changeOneSecret(context, { ...request, keys: onlyKey(secret.name, findLeaves(tree).names) });
   const metadata = await vault.metadata(path, call);
   const {
     question,

@@ -20,7 +20,7 @@ import { maxDays } from '../../../src/secrets/metadata/rotation-policy.ts';
 import { describeCurrentPolicy } from './form.ts';
 import { changeManySecrets } from './many-secrets.ts';
 import { changeOneSecret } from './one-secret.ts';
-import { isNamespace } from './targets.ts';
+import { impliedKey, isNamespace } from './targets.ts';
 
 /** Checks the interval and formats it as whole days (`90d`), the unit in which policies are stored. */
 function formatInterval(milliseconds: number): Parsed<{ readonly text: string }> {
@@ -92,7 +92,7 @@ const args = z
     if (isBatchTarget(target)) {
       for (const key of [...ofKeys, ...Object.keys(planSettings({ path, properties: properties[0] }))])
         report(key, 'can’t be used with several secrets');
-    } else if ((location ?? independent) !== undefined && !named) report('properties', 'are missing');
+    } else if (ofKeys.length > 0 && !named) report('properties', 'are missing');
   });
 
 declare module '../../../src/core/cards/bot-command.ts' {
@@ -125,6 +125,7 @@ export const policy = defineCommand({
   needsPerson: ({ target, location, auto, renewUrl, independent, confirm }) =>
     (location ?? auto ?? renewUrl ?? independent) !== undefined ||
     (confirm === true && isBatchTarget(secretTargets().catch('').parse(target))),
+  implies: impliedKey,
   args,
   positional: ['target', 'properties'],
   keywordFlags: ['every'],
@@ -140,7 +141,7 @@ export const policy = defineCommand({
       const pattern = { ...values, target: `${values.target}/*`, confirm: undefined };
       const isMeant = isKnownError(error, 'no-such-secret') && isNamespace(context, values.target);
       if (!isMeant || !args.safeParse(pattern).success) throw error;
-      return changePolicy(context, pattern);
+      return changePolicy(context.inView(defaultView(context.fleet)), pattern);
     }
   },
 });

@@ -1,25 +1,29 @@
 /** Fills in what a request for a policy leaves out, where only one answer makes sense. */
 
-import { ChatelaineError } from '../../../src/core/errors.ts';
-import { locate, noFocus } from '../../../src/core/names/locate.ts';
-import type { KeyName } from '../../../src/core/names/names.ts';
+import { locate, locateName, noFocus } from '../../../src/core/names/locate.ts';
+import type { RawArguments } from '../../../src/dispatcher/arguments/raw.ts';
 import type { CommandContext } from '../../../src/dispatcher/command.ts';
+import { secretsEverywhere } from '../../../src/dispatcher/routing/fleet-secrets.ts';
+import type { SyncedSecret } from '../../../src/ports/secret-sync.ts';
 
-/** Whether the target is a namespace in which the actor can see secrets. */
-export function isNamespace({ secrets }: CommandContext, target: string): boolean {
-  return secrets.all().some((each) => locate(noFocus, each).namespace === target);
+/** Whether the target is a namespace in which the actor can see secrets, in any mount. */
+export function isNamespace(context: CommandContext, target: string): boolean {
+  const { name } = locateName(noFocus, target);
+  return secretsEverywhere(context, context.actor).some((each) => locate(noFocus, each).namespace === name);
 }
 
-/** Returns the key that an expiry date or a renewal page is for. Throws bad-argument if there are several. */
-export function onlyKey(target: string, existing: readonly KeyName[]): readonly KeyName[] {
-  if (existing.length === 1) return existing;
-  throw new ChatelaineError({
-    code: 'bad-argument',
-    activity: `changing the policy of ${target}`,
-    problem: `you didn’t specify a key. Its keys are: ${existing.join(', ')}`,
-    state: 'Nothing was changed.',
-    next: 'Add the key after the secret’s name.',
-    argument: 'properties',
-    candidates: existing,
-  });
+/** An expiry date or a renewal page needs no key if the ExternalSecret reads only one. */
+export function impliedKey(
+  { expires, renewUrl, location, independent, every, properties }: RawArguments,
+  findTarget: () => SyncedSecret | undefined,
+): RawArguments {
+  // Without a key, an interval is for the whole secret. The other settings allow a rotation, so they need the key's name.
+  if ((expires ?? renewUrl) === undefined || (properties ?? location ?? independent ?? every) !== undefined)
+    return {};
+  const { reads = [], staticRoles = [], dynamicRoles = [] } = findTarget() ?? {};
+  const [{ path, property } = {}] = reads;
+  const isOnlyKey =
+    reads.every((each) => each.path === path && each.property === property) &&
+    staticRoles.length + dynamicRoles.length === 0;
+  return isOnlyKey && property !== undefined ? { properties: [property] } : {};
 }

@@ -40,6 +40,8 @@ export interface Usage {
   readonly consumers: readonly ConsumerProgress[];
   /** A warning, if the cluster cache may be out of date. */
   readonly staleCacheNotes: readonly string[];
+  /** Why Vault wasn't read. */
+  readonly vaultProblem?: string | undefined;
 }
 
 export interface VisibleUsage extends Usage {
@@ -76,7 +78,7 @@ export function visibleUsage(
 }
 
 export function usesCard(secret: Pick<Secret, 'name' | 'dynamicRoles'>, usage: VisibleUsage): Card {
-  const { keys, planned, startupNotes, staleCacheNotes } = usage;
+  const { keys, planned, startupNotes, staleCacheNotes, vaultProblem } = usage;
   const { readers, others, databaseUsers, consumers, hidden } = usage;
   const scope = hidden === 0 ? '' : ' that you have access to';
   const { restarted, reconciled } = partitionByAction(consumers.filter(({ by }) => by !== 'nobody'));
@@ -109,6 +111,11 @@ export function usesCard(secret: Pick<Secret, 'name' | 'dynamicRoles'>, usage: V
       ...otherLines(others),
       ...(hidden === 0 ? [] : [describeHidden(hidden)]),
       ...staleCacheNotes,
+      ...(vaultProblem === undefined
+        ? []
+        : [
+            `Couldn’t read the key names: ${vaultProblem}. So this assumes that a rotation changes every key of these Secrets, and the real one may restart less.`,
+          ]),
     ],
     details: [
       ...readers.map((reader) => readerLine(reader, planned)),

@@ -7,11 +7,7 @@ import { uniqueBy } from '../../../src/core/unique-by.ts';
 import { uniqueHolders } from '../../../src/delivery/other-holders.ts';
 import { findDatabaseUsage } from '../../../src/delivery/plan/database-usage.ts';
 import { previewDelivery } from '../../../src/delivery/plan/plan.ts';
-import {
-  type Recipients,
-  recipientsOfCredentials,
-  recipientsOfKeys,
-} from '../../../src/delivery/plan/recipients.ts';
+import { type Recipients, recipientsOfCredentials } from '../../../src/delivery/plan/recipients.ts';
 import { type ConsumerProgress, formatWorkload } from '../../../src/delivery/state.ts';
 import { keyArguments, secretTarget } from '../../../src/dispatcher/arguments/schemas.ts';
 import { defineCommand } from '../../../src/dispatcher/command.ts';
@@ -21,6 +17,7 @@ import { staleCacheLinesBesideHolders } from '../../../src/ports/cluster.ts';
 import { credentialsPath, newUserPath } from '../../../src/ports/vault.ts';
 import { visibilityOf } from '../status/cards.ts';
 import { startupLines, usesCard, type VisibleUsage, visibleUsage } from './cards.ts';
+import { findRecipients } from './recipients.ts';
 
 const schema = z.object({ target: secretTarget(), properties: keyArguments().default([]) });
 
@@ -44,12 +41,12 @@ export const uses = defineCommand({
     const secret = context.secrets.find(target, 'read', keys);
     const changes = await Promise.all(
       secret.paths.map(async (path) => {
-        const named = keys.length > 0 ? keys : await context.vault.keys(path, context.call);
-        const recipients = await recipientsOfKeys(context, { path, keys: named });
-        const change = { readers: recipients.readers, path, keys: named };
-        return { ...change, recipients, databases: await findDatabaseUsage(context, change, context.call) };
+        const found = await findRecipients(context, path, keys);
+        const change = { readers: found.recipients.readers, path, keys: found.keys };
+        return { ...found, path, databases: await findDatabaseUsage(context, change, context.call) };
       }),
     );
+    const vaultProblem = changes.find((each) => each.vaultProblem !== undefined)?.vaultProblem;
     const startupNotes = changes.flatMap(({ databases }) => startupLines(databases));
     const { staticRoles, dynamicRoles, target: reader } = secret;
     const { mount } = context.vault;
@@ -89,12 +86,16 @@ export const uses = defineCommand({
       startupNotes,
       consumers,
       staleCacheNotes,
+      vaultProblem,
     };
     const usage = visibleUsage(secret, all, visibilityOf(context, secret));
     return {
       card: usesCard(secret, usage),
       facts: () => ({
-        unchecked: uncheckedSources(context.cluster),
+        unchecked: [
+          ...uncheckedSources(context.cluster),
+          ...(vaultProblem === undefined ? [] : ['vault' as const]),
+        ],
         paths: changes.map((each) => ({ mount, path: each.path, keys: each.keys })),
         ...usageFacts(secret, usage),
       }),

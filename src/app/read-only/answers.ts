@@ -36,7 +36,13 @@ export function withAssumptions(answer: Answer, assumed: Assumptions): Answer {
   if (card === undefined) return answer;
   const isOffered = ({ command }: { readonly command: BotCommand }): boolean =>
     worksReadOnly(command.name, command.args['dryRun'] === true);
+  const hasLogin = assumed.address !== undefined && assumed.hasToken;
   const lines = [
+    ...(outcome === 'planned' && !hasLogin
+      ? [
+          'This plan is incomplete: without Vault, it can’t show what would be rotated there. To see what uses a secret, run `chatelaine secret uses NAME`.',
+        ]
+      : []),
     ...(card.lines ?? []),
     ...describeAssumptions(assumed),
     ...(outcome === 'planned'
@@ -46,13 +52,17 @@ export function withAssumptions(answer: Answer, assumed: Assumptions): Answer {
   return {
     ...answer,
     card: { ...card, lines, actions: card.actions?.filter(isOffered) },
-    facts: () => withoutRecords(facts?.() ?? {}),
+    facts: () => withoutRecords(facts?.() ?? {}, hasLogin),
   };
 }
 
 /** The bot's records weren't read, so an empty list of freezes would be a guess. */
-function withoutRecords({ freezes: _freezes, unchecked = [], ...facts }: ResultFacts): ResultFacts {
-  return { ...facts, unchecked: [...new Set([...unchecked, 'freezes' as const, 'grants' as const])] };
+function withoutRecords(
+  { freezes: _freezes, unchecked = [], ...facts }: ResultFacts,
+  hasLogin: boolean,
+): ResultFacts {
+  const unread = [...(hasLogin ? [] : ['vault' as const]), 'freezes', 'grants'] as const;
+  return { ...facts, unchecked: [...new Set([...unchecked, ...unread])] };
 }
 
 function describeAssumptions(assumed: Assumptions): readonly string[] {
@@ -63,7 +73,9 @@ function describeAssumptions(assumed: Assumptions): readonly string[] {
     `Read-only, because there is no configuration file. Used the context ${context} and ${describeVault(assumed)}. Freezes, grants and the bot’s other records weren’t checked.`,
     ...(address !== undefined && hasToken
       ? []
-      : [`Key names, versions and the Age, Due and Auto columns are missing. ${missing}, to see them.`]),
+      : [
+          `Key names, versions and the list’s Age, Due and Auto columns are missing. ${missing}, to see them.`,
+        ]),
     ...(otherVaults.length === 0
       ? []
       : [

@@ -154,3 +154,18 @@ export function recipientsOfCredentials(
     updateBlockerOf: (reader) => reader.updateBlocker,
   };
 }
+
+/** Everything that a write to a path can reach, assuming that it changes every key of these readers' Secrets. */
+export function possibleRecipients(
+  context: PlanContext,
+  readers: readonly SyncedSecret[],
+  path: VaultPath,
+): Recipients {
+  const { locations, ...recipients } = recipientsOfCredentials(context, readers);
+  return {
+    ...recipients,
+    unloaded: unloadedClusters(context.cluster),
+    others: context.secretSync.foreignReadersOf({ path, keys: undefined }).map(foreignHolder),
+    locations: { secrets: locations.secrets, paths: [path] },
+  };
+}

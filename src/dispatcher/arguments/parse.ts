@@ -9,6 +9,7 @@ import { isKnownError } from '../../core/errors.ts';
 import { type Actor, lowerCase } from '../../core/names/names.ts';
 import { pastedKeyRefusal } from '../../core/pasted-keys.ts';
 import { quote } from '../../core/sanitize.ts';
+import type { SyncedSecret } from '../../ports/secret-sync.ts';
 import { type Command, isReadOnly } from '../command.ts';
 import type { ParseResult } from '../dispatcher-interface.ts';
 import { secretChoiceCard } from '../error-cards.ts';
@@ -19,6 +20,7 @@ import { argumentName, type FormField, fieldsOf } from './fields.ts';
 import { currentCommandName } from './old-spellings.ts';
 import { type IsQuoted, parseWords } from './parse-words.ts';
 import { type RawArguments, refusalForPastedKeys } from './raw.ts';
+import { typedName } from './schemas.ts';
 import {
   doubtfulKeys,
   hasTypedValue,
@@ -47,6 +49,10 @@ export interface ParseOptions extends Omit<Requester, 'actor'> {
   readonly commands: readonly Command[];
   /** Set if several clusters or mounts are configured. The target is then looked up when the command runs (src/dispatcher/routing/route.ts). */
   readonly isRouted?: boolean;
+  /** Returns the secret with this name in any mount. Undefined unless the actor can see exactly one. */
+  readonly findSecret?: (actor: Actor, target: string) => SyncedSecret | undefined;
+  /** Set for JSON output, in which the help leaves out no command. */
+  readonly isForScript?: boolean;
   /** For quoting a command as the user typed it. */
   readonly commandNames?: CommandNames;
 }
@@ -72,6 +78,10 @@ export function parseCommand(
   return unknownCommand(options, words);
 }
 
+function overviewFor({ commands, isForScript }: ParseOptions, family?: string): Card {
+  return isForScript === true ? fullHelpOverview(commands, family) : helpOverview(commands, family);
+}
+
 /** Phones turn two hyphens into a dash. */
 function asksForAll(words: readonly string[]): boolean {
   return /^(?:--|[–—])?all$/.test(words.join(' '));
@@ -85,7 +95,7 @@ function isHelp(word: string): boolean {
 function readOverallHelp(options: ParseOptions, words: readonly string[]): ParseResult {
   const { commands } = options;
   const [family, ...rest] = words;
-  if (family === undefined) return { kind: 'answer', card: helpOverview(commands) };
+  if (family === undefined) return { kind: 'answer', card: overviewFor(options) };
   if (asksForAll(words)) return { kind: 'answer', card: fullHelpOverview(commands) };
   if (!commands.some((command) => command.name.startsWith(`${family} `)))
     return unknownCommand(options, words);
@@ -142,7 +152,7 @@ function wordOf({ name }: Command): string {
 
 function readHelp(options: ParseOptions, family: string, words: readonly string[]): ParseResult {
   const { commands } = options;
-  if (words.length === 0) return { kind: 'answer', card: helpOverview(commands, family) };
+  if (words.length === 0) return { kind: 'answer', card: overviewFor(options, family) };
   if (asksForAll(words)) return { kind: 'answer', card: fullHelpOverview(commands) };
   const command = commandNamed(commands, words[0] === family ? words : [family, ...words]);
   if (command === undefined) return unknownCommand(options, [family, ...words]);
@@ -188,7 +198,7 @@ function readArguments(
     (errors.length > 0 && hasValueAmong(requester, argumentWords, command))
   )
     return { kind: 'answer', card: typedValueCard(requester, command, rawArgs), dependsOnNames: true };
-  const full = applyClusterFlag(command, withImplied(command, rawArgs), cluster);
+  const full = applyClusterFlag(command, withImplied(options, command, rawArgs, actor), cluster);
   const allErrors = [...errors, ...full.errors, ...problemsOf(command, full.rawArgs)];
   if (allErrors.length > 0) return { kind: 'answer', card: usageCard(command, allErrors) };
   return (
@@ -219,8 +229,16 @@ function asksForHelp(words: readonly string[]): boolean {
   return words.includes('--help') || words.join(' ') === 'help';
 }
 
-function withImplied(command: Command, rawArgs: RawArguments): RawArguments {
-  return { ...command.implies?.(rawArgs), ...rawArgs };
+function withImplied(
+  { findSecret }: ParseOptions,
+  command: Command,
+  rawArgs: RawArguments,
+  actor: Actor,
+): RawArguments {
+  const target = typedName(1).safeParse(rawArgs['target']).data;
+  const findTarget = (): SyncedSecret | undefined =>
+    target === undefined ? undefined : findSecret?.(actor, target);
+  return { ...command.implies?.(rawArgs, findTarget), ...rawArgs };
 }
 
 function problemsOf(command: Command, rawArgs: RawArguments): readonly string[] {
@@ -261,7 +279,7 @@ export function resolveArguments(
   const rawArgs = omitValuesFromProse(requester, typed);
   if (hasTypedValue(requester, command, rawArgs))
     return { kind: 'answer', card: typedValueCard(requester, command, rawArgs) };
-  return completeArguments(options, command, withImplied(command, rawArgs), actor);
+  return completeArguments(options, command, withImplied(options, command, rawArgs, actor), actor);
 }
 
 /**

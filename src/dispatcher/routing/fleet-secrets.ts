@@ -29,3 +29,13 @@ export function viewOfTarget(home: View, actor: Actor, target: string): View {
     return home;
   }
 }
+
+/** Returns the secret with this name in whichever mount has it. Undefined if the name is unknown or ambiguous. */
+export function findEverywhere(home: View, actor: Actor, target: string): SyncedSecret | undefined {
+  try {
+    return secretsIn(viewOfTarget(home, actor, target), actor).identify(target, 'read').target;
+  } catch (error) {
+    if (!isKnownError(error)) throw error;
+    return undefined;
+  }
+}

@@ -486,3 +486,11 @@ test('offers no default answer if a key’s name suggests that a vendor issued i
   expect(lines?.[0]).toContain('The name or the path suggests');
   expect(actions.filter(({ style }) => style === 'primary')).toEqual([]);
 });
+
+test('offers no default answer if the Vault path names a vendor', async () => {
+  const harness = openHarness();
+  harness.vault.put('cloudflare/zone-editor', { token: 'value' }, {});
+  harness.cluster.add(externalSecret('network/dns', ['cloudflare/zone-editor#token']));
+  const { lines } = await harness.ask('secret rotate network/dns token');
+  expect(lines?.[0]).toContain('The name or the path suggests');
+});

@@ -105,9 +105,10 @@ test('an expiry date needs no key if there is only one', async () => {
   expect((await harness.ask('secret policy media/jellyfin --expires 90d')).title).toBe(
     'Updated api-key in media/jellyfin',
   );
-  expect(wordsOf(await harness.ask('secret policy home/paperless --expires 90d'))).toContain(
-    'Its keys are: ',
-  );
+});
+
+test('an expiry date for one of several keys leads to the form', () => {
+  expect(openHarness().read('secret policy home/paperless --expires 90d').kind).toBe('ask');
 });
 
 test('a reminder says when it is due', async () => {

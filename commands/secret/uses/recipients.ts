@@ -1,0 +1,43 @@
+/** Finds what a path's keys reach, even for a user whose own token can't read Vault. */
+
+import { isRecoverable } from '../../../src/core/async/interruption.ts';
+import type { KeyName, VaultPath } from '../../../src/core/names/names.ts';
+import {
+  possibleRecipients,
+  type Recipients,
+  recipientsOfKeys,
+} from '../../../src/delivery/plan/recipients.ts';
+import type { CommandContext } from '../../../src/dispatcher/command.ts';
+import { mayRead } from '../../../src/secrets/keys/select.ts';
+
+interface Found {
+  readonly keys: readonly KeyName[];
+  readonly recipients: Recipients;
+  /** Why Vault wasn't read. The result then rests on the ExternalSecrets alone. */
+  readonly vaultProblem?: string;
+}
+
+/** Without `named` keys, it is about all of them. */
+export async function findRecipients(
+  context: CommandContext,
+  path: VaultPath,
+  named: readonly KeyName[],
+): Promise<Found> {
+  const { vault, secretSync, call } = context;
+  try {
+    const keys = named.length > 0 ? named : await vault.keys(path, call);
+    return { keys, recipients: await recipientsOfKeys(context, { path, keys }) };
+  } catch (error) {
+    if (vault.session().method !== 'own-token' || !isRecoverable(error, call)) throw error;
+    const all = secretSync.readersOf(path);
+    const readers = named.length === 0 ? all : all.filter((each) => named.some((key) => mayRead(each, key)));
+    const read = readers.flatMap(({ reads }) =>
+      reads.flatMap((each) => (each.path === path ? (each.property ?? []) : [])),
+    );
+    return {
+      keys: named.length > 0 ? named : [...new Set(read)],
+      recipients: possibleRecipients(context, readers, path),
+      vaultProblem: error.problem,
+    };
+  }
+}

@@ -78,7 +78,8 @@ test('without an address, it says what is missing, and sends the token nowhere',
   const list = await run('secret list', { VAULT_ADDR: undefined });
   expect(list.text).toMatch(/columns are missing. Set VAULT_ADDR.*media\/jellyfin +\?/s);
   const plan = await run('secret rotate media/* --dry-run', { VAULT_ADDR: undefined });
-  expect(plan.text).toContain('This plan is incomplete');
+  expect(plan.text).toMatch(/This plan is incomplete.*couldn’t plan any change/s);
+  expect(plan.code).toBe(3);
   expect(JSON.stringify([list.requests, plan.requests])).not.toContain(world.vault.rootToken);
 });
 
@@ -115,6 +116,11 @@ test.each([
   const { text } = await run('secret list', { VAULT_TOKEN: token() });
   expect(text).toContain(reason);
   expect(text).toMatch(/media\/jellyfin +\?/);
+});
+
+test('with an expired token, a bulk dry run doesn’t claim that there is nothing to change', async () => {
+  const { text } = await run('secret rotate media/* --dry-run', { VAULT_TOKEN: 'expired-token' });
+  expect(text).toMatch(/^▲.*couldn’t plan any change.*invalid or has expired/s);
 });
 
 test('names a permission that the user lacks', async () => {

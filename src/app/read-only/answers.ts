@@ -37,8 +37,9 @@ export function withAssumptions(answer: Answer, assumed: Assumptions): Answer {
   const isOffered = ({ command }: { readonly command: BotCommand }): boolean =>
     worksReadOnly(command.name, command.args['dryRun'] === true);
   const hasLogin = assumed.address !== undefined && assumed.hasToken;
+  const isIncomplete = outcome === 'planned' && !hasLogin;
   const lines = [
-    ...(outcome === 'planned' && !hasLogin
+    ...(isIncomplete
       ? [
           'This plan is incomplete: without Vault, it can’t show what would be rotated there. To see what uses a secret, run `chatelaine secret uses NAME`.',
         ]
@@ -51,6 +52,7 @@ export function withAssumptions(answer: Answer, assumed: Assumptions): Answer {
   ];
   return {
     ...answer,
+    ...(isIncomplete && { outcome: 'partial' }),
     card: { ...card, lines, actions: card.actions?.filter(isOffered) },
     facts: () => withoutRecords(facts?.() ?? {}, hasLogin),
   };

@@ -40,13 +40,19 @@ export function planCard(
 ): Card {
   const { state, title, label } = headings[occasion];
   const changes = steps.filter(({ action }) => !warnings.includes(action));
+  const isEmpty = changes.length + hiddenSteps === 0;
+  // An empty plan may only mean that the bot couldn't read something.
+  const isBlocked = isEmpty && steps.some(({ action }) => action !== 'note');
+  const emptyLine = isBlocked
+    ? 'Chatelaine couldn’t plan any change, for the reasons below.'
+    : 'The command wouldn’t change anything.';
   return {
-    state,
+    state: isBlocked ? 'warning' : state,
     title,
     lines: [
       ...surprises.map(describeSurprise),
       ...(occasion === 'dry-run' ? [] : ['Nothing has changed yet.']),
-      ...(changes.length + hiddenSteps === 0 ? ['The command wouldn’t change anything.'] : []),
+      ...(isEmpty ? [emptyLine] : []),
       ...(hiddenSteps === 0
         ? []
         : [`The plan also has ${count(hiddenSteps, 'step')} in namespaces that you don’t have access to.`]),

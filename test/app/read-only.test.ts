@@ -119,8 +119,9 @@ test.each([
 });
 
 test('with an expired token, a bulk dry run doesn’t claim that there is nothing to change', async () => {
-  const { text } = await run('secret rotate media/* --dry-run', { VAULT_TOKEN: 'expired-token' });
+  const { code, text } = await run('secret rotate media/* --dry-run', { VAULT_TOKEN: 'expired-token' });
   expect(text).toMatch(/^▲.*couldn’t plan any change.*invalid or has expired/s);
+  expect(code).toBe(3);
 });
 
 test('names a permission that the user lacks', async () => {

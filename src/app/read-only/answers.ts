@@ -52,7 +52,8 @@ export function withAssumptions(answer: Answer, assumed: Assumptions): Answer {
   ];
   return {
     ...answer,
-    ...(isIncomplete && { outcome: 'partial' }),
+    // A dry run is orange if it couldn't plan anything, as with an expired token.
+    ...((isIncomplete || (outcome === 'planned' && card.state === 'warning')) && { outcome: 'partial' }),
     card: { ...card, lines, actions: card.actions?.filter(isOffered) },
     facts: () => withoutRecords(facts?.() ?? {}, hasLogin),
   };

@@ -18,12 +18,17 @@ export function impliedKey(
   findTarget: () => SyncedSecret | undefined,
 ): RawArguments {
   // Without a key, an interval is for the whole secret. The other settings allow a rotation, so they need the key's name.
-  if ((expires ?? renewUrl) === undefined || (properties ?? location ?? independent ?? every) !== undefined)
-    return {};
-  const { reads = [], staticRoles = [], dynamicRoles = [] } = findTarget() ?? {};
+  const hasOthers = [properties, location, independent, every].some((each) => each !== undefined);
+  if ((expires ?? renewUrl) === undefined || hasOthers) return {};
+  const secret = findTarget();
+  const key = secret && onlyKeyOf(secret);
+  return key === undefined ? {} : { properties: [key] };
+}
+
+function onlyKeyOf({ reads, staticRoles = [], dynamicRoles = [] }: SyncedSecret): string | undefined {
   const [{ path, property } = {}] = reads;
   const isOnlyKey =
     reads.every((each) => each.path === path && each.property === property) &&
     staticRoles.length + dynamicRoles.length === 0;
-  return isOnlyKey && property !== undefined ? { properties: [property] } : {};
+  return isOnlyKey ? property : undefined;
 }

@@ -1,7 +1,6 @@
 /** The wording of the CLI without a configuration file: what it assumed, and what it can't do. */
 
-import type { BotCommand } from '../../core/cards/bot-command.ts';
-import type { Answer } from '../../core/cards/card.ts';
+import type { Action, Answer, Card } from '../../core/cards/card.ts';
 import { ChatelaineError } from '../../core/errors.ts';
 import { isSameVault } from '../../core/names/vault-address.ts';
 import type { ResultFacts } from '../../core/result/schema.ts';
@@ -34,29 +33,34 @@ export interface Assumptions extends Pick<Discovery, 'store' | 'otherVaults'> {
 export function withAssumptions(answer: Answer, assumed: Assumptions): Answer {
   const { card, facts, outcome } = answer;
   if (card === undefined) return answer;
-  const isOffered = ({ command }: { readonly command: BotCommand }): boolean =>
-    worksReadOnly(command.name, command.args['dryRun'] === true);
+  const isOffered = ({ command, opensForm }: Action): boolean =>
+    opensForm !== true && worksReadOnly(command.name, command.args['dryRun'] === true);
   const hasLogin = assumed.address !== undefined && assumed.hasToken;
-  const isIncomplete = outcome === 'planned' && !hasLogin;
+  const isPlan = outcome === 'planned';
+  const gap = isPlan ? describeGap(card, hasLogin) : [];
   const lines = [
-    ...(isIncomplete
-      ? [
-          'This plan is incomplete: without Vault, it can’t show what would be rotated there. To see what uses a secret, run `chatelaine secret uses NAME`.',
-        ]
-      : []),
+    ...gap,
     ...(card.lines ?? []),
     ...describeAssumptions(assumed),
-    ...(outcome === 'planned'
-      ? [`This plan assumes an installed bot without the worker. ${howToInstall}`]
-      : []),
+    ...(isPlan ? [`This plan assumes an installed bot without the worker. ${howToInstall}`] : []),
   ];
   return {
     ...answer,
-    // A dry run is orange if it couldn't plan anything, as with an expired token.
-    ...((isIncomplete || (outcome === 'planned' && card.state === 'warning')) && { outcome: 'partial' }),
+    ...(gap.length > 0 && { outcome: 'partial' }),
     card: { ...card, lines, actions: card.actions?.filter(isOffered) },
     facts: () => withoutRecords(facts?.() ?? {}, hasLogin),
   };
+}
+
+/** Says how to get a full plan. A dry run is orange if it couldn't plan anything. */
+function describeGap({ state }: Card, hasLogin: boolean): readonly string[] {
+  if (!hasLogin)
+    return [
+      'This plan is incomplete: without Vault, it can’t show what would be rotated there. To see what uses a secret, run `chatelaine secret uses NAME`.',
+    ];
+  return state === 'warning'
+    ? ['If keys are only left out because they aren’t classified, add --location vault-only to plan them.']
+    : [];
 }
 
 /** The bot's records weren't read, so an empty list of freezes would be a guess. */

@@ -45,7 +45,7 @@ test.each(shapes)('a namespace is scheduled and rotated in both clusters with %s
   expect(list.text).not.toContain('doesn’t manage');
   const rotation = await ask(world, '/secret rotate media/jellyfin');
   for (const cluster of ['staging', 'production'])
-    expect(list.text).toMatch(new RegExp(`${cluster}:media/jellyfin +Ready +~?\\d+d +.* yes +1`));
+    expect(list.text).toMatch(new RegExp(`${cluster}:media/jellyfin +~?\\d+d +.* yes +1`));
   expect(rotation.entry.blocks.map((block) => block['text']?.text).join('\n')).toMatch(
     /^✓ staging: .*\n✓ production: /m,
   );

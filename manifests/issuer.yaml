@@ -423,7 +423,7 @@ spec:
         'backoffLimit': dyn(6), 'suspend': dyn(false), 'manualSelector': dyn(false),
         'podReplacementPolicy': dyn('TerminatingOrFailed')})
     - name: parameters
-      expression: '{"issuer.chatelaine.dev/action":"^(check|issue|apply|enable|disable|delete|prune)$","issuer.chatelaine.dev/confirmed":"^(true|false)$","issuer.chatelaine.dev/current":"^[1-9][0-9]{0,8}$","issuer.chatelaine.dev/key":"^[A-Za-z0-9._-]{1,253}$","issuer.chatelaine.dev/mount":"^[A-Za-z0-9_][A-Za-z0-9._@+=~-]*(/[A-Za-z0-9_][A-Za-z0-9._@+=~-]*)*$","issuer.chatelaine.dev/path":"^[A-Za-z0-9_][A-Za-z0-9._@+=~-]*(/[A-Za-z0-9_][A-Za-z0-9._@+=~-]*)*$","issuer.chatelaine.dev/vault":"^[a-z0-9-]{1,32}$","issuer.chatelaine.dev/version":"^(0|[1-9][0-9]{0,8})$"}'
+      expression: '{"issuer.chatelaine.dev/action":"^(check|issue|apply|replace|enable|disable|delete|prune)$","issuer.chatelaine.dev/confirmed":"^(true|false)$","issuer.chatelaine.dev/current":"^[1-9][0-9]{0,8}$","issuer.chatelaine.dev/key":"^[A-Za-z0-9._-]{1,253}$","issuer.chatelaine.dev/mount":"^[A-Za-z0-9_][A-Za-z0-9._@+=~-]*(/[A-Za-z0-9_][A-Za-z0-9._@+=~-]*)*$","issuer.chatelaine.dev/path":"^[A-Za-z0-9_][A-Za-z0-9._@+=~-]*(/[A-Za-z0-9_][A-Za-z0-9._@+=~-]*)*$","issuer.chatelaine.dev/vault":"^[a-z0-9-]{1,32}$","issuer.chatelaine.dev/version":"^(0|[1-9][0-9]{0,8})$"}'
   validations:
     - expression: variables.isNewJob
       message: chatelaine may only create Jobs, and may not change or delete Jobs or CronJobs

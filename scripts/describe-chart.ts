@@ -4,8 +4,9 @@
  */
 
 import { z } from 'zod';
-import { IssuersSection } from '../src/config/schema/issuers.ts';
+import { issuerSchema } from '../src/config/schema/issuers.ts';
 import { Configuration } from '../src/config/schema/schema.ts';
+import { issuerTypes } from '../src/ports/issuer-types.ts';
 import { maxChecks } from '../src/ports/logins/job.ts';
 import { loginPresets, loginTypes } from '../src/ports/logins/presets.ts';
 import { checkSchema } from '../src/ports/logins/settings.ts';
@@ -17,6 +18,21 @@ const requiredByType = (['url', 'user'] as const).map((field) => ({
     { properties: { type: { enum: loginTypes.filter((type) => loginPresets[type][field] !== undefined) } } },
   ],
 }));
+
+const requiresSecret = {
+  anyOf: [
+    { required: ['secretName'] },
+    {
+      properties: {
+        type: {
+          enum: Object.entries(issuerTypes).flatMap(([type, { settings }]) =>
+            settings.secretName === 'required' ? [] : type,
+          ),
+        },
+      },
+    },
+  ],
+};
 
 const text = z.string();
 /** A fragment of a Kubernetes object. Any fields are accepted here, because the API server validates them. */
@@ -70,7 +86,7 @@ export const ChartValues = z.strictObject({
       enabled: z.boolean(),
       caCertificates: text.optional(),
       proxySecret: text.optional(),
-      issuers: IssuersSection.optional(),
+      issuers: z.array(issuerSchema().meta(requiresSecret)).max(20).optional(),
       checks: z
         .array(checkSchema().meta({ allOf: requiredByType }))
         .max(maxChecks)

@@ -223,6 +223,22 @@ const samples: Readonly<Record<string, { readonly value: unknown; readonly off?:
           },
         ],
       },
+      {
+        name: 'shop',
+        type: 'http',
+        url: 'https://shop.example.org',
+        request: { path: '/api/me' },
+        change: [
+          { path: '/api/session', keep: { id: 'user.id', token: 'token', kept: 'user.role' } },
+          {
+            method: 'PUT',
+            path: '/api/users/$id',
+            bearer: '$token',
+            json: { password: '$new', role: '$kept' },
+          },
+        ],
+        entries: [{ path: 'home/shop', secretKey: 'owner-password', identity: 'owner' }],
+      },
     ],
     off: true,
   },

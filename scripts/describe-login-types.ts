@@ -1,20 +1,26 @@
 /** Generates docs/login-types.md from the presets. */
 
+import { changePresets, isAppType } from '../src/ports/logins/changes.ts';
 import { maxChecks } from '../src/ports/logins/job.ts';
 import { loginPresets, loginTypes } from '../src/ports/logins/presets.ts';
+
+function describeTest(isTested: boolean | undefined): string {
+  return isTested ? 'tested' : '**untested**';
+}
 
 export function loginTypesPage(): string {
   const rows = loginTypes.map((type) => {
     const { title, user = 'required', isTested } = loginPresets[type];
-    return `| \`${type}\` | ${title} | ${user} | ${isTested ? 'yes' : '**no**'} |`;
+    const change = isAppType(type) ? describeTest(changePresets[type].isTested) : '';
+    return `| \`${type}\` | ${title} | ${user} | ${describeTest(isTested)} | ${change} |`;
   });
   return `# Login types
 
-These are the types for \`worker.checks\`, which can have ${maxChecks} items. A type that wasn't tested against its real server follows the
-product's source or documentation. If it is wrong, the check reports that it can't tell.
+These are the types for \`worker.checks\`, which can have ${maxChecks} items. Some can also [change the value](issuers.md#app-passwords-and-client-secrets).
+An *untested* type has never met its real server, and follows the product's source or documentation. If it is wrong, the check reports that it can't tell.
 
-| Type | Value | \`user\` | Tested on a real server |
-|---|---|---|---|
+| Type | Value | \`user\` | Check | Change |
+|---|---|---|---|---|
 ${rows.join('\n')}
 
 ## Other apps

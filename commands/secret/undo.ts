@@ -6,7 +6,7 @@ import { say, suggest } from '../../src/core/cards/message.ts';
 import { renderShellCommand } from '../../src/core/cards/shell-command.ts';
 import { ChatelaineError } from '../../src/core/errors.ts';
 import { formatPlainName } from '../../src/core/names/locate.ts';
-import { formatObjectName, type VaultPath } from '../../src/core/names/names.ts';
+import { formatObjectName, type KeyName, type VaultPath } from '../../src/core/names/names.ts';
 import { unusedFlagLines } from '../../src/core/unused-flags.ts';
 import { regenerateArgument } from '../../src/dispatcher/arguments/regenerate.ts';
 import { pathArgument, reasonArgument, secretTarget } from '../../src/dispatcher/arguments/schemas.ts';
@@ -15,13 +15,15 @@ import { typedCommand } from '../../src/dispatcher/help.ts';
 import { requestCancellation } from '../../src/engine/cancellation.ts';
 import type { PlannedWork } from '../../src/engine/operation.ts';
 import { start } from '../../src/engine/start.ts';
+import { credentialWarnings } from '../../src/issuers/steps/cards.ts';
 import { plannedCredential } from '../../src/issuers/steps/state.ts';
 import { visibleNamespaces } from '../../src/permissions/permissions.ts';
 import { type Secret, singlePath } from '../../src/permissions/visible-secrets.ts';
 import { restorePreviewCard } from '../../src/rollback/restore/cards.ts';
-import { findRestore, undoError } from '../../src/rollback/restore/choose-version.ts';
+import { type ChosenRestore, findRestore, undoError } from '../../src/rollback/restore/choose-version.ts';
 import { type RestoreState, restoreType } from '../../src/rollback/restore/state.ts';
 import { endWaitOfHolder } from '../../src/rollback/restore/take-over.ts';
+import { kindFor } from '../../src/rotation/kinds/kinds.ts';
 import { startRotation } from '../../src/rotation/start-rotation.ts';
 import { findSecretToChange, pathQuestion } from '../../src/secrets/choose-path.ts';
 import { planSet, type SetContext } from '../../src/secrets/set/plan.ts';
@@ -123,7 +125,13 @@ async function startUndo(context: CommandContext, request: UndoRequest): Promise
   if (overlap === true || (hasLogin && secret.paths.length === 0))
     return switchLoginBack(planning, secret, request);
   if (hasLogin && (version ?? path) === undefined) throw ambiguousUndoError(secret.name);
-  return restoreVersion(context, await planRestore(planning, secret, request), request);
+  const chosen = await findRestore(planning, {
+    target: secret.name,
+    path: singlePath(secret, context.vault.mount),
+    version,
+  });
+  if (workerChosenKeys(chosen).length > 0) return rotateAgain(planning, secret, request, chosen);
+  return restoreVersion(context, await planRestore(planning, secret, request, chosen), request);
 }
 
 function switchLoginBack(context: Planning, secret: Secret, request: UndoRequest): Promise<Answer> {
@@ -144,14 +152,56 @@ function switchLoginBack(context: Planning, secret: Secret, request: UndoRequest
   });
 }
 
-async function planRestore(context: Planning, secret: Secret, request: UndoRequest): Promise<RestoreState> {
-  const { version, reason, regenerate } = request;
+function workerChosenKeys({ issuers = [] }: ChosenRestore): KeyName[] {
+  return issuers.flatMap(({ method, secretKey }) => (method === 'replace' ? secretKey : []));
+}
+
+/** Threat: the bot could have written any earlier version, so a login that may be an admin's never goes back to one. */
+async function rotateAgain(
+  context: Planning,
+  secret: Secret,
+  request: UndoRequest,
+  chosen: ChosenRestore,
+): Promise<Answer> {
+  const { name: target } = secret;
+  const { issuers = [], effects, restores } = chosen;
+  const keys = workerChosenKeys(chosen);
+  const why = `\`${keys.join('`, `')}\` can’t go back to v${restores}, because the worker only sets a password that it has just generated`;
+  if (keys.length > 1 || effects.mayRevertOthers || effects.reverted.some((key) => !keys.includes(key)))
+    throw undoError(
+      target,
+      why,
+      say`Rotate it again with ${suggest('secret rotate', { target, properties: keys })}, and correct any other key with ${suggest('secret set', { target })}.`,
+    );
+  const { reason, regenerate, confirm } = request;
+  const rotation = { secret, keys, mode: 'needed', reason, regenerate } as const;
+  if (confirm === true) return startRotation(context, rotation);
+  const kind = kindFor(rotation, context);
+  const state = await kind.plan(context, rotation);
+  const command = typedCommand(undo, { ...request, target, version: restores, confirm: true });
+  return {
+    card: {
+      state: 'info',
+      title: `Rotate ${target} again?`,
+      lines: [
+        `${why}. Nothing has changed yet.`,
+        ...credentialWarnings({ credentials: issuers.map((each) => plannedCredential(each)) }),
+      ],
+      actions: [{ label: 'Rotate again', command, confirms: true }],
+    },
+    planned: { kind: kind.operation.kind, state },
+  };
+}
+
+async function planRestore(
+  context: Planning,
+  secret: Secret,
+  request: UndoRequest,
+  chosen: ChosenRestore,
+): Promise<RestoreState> {
+  const { reason, regenerate } = request;
   const path = singlePath(secret, context.vault.mount);
-  const { restores, keys, effects, issuers, current } = await findRestore(context, {
-    target: secret.name,
-    path,
-    version,
-  });
+  const { restores, keys, effects, issuers, current } = chosen;
   const planned = await planSet(context, {
     target: secret.name,
     keys,

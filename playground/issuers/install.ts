@@ -13,7 +13,7 @@ type Values = Readonly<Record<string, string>>;
 
 export interface SimulatedIssuer {
   /** Its item in `worker.issuers`. */
-  readonly settings: JsonObject & { readonly secretName: string };
+  readonly settings: JsonObject & { readonly secretName?: string };
   /** The contents of its admin Secret. */
   readonly admin: Values;
   /** The first version of each path. A path is `NAMESPACE/APP`, and gets an ExternalSecret and a Deployment. */
@@ -29,6 +29,7 @@ export async function prepareIssuers(
   const namespace = 'chatelaine-worker';
   addNamespace(kubernetes, namespace);
   for (const { settings, admin } of issuers) {
+    if (settings.secretName === undefined) continue;
     const data = Object.fromEntries(Object.entries(admin).map(([key, value]) => [key, btoa(value)]));
     kubernetes.put({
       apiVersion: 'v1',

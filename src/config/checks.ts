@@ -1,12 +1,44 @@
 /** Works out from the configuration which keys have a login check. */
 
 import type { LoginCheck } from '../ports/login-checks.ts';
+import { isAppType } from '../ports/logins/changes.ts';
 import { loginPresets } from '../ports/logins/presets.ts';
-import { type EntryLocation, isEntryIn } from './issuers.ts';
+import type { CheckSettings } from '../ports/logins/settings.ts';
+import { type EntryLocation, isEntryIn, locateIssuerEntry } from './issuers.ts';
 import type { Configuration } from './schema/schema.ts';
 
+/** An issuer that changes a value in an app also checks it, unless the key has a check of its own. The chart does the same. */
+export function allChecks(configuration: Configuration): readonly CheckSettings[] {
+  const { checks = [], issuers = [] } = configuration.worker ?? {};
+  const implied = issuers.flatMap(({ type, url, caCertificates, request, accepted, refused, entries }) =>
+    isAppType(type)
+      ? entries.map(({ path, secretKey: key, identity: user, vault, mount }) => ({
+          path,
+          key,
+          type,
+          url,
+          user,
+          vault,
+          mount,
+          caCertificates,
+          request,
+          accepted,
+          refused,
+        }))
+      : [],
+  );
+  const isListed = (check: CheckSettings): boolean =>
+    checks.some(
+      (each) =>
+        each.path === check.path &&
+        each.key === check.key &&
+        isEntryIn(configuration, each, locateIssuerEntry(configuration, check)),
+    );
+  return [...checks, ...implied.filter((check) => !isListed(check))];
+}
+
 export function loginChecksIn(configuration: Configuration, wanted: EntryLocation): readonly LoginCheck[] {
-  return (configuration.worker?.checks ?? [])
+  return allChecks(configuration)
     .filter((check) => isEntryIn(configuration, check, wanted))
     .map(({ path, key, idKey, type, url, user, external }) => ({
       path,

@@ -15,7 +15,10 @@ export const planActions = {
     label: 'Enable the earlier credential at',
     meaning: 'Enable a disabled credential at an issuer',
   },
-  'apply-password': { label: 'Set the password in', meaning: 'Have the worker set a database password' },
+  'apply-password': {
+    label: 'Set the password in',
+    meaning: 'Have the worker set a password in a database or an app',
+  },
   'disable-credential': {
     label: 'Disable the replaced credential at',
     meaning: 'Disable a credential at an issuer, and delete it later',

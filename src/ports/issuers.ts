@@ -31,8 +31,11 @@ export interface Issuers {
 export interface IssuerEntry {
   /** The issuer's name in the configuration. */
   readonly issuer: string;
-  /** `issue`: the issuer makes a second credential. `apply`: the bot generates a password that replaces the only one. */
-  readonly method: 'issue' | 'apply';
+  /**
+   * `issue`: the issuer makes a second credential. `apply`: the bot generates a password that replaces the only one.
+   * `replace`: the worker generates that password, so there is no way back.
+   */
+  readonly method: 'issue' | 'apply' | 'replace';
   readonly path: VaultPath;
   readonly secretKey: KeyName;
   /** The key with the credential's ID, which changes together with the secret. */
@@ -45,6 +48,11 @@ export interface IssuerEntry {
   readonly deleteAfterMs?: number | undefined;
 }
 
+/** Whether the login has only one password, so that its clients are locked out until they have the new one. */
+export function hasOnePassword({ method }: Pick<IssuerEntry, 'method'>): boolean {
+  return method !== 'issue';
+}
+
 export type IssuerAction =
   /** Changes nothing. Tests the admin credential, and that the entry can be rotated. */
   | { readonly action: 'check' }
@@ -55,6 +63,11 @@ export type IssuerAction =
    * replaced `version`, a success can end with `other-accounts`, which earlier releases would take for a failure.
    */
   | { readonly action: 'apply'; readonly version?: number }
+  /**
+   * Generates a value, writes it to Vault, sets it in the app, and logs in with it. After an interruption, it may write
+   * several versions. After `change-reverted`, the newest version has the previous value again.
+   */
+  | { readonly action: 'replace' }
   /** Enables the credential in `version` if it is disabled, and tests it. */
   | { readonly action: 'enable'; readonly version: number }
   /**

@@ -76,6 +76,9 @@ export const WorkerFailure = z.enum([
   'connection-limit',
   'change-refused',
   'not-mariadb',
+  'change-reverted',
+  'accepts-anything',
+  'admin-required',
   // Reported by Kubernetes.
   'unschedulable',
   'image-pull',
@@ -136,7 +139,10 @@ const failureWords: Readonly<Record<WorkerFailure, string>> = {
   'shared-credential': 'another entry still has the old credential, and has to be rotated first',
   'still-in-use': 'the old credential may still be in use',
   'issuer-tls':
-    'the database doesn’t offer TLS with a trusted certificate (see `options.tls` and `caCertificates`)',
+    'the server doesn’t offer TLS with a trusted certificate (see `options.tls` and `caCertificates`)',
+  'change-reverted': 'the app didn’t take the new password',
+  'accepts-anything': 'the app accepts a made-up value too, so the worker can’t tell whether a change works',
+  'admin-required': 'the app doesn’t let this user change its own password',
   unschedulable: 'the worker’s pod couldn’t be scheduled',
   'image-pull': 'the worker’s image couldn’t be pulled',
   'timed-out': 'the worker’s Job didn’t finish before its deadline',

@@ -14,6 +14,7 @@ import type { ErrorDetails } from '../core/errors.ts';
 import { formatObjectName } from '../core/names/names.ts';
 import { describeReason, type Reason } from '../core/reasons/reason.ts';
 import { describeSkipCause } from '../core/reasons/skips.ts';
+import { introduceEntry } from '../core/reasons/suggested-entry.ts';
 import { describeBlocker, describeBlockerFix } from '../core/reasons/update-blockers.ts';
 import { quote } from '../core/sanitize.ts';
 import { count, quoteIfWord } from '../core/text.ts';
@@ -155,15 +156,15 @@ const texts: { readonly [Code in RefusalCode]: (parameters: RefusalParameters[Co
     problem: `you specified \`--location ${given}\`, but the recorded location of \`${key}\` is \`${stored}\``,
     next: say`To correct the record, run ${suggest('secret policy', { target, properties: [key], location: given })}. If the record is right, omit \`--location\`.`,
   }),
-  'stored-elsewhere': ({ target, key }) =>
+  'stored-elsewhere': ({ target, key, entry }) =>
     notAutomatic(
-      { target, key },
+      { target, key, entry },
       'Another system, such as a database, also stores this value. Changing it only in Vault would lock the app out.',
       say`Change it in the other system first, then enter the new value: ${suggest('secret set', { target, properties: [key] })}.`,
     ),
-  'issued-elsewhere': ({ target, key }) =>
+  'issued-elsewhere': ({ target, key, entry }) =>
     notAutomatic(
-      { target, key },
+      { target, key, entry },
       'It was issued by a third party, which would not accept a generated value.',
       say`Get a new value from the issuer, then enter it: ${suggest('secret set', { target, properties: [key] })}.`,
     ),
@@ -176,6 +177,11 @@ const texts: { readonly [Code in RefusalCode]: (parameters: RefusalParameters[Co
     problem: `the newest \`${key}\` may not have been set in its database, so delivering it could lock the apps out`,
     state: 'Nothing was changed.',
     next: say`Unless a rotation is still running, run ${suggest('secret undo', { target, path, version })}.`,
+  }),
+  'login-not-set': ({ target, key }) => ({
+    problem: `the newest \`${key}\` may not have been set in its app, so delivering it could lock the clients out`,
+    state: 'Nothing was changed.',
+    next: say`Unless a rotation is still running, run ${suggest('secret rotate', { target, properties: [key] })}.`,
   }),
   'issued-key-generated': ({ key, issuer }) => ({
     problem: `\`${key}\` comes from ${issuer}, which wouldn’t accept a generated value`,
@@ -400,14 +406,15 @@ const texts: { readonly [Code in RefusalCode]: (parameters: RefusalParameters[Co
 };
 
 function notAutomatic(
-  { target, key }: RefusalParameters['stored-elsewhere'],
+  { target, key, entry }: RefusalParameters['stored-elsewhere'],
   reason: string,
   next: Wording,
 ): RefusalText {
+  const managed = entry === undefined ? '' : ` ${introduceEntry(entry, key)}\`${entry.yaml}\``;
   return {
     problem: `\`${key}\` can’t be rotated automatically`,
     state: `${reason} Nothing was changed.`,
-    next: say`${next} If you are sure that no other system checks this value, run ${suggest('secret policy', { target, properties: [key], location: 'vault-only' })}, then try again.`,
+    next: say`${next} If you are sure that no other system checks this value, run ${suggest('secret policy', { target, properties: [key], location: 'vault-only' })}, then try again.${managed}`,
   };
 }
 

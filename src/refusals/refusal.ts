@@ -6,6 +6,7 @@
 import type { SuggestedArguments } from '../core/cards/bot-command.ts';
 import type { ClusterName, KeyName } from '../core/names/names.ts';
 import type { Reason } from '../core/reasons/reason.ts';
+import type { SuggestedEntry } from '../core/reasons/suggested-entry.ts';
 import type { UpdateBlocker } from '../core/reasons/update-blockers.ts';
 import type { DatabaseUser } from '../ports/databases.ts';
 import type { Decoding, GeneratedValue } from '../ports/secret-sync.ts';
@@ -79,10 +80,11 @@ export interface RefusalParameters {
     readonly stored: string;
     readonly given: NonNullable<SuggestedArguments<'secret policy'>['location']>;
   };
-  'stored-elsewhere': OfKey;
-  'issued-elsewhere': OfKey;
+  'stored-elsewhere': OfKey & { readonly entry?: SuggestedEntry | undefined };
+  'issued-elsewhere': RefusalParameters['stored-elsewhere'];
   'managed-by-issuer': OfKey & { readonly issuer: string };
   'password-not-set': OfKey & { readonly path: string; readonly version: number };
+  'login-not-set': OfKey;
   'issued-key-generated': { readonly key: KeyName; readonly issuer: string };
   'issuer-removed': { readonly key: KeyName; readonly issuer: string };
   'no-first-credential': OfKey & { readonly issuer: string };

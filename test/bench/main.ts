@@ -67,6 +67,7 @@ const benchmarks: Readonly<Record<string, () => Promise<readonly Row[]>>> = {
   pods: () => measurePods('rotation'),
   'pods-rollback': () => measurePods('rollback'),
   'pods-logins': () => measurePods('logins'),
+  'pods-replace': () => measurePods('replace'),
   'pods-issuer': () => measurePods('issuer'),
 };
 

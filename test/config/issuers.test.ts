@@ -20,6 +20,9 @@ const database = {
   entries: [login],
 };
 
+const app = { name: 'wiki', type: 'http', url: 'http://wiki.example', entries: [login] };
+const setter = { path: '/password', json: { password: '$new' } };
+
 function load(issuers: readonly object[]) {
   const vault = {
     address: 'https://vault.example',
@@ -76,6 +79,14 @@ test.each<[said: string, ...issuers: object[]]>([
   ['deleteAfter must be a number with a unit', { ...garage, deleteAfter: 7 }],
   ['url must be a URL that starts with postgresql://', { ...database, url: 'https://db.example' }],
   ['url must be a URL without a username', { ...database, url: 'postgresql://admin:secret@db.example' }],
+  ['secretName is required for the type garage', { ...garage, secretName: undefined }],
+  ['secretName is required for the type keycloak-oidc', { ...app, type: 'keycloak-oidc' }],
+  ['change is required for the type http', app],
+  ['change isn’t supported by the type garage', { ...garage, change: [setter] }],
+  ['change must have exactly one request with $new', { ...app, change: [setter, setter] }],
+  ['can’t contain a secret value', { ...app, change: [{ ...setter, path: '/password/$new' }] }],
+  ['change[0] has a field with a $', { ...app, change: [{ ...setter, bearer: '$adminToken' }] }],
+  ['isn’t a placeholder', { ...app, change: [{ ...setter, path: '/users/$id' }] }],
 ])('reports that %s', (said, ...issuers) => {
   expect(() => load(issuers)).toThrow(said);
 });

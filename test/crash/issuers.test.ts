@@ -1,8 +1,9 @@
 import { describe, expect, test } from 'vitest';
 import { type CallPoint, CrashInjector } from '../support/crash-injector.ts';
+import { openWithApp } from '../support/fake-app-issuer.ts';
 import { openWithIssuers } from '../support/fake-issuers.ts';
-import { newestValue, rejectNewValues } from '../support/fake-worker.ts';
-import { openHarness } from '../support/harness.ts';
+import { type FakeWorker, newestValue, rejectNewValues } from '../support/fake-worker.ts';
+import { type Harness, openHarness } from '../support/harness.ts';
 import { until } from '../support/until.ts';
 import { expire } from './scenarios.ts';
 
@@ -58,9 +59,14 @@ const scenarios: readonly Scenario[] = [
   },
 ];
 
-async function play({ before, command, breaks }: Scenario, at?: CallPoint) {
+async function play<Opened extends { readonly harness: Harness; readonly worker: FakeWorker }>(
+  open: (options: Parameters<typeof openHarness>[0]) => Opened,
+  { before, command, breaks }: Pick<Scenario, 'before' | 'command' | 'breaks'>,
+  at?: CallPoint,
+) {
   const injector = new CrashInjector(at, 'die after');
-  const { harness, worker, issuers } = openWithIssuers({ through: injector.through, leaseSeconds: 30 });
+  const opened = open({ through: injector.through, leaseSeconds: 30 });
+  const { harness, worker } = opened;
   if (before !== undefined) await harness.ask(before);
   if (breaks !== undefined) rejectNewValues(harness, ...breaks);
   const [earlierCalls, earlierLeases] = [injector.calls.length, new Set(harness.leases.stored.keys())];
@@ -74,30 +80,49 @@ async function play({ before, command, breaks }: Scenario, at?: CallPoint) {
     ),
   );
   await other.operations.close();
-  return { harness, issuers, calls: injector.calls.slice(earlierCalls), wasStruck: injector.wasStruck };
+  const last = harness.messages
+    .flatMap((cards) => cards.at(-1) ?? [])
+    .findLast(({ state }) => state !== 'working');
+  const stored = [...harness.vault.secrets.values()].flatMap(({ custom }) => Object.values(custom));
+  const openWork = stored.filter((text) => /^(valid|unknown|unapplied)$/.test(text));
+  return {
+    ...opened,
+    last,
+    openWork,
+    calls: injector.calls.slice(earlierCalls),
+    wasStruck: injector.wasStruck,
+  };
 }
 
+// A crash after a read leaves the same state as one after the change before it.
+const changes =
+  /^(issuers|worker) |^vault (annotate|patch|deleteVersions)|^cluster (forceSync|restart)|^leases replace op/;
+
 describe.for(scenarios)('a bot pod that crashes during $name', async (scenario) => {
-  // A crash after a read leaves the same state as one after the change before it.
-  const changes =
-    /^(issuers|worker) |^vault (annotate|patch|deleteVersions)|^cluster (forceSync|restart)|^leases replace op/;
-  const points = (await play(scenario)).calls.filter(({ name }) => changes.test(name));
+  const points = (await play(openWithIssuers, scenario)).calls.filter(({ name }) => changes.test(name));
 
   test.concurrent.each(points)(
     'after $name $time: runs each Job once, and leaves no open work',
     async (at) => {
-      const { harness, issuers, wasStruck } = await play(scenario, at);
+      const { harness, issuers, wasStruck, last, openWork } = await play(openWithIssuers, scenario, at);
       // Two saves can share a request, so the last one may not occur.
       expect(wasStruck || at.name === 'leases replace op').toBe(true);
       expect([issuers.actions.join(' '), issuers.keys]).toEqual([scenario.jobs, scenario.keys]);
       expect(issuers.password).toBe(newestValue(harness, 'media/wiki', 'db-password'));
-      const last = harness.messages
-        .flatMap((cards) => cards.at(-1) ?? [])
-        .findLast(({ state }) => state !== 'working');
       // The bot can't tell who wrote a version whose response it never got.
       expect(last?.state).toBe(scenario.breaks || at.name === 'vault patch' ? 'warning' : 'success');
-      const stored = [...harness.vault.secrets.values()].flatMap(({ custom }) => Object.values(custom));
-      expect(stored.filter((text) => /^(valid|unknown|unapplied)$/.test(text))).toEqual([]);
+      expect(openWork).toEqual([]);
     },
   );
+});
+
+describe('a bot pod that crashes while the worker replaces an app’s password', async () => {
+  const scenario = { command: 'secret rotate media/jellyfin api-key' };
+  const points = (await play(openWithApp, scenario)).calls.filter(({ name }) => changes.test(name));
+
+  test.concurrent.each(points)('after $name $time: runs one Job, and ends green', async (at) => {
+    const { app, isInStep, wasStruck, last, openWork } = await play(openWithApp, scenario, at);
+    expect(wasStruck || at.name === 'leases replace op').toBe(true);
+    expect([app.jobs.size, isInStep(), last?.state, openWork]).toEqual([1, true, 'success', []]);
+  });
 });

@@ -10,13 +10,14 @@ import { appliedPasswords } from './issuers/passwords.ts';
 import { startIssuers } from './issuers/scenario.ts';
 import { killedBots } from './killed-bots.ts';
 import { loginChecks } from './logins/checks.ts';
-import { startChecks } from './logins/scenario.ts';
+import { replacedPasswords } from './logins/replace.ts';
+import { startLogins } from './logins/scenario.ts';
 import { reinstalledBot } from './reinstalled-bot.ts';
 import { rollbacks } from './rollbacks.ts';
 import { useBot } from './scenario.ts';
 import { selfHeal } from './self-heal.ts';
 
-useBot(startIssuers, startChecks);
+useBot(startIssuers, startLogins);
 
 describe.concurrent('on real pods', () => {
   selfHeal();
@@ -29,7 +30,10 @@ describe.concurrent('on real pods', () => {
   failingApps();
 });
 
-describe.concurrent('on real pods, with login checks', loginChecks);
+describe.concurrent('on real pods, with login checks', () => {
+  loginChecks();
+  replacedPasswords();
+});
 
 describe('on real pods, alone', () => {
   killedBots();

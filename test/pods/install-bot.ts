@@ -73,7 +73,7 @@ export async function installBot(
   };
   const release = ['chatelaine', chart, '--namespace', bot.namespace, '--kubeconfig', cluster.adminFile];
   const checks = [...ownChecks, ...issuers.flatMap(checksOfIssuer)];
-  const worker = { enabled: true, issuers: issuers.map(issuerValues), checks };
+  const worker = { issuers: issuers.map(issuerValues), checks };
   const areReady = async (): Promise<boolean> => {
     const pods = await listPods(cluster, bot.namespace);
     const isCurrent = (pod: Pod): boolean => pod.spec.containers[0]?.image.endsWith(image.tag) === true;
@@ -81,9 +81,14 @@ export async function installBot(
     throw new Error(JSON.stringify(pods.map(({ status }) => status.containerStatuses ?? status)));
   };
   const install = async (): Promise<void> => {
-    await runHelm(['upgrade', '--install', ...release], { image, replicas, config, worker });
+    await runHelm(['upgrade', '--install', ...release], {
+      image,
+      replicas,
+      config,
+      worker: { enabled: true, ...worker },
+    });
     await Promise.all(issuers.map((issuer) => grantIssuer(cluster, issuer)));
-    await grantChecks(cluster, checks);
+    await grantChecks(cluster, worker);
     await until(areReady, { what: 'the bot’s pods to be ready', deadlineMs: 90_000 });
   };
   await install();

@@ -24,13 +24,14 @@ let installation: Installation | undefined;
 /** Installs the bot for the scenarios of a test file. The cluster has room for one such file. */
 export function useBot(
   startIssuers: (processes: Processes) => Promise<readonly TestIssuer[]>,
-  startChecks: () => Promise<readonly object[]>,
+  startLogins: () => Promise<{ readonly issuers: readonly TestIssuer[]; readonly checks: readonly object[] }>,
 ): void {
   let processes: Processes | undefined;
   beforeAll(async () => {
     if (whySkipped) return;
     processes = await openProcesses();
-    installation = await installBot(settleSeconds, await startIssuers(processes), await startChecks());
+    const { issuers, checks } = await startLogins();
+    installation = await installBot(settleSeconds, [...(await startIssuers(processes)), ...issuers], checks);
   });
   afterAll(() => Promise.all([installation?.close(), processes?.stop()]));
 }

@@ -64,6 +64,16 @@ const database = {
   entries: [{ path: 'home/app', secretKey: 'password', identity: 'app$(ISSUER_KEY)' }],
 };
 
+const app = {
+  name: 'gitea',
+  type: 'gitea',
+  url: gitea.url,
+  entries: [
+    { path: gitea.path, secretKey: gitea.key, identity: 'owner' },
+    { path: 'git/renovate', secretKey: 'password', identity: 'renovate' },
+  ],
+};
+
 const severalClusters = {
   worker: {
     enabled: true,
@@ -205,6 +215,7 @@ const cases: Readonly<Record<string, object>> = {
     },
   },
   'several clusters and Vaults': severalClusters,
+  'login checks, and an app’s issuer': { worker: { enabled: true, issuers: [app], checks: [gitea] } },
   'snapshots onto a volume of their own': {
     snapshots: {
       enabled: true,
@@ -301,6 +312,16 @@ test('a custom issuer’s image gets the admin Secret, and only the worker gets 
   expect(JSON.stringify(cronJob)).toContain('{"name":"ISSUER_DISABLES","value":"false"}');
 });
 
+test('an app’s issuer needs no admin Secret, and checks the keys that have no check of their own', async () => {
+  const values = { worker: { enabled: true, issuers: [app], checks: [gitea] } };
+  const objects = objectsIn(await renderChart({ name: 'bot', namespace: 'bot', values }));
+  const named = (name: string) => JSON.stringify(objects.filter(({ metadata }) => metadata.name === name));
+  expect(named('issuer-gitea')).toContain('ISSUER_SETTINGS');
+  expect(named('issuer-gitea')).not.toContain('"secret":');
+  const checks = objects.find(({ data }) => data?.['checks.json']).data['checks.json'];
+  expect(JSON.parse(checks)).toMatchObject([gitea, { ...gitea, path: 'git/renovate', user: 'renovate' }]);
+});
+
 test('covers every chart value', async () => {
   const values: unknown = parse(await readFile(join(chart, 'values.yaml'), 'utf8'));
   const tried = [...Object.values(cases), strictCluster].flatMap((each) => pathsOf(each));
@@ -349,6 +370,11 @@ test.each<[what: string, values: object, said: RegExp]>([
       },
     },
     /storage\/backups of garage names a Vault/,
+  ],
+  [
+    'a database without an admin Secret',
+    { worker: { enabled: true, issuers: [{ ...database, secretName: undefined }] } },
+    /secretName/,
   ],
   ['settings for a worker that isn’t installed', { config: { worker: {} } }, /requires worker\.enabled/],
   [

@@ -4,7 +4,7 @@ import { execFile } from 'node:child_process';
 import { chown, copyFile, readFile, stat, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
-import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { freePort } from '../../playground/free-port.ts';
 import { encodingsOf } from '../../src/core/secret-value.ts';
 import type { runWorker } from '../../src/worker/run.ts';
@@ -35,6 +35,7 @@ import { startSeaweedfs } from '../servers/seaweedfs.ts';
 import { until } from '../servers/until.ts';
 import { startHashicorpVault } from '../servers/vault.ts';
 import { buildBundle } from '../support/bundle.ts';
+import { useServer } from './use-server.ts';
 
 const execute = promisify(execFile);
 
@@ -66,19 +67,6 @@ beforeAll(async () => {
 });
 
 afterAll(() => processes.stop());
-
-function useServer<Rig>(
-  whyMissing: () => Promise<string | false> | string | false,
-  start: () => Promise<Rig>,
-): () => Rig {
-  let rig: Rig;
-  beforeEach(async ({ skip }) => {
-    const why = await whyMissing();
-    if (why) skip(why);
-    rig ??= await start();
-  });
-  return () => rig;
-}
 
 describe('Garage', () => {
   const rig = useServer(

@@ -396,6 +396,14 @@ export const targets: readonly Target[] = [
     minutes: 0,
   },
   {
+    name: 'rabbitmq',
+    version: '4.2.5',
+    conda: ['rabbitmq-server=4.2.5'],
+    programs: [{ name: 'rabbitmq-server', variable: 'CHATELAINE_TEST_RABBITMQ_SERVER' }],
+    files: [],
+    minutes: 0,
+  },
+  {
     name: 'minio',
     version: '2025.01.20',
     conda: ['minio-server=2025.01.20.14.49.07', 'minio-client=2025.08.13.08.35.41'],

@@ -133,6 +133,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   playground: ['src/core', 'src/permissions'],
   // The simulated Job runs the real worker.
   'playground/kubernetes/worker/pod.ts': ['playground', 'src/worker'],
+  'playground/kubernetes/worker/install.ts': ['playground', 'src/config'],
   // The simulated issuers get the Vault policies that `init vault` writes.
   'playground/issuers/install.ts': ['playground', 'src/core', 'src/config', 'src/init/vault'],
   'playground/main.ts': ['src', 'playground'],

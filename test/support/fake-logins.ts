@@ -3,6 +3,7 @@
 import type { Card } from '../../src/core/cards/card.ts';
 import { type Actor, KeyName, VaultPath } from '../../src/core/names/names.ts';
 import { SecretValue } from '../../src/core/secret-value.ts';
+import type { Issuers } from '../../src/ports/issuers.ts';
 import type {
   LoginAnswer,
   LoginCheck,
@@ -83,10 +84,12 @@ export class FakeLogins implements LoginChecks {
 export function openWithLogins(
   server: 'replaces' | 'ignores' | 'adds',
   options: Parameters<typeof openHarness>[0] = {},
+  issuers?: Issuers,
 ) {
   const worker = new FakeWorker();
   const logins = new FakeLogins();
   worker.logins = logins;
+  worker.issuers = issuers;
   const harness = openHarness({ ...options, worker });
   logins.vault = harness.vault;
   harness.cluster.onRollOut = (name) => {

@@ -4,10 +4,12 @@ import { type BotCommand, botCommand } from '../../../src/core/cards/bot-command
 import { type Action, type Card, capitalise, type Text } from '../../../src/core/cards/card.ts';
 import { locateName, noFocus, qualifiedName } from '../../../src/core/names/locate.ts';
 import { Namespace } from '../../../src/core/names/names.ts';
+import { introduceEntry } from '../../../src/core/reasons/suggested-entry.ts';
 import { count, plural } from '../../../src/core/text.ts';
 import { containsValue } from '../../../src/core/value-shapes.ts';
 import type { FormContent } from '../../../src/dispatcher/command.ts';
 import { isBatchTarget } from '../../../src/rotation/rotate-target.ts';
+import { suggestEntry } from '../../../src/secrets/keys/suggest-entry.ts';
 import { locationWarnings } from '../../../src/secrets/location-cards.ts';
 import {
   type Location,
@@ -15,7 +17,7 @@ import {
   locationMeanings,
   locations,
 } from '../../../src/secrets/metadata/locations.ts';
-import type { Question } from './keys.ts';
+import type { Question, ScopeKey } from './keys.ts';
 
 /** Slack's limits are 100 blocks in a form, and 255 characters in a block's ID. */
 const maxRows = 90;
@@ -60,7 +62,11 @@ export function questionsCard(target: string, questions: readonly Question[], ga
   return {
     state: 'info',
     title: `${count(questions.length, 'key')} in ${target} ${plural(questions.length, 'isn’t', 'aren’t')} classified`,
-    lines: ['Suggestions are based on each key’s name and use. Nothing has been saved.', ...gaps],
+    lines: [
+      'Suggestions are based on each key’s name and use. Nothing has been saved.',
+      ...gaps,
+      ...entryLines(questions),
+    ],
     table: {
       columns: ['Key', 'Suggestion'],
       rows: questions.map(({ id, suggestion = '' }) => [id, suggestion]),
@@ -82,6 +88,28 @@ export function questionsCard(target: string, questions: readonly Question[], ga
       },
     ],
   };
+}
+
+const maxEntries = 5;
+
+/** Shows the chart values for the keys that the worker could manage. */
+export function entryLines(keys: readonly ScopeKey[]): readonly Text[] {
+  const lines = keys.flatMap(({ item: { context, path, facts }, key }): Text[] => {
+    const entry = suggestEntry(
+      context,
+      path,
+      key,
+      facts.keys.map((each) => each.key),
+    );
+    return entry === undefined ? [] : [[introduceEntry(entry, key), { code: entry.yaml }]];
+  });
+  const left = lines.length - maxEntries;
+  return left > 0
+    ? [
+        ...lines.slice(0, maxEntries),
+        `The worker could manage ${count(left, 'more key')}. To see more, name one secret.`,
+      ]
+    : lines;
 }
 
 /** Returns one line for each location. */

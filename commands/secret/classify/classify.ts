@@ -26,7 +26,7 @@ import {
   stateOfChanges,
   tryEach,
 } from '../policy/scope.ts';
-import { checklistOf, nextActions, questionsCard, savedLines } from './cards.ts';
+import { checklistOf, entryLines, nextActions, questionsCard, savedLines } from './cards.ts';
 import { keysIn, questionsIn, type ScopeKey } from './keys.ts';
 
 function splitAnswer(text: string): { readonly id: string; readonly answer: Location | undefined } {
@@ -165,7 +165,11 @@ async function saveAnswers(target: string, scope: Scope, answers: readonly Answe
     card: {
       state,
       title: `Classified ${problems.length === 0 ? '' : `${saved.length} of `}${count(answers.length, 'key')} in ${target}`,
-      lines: [...problems, ...savedLines(saved)],
+      lines: [
+        ...problems,
+        ...savedLines(saved),
+        ...entryLines(saved.filter(({ answer }) => answer === 'shared' || answer === 'external')),
+      ],
       actions: nextActions(target, unanswered.length),
     },
   };

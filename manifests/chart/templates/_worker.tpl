@@ -33,7 +33,7 @@ login.chatelaine.dev/skip: ^[A-Za-z0-9_-]*$
 restore.chatelaine.dev/version: ^[1-9][0-9]{0,8}$
 {{- else if eq . "issuer" }}
 issuer.chatelaine.dev/version: ^(0|[1-9][0-9]{0,8})$
-issuer.chatelaine.dev/action: ^(check|issue|apply|enable|disable|delete|prune)$
+issuer.chatelaine.dev/action: ^(check|issue|apply|replace|enable|disable|delete|prune)$
 issuer.chatelaine.dev/key: ^[A-Za-z0-9._-]{1,253}$
 issuer.chatelaine.dev/confirmed: ^(true|false)$
 {{- end }}
@@ -200,6 +200,34 @@ spec:
 {{- toJson $entries -}}
 {{- end }}
 
+{{/*
+The login checks as a JSON list. An issuer that changes a value in an app also checks it, unless the key has a check of
+its own.
+*/}}
+{{- define "chatelaine.loginChecks" -}}
+{{- $all := dict -}}
+{{- $own := dict "root" $ "entries" ($.Values.worker.checks | default list) "name" "worker.checks" -}}
+{{- range include "chatelaine.locatedEntries" $own | fromJsonArray -}}
+{{- $name := printf "%s in %s/%s" .key .mount .path -}}
+{{- if hasKey $all (print .vault " " $name) }}{{ fail (printf "worker.checks has two checks for %s" $name) }}{{ end -}}
+{{- $_ := set $all (print .vault " " $name) . -}}
+{{- end -}}
+{{- range $issuer := $.Values.worker.issuers -}}
+{{- if not (has .type (list "garage" "aws-iam" "cloudflare" "postgresql" "mariadb" "custom")) -}}
+{{- $entries := dict "root" $ "entries" .entries "name" "worker.issuers" "owner" (print " of " .name) -}}
+{{- range include "chatelaine.locatedEntries" $entries | fromJsonArray -}}
+{{- $name := printf "%s %s in %s/%s" .vault .secretKey .mount .path -}}
+{{- $check := pick $issuer "type" "url" "caCertificates" "request" "accepted" "refused" -}}
+{{- $check = merge (dict "key" .secretKey "user" .identity) (pick . "vault" "mount" "path") $check -}}
+{{- if not (hasKey $all $name) }}{{ $_ := set $all $name $check }}{{ end -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- $list := list -}}
+{{- range $all }}{{ $list = append $list . }}{{ end -}}
+{{- toJson $list -}}
+{{- end }}
+
 {{/* Lets the pods with an issuer label reach some URLs. Takes root, namespace, name, issuer and urls. */}}
 {{- define "chatelaine.workerEgress" -}}
 # In addition to DNS and Vault, these pods can reach their URLs.
@@ -238,12 +266,14 @@ env:
     value: {{ toJson $settings | replace "$" "\\u0024" | quote }}
 {{- if $isCustom }}
 {{ include "chatelaine.customIssuer" (dict "root" .root "settings" $settings) }}
-{{- else }}
+{{- else if $settings.secretName }}
 volumeMounts:
   - { name: admin, mountPath: {{ $settings.credentialDirectory }}, readOnly: true }
 volumes:
 {{- end }}
+{{- with $settings.secretName }}
   # If the Secret is missing, the pod still starts, and reports that.
   - name: admin
-    secret: { secretName: {{ quote $settings.secretName }}, optional: true }
+    secret: { secretName: {{ quote . }}, optional: true }
+{{- end }}
 {{- end }}

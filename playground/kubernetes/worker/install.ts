@@ -1,6 +1,8 @@
 /** Installs the worker in the mock cluster, as the chart would for a configuration. */
 
 import { join } from 'node:path';
+import { allChecks } from '../../../src/config/checks.ts';
+import { Configuration } from '../../../src/config/schema/schema.ts';
 import { manifestsDirectory } from '../../files.ts';
 import { listAt, type Manifest, objectsAt, textAt, valueAt } from '../api/kube-object.ts';
 import { type KubernetesStandIn, readManifests } from '../stand-in.ts';
@@ -15,9 +17,9 @@ export function installWorker(kubernetes: KubernetesStandIn, configuration: obje
     mounts: [textAt(vault, 'mount') ?? 'kv', ...listAt(vault, 'otherMounts')],
   }));
   const issuers = objectsAt(configuration, 'worker', 'issuers');
-  const checks = objectsAt(configuration, 'worker', 'checks').map((check) => {
-    const vault = vaults.find(({ name }) => name === check['vault']) ?? vaults[0];
-    return { vault: vault?.name, mount: vault?.mounts[0], ...check };
+  const checks = allChecks(Configuration.parse(configuration)).map((check) => {
+    const vault = vaults.find(({ name }) => name === check.vault) ?? vaults[0];
+    return { ...check, vault: vault?.name, mount: check.mount ?? vault?.mounts[0] };
   });
   const names = [
     ...issuers.map((each) => textAt(each, 'name')),
@@ -61,7 +63,10 @@ function issuerManifests(issuer: object, vault: string | undefined): readonly Ma
     if (textAt(value, 'name') === 'ISSUER_SETTINGS')
       return { name: 'ISSUER_SETTINGS', value: JSON.stringify({ ...issuer, entries }) };
     if (textAt(value, 'name') === 'admin' && valueAt(value, 'secret') !== undefined)
-      return { name: 'admin', secret: { secretName: textAt(issuer, 'secretName'), optional: true } };
+      return {
+        name: 'admin',
+        secret: { secretName: textAt(issuer, 'secretName') ?? 'none', optional: true },
+      };
     return value;
   }) as readonly Manifest[];
 }

@@ -25,6 +25,7 @@ import {
 } from '../../integrations/connect.ts';
 import type { VaultIdentity } from '../../integrations/external-secrets/stores/stores.ts';
 import { defaultView, type FleetLayout, type ViewName } from '../../ports/fleet.ts';
+import { isAppType } from '../../ports/logins/changes.ts';
 import { restoreCronJob } from '../../ports/worker-job.ts';
 import { deletedPathRecords } from '../../proposals/deleted-paths.ts';
 import { createManifests } from '../../proposals/manifests/plan/plan.ts';
@@ -147,7 +148,7 @@ function cronJobsOf({
     snapshots: recovery && { namespace: recovery.snapshots.namespace, name: recovery.snapshots.cronJob },
     worker: worker && { namespace: worker.namespace, name: restoreCronJob },
     issuers: worker?.issuers?.map(({ name }) => name),
-    hasLoginChecks: (worker?.checks ?? []).length > 0,
+    hasLoginChecks: (worker?.checks ?? []).length > 0 || worker?.issuers?.some(({ type }) => isAppType(type)),
   };
 }
 

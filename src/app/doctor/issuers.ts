@@ -47,7 +47,9 @@ export function issuerChecks(
     return [
       ...entries,
       ...logins.flat(),
-      ...issuers.map(({ secretName: name }) => checkAdminSecret({ namespace, name }, mounts, seesAllMounts)),
+      ...issuers.flatMap(({ secretName: name }) =>
+        name === undefined ? [] : checkAdminSecret({ namespace, name }, mounts, seesAllMounts),
+      ),
     ];
   };
   return [{ area: 'Vault', inspect }];
@@ -87,9 +89,7 @@ async function checkLoginKeys(
   );
   const problems = found.filter((each) => each !== undefined);
   if (problems.length > 0 || checks.length === 0) return problems;
-  return [
-    findings.ok(`every login check in ${vault.mount} has its key`, `${checks.length} in worker.checks`),
-  ];
+  return [findings.ok(`every login check in ${vault.mount} has its key`, `${checks.length} configured`)];
 }
 
 async function findMissingKeys(

@@ -1,15 +1,37 @@
-/** Finds mistakes in `worker.checks` that the schema can't express. */
+/** Finds mistakes in the logins of checks and issuers that the schema can't express. */
 
 import { isDeepStrictEqual } from 'node:util';
-import type { HttpRequestFields, HttpTest, Placeholder } from '../../ports/logins/fields.ts';
+import { isAppType } from '../../ports/logins/changes.ts';
+import {
+  type HttpRequestFields,
+  type HttpTest,
+  type Placeholder,
+  placeholdersIn,
+} from '../../ports/logins/fields.ts';
+import { maxChecks } from '../../ports/logins/job.ts';
 import { httpTestOf, loginPresets, loginSchemes } from '../../ports/logins/presets.ts';
 import type { CheckSettings } from '../../ports/logins/settings.ts';
+import { allChecks } from '../checks.ts';
 import { locateIssuerEntry } from '../issuers.ts';
+import type { IssuerSection } from '../schema/issuers.ts';
 import type { Configuration } from '../schema/schema.ts';
 import { locationProblems, schemeProblems, within } from './issuers.ts';
 import type { Problem } from './schema.ts';
 
 export function checkProblems(configuration: Configuration): readonly Problem[] {
+  const count = allChecks(configuration).length;
+  return [
+    ...listProblems(configuration),
+    ...within(['worker', 'issuers'], configuration.worker?.issuers ?? [], appProblems),
+    ...problemIf(
+      count > maxChecks,
+      ['worker'],
+      `has ${count} login checks, including those of its issuers. The limit is ${maxChecks}`,
+    ),
+  ];
+}
+
+function listProblems(configuration: Configuration): readonly Problem[] {
   const seen = new Set<string>();
   return within(['worker', 'checks'], configuration.worker?.checks ?? [], (check) => {
     const name = JSON.stringify([locateIssuerEntry(configuration, check), check.path, check.key]);
@@ -67,7 +89,7 @@ function httpTestProblems(preset: HttpTest, own: HttpTest, hasUser: boolean): re
     ...requestProblems(request, ['$user', '$value']).map((each) => ({ ...each, key: ['request'] })),
     ...problemIf(usesUser && !hasUser, ['user'], 'is required, because the request or a response uses it'),
     ...problemIf(
-      request.auth === 'none' && !valuesOf(request).includes('$value'),
+      request.auth === 'none' && !placeholdersIn(request).includes('$value'),
       ['request'],
       'never sends the value. Set a header or a field to $value',
     ),
@@ -79,15 +101,35 @@ function httpTestProblems(preset: HttpTest, own: HttpTest, hasUser: boolean): re
   ];
 }
 
-function valuesOf({ headers, json, form }: HttpRequestFields): readonly unknown[] {
-  return [headers, json, form].flatMap((fields) => Object.values<unknown>(fields ?? {}));
+function appProblems(issuer: IssuerSection): readonly Problem[] {
+  const { type, change, secretName } = issuer;
+  if (!isAppType(type)) return [];
+  const known: Placeholder[] = [
+    '$user',
+    '$value',
+    '$new',
+    '$realm',
+    ...(secretName ? (['$adminToken'] as const) : []),
+  ];
+  const setters = change?.filter((step) => placeholdersIn(step).includes('$new'));
+  return [
+    ...httpTestProblems(loginPresets[type], issuer, true),
+    ...problemIf(
+      setters !== undefined && setters.length !== 1,
+      ['change'],
+      'must have exactly one request with $new',
+    ),
+    ...within(['change'], change ?? [], (step) => {
+      const problems = requestProblems(step, known);
+      known.push(...Object.keys(step.keep ?? {}).map((name) => `$${name}` as Placeholder));
+      return problems;
+    }),
+  ];
 }
 
 function requestProblems(request: HttpRequestFields, known: readonly Placeholder[]): readonly Problem[] {
-  const { method, json, form, path = '' } = request;
-  const unknown = [...valuesOf(request), ...(path.match(/\$\w+/g) ?? [])].find(
-    (each) => typeof each === 'string' && each.includes('$') && !known.includes(each as Placeholder),
-  );
+  const { method, json, form } = request;
+  const unknown = placeholdersIn(request).find((each) => !known.includes(each as Placeholder));
   return [
     ...problemIf(json !== undefined && form !== undefined, [], 'can have `json` or `form`, but not both'),
     ...problemIf(

@@ -18,7 +18,17 @@ export function issuerProblems(configuration: Configuration): readonly Problem[]
   const claims = within(['worker', 'issuers'], issuers, (issuer) => claimsOf(configuration, issuer));
   return [
     ...within(['worker', 'issuers'], issuers, (issuer) => [
-      ...settingProblems(issuer.type, issuer, ['url', 'image', 'command', 'deleteAfter']),
+      ...settingProblems(issuer.type, issuer, [
+        'secretName',
+        'url',
+        'image',
+        'command',
+        'deleteAfter',
+        'request',
+        'accepted',
+        'refused',
+        'change',
+      ]),
       ...schemeProblems(issuer.url, issuerTypes[issuer.type].schemes),
       ...within(['entries'], issuer.entries, (entry) => [
         ...settingProblems(issuer.type, entry, ['idKey', 'initialId', 'lifetime']),

@@ -3,6 +3,7 @@
 import { z } from 'zod';
 import { KeyName, ResourceName, VaultMount, VaultPath } from '../../core/names/names.ts';
 import { type IssuerType, issuerTypes } from '../../ports/issuer-types.ts';
+import { changeStepSchema, httpTestFields } from '../../ports/logins/fields.ts';
 
 const durationRequirement = 'must be a number with a unit (s, m, h, d, w or y), such as 12h or 90d';
 
@@ -18,7 +19,9 @@ function entrySchema() {
     idKey: KeyName.optional().meta({
       description: 'Key that contains the credential’s ID. Required for S3 keys and custom issuers.',
     }),
-    identity: name.meta({ description: 'Name of the key, token, IAM user or database login at the issuer' }),
+    identity: name.meta({
+      description: 'Name of the key, token, IAM user, login or OIDC client at the issuer',
+    }),
     vault: z.string().min(1).optional().meta({ description: 'Name of the Vault (default: the main Vault)' }),
     mount: VaultMount.optional().meta({ description: 'KV mount (default: that Vault’s `mount`)' }),
     initialId: name.optional().meta({
@@ -30,7 +33,7 @@ function entrySchema() {
   });
 }
 
-function issuerSchema() {
+export function issuerSchema() {
   return z.strictObject({
     // A Job's name has at most 63 characters: `issuer-NAME-asked-` and 24 more.
     name: z
@@ -47,9 +50,12 @@ function issuerSchema() {
       .string()
       .regex(/^[a-z]+:\/\/[^\s@?#]+$/, 'must be a URL without a username, password or query')
       .optional()
-      .meta({ description: 'URL of the admin API or the database. AWS and Cloudflare have a default.' }),
-    secretName: ResourceName.meta({
-      description: 'Secret with the admin credential, in the worker’s namespace',
+      .meta({
+        description: 'URL of the admin API, the database or the app. AWS and Cloudflare have a default.',
+      }),
+    secretName: ResourceName.optional().meta({
+      description:
+        'Secret with the admin credential, in the worker’s namespace. Required unless the old password can authorise its own change.',
     }),
     options: z
       .record(z.string(), z.string())
@@ -68,6 +74,13 @@ function issuerSchema() {
       }),
     image: z.string().min(1).optional().meta({ description: 'Container image of a `custom` issuer' }),
     command: z.array(z.string()).min(1).optional().meta({ description: 'Command of a `custom` issuer' }),
+    ...httpTestFields(),
+    change: z
+      .array(changeStepSchema())
+      .min(1)
+      .max(5)
+      .optional()
+      .meta({ description: 'HTTP requests that change a value in an app' }),
     entries: z
       .array(entrySchema())
       .min(1)

@@ -1,6 +1,7 @@
 /** What a login with a value has shown, or why that is unknown. */
 
 import { z } from 'zod';
+import { SuggestedEntry } from './suggested-entry.ts';
 import { withParameters } from './table.ts';
 
 /** Each completes "…, because". */
@@ -64,7 +65,13 @@ export const loginCheckReasons = {
   })),
   /** `type` is the app's preset. */
   'first-start-password': withParameters(
-    { app: z.string(), type: z.string(), path: z.string(), key: z.string() },
+    {
+      app: z.string(),
+      type: z.string(),
+      path: z.string(),
+      key: z.string(),
+      entry: SuggestedEntry.optional(),
+    },
     ({ app, key }) => ({
       complete: `${app} may read ${key} only at its first start. If so, it keeps accepting the old password and refuses the new one. No login was tested`,
     }),

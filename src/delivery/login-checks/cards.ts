@@ -2,6 +2,7 @@
 
 import { type Step, type StepState, sentence, type Text } from '../../core/cards/card.ts';
 import { describeReason, type Reason } from '../../core/reasons/reason.ts';
+import { introduceEntry } from '../../core/reasons/suggested-entry.ts';
 import type { HolderState } from '../../verdict/inventory.ts';
 import { isSuccess } from '../../verdict/verdict.ts';
 import { loginHolder, refusedLogins } from './holders.ts';
@@ -60,10 +61,7 @@ export function missingCheckLines(reasons: readonly (Reason | undefined)[]): rea
   return reasons
     .flatMap((reason) => (reason?.code === 'first-start-password' ? [reason] : []))
     .slice(0, 2)
-    .map(({ app, type, path, key }) => [
-      `To have the login tested, add this to worker.checks in the chart values, with the URL and admin user of ${app}: `,
-      {
-        code: `- { path: ${path}, key: ${key}, type: ${type}, url: "http://SERVICE.NAMESPACE", user: NAME }`,
-      },
-    ]);
+    .flatMap(({ key, entry }) =>
+      entry === undefined ? [] : [[introduceEntry(entry, key), { code: entry.yaml }]],
+    );
 }

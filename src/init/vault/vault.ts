@@ -181,7 +181,7 @@ export function issuerVaultSettings({
   if (worker === undefined) return [];
   return [...Map.groupBy(issuerEntries, ({ issuer }) => issuer)].flatMap(([issuer, entries]) => {
     const name = `${worker.role}-${issuer}`;
-    const writes = entries.some(({ method }) => method === 'issue');
+    const writes = entries.some(({ method }) => method !== 'apply');
     const rules = entries.map(({ mount, path }) => issuerRules(mount, path, writes));
     const purpose = `lets the issuer ${issuer} ${writes ? 'read and write' : 'read'} only the paths of its entries`;
     const account = issuerCronJob(issuer);

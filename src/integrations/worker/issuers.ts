@@ -71,7 +71,7 @@ async function hasReceipt(
   { action, entry, current }: IssuerRequest,
   call: Call,
 ): Promise<boolean> {
-  if (action !== 'issue') return false;
+  if (action !== 'issue' && action !== 'replace') return false;
   const metadata = await vault.metadata(entry.path, call).catch((error: unknown) => {
     if (!isKnownError(error)) throw error;
   });

@@ -35,6 +35,7 @@ export async function planCredentialRotation(
     action: 'rotate',
     issuers: [entry],
   });
+  if (method === 'replace' && plan.state.destroysPrevious) throw keepsOneVersionError(secret.name, entry);
   const { metadata, tree } = plan;
   const structure = {
     target: secret.name,
@@ -66,6 +67,16 @@ export async function planCredentialRotation(
   };
   checkRotatePermission({ ...context, state });
   return state;
+}
+
+function keepsOneVersionError(target: string, { issuer }: IssuerEntry): ChatelaineError {
+  return new ChatelaineError({
+    code: 'not-rotatable',
+    activity: `rotating ${target}`,
+    problem: `Vault keeps only one version of this path, so the working password could be lost before ${issuer} has the new one`,
+    state: 'Nothing was changed.',
+    next: 'Raise `max_versions` for the path, then try again.',
+  });
 }
 
 function expiriesOf(
@@ -102,7 +113,7 @@ function assertOptionsApply(
   { secret, recipeOptions = {}, location }: RotationRequest,
 ): void {
   const flags = [
-    ...(method === 'issue' ? Object.keys(recipeOptions) : []),
+    ...(method !== 'apply' ? Object.keys(recipeOptions) : []),
     ...(location === undefined ? [] : ['location']),
   ];
   if (flags.length === 0) return;

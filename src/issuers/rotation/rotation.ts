@@ -1,4 +1,4 @@
-/** Rotates a credential at its issuer: a key that the worker issues, or a password that it sets in a database. */
+/** Rotates a credential at its issuer: a key that the worker issues, or a password that it sets in a database or an app. */
 
 import { randomBytes } from 'node:crypto';
 import { isRecoverable, isRecoverableOrFrozen } from '../../core/async/interruption.ts';
@@ -32,6 +32,7 @@ import { finishAtIssuers } from '../steps/finish.ts';
 import { issueCredential } from '../steps/issue.ts';
 import { stepsWithCredentials } from '../steps/plan-steps.ts';
 import { annotateIfPossible, writeWithCredentials } from '../steps/prepare.ts';
+import { replaceInApp } from '../steps/replace.ts';
 import { revokeReplaced } from '../steps/revoke.ts';
 import { credentialFacts, openCredentials } from '../steps/state.ts';
 import { planCredentialRotation } from './plan.ts';
@@ -82,6 +83,7 @@ function recipesOf({ properties: keys }: CredentialRotationState): Map<KeyName, 
 }
 
 async function replace(context: Context): Promise<void> {
+  if (context.state.credentials?.[0]?.method === 'replace') return replaceLogin(context);
   const key = context.state.credentials?.find(({ method }) => method === 'issue');
   if (key === undefined) return replacePassword(context);
   await writeWithCredentials(context, () => issueCredential(context, key));
@@ -90,6 +92,16 @@ async function replace(context: Context): Promise<void> {
   // The apps need the new credential in any case, and the last step tries again.
   await revokeReplaced(context, write.version, 'first').catch((error: unknown) => {
     if (!isRecoverable(error, context.call)) throw error;
+  });
+}
+
+function replaceLogin(context: Context): Promise<void> {
+  return writeWithCredentials(context, async () => {
+    for (const login of openCredentials(context.state, 'replace'))
+      await replaceInApp(context, login, async (version) => {
+        await context.save({ reverted: { state: 'written', version } });
+        await recordRevert(context, login.secretKey);
+      });
   });
 }
 
@@ -113,18 +125,19 @@ async function replacePassword(context: Context): Promise<void> {
 
 /** Restores the previous version if the database certainly still has its password. */
 async function revert(context: Context): Promise<void> {
-  const {
-    path,
-    before,
-    write: { state, version },
-  } = context.state;
+  const { state, version } = context.state.write;
   const [password] = openCredentials(context.state, 'apply');
   if (password?.state !== 'failed' || state !== 'written' || version === undefined) return;
-  const restore = narrowContext<CredentialRotationState, RestoreState>(context, {
+  await writeRestored(asRestore(context));
+  await recordRevert(context, password.secretKey);
+}
+
+function asRestore(context: Context): StepContext<RestoreState> {
+  return narrowContext<CredentialRotationState, RestoreState>(context, {
     read: (whole) => ({
       ...whole,
-      before: version,
-      restores: before,
+      before: whole.write.version ?? whole.before,
+      restores: whole.before,
       write: whole.reverted ?? { state: 'waiting' },
       writer: 'worker',
       warnings: [],
@@ -132,10 +145,14 @@ async function revert(context: Context): Promise<void> {
     }),
     write: (whole, { write = whole.reverted }) => ({ reverted: write }),
   });
-  await writeRestored(restore);
+}
+
+async function recordRevert(context: Context, key: KeyName): Promise<void> {
+  const { path, before } = context.state;
+  const restore = asRestore(context);
   const { write } = restore.state;
   if (write.state !== 'written') return;
-  await annotateIfPossible(context, credentialRecordsPatch(password.secretKey, [before]));
+  await annotateIfPossible(context, credentialRecordsPatch(key, [before]));
   await recordVersion(context, 'rotate');
   await recordAuthor(context, {
     path,

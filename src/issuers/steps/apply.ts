@@ -98,7 +98,7 @@ const readinessPrecisionMs = 1_000;
 export async function measureGap(context: CredentialContext): Promise<void> {
   const { credentials = [], consumers } = context.state;
   const restarted = consumers.filter(({ kind, state }) => runsPods(kind) && state === 'ready');
-  const applied = credentials.filter(({ method, gapMs }) => method === 'apply' && gapMs === undefined);
+  const applied = credentials.filter(({ method, gapMs }) => method !== 'issue' && gapMs === undefined);
   if (applied.length === 0 || restarted.length === 0 || !isVerifiedEverywhere(context.state)) return;
   const now = context.clock.now();
   const times = [...(await listPodsOf(context, restarted)).values()].flatMap((pods) =>

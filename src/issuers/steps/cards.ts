@@ -7,12 +7,21 @@ import { describeDuration } from '../../core/time.ts';
 import type { OperationStatus } from '../../engine/operation.ts';
 import { describeWorkerFailure } from '../../ports/worker.ts';
 import type { VersionState } from '../../secrets/write/state.ts';
-import { type CredentialProgress, type CredentialState, isCredentialOpen, openCredentials } from './state.ts';
+import {
+  type CredentialProgress,
+  type CredentialState,
+  isCredentialOpen,
+  openCredentials,
+  openPasswords,
+} from './state.ts';
 
 type State = CredentialState & Partial<Pick<VersionState, 'write' | 'before'>>;
 
 const passwordGapWarning =
   'The database has only one password for this login, so new connections will fail from the password change until the apps have restarted.';
+
+const replaceWarning =
+  'The app has only one password for this login, so logins will fail until its clients have restarted. The worker chooses the password, so this change can’t be undone.';
 
 const revokeFirstWarning =
   'The old credential will be revoked before the apps switch, so their requests may fail until they have restarted.';
@@ -32,7 +41,7 @@ export function withCredentials(
     return { state: 'working', title: workingTitle, lines, steps };
   }
   if (write?.state === 'waiting') return card;
-  const [unapplied] = openCredentials(state, 'apply');
+  const [unapplied] = openPasswords(state);
   return {
     ...card,
     ...(unapplied ? unappliedCard(state, unapplied, status) : withResults(card, state)),
@@ -46,6 +55,7 @@ export function credentialWarnings({
 }: Pick<CredentialState, 'credentials' | 'revokesFirst'>): readonly string[] {
   const warnings = credentials.flatMap(({ method, deleteAfterMs }) => {
     if (method === 'apply') return passwordGapWarning;
+    if (method === 'replace') return replaceWarning;
     if (revokesFirst) return revokeFirstWarning;
     return deleteAfterMs === undefined
       ? 'Once a credential has been deleted, no undo can bring it back.'
@@ -108,7 +118,7 @@ function resultLines(state: State, credential: CredentialProgress): readonly Tex
 /** Says how the work on a credential ended. */
 export function describeCredential(state: State, credential: CredentialProgress): string {
   const { issuer, method, deleteAt, reason } = credential;
-  if (method === 'apply') return describePassword(credential);
+  if (method !== 'issue') return describePassword(credential);
   const what = `${nounOf(state)} at ${issuer}`;
   if (credential.state === 'waiting') return `The ${what} is still valid.`;
   if (reason === 'kept-disabled')
@@ -123,19 +133,22 @@ export function describeCredential(state: State, credential: CredentialProgress)
   return `The ${what} may still be valid${reason === undefined ? '' : `: ${describeWorkerFailure(reason)}`}.`;
 }
 
-function describePassword({ issuer, state, gapMs, reason }: CredentialProgress): string {
+function describePassword({ issuer, method, state, gapMs, reason }: CredentialProgress): string {
   if (state !== 'done')
     return `${issuer} ${state === 'intended' ? 'may not' : 'doesn’t'} accept the password that is now in Vault, so the apps can be locked out.`;
   const gap =
     gapMs === undefined
       ? 'Anything that still has the previous one can’t log in.'
-      : `New connections may have failed for up to ${describeDuration(Math.max(1, Math.ceil(gapMs / 1000)) * 1000)}.`;
+      : `${method === 'replace' ? 'Logins' : 'New connections'} may have failed for up to ${describeDuration(Math.max(1, Math.ceil(gapMs / 1000)) * 1000)}.`;
   const warning = reason === 'expiry-kept' ? ` Warning: ${describeWorkerFailure(reason)}.` : '';
   return `Set the password in ${issuer}, and logged in with it. ${gap}${warning}`;
 }
 
 /** A restore sets the password too. A sync would only deliver one that doesn't work. */
-export function repairCommand({ target, path, restores, before }: State): BotCommand {
+export function repairCommand({ target, path, restores, before, credentials }: State): BotCommand {
+  const [login] = openCredentials({ credentials }, 'replace');
+  if (login !== undefined)
+    return botCommand('secret rotate', { target, path, properties: [login.secretKey] });
   return botCommand('secret undo', { target, path, version: restores ?? before });
 }
 
@@ -157,13 +170,13 @@ function unappliedCard(state: State, credential: CredentialProgress, { fault }: 
         ' to give both the same password.',
       ],
     ],
-    actions: [{ label: 'Undo', command }],
+    actions: [{ label: credential.method === 'replace' ? 'Rotate again' : 'Undo', command }],
   };
 }
 
 function withSteps(steps: readonly Step[], state: State, status: OperationStatus): readonly Step[] {
   const { early = [], late = [] } = Object.groupBy(state.credentials ?? [], ({ method }) =>
-    method === 'apply' || state.revokesFirst ? 'early' : 'late',
+    method !== 'issue' || state.revokesFirst ? 'early' : 'late',
   );
   const stepOf = (each: CredentialProgress): Step => credentialStep(state, each, status);
   return [
@@ -185,7 +198,7 @@ function credentialStep(
 ): Step {
   const revocation = deleteAfterMs === undefined ? verbs.delete : verbs.disable;
   const [verb, what] =
-    method === 'apply'
+    method !== 'issue'
       ? [verbs.apply, `the password in ${issuer}`]
       : [revocation, `the ${nounOf(whole)} at ${issuer}`];
   if (state === 'unchanged') return { state: 'skipped', text: `nothing to revoke at ${issuer}` };

@@ -42,6 +42,9 @@ const advice: Partial<Readonly<Record<WorkerFailure, Wording>>> = {
   'issuer-rate-limited': 'Try again in a few minutes.',
   'key-limit':
     'Try again in 3 minutes, when the worker can remove a key from an interrupted rotation. If that doesn’t help, revoke the credential that you no longer use.',
+  'change-reverted': 'Look for the reason in the app’s log, such as a password rule. Then try again.',
+  'admin-required': 'Give the issuer a `secretName`, then try again.',
+  'accepts-anything': 'Correct the issuer’s URL or `request`, then try again.',
   'credential-deleted': 'Choose a newer version, or rotate the secret again.',
   'stored-invalid':
     'Make sure that Vault has a working credential for the configured identity, then try again.',

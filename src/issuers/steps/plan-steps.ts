@@ -5,7 +5,7 @@ import { stepsOfDelivery } from '../../delivery/plan-steps.ts';
 import type { PlanViewer } from '../../engine/operation.ts';
 import { credentialWarnings } from './cards.ts';
 import { keysOfEntry } from './entries.ts';
-import { type CredentialProgress, type CredentialState, openCredentials } from './state.ts';
+import { type CredentialProgress, type CredentialState, openCredentials, openPasswords } from './state.ts';
 
 /** `write` is the step that writes the version, if there is one. */
 export function stepsWithCredentials(
@@ -24,7 +24,7 @@ export function stepsWithCredentials(
     ...(write === undefined
       ? []
       : [...keys.map((each) => stepAt(each, restores === undefined ? 'issue' : 'enable')), write]),
-    ...openCredentials(state, 'apply').map((each) => stepAt(each, 'apply-password')),
+    ...openPasswords(state).map((each) => stepAt(each, 'apply-password')),
     ...(revokesFirst
       ? [...revocations, ...delivery]
       : [...delivery, ...revocations.map((each) => ({ ...each, message }))]),

@@ -79,7 +79,7 @@ async function prepare(context: CredentialWriteContext, credential: CredentialPr
     return {
       ...managedKeysPatch(metadata, credential),
       ...withoutReceiptPatch(metadata),
-      ...credentialRecordsPatch(secretKey, [before], { state: method === 'apply' ? 'unapplied' : 'valid' }),
+      ...credentialRecordsPatch(secretKey, [before], { state: method === 'issue' ? 'valid' : 'unapplied' }),
     };
   });
   const earlier = records.filter(
@@ -92,7 +92,7 @@ async function prepare(context: CredentialWriteContext, credential: CredentialPr
 function managedKeysPatch(metadata: StoredEntries, credential: CredentialProgress): MetadataPatch {
   const keys = keysOfEntry(credential);
   const known = readLocations(metadata, keys);
-  const location = credential.method === 'apply' ? 'shared' : 'external';
+  const location = credential.method === 'issue' ? 'external' : 'shared';
   const unprotected = keys.filter((key) => (known.get(key) ?? 'vault-only') === 'vault-only');
   return {
     ...rotatedAtIssuerPatch(metadata, keys, credential.issuer),

@@ -11,7 +11,7 @@ import type { VersionState } from '../../secrets/write/state.ts';
 
 const CredentialProgress = z.strictObject({
   issuer: z.string(),
-  method: z.enum(['issue', 'apply']),
+  method: z.enum(['issue', 'apply', 'replace']),
   secretKey: KeyName,
   idKey: KeyName.optional(),
   /** Absent if the old credential is deleted at once. */
@@ -76,6 +76,11 @@ export function openCredentials(
   return credentials.filter((each) => each.method === method && isCredentialOpen(each));
 }
 
+/** The passwords that their servers may not have yet. */
+export function openPasswords(state: Pick<CredentialState, 'credentials'>): readonly CredentialProgress[] {
+  return [...openCredentials(state, 'apply'), ...openCredentials(state, 'replace')];
+}
+
 export function saveCredential(
   context: CredentialContext,
   { secretKey }: CredentialProgress,
@@ -117,7 +122,7 @@ function resultOf({
 }: CredentialProgress): NonNullable<ResultFacts['credentials']>[number]['state'] {
   if (state === 'unchanged') return state;
   if (state === 'intended') return 'unconfirmed';
-  if (method === 'apply') return state === 'done' ? 'applied' : 'not-applied';
+  if (method !== 'issue') return state === 'done' ? 'applied' : 'not-applied';
   if (state !== 'done') return 'not-revoked';
   return deleteAt === undefined ? 'deleted' : 'disabled';
 }

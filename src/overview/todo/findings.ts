@@ -155,10 +155,14 @@ export function findOldCredentials({ facts }: Subject, now: number): readonly Wo
   return [...perKey(unrevokedCredentials(facts.metadata), 'revoke'), ...perKey(overdue, 'inspect')];
 }
 
-export function findUnappliedPasswords({ facts }: Subject): readonly WorkFinding[] {
+export function findUnappliedPasswords({ facts, issuers = [] }: Subject): readonly WorkFinding[] {
   const records = facts === undefined ? [] : unappliedPasswords(facts.metadata);
   // The oldest record names the last password that is known to have worked.
-  return records.length === 0 ? [] : perKey(records.toReversed(), 'inspect');
+  return perKey(records.toReversed(), 'inspect').map((each) =>
+    issuers.some(({ method, secretKey }) => method === 'replace' && secretKey === each.key)
+      ? { ...each, next: 'rotate' }
+      : each,
+  );
 }
 
 export function findRefusedLogins({ facts, loginChecks = [] }: Subject): readonly WorkFinding[] {

@@ -58,9 +58,11 @@ const rows = {
     label: 'password not set',
     isWarning: true,
     find: findUnappliedPasswords,
-    describe: (what, { target, path, version }): Text => [
-      `The database may not accept ${what}. Unless a rotation is still running, run `,
-      botCommand('secret undo', { target, path, version }),
+    describe: (what, { target, path, version, key = '', next }): Text => [
+      `The ${next === 'rotate' ? 'app' : 'database'} may not accept ${what}. Unless a rotation is still running, run `,
+      next === 'rotate'
+        ? botCommand('secret rotate', { target, path, properties: [key] })
+        : botCommand('secret undo', { target, path, version }),
       '.',
     ],
   },

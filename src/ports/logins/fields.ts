@@ -6,23 +6,25 @@ import { z } from 'zod';
  * Each of these stands for a whole header, field or path segment, and is encoded for its place. `$value` is the value
  * that logs in. The others are only known while a value is changed.
  */
-export const placeholders = ['$user', '$value', '$new', '$admin', '$token', '$id', '$kept'] as const;
-export type Placeholder = (typeof placeholders)[number];
+export type Placeholder = '$user' | '$value' | '$new' | '$adminToken' | '$realm' | '$token' | '$id' | '$kept';
 
 function fields() {
   return z.record(z.string().min(1).max(128), z.union([z.string().max(512), z.number(), z.boolean()]));
 }
 
-export function httpRequestSchema() {
+function httpRequestSchema() {
   return z.strictObject({
     method: z
-      .enum(['GET', 'POST', 'PUT', 'PATCH'])
+      .enum(['GET', 'POST', 'PUT', 'PATCH', 'DELETE'])
       .optional()
       .meta({ description: 'HTTP method (default: `GET`, or `POST` with a body)' }),
     // A URL ends up in access logs, so it can't have a placeholder for a value.
     path: z
       .string()
-      .regex(/^\/(?:[\w.~/?&=@:%+-]|\$user|\$id)*$/, 'must start with /, and can’t contain a secret value')
+      .regex(
+        /^\/(?:[\w.~/?&=@:%+-]|\$user|\$id|\$realm)*$/,
+        'must start with /, and can’t contain a secret value',
+      )
       .optional()
       .meta({ description: 'Path to append to `url`' }),
     auth: z.enum(['basic', 'bearer', 'oauth-basic', 'none']).optional().meta({
@@ -38,7 +40,7 @@ export function httpRequestSchema() {
   });
 }
 
-export function httpAnswersSchema() {
+function httpAnswersSchema() {
   return z
     .array(
       z.strictObject({
@@ -63,6 +65,37 @@ export function httpTestFields() {
       .optional()
       .meta({ description: 'Responses that mean that the value is wrong (default: status 401)' }),
   };
+}
+
+export function changeStepSchema() {
+  const field = z.string().min(1).max(128).optional();
+  return httpRequestSchema().extend({
+    bearer: z
+      .enum(['$adminToken', '$token'])
+      .optional()
+      .meta({ description: 'Bearer token to send instead of a login' }),
+    accepted: httpAnswersSchema()
+      .optional()
+      .meta({ description: 'Responses that let the change go on (default: any success)' }),
+    keep: z
+      .strictObject({
+        id: field.meta({ description: 'Field for `$id`' }),
+        token: field.meta({ description: 'Field for `$token`' }),
+        kept: field.meta({ description: 'Field for `$kept`' }),
+      })
+      .optional()
+      .meta({ description: 'Fields of the response that later requests use' }),
+  });
+}
+
+export type ChangeStep = z.infer<ReturnType<typeof changeStepSchema>>;
+
+/** Lists every field that has a `$`, so that a mistyped placeholder is found too. */
+export function placeholdersIn({ path = '', bearer, headers, json, form }: ChangeStep): readonly string[] {
+  const values = [headers, json, form].flatMap((each) => Object.values<unknown>(each ?? {}));
+  return [bearer, ...values, ...(path.match(/\$\w+/g) ?? [])].filter(
+    (each): each is string => typeof each === 'string' && each.includes('$'),
+  );
 }
 
 export type HttpRequestFields = z.infer<ReturnType<typeof httpRequestSchema>>;

@@ -109,10 +109,14 @@ const presets = {
     accepted: [{ status: 200, json: { user_name: '$user' } }],
   }),
   'paperless-ngx': get('Paperless-ngx password', '/api/profile/'),
-  rabbitmq: get('RabbitMQ password of a user with a management tag', '/api/whoami', {
-    accepted: [{ status: 200, json: { name: '$user' } }],
-    // A user without a management tag gets 401 too, with another reason.
+  rabbitmq: get('RabbitMQ password. `url` is the management API.', '/api/whoami', {
+    // RabbitMQ looks for a management tag only after it has accepted the password.
+    accepted: [
+      { status: 200, json: { name: '$user' } },
+      { status: 401, json: { reason: 'Not management user' } },
+    ],
     refused: ['Not_Authorized', 'Login failed'].map((reason) => ({ status: 401, json: { reason } })),
+    isTested: true,
   }),
   radarr: { ...sonarr, title: 'Radarr API key' },
   sonarr,

@@ -13,6 +13,7 @@ const obstacles = {
   setting: 'rollback.automatic is switched off in its configuration',
   'no-worker': 'the worker isn’t enabled for this Vault',
   'no-issuer': 'the credential’s issuer is no longer configured, and may not accept the old value',
+  'worker-only': 'the worker only gives this login a password that it has just generated',
   entered: 'it didn’t generate this value, so another system may already depend on it',
   'old-not-accepted': 'the server didn’t accept the old value either',
   'writer-unknown': 'it can’t confirm that it wrote the new version',

@@ -30,6 +30,7 @@ export async function planRollback(
   const { vault, call } = context;
   const { path, keys, version } = item;
   if (item.hasIssuer && issuerEntriesAt(context, path, keys).length === 0) return 'no-issuer';
+  if (issuerEntriesAt(context, path, keys).some(({ method }) => method === 'replace')) return 'worker-only';
   const metadata = await vault.metadata(path, call);
   const chosen = await chooseVersion(context, item, metadata);
   const restores = chosen ?? version - 1;

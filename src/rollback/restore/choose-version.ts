@@ -19,7 +19,7 @@ interface VersionChoice {
   readonly version: number | undefined;
 }
 
-interface ChosenRestore {
+export interface ChosenRestore {
   readonly restores: number;
   /** The keys of the current version and of the one to restore. A rollback can change, add or remove any of them. */
   readonly keys: readonly KeyName[];

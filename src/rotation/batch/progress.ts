@@ -19,7 +19,7 @@ import {
 import { visibilityFor, visibleState } from '../../delivery/visible-state.ts';
 import type { OperationStatus } from '../../engine/operation.ts';
 import { describeRevert } from '../../issuers/rotation/cards.ts';
-import { openCredentials } from '../../issuers/steps/state.ts';
+import { openPasswords } from '../../issuers/steps/state.ts';
 import { describeCredentials } from '../kinds/batch-notes.ts';
 import { batchDeliveries } from './deliveries.ts';
 import {
@@ -82,7 +82,7 @@ function stoppedItem(rotation: RunningRotation, { isLeak }: BatchState): ItemRot
   if (kv?.reverted?.state === 'written') return { ...item, state: 'failed', why: describeRevert(kv) };
   const atIssuers = kv && describeCredentials(kv);
   // The advice to sync would lock the apps out.
-  const isUnapplied = kv !== undefined && openCredentials(kv, 'apply').length > 0;
+  const isUnapplied = kv !== undefined && openPasswords(kv).length > 0;
   const sentences = [describeWrite(rotation), !isUnapplied && describeStop(rotation, isLeak), atIssuers];
   return {
     ...item,

@@ -9,7 +9,7 @@ import type { LoginCheckProgress } from '../../delivery/login-checks/state.ts';
 import type { TargetedDelivery } from '../../delivery/state.ts';
 import { visibleState } from '../../delivery/visible-state.ts';
 import { describeCredential, repairCommand, revokeAction } from '../../issuers/steps/cards.ts';
-import { type CredentialState, openCredentials } from '../../issuers/steps/state.ts';
+import { type CredentialState, openCredentials, openPasswords } from '../../issuers/steps/state.ts';
 import type { Inventory, Visibility } from '../../verdict/inventory.ts';
 import { hiddenHolderLines, unusedSecretLines } from '../../verdict/inventory-cards.ts';
 
@@ -78,9 +78,7 @@ export function describeCredentials(state: CredentialState): string {
     ...openCredentials(state, 'issue').map(
       (each) => `To revoke it, run ${commandExample(revokeAction(state, each).command)}.`,
     ),
-    ...openCredentials(state, 'apply').map(
-      () => `To repair that, run ${commandExample(repairCommand(state))}.`,
-    ),
+    ...openPasswords(state).map(() => `To repair that, run ${commandExample(repairCommand(state))}.`),
   ];
   return [...(state.credentials ?? []).map((each) => describeCredential(state, each)), ...next].join(' ');
 }

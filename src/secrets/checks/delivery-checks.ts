@@ -8,6 +8,7 @@ import { isSetInAnyDatabase } from '../../delivery/plan/database-usage.ts';
 import { checkRegeneration } from '../../delivery/plan/regeneration.ts';
 import { clustersInTurn } from '../../delivery/rollout-order.ts';
 import { formatWorkload, isUnfinished } from '../../delivery/state.ts';
+import { hasOnePassword } from '../../ports/issuers.ts';
 import { clusterKind } from '../../ports/other-holders.ts';
 import type { WorkloadName } from '../../ports/workloads.ts';
 import type { Refusal } from '../../refusals/refusal.ts';
@@ -70,7 +71,7 @@ function checkEarlierClustersLoaded(
 /** Whether a database will reject the old value. */
 function replacesPassword(source: VaultChange): boolean {
   if (source.type !== 'kv') return source.type === 'static-role';
-  if (!source.isRestore && source.issuers?.some(({ method }) => method === 'apply')) return true;
+  if (!source.isRestore && source.issuers?.some(hasOnePassword)) return true;
   return source.keys.some((key) => isSetInAnyDatabase(key, source.databases));
 }
 

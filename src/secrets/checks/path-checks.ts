@@ -20,14 +20,17 @@ import type { ChangeCheck, KvWrite, PathMetadata, PlannedChange } from './change
 export const pathChecks: readonly ChangeCheck<KvWrite>[] = [
   ({ source }, { vault }) => checkManager(`${vault.mount}/${source.path}`, source.metadata),
   checkIssuerTakesPart,
-  ({ target, source: { path, metadata, issuers, isRestore } }, context) =>
+  ({ target, source: { path, metadata, issuers, isRestore, keys } }, context) =>
     isRestore
       ? undefined
       : checkPasswordsSet(
           context,
           { target, path },
           metadata,
-          issuers?.map(({ secretKey }) => secretKey),
+          // A person may enter the password that an app really has.
+          (issuers ?? issuerEntriesAt(context, path, keys).filter(({ method }) => method === 'replace')).map(
+            ({ secretKey }) => secretKey,
+          ),
         ),
   checkRateLimits,
   ({ source }, context) => checkPinsSurvive(context, source.path, source.metadata),
@@ -154,7 +157,11 @@ export function checkPasswordsSet(
   const record = unappliedPasswords(metadata).find(
     ({ key }) => !replacedKeys.includes(key) && managedKeysAt(ports, path).includes(key),
   );
-  return record && { code: 'password-not-set', target, path, key: record.key, version: record.version };
+  if (record === undefined) return undefined;
+  const { key, version } = record;
+  if (issuerEntriesAt(ports, path, [key])[0]?.method === 'replace')
+    return { code: 'login-not-set', target, key };
+  return { code: 'password-not-set', target, path, key, version };
 }
 
 /** Throws not-rotatable if the bot would generate the first value of a key that only its issuer can make. */

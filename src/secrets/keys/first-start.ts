@@ -1,6 +1,5 @@
 /** Recognises the admin passwords that an app may ignore after its first start. */
 
-import { type FirstStartApp, findFirstStartApp } from '../../core/names/first-start-passwords.ts';
 import type { KeyName, VaultPath } from '../../core/names/names.ts';
 import { type OtherHolder, unverifiableHolder } from '../../delivery/state.ts';
 import type { Ports } from '../../engine/operation.ts';
@@ -10,26 +9,10 @@ import { loginChecksAt } from '../login-checks/checks.ts';
 import type { StoredEntries } from '../metadata/lists.ts';
 import { readLocations } from '../metadata/locations.ts';
 import { findUnverifiedWrites } from '../metadata/unverified-writes.ts';
-import { findNamesInUse } from './names-in-use.ts';
+import { findFirstStartKeys } from './names-in-use.ts';
+import { suggestEntry } from './suggest-entry.ts';
 
 type Context = Pick<Ports, 'secretSync' | 'workloads' | 'worker'>;
-
-export function findFirstStartKeys(
-  ports: Pick<Ports, 'secretSync' | 'workloads'>,
-  path: VaultPath,
-  keys: readonly KeyName[],
-): readonly (FirstStartApp & { readonly key: KeyName })[] {
-  return findNamesInUse(ports, path, keys).flatMap(({ key, names, workloads }) => {
-    const variables = workloads
-      .flatMap(({ firstStartVariables = [] }) => firstStartVariables)
-      .flatMap((each) => (names.includes(each.key) ? each.name : []));
-    const app = findFirstStartApp(
-      [...names, ...variables],
-      workloads.flatMap(({ images = [] }) => images),
-    );
-    return app === undefined ? [] : { ...app, key };
-  });
-}
 
 /**
  * Lists the apps that may have kept their old password although their pods run. `keys` have been replaced. A person who
@@ -52,7 +35,7 @@ export function findFirstStartHolders(
     unverifiableHolder({
       kind: '',
       name: app,
-      reason: { code: 'first-start-password', app, type, path, key },
+      reason: { code: 'first-start-password', app, type, path, key, entry: suggestEntry(context, path, key) },
     }),
   );
 }

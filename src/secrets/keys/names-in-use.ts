@@ -1,5 +1,6 @@
-/** Finds the names under which apps see a key. */
+/** Finds the names under which apps see a key, and what they reveal about it. */
 
+import { type FirstStartApp, findFirstStartApp } from '../../core/names/first-start-passwords.ts';
 import type { KeyName, VaultPath } from '../../core/names/names.ts';
 import type { Ports } from '../../engine/operation.ts';
 import type { Workload } from '../../ports/workloads.ts';
@@ -30,5 +31,22 @@ export function findNamesInUse(
     const inputs = [key, innermost, ...secretKeys];
     const renamed = renames.filter(({ from }) => inputs.includes(from)).map(({ to }) => to);
     return { key, names: [...inputs, ...renamed], workloads };
+  });
+}
+
+export function findFirstStartKeys(
+  ports: Pick<Ports, 'secretSync' | 'workloads'>,
+  path: VaultPath,
+  keys: readonly KeyName[],
+): readonly (FirstStartApp & { readonly key: KeyName })[] {
+  return findNamesInUse(ports, path, keys).flatMap(({ key, names, workloads }) => {
+    const variables = workloads
+      .flatMap(({ firstStartVariables = [] }) => firstStartVariables)
+      .flatMap((each) => (names.includes(each.key) ? each.name : []));
+    const app = findFirstStartApp(
+      [...names, ...variables],
+      workloads.flatMap(({ images = [] }) => images),
+    );
+    return app === undefined ? [] : { ...app, key };
   });
 }

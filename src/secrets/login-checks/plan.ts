@@ -36,7 +36,8 @@ export function planLoginChecks(
       return {
         ...planned(check, before + 1, testsOld ? before : 'made-up'),
         ...(isExternal && { isExternal }),
-        ...earlyTests(write, { hasOldValue, isExternal }),
+        // The worker tests the old value itself before it replaces one.
+        ...(entry?.method !== 'replace' && earlyTests(write, { hasOldValue, isExternal })),
       };
     }),
   );

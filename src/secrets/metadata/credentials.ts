@@ -1,7 +1,7 @@
 /** Records in custom_metadata what remains to be done at an issuer, so that it outlives the operation. */
 
 import { KeyName } from '../../core/names/names.ts';
-import { receiptKey } from '../../ports/issuer-job.ts';
+import { issueReceipt, receiptKey } from '../../ports/issuer-job.ts';
 import type { MetadataPatch } from '../../ports/vault.ts';
 import { entriesPatch, readEntries, type StoredEntries } from './lists.ts';
 import type { Versioned } from './values/records.ts';
@@ -90,6 +90,11 @@ export function unappliedPasswords({ custom, currentVersion }: Versioned): reado
   return readCredentialRecords({ custom }).filter(
     ({ state, version }) => state === 'unapplied' && version < currentVersion,
   );
+}
+
+/** Whether the worker says that it wrote the newest version. */
+export function hasIssuerReceipt({ custom, currentVersion }: Versioned, key: KeyName): boolean {
+  return custom[receiptKey] === issueReceipt(key, currentVersion);
 }
 
 /** Metadata that was copied from another path could have the worker's receipt for the next version. */

@@ -41,6 +41,8 @@ export interface VersionWording {
   readonly isWriterKnown?: boolean;
   /** Set if the version counts as unverified while no ExternalSecret reads its keys. */
   readonly needsReader?: boolean;
+  /** Set if the old value can't come back. */
+  readonly isFinal?: boolean;
   /** Notes to show both during and after the operation. */
   readonly lines?: readonly Text[];
 }
@@ -62,7 +64,7 @@ export function versionCard(fullState: VersionState, status: OperationStatus, wo
     failure: fault && stoppedCard(state, fault, wording),
     incomplete: {
       explain: (reason) => `${inVault(state)}. ${reason}`,
-      rollBack: rollBackActions(state)[0],
+      rollBack: wording.isFinal ? undefined : rollBackActions(state)[0],
       lines: [...unknownWriterLines(state, wording), ...unsavedMetadataLines(state), ...lines],
     },
     unverified: unknownWriter(state, wording) ?? unread(fullState, wording),

@@ -17,6 +17,7 @@ import {
   isConnectionStringFor,
 } from '../../issuers/steps/dependents.ts';
 import type { Secret } from '../../permissions/visible-secrets.ts';
+import { hasOnePassword } from '../../ports/issuers.ts';
 import type { SyncedSecret } from '../../ports/secret-sync.ts';
 import type { KeyTree } from '../../ports/vault.ts';
 import { assertNoRefusal } from '../../refusals/refusal-error.ts';
@@ -122,7 +123,7 @@ export async function planVersion(context: VersionContext, request: VersionReque
     request: {
       ...rules,
       isPassword: isCheckedElsewhere(facts),
-      locksOutOldPods: issuers?.some(({ method }) => method === 'apply'),
+      locksOutOldPods: issuers?.some(hasOnePassword),
       activity,
       regenerate,
     },
@@ -163,8 +164,7 @@ async function findDependents(
   }: Pick<KvWrite, 'path' | 'keys' | 'existing' | 'metadata' | 'databases' | 'issuers'>,
 ): Promise<readonly OtherHolder[]> {
   const isPassword =
-    issuers.some(({ method }) => method === 'apply') ||
-    keys.some((key) => passwordKeys(databases).includes(key));
+    issuers.some(hasOnePassword) || keys.some((key) => passwordKeys(databases).includes(key));
   const unchanged = existing.filter((key) => !keys.includes(key));
   if (!isPassword && issuers.length === 0) {
     const strings = unchanged.filter((key) => keys.some((changed) => isConnectionStringFor(key, changed)));
@@ -193,7 +193,7 @@ function isCheckedElsewhere({
   metadata,
   issuers,
 }: Pick<KvWrite, 'keys' | 'databases' | 'metadata' | 'issuers'>): boolean {
-  if (issuers?.some(({ method }) => method === 'apply')) return true;
+  if (issuers?.some(hasOnePassword)) return true;
   const locations = readLocations(metadata, keys);
   return keys.some((key) => passwordKeys(databases).includes(key) || locations.get(key) === 'shared');
 }

@@ -5,7 +5,7 @@ import { Transport } from '../../clients/http.ts';
 import type { Clock } from '../../core/clock.ts';
 import { isKnownError } from '../../core/errors.ts';
 import { WorkerError } from '../error.ts';
-import type { IssuerContext, PasswordIssuer } from '../issuers/issuer.ts';
+import type { AppIssuer, IssuerContext, PasswordIssuer } from '../issuers/issuer.ts';
 import { loadIssuer } from '../issuers/load.ts';
 import { type EntrySettings, IssuerSettings } from '../issuers/settings.ts';
 import { type LoggedIn, withLogin } from '../login.ts';
@@ -22,6 +22,7 @@ import { patchCustomMetadata, readVersion } from '../versions.ts';
 import { applyPassword, checkApply } from './apply.ts';
 import { enableKey } from './enable.ts';
 import { checkIssue, issueKey } from './issue.ts';
+import { checkReplace, replaceValue } from './replace.ts';
 import { revokeKeys } from './revoke.ts';
 import type { IssuerTask, TaskParameters } from './task.ts';
 
@@ -38,8 +39,10 @@ const keyActions: Actions<IssuerTask> = {
 
 const passwordActions: Actions<IssuerTask<PasswordIssuer>> = { check: checkApply, apply: applyPassword };
 
+const appActions: Actions<IssuerTask<AppIssuer>> = { check: checkReplace, replace: replaceValue };
+
 const Parameters = z.object({
-  ISSUER_ACTION: z.enum(Object.keys({ ...keyActions, ...passwordActions })),
+  ISSUER_ACTION: z.enum(Object.keys({ ...keyActions, ...passwordActions, ...appActions })),
   ISSUER_VAULT: z.string(),
   ISSUER_MOUNT: z.string(),
   ISSUER_PATH: z.string(),
@@ -130,10 +133,10 @@ async function dispatch(
 ): Promise<void> {
   const issuer = (await loadIssuer(context.settings.type)).openIssuer(context);
   const task = { ...context, ...request };
-  const running =
-    'setPassword' in issuer
-      ? passwordActions[task.action]?.({ ...task, issuer })
-      : keyActions[task.action]?.({ ...task, issuer });
+  let running: Promise<void> | undefined;
+  if ('setPassword' in issuer) running = passwordActions[task.action]?.({ ...task, issuer });
+  else if ('prepare' in issuer) running = appActions[task.action]?.({ ...task, issuer });
+  else running = keyActions[task.action]?.({ ...task, issuer });
   if (running === undefined) throw new WorkerError('invalid-request');
   await running;
 }

@@ -56,15 +56,16 @@ export function databaseAddress(url: URL, tls: z.infer<typeof Options>['tls'], c
   };
 }
 
-const Coded = z.object({ code: z.string() });
+const Coded = z.object({ code: z.string().optional(), errno: z.number().optional() });
 
-/** Returns a handler that replaces a driver's error, which may quote a statement, with the reason for its code. */
+/** Returns a handler that replaces a driver's error, which may quote a statement, with the reason for its number or code. */
 export function failWithReason(
   reasons: Readonly<Record<string, ReportedFailure>>,
   otherwise: ReportedFailure,
 ): (error: unknown) => never {
   return (error) => {
-    throw new WorkerError(reasons[Coded.safeParse(error).data?.code ?? ''] ?? otherwise);
+    const { code = '', errno = '' } = Coded.safeParse(error).data ?? {};
+    throw new WorkerError(reasons[errno] ?? reasons[code] ?? otherwise);
   };
 }
 

@@ -3,11 +3,29 @@
 import type { Transport } from '../../clients/http.ts';
 import type { Clock } from '../../core/clock.ts';
 import type { SecretValue } from '../../core/secret-value.ts';
+import type { LoginTarget } from '../logins/target.ts';
 import type { EntrySettings, IssuerSettings } from './settings.ts';
 
 export interface IssuerModule {
   /** Creates the issuer for one entry. Throws invalid-settings. */
-  readonly openIssuer: (context: IssuerContext) => KeyIssuer | PasswordIssuer;
+  readonly openIssuer: (context: IssuerContext) => KeyIssuer | PasswordIssuer | AppIssuer;
+}
+
+/** An app that stores a login's only password, and may grant that login admin rights. */
+export interface AppIssuer {
+  /** Where to test a password. */
+  readonly target: LoginTarget;
+  /** Tests the admin credential, if there is one. Changes nothing. */
+  checkAdmin(): Promise<void>;
+  /** Looks up what the change needs. Changes nothing. */
+  prepare(old: SecretValue): Promise<PreparedChange>;
+}
+
+export interface PreparedChange {
+  /** Sends the change once. `answered` doesn't prove that it took effect. */
+  set(value: SecretValue): Promise<'answered' | 'rejected' | 'unknown'>;
+  /** Removes the old value, at an app that adds the new one to it. */
+  finish(value: SecretValue): Promise<void>;
 }
 
 export interface IssuerContext {

@@ -1,10 +1,11 @@
 /** Loads the module for a type of issuer. A Job only parses the one that it needs. */
 
 import type { IssuerType } from '../../ports/issuer-types.ts';
+import { type AppType, isAppType } from '../../ports/logins/changes.ts';
 import { WorkerError } from '../error.ts';
 import type { IssuerModule } from './issuer.ts';
 
-const modules: Readonly<Record<IssuerType, () => Promise<IssuerModule>>> = {
+const modules: Readonly<Record<Exclude<IssuerType, AppType>, () => Promise<IssuerModule>>> = {
   garage: () => import('./types/garage.ts'),
   'aws-iam': () => import('./types/aws-iam.ts'),
   cloudflare: () => import('./types/cloudflare.ts'),
@@ -15,6 +16,7 @@ const modules: Readonly<Record<IssuerType, () => Promise<IssuerModule>>> = {
 
 /** Throws invalid-settings for an unknown type. */
 export async function loadIssuer(type: string): Promise<IssuerModule> {
+  if (isAppType(type)) return import('./types/app.ts');
   if (!Object.hasOwn(modules, type)) throw new WorkerError('invalid-settings');
-  return modules[type as IssuerType]();
+  return modules[type as keyof typeof modules]();
 }

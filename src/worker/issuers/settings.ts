@@ -7,6 +7,7 @@ import { VaultMount, VaultPath } from '../../core/names/names.ts';
 import { SecretValue } from '../../core/secret-value.ts';
 import { trimEndSlashes } from '../../core/text.ts';
 import { parseTypedDuration } from '../../core/typed-time.ts';
+import { changeStepSchema, httpTestFields } from '../../ports/logins/fields.ts';
 import { WorkerError } from '../error.ts';
 
 /** Helm renders a missing value as an empty string or as null. */
@@ -45,6 +46,9 @@ export const IssuerSettings = z.object({
   credentialDirectory: z.string().default(''),
   /** The directory that the worker shares with a custom issuer's container. */
   callDirectory: OptionalText,
+  secretName: OptionalText,
+  ...httpTestFields(),
+  change: z.array(changeStepSchema()).optional(),
   entries: z.array(Entry),
 });
 

@@ -6,7 +6,8 @@ import { SecretValue } from '../../core/secret-value.ts';
 import type { LoginAnswer, LoginResult } from '../../ports/login-checks.ts';
 import { type LoginProtocol, loginPresets } from '../../ports/logins/presets.ts';
 import type { IssuerCredential } from '../issuers/issuer.ts';
-import type { LogIn, LoginTarget } from './login.ts';
+import type { LogIn } from './login.ts';
+import type { LoginTarget } from './target.ts';
 
 /** A Job only parses the protocols that it needs. */
 const protocols: Readonly<Record<LoginProtocol, () => Promise<LogIn>>> = {

@@ -4,9 +4,14 @@ import { type HttpResponse, NoResponse, type Request, withTimeout } from '../../
 import type { LoginDoubt } from '../../core/reasons/login-checks.ts';
 import type { SecretValue } from '../../core/secret-value.ts';
 import { trimEndSlashes } from '../../core/text.ts';
-
-import type { HttpAnswers, HttpRequestFields, Placeholder } from '../../ports/logins/fields.ts';
-import { type LoginTarget, loginTimeoutMs } from './login.ts';
+import {
+  type HttpAnswers,
+  type HttpRequestFields,
+  type Placeholder,
+  placeholdersIn,
+} from '../../ports/logins/fields.ts';
+import { loginTimeoutMs } from './login.ts';
+import type { LoginTarget } from './target.ts';
 
 export type Values = Readonly<Partial<Record<Placeholder, SecretValue | string | undefined>>>;
 
@@ -25,17 +30,19 @@ export function sendOnly(
   );
 }
 
+/** `login` has the `$user` and `$value` for the Authorization header. */
 export async function sendFields(
   target: LoginTarget,
   fields: HttpRequestFields,
   values: Values,
+  login: Values = values,
 ): Promise<HttpResponse | LoginDoubt> {
   const body = bodyOf(fields, values);
   const headers = {
     accept: 'application/json',
     'user-agent': 'chatelaine',
     ...(body && { 'content-type': body.type }),
-    ...authorization(fields, values),
+    ...authorization(fields, login),
     ...Object.fromEntries(fill(fields.headers, values).map(([name, text]) => [name.toLowerCase(), text])),
   };
   // A server would trim spaces, and so test another value.
@@ -71,9 +78,7 @@ function bodyOf({ json, form }: HttpRequestFields, values: Values) {
 }
 
 function authorization(fields: HttpRequestFields, values: Values): Readonly<Record<string, string>> {
-  const isSent = [fields.headers, fields.json, fields.form].some((each) =>
-    Object.values<unknown>(each ?? {}).includes('$value'),
-  );
+  const isSent = placeholdersIn(fields).includes('$value');
   const usual = values.$user === undefined ? 'bearer' : 'basic';
   const { auth = isSent ? 'none' : usual } = fields;
   if (auth === 'none') return {};
@@ -84,7 +89,7 @@ function authorization(fields: HttpRequestFields, values: Values): Readonly<Reco
 }
 
 /** `name` is a list of keys and indexes, separated by dots. */
-function fieldOf(body: unknown, name: string): unknown {
+export function fieldOf(body: unknown, name: string): unknown {
   let found = body;
   for (const key of name.split('.')) {
     if (typeof found !== 'object' || found === null || !Object.hasOwn(found, key)) return undefined;

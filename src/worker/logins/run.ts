@@ -24,7 +24,7 @@ import {
 } from '../settings.ts';
 import { readVersion } from '../versions.ts';
 import { Account, type Candidate, prove } from './account.ts';
-import type { LoginTarget } from './login.ts';
+import type { LoginTarget } from './target.ts';
 
 const Check = checkSchema()
   .extend({ vault: z.string(), mount: VaultMount })

@@ -9,6 +9,7 @@ import { measureGreen } from './measure-green.ts';
 import { measureIssuer } from './measure-issuer.ts';
 import { measureLogins } from './measure-logins.ts';
 import { measureNeverReady } from './measure-never-ready.ts';
+import { measureReplace } from './measure-replace.ts';
 import { measureRollback } from './measure-rollback.ts';
 import { measureWaves } from './measure-waves.ts';
 
@@ -32,6 +33,7 @@ const groups: Readonly<Record<string, () => Promise<readonly Row[]>>> = {
   rollback: () => measureAll([measureRollback, measureNeverReady]),
   issuer: measureIssuer,
   logins: measureLogins,
+  replace: measureReplace,
 };
 
 const [file = '', group = ''] = process.argv.slice(2);

@@ -23,6 +23,8 @@ export interface TestVault {
 export interface TestIssuer {
   readonly type: string;
   readonly url: string;
+  /** Follows the URL in the settings. */
+  readonly urlPath?: string;
   readonly options?: object;
   readonly caCertificates?: string;
   /** The data of the admin Secret. */
@@ -76,7 +78,7 @@ export async function openEntry(vault: TestVault, issuer: TestIssuer, fields: ob
 
   /** Returns `ok` or the reason for the failure. */
   async function run(action: string, options: RunOptions = {}): Promise<string> {
-    const { admin, url, command, ...settings } = { ...issuer, ...options.issuer };
+    const { admin, url, urlPath = '', command, ...settings } = { ...issuer, ...options.issuer };
     const credentialDirectory = await mkdtemp(join(folder, 'admin-'));
     for (const [key, value] of Object.entries(admin))
       await writeFile(join(credentialDirectory, key), `${value}\n`);
@@ -106,7 +108,7 @@ export async function openEntry(vault: TestVault, issuer: TestIssuer, fields: ob
       ISSUER_SETTINGS: JSON.stringify({
         ...settings,
         name: 'test',
-        url: url.startsWith('http') ? toIssuer.url : url,
+        url: url.startsWith('http') ? toIssuer.url + urlPath : url,
         credentialDirectory,
         callDirectory: credentialDirectory,
         entries,
@@ -161,7 +163,7 @@ function intercepted(command: IssuerCommand, intercept: Intercept, adminDirector
 }
 
 /** Keeps the Host header, which a signature covers. */
-async function pass(target: string, { method, url, headers, body }: Received): Promise<Reply> {
+export async function pass(target: string, { method, url, headers, body }: Received): Promise<Reply> {
   const response = await request(target + url, {
     method,
     headers: { ...headers, connection: undefined },
@@ -172,7 +174,7 @@ async function pass(target: string, { method, url, headers, body }: Received): P
 }
 
 /** Skips the pauses between retries. Timeouts never fire, so that a busy machine can't change a result. */
-function skippingClock(): Clock & { skip(ms: number): void } {
+export function skippingClock(): Clock & { skip(ms: number): void } {
   let skipped = 0;
   return {
     now: () => Date.now() + skipped,

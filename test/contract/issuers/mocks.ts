@@ -6,6 +6,7 @@ import { startGarageStandIn } from '../../../playground/issuers/garage.ts';
 import { startVault } from '../../../playground/vault/stand-in.ts';
 import { startAwsMock } from './aws-mock.ts';
 import { startCloudflareMock } from './cloudflare-mock.ts';
+import type { TestVault } from './entry.ts';
 import type { KeyRig } from './key-contract.ts';
 
 function useMock<Server extends { close(): Promise<void> }>(
@@ -71,4 +72,14 @@ export function useCloudflareMock(accountId?: string) {
       count: (identity) => tokens.filter(({ definition }) => definition.name.startsWith(identity)).length,
     }),
   );
+}
+
+export function useVaultMock(): () => TestVault {
+  let vault: TestVault;
+  beforeEach(async () => {
+    const { url: address, rootToken, close } = await startVault({ replicas: 1 });
+    vault = { address, rootToken, workerToken: rootToken };
+    return close;
+  });
+  return () => vault;
 }

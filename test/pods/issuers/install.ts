@@ -13,16 +13,16 @@ import { workerNamespace } from '../worker-output.ts';
 export interface TestIssuer {
   readonly type: IssuerType;
   readonly settings: object;
-  /** The data of the admin Secret. */
-  readonly admin: Readonly<Record<string, string>>;
+  /** The data of the admin Secret, if it needs one. */
+  readonly admin?: Readonly<Record<string, string>>;
   readonly entries: readonly { readonly path: string; readonly identity: string }[];
 }
 
-export function issuerValues({ type, settings, entries }: TestIssuer): object {
+export function issuerValues({ type, settings, admin, entries }: TestIssuer): object {
   return {
     name: type,
     type,
-    secretName: type,
+    ...(admin && { secretName: type }),
     ...settings,
     entries: entries.map((entry) => ({ ...entry, secretKey: 'TOKEN' })),
   };
@@ -41,8 +41,9 @@ export async function grantIssuer(
   { type, admin, entries }: TestIssuer,
 ): Promise<void> {
   const metadata = { namespace: workerNamespace, name: type };
-  await applyManifests(adminApi, [{ apiVersion: 'v1', kind: 'Secret', metadata, stringData: admin }]);
-  const access = issuerTypes[type].method === 'issue' ? 'write' : 'read';
+  if (admin)
+    await applyManifests(adminApi, [{ apiVersion: 'v1', kind: 'Secret', metadata, stringData: admin }]);
+  const access = issuerTypes[type].method === 'apply' ? 'read' : 'write';
   const args = [
     join(chart, '..', 'vault', 'add-issuer.sh'),
     type,

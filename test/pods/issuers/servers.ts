@@ -12,6 +12,7 @@ import { addExampleAdmin, minioExample, whyNoMinioExample } from '../../servers/
 import { addBusybox, addProgram, importImage } from '../../servers/pods/images.ts';
 import { startPostgres, whyNoPostgres } from '../../servers/postgres.ts';
 import type { Processes } from '../../servers/processes.ts';
+import { firstUser, type Rabbitmq, startRabbitmq } from '../../servers/rabbitmq.ts';
 import type { S3Key, S3Server } from '../../servers/s3.ts';
 import { startSeaweedfs } from '../../servers/seaweedfs.ts';
 import { startService } from '../../servers/service.ts';
@@ -156,6 +157,19 @@ export const mariadb: IssuerServer<LoginAccount> = {
           },
         };
       },
+    };
+  },
+};
+
+/** Its only account is the administrator from its first start. */
+export const rabbitmq: IssuerServer<Rabbitmq> = {
+  name: 'RabbitMQ',
+  async start(processes) {
+    const server = await startRabbitmq(processes, serviceAddress);
+    return {
+      type: 'rabbitmq',
+      settings: { url: server.url },
+      addAccount: async () => ({ account: server, entry: { identity: firstUser.name } }),
     };
   },
 };

@@ -61,6 +61,6 @@ export function loginChecks(): void {
       expect(await scene.truth()).toEqual({ old: true, inVault: false });
       expect(await scene.app.valueInVault(1)).toBeDefined();
     },
-    false,
+    'none',
   );
 }

@@ -7,11 +7,14 @@ import { checkVaultSettings } from '../../../src/init/vault/vault.ts';
 import { vaultCall } from '../../real/support.ts';
 import type { PodCluster } from '../../servers/pods/pod-cluster.ts';
 
-export async function grantChecks({ vault }: PodCluster, checks: readonly object[]): Promise<void> {
+export async function grantChecks(
+  { vault }: PodCluster,
+  worker: Readonly<Record<'issuers' | 'checks', readonly object[]>>,
+): Promise<void> {
   const configuration = Configuration.parse({
     vault: { address: vault.address, auth: { kubernetes: {} } },
     grants: [],
-    worker: { checks },
+    worker,
   });
   const call = vaultCall(vault.address, vault.rootToken);
   for (const { path, body } of checkVaultSettings(

@@ -5,23 +5,27 @@ import { findLeaks } from '../../bot/find-leaks.ts';
 import { serviceAddress } from '../../servers/control-plane.ts';
 import { startService } from '../../servers/service.ts';
 import { type App, newNamespace } from '../apps.ts';
+import type { TestIssuer } from '../issuers/install.ts';
 import { isReady } from '../pod.ts';
 import { type Scene, scenario } from '../scenario.ts';
 import { readWorkerOutput } from '../worker-output.ts';
 import type { PodServer } from './servers.ts';
 
+/** What the chart values have for the server's key. A type can only have one issuer. */
+type Entry = 'check' | 'issuer' | 'none';
+
 interface Declared {
   readonly server: PodServer;
-  readonly isChecked: boolean;
+  readonly entry: Entry;
   app?: App;
   url?: string;
 }
 
 const declared = new Map<string, Declared>();
 
-/** The cluster has no Services, so each server gets a proxy to its ready pod. Returns the items of `worker.checks`. */
-export async function startChecks(): Promise<readonly object[]> {
-  const checks = [];
+/** The cluster has no Services, so each server gets a proxy to its ready pod. */
+export async function startLogins() {
+  const [issuers, checks]: [TestIssuer[], object[]] = [[], []];
   for (const [namespace, each] of declared) {
     const { port, scheme = 'http', urlPath = '', check } = each.server;
     const choose = async () => {
@@ -30,13 +34,19 @@ export async function startChecks(): Promise<readonly object[]> {
     };
     const { address } = await startService(choose, serviceAddress);
     each.url = `${scheme}://${new URL(address).host}${urlPath}`;
-    if (each.isChecked) checks.push({ path: `${namespace}/web`, key: 'TOKEN', url: each.url, ...check });
+    const [path, url] = [`${namespace}/web`, each.url];
+    if (each.entry === 'check') checks.push({ path, key: 'TOKEN', url, ...check });
+    if (each.entry === 'issuer') {
+      const { type, user: identity } = check as { readonly type: TestIssuer['type']; readonly user: string };
+      issuers.push({ type, settings: { url }, entries: [{ path, identity }] });
+    }
   }
-  return checks;
+  return { issuers, checks };
 }
 
 export interface LoginScene extends Scene {
   readonly app: App;
+  accepts(value: string): Promise<boolean>;
   /** Asks the server itself whether it accepts the first value, and the newest one in Vault. */
   truth(): Promise<{ readonly old: boolean; readonly inVault: boolean }>;
 }
@@ -46,10 +56,10 @@ export function loginScenario(
   server: PodServer,
   what: string,
   play: (scene: LoginScene) => Promise<void>,
-  isChecked = true,
+  entry: Entry = 'check',
 ): void {
   const namespace = newNamespace();
-  const own: Declared = { server, isChecked };
+  const own: Declared = { server, entry };
   declared.set(namespace, own);
   const playAndSearch = async (scene: Scene): Promise<void> => {
     const app = await scene.apps.start({
@@ -63,7 +73,7 @@ export function loginScenario(
       old: await accepts(app.initialValue),
       inVault: await accepts(await app.valueInVault()),
     });
-    await play({ ...scene, app, truth });
+    await play({ ...scene, app, accepts, truth });
     const values = (await scene.apps.allValues()).map((value) => ({ name: what, value }));
     const text = await readWorkerOutput(scene.bot.cluster, app.id);
     expect(findLeaks(values, [{ at: 'the worker', text }])).toEqual([]);

@@ -247,12 +247,12 @@ describe('a first-start admin password without a check', () => {
     return opened;
   }
 
-  test('is orange, shows the lines for a check, and keeps its versions after a leak', async () => {
+  test('is orange, shows the lines for an issuer, and keeps its versions after a leak', async () => {
     const { harness } = openGitea();
     const card = await harness.ask(leaked);
     expect(card.state).toBe('warning');
     expect(wordsOf(card)).toMatch(
-      /Gitea may have ignored.*path: media\/jellyfin, key: api-key, type: gitea/s,
+      /Gitea may have ignored.*type: gitea, url: "http:\/\/gitea-http.media.svc:3000".*path: media\/jellyfin, secretKey: api-key/s,
     );
     expect(isKept(harness)).toBe(true);
   });

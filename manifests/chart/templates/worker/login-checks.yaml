@@ -1,14 +1,7 @@
 {{- with $worker := include "chatelaine.worker" . | fromYaml -}}
-{{- with $.Values.worker.checks -}}
-{{- $checks := include "chatelaine.locatedEntries" (dict "root" $ "entries" . "name" "worker.checks") | fromJsonArray -}}
+{{- with $checks := include "chatelaine.loginChecks" $ | fromJsonArray -}}
 {{- $urls := list -}}
-{{- $seen := dict -}}
-{{- range $checks -}}
-{{- $name := printf "%s in %s/%s" .key .mount .path -}}
-{{- if hasKey $seen (print .vault " " $name) }}{{ fail (printf "worker.checks has two checks for %s" $name) }}{{ end -}}
-{{- $_ := set $seen (print .vault " " $name) true -}}
-{{- $urls = append $urls (.url | default "https://default") -}}
-{{- end -}}
+{{- range $checks }}{{ $urls = append $urls (.url | default "https://default") }}{{ end -}}
 {{- with $.Values.config.proxy }}{{ if has "issuers" .for }}{{ $urls = append $urls .url }}{{ end }}{{ end -}}
 {{- $pod := dict "env" (list (dict "name" "LOGIN_CHECKS_FILE" "value" "/etc/checks/checks.json")) -}}
 {{- $_ := set $pod "volumeMounts" (list (dict "name" "checks" "mountPath" "/etc/checks" "readOnly" true)) -}}

@@ -21,5 +21,5 @@ metadata:
     {{- include "chatelaine.userLabels" (dict "root" $ "indent" 4) }}
 spec:
   hard:
-    count/jobs.batch: '{{ $.Values.worker.issuers | default list | len | mul 25 | add (ternary 50 100 (empty $.Values.worker.checks)) }}'
+    count/jobs.batch: '{{ $.Values.worker.issuers | default list | len | mul 25 | add (ternary 50 100 (empty (include "chatelaine.loginChecks" $ | fromJsonArray))) }}'
 {{- end }}

@@ -27,6 +27,8 @@ const reasons: Readonly<Record<string, ReportedFailure>> = {
   ER_CON_COUNT_ERROR: 'issuer-rate-limited',
   ER_USER_LIMIT_REACHED: 'connection-limit',
   ER_TOO_MANY_USER_CONNECTIONS: 'connection-limit',
+  // The account is locked. The driver only has names for MySQL's numbers.
+  4151: 'issuer-unexpected',
   HANDSHAKE_NO_SSL_SUPPORT: 'issuer-tls',
   HANDSHAKE_SSL_ERROR: 'issuer-tls',
 };

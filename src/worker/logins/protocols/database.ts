@@ -6,7 +6,8 @@ import { WorkerError } from '../../error.ts';
 import { type DatabaseAddress, databaseAddress } from '../../issuers/database.ts';
 import { firstColumn, withConnection } from '../../issuers/types/mariadb.ts';
 import { withClient } from '../../issuers/types/postgresql.ts';
-import type { LogIn, LoginTarget } from '../login.ts';
+import type { LogIn } from '../login.ts';
+import type { LoginTarget } from '../target.ts';
 
 const answers: Partial<Record<ReportedFailure, LoginAnswer>> = {
   'stored-invalid': 'refused',
@@ -39,5 +40,5 @@ export const logInToMariadb: LogIn = (target, { secret: password }) =>
       const [account] = await firstColumn(connection, 'SELECT CURRENT_USER()');
       return account?.startsWith(`${target.user}@`) === true ? 'accepted' : 'unexpected';
     },
-    { ER_ACCESS_DENIED_ERROR: 'stored-invalid', ER_ACCOUNT_HAS_BEEN_LOCKED: 'issuer-denied' },
+    { ER_ACCESS_DENIED_ERROR: 'stored-invalid' },
   ).catch(answerOf);

@@ -1,0 +1,108 @@
+import { expect, onTestFinished, test } from 'vitest';
+import { type Handler, type Reply, startHttpStandIn } from '../../../playground/http-stand-in.ts';
+import { loginPresets } from '../../../src/ports/logins/presets.ts';
+import { useVaultMock } from '../../contract/issuers/mocks.ts';
+import { prove, runChecks, storeCheck } from '../../contract/logins/check.ts';
+import { type MockType, mockApps, startMockApp } from '../../contract/logins/mock-apps.ts';
+
+const vault = useVaultMock();
+
+async function serve(handler: Handler): Promise<string> {
+  const server = await startHttpStandIn('app', handler);
+  onTestFinished(() => server.close());
+  return server.url;
+}
+
+/** Answers with these statuses in turn, and records each token. A made-up one is recorded as `?`. */
+async function scripted(...statuses: number[]) {
+  const tried: string[] = [];
+  const url = await serve(({ headers }) => {
+    tried.push(headers['authorization']?.replace('Bearer ', '').replace(/^\w{40}$/, '?') ?? '');
+    return { status: statuses.shift() ?? 401 };
+  });
+  return { check: { type: 'http', url }, tried };
+}
+
+test.each([
+  [[200, 401, 200], 'new old new', 'accepted refused'],
+  [[401, 200], 'new old', 'refused accepted'],
+  [[401, 401], 'new old', 'refused refused'],
+  [[200, 200, 401], 'new old ?', 'accepted accepted'],
+  [[200, 200, 200], 'new old ?', 'accepts-anything accepted'],
+  [[200, 401, 401], 'new old new', 'inconsistent inconsistent'],
+  [[200, 401, 503], 'new old new', 'unreachable unreachable'],
+  [[200, 403, 401], 'new old ?', 'accepted unexpected'],
+  [[200, 200, 403], 'new old ?', 'unexpected accepted'],
+  [[429], 'new', 'unexpected'],
+  [[503], 'new', 'unreachable'],
+])('if the server answers %j, the worker tries "%s", and reports "%s"', async (statuses, logins, result) => {
+  const { check, tried } = await scripted(...statuses);
+  expect(await prove(vault(), check, 'old', 'new')).toBe(result);
+  expect(tried.join(' ')).toBe(logins);
+});
+
+test('a value that is missing, or that a header can’t carry, is never sent', async () => {
+  const { check, tried } = await scripted(200, 401);
+  for (const value of [{ other: 'new' }, { secret: 7 }, '', 'new\n', 'new '])
+    expect(await prove(vault(), check, value)).toBe('no-value');
+  expect(await prove(vault(), check, { other: 'old' }, 'new')).toBe('accepted no-value');
+  expect(tried).toEqual(['new', '?']);
+});
+
+test('a redirect isn’t followed', async () => {
+  const { check, tried } = await scripted(200);
+  const url = await serve(() => ({ status: 307, headers: { location: check.url } }));
+  expect([await prove(vault(), { ...check, url }, 'new'), tried]).toEqual(['unexpected', []]);
+});
+
+test('a response that is too long, or matches both lists, is unknown', async () => {
+  const answer = async (reply: Reply, refused?: object) => {
+    const accepted = [{ status: 200, json: { ok: true } }];
+    const url = await serve(({ headers }) =>
+      headers['authorization'] === 'Bearer new' ? reply : { status: 401 },
+    );
+    return prove(vault(), { type: 'http', url, accepted, refused }, 'new');
+  };
+  const body = { ok: true, padding: '' };
+  expect(await answer({ status: 200, body })).toBe('accepted');
+  expect(await answer({ status: 200, body: { ...body, padding: 'x'.repeat(1_100_000) } })).toBe('unexpected');
+  expect(await answer({ status: 200, body }, [{ status: 200 }, { status: 401 }])).toBe('unexpected');
+});
+
+test.each(['http', 's3', 'redis', 'postgresql', 'mariadb'])(
+  '%s: a closed connection is unknown',
+  async (type) => {
+    const server = await startHttpStandIn('app', () => ({ status: 401 }));
+    onTestFinished(() => server.close());
+    server.server.on('connection', (socket) => socket.destroy());
+    const url = server.url.replace('http', type === 's3' ? 'http' : type);
+    const options = type.endsWith('db') ? { tls: 'disable' } : undefined;
+    expect(await prove(vault(), { type, url, user: 'me', options }, 'new')).toBe('unreachable');
+  },
+);
+
+test('the test of all checks stops after two refusals for one account, and goes on for the others', async () => {
+  const { check, tried } = await scripted();
+  const users = ['admin', 'Admin', 'admin', 'other', undefined, undefined, undefined];
+  const stored = await Promise.all(users.map((user) => storeCheck(vault(), { ...check, user }, ['old'])));
+  const report = await runChecks(
+    vault(),
+    stored.map((each) => each.check),
+    { LOGIN_ACTION: 'test-all' },
+  );
+  expect(stored.map(({ id }) => report?.get(id))).toEqual(
+    users.map((_, at) => (at === 2 ? 'not-run' : 'refused')),
+  );
+  expect(tried).toHaveLength(6);
+});
+
+test.each(Object.keys(mockApps) as MockType[])(
+  'the preset %s tells both values apart at its mock',
+  async (type) => {
+    const value = 'new&"=+%:value';
+    const app = await startMockApp(type, value);
+    const url = type === 'keycloak-oidc' ? `${app.url}/realms/home` : app.url;
+    const user = loginPresets[type].user === 'none' ? undefined : 'me';
+    expect(await prove(vault(), { type, url, user }, 'old', value)).toBe('accepted refused');
+  },
+);

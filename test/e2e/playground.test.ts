@@ -54,6 +54,7 @@ it('rotates and verifies a secret from a typed command', async (context) => {
   const all = page.locator('article');
   expect(await all.count()).toBe(1);
   expect(await all.textContent()).toMatch(/Version \d+ is live in media\/sonarr\. Restarted the workload\./);
+  expect(await all.textContent()).toContain('accepted the new SONARR_API_KEY, and refused the old one');
   expect(complaints).toEqual([]);
   await takePicture(all, 'rotate');
 });

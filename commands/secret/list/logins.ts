@@ -31,12 +31,14 @@ export function loginLines(listing: Listing): readonly Text[] {
   if (all.length === 0) return [];
   const accepted = all.flatMap(({ test }) => (test?.answer === 'accepted' ? test.at : [])).toSorted();
   const [oldest] = accepted;
+  const untested = all.filter(({ test }) => test === undefined).length;
   return [
     [
       `Login checks: ${accepted.length} of ${count(all.length, 'value')} accepted`,
       ...(oldest === undefined
         ? []
         : [accepted.length === 1 ? ', tested ' : ', the earliest tested ', { time: oldest }]),
+      ...(untested === 0 ? [] : [` (${untested} not tested yet)`]),
       '. For other keys, the only evidence is that their pods run.',
     ],
   ];

@@ -31,6 +31,7 @@ const isKept = ({ vault }: Harness, version = 7) => vault.store.read(path, versi
 describe('a server that accepts the new value and refuses the old one', () => {
   test('is green, and every command shows the evidence', async () => {
     const { harness, logins } = open('replaces');
+    expect(wordsOf(await harness.ask('secret list'))).toContain('0 of 1 value accepted (1 not tested yet)');
     const card = await harness.ask(rotate);
     expect(card.state).toBe('success');
     expect(wordsOf(card)).toContain('jellyfin.media:8096 accepted the new api-key, and refused the old one');

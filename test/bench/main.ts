@@ -17,6 +17,7 @@ import { measureInventory } from './measure-inventory.ts';
 import { measureLeak } from './measure-leak.ts';
 import { measureParsers } from './measure-parsers.ts';
 import { measurePods } from './measure-pods.ts';
+import { measureReadOnly } from './measure-read-only.ts';
 import { measureRotation } from './measure-rotation.ts';
 import { measureStart } from './measure-start.ts';
 import { measureDetection } from './real/detect.ts';
@@ -57,6 +58,7 @@ const benchmarks: Readonly<Record<string, () => Promise<readonly Row[]>>> = {
   idle: () => measureIdle(bundle()),
   leak: () => measureLeak(bundle()),
   cli: () => measureCli(bundle()),
+  'read-only': () => measureReadOnly(bundle()),
   start: () => measureStart(bundle()),
   'real-rotation': () => withRealServers(measureLive),
   'real-concurrent': () => withRealServers(measureMany),

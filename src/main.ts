@@ -324,7 +324,7 @@ async function runCommand(
   signal: AbortSignal,
 ): Promise<number> {
   const { output, failIfUnhealthy, words } = options;
-  const progress = output === 'json' ? { style: terminal.style, write: () => undefined } : terminal;
+  const steps = output === 'json' ? { style: terminal.style, write: () => undefined } : terminal;
   const ownLogin = own === undefined ? restoreWithOwnLogin(loaded.configuration, process.env) : undefined;
   const withCluster = (line: string): string =>
     [formatCommand(line), ...clusterFlags(options).map(quoteForShell)].join(' ');
@@ -338,20 +338,22 @@ async function runCommand(
       ownLogin,
       readValueFile: (file, call) => readValueFile(file, process.stdin, call),
     },
-    createTerminalSurface({ ...progress, redraws: process.stdout.isTTY }),
+    createTerminalSurface({ ...steps, redraws: process.stdout.isTTY }),
   );
   // Interrupting the command doesn't stop its operation: closing the runner hands the operation over to the bot.
   signal.addEventListener('abort', () => queueMicrotask(() => void runner.close()));
   try {
     // Continue even if the caches didn't fill: each command reports an unreachable cluster itself, and `vault status`
     // works without the cluster.
-    await runner.ready(AbortSignal.any([signal, AbortSignal.timeout(readyTimeoutMs)])).catch(() => undefined);
+    const loading = runner.ready(AbortSignal.any([signal, AbortSignal.timeout(readyTimeoutMs)]));
+    const progress = openProgress(terminal.writeError, process.stderr.isTTY);
+    await progress.whileLoading(loading.catch(() => undefined));
     return await runCli(
       {
         ...terminal,
         style: { ...terminal.style, formatCommand: withCluster },
         dispatcher: adapt?.(runner.dispatcher) ?? runner.dispatcher,
-        progress: openProgress(terminal.writeError, process.stderr.isTTY),
+        progress,
         output,
         signal,
         failIfUnhealthy,

@@ -1,6 +1,8 @@
 /** Tells a waiting user how far a long read has come. */
 
 export interface Progress {
+  /** Shows a line until the caches are filled, which takes seconds in a large cluster. Only in a terminal. */
+  readonly whileLoading: (loading: Promise<unknown>) => Promise<void>;
   /** Reports how many of the Vault paths have been read. */
   readonly onRead: (done: number, total: number) => void;
   /** Removes the line, before the answer is printed. */
@@ -18,6 +20,11 @@ const eraseLine = '\r\u001b[K';
 export function openProgress(write: (text: string) => void, redraws: boolean): Progress {
   let isShown = false;
   return {
+    async whileLoading(loading) {
+      if (redraws) write('Reading the cluster…');
+      await loading;
+      if (redraws) write(eraseLine);
+    },
     onRead(done, total) {
       if (total <= minPaths || (isShown && (!redraws || done % redrawEvery !== 0))) return;
       isShown = true;

@@ -86,3 +86,19 @@ test('progress is printed once to a pipe, and only for many paths', () => {
   clear();
   expect(written).toEqual(['Reading 1000 Vault paths…\n']);
 });
+
+test.each([
+  [true, ['Reading the cluster…', '\r\u001b[K']],
+  [false, []],
+])(
+  'only a terminal gets a line while the caches fill, and it is erased (%s)',
+  async (isTerminal, expected) => {
+    const written: string[] = [];
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const done = openProgress((text) => void written.push(text), isTerminal).whileLoading(promise);
+    expect(written).toEqual(expected.slice(0, 1));
+    resolve();
+    await done;
+    expect(written).toEqual(expected);
+  },
+);

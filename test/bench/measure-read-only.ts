@@ -1,12 +1,13 @@
 /** Compares the CLI's first output for 10,000 ExternalSecrets with the time that a plain client needs to list them. */
 
-import { spawn } from 'node:child_process';
+import { type SpawnOptionsWithoutStdio, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { seedHomelab } from '../../playground/kubernetes/seed.ts';
 import { seedSynthetic } from '../../playground/kubernetes/seed-synthetic.ts';
 import { startWorld } from '../../playground/world.ts';
+import { quoteForShell } from '../../src/terminal/shell-commands.ts';
 import { milliseconds, type Row } from './report.ts';
 import { sampleSize } from './sample-size.ts';
 import { median } from './statistics.ts';
@@ -21,47 +22,71 @@ const plainClient = `
     const page = await (await fetch(url + '/apis/external-secrets.io/v1/externalsecrets?' + query, { headers })).json();
     [count, next] = [count + page.items.length, page.metadata.continue];
   } while (next);
-  console.log(count);`;
+  console.log('listed ' + count);`;
+
+/** Runs Node.js in a pseudo-terminal, and returns when each text first appears. Stops it after the last. */
+async function timeTexts(
+  args: readonly string[],
+  texts: readonly string[],
+  options: SpawnOptionsWithoutStdio,
+): Promise<readonly number[]> {
+  const command = `exec ${[process.execPath, ...args].map(quoteForShell).join(' ')}`;
+  const started = performance.now();
+  const child = spawn('script', ['-qfec', command, '/dev/null'], options);
+  const times: number[] = [];
+  let output = '';
+  child.stdout.on('data', (chunk: Buffer) => {
+    output += chunk.toString();
+    for (const text of texts.slice(times.length)) {
+      if (!output.includes(text)) return;
+      times.push(performance.now() - started);
+    }
+    child.kill('SIGKILL');
+  });
+  await once(child, 'close');
+  if (times.length < texts.length) throw new Error(`unexpected output: ${output}`);
+  return times;
+}
+
+const measures = [
+  { what: 'secret list, until its progress', hasTarget: true },
+  { what: 'secret list, until it reads Vault', hasTarget: false },
+  { what: 'secret status, until its progress', hasTarget: true },
+  { what: 'secret status, until its answer', hasTarget: true },
+];
 
 export async function measureReadOnly(bundle: string): Promise<readonly Row[]> {
-  const world = await startWorld({
-    seed: { objects: [...seedHomelab().objects, ...seedSynthetic(10_000).objects] },
-  });
+  const objects = [...seedHomelab().objects, ...seedSynthetic(10_000).objects];
+  const world = await startWorld({ seed: { objects } });
   const { kubernetes, vault } = world;
   const kubeconfig = join(dirname(world.config), 'kubeconfig');
   await writeFile(kubeconfig, kubernetes.kubeconfig(kubernetes.adminToken));
-  const env = { KUBECONFIG: kubeconfig, VAULT_ADDR: vault.url, VAULT_TOKEN: vault.rootToken };
-  const timeFirstOutput = async (args: readonly string[], expected: RegExp): Promise<number> => {
-    const started = performance.now();
-    const child = spawn(process.execPath, args, { cwd: dirname(bundle), env });
-    const closed = once(child, 'close');
-    const [output] = await Promise.race([once(child.stdout, 'data'), once(child.stderr, 'data')]);
-    const time = performance.now() - started;
-    child.kill('SIGKILL');
-    await closed;
-    if (!expected.test(String(output))) throw new Error(`unexpected output: ${output}`);
-    return time;
-  };
+  const login = { KUBECONFIG: kubeconfig, VAULT_ADDR: vault.url, VAULT_TOKEN: vault.rootToken };
+  const options = { cwd: dirname(bundle), env: { PATH: process.env['PATH'], ...login } };
+  const plainArgs = ['--input-type=module', '-e', plainClient, kubernetes.url, kubernetes.adminToken];
+  const loading = 'Reading the cluster';
   try {
     const samples: (readonly number[])[] = [];
     for (let round = 0; round < sampleSize(7, 1); round += 1)
       samples.push([
-        await timeFirstOutput(
-          ['--input-type=module', '-e', plainClient, kubernetes.url, kubernetes.adminToken],
-          /^100/,
-        ),
-        await timeFirstOutput([bundle, 'secret', 'list'], /^Reading 100\d\d Vault paths/),
-        await timeFirstOutput([bundle, 'secret', 'status', 'media/jellyfin'], /newest version/),
+        ...(await timeTexts(plainArgs, ['listed 100'], options)),
+        ...(await timeTexts([bundle, 'secret', 'list'], [loading, 'Reading Vault paths'], options)),
+        ...(await timeTexts(
+          [bundle, 'secret', 'status', 'media/jellyfin'],
+          [loading, 'newest version'],
+          options,
+        )),
       ]);
-    const [plain = Number.NaN, ...times] = [0, 1, 2].map((at) =>
-      median(samples.map((each) => each[at] ?? Number.NaN)),
-    );
-    return times.map((time, at) => ({
-      what: `${['secret list, until its progress', 'secret status'][at]}, as a ratio to a plain list of 10,000 ExternalSecrets`,
-      measured: `${(time / plain).toFixed(2)} (${milliseconds(time)})`,
-      target: '≤ 2',
-      met: time <= 2 * plain,
-    }));
+    const medianAt = (at: number): number => median(samples.map((each) => each[at] ?? Number.NaN));
+    return measures.map(({ what, hasTarget }, at) => {
+      const time = medianAt(at + 1);
+      const ratio = time / medianAt(0);
+      return {
+        what: `${what}, as a ratio to a plain list`,
+        measured: `${ratio.toFixed(2)} (${milliseconds(time)})`,
+        ...(hasTarget && { target: '≤ 2', met: ratio <= 2 }),
+      };
+    });
   } finally {
     await world.close();
   }

@@ -17,6 +17,7 @@ export const gitRoutes: readonly Route[] = [
   { method: 'POST', path: /^\/git\/commits$/, needs: 'contents', answer: createCommit },
   { method: 'POST', path: /^\/git\/trees$/, needs: 'contents', answer: createTree },
   { method: 'GET', path: /^\/git\/trees\/([0-9a-f]{40})$/, answer: getTree },
+  { method: 'GET', path: /^\/git\/blobs\/([0-9a-f]+)$/, answer: getBlob },
   { method: 'GET', path: /^\/contents(?:\/(.*))?$/, answer: getContents },
   { method: 'GET', path: /^\/compare\/([0-9a-f]{40})\.\.\.([0-9a-f]{40})$/, answer: compare },
 ];
@@ -155,7 +156,22 @@ async function getContents(
   // GitHub omits the content of files larger than one megabyte.
   const content = size > 1024 * 1024 ? '' : (bytes.toString('base64').match(/.{1,60}/g) ?? []).join('\n');
   const encoding = content === '' && size > 0 ? 'none' : 'base64';
-  return { status: 200, body: { type: 'file', size, encoding, content } };
+  const sha = state.git.entries(ref).find((each) => each.path === path)?.sha;
+  return { status: 200, body: { type: 'file', size, encoding, content, sha } };
+}
+
+async function getBlob(
+  state: GitHostState,
+  _request: GitHostRequest,
+  [sha = '']: readonly string[],
+): Promise<Reply> {
+  const text = state.git.blob(sha);
+  if (text === undefined) return notFound;
+  const bytes = Buffer.from(text);
+  return {
+    status: 200,
+    body: { sha, size: bytes.length, encoding: 'base64', content: bytes.toString('base64') },
+  };
 }
 
 async function compare(

@@ -77,6 +77,10 @@ export class Repository {
     return files;
   }
 
+  blob(sha: string): string | undefined {
+    return this.#blobs.get(sha);
+  }
+
   /** Lists every file and directory of a commit or tree, in git's order. */
   entries(revision: string): readonly PathEntry[] {
     const tree = this.commit(revision)?.tree ?? revision;

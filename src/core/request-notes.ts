@@ -29,6 +29,7 @@ const wording = {
     'it only selects where to remove single keys, and you are removing the whole secret',
   ),
   'edited-by-hand': noEffect('the encrypted file already exists, so you enter the values yourself'),
+  'existing-file': noEffect('the secret already has a file'),
   'no-worker': noEffect('the worker isn’t installed, so you run the Vault command yourself'),
   'login-switch': noEffect('this command only switches the database user'),
   'two-users': noEffect('--overlap uses the Vault database secrets engine instead of CloudNativePG'),

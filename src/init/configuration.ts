@@ -8,7 +8,7 @@ import { PathTemplate } from '../core/names/path-templates.ts';
 import { isGithubCloud, webHostname } from '../core/names/repository-url.ts';
 import { trimEndSlashes, trimSlashes } from '../core/text.ts';
 import type { ClusterSurvey, VaultPod, VaultStore } from '../ports/survey.ts';
-import { defaultSecretPath, inferKeyFormat, inferSecretPath } from './stores/conventions.ts';
+import { inferKeyFormat } from './stores/conventions.ts';
 import { findOtherMounts } from './stores/mounts.ts';
 
 /** A repository on a Git host, as inferred from a remote URL. */
@@ -53,6 +53,8 @@ export interface Facts {
   readonly appDirectory?: string | undefined;
   /** The usual name of a file with an ExternalSecret. It may contain `{app}`. */
   readonly secretFile: string;
+  /** The template for new Vault paths, unless the bot should learn them. */
+  readonly secretPath?: string | undefined;
   /** The usual refresh interval of ExternalSecrets, unless that is the default. */
   readonly refreshInterval?: string | undefined;
   /** The configuration that the repository already has. Absent for a new installation. */
@@ -213,7 +215,7 @@ function gitopsSection(facts: Facts) {
   const issuer = productionIssuer(survey.issuers);
   return withoutEmpty({
     paths: paths?.application === defaultFiles.application ? undefined : paths,
-    secretPath: unlessDefault(inferSecretPath(store.reads), defaultSecretPath),
+    secretPath: facts.secretPath,
     store:
       store.name === defaultStore.name && store.kind === defaultStore.kind
         ? undefined

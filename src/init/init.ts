@@ -2,12 +2,15 @@
 
 import type { Call } from '../core/async/call.ts';
 import { isRecoverable } from '../core/async/interruption.ts';
+import { isWeak } from '../core/leave-one-out.ts';
 import { formatObjectName, type KeyName, type PlainObjectName } from '../core/names/names.ts';
 import type { SecretValue } from '../core/secret-value.ts';
 import { trimEndSlashes } from '../core/text.ts';
 import type { Encrypter } from '../ports/encrypter.ts';
 import type { ClusterSurvey, SecretCreator, VaultPod, VaultStore } from '../ports/survey.ts';
+import { describeScore } from '../proposals/conventions/vault-paths.ts';
 import { describeUnit } from '../proposals/manifests/build-tool.ts';
+import { valueAt } from '../proposals/manifests/yaml.ts';
 import { type Chart, platformValues } from './chart-source.ts';
 import type { Checkout } from './checkout.ts';
 import { buildConfiguration, completeConfiguration } from './configuration.ts';
@@ -17,10 +20,11 @@ import { chooseStore } from './interview/choose-store.ts';
 import { askForChart, askUser, type KnownChart } from './interview/interview.ts';
 import type { Prompt } from './interview/prompt.ts';
 import { askVaultAddress, type CredentialChecks } from './interview/questions.ts';
+import { chooseSecretPath, describeSecretFiles } from './interview/secret-path.ts';
 import { reportOutcome } from './next-steps.ts';
 import { namespaceLabels, releaseName } from './release.ts';
 import { type ChosenSite, chooseSite, readSiteContext } from './site/choose.ts';
-import { secretFilePattern } from './site/path-patterns.ts';
+import { learnSecretFiles } from './site/secret-files.ts';
 import type { Site, SiteContext, SitePlan } from './site/site.ts';
 import { findSiteProblem } from './site/verify.ts';
 import { inferRefreshInterval } from './stores/conventions.ts';
@@ -81,16 +85,12 @@ export async function initialise(options: InitOptions): Promise<boolean> {
   const chosen = await chooseSite(prompt, context);
   const { site, installation } = chosen;
   prompt.say('', ...describeChoice(context, chosen));
+  const layout = await chooseLayout(prompt, context, chosen, vault.store);
   // The chart comes first, so that a user without an image finds out before creating any tokens.
   const chart = await chooseChart(options, survey, chosen, vault.store);
   const collected = await collectAnswers(options, context, chosen);
   const { answers, tokens, additions, storage, isRunning, secret } = collected;
   const existing = installation?.configuration;
-  const layout = {
-    appDirectory: site.appDirectory,
-    secretFile: secretFilePattern(checkout.files),
-    refreshInterval: inferRefreshInterval(checkout.files),
-  };
   const caFile = chart.vaultCa && vaultCaFile;
   const configuration = buildConfiguration({ survey, ...vault, caFile, ...answers, ...layout, existing });
   const complete = completeConfiguration({ ...configuration, ...existing });
@@ -109,7 +109,7 @@ export async function initialise(options: InitOptions): Promise<boolean> {
     configuration: known,
     blockers: [...notStored, ...unverified, ...findClusterBlockers(survey, vault.store)],
     entered: [...(tokens ?? additions ?? new Map<string, unknown>()).keys()],
-    lacksPaths: lacksPaths(chosen),
+    lacksPaths: installation === undefined && layout.appDirectory === undefined,
     hasOwnAuthority: hasPrivateCa(vault.store),
     // For a running bot, `/vault doctor` reports anything that is missing in Vault.
     vaultSetup: isRunning
@@ -134,8 +134,22 @@ async function chooseChart(
   };
 }
 
-function lacksPaths({ installation, site }: ChosenSite): boolean {
-  return installation === undefined && site.appDirectory === undefined;
+/** Works out the settings for new secrets. An existing installation keeps those that it has. */
+async function chooseLayout(
+  prompt: Prompt,
+  context: SiteContext,
+  { site, installation }: ChosenSite,
+  store: VaultStore | undefined,
+) {
+  const { files } = context.checkout;
+  const isSet = (key: string): boolean => valueAt(installation?.configuration, 'gitops', key) !== undefined;
+  const secretFiles = learnSecretFiles(context, site.appDirectory);
+  if (!isSet('paths')) prompt.say(...describeSecretFiles(secretFiles));
+  return {
+    ...secretFiles,
+    secretPath: isSet('secretPath') ? undefined : await chooseSecretPath(prompt, store, files),
+    refreshInterval: inferRefreshInterval(files),
+  };
 }
 
 function isReadable({ installation }: ChosenSite): boolean {
@@ -173,12 +187,18 @@ async function findVault({ prompt, ports, call }: InitOptions, survey: ClusterSu
   return { store, vaultAddress: active ?? vaultAddress, replicas };
 }
 
-function describeChoice({ source }: SiteContext, { site, installation }: ChosenSite): readonly string[] {
+function describeChoice(
+  { source }: SiteContext,
+  { site, installation, score }: ChosenSite,
+): readonly string[] {
   const { path, unit, deployer } = site;
   const lines = [
     installation !== undefined && `Found an existing installation in ${path}. Its settings will be kept.`,
     unit !== undefined &&
       `✓ Location: ${path}, applied by the ${describeUnit(unit)} from the branch ${source?.branch}`,
+    score !== undefined &&
+      score.total > 1 &&
+      `${isWeak(score) ? '▲' : '✓'} That location ${describeScore(score, 'app')}${isWeak(score) ? '. Check it before you commit.' : ''}`,
     deployer === 'Helm' &&
       installation === undefined &&
       '▲ Neither Flux nor Argo CD runs in this cluster, so you will install the chart with Helm.',

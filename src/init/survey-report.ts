@@ -2,7 +2,6 @@
 
 import { count, plural } from '../core/text.ts';
 import type { ClusterSurvey, VaultPod, VaultStore } from '../ports/survey.ts';
-import { inferSecretPath } from './stores/conventions.ts';
 import { countPaths, findOtherMounts } from './stores/mounts.ts';
 
 /** The survey used when the cluster is unreachable. */
@@ -68,7 +67,6 @@ export function describeStore(store: VaultStore, stores: readonly VaultStore[]):
   return [
     `  ✓ ${kind} ${name} reads ${count(countPaths(store), 'path')} from ${server}, mount ${mount}`,
     ...(others.length === 0 ? [] : [`  ✓ other mounts in that Vault: ${others.join(', ')}`]),
-    `  ✓ Vault path for new secrets: ${inferSecretPath(store.reads)}`,
     ...(login === undefined
       ? [
           '  ▲ that store doesn’t use Kubernetes auth, but the bot does. `init vault` can enable Kubernetes auth without changing the store',

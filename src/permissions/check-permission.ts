@@ -188,6 +188,9 @@ function whyNotCovered(
     return matchesGrantPaths(rule, scope)
       ? undefined
       : `covers this namespace, but not this ${role === undefined ? 'path' : 'role'}`;
+  // Threat: someone creates a secret among the paths of another team.
+  if (scope.isChosen === true)
+    return 'doesn’t set `paths`, so it only covers the paths that Chatelaine suggests';
   if (!writePermissions.has(permission)) return undefined;
   const reason = whyNotExclusive(rule.namespaces, readersOf(scope, ports, rule.place), ports, scope.holders);
   return reason && `doesn’t set \`paths\`, so it only covers ${reason}`;

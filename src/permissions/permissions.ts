@@ -1,6 +1,6 @@
 /** The types for permissions and grants. check-permission.ts implements the check. */
 
-import { Message } from '../core/cards/message.ts';
+import type { Message } from '../core/cards/message.ts';
 import type { Actor, ObjectName, QualifiedNamespace, VaultPath } from '../core/names/names.ts';
 import type { Deployer, NamespacedObject } from '../ports/deployer.ts';
 import type { StaticRole } from '../ports/vault.ts';
@@ -48,6 +48,8 @@ export interface Permissions {
 export interface Scope {
   readonly namespace?: QualifiedNamespace;
   readonly path?: VaultPath;
+  /** Set if the user typed the path of a new secret. Only a grant's `paths` can allow that. */
+  readonly isChosen?: true;
   /** A Vault static role, for commands that target a database password instead of a path. */
   readonly role?: StaticRole;
   /**

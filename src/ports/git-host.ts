@@ -27,8 +27,8 @@ export interface GitHost {
 
   /** The newest commit of a branch; undefined if there is no such branch. */
   head(branch: BranchName, call: Call): Promise<CommitId | undefined>;
-  /** A file's text at a commit; undefined if there is no such file. Throws forge-unexpected above 1 MB. */
-  readFile(path: RepoPath, at: CommitId, call: Call): Promise<string | undefined>;
+  /** A file's text at a commit; undefined if there is no such file. Throws forge-unexpected above 1 MB, or above 10 MB with `large`. */
+  readFile(path: RepoPath, at: CommitId, call: Call, size?: 'large'): Promise<string | undefined>;
   /** A directory's entries at a commit, sorted by name; undefined if the directory doesn't exist. `''` is the root. */
   listFolder(path: RepoPath | '', at: CommitId, call: Call): Promise<readonly FolderEntry[] | undefined>;
   /**

@@ -2,7 +2,7 @@
 
 import { say, suggest } from '../core/cards/message.ts';
 import { ChatelaineError } from '../core/errors.ts';
-import { type PlainObjectName, VaultPath } from '../core/names/names.ts';
+import type { PlainObjectName, VaultPath } from '../core/names/names.ts';
 import type { Ports, RequestContext } from '../engine/operation.ts';
 import type { Encrypter } from '../ports/encrypter.ts';
 import type { ViewName, Viewpoint } from '../ports/fleet.ts';
@@ -28,8 +28,10 @@ export interface ProposalServices extends Viewpoint {
   readonly expiryDays: number;
   /** Days for which a removed secret can be restored, before a person is reminded to destroy it. */
   readonly graceDays: number;
-  /** Returns the Vault path for a new secret's values. */
+  /** Returns the configured or default Vault path for a secret's values. */
   pathFor(target: PlainObjectName): VaultPath;
+  /** Whether a new secret's path follows those of its neighbours, because none is configured. */
+  readonly learnsPaths?: boolean;
   /** The bot's name and version, such as `Chatelaine 0.1.0`. */
   readonly generatedBy: string;
   /** The secret store that the configuration names for new ExternalSecrets. */

@@ -65,7 +65,7 @@ export async function openShell(options: WorldOptions): Promise<Shell> {
   };
 }
 
-function runProgram(
+export function runProgram(
   bundle: Bundle,
   words: readonly string[],
   { env, interruptAt, input }: RunOptions,

@@ -5,65 +5,11 @@ import { parse, stringify } from 'yaml';
 import { gitHostSeed } from '../../playground/git-host/seed.ts';
 import { people } from '../../playground/slack/seed.ts';
 import { startBotWorld } from '../support/bot-world.ts';
+import { list, object, secret, source, store, unit, workload } from '../support/miniature.ts';
 import { openLaptop } from './run-init.ts';
-
-const object = (apiVersion: string, kind: string, id: string, spec?: object) => {
-  const [name, namespace] = id.split('/').toReversed();
-  return { apiVersion, kind, metadata: { name, namespace }, spec };
-};
-
-const list = (resources: readonly string[], more = {}) => ({
-  apiVersion: 'kustomize.config.k8s.io/v1beta1',
-  kind: 'Kustomization',
-  ...more,
-  resources,
-});
 
 const component = (resources: readonly string[]) =>
   list(resources, { apiVersion: 'kustomize.config.k8s.io/v1alpha1', kind: 'Component' });
-
-const unit = (id: string, path: string, more = {}) =>
-  object('kustomize.toolkit.fluxcd.io/v1', 'Kustomization', id, {
-    interval: '1h',
-    path,
-    prune: true,
-    sourceRef: { kind: 'GitRepository', namespace: 'flux-system', name: 'home' },
-    ...more,
-  });
-
-const source = object('source.toolkit.fluxcd.io/v1', 'GitRepository', 'flux-system/home', {
-  interval: '1h',
-  url: 'https://github.com/homelab/cluster',
-  ref: { branch: 'main' },
-});
-
-const store = (name: string, vault: object) =>
-  object('external-secrets.io/v1', 'ClusterSecretStore', name, {
-    provider: {
-      vault: {
-        server: 'https://vault.example.org',
-        version: 'v2',
-        auth: { kubernetes: { mountPath: 'kubernetes', role: 'eso' } },
-        ...vault,
-      },
-    },
-  });
-
-const secret = (id: string, key: string, name = 'vault') =>
-  object('external-secrets.io/v1', 'ExternalSecret', id, {
-    secretStoreRef: { kind: 'ClusterSecretStore', name },
-    data: [{ secretKey: 'token', remoteRef: { key, property: 'token' } }],
-  });
-
-const workload = (namespace: string, name: string, image = 'example.org/app:1') =>
-  object('apps/v1', 'Deployment', `${namespace}/${name}`, {
-    replicas: 1,
-    selector: { matchLabels: { name } },
-    template: {
-      metadata: { labels: { name } },
-      spec: { containers: [{ name, image, envFrom: [{ secretRef: { name } }] }] },
-    },
-  });
 
 const stored = (path: string) => [{ path, version: 1, keys: { token: 'password' as const } }];
 

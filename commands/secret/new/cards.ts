@@ -1,8 +1,10 @@
-/** The card with which `secret new` asks for a Vault path. */
+/** The cards with which `secret new` asks where a secret goes. */
 
+import { dirname } from 'node:path/posix';
 import { botCommand, type SuggestedArguments } from '../../../src/core/cards/bot-command.ts';
 import type { Card } from '../../../src/core/cards/card.ts';
 import type { ChatelaineError } from '../../../src/core/errors.ts';
+import { describeDoubts, type Guess } from '../../../src/proposals/plan/doubts.ts';
 
 /** Each button repeats the command with one of the paths. */
 export function choosePathCard(
@@ -18,5 +20,31 @@ export function choosePathCard(
       label: path,
       command: botCommand('secret new', { ...args, path }),
     })),
+  };
+}
+
+/** Every button sets both the path and the directory, so that there is no second question. */
+export function confirmGuessCard(guess: Guess, args: SuggestedArguments<'secret new'>): Card {
+  const { path, file, doubt, alternatives, placeDoubt } = guess;
+  const answer = (changed: { readonly path?: typeof path; readonly directory?: string } = {}) =>
+    botCommand('secret new', { ...args, path, directory: dirname(file), ...changed });
+  const directory = placeDoubt?.alternative;
+  return {
+    state: 'info',
+    title: `Is this the right place for ${args.target}?`,
+    lines: [...describeDoubts(guess), 'Nothing has changed yet.'],
+    fields: [
+      { label: 'Vault path', value: [{ code: path }] },
+      { label: 'File', value: [{ code: file }] },
+    ],
+    actions: [
+      { label: 'Open pull request', style: 'primary', command: answer() },
+      ...(doubt === undefined ? [] : alternatives).map((each) => ({
+        label: `Use ${each}`,
+        command: answer({ path: each }),
+      })),
+      ...(directory === undefined ? [] : [{ label: `Use ${directory}/`, command: answer({ directory }) }]),
+      { label: 'Change…', command: answer(), opensForm: true },
+    ],
   };
 }

@@ -4,6 +4,7 @@ import { z } from 'zod';
 import type { Answer } from '../../../src/core/cards/card.ts';
 import { isKnownError } from '../../../src/core/errors.ts';
 import { KeyName, VaultPath } from '../../../src/core/names/names.ts';
+import { ManifestDirectory } from '../../../src/core/names/path-templates.ts';
 import { unusedFlagLines } from '../../../src/core/unused-flags.ts';
 import type { RawArguments } from '../../../src/dispatcher/arguments/raw.ts';
 import { reasonArgument, typedName } from '../../../src/dispatcher/arguments/schemas.ts';
@@ -15,7 +16,7 @@ import { type Category, categories } from '../../../src/proposals/manifests/mani
 import { planAddition, secretToExtend } from '../../../src/proposals/plan/addition.ts';
 import { askForValues } from '../../../src/proposals/plan/bootstrap-values.ts';
 import { planEdit } from '../../../src/proposals/plan/edit.ts';
-import { type NewSecretRequest, planNewSecret } from '../../../src/proposals/plan/new.ts';
+import { type NewSecretRequest, planWithGuess } from '../../../src/proposals/plan/new.ts';
 import { withCardNotes } from '../../../src/proposals/plan/state.ts';
 import { startProposal } from '../../../src/proposals/propose/propose.ts';
 import { locationMeanings } from '../../../src/secrets/metadata/locations.ts';
@@ -37,7 +38,7 @@ import {
   unusedMountLines,
   viewForChange,
 } from '../choose-cluster.ts';
-import { choosePathCard } from './cards.ts';
+import { choosePathCard, confirmGuessCard } from './cards.ts';
 
 const categoryMeanings: Record<Category, string> = {
   bootstrap: 'a SOPS-encrypted Secret in Git, for values needed before Vault starts',
@@ -159,8 +160,13 @@ const schema = z.object({
     }),
   path: VaultPath.optional().meta({
     title: 'Path in Vault',
-    description:
-      'Vault path for the new keys. Only needed when adding keys to an existing ExternalSecret that reads from several paths',
+    description: 'Vault path for the new keys. By default, it follows the paths of your other secrets',
+    isAskedLater: true,
+    onlyWith: { category: ['infrastructure', 'application'] },
+  }),
+  directory: ManifestDirectory.optional().meta({
+    title: 'Directory',
+    description: 'Directory in the repository for a new ExternalSecret. By default, it goes next to its app',
     isAskedLater: true,
     onlyWith: { category: ['infrastructure', 'application'] },
   }),
@@ -226,6 +232,7 @@ export const newSecret = defineCommand({
       category,
       dns,
       path,
+      directory,
       database,
       location,
       reason,
@@ -238,6 +245,7 @@ export const newSecret = defineCommand({
       sources: withLocations(valueSources(keys, sourceOptions), { location, database }),
       dnsNames: dns,
       path,
+      directory,
       database,
       reason,
     };
@@ -250,8 +258,11 @@ export const newSecret = defineCommand({
       // entered after the merge.
       if (category === 'bootstrap' && userProvidedNames(request.sources).length > 0)
         return await askForValues(context, request, notes);
-      const state = withCardNotes(await planNewSecret(context, request), notes);
-      return { operationCard: await startProposal(context, state) };
+      const { state, guess } = await planWithGuess(context, request);
+      // Scripts and agents can't answer a question, so they get the best guess with a warning.
+      if (guess !== undefined && context.actor.surface === 'slack')
+        return { card: confirmGuessCard(guess, { ...args, target }) };
+      return { operationCard: await startProposal(context, withCardNotes(state, notes)) };
     } catch (error) {
       if (isKnownError(error, 'path-unclear')) return { card: choosePathCard(error, { ...args, target }) };
       if (category !== 'bootstrap' || !isKnownError(error, 'manifest-exists')) throw error;
@@ -280,6 +291,7 @@ async function addToExisting(
   request: NewSecretRequest,
   secret: SyncedSecret,
 ): Promise<Answer> {
+  if (request.directory !== undefined) context.addNote?.('existing-file', '--directory');
   const state = await planAddition(context, request, secret);
   const start = state.files.length === 0 ? startApply : startProposal;
   return { operationCard: await start(context, state) };

@@ -16,7 +16,7 @@ import type { Clock } from '../../core/clock.ts';
 import { ChatelaineError } from '../../core/errors.ts';
 import type { Log } from '../../core/log.ts';
 import type { ClusterName } from '../../core/names/names.ts';
-import { fillSecretPath } from '../../core/names/path-templates.ts';
+import { defaultSecretPath, fillSecretPath } from '../../core/names/path-templates.ts';
 import type { RecordStore } from '../../engine/records/records.ts';
 import {
   type ClusterOptions,
@@ -228,7 +228,7 @@ function clusterServices(
     view,
     clusterOf,
   }: Pick<ProposalParts, 'clusterOf'> & { readonly layout: FleetLayout; readonly view: ViewName },
-): Pick<ProposalServices, 'manifests' | 'pathFor' | 'store'> {
+): Pick<ProposalServices, 'manifests' | 'pathFor' | 'learnsPaths' | 'store'> {
   const { focus, mount } = view;
   const { store } = gitops;
   const storesOf = (each: ViewName) => clusterOf(focus, each).secretSync.stores();
@@ -248,7 +248,8 @@ function clusterServices(
         requestId: 'schema',
       }),
     ),
-    pathFor: (target) => fillSecretPath(gitops.secretPath, target),
+    pathFor: (target) => fillSecretPath(gitops.secretPath ?? defaultSecretPath, target),
+    learnsPaths: gitops.secretPath === undefined,
     store,
   };
 }

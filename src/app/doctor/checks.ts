@@ -4,14 +4,14 @@ import type { GitAdapter } from '../../clients/git/connect.ts';
 import type { WebhookDoctorOptions } from '../../clients/git/webhook-doctor.ts';
 import type { VaultAdapter } from '../../clients/vault/connect.ts';
 import { createConfigurationDoctorCheck } from '../../config/doctor.ts';
-import { layoutOf } from '../../config/fleet-layout.ts';
+import { gitopsOf, layoutOf } from '../../config/fleet-layout.ts';
 import type { LoadedConfiguration } from '../../config/load.ts';
 import type { SecretSource } from '../../config/schema/fields.ts';
 import type { VaultSection } from '../../config/schema/vault.ts';
 import type { Call } from '../../core/async/call.ts';
 import { createStoredRecordInspector } from '../../engine/doctor.ts';
 import type { Operation } from '../../engine/operation.ts';
-import { RecordStore } from '../../engine/records/records.ts';
+import type { RecordStore } from '../../engine/records/records.ts';
 import type { KubernetesAdapter } from '../../integrations/connect.ts';
 import { createOldRecordDoctorCheck } from '../../migration/doctor.ts';
 import { permissionsFrom } from '../../permissions/check-permission.ts';
@@ -25,6 +25,7 @@ import { webhookPath } from '../../web/webhook.ts';
 import type { StartOptions } from '../connect/adapters.ts';
 import type { FleetConnections } from '../connect/fleet.ts';
 import { proxyFor, slackProxyOptions } from '../connect/proxy.ts';
+import { pathConventionCheck } from './conventions.ts';
 import { type AwaitingValues, fleetChecks, namespacesOfFleet, vaultLookups } from './fleet.ts';
 import { issuerChecks } from './issuers.ts';
 import { recordChecks } from './record-checks.ts';
@@ -81,6 +82,9 @@ export function createDoctorChecks({ loaded, log }: StartOptions, parts: Adapter
       ? []
       : [createOldRecordDoctorCheck(records, permissionsFrom(loaded.grants, kubernetes))]),
     ...(git === undefined ? [] : [git.inspector(webhookCheckOptions(loaded, connectionCount !== undefined))]),
+    ...(git === undefined || kubernetes === undefined
+      ? []
+      : [pathConventionCheck(kubernetes, git.gitHost, gitopsOf(configuration).secretPath)]),
   ];
 }
 

@@ -50,7 +50,13 @@ export const File = z.object({
   encoding: z.string().nullish(),
   content: z.string().nullish(),
   size: z.number(),
+  sha: z
+    .string()
+    .regex(/^[0-9a-f]{40,64}$/)
+    .optional(),
 });
+
+export const Blob = File.pick({ encoding: true, content: true });
 
 export const Status = z.object({
   id: z.int(),

@@ -8,11 +8,12 @@ import type { CommitId } from '../../core/names/names.ts';
 import type { FolderEntry, GitHost } from '../../ports/git-host.ts';
 import { gitHostError, unexpectedResponseError } from './errors.ts';
 import { encodePath, type HostClient, type Request } from './request.ts';
-import { Entries, File, Tree } from './schemas.ts';
+import { Blob, Entries, File, Tree } from './schemas.ts';
 
 const FileOrFolder = z.union([Entries, File]);
 
 const maxFileBytes = 1024 * 1024;
+const maxLargeFileBytes = 10 * 1024 * 1024;
 
 const kinds: Readonly<Record<string, FolderEntry['kind']>> = { file: 'file', dir: 'folder' };
 
@@ -29,17 +30,23 @@ export function readTree(host: HostClient): Pick<GitHost, 'readFile' | 'listFold
   ): Promise<z.infer<typeof FileOrFolder> | undefined> =>
     host.find(FileOrFolder, contentsRequest(path, at), call);
   return {
-    async readFile(path, at, call) {
+    async readFile(path, at, call, large) {
       const folders = trees.cached(at);
       if (folders !== undefined && !hasFile(folders, path)) return undefined;
       const found = await fetchContents(path, at, call);
       if (found === undefined || Array.isArray(found) || found.type !== 'file') return undefined;
-      const { encoding, content, size } = found;
+      const { size, sha } = found;
+      const limit = large === undefined ? maxFileBytes : maxLargeFileBytes;
+      // GitHub only returns more than a megabyte as a blob.
+      const { encoding, content } =
+        found.encoding !== 'base64' && sha !== undefined && size <= limit
+          ? await host.read(Blob, { ...contentsRequest(path, at), path: `/git/blobs/${sha}` }, call)
+          : found;
       const info = host.describe(contentsRequest(path, at));
-      if (encoding !== 'base64' || content == null || size > maxFileBytes) {
+      if (encoding !== 'base64' || content == null || size > limit) {
         throw gitHostError(info, {
           code: 'forge-unexpected',
-          problem: `${path} is larger than 1 MB`,
+          problem: `${path} is larger than ${limit / 1024 / 1024} MB`,
           next: 'Check the file. It is too large to be a manifest.',
         });
       }

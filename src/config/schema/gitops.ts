@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import { ResourceName } from '../../core/names/names.ts';
-import { PathTemplate, SecretPathTemplate } from '../../core/names/path-templates.ts';
+import { defaultSecretPath, PathTemplate, SecretPathTemplate } from '../../core/names/path-templates.ts';
 
 const appFile = (file: string): PathTemplate =>
   `kubernetes/apps/{namespace}/{app}/app/${file}` as PathTemplate;
@@ -34,8 +34,10 @@ export const Gitops = z
         description:
           'Path templates for new manifests, relative to the repository root. There is one template for each category that you can choose with `/secret new --category`. `{namespace}` and `{app}` are replaced with the secret’s namespace and name.',
       }),
-    secretPath: SecretPathTemplate.default('{namespace}/{app}' as SecretPathTemplate).meta({
-      description: 'Path template for new secrets in Vault, relative to the mount',
+    secretPath: SecretPathTemplate.optional().meta({
+      default: defaultSecretPath,
+      description:
+        'Path template for new secrets in Vault, relative to the mount. If it isn’t set, a new path follows those of similar secrets, and the default only applies if there are none.',
     }),
     store: z
       .strictObject({
@@ -75,7 +77,7 @@ export const Gitops = z
 
 export type Gitops = z.infer<typeof Gitops>;
 
-const { paths, secretPath, store, key, read, refreshInterval, issuer } = Gitops.unwrap().shape;
+const { paths, store, key, read, refreshInterval, issuer } = Gitops.unwrap().shape;
 
 /**
  * Makes a `gitops` field optional and removes its default, for use in a cluster's overrides. Otherwise the default
@@ -101,7 +103,9 @@ export const GitopsOverrides = z.strictObject({
       description:
         'Path templates for this cluster’s new manifests, with one template for each category that you can choose with `/secret new --category`',
     }),
-  secretPath: override(secretPath),
+  secretPath: SecretPathTemplate.optional().meta({
+    description: 'Path template for this cluster’s new secrets in Vault',
+  }),
   store: z
     .strictObject({
       kind: override(storeFields.kind),

@@ -36,6 +36,14 @@ export const PathTemplate = z
 
 export type PathTemplate = z.infer<typeof PathTemplate>;
 
+/** A directory that a user chose for a new file. The same threats apply as for a template. */
+export const ManifestDirectory = z
+  .string()
+  .refine(
+    (text) => text === '.' || (!text.includes('{') && templateProblem(`${text}/{app}.yaml`) === undefined),
+    'must be a directory relative to the repository root, such as apps/media/jellyfin',
+  );
+
 /** The template for a new secret's Vault path, relative to the mount: `{namespace}/{app}`. */
 export const SecretPathTemplate = z
   .string()
@@ -46,6 +54,8 @@ export const SecretPathTemplate = z
   .brand<'SecretPathTemplate'>();
 
 export type SecretPathTemplate = z.infer<typeof SecretPathTemplate>;
+
+export const defaultSecretPath = '{namespace}/{app}' as SecretPathTemplate;
 
 /** Returns the Vault path for an object's values. */
 export function fillSecretPath(

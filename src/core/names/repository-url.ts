@@ -4,10 +4,20 @@ import { oneLine } from '../sanitize.ts';
 import { trimSlashes } from '../text.ts';
 import type { RepositoryName } from './git.ts';
 
-/** Whether two URLs name the same repository, ignoring the protocol, the user and a `.git` suffix. */
+/**
+ * Whether two URLs name the same repository, ignoring the protocol, the user and a `.git` suffix. If only one is that
+ * of a Kubernetes Service, the host is ignored too, because a Git host in the cluster also has a public name.
+ */
 export function isSameRepository(one: string, other: string): boolean {
   const [a, b] = [repositoryKey(one), repositoryKey(other)];
-  return a !== undefined && a === b;
+  if (a === undefined || b === undefined) return false;
+  const pathOf = (key: string): string => key.slice(key.indexOf('/'));
+  return a === b || (isServiceUrl(one) !== isServiceUrl(other) && pathOf(a) === pathOf(b));
+}
+
+/** Whether a URL only works inside a cluster, such as `http://gitea-http.gitea.svc:3000/owner/name`. */
+export function isServiceUrl(address: string): boolean {
+  return /^[^/]+\.svc(?:\.cluster\.local\.?)?(?::\d+)?\//.test(repositoryKey(address) ?? '');
 }
 
 /**

@@ -14,7 +14,6 @@ import { listAbove, newKustomization } from '../flux/plan.ts';
 import { isSharedNamespace, releaseName } from '../release.ts';
 import { foldersAbove, isApplication, isUnder, isWorkload, objectsInFile } from '../site/applied.ts';
 import { appDirectoryPattern, declarationPattern, fillPattern } from '../site/path-patterns.ts';
-import { findSecretsDirectory } from '../site/secrets-directory.ts';
 import { type Release, ranks, type Site, type SiteContext, type SitePlan } from '../site/site.ts';
 import { type ClassifiedUnit, isInfrastructure } from '../site/unit-roles.ts';
 import {
@@ -87,8 +86,8 @@ export function manualArgoSite(context: SiteContext, namespace: Namespace): Site
   };
 }
 
-function siteAt({ namespace, units, checkout }: Search, path: string) {
-  const appDirectory = appDirectoryPattern(units) ?? findSecretsDirectory(checkout.files, units);
+function siteAt({ namespace, units }: Search, path: string) {
+  const appDirectory = appDirectoryPattern(units);
   return { deployer: 'Argo CD', path, namespace, rank: ranks.doubtful, apps: 0, appDirectory } as const;
 }
 

@@ -2,6 +2,7 @@
 
 import { basename, dirname, join, relative } from 'node:path/posix';
 import { majorityValue, mostCommon } from '../../core/majority.ts';
+import { templatePattern } from '../../core/names/path-templates.ts';
 import { trimSlashes } from '../../core/text.ts';
 import type { DeployUnit } from '../../ports/deployer.ts';
 import { kustomizationNames, localEntries, type TextFile } from '../../proposals/manifests/kustomization.ts';
@@ -17,7 +18,7 @@ import { isUnder, mayDefine } from '../site/applied.ts';
 export interface AppLayout {
   /** The directory with one subdirectory per namespace: `kubernetes/apps`. */
   readonly root: string;
-  /** Set if each app has its own Flux Kustomization: its file name (see `unitFileOf`), and the sibling directory that it builds. */
+  /** Set if each app has its own Flux Kustomization: its file name (see `unitFileOf`), and the subdirectory that it builds, if any. */
   readonly each?: { readonly file: string; readonly folder: string };
   /** Whether each app has its own directory under its namespace's directory. */
   readonly hasAppFolders: boolean;
@@ -123,7 +124,10 @@ export function perAppLayout(
   const pattern = mostCommon(manifests.flatMap(perAppPattern));
   if (pattern === undefined) return undefined;
   const [root = '', file = '', folder = ''] = pattern.split('|');
-  const siblings = applied.filter(({ path }) => path.endsWith(`/${folder}`));
+  const siblings = applied.filter(
+    ({ path }) =>
+      templatePattern(join(root, '{namespace}/{app}', folder)).test(path) || path.endsWith(`/${folder}`),
+  );
   const decrypting = siblings.filter(({ decrypts }) => decrypts === true);
   return {
     root,
@@ -205,7 +209,7 @@ function readManifests(file: TextFile, place: string): readonly AppFile[] {
 const parsedKinds = [...appKinds, 'Kustomization', 'Namespace', 'OCIRepository', 'Component'];
 
 /**
- * For a Flux Kustomization that builds a directory next to its own file, returns the pattern as root, file name and
+ * For a Flux Kustomization that builds its own directory or one next to its file, returns the pattern as root, file name and
  * directory: `kubernetes/apps|ks.yaml|app`.
  */
 function perAppPattern({ path, place, manifest }: AppFile): readonly string[] {
@@ -214,7 +218,7 @@ function perAppPattern({ path, place, manifest }: AppFile): readonly string[] {
   const built = trimSlashes(join('.', textOf(builds)));
   const folder = dirname(path);
   const root = dirname(dirname(dirname(place)));
-  if (!built.startsWith(`${folder}/`) || root === '.') return [];
+  if (!isUnder(built, folder) || root === '.') return [];
   return [[root, unitFileOf(path), built.slice(folder.length + 1)].join('|')];
 }
 

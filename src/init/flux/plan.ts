@@ -51,7 +51,10 @@ export function secretChange(secret: NewFile): PlannedChange {
 
 /** Infers how this repository formats files of a kind: `---`, the schema comment and the indentation. */
 function styleOf({ files }: AppLayout, kind: string): Formatting {
-  return inferFormatting(files.filter((each) => each.kind === kind));
+  const { schemaComment, ...style } = inferFormatting(files.filter((each) => each.kind === kind));
+  // A chart can publish its own HelmRelease schema, which would reject the bot's values.
+  const isForChart = /\/charts?\/|app-template/.test(schemaComment ?? '');
+  return isForChart ? style : { ...style, schemaComment };
 }
 
 function isFluxKustomization({ manifest }: AppFile): boolean {

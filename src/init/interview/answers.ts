@@ -33,6 +33,7 @@ const AnswerValues = z
     vaultCa: typedText(),
     namespace: typedText(),
     location: typedText(),
+    secretPath: typedText(),
     createSecret: typedText(),
     botToken: secret,
     appToken: secret,

@@ -2,7 +2,9 @@
 
 import { dirname } from 'node:path/posix';
 import { ChatelaineError, isKnownError } from '../../core/errors.ts';
+import { isWeak, type Score } from '../../core/leave-one-out.ts';
 import { formatObjectName, type Namespace } from '../../core/names/names.ts';
+import { isServiceUrl } from '../../core/names/repository-url.ts';
 import { count, trimSlashes } from '../../core/text.ts';
 import { deployerOf, type GitBranch } from '../../ports/deployer.ts';
 import type { ClusterSurvey } from '../../ports/survey.ts';
@@ -17,6 +19,7 @@ import { buildUnits, objectsInFile } from './applied.ts';
 import { existingSite } from './existing.ts';
 import { helmSite } from './helm.ts';
 import { findInstallations, type Installation } from './installations.ts';
+import { scoreSite } from './score.ts';
 import { type Release, ranks, type Site, type SiteContext } from './site.ts';
 import { classifyUnits } from './unit-roles.ts';
 import { findSiteProblem } from './verify.ts';
@@ -27,7 +30,9 @@ export async function readSiteContext(checkout: Checkout, survey: ClusterSurvey)
   if (remote === undefined) return { checkout, survey, source: undefined, units: [] };
   const deployers = [survey.deployments, survey.argoCd?.deployments].filter((each) => each !== undefined);
   const [followed] = deployers.flatMap((each) => each.followedBranch(remote) ?? []);
-  const source = resolveBranch(checkout, followed ?? { url: remote, branch: 'HEAD' });
+  // `init` has to reach the Git host from outside the cluster.
+  const url = followed === undefined || isServiceUrl(followed.url) ? remote : followed.url;
+  const source = resolveBranch(checkout, { url, branch: followed?.branch ?? 'HEAD' });
   const built = await buildUnits(
     checkout.files,
     deployers.flatMap((each) => each.unitsFollowing(source)),
@@ -52,6 +57,8 @@ export interface ChosenSite {
   readonly site: Site;
   /** Set if the bot is already installed at the site. */
   readonly installation?: Installation;
+  /** How many apps are placed like this. Absent for an existing installation. */
+  readonly score?: Score;
 }
 
 /**
@@ -72,16 +79,32 @@ export async function chooseSite(prompt: Prompt, context: SiteContext): Promise<
   );
   if (own.length > 0) return chooseAmong(prompt, own, own.length === 1 ? own[0] : undefined);
   const sites = await findSites(context, await askNamespace(prompt));
-  const choices = sites.map((site) => ({ site }));
-  const { site } = await chooseAmong(prompt, choices, isClearlyBest(sites) ? choices[0] : undefined);
-  return existing.find(({ installation: { path } }) => [path, dirname(path)].includes(site.path)) ?? { site };
+  const choices = sites.map((site) => ({ site, score: scoreSite(site, context.units) }));
+  const [best] = choices;
+  const isClear = isClearlyBest(sites);
+  const isSure = isClear && (choices.length === 1 || best === undefined || !isWeak(best.score));
+  // With `--yes`, the best guess is taken, unless the bot could do harm there.
+  const isTaken = isSure || (!prompt.isInteractive && (isClear || best?.site.rank !== ranks.doubtful));
+  const chosen = await chooseAmong(prompt, choices, isTaken ? best : undefined);
+  if (!isClear && isTaken && !prompt.hasAnswer('location'))
+    prompt.say(
+      '',
+      `▲ Several locations fit: ${sites.map(({ path }) => path).join(', ')}. To use another, set location in your answers.`,
+    );
+  return (
+    existing.find(({ installation: { path } }) => [path, dirname(path)].includes(chosen.site.path)) ?? chosen
+  );
 }
 
 /** Returns the sites that would work, best first. */
 async function findSites(context: SiteContext, namespace: Namespace): Promise<readonly Site[]> {
-  const candidates = [...findFluxSites(context, namespace), ...findArgoSites(context, namespace)].toSorted(
-    (one, other) => one.rank - other.rank || other.apps - one.apps,
-  );
+  const candidates = [...findFluxSites(context, namespace), ...findArgoSites(context, namespace)]
+    .map((site) => ({
+      site,
+      matches: site.rank > ranks.withApps ? 0 : scoreSite(site, context.units).matches,
+    }))
+    .toSorted((a, b) => b.matches - a.matches || a.site.rank - b.site.rank || b.site.apps - a.site.apps)
+    .map(({ site }) => site);
   const problems = await Promise.all(candidates.map((site) => tryPlan(context, site)));
   const working = candidates.filter((_, index) => problems[index] === undefined);
   const distinct = working.filter(
@@ -132,7 +155,7 @@ function fallbackSite(context: SiteContext, namespace: Namespace): Site {
 function isClearlyBest([best, next]: readonly Site[]): boolean {
   if (best?.unit === undefined) return true;
   if (best.rank === ranks.doubtful) return false;
-  return next === undefined || next.rank > best.rank || best.apps > 2 * next.apps;
+  return next?.rank !== best.rank || best.apps > 2 * next.apps;
 }
 
 /** Returns the obvious choice without asking, unless there is none or the answers file sets `location`. */

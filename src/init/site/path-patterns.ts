@@ -3,9 +3,8 @@
 import { basename, dirname, join } from 'node:path/posix';
 import { mostCommon } from '../../core/majority.ts';
 import type { Namespace } from '../../core/names/names.ts';
-import { objectsIn } from '../../proposals/manifests/survey.ts';
 import { releaseName } from '../release.ts';
-import { type BuiltObject, type Files, objectsOfKind } from './applied.ts';
+import type { BuiltObject } from './applied.ts';
 import { type ClassifiedUnit, isInfrastructure } from './unit-roles.ts';
 
 /** Returns the bot's path for a pattern such as `apps/{namespace}/{app}`. */
@@ -38,24 +37,4 @@ export function appDirectoryPattern(units: readonly ClassifiedUnit[]): string | 
     pattern === undefined ? [] : join(pattern, tool === 'helm' ? 'templates' : ''),
   );
   return mostCommon(patterns.filter((each) => !isInfrastructure(each))) ?? mostCommon(patterns);
-}
-
-/** Returns the usual name of the files that hold only ExternalSecrets: `vault.yaml` or `{app}-secret.yaml`. */
-export function secretFilePattern(files: Files): string {
-  const names = [...new Map(objectsOfKind(files, 'ExternalSecret').map(({ path, name }) => [path, name]))]
-    .filter(([path]) => objectsIn(files.get(path) ?? '').every(({ kind }) => kind === 'ExternalSecret'))
-    .map(([path, name]) => fileTemplate(path, name))
-    // An app's other manifests could have that name too.
-    .filter((name) => !/^\{app\}\.ya?ml$/.test(name));
-  const isUsual = (name: string): boolean =>
-    names.indexOf(name) !== names.lastIndexOf(name) || /^(?:es|(?:external-?)?secrets?)\.ya?ml$/i.test(name);
-  return mostCommon(names.filter(isUsual)) ?? 'externalsecret.yaml';
-}
-
-/** A file can be named after its object, or start with the name of its app's directory. */
-function fileTemplate(path: string, name: string): string {
-  const [file, app] = [basename(path), basename(dirname(path))];
-  return file.includes(name) || !file.startsWith(`${app}-`)
-    ? file.replace(name, '{app}')
-    : file.replace(app, '{app}');
 }

@@ -1,8 +1,7 @@
 /** Infers the conventions of existing manifests, so that new ones match them. */
 
-import { majorityOf, majorityValue, mostCommon } from '../../core/majority.ts';
+import { majorityValue, mostCommon } from '../../core/majority.ts';
 import type { VaultMount } from '../../core/names/names.ts';
-import { inOrderOf } from './formatting.ts';
 import type { KeyFormat, ManifestSettings } from './manifests.ts';
 import { isRecord, mapsIn, type PlainMap, textOf, valueAt } from './yaml.ts';
 
@@ -18,8 +17,6 @@ export interface Conventions {
   readonly hasNamespace: boolean;
   /** The default policies of `spec.target` that most of them write out. */
   readonly policies: PlainMap;
-  /** The Argo CD sync wave that most of them have. */
-  readonly syncWave?: string;
   /** The nearest one, for the order of its fields. */
   readonly model?: PlainMap;
   /** The suffix of Secret names, such as `-secret`. Empty if a Secret has the same name as its ExternalSecret. */
@@ -28,8 +25,6 @@ export interface Conventions {
 
 /** The most neighbours that count towards a majority. */
 const maxVoters = 7;
-
-const syncWaveKey = 'argocd.argoproj.io/sync-wave';
 
 /**
  * Infers the conventions from existing ExternalSecrets, given nearest first.
@@ -48,16 +43,12 @@ export function inferConventions(
   const voters = (alike.length > 0 ? alike : all).slice(0, maxVoters);
   const [model] = alike;
   const target = majorityValue(voters.map((each) => specOf(each)['target'] ?? {}));
-  const wave = majorityOf(
-    voters.map((each) => textOf(valueAt(each, 'metadata', 'annotations', syncWaveKey))),
-  );
   return {
     ...(model !== undefined && { model, ...formOf(specOf(model), mount) }),
     hasNamespace: voters.filter((each) => valueAt(each, 'metadata', 'namespace')).length > voters.length / 2,
     policies: Object.fromEntries(
       Object.entries(defaultPolicies).filter(([key, value]) => valueAt(target, key) === value),
     ),
-    syncWave: /^-?\d{1,4}$/.exec(wave ?? '')?.[0],
     secretSuffix: mostCommon(voters.flatMap((each) => secretNameSuffix(each) ?? [])),
   };
 }
@@ -75,16 +66,6 @@ function formOf(spec: PlainMap, mount: VaultMount): Partial<Conventions> {
     writesDefaults: writesDefaults(spec),
     hasInterval: 'refreshInterval' in spec,
   };
-}
-
-/** Gives a new ExternalSecret its neighbours' sync wave and order of fields. */
-export function likeNeighbours(manifest: PlainMap, { model, syncWave }: Conventions): PlainMap {
-  const { metadata } = manifest;
-  if (syncWave === undefined || !isRecord(metadata)) return inOrderOf(model, manifest);
-  return inOrderOf(model, {
-    ...manifest,
-    metadata: { ...metadata, annotations: { [syncWaveKey]: syncWave } },
-  });
 }
 
 export function usesStore(

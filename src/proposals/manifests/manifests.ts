@@ -139,6 +139,8 @@ export interface RepositorySnapshot {
 /** A repository at one commit. It limits its own concurrency, so callers can request any number of files at once. */
 export interface RepositoryReader {
   readFile(path: string): Promise<string | undefined>;
+  /** Reads a file that is too large for `readFile`. The text isn't cached. */
+  readLargeFile?(path: string): Promise<string | undefined>;
   /** Lists a directory's entries, or returns undefined if it doesn't exist. Pass '' for the repository root. */
   listFolder(path: string): Promise<readonly FolderEntry[] | undefined>;
 }
@@ -154,6 +156,10 @@ export interface NewObject {
   readonly target: PlainObjectName;
   /** Selects the configured path template. Infrastructure and application secrets each have their own. */
   readonly category: Category;
+  /** The directory that the user chose. */
+  readonly directory?: string | undefined;
+  /** The ExternalSecrets that already exist in the target's namespace. */
+  readonly siblings?: readonly PlainObjectName[];
 }
 
 export interface RequestedKey {
@@ -170,6 +176,14 @@ export interface ManifestChange {
   readonly notes: readonly Note[];
   /** The object that the plan adds, changes or removes. */
   readonly object: PlannedObject;
+  /** Set if the directory of a new ExternalSecret is a weak guess. */
+  readonly doubt?: PlaceDoubt | undefined;
+}
+
+export interface PlaceDoubt {
+  readonly code: 'generated' | 'no-directory' | 'unusual';
+  /** The directory that the neighbours suggest, if the file can go there. */
+  readonly alternative?: string;
 }
 
 export type PlannedFile =

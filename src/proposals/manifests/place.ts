@@ -32,6 +32,8 @@ export interface Placement {
   /** Other files that the directory needs, such as the Chart.yaml of a new chart. */
   readonly files?: readonly TextFile[];
   readonly declaration?: Declaration | undefined;
+  /** Set if the directory isn't known to be the app's, and only holds a related secret. */
+  readonly isShared?: true | undefined;
 }
 
 /**
@@ -42,27 +44,53 @@ export interface Placement {
 export async function choosePlacement(
   settings: ManifestSettings,
   snapshot: RepositorySnapshot,
-  { category, target }: NewObject,
+  request: NewObject,
 ): Promise<Placement> {
+  const { category, target, directory } = request;
   if (category === 'bootstrap' && (await isNeededByFlux(snapshot, target))) {
     const candidate = { folder: bootstrapFolder, notes: [appliedByHandNote] };
     return placeIn(snapshot, candidate, `${target.name}.sops.yaml`, target);
   }
   const file = basename(configuredPath(settings, category, target));
   let refusal: unknown;
-  for await (const candidate of candidateFolders(settings, snapshot, { category, target })) {
+  for await (const candidate of candidateFolders(settings, snapshot, request)) {
     try {
       const files = await filesFor(snapshot, candidate, category);
       const planned = withPlanned(snapshot, files);
       const placement = await placeIn(planned, await inTemplates(planned, candidate), file, target);
+      if (directory !== undefined && placement.survey.folder !== directory) continue;
       await checkApplied(planned, placement.survey, placement.path, target);
-      return { ...placement, files, declaration: candidate.declaration };
+      return { ...placement, files, declaration: candidate.declaration, isShared: candidate.isShared };
     } catch (error) {
       if (!isKnownError(error, 'manifest-refused')) throw error;
       refusal ??= error;
     }
   }
+  if (directory !== undefined) return placeInChosen(snapshot, directory, file, target);
   throw (await externalAppError(snapshot, target)) ?? refusal;
+}
+
+/**
+ * Places a file in a directory that the bot wouldn't have chosen. Threat: the directory belongs to a cluster in which
+ * the requester has no permission, so this cluster must be known to deploy it.
+ */
+async function placeInChosen(
+  snapshot: RepositorySnapshot,
+  folder: string,
+  file: string,
+  target: PlainObjectName,
+): Promise<Placement> {
+  const placement = await placeIn(snapshot, await inTemplates(snapshot, { folder, notes: [] }), file, target);
+  if (placement.survey.covering === undefined) {
+    throw planRefused({
+      code: 'manifest-refused',
+      activity: `checking ${folder}`,
+      problem: `nothing in this cluster is known to deploy ${folder}`,
+      next: 'Choose a directory that Flux or Argo CD deploys, or omit `--directory`.',
+    });
+  }
+  await checkApplied(snapshot, placement.survey, placement.path, target);
+  return placement;
 }
 
 async function filesFor(
@@ -125,17 +153,18 @@ async function isNeededByFlux(snapshot: RepositorySnapshot, target: PlainObjectN
   return (await snapshot.neededBy(target)).length > 0;
 }
 
-type Candidate = AppFolder & Pick<Placement, 'notes' | 'files' | 'declaration'>;
+type Candidate = AppFolder & Pick<Placement, 'notes' | 'files' | 'declaration' | 'isShared'>;
 
 /**
  * Yields the configured directory if it exists, then the directories of the app that the name starts with:
- * `jellyfin-db` goes next to the files of `jellyfin`. If several apps match, the longest name comes first. The last
- * resort is to create the configured directory, with its own deploy unit if other apps have one.
+ * `jellyfin-db` goes next to the files of `jellyfin`. If several apps match, the longest name comes first. Next,
+ * it creates the configured directory, with its own deploy unit if other apps have one. The last resort is the
+ * directory of a secret whose name starts with the same word.
  */
 async function* candidateFolders(
   settings: ManifestSettings,
   snapshot: RepositorySnapshot,
-  { category, target }: NewObject,
+  { category, target, siblings = [] }: NewObject,
 ): AsyncGenerator<Candidate> {
   for (const app of namePrefixes(target)) {
     const withNote = (found: AppFolder): Candidate => {
@@ -146,8 +175,22 @@ async function* candidateFolders(
     if ((await snapshot.repository.listFolder(folder)) !== undefined) yield withNote({ folder });
     for await (const found of foldersOfApp(snapshot, app)) yield withNote(found);
   }
+  // If each app has its own namespace, a secret with an unrelated name most likely belongs to that app.
+  const owner = ResourceName.safeParse(target.namespace).data;
+  const hasOwner = siblings.some(({ name }) => `${name}-`.startsWith(`${owner}-`));
+  if (owner !== undefined && hasOwner && !settings.paths[category].includes('{namespace}')) {
+    const folder = dirname(configuredPath(settings, category, { ...target, name: owner }));
+    if ((await snapshot.repository.listFolder(folder)) !== undefined)
+      yield { folder, notes: [], isShared: true };
+  }
   yield await newFolder(settings, snapshot, { category, target });
+  const [word] = target.name.split('-');
+  for (const sibling of siblings.filter(({ name }) => name.split('-')[0] === word).slice(0, maxSiblings)) {
+    for await (const found of foldersOfApp(snapshot, sibling)) yield { ...found, notes: [], isShared: true };
+  }
 }
+
+const maxSiblings = 3;
 
 async function newFolder(
   settings: ManifestSettings,

@@ -37,7 +37,10 @@ export async function findReferences(
   const results = await Promise.all(
     files.slice(0, maxFilesSearched).map(async (file) => ({
       file,
-      result: checkText(await readText(repository, file), matcher),
+      result: checkText(
+        (await readText(repository, file)) ?? (await readWithoutCrds(repository, file)),
+        matcher,
+      ),
     })),
   );
   const filesWith = (wanted: ReturnType<typeof checkText>): readonly string[] =>
@@ -47,6 +50,21 @@ export async function findReferences(
     unreadable: [...unreadable, ...filesWith('unreadable')].toSorted(),
     isComplete: files.length <= maxFilesSearched,
   };
+}
+
+const maxParsedLength = 1024 * 1024;
+
+/**
+ * Reads a large file without its CustomResourceDefinitions, which read no secrets. Undefined if the rest is still too
+ * large to parse.
+ */
+async function readWithoutCrds(repository: RepositoryReader, path: string): Promise<string | undefined> {
+  const text = await readText({ readFile: async (each) => repository.readLargeFile?.(each) }, path);
+  const rest = text
+    ?.split(/^(?=---(?:\s|$))/m)
+    .filter((document) => !/^kind: CustomResourceDefinition\r?$/m.test(document))
+    .join('');
+  return rest !== undefined && rest.length <= maxParsedLength ? rest : undefined;
 }
 
 interface PathMatcher {
@@ -95,7 +113,10 @@ export function mentions(text: string, name: string): boolean {
 /**
  * Returns undefined if the file can't be fetched: it is too large, isn't text, or has a name that is unsafe in a URL.
  */
-export async function readText(repository: RepositoryReader, path: string): Promise<string | undefined> {
+export async function readText(
+  repository: Pick<RepositoryReader, 'readFile'>,
+  path: string,
+): Promise<string | undefined> {
   try {
     return await repository.readFile(path);
   } catch (error) {

@@ -20,9 +20,9 @@ import {
   type ResourceName,
 } from '../../core/names/names.ts';
 import { listInProse } from '../../core/text.ts';
+import type { NewObject } from '../manifests/manifests.ts';
 import {
   appliedObject,
-  type Category,
   type ManifestKind,
   type ManifestName,
   type PlannedObject,
@@ -44,7 +44,7 @@ export async function assertNamespaceExists(
   { actor, call, permissions, cluster, deployer }: CollisionContext & Pick<ProposalContext, 'deployer'>,
   { manifests }: Pick<ProposalServices, 'manifests'>,
   snapshot: RepositorySnapshot,
-  object: { readonly target: PlainObjectName; readonly category: Category },
+  object: NewObject,
 ): Promise<void> {
   const { namespace } = object.target;
   const existing = await cluster.namespaces(call);

@@ -6,6 +6,7 @@ import { storedCommand } from '../../core/cards/message.ts';
 import { ChatelaineError, isKnownError } from '../../core/errors.ts';
 import { formatFullName } from '../../core/names/locate.ts';
 import { formatObjectName, type PlainObjectName, VaultPath } from '../../core/names/names.ts';
+import { ManifestDirectory } from '../../core/names/path-templates.ts';
 import type { SecretValues } from '../../ports/vault.ts';
 import { assertIssuedKeysEntered } from '../../secrets/checks/path-checks.ts';
 import { createRecipe, generate } from '../../secrets/values/generate.ts';
@@ -24,6 +25,7 @@ import {
   categories,
   kindByCategory,
   type ManifestChange,
+  type NewObject,
   type RepositorySnapshot,
 } from '../manifests/manifests.ts';
 import { storedNotes } from '../manifests/notes.ts';
@@ -39,6 +41,8 @@ import {
   overwriteWarnings,
 } from './collisions.ts';
 import { type Login, loginForNewPassword, planLogin } from './database-login.ts';
+import { describeDoubts, type Guess } from './doubts.ts';
+import { chooseNewPath } from './new-path.ts';
 import { parseTarget } from './parse-target.ts';
 import { isRepeatedRequest, type RepeatableRequest, withExistingValues } from './repeated-request.ts';
 import { readBase } from './repository.ts';
@@ -53,24 +57,34 @@ export async function planNewSecret(
   request: NewSecretRequest,
   provided?: SecretValues,
 ): Promise<ProposeState> {
+  return (await planWithGuess(context, request, provided)).state;
+}
+
+/** Like `planNewSecret`. Also returns where the secret would go, if the bot isn't sure and the user hasn't said. */
+export async function planWithGuess(
+  context: PlanningContext,
+  request: NewSecretRequest,
+  provided?: SecretValues,
+): Promise<{ readonly state: ProposeState; readonly guess?: Guess | undefined }> {
   const gitops = requireProposalServices(context.gitops);
   const target = parseTarget(request.target, context.view);
-  const path = isStoredInVault(request.category) ? pathForNewSecret(gitops, request, target) : undefined;
-  context.permissions.require(context.actor, 'propose', {
-    namespace: target.namespace,
-    path,
-  });
-  assertIssuedKeysEntered(context, path, request);
+  const { category, directory } = request;
+  context.permissions.require(context.actor, 'propose', { namespace: target.namespace });
   // The requester will be asked to enter these values after the merge, so check now that they have permission to.
-  if (path !== undefined && userProvidedNames(request.sources).length > 0)
+  if (isStoredInVault(category) && userProvidedNames(request.sources).length > 0)
     context.permissions.require(context.actor, 'set', { namespace: target.namespace });
   const { commit: base, snapshot } = await readBase(context, gitops, target);
-  const { category } = request;
+  const newPath = isStoredInVault(category)
+    ? await chooseNewPath(context, gitops, { target, chosen: request.path, repository: snapshot.repository })
+    : undefined;
+  const path = newPath?.path;
+  context.permissions.require(context.actor, 'propose', { namespace: target.namespace, path });
+  assertIssuedKeysEntered(context, path, request);
   if (category === 'bootstrap') {
     await assertCanDecrypt(context, target);
     await assertNoFileDefinesSecret(gitops, snapshot, target);
   }
-  await assertNamespaceExists(context, gitops, snapshot, { target, category });
+  await assertNamespaceExists(context, gitops, snapshot, { target, category, directory });
   await assertNameIsFree(context, snapshot, { kind: kindByCategory[category], target });
   const keys = keyNamesOf(request.sources);
   const finish = await checkPath(context, { target, path, sources: request.sources });
@@ -82,14 +96,32 @@ export async function planNewSecret(
   const newValues =
     request.category === 'bootstrap' ? await createValues(request.sources, randomBytes, provided) : undefined;
   const login = await loginForNewPassword(context, request.database, { target, path, keys });
-  const files = await planFiles(gitops, snapshot, { request, target, path, newValues });
+  const files = await planFiles(gitops, snapshot, {
+    request,
+    target,
+    path,
+    newValues,
+    siblings: siblingsOf(context, target),
+  });
   await assertSecretIsFree(context, snapshot, files.object);
   const all = login === undefined ? files : await planLogin(context, snapshot, login, files);
-  const plan = { ...all, notes: [...overwriteWarnings(context, files.object), ...all.notes] };
+  const guess = newPath && { ...newPath, file: files.object.path, placeDoubt: files.doubt };
+  const doubts = guess === undefined ? [] : describeDoubts(guess);
+  const warnings = [...overwriteWarnings(context, files.object), ...doubts];
+  const plan = { ...all, notes: [...warnings, ...all.notes] };
   const state = stateForNewSecret(context, gitops, { request, target, path, base, plan, login });
-  if (newValues === undefined) return finish(state);
+  if (newValues === undefined) return { state: finish(state), guess: doubts.length > 0 ? guess : undefined };
   assertNothingLeaks(state, newValues, gitops.labels);
-  return { ...state, progress: withKeys(state.progress, newValues.publicKeys) };
+  return { state: { ...state, progress: withKeys(state.progress, newValues.publicKeys) } };
+}
+
+function siblingsOf(
+  { cluster, secretSync }: PlanningContext,
+  { namespace }: PlainObjectName,
+): readonly PlainObjectName[] {
+  return cluster.health().ready
+    ? secretSync.secretOwners(namespace).map(({ name }) => ({ namespace, name }))
+    : [];
 }
 
 export type PlanningContext = Pick<
@@ -122,8 +154,10 @@ export const NewSecretRequest = z.strictObject({
   category: z.enum(categories),
   sources: z.array(ValueSource).max(50),
   dnsNames: z.array(z.string()),
-  /** The Vault path that gets the new keys, if an existing secret reads several. */
+  /** The Vault path of a new secret, or the one that gets the new keys if an existing secret reads several. */
   path: VaultPath.optional(),
+  /** The directory for a new ExternalSecret's file. */
+  directory: ManifestDirectory.optional(),
   /** The database that checks the password: `home/paperless-db`. */
   database: z.string().max(320).optional(),
   reason: z.string().optional(),
@@ -151,26 +185,6 @@ export async function previewNewSecret(
  */
 export function isStoredInVault(category: Category): boolean {
   return category === 'infrastructure' || category === 'application';
-}
-
-/**
- * Returns the configured Vault path for a new secret, and throws bad-argument if `--path` names a different one.
- * Threat: someone uses that flag to write a new secret's values to a path of their choice.
- */
-function pathForNewSecret(
-  gitops: ProposalServices,
-  { path: chosen }: NewSecretRequest,
-  target: PlainObjectName,
-): VaultPath {
-  const path = gitops.pathFor(target);
-  if (chosen === undefined || chosen === path) return path;
-  throw new ChatelaineError({
-    code: 'bad-argument',
-    activity: 'planning a new secret',
-    problem: `${formatObjectName(target)} is a new secret, so its values are stored at ${path}`,
-    state: 'Nothing was changed.',
-    next: 'Omit `--path`, which only applies to existing secrets.',
-  });
 }
 
 const otherClusterAdvice =
@@ -216,16 +230,29 @@ interface ParsedRequest {
 function planFiles(
   gitops: ProposalServices,
   snapshot: RepositorySnapshot,
-  { request, target, path, newValues }: ParsedRequest & { readonly newValues: NewValues | undefined },
+  {
+    request,
+    target,
+    path,
+    newValues,
+    siblings,
+  }: ParsedRequest & Pick<NewObject, 'siblings'> & { readonly newValues: NewValues | undefined },
 ): Promise<ManifestChange> {
-  const { category, sources, dnsNames } = request;
+  const { category, sources, dnsNames, directory } = request;
   if (path !== undefined) {
     const entered = userProvidedNames(sources);
     const requested = keyNamesOf(sources).map((key) => ({
       key,
       isValuePending: entered.includes(key),
     }));
-    return gitops.manifests.newExternalSecret(snapshot, { target, category, path, keys: requested });
+    return gitops.manifests.newExternalSecret(snapshot, {
+      target,
+      category,
+      directory,
+      siblings,
+      path,
+      keys: requested,
+    });
   }
   if (newValues !== undefined)
     return planEncryptedFile(gitops, snapshot, { target, values: newValues.values });

@@ -140,8 +140,9 @@ const maxConcurrentRequests = 8;
  * Reads files and directories at one commit, each only once and with limited concurrency. A path that is unsafe in a
  * Git host URL, such as one with a space, is treated as missing instead of failing the plan.
  */
-function repositoryReader(host: GitHost, commit: CommitId, call: Call): RepositoryReader {
+export function repositoryReader(host: GitHost, commit: CommitId, call: Call): RepositoryReader {
   const limit = pLimit(maxConcurrentRequests);
+  const oneAtATime = pLimit(1);
   const readOnce = <Found>(read: (path: string) => Promise<Found>): ((path: string) => Promise<Found>) => {
     const known = new Map<string, Promise<Found>>();
     return (path) => {
@@ -155,6 +156,10 @@ function repositoryReader(host: GitHost, commit: CommitId, call: Call): Reposito
       const parsed = RepoPath.safeParse(path);
       return parsed.success ? host.readFile(parsed.data, commit, call) : undefined;
     }),
+    async readLargeFile(path) {
+      const parsed = RepoPath.safeParse(path).data;
+      return parsed && oneAtATime(() => host.readFile(parsed, commit, call, 'large'));
+    },
     listFolder: readOnce(async (path) => {
       const parsed = RepoPath.safeParse(path);
       if (path !== '' && !parsed.success) return undefined;

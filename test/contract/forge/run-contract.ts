@@ -180,6 +180,13 @@ export function runForgeContract(name: string, getForge: () => ContractForge): v
       expect(await forge.readFile(RepoPath.parse('nested/Z/three.yaml'), commit, call)).toBe('x: 1\n');
     });
 
+    test('reads a file of more than a megabyte only on request', async () => {
+      const [path, text] = [RepoPath.parse('vendor/crds.yaml'), '# a long line\n'.repeat(80_000)];
+      const { commit } = await forge.commit(await change('large', [put(path, text)]), call);
+      await expect(forge.readFile(path, commit, call)).rejects.toMatchObject({ code: 'forge-unexpected' });
+      expect((await forge.readFile(path, commit, call, 'large'))?.length).toBe(text.length);
+    });
+
     test('commits several files at once, and finds that commit again', async () => {
       const wanted = await change('several', [
         put('apps/several/new.yaml', 'text: "ü, 日本 and $VAR"\n'),

@@ -238,10 +238,10 @@ test.each([
         metadata: { name: `s${index}`, namespace },
       }),
     ]);
-    const { site } = await plan([app('extras', 'objects', 'default')], {
+    const { appDirectory } = await plan([app('extras', 'objects', 'default')], {
       files: Object.fromEntries(secrets),
     });
-    expect(site.appDirectory).toBe(expected);
+    expect(appDirectory).toBe(expected);
   },
 );
 

@@ -5,6 +5,7 @@ import type { Chart } from '../../../src/init/chart-source.ts';
 import { noAnswers } from '../../../src/init/interview/answers.ts';
 import { openPrompt } from '../../../src/init/interview/prompt.ts';
 import { chooseSite, readSiteContext } from '../../../src/init/site/choose.ts';
+import { learnSecretFiles } from '../../../src/init/site/secret-files.ts';
 import { findSiteProblem } from '../../../src/init/site/verify.ts';
 import { emptySurvey } from '../../../src/init/survey-report.ts';
 import { fluxDeployments } from '../../../src/integrations/flux/deployments.ts';
@@ -41,5 +42,13 @@ export async function planSite({ files, flux, argoCd, answers = {}, chart = publ
   const problem = await findSiteProblem(context, site, plan);
   if (problem !== undefined) throw new Error(problem);
   const after = new Map([...checkout.files, ...plan.changes.map(({ path, text }) => [path, text] as const)]);
-  return { ...plan, site, installation, after, changed: plan.changes.map(({ path }) => path).toSorted() };
+  const { appDirectory } = learnSecretFiles(context, site.appDirectory);
+  return {
+    ...plan,
+    appDirectory,
+    site,
+    installation,
+    after,
+    changed: plan.changes.map(({ path }) => path).toSorted(),
+  };
 }

@@ -142,7 +142,7 @@ describe('if each app has a directory', () => {
 test('if all apps in a namespace share a directory, a new secret goes next to its app', async () => {
   const { changes, files } = await changesOf(folderPerNamespace, making('media/sonarr'));
   expect(changes).toEqual([['+ ExternalSecret media/sonarr']]);
-  expect(files).toEqual(['cluster/media/externalsecret.yaml', 'cluster/media/kustomization.yaml']);
+  expect(files).toEqual(['cluster/media/sonarr-secret.yaml', 'cluster/media/kustomization.yaml']);
   expect((await changesOf(folderPerNamespace, adding('media/jellyfin', 'media/jellyfin'))).changes).toEqual([
     ['~ ExternalSecret media/jellyfin'],
   ]);
@@ -172,7 +172,7 @@ describe('if each cluster’s apps refer to a shared base', () => {
   test('a new secret goes next to its app, with the same note', async () => {
     const { changes, notes, files } = await changesOf(overlays, making('media/sonarr'));
     expect(files).toEqual([
-      'apps/base/media/sonarr/externalsecret.yaml',
+      'apps/base/media/sonarr/sonarr-secret.yaml',
       'apps/base/media/kustomization.yaml',
     ]);
     expect(changes).toEqual([['+ ExternalSecret media/sonarr'], ['+ ExternalSecret media/sonarr']]);

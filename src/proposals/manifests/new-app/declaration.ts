@@ -32,7 +32,7 @@ export function buildDeclaration(
 ): Declared {
   const common = majorityValue(peers.map(({ manifest }) => manifest));
   const build = wanted.id.kind === undefined ? fluxKustomization : argoApplication;
-  const { manifest, unit } = build(model, valueAt(common, 'spec'), wanted);
+  const { manifest, unit } = build(model, valueAt(common, 'spec'), wanted, peers);
   const metadata = {
     name: wanted.id.name,
     ...(valueAt(model.manifest, 'metadata', 'namespace') !== undefined && { namespace: wanted.id.namespace }),
@@ -65,23 +65,39 @@ function argoApplication(
   { manifest: { spec: own }, unit }: DeclaredSibling,
   common: unknown,
   { id, folder, namespace }: NewUnit,
+  peers: readonly DeclaredSibling[],
 ): Declared {
   const source = mapsIn(valueAt(own, 'sources') ?? [valueAt(own, 'source')]).find(
     ({ path }) => cleanPath(textOf(path)) === unit.path,
   );
   // managedNamespaceMetadata is left out, because it would relabel a namespace that other apps use.
-  const syncPolicy = pick(valueAt(common, 'syncPolicy'), 'automated', 'syncOptions', 'retry');
+  const syncOptions = usualSyncOptions(peers);
+  const syncPolicy = {
+    ...pick(valueAt(common, 'syncPolicy'), 'automated', 'retry'),
+    ...(syncOptions.length > 0 && { syncOptions }),
+  };
   const spec = {
     ...pick(own, 'project'),
     source: { ...pick(source, 'repoURL', 'targetRevision'), path: folder },
     destination: { ...pick(valueAt(own, 'destination'), 'server', 'name'), namespace },
     ...(Object.keys(syncPolicy).length > 0 && { syncPolicy }),
   };
-  const createsNamespace = [syncPolicy['syncOptions']].flat().includes('CreateNamespace=true');
+  const createsNamespace = syncOptions.includes('CreateNamespace=true');
   return {
     manifest: { spec },
     unit: { id, path: folder, tool: 'auto', defaultNamespace: namespace, createsNamespace },
   };
+}
+
+/** Each option is counted by itself, because apps add their own to those that all have. */
+function usualSyncOptions(peers: readonly DeclaredSibling[]): readonly string[] {
+  const lists = peers.map(({ manifest }) =>
+    [valueAt(manifest, 'spec', 'syncPolicy', 'syncOptions')].flat().map(textOf),
+  );
+  return [...new Set(lists.flat())].filter(
+    (option) =>
+      /^\w+=\w+$/.test(option) && lists.filter((list) => list.includes(option)).length > peers.length / 2,
+  );
 }
 
 function pick(map: unknown, ...keys: readonly string[]): PlainMap {

@@ -17,11 +17,11 @@ import { checkApplied } from '../check-applied.ts';
 import { checkEncrypted } from '../check-encrypted.ts';
 import { checkAgainstCluster } from '../check-schema.ts';
 import { storeNotes, withStoreFor } from '../choose-store.ts';
-import { formatKey, inferConventions, likeNeighbours, usesStore } from '../conventions.ts';
+import { formatKey, inferConventions, usesStore } from '../conventions.ts';
 import { emptyValueNotes } from '../edit/external-secret.ts';
 import { notEditable, planRefused } from '../errors.ts';
 import { checkNameIsFree, secretNameOf } from '../find-object.ts';
-import { inferFormatting, writeManifest } from '../formatting.ts';
+import { inferFormatting, inOrderOf, writeManifest } from '../formatting.ts';
 import { escapeForHelm, unescapeHelm } from '../helm-chart.ts';
 import type { TextFile } from '../kustomization.ts';
 import { listFile } from '../listing.ts';
@@ -40,7 +40,9 @@ import { findNeighbours } from '../neighbours.ts';
 import { type NewApp, planNewApp } from '../new-app/new-app.ts';
 import { newChartFiles } from '../new-chart.ts';
 import { choosePlacement, type Placement } from '../place.ts';
+import { doubtPlace, withUsualFileName } from '../refine-place.ts';
 import { checkPlace, objectsIn, type Survey, surveyAround } from '../survey.ts';
+import { withSyncWave } from '../sync-wave.ts';
 import { isRecord, parsesTo } from '../yaml.ts';
 import { blockedKustomizationNotes } from './edit.ts';
 import { withPlanned } from './planned-snapshot.ts';
@@ -77,14 +79,16 @@ export async function planExternalSecret(
   const whole = await checkAgainstCluster(buildExternalSecret(parts, settings), schemaOf);
   const manifest =
     conventions.writesDefaults === false ? buildShortExternalSecret(parts, settings, conventions) : whole;
-  const plan = await planFile('ExternalSecret', placement, {
-    manifest: likeNeighbours(manifest, conventions),
+  const comparison = { settings, snapshot, request, neighbours };
+  const plan = await planFile('ExternalSecret', await withUsualFileName(comparison, placement), {
+    manifest: inOrderOf(conventions.model, withSyncWave(manifest, neighbours, placement)),
     neighbours,
     secret,
     request,
   });
   return {
     ...plan,
+    doubt: await doubtPlace(comparison, placement),
     notes: [
       ...plan.notes,
       ...storeNotes(settings, request.target),

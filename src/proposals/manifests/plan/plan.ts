@@ -3,6 +3,7 @@
 import type { FetchSchema } from '../../../ports/cluster.ts';
 import { encryptionProblem } from '../check-encrypted.ts';
 import { describeProposal } from '../describe.ts';
+import { warnIfGenerated } from '../generated.ts';
 import { findManifest } from '../locate.ts';
 import type { ManifestSettings, Manifests } from '../manifests.ts';
 import { findReferences } from '../references.ts';
@@ -14,19 +15,27 @@ import { planRemovedObject } from './removal.ts';
 /** Plans manifests according to the configuration, and checks them against the cluster's own schemas. */
 export function createManifests(settings: ManifestSettings, schemaOf: FetchSchema): Manifests {
   return {
-    newExternalSecret: (snapshot, request) => planExternalSecret(settings, schemaOf, snapshot, request),
-    addKeys: (snapshot, change) => planAddedKeys(settings, snapshot, change),
-    removeKeys: (snapshot, change) => planRemovedKeys(settings, snapshot, change),
-    adoptPassword: (snapshot, request) => planAdoptedPassword(settings, snapshot, request),
-    convertToDualLogin: (snapshot, request) => planDualLogin(settings, snapshot, request),
-    newEncryptedSecret: (snapshot, request) => planEncryptedSecret(settings, snapshot, request),
-    newCertificate: (snapshot, request) => planCertificate(settings, schemaOf, snapshot, request),
+    newExternalSecret: (snapshot, request) =>
+      warnIfGenerated(snapshot.repository, planExternalSecret(settings, schemaOf, snapshot, request)),
+    addKeys: (snapshot, change) =>
+      warnIfGenerated(snapshot.repository, planAddedKeys(settings, snapshot, change)),
+    removeKeys: (snapshot, change) =>
+      warnIfGenerated(snapshot.repository, planRemovedKeys(settings, snapshot, change)),
+    adoptPassword: (snapshot, request) =>
+      warnIfGenerated(snapshot.repository, planAdoptedPassword(settings, snapshot, request)),
+    convertToDualLogin: (snapshot, request) =>
+      warnIfGenerated(snapshot.repository, planDualLogin(settings, snapshot, request)),
+    newEncryptedSecret: (snapshot, request) =>
+      warnIfGenerated(snapshot.repository, planEncryptedSecret(settings, snapshot, request)),
+    newCertificate: (snapshot, request) =>
+      warnIfGenerated(snapshot.repository, planCertificate(settings, schemaOf, snapshot, request)),
     find: (snapshot, name) => findManifest(settings, snapshot, name),
     createsNamespace: (snapshot, object) => isNamespaceCreated(settings, snapshot, object),
     encryptionProblem,
     references: (repository, path) => findReferences(settings, repository, path),
     writtenFile: (snapshot, object, text) => planWrittenFile(settings, snapshot, object, text),
-    remove: (snapshot, name) => planRemovedObject(settings, snapshot, name),
+    remove: (snapshot, name) =>
+      warnIfGenerated(snapshot.repository, planRemovedObject(settings, snapshot, name)),
     describe: describeProposal,
   };
 }

@@ -12,7 +12,7 @@ import type { Note } from '../notes.ts';
 import { otherClusterNotes } from '../other-clusters.ts';
 import { isSearchable, kustomizationsReferencing, maxFilesSearched, referencesFile } from '../references.ts';
 import { type Survey, surveyAround } from '../survey.ts';
-import { isRecord, mapsIn, parsesTo, plainDocuments, readDocuments } from '../yaml.ts';
+import { isRecord, mapsIn, parsesTo, plainDocuments, readDocuments, textOf } from '../yaml.ts';
 
 /** Removes the object's file and the entry that lists it, or only its document if others share the file. */
 export async function planRemovedObject(
@@ -100,10 +100,29 @@ function mentionNotes({ files }: Survey, ownPath: string, secret: string): reado
   const pattern = new RegExp(`(?<![\\w.-])${secret.replaceAll('.', '\\.')}(?![\\w.-])`);
   const users = files
     .filter(({ path, text }) => path !== ownPath && pattern.test(text))
+    .filter(
+      ({ text, isInChart }) =>
+        isInChart || (plainDocuments(text)?.some((each) => refersToSecret(each, pattern)) ?? true),
+    )
     .map(({ path }) => path);
   return users.length === 0
     ? []
     : [{ beforeMerge: `${users.join(', ')} still refers to the Secret ${secret}. Remove that reference.` }];
+}
+
+/**
+ * Whether a name occurs where a Secret is expected: in or directly under a field such as `secretRef`, next to a value
+ * such as `kind: Secret`, or in text that mentions one. An app, its namespace and its labels often have the same name.
+ */
+function refersToSecret(value: unknown, name: RegExp, keys: readonly string[] = []): boolean {
+  const hint = /secret|credential|envFrom/i;
+  if (typeof value === 'string') return name.test(value) && hint.test([...keys.slice(-2), value].join(' '));
+  if (Array.isArray(value)) return value.some((each) => refersToSecret(each, name, keys));
+  if (!isRecord(value)) return false;
+  const kinds = keys.length === 0 ? '' : `${textOf(value['kind'])} ${textOf(value['type'])}`;
+  return Object.entries(value).some(([key, each]) =>
+    refersToSecret(each, name, [...keys, `${key} ${kinds}`]),
+  );
 }
 
 /** Removes one document from a file's text. Returns undefined if it was the only one. */

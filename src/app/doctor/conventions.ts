@@ -1,0 +1,56 @@
+/** The doctor check that scores the Vault paths of new secrets against those of the existing ones. */
+
+import { isKnownError } from '../../core/errors.ts';
+import { isWeak } from '../../core/leave-one-out.ts';
+import type { SecretPathTemplate } from '../../core/names/path-templates.ts';
+import type { KubernetesAdapter } from '../../integrations/connect.ts';
+import { pathsOf } from '../../permissions/visible-secrets.ts';
+import { type DoctorCheck, findingsFor } from '../../ports/doctor.ts';
+import type { GitHost } from '../../ports/git-host.ts';
+import { describeScore, learnVaultPaths } from '../../proposals/conventions/vault-paths.ts';
+import { yamlFiles } from '../../proposals/manifests/references.ts';
+import { repositoryReader } from '../../proposals/plan/repository.ts';
+
+const findings = findingsFor('Git');
+
+export function pathConventionCheck(
+  { objects, cluster, secretSync }: KubernetesAdapter,
+  host: GitHost,
+  configured: SecretPathTemplate | undefined,
+): DoctorCheck {
+  return {
+    area: 'Git',
+    async inspect(call) {
+      await objects.waitForCaches(call);
+      // Other checks report why the caches are empty, or the Git host can't be read.
+      if (!cluster.health().ready) return [];
+      let files: readonly string[];
+      try {
+        const commit = await host.head(host.base, call);
+        if (commit === undefined) return [];
+        ({ files } = await yamlFiles(repositoryReader(host, commit, call)));
+      } catch (error) {
+        if (!isKnownError(error)) throw error;
+        return [];
+      }
+      const readers = secretSync.externalSecrets().map((each) => ({ ...each, paths: pathsOf(each) }));
+      const learned = learnVaultPaths(readers, files);
+      const score = configured === undefined ? learned.score : learned.scoreOf(configured);
+      if (score.total < 2) return [];
+      const what = `the Vault path pattern for new secrets ${describeScore(score)}`;
+      if (configured === undefined) {
+        const question = isWeak(score) ? '. Slack asks for the path if it is unclear' : '';
+        return [
+          findings.ok(what, `learned from your ExternalSecrets, usually ${learned.pattern}${question}`),
+        ];
+      }
+      const evidence = `gitops.secretPath is ${configured}`;
+      const fix = `Remove gitops.secretPath to follow each secret’s neighbours, which ${describeScore(learned.score)}.`;
+      return [
+        isWeak(score) && !isWeak(learned.score)
+          ? findings.warning(what, evidence, fix)
+          : findings.ok(what, evidence),
+      ];
+    },
+  };
+}

@@ -1,0 +1,30 @@
+/** Describes why the Vault path or the directory of a new secret is only a guess. */
+
+import { dirname } from 'node:path/posix';
+import { describeScore } from '../conventions/vault-paths.ts';
+import type { PlaceDoubt } from '../manifests/manifests.ts';
+import type { NewPath } from './new-path.ts';
+
+export interface Guess extends NewPath {
+  readonly file: string;
+  readonly placeDoubt: PlaceDoubt | undefined;
+}
+
+/** Returns one sentence for each doubt, and none if the bot is sure. */
+export function describeDoubts({ path, doubt, file, placeDoubt }: Guess): readonly string[] {
+  const pathReason =
+    doubt?.code === 'no-pattern'
+      ? `its pattern ${describeScore(doubt.score)}`
+      : 'the usual pattern gives no free path for this name';
+  const placeReasons = {
+    generated: 'it looks generated',
+    'no-directory': 'the app has no directory of its own',
+    unusual: 'your other ExternalSecrets are kept elsewhere',
+  };
+  return [
+    ...(doubt === undefined ? [] : [`The Vault path ${path} is a guess: ${pathReason}.`]),
+    ...(placeDoubt === undefined
+      ? []
+      : [`The directory ${dirname(file)} is a guess: ${placeReasons[placeDoubt.code]}.`]),
+  ];
+}

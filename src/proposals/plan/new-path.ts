@@ -1,0 +1,137 @@
+/** Chooses the Vault path for a new secret's values. */
+
+import { ChatelaineError, isKnownError } from '../../core/errors.ts';
+import { isWeak, type Score } from '../../core/leave-one-out.ts';
+import { isInFocus, locate } from '../../core/names/locate.ts';
+import type { PlainObjectName, VaultPath } from '../../core/names/names.ts';
+import { uniqueBy } from '../../core/unique-by.ts';
+import type { RequestContext } from '../../engine/operation.ts';
+import { pathsOf } from '../../permissions/visible-secrets.ts';
+import { learnVaultPaths, type PathCandidate, type PathGuess } from '../conventions/vault-paths.ts';
+import type { RepositoryReader } from '../manifests/manifests.ts';
+import { yamlFiles } from '../manifests/references.ts';
+import type { ProposalServices } from '../services.ts';
+
+type PathContext = Pick<
+  RequestContext,
+  'actor' | 'call' | 'cluster' | 'permissions' | 'secretSync' | 'vault' | 'view'
+>;
+
+export interface NewPath {
+  readonly path: VaultPath;
+  readonly doubt?: PathDoubt | undefined;
+  /** Other likely paths that the requester may use. */
+  readonly alternatives: readonly VaultPath[];
+}
+
+/** no-pattern: the existing paths don't agree. adapted: their pattern doesn't fit this secret. */
+export type PathDoubt = { readonly code: 'no-pattern'; readonly score: Score } | { readonly code: 'adapted' };
+
+interface PathRequest {
+  readonly target: PlainObjectName;
+  /** The path from `--path`. */
+  readonly chosen: VaultPath | undefined;
+  readonly repository: RepositoryReader;
+}
+
+const maxAlternatives = 2;
+
+/**
+ * Returns the chosen path, the configured one, or else the best guess that the requester may use. Throws not-permitted
+ * or bad-argument if they can't choose that path.
+ */
+export async function chooseNewPath(
+  context: PathContext,
+  gitops: Pick<ProposalServices, 'pathFor' | 'learnsPaths'>,
+  { target, chosen, repository }: PathRequest,
+): Promise<NewPath> {
+  const configured = gitops.pathFor(target);
+  const guess = gitops.learnsPaths === true ? await guessPath(context, target, repository) : undefined;
+  const usable = await usableCandidates(context, target, guess?.candidates ?? [], configured);
+  if (chosen !== undefined) {
+    if (chosen !== configured && usable.every(({ path }) => path !== chosen))
+      assertMayChoose(context, target, chosen);
+    return { path: chosen, alternatives: [] };
+  }
+  const [best, ...others] = usable;
+  if (guess === undefined || best === undefined) return { path: configured, alternatives: [] };
+  const isAdapted = best.isAdapted || best.path !== guess.candidates[0]?.path;
+  const adapted = isAdapted ? ({ code: 'adapted' } as const) : undefined;
+  return {
+    path: best.path,
+    doubt: isWeak(guess.score) ? { code: 'no-pattern', score: guess.score } : adapted,
+    alternatives: others.map(({ path }) => path),
+  };
+}
+
+/** Learns from the secrets of one cluster, because each cluster may have its own prefix. */
+async function guessPath(
+  { cluster, secretSync, view }: PathContext,
+  target: PlainObjectName,
+  repository: RepositoryReader,
+): Promise<PathGuess | undefined> {
+  if (!cluster.health().ready) return undefined;
+  const readers = secretSync
+    .externalSecrets()
+    .filter((each) => isInFocus(view, each))
+    .map((each) => ({ name: each.name, namespace: locate(view, each).namespace, paths: pathsOf(each) }));
+  return learnVaultPaths(readers, (await yamlFiles(repository)).files).guess(target);
+}
+
+async function usableCandidates(
+  context: PathContext,
+  target: PlainObjectName,
+  candidates: readonly PathCandidate[],
+  configured: VaultPath,
+): Promise<readonly PathCandidate[]> {
+  const { actor, permissions, secretSync } = context;
+  const usable: PathCandidate[] = [];
+  for (const candidate of uniqueBy(candidates, ({ path }) => path)) {
+    const { path, isForSeveral } = candidate;
+    if (usable.length > maxAlternatives) break;
+    if (!permissions.allows(actor, 'propose', { namespace: target.namespace, path })) continue;
+    // If the secret's own path is taken, the request fails with advice. A path that it would share is skipped.
+    const isTaken = isForSeveral
+      ? secretSync.readersOf(path).length > 0 || (await exists(context, path))
+      : path !== configured && isReadElsewhere(context, target, path);
+    if (!isTaken) usable.push(candidate);
+  }
+  return usable;
+}
+
+async function exists({ vault, call }: PathContext, path: VaultPath): Promise<boolean> {
+  try {
+    await vault.metadata(path, call);
+    return true;
+  } catch (error) {
+    if (!isKnownError(error, 'vault-missing', 'vault-denied')) throw error;
+    return error.code === 'vault-denied';
+  }
+}
+
+/** Threat: someone supplies the value for a path that another team's ExternalSecret is waiting for. */
+function isReadElsewhere(
+  { secretSync, view }: PathContext,
+  target: PlainObjectName,
+  path: VaultPath,
+): boolean {
+  return secretSync
+    .readersOf(path)
+    .some((each) => locate(view, each).namespace !== target.namespace && pathsOf(each).includes(path));
+}
+
+function assertMayChoose(context: PathContext, target: PlainObjectName, path: VaultPath): void {
+  context.permissions.require(context.actor, 'propose', {
+    namespace: target.namespace,
+    path,
+    isChosen: true,
+  });
+  if (!isReadElsewhere(context, target, path)) return;
+  throw new ChatelaineError({
+    code: 'bad-argument',
+    activity: 'planning a new secret',
+    problem: `an ExternalSecret in another namespace already reads ${path}`,
+    state: 'Nothing was changed.',
+    next: 'Choose another path, or omit `--path`.',
+  });
+}

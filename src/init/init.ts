@@ -10,7 +10,6 @@ import type { Encrypter } from '../ports/encrypter.ts';
 import type { ClusterSurvey, SecretCreator, VaultPod, VaultStore } from '../ports/survey.ts';
 import { describeScore } from '../proposals/conventions/vault-paths.ts';
 import { describeUnit } from '../proposals/manifests/build-tool.ts';
-import { valueAt } from '../proposals/manifests/yaml.ts';
 import { type Chart, platformValues } from './chart-source.ts';
 import type { Checkout } from './checkout.ts';
 import { buildConfiguration, completeConfiguration } from './configuration.ts';
@@ -142,12 +141,12 @@ async function chooseLayout(
   store: VaultStore | undefined,
 ) {
   const { files } = context.checkout;
-  const isSet = (key: string): boolean => valueAt(installation?.configuration, 'gitops', key) !== undefined;
+  const isSet = installation?.configuration?.['gitops'] !== undefined;
   const secretFiles = learnSecretFiles(context, site.appDirectory);
-  if (!isSet('paths')) prompt.say(...describeSecretFiles(secretFiles));
+  if (!isSet) prompt.say(...describeSecretFiles(secretFiles));
   return {
     ...secretFiles,
-    secretPath: isSet('secretPath') ? undefined : await chooseSecretPath(prompt, store, files),
+    secretPath: isSet ? undefined : await chooseSecretPath(prompt, store, files),
     refreshInterval: inferRefreshInterval(files),
   };
 }

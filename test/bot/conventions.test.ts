@@ -13,6 +13,7 @@ import {
   unit,
   workload,
 } from '../support/miniature.ts';
+import { ask, formText, nextCard, press, pressAndSee } from './ask.ts';
 
 const each = <Item>(items: readonly Item[], files: (item: Item) => object) =>
   Object.assign({}, ...items.map(files));
@@ -24,7 +25,13 @@ const app = (name: string, namespace = 'home', folder = `apps/${name}`) => ({
 
 const inWave = (wave: string, manifest: { metadata: object }) => ({
   ...manifest,
-  metadata: { ...manifest.metadata, annotations: { 'argocd.argoproj.io/sync-wave': wave } },
+  metadata: {
+    ...manifest.metadata,
+    annotations: {
+      'argocd.argoproj.io/sync-wave': wave,
+      'argocd.argoproj.io/sync-options': 'Prune=false,SkipDryRunOnMissingResource=true',
+    },
+  },
 });
 
 describe('new', () => {
@@ -40,6 +47,9 @@ describe('new', () => {
     const { text, cli } = await install();
     expect(text).toContain('✓ Vault path for new secrets: {app}/{purpose} (matches 6 of your 6 secrets)');
     expect((await cli(['doctor'])).out).toContain('matches 6 of your 6 secrets');
+    const plan = await world.say('/secret new home/shelf-mail password --dry-run');
+    expect(plan.text).toContain('shelf/mail');
+    expect(plan.text).toContain('apps/shelf/es-mail.yaml');
     await world.say('/secret new home/shelf-mail password');
     expect(await diff()).toContain('key: shelf/mail\n');
     expect(await diff()).toContain('+++ b/apps/shelf/es-mail.yaml');
@@ -59,6 +69,7 @@ describe('new', () => {
     await install();
     await world.say('/secret new home/pad api-key');
     expect(await diff()).toContain('sync-wave: "-1"');
+    expect(await diff()).toContain('sync-options: SkipDryRunOnMissingResource=true\n');
   });
 
   test('a new app gets the sync options that most apps share, even if their lists differ', async () => {
@@ -94,6 +105,34 @@ describe('new', () => {
     expect(await diff()).toContain('+++ b/infrastructure/secrets/shelf-mail.yaml');
   });
 
+  test('a usual path that is taken doesn’t refuse a secret whose default path is free', async () => {
+    const { install, diff } = await startMiniature({
+      ...each(['shelf', 'album', 'pad'], (name) => ({
+        ...app(name),
+        [`apps/${name}/es.yaml`]: secret(`home/${name}-login`, `${name}/login`),
+      })),
+      'retired/es.yaml': secret('home/shelf-mail', 'shelf/mail'),
+    });
+    const { out } = await (await install()).cli(['secret', 'new', 'home/shelf-mail', 'password']);
+    expect(out).toContain('the usual pattern gives no free path for this name');
+    expect(await diff()).not.toContain('key: shelf/mail\n');
+  });
+
+  test('a secret that is named after no app is one click from the app of its namespace', async () => {
+    const { world, install, diff } = await startMiniature(
+      each(['shelf', 'album'], (name) => ({
+        ...app(name, name),
+        [`apps/${name}/es.yaml`]: secret(`${name}/${name}`, name),
+      })),
+    );
+    await install();
+    const asked = await ask(world, '/secret new shelf/mail password');
+    expect(asked.text).toContain('apps/mail/es.yaml');
+    await pressAndSee(world, asked.entry, 'Use apps/shelf/');
+    expect(await diff()).toMatch(/^\+\+\+ b\/apps\/shelf\//m);
+    expect(await diff()).not.toContain('kind: Application');
+  });
+
   test('a rendered directory is only changed after a question, and with a warning', async () => {
     const { world, install } = await startMiniature(
       each(['shelf', 'album'], (name) => ({
@@ -125,10 +164,15 @@ describe('a weak guess', () => {
   test('init warns, and Slack asks once', async () => {
     const { world, install, diff } = await startMiniature(files);
     expect((await install()).text).toMatch(/▲ Vault path for new secrets: .* matches 0 of your 3 secrets/);
-    const asked = await world.say('/secret new home/pad api-key');
+    const asked = await ask(world, '/secret new home/pad api-key');
     expect(asked.text).toContain('Is this the right place for home/pad?');
     expect(world.gitHost.pulls()).toEqual([]);
-    await world.say('/secret new home/pad api-key --path notes --directory apps/pad');
+    await press(world, asked.entry, 'Change…');
+    const form = await world.slack.until(() => world.slack.modal(people.admin), 'the form');
+    expect(formText(world, form)).toContain('Directory (optional): apps/pad');
+    const next = nextCard(world);
+    await world.slack.submit({ user: people.admin, values: { 'field:path': 'notes' } });
+    expect((await next('the form')).text).toContain('#1');
     expect(await diff()).toContain('key: notes\n');
     expect(world.gitHost.pulls()[0].body).not.toContain('is a guess');
   });

@@ -117,6 +117,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     'src/core',
     'src/ports',
     'src/permissions',
+    'src/proposals/conventions',
     'src/proposals/manifests',
     'src/config',
     'src/terminal',

@@ -161,13 +161,11 @@ const schema = z.object({
   path: VaultPath.optional().meta({
     title: 'Path in Vault',
     description: 'Vault path for the new keys. By default, it follows the paths of your other secrets',
-    isAskedLater: true,
     onlyWith: { category: ['infrastructure', 'application'] },
   }),
   directory: ManifestDirectory.optional().meta({
     title: 'Directory',
     description: 'Directory in the repository for a new ExternalSecret. By default, it goes next to its app',
-    isAskedLater: true,
     onlyWith: { category: ['infrastructure', 'application'] },
   }),
   database: z
@@ -221,7 +219,7 @@ export const newSecret = defineCommand({
     location !== undefined || (category === 'bootstrap' && (kind === 'typed' || typed !== undefined)),
   args: schema,
   positional: ['target', 'properties'],
-  moreOptions: ['category', 'length', 'alphabet', 'typed'],
+  moreOptions: ['category', 'length', 'alphabet', 'typed', 'path', 'directory'],
   implies: ({ dns = [] }): RawArguments => ([dns].flat().length === 0 ? {} : { category: 'certificate' }),
   viewFor: (fleet, args, actor) => viewForChange(fleet, { ...args, actor, permission: 'propose' }),
   async handler(routed, args) {

@@ -38,7 +38,7 @@ export interface PathCandidate {
 export function learnVaultPaths(readers: readonly PathReader[], files: Iterable<string>): PathConvention {
   const apps = appNames(readers, files);
   const partsOf = (each: Named): NameParts => splitName(each, (prefix) => apps.has(prefix));
-  const examples = withoutCoincidences(examplesOf(readers, partsOf));
+  const examples = withoutCoincidences(withoutForeignFolders(examplesOf(readers, partsOf)));
   const fallback = [...sharedPrefix(readers), '{namespace}/{name}'].join('/');
   const convention = learn(examples, fallback);
   const matching = (pattern: string): Score => ({
@@ -122,6 +122,22 @@ function withoutCoincidences(examples: readonly PathExample[]): readonly PathExa
   const isConvention = (pattern: string): boolean =>
     /(?:^|\/)\{\w+\}$/.test(pattern) || apps.get(pattern)?.size !== 1;
   return examples.map((each) => ({ ...each, patterns: each.patterns.filter(isConvention) }));
+}
+
+/** A folder that is named after one app or namespace is no place for others, unless most paths are in it. */
+function withoutForeignFolders(examples: readonly PathExample[]): readonly PathExample[] {
+  const foldersOf = (path: string): readonly string[] => path.split('/').slice(0, -1);
+  const names = new Set(examples.flatMap(({ parts }) => [parts.app, parts.namespace]));
+  const users = Map.groupBy(
+    examples.flatMap(({ paths }) => [...new Set(paths.flatMap(foldersOf))]),
+    (folder) => folder,
+  );
+  const isForeign = (folder: string): boolean =>
+    names.has(folder) && (users.get(folder)?.length ?? 0) <= examples.length / 2;
+  return examples.map((each) => ({
+    ...each,
+    patterns: each.patterns.filter((pattern) => !foldersOf(pattern).some(isForeign)),
+  }));
 }
 
 const maxPathsPerSecret = 8;

@@ -158,7 +158,7 @@ export interface NewObject {
   readonly category: Category;
   /** The directory that the user chose. */
   readonly directory?: string | undefined;
-  /** The ExternalSecrets that already exist in the target's namespace. */
+  /** For a new ExternalSecret, those that already exist in its namespace. */
   readonly siblings?: readonly PlainObjectName[];
 }
 

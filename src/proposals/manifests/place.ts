@@ -159,13 +159,14 @@ type Candidate = AppFolder & Pick<Placement, 'notes' | 'files' | 'declaration' |
  * Yields the configured directory if it exists, then the directories of the app that the name starts with:
  * `jellyfin-db` goes next to the files of `jellyfin`. If several apps match, the longest name comes first. Next,
  * it creates the configured directory, with its own deploy unit if other apps have one. The last resort is the
- * directory of a secret whose name starts with the same word.
+ * directory of a related app.
  */
 async function* candidateFolders(
   settings: ManifestSettings,
   snapshot: RepositorySnapshot,
-  { category, target, siblings = [] }: NewObject,
+  request: NewObject,
 ): AsyncGenerator<Candidate> {
+  const { category, target } = request;
   for (const app of namePrefixes(target)) {
     const withNote = (found: AppFolder): Candidate => {
       const note = `${target.name} has no directory of its own, so its manifest was added next to ${app.name}, in ${found.folder}.`;
@@ -175,19 +176,32 @@ async function* candidateFolders(
     if ((await snapshot.repository.listFolder(folder)) !== undefined) yield withNote({ folder });
     for await (const found of foldersOfApp(snapshot, app)) yield withNote(found);
   }
-  // If each app has its own namespace, a secret with an unrelated name most likely belongs to that app.
-  const owner = ResourceName.safeParse(target.namespace).data;
-  const hasOwner = siblings.some(({ name }) => `${name}-`.startsWith(`${owner}-`));
-  if (owner !== undefined && hasOwner && !settings.paths[category].includes('{namespace}')) {
-    const folder = dirname(configuredPath(settings, category, { ...target, name: owner }));
-    if ((await snapshot.repository.listFolder(folder)) !== undefined)
-      yield { folder, notes: [], isShared: true };
-  }
   yield await newFolder(settings, snapshot, { category, target });
-  const [word] = target.name.split('-');
-  for (const sibling of siblings.filter(({ name }) => name.split('-')[0] === word).slice(0, maxSiblings)) {
-    for await (const found of foldersOfApp(snapshot, sibling)) yield { ...found, notes: [], isShared: true };
+  for await (const found of relatedFolders(settings, snapshot, request))
+    yield { ...found, notes: [], isShared: true };
+}
+
+/**
+ * Yields directories for a secret that isn't named after its app: that of the app that is named after the namespace,
+ * then those of the secrets whose names start with the same word.
+ */
+export async function* relatedFolders(
+  settings: ManifestSettings,
+  snapshot: RepositorySnapshot,
+  { category, target, siblings }: NewObject,
+): AsyncGenerator<AppFolder> {
+  if (siblings === undefined) return;
+  const startingWith = (word = ''): readonly PlainObjectName[] =>
+    siblings.filter(({ name }) => `${name}-`.startsWith(`${word}-`)).slice(0, maxSiblings);
+  const name = ResourceName.safeParse(target.namespace).data;
+  const owners = name === undefined ? [] : [{ ...target, name }];
+  for (const owner of (await isDeployed(snapshot, [...owners, ...startingWith(name)])) ? owners : []) {
+    const folder = dirname(configuredPath(settings, category, owner));
+    if ((await snapshot.repository.listFolder(folder)) !== undefined) yield { folder };
+    yield* foldersOfApp(snapshot, owner);
   }
+  for (const sibling of new Set([...startingWith(target.name.split('-')[0]), ...startingWith(name)]))
+    yield* foldersOfApp(snapshot, sibling);
 }
 
 const maxSiblings = 3;

@@ -25,7 +25,7 @@ import {
   type RepositorySnapshot,
 } from './manifests.ts';
 import type { Neighbour } from './neighbours.ts';
-import { choosePlacement, type Placement } from './place.ts';
+import { choosePlacement, type Placement, relatedFolders } from './place.ts';
 import { textOf, valueAt } from './yaml.ts';
 
 interface Comparison {
@@ -61,19 +61,19 @@ export async function withUsualFileName(comparison: Comparison, placement: Place
 
 /** Returns the reason to doubt a directory that the user didn't choose. */
 export async function doubtPlace(
-  { settings, snapshot, request, neighbours }: Comparison,
+  comparison: Comparison,
   { path, survey: { folder }, isShared }: Placement,
 ): Promise<PlaceDoubt | undefined> {
+  const { snapshot, request, neighbours } = comparison;
   if (request.directory !== undefined) return undefined;
   if (await looksGenerated(snapshot.repository, folder)) return { code: 'generated' };
   if (isShared === true) return { code: 'no-directory' };
   const examples = neighbours.map(fileOf);
   if (examples.some((each) => dirname(each.path) === folder)) return undefined;
-  // A new directory assumes that the secret is named after its app.
-  const named = examples.filter((each) => directoryPattern(each).includes('{app}'));
-  const isNew = (await snapshot.repository.listFolder(folder)) === undefined;
-  if (isNew && isWeak({ matches: named.length, total: examples.length })) return { code: 'no-directory' };
   const own = { ...request.target, path };
+  const isNew = (await snapshot.repository.listFolder(folder)) === undefined;
+  const doubt = isNew ? await doubtNewFolder(comparison, own) : undefined;
+  if (doubt !== undefined) return doubt;
   const convention = learnDirectories(examples, (each) => [endingOf(each)]);
   const [usual] = convention.rank([]);
   const { score } = convention;
@@ -82,9 +82,24 @@ export async function doubtPlace(
   if (usual.startsWith('*') && !endingOf(own).startsWith('*')) return undefined;
   const start = folder.slice(0, folder.length - endingOf(own).length + 1);
   const directory = usual.replace(/^\*/, () => start);
-  const isPossible = await succeeds(choosePlacement(settings, snapshot, { ...request, directory }));
-  if (isPossible) return { code: 'unusual', alternative: directory };
+  if (await isPossible(comparison, directory)) return { code: 'unusual', alternative: directory };
   return isWeak(score) ? undefined : { code: 'unusual' };
+}
+
+/** A new directory assumes that the secret is named after a new app. */
+async function doubtNewFolder(comparison: Comparison, own: SecretFile): Promise<PlaceDoubt | undefined> {
+  const { settings, snapshot, request, neighbours } = comparison;
+  for await (const { folder } of relatedFolders(settings, snapshot, request)) {
+    if (await isPossible(comparison, folder)) return { code: 'no-directory', alternative: folder };
+  }
+  const named = neighbours.filter((each) => directoryPattern(fileOf(each)).includes('{app}'));
+  const { stem, name } = partsOfFile(own);
+  const isDoubtful = stem !== name || isWeak({ matches: named.length, total: neighbours.length });
+  return isDoubtful ? { code: 'no-directory' } : undefined;
+}
+
+function isPossible({ settings, snapshot, request }: Comparison, directory: string): Promise<boolean> {
+  return succeeds(choosePlacement(settings, snapshot, { ...request, directory }));
 }
 
 /** Returns the directory with `*` for everything up to the app's or namespace's own directory. */

@@ -18,7 +18,7 @@ export function describeDoubts({ path, doubt, file, placeDoubt }: Guess): readon
       : 'the usual pattern gives no free path for this name';
   const placeReasons = {
     generated: 'it looks generated',
-    'no-directory': 'the app has no directory of its own',
+    'no-directory': 'no app with this name has a directory',
     unusual: 'your other ExternalSecrets are kept elsewhere',
   };
   return [

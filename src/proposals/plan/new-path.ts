@@ -7,10 +7,12 @@ import type { PlainObjectName, VaultPath } from '../../core/names/names.ts';
 import { uniqueBy } from '../../core/unique-by.ts';
 import type { RequestContext } from '../../engine/operation.ts';
 import { pathsOf } from '../../permissions/visible-secrets.ts';
+import type { ValueSource } from '../../secrets/values/sources.ts';
 import { learnVaultPaths, type PathCandidate, type PathGuess } from '../conventions/vault-paths.ts';
 import type { RepositoryReader } from '../manifests/manifests.ts';
 import { yamlFiles } from '../manifests/references.ts';
 import type { ProposalServices } from '../services.ts';
+import { isRepeatedRequest, type RepeatableRequest } from './repeated-request.ts';
 
 type PathContext = Pick<
   RequestContext,
@@ -31,10 +33,14 @@ interface PathRequest {
   readonly target: PlainObjectName;
   /** The path from `--path`. */
   readonly chosen: VaultPath | undefined;
+  readonly sources: readonly ValueSource[];
   readonly repository: RepositoryReader;
 }
 
 const maxAlternatives = 2;
+
+/** Each candidate costs a request to Vault. */
+const maxCandidates = 8;
 
 /**
  * Returns the chosen path, the configured one, or else the best guess that the requester may use. Throws not-permitted
@@ -43,24 +49,29 @@ const maxAlternatives = 2;
 export async function chooseNewPath(
   context: PathContext,
   gitops: Pick<ProposalServices, 'pathFor' | 'learnsPaths'>,
-  { target, chosen, repository }: PathRequest,
+  request: PathRequest,
 ): Promise<NewPath> {
+  const { target, chosen, repository } = request;
   const configured = gitops.pathFor(target);
   const guess = gitops.learnsPaths === true ? await guessPath(context, target, repository) : undefined;
-  const usable = await usableCandidates(context, target, guess?.candidates ?? [], configured);
+  const usable = await usableCandidates(context, request, guess?.candidates ?? [], configured);
   if (chosen !== undefined) {
     if (chosen !== configured && usable.every(({ path }) => path !== chosen))
       assertMayChoose(context, target, chosen);
     return { path: chosen, alternatives: [] };
   }
   const [best, ...others] = usable;
-  if (guess === undefined || best === undefined) return { path: configured, alternatives: [] };
+  if (guess === undefined) return { path: configured, alternatives: [] };
+  if (best === undefined) return { path: configured, doubt: { code: 'adapted' }, alternatives: [] };
   const isAdapted = best.isAdapted || best.path !== guess.candidates[0]?.path;
   const adapted = isAdapted ? ({ code: 'adapted' } as const) : undefined;
   return {
     path: best.path,
     doubt: isWeak(guess.score) ? { code: 'no-pattern', score: guess.score } : adapted,
-    alternatives: others.map(({ path }) => path),
+    alternatives: others
+      .toSorted((one, other) => Number(one.isAdapted) - Number(other.isAdapted))
+      .slice(0, maxAlternatives)
+      .map(({ path }) => path),
   };
 }
 
@@ -78,34 +89,35 @@ async function guessPath(
   return learnVaultPaths(readers, (await yamlFiles(repository)).files).guess(target);
 }
 
+/** A guess must not fail where the default path works, so taken paths are left out. The default fails with advice. */
 async function usableCandidates(
   context: PathContext,
-  target: PlainObjectName,
+  { target, sources }: PathRequest,
   candidates: readonly PathCandidate[],
   configured: VaultPath,
 ): Promise<readonly PathCandidate[]> {
   const { actor, permissions, secretSync } = context;
-  const usable: PathCandidate[] = [];
-  for (const candidate of uniqueBy(candidates, ({ path }) => path)) {
-    const { path, isForSeveral } = candidate;
-    if (usable.length > maxAlternatives) break;
-    if (!permissions.allows(actor, 'propose', { namespace: target.namespace, path })) continue;
-    // If the secret's own path is taken, the request fails with advice. A path that it would share is skipped.
-    const isTaken = isForSeveral
-      ? secretSync.readersOf(path).length > 0 || (await exists(context, path))
-      : path !== configured && isReadElsewhere(context, target, path);
-    if (!isTaken) usable.push(candidate);
-  }
-  return usable;
+  const isFree = async ({ path, isForSeveral }: PathCandidate): Promise<boolean> => {
+    if (path === configured) return true;
+    if (isForSeveral ? secretSync.readersOf(path).length > 0 : isReadElsewhere(context, target, path))
+      return false;
+    return isFreeInVault(context, { target, path, sources });
+  };
+  const allowed = uniqueBy(candidates, ({ path }) => path)
+    .filter(({ path }) => permissions.allows(actor, 'propose', { namespace: target.namespace, path }))
+    .slice(0, maxCandidates);
+  const free = await Promise.all(allowed.map(isFree));
+  return allowed.filter((_, at) => free[at]);
 }
 
-async function exists({ vault, call }: PathContext, path: VaultPath): Promise<boolean> {
+/** A path whose values a reverted request left behind is free for the same request. */
+async function isFreeInVault(context: PathContext, request: RepeatableRequest): Promise<boolean> {
   try {
-    await vault.metadata(path, call);
-    return true;
+    await context.vault.metadata(request.path, context.call);
+    return await isRepeatedRequest(context, request);
   } catch (error) {
     if (!isKnownError(error, 'vault-missing', 'vault-denied')) throw error;
-    return error.code === 'vault-denied';
+    return error.code === 'vault-missing';
   }
 }
 

@@ -75,7 +75,12 @@ export async function planWithGuess(
     context.permissions.require(context.actor, 'set', { namespace: target.namespace });
   const { commit: base, snapshot } = await readBase(context, gitops, target);
   const newPath = isStoredInVault(category)
-    ? await chooseNewPath(context, gitops, { target, chosen: request.path, repository: snapshot.repository })
+    ? await chooseNewPath(context, gitops, {
+        target,
+        chosen: request.path,
+        sources: request.sources,
+        repository: snapshot.repository,
+      })
     : undefined;
   const path = newPath?.path;
   context.permissions.require(context.actor, 'propose', { namespace: target.namespace, path });

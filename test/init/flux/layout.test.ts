@@ -356,12 +356,12 @@ test('the parts of one app aren’t mistaken for a pattern', async () => {
   expect((await plan(files, flux)).site.path).toBe('clusters/home/chatelaine/chatelaine');
 });
 
-test('if two directories are equally likely, the user has to choose', async () => {
+test('if two directories are equally likely, --yes takes one with a warning, and location chooses', async () => {
   const files = { 'apps/wiki.yaml': release('wiki'), 'services/mail.yaml': release('mail') };
   const flux = fluxOf(['apps', 'services']);
-  await expect(plan(files, flux)).rejects.toThrow(
-    /location: .* init can’t tell where the manifests should go. Choose one of: apps\/chatelaine, services\/chatelaine/,
-  );
+  const { site, said } = await plan(files, flux);
+  expect(site.path).toBe('apps/chatelaine');
+  expect(said).toContain('▲ Several locations fit: apps/chatelaine, services/chatelaine.');
   expect((await plan(files, flux, 'chatelaine', { answers: { location: '2' } })).site.path).toBe(
     'services/chatelaine',
   );

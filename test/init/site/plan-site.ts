@@ -29,9 +29,10 @@ export async function planSite({ files, flux, argoCd, answers = {}, chart = publ
   const checkout = { folder: '/clone', remote: source.url, files: new Map(Object.entries(files)) };
   const deployments = flux && fluxDeployments(flux);
   const context = await readSiteContext(checkout, { ...emptySurvey, server: 'test', deployments, argoCd });
+  const said: string[] = [];
   const prompt = openPrompt({
     input: new PassThrough(),
-    write: () => undefined,
+    write: (text) => void said.push(text),
     answers: { ...noAnswers, values: answers },
     yes: true,
     readSecret: () => '',
@@ -46,6 +47,7 @@ export async function planSite({ files, flux, argoCd, answers = {}, chart = publ
   return {
     ...plan,
     appDirectory,
+    said: said.join(''),
     site,
     installation,
     after,

@@ -4,6 +4,7 @@ import { dirname } from 'node:path/posix';
 import { formatObjectName, type PlainObjectName, ResourceName } from '../../../core/names/names.ts';
 import { fillPath } from '../../../core/names/path-templates.ts';
 import type { FetchSchema } from '../../../ports/cluster.ts';
+import { withAnnotations } from '../annotations.ts';
 import { buildCertificate, checkDnsNames } from '../build-certificate.ts';
 import {
   buildExternalSecret,
@@ -42,7 +43,6 @@ import { newChartFiles } from '../new-chart.ts';
 import { choosePlacement, type Placement } from '../place.ts';
 import { doubtPlace, withUsualFileName } from '../refine-place.ts';
 import { checkPlace, objectsIn, type Survey, surveyAround } from '../survey.ts';
-import { withSyncWave } from '../sync-wave.ts';
 import { isRecord, parsesTo } from '../yaml.ts';
 import { blockedKustomizationNotes } from './edit.ts';
 import { withPlanned } from './planned-snapshot.ts';
@@ -81,7 +81,7 @@ export async function planExternalSecret(
     conventions.writesDefaults === false ? buildShortExternalSecret(parts, settings, conventions) : whole;
   const comparison = { settings, snapshot, request, neighbours };
   const plan = await planFile('ExternalSecret', await withUsualFileName(comparison, placement), {
-    manifest: inOrderOf(conventions.model, withSyncWave(manifest, neighbours, placement)),
+    manifest: inOrderOf(conventions.model, withAnnotations(manifest, neighbours, placement)),
     neighbours,
     secret,
     request,

@@ -25,9 +25,9 @@ export interface Convention {
   scoreFor(groups: readonly string[], similar?: ReadonlySet<Example>): Score;
 }
 
-/** Whether there are examples to test a guess on, and it gets more than one in four wrong. */
+/** Whether there are examples to test a guess on, and it gets more than one in four wrong, rounded. */
 export function isWeak({ matches, total }: Score): boolean {
-  return total > 1 && matches < 0.75 * total;
+  return total > 1 && matches < Math.round(0.75 * total);
 }
 
 /** How many times more a group counts than the one around it. The examples decide which value predicts best. */

@@ -46,7 +46,7 @@ describe('new', () => {
     );
     const { text, cli } = await install();
     expect(text).toContain('✓ Vault path for new secrets: {app}/{purpose} (matches 6 of your 6 secrets)');
-    expect((await cli(['doctor'])).out).toContain('matches 6 of your 6 secrets');
+    expect((await cli(['doctor', '--all'])).out).toContain('matches 6 of your 6 secrets');
     const plan = await world.say('/secret new home/shelf-mail password --dry-run');
     expect(plan.text).toContain('shelf/mail');
     expect(plan.text).toContain('apps/shelf/es-mail.yaml');
@@ -116,6 +116,32 @@ describe('new', () => {
     const { out } = await (await install()).cli(['secret', 'new', 'home/shelf-mail', 'password']);
     expect(out).toContain('the usual pattern gives no free path for this name');
     expect(await diff()).not.toContain('key: shelf/mail\n');
+  });
+
+  test('the path of an open pull request is taken', async () => {
+    const { world, install, diff } = await startMiniature({
+      ...each(['shelf', 'album', 'pad'], (name) => ({
+        ...app(name),
+        [`apps/${name}/${name}-db.yaml`]: secret(`home/${name}-db`, `apps/${name}`),
+      })),
+      ...app('wiki'),
+    });
+    const { cli } = await install();
+    await world.say('/secret new home/wiki-db password');
+    expect(await diff()).toContain('key: apps/wiki\n');
+    expect((await world.say('/secret new home/wiki-mail password --path apps/wiki')).text).toContain(
+      'another secret already uses the Vault path apps/wiki',
+    );
+    await cli(['secret', 'new', 'home/wiki-mail', 'password']);
+    expect(await diff(2)).toContain('key: apps/wiki-mail\n');
+    await world.say('/secret new home/pad-a password --path home/pad-b --directory apps/pad');
+    await world.say('/secret new home/pad-b password --path home/pad-b --directory apps/pad');
+    expect(
+      world.gitHost
+        .pulls()
+        .map(({ body }) => body)
+        .join(),
+    ).toContain('also uses the Vault path home/pad-b');
   });
 
   test('a secret that is named after no app is one click from the app of its namespace', async () => {

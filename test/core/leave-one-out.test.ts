@@ -29,6 +29,7 @@ test('a new group is scored by predicting each group from the others', () => {
 test.each([
   [0, 1, false],
   [1, 2, true],
+  [2, 3, false],
   [3, 4, false],
   [7, 10, true],
 ])('whether %i of %i is weak: %s', (matches, total, expected) => {

@@ -132,8 +132,15 @@ export async function startMiniature(manifests: Record<string, object | string>,
       const bot = await world.restart({ vault, gitops: config.gitops, ...overrides });
       await expect.poll(() => bot.problems()).toEqual([]);
       const cli = async (words: readonly string[]) => {
-        await writeFile(world.config, stringify({ ...world.configuration, vault, gitops: config.gitops }));
-        return runProgram(await buildBundle(), ['--config', world.config, ...words], { env: world.env });
+        const grants = [{ to: ['terminal'], may: ['admin'], namespaces: ['*'] }];
+        await writeFile(
+          world.config,
+          stringify({ ...world.configuration, vault, gitops: config.gitops, grants }),
+        );
+        const result = await runProgram(await buildBundle(), ['--config', world.config, ...words], {
+          env: world.env,
+        });
+        return result.out === '' ? expect.fail(result.err) : result;
       };
       return { ...ran, written, config, cli };
     },

@@ -13,6 +13,7 @@ import type { RepositoryReader } from '../manifests/manifests.ts';
 import { yamlFiles } from '../manifests/references.ts';
 import type { ProposalServices } from '../services.ts';
 import { isRepeatedRequest, type RepeatableRequest } from './repeated-request.ts';
+import { assertNotReserved, reservedPaths } from './reserved-paths.ts';
 
 type PathContext = Pick<
   RequestContext,
@@ -24,6 +25,8 @@ export interface NewPath {
   readonly doubt?: PathDoubt | undefined;
   /** Other likely paths that the requester may use. */
   readonly alternatives: readonly VaultPath[];
+  /** Whether an open proposal for another secret has the same path. */
+  readonly isReserved?: boolean;
 }
 
 /** no-pattern: the existing paths don't agree. adapted: their pattern doesn't fit this secret. */
@@ -43,26 +46,30 @@ const maxAlternatives = 2;
 const maxCandidates = 8;
 
 /**
- * Returns the chosen path, the configured one, or else the best guess that the requester may use. Throws not-permitted
- * or bad-argument if they can't choose that path.
+ * Returns the chosen path, the configured one, or else the best guess that the requester may use. Throws if they
+ * can't choose that path.
  */
 export async function chooseNewPath(
   context: PathContext,
-  gitops: Pick<ProposalServices, 'pathFor' | 'learnsPaths'>,
+  gitops: Pick<ProposalServices, 'pathFor' | 'learnsPaths' | 'proposals' | 'view' | 'fleet'>,
   request: PathRequest,
 ): Promise<NewPath> {
   const { target, chosen, repository } = request;
   const configured = gitops.pathFor(target);
   const guess = gitops.learnsPaths === true ? await guessPath(context, target, repository) : undefined;
-  const usable = await usableCandidates(context, request, guess?.candidates ?? [], configured);
+  const reserved = await reservedPaths(gitops, target, context.call);
+  const unreserved = (guess?.candidates ?? []).filter(({ path }) => !reserved.has(path));
+  const usable = await usableCandidates(context, request, unreserved, configured);
+  const only = (path: VaultPath): NewPath => ({ path, alternatives: [], isReserved: reserved.has(path) });
   if (chosen !== undefined) {
     if (chosen !== configured && usable.every(({ path }) => path !== chosen))
       assertMayChoose(context, target, chosen);
-    return { path: chosen, alternatives: [] };
+    await assertNotReserved(gitops, { target, path: chosen }, context.call);
+    return only(chosen);
   }
   const [best, ...others] = usable;
-  if (guess === undefined) return { path: configured, alternatives: [] };
-  if (best === undefined) return { path: configured, doubt: { code: 'adapted' }, alternatives: [] };
+  if (guess === undefined) return only(configured);
+  if (best === undefined) return { ...only(configured), doubt: { code: 'adapted' } };
   const isAdapted = best.isAdapted || best.path !== guess.candidates[0]?.path;
   const adapted = isAdapted ? ({ code: 'adapted' } as const) : undefined;
   return {

@@ -46,6 +46,7 @@ import { chooseNewPath } from './new-path.ts';
 import { parseTarget } from './parse-target.ts';
 import { isRepeatedRequest, type RepeatableRequest, withExistingValues } from './repeated-request.ts';
 import { readBase } from './repository.ts';
+import { reservedWarnings } from './reserved-paths.ts';
 import { branchFor } from './state.ts';
 
 /**
@@ -112,7 +113,7 @@ export async function planWithGuess(
   const all = login === undefined ? files : await planLogin(context, snapshot, login, files);
   const guess = newPath && { ...newPath, file: files.object.path, placeDoubt: files.doubt };
   const doubts = guess === undefined ? [] : describeDoubts(guess);
-  const warnings = [...overwriteWarnings(context, files.object), ...doubts];
+  const warnings = [...overwriteWarnings(context, files.object), ...reservedWarnings(newPath), ...doubts];
   const plan = { ...all, notes: [...warnings, ...all.notes] };
   const state = stateForNewSecret(context, gitops, { request, target, path, base, plan, login });
   if (newValues === undefined) return { state: finish(state), guess: doubts.length > 0 ? guess : undefined };

@@ -20,6 +20,7 @@ import { viewField } from '../../ports/fleet.ts';
 import { firstApproval } from '../approval.ts';
 import { findApprovers, findReviewers } from '../approvers.ts';
 import { assertNotProposed } from '../plan/repository.ts';
+import { assertNotReserved } from '../plan/reserved-paths.ts';
 import { type SharingContext, withSharingClusters } from '../plan/shared-files.ts';
 import { stepsOfProposal } from '../plan-steps.ts';
 import { ProposeState } from '../proposal.ts';
@@ -29,6 +30,7 @@ import {
   type ProposalServices,
   requireGitHost,
   requireProposalServices,
+  servicesInView,
 } from '../services.ts';
 import { lastingCard, proposeCard } from './cards.ts';
 
@@ -55,7 +57,12 @@ export async function startProposal(
   const planned = await withSharingClusters(request, plan);
   const approvers = findApprovers(requireProposalServices(request.gitops), actor);
   const state = { ...planned, progress: { ...planned.progress, approvers } };
-  const locks = [{ key: `git/${state.object.path}`, what: `proposing ${state.progress.target}` }];
+  const { target, change, where } = state.progress;
+  const keys = [
+    `git/${state.object.path}`,
+    ...(change === 'new' && where !== undefined ? [`new/${where}`] : []),
+  ];
+  const locks = keys.map((key) => ({ key, what: `proposing ${target}` }));
   return start({ ...request, operationId: id }, proposeType, state, locks);
 }
 
@@ -163,14 +170,17 @@ const gitHostTimeoutMs = 90_000;
 
 async function push(context: StepContext<ProposeState>, gitops: ProposalServices): Promise<void> {
   const host = requireGitHost(context);
-  const { branch, base, files, text, edit, commit: pushed, progress } = context.state;
+  const { branch, base, files, text, edit, commit: pushed, progress, object, path } = context.state;
   // Never push twice: the branch may have been merged and deleted since.
   if (pushed !== undefined || edit !== undefined || text === undefined) return;
   const call = context.within(gitHostTimeoutMs);
-  // Check again under the lock, because two people may have requested the same secret at once.
-  await retryWhileUnavailable(context.clock, call, () =>
-    assertNotProposed({ ...context, call }, gitops, progress.target, context.id),
-  );
+  // Check again under the lock, because two people may have requested the same secret or path at once.
+  await retryWhileUnavailable(context.clock, call, async () => {
+    await assertNotProposed({ ...context, call }, gitops, progress.target, context.id);
+    if (progress.change !== 'new' || path === undefined) return;
+    const inView = requireProposalServices(servicesInView(gitops, context.view));
+    await assertNotReserved(inView, { target: object, path }, call);
+  });
   const change = {
     branch,
     parent: base,

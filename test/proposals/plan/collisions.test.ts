@@ -195,28 +195,37 @@ test('finds an ExternalSecret in the file that Flux applied, not only at the pat
   expect(harness.gitHost.did[0]).toBe('commit kubernetes/apps/media/arr/secrets.yaml');
 });
 
-test('opens one pull request if two people make the same request concurrently', async () => {
-  const first = Promise.withResolvers<void>();
-  let journals = 0;
-  const harness = openGitHarness({
-    through: (port, target) =>
-      port === 'leases'
-        ? heldBack(target, () => ((journals += 1) === 2 ? first.promise : undefined))
-        : target,
-  });
-  harness.gitHost.put('kubernetes/apps/media/newcomer/app/kustomization.yaml', 'resources: []\n');
-  const ask = 'secret new media/newcomer token --category application';
-  const asked = [harness.ask(ask), harness.ask(ask)];
-  await Promise.race(asked);
-  first.resolve();
-  expect((await Promise.all(asked)).map(wordsOf).toSorted()).toEqual([
-    expect.stringContaining(
-      'couldn’t open a pull request\n@robin has already requested a change to media/newcomer in pull request #1.',
-    ),
-    expect.stringContaining('waiting for approval'),
-  ]);
-  expect(harness.gitHost.proposals()).toHaveLength(1);
-});
+test.each([
+  ['secret', 'newcomer', '', '@robin has already requested a change to media/newcomer in pull request #1.'],
+  [
+    'Vault path',
+    'other',
+    ' --path media/new',
+    'The pull request for another secret already uses the Vault path',
+  ],
+])(
+  'opens one pull request if two people request the same %s concurrently',
+  async (_what, second, flags, refusal) => {
+    const first = Promise.withResolvers<void>();
+    let journals = 0;
+    const harness = openGitHarness({
+      through: (port, target) =>
+        port === 'leases'
+          ? heldBack(target, () => ((journals += 1) === 2 ? first.promise : undefined))
+          : target,
+    });
+    harness.gitHost.put('kubernetes/apps/media/newcomer/app/kustomization.yaml', 'resources: []\n');
+    harness.gitHost.put(`kubernetes/apps/media/${second}/app/kustomization.yaml`, 'resources: []\n');
+    const asked = ['newcomer', second].map((name) => harness.ask(`secret new media/${name} token${flags}`));
+    await Promise.race(asked);
+    first.resolve();
+    expect((await Promise.all(asked)).map(wordsOf).toSorted()).toEqual([
+      expect.stringContaining(`couldn’t open a pull request\n${refusal}`),
+      expect.stringContaining('waiting for approval'),
+    ]);
+    expect(harness.gitHost.proposals()).toHaveLength(1);
+  },
+);
 
 /** Leases that delay the creation of new journals. */
 function heldBack<T extends object>(leases: T, wait: () => Promise<void> | undefined): T {

@@ -135,13 +135,10 @@ describe('new', () => {
     await cli(['secret', 'new', 'home/wiki-mail', 'password']);
     expect(await diff(2)).toContain('key: apps/wiki-mail\n');
     await world.say('/secret new home/pad-a password --path home/pad-b --directory apps/pad');
-    await world.say('/secret new home/pad-b password --path home/pad-b --directory apps/pad');
-    expect(
-      world.gitHost
-        .pulls()
-        .map(({ body }) => body)
-        .join(),
-    ).toContain('also uses the Vault path home/pad-b');
+    const byDefault = await world.say(
+      '/secret new home/pad-b password --path home/pad-b --directory apps/pad',
+    );
+    expect(byDefault.text).toContain('also uses the Vault path home/pad-b');
   });
 
   test('a secret that is named after no app is one click from the app of its namespace', async () => {

@@ -219,10 +219,12 @@ test.each([
     const asked = ['newcomer', second].map((name) => harness.ask(`secret new media/${name} token${flags}`));
     await Promise.race(asked);
     first.resolve();
-    expect((await Promise.all(asked)).map(wordsOf).toSorted()).toEqual([
-      expect.stringContaining(`couldn’t open a pull request\n${refusal}`),
-      expect.stringContaining('waiting for approval'),
-    ]);
+    expect((await Promise.all(asked)).map(wordsOf)).toEqual(
+      expect.arrayContaining([
+        expect.stringContaining(`couldn’t open a pull request\n${refusal}`),
+        expect.stringContaining('waiting for approval'),
+      ]),
+    );
     expect(harness.gitHost.proposals()).toHaveLength(1);
   },
 );

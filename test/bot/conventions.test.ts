@@ -135,10 +135,10 @@ describe('new', () => {
     await cli(['secret', 'new', 'home/wiki-mail', 'password']);
     expect(await diff(2)).toContain('key: apps/wiki-mail\n');
     await world.say('/secret new home/pad-a password --path home/pad-b --directory apps/pad');
-    const byDefault = await world.say(
+    await world.say(
       '/secret new home/pad-b password --path home/pad-b --directory apps/pad',
     );
-    expect(byDefault.text).toContain('also uses the Vault path home/pad-b');
+    expect(world.gitHost.pulls()[0].body).toContain('also uses the Vault path home/pad');
   });
 
   test('a secret that is named after no app is one click from the app of its namespace', async () => {
@@ -154,6 +154,18 @@ describe('new', () => {
     await pressAndSee(world, asked.entry, 'Use apps/shelf/');
     expect(await diff()).toMatch(/^\+\+\+ b\/apps\/shelf\//m);
     expect(await diff()).not.toContain('kind: Application');
+  });
+
+  test('a new app isn’t taken for part of one whose name starts with the namespace', async () => {
+    const { world, install, diff } = await startMiniature(
+      each(['home-hub', 'album'], (name) => ({
+        ...app(name),
+        [`apps/${name}/es.yaml`]: secret(`home/${name}`, name),
+      })),
+    );
+    await install();
+    await world.say('/secret new home/pad password');
+    expect(await diff()).toContain('+++ b/apps/pad/es.yaml');
   });
 
   test('a rendered directory is only changed after a question, and with a warning', async () => {

@@ -128,7 +128,8 @@ describe('/secret new', () => {
     const usual = ['Name', 'Keys', 'Kind', 'Location', 'Reason'];
     expect(labels(await askForForm(world, '/secret new'))).toEqual(usual);
     const opened = await choose('more-options');
-    const ofApplication = [...usual, 'Category', 'Length', 'Alphabet', 'Additional key names'];
+    const last = ['Additional key names', 'Path in Vault', 'Directory'];
+    const ofApplication = [...usual, 'Category', 'Length', 'Alphabet', ...last];
     expect(labels(opened)).toEqual(ofApplication);
     expect(formText(world, opened)).toContain('Category (optional): application');
     const category = opened.definition.blocks.find(({ block_id: id }) => id === 'field:category');
@@ -145,7 +146,7 @@ describe('/secret new', () => {
     // Earlier input is preserved.
     expect(formText(world, application)).toContain('Name: media/jellyseerr');
     expect(formText(world, application)).toContain('Reason (optional): the new app');
-    expect(labels(await choose('kind', 'uuid'))).toEqual([...usual, 'Category', 'Additional key names']);
+    expect(labels(await choose('kind', 'uuid'))).toEqual([...usual, 'Category', ...last]);
     await choose('kind', 'hex');
 
     const without = await world.slack.submit({ user: people.admin });

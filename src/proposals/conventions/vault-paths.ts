@@ -23,7 +23,9 @@ export interface PathConvention {
 export interface PathGuess {
   /** Best first. */
   readonly candidates: readonly PathCandidate[];
+  /** The score for secrets like this one. */
   readonly score: Score;
+  readonly overall: Score;
 }
 
 export interface PathCandidate {
@@ -67,7 +69,7 @@ export function learnVaultPaths(readers: readonly PathReader[], files: Iterable<
       const candidates = [...convention.rank(groups), fallback].flatMap((each) =>
         candidatesFor(each, parts, similar.size > 0),
       );
-      return { candidates, score: convention.scoreFor(groups, similar) };
+      return { candidates, score: convention.scoreFor(groups, similar), overall: convention.score };
     },
   };
 }

@@ -200,8 +200,14 @@ export async function* relatedFolders(
     if ((await snapshot.repository.listFolder(folder)) !== undefined) yield { folder };
     yield* foldersOfApp(snapshot, owner);
   }
-  for (const sibling of new Set([...startingWith(target.name.split('-')[0]), ...startingWith(name)]))
-    yield* foldersOfApp(snapshot, sibling);
+  const alike = startingWith(target.name.split('-')[0]);
+  for (const sibling of new Set([...alike, ...startingWith(name)])) {
+    for await (const found of foldersOfApp(snapshot, sibling)) {
+      // `home-assistant` has its own directory, so it isn't the app of the namespace `home`.
+      const isOtherApp = sibling.name !== name && found.folder.split('/').includes(sibling.name);
+      if (!isOtherApp || alike.includes(sibling)) yield found;
+    }
+  }
 }
 
 const maxSiblings = 3;

@@ -72,9 +72,11 @@ export async function chooseNewPath(
   if (best === undefined) return { ...only(configured), doubt: { code: 'adapted' } };
   const isAdapted = best.isAdapted || best.path !== guess.candidates[0]?.path;
   const adapted = isAdapted ? ({ code: 'adapted' } as const) : undefined;
+  // A few odd neighbours are no reason to question the default path, if the repository as a whole is predictable.
+  const isUnsure = isWeak(guess.score) && (best.path !== configured || isWeak(guess.overall));
   return {
     path: best.path,
-    doubt: isWeak(guess.score) ? { code: 'no-pattern', score: guess.score } : adapted,
+    doubt: isUnsure ? { code: 'no-pattern', score: guess.score } : adapted,
     alternatives: others
       .toSorted((one, other) => Number(one.isAdapted) - Number(other.isAdapted))
       .slice(0, maxAlternatives)

@@ -151,13 +151,16 @@ async function getContents(
   }
   const file = state.git.read(ref, path);
   if (file === undefined) return notFound;
+  const sha = state.git.entries(ref).find((each) => each.path === path)?.sha;
+  return { status: 200, body: { type: 'file', ...contentsOf(file), sha } };
+}
+
+function contentsOf(file: string): object {
   const bytes = Buffer.from(file);
   const size = bytes.length;
   // GitHub omits the content of files larger than one megabyte.
   const content = size > 1024 * 1024 ? '' : (bytes.toString('base64').match(/.{1,60}/g) ?? []).join('\n');
-  const encoding = content === '' && size > 0 ? 'none' : 'base64';
-  const sha = state.git.entries(ref).find((each) => each.path === path)?.sha;
-  return { status: 200, body: { type: 'file', size, encoding, content, sha } };
+  return { size, encoding: content === '' && size > 0 ? 'none' : 'base64', content };
 }
 
 async function getBlob(

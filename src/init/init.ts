@@ -186,6 +186,12 @@ async function findVault({ prompt, ports, call }: InitOptions, survey: ClusterSu
   return { store, vaultAddress: active ?? vaultAddress, replicas };
 }
 
+function describeSiteScore(score: ChosenSite['score']): readonly string[] {
+  if (score === undefined || score.total < 2) return [];
+  const statement = `That location ${describeScore(score, 'app')}`;
+  return [isWeak(score) ? `▲ ${statement}. Check it before you commit.` : `✓ ${statement}`];
+}
+
 function describeChoice(
   { source }: SiteContext,
   { site, installation, score }: ChosenSite,
@@ -195,9 +201,7 @@ function describeChoice(
     installation !== undefined && `Found an existing installation in ${path}. Its settings will be kept.`,
     unit !== undefined &&
       `✓ Location: ${path}, applied by the ${describeUnit(unit)} from the branch ${source?.branch}`,
-    score !== undefined &&
-      score.total > 1 &&
-      `${isWeak(score) ? '▲' : '✓'} That location ${describeScore(score, 'app')}${isWeak(score) ? '. Check it before you commit.' : ''}`,
+    ...describeSiteScore(score),
     deployer === 'Helm' &&
       installation === undefined &&
       '▲ Neither Flux nor Argo CD runs in this cluster, so you will install the chart with Helm.',

@@ -135,9 +135,7 @@ describe('new', () => {
     await cli(['secret', 'new', 'home/wiki-mail', 'password']);
     expect(await diff(2)).toContain('key: apps/wiki-mail\n');
     await world.say('/secret new home/pad-a password --path home/pad-b --directory apps/pad');
-    await world.say(
-      '/secret new home/pad-b password --path home/pad-b --directory apps/pad',
-    );
+    await world.say('/secret new home/pad-b password --path home/pad-b --directory apps/pad');
     expect(world.gitHost.pulls()[0].body).toContain('also uses the Vault path home/pad');
   });
 

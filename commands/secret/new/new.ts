@@ -256,11 +256,7 @@ export const newSecret = defineCommand({
       // entered after the merge.
       if (category === 'bootstrap' && userProvidedNames(request.sources).length > 0)
         return await askForValues(context, request, notes);
-      const { state, guess } = await planWithGuess(context, request);
-      // Scripts and agents can't answer a question, so they get the best guess with a warning.
-      if (guess !== undefined && context.actor.surface === 'slack')
-        return { card: confirmGuessCard(guess, { ...args, target }) };
-      return { operationCard: await startProposal(context, withCardNotes(state, notes)) };
+      return await proposeOrAsk(context, request, { ...args, target });
     } catch (error) {
       if (isKnownError(error, 'path-unclear')) return { card: choosePathCard(error, { ...args, target }) };
       if (category !== 'bootstrap' || !isKnownError(error, 'manifest-exists')) throw error;
@@ -272,6 +268,18 @@ export const newSecret = defineCommand({
     }
   },
 });
+
+async function proposeOrAsk(
+  context: CommandContext,
+  request: NewSecretRequest,
+  args: z.infer<typeof schema>,
+): Promise<Answer> {
+  const { state, guess } = await planWithGuess(context, request);
+  // Scripts and agents can't answer a question, so they get the best guess with a warning.
+  if (guess !== undefined && context.actor.surface === 'slack')
+    return { card: confirmGuessCard(guess, args) };
+  return { operationCard: await startProposal(context, withCardNotes(state, unusedMountLines(args))) };
+}
 
 function unusedFormatLines({ kind, length, alphabet, comment, user }: ValueSourceOptions): readonly string[] {
   return unusedFlagLines('edited-by-hand', {

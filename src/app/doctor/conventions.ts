@@ -1,5 +1,6 @@
 /** The doctor check that scores the Vault paths of new secrets against those of the existing ones. */
 
+import type { Call } from '../../core/async/call.ts';
 import { isKnownError } from '../../core/errors.ts';
 import { isWeak } from '../../core/leave-one-out.ts';
 import type { SecretPathTemplate } from '../../core/names/path-templates.ts';
@@ -24,15 +25,8 @@ export function pathConventionCheck(
       await objects.waitForCaches(call);
       // Other checks report why the caches are empty, or the Git host can't be read.
       if (!cluster.health().ready) return [];
-      let files: readonly string[];
-      try {
-        const commit = await host.head(host.base, call);
-        if (commit === undefined) return [];
-        ({ files } = await yamlFiles(repositoryReader(host, commit, call)));
-      } catch (error) {
-        if (!isKnownError(error)) throw error;
-        return [];
-      }
+      const files = await manifestPaths(host, call);
+      if (files === undefined) return [];
       const readers = secretSync.externalSecrets().map((each) => ({ ...each, paths: pathsOf(each) }));
       const learned = learnVaultPaths(readers, files);
       const score = configured === undefined ? learned.score : learned.scoreOf(configured);
@@ -53,4 +47,14 @@ export function pathConventionCheck(
       ];
     },
   };
+}
+
+async function manifestPaths(host: GitHost, call: Call): Promise<readonly string[] | undefined> {
+  try {
+    const commit = await host.head(host.base, call);
+    return commit && (await yamlFiles(repositoryReader(host, commit, call))).files;
+  } catch (error) {
+    if (!isKnownError(error)) throw error;
+    return undefined;
+  }
 }

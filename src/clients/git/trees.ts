@@ -17,6 +17,36 @@ const maxLargeFileBytes = 10 * 1024 * 1024;
 
 const kinds: Readonly<Record<string, FolderEntry['kind']>> = { file: 'file', dir: 'folder' };
 
+interface FoundFile {
+  readonly file: z.infer<typeof File>;
+  readonly path: string;
+  readonly at: string;
+  readonly limit: number;
+}
+
+async function textOfFile(
+  host: HostClient,
+  { file, path, at, limit }: FoundFile,
+  call: Call,
+): Promise<string> {
+  const { size, sha } = file;
+  const request = contentsRequest(path, at);
+  // GitHub only returns more than a megabyte as a blob.
+  const { encoding, content } =
+    file.encoding !== 'base64' && sha !== undefined && size <= limit
+      ? await host.read(Blob, { ...request, path: `/git/blobs/${sha}` }, call)
+      : file;
+  const info = host.describe(request);
+  if (encoding !== 'base64' || content == null || size > limit) {
+    throw gitHostError(info, {
+      code: 'forge-unexpected',
+      problem: `${path} is larger than ${limit / 1024 / 1024} MB`,
+      next: 'Check the file. It is too large to be a manifest.',
+    });
+  }
+  return decode(content) ?? Promise.reject(unexpectedResponseError(info, { status: 200 }));
+}
+
 /**
  * Implements reading files and directories, with the API that GitHub and Gitea share. A commit's file list is fetched
  * once and cached. File contents are not cached.
@@ -35,22 +65,8 @@ export function readTree(host: HostClient): Pick<GitHost, 'readFile' | 'listFold
       if (folders !== undefined && !hasFile(folders, path)) return undefined;
       const found = await fetchContents(path, at, call);
       if (found === undefined || Array.isArray(found) || found.type !== 'file') return undefined;
-      const { size, sha } = found;
       const limit = large === undefined ? maxFileBytes : maxLargeFileBytes;
-      // GitHub only returns more than a megabyte as a blob.
-      const { encoding, content } =
-        found.encoding !== 'base64' && sha !== undefined && size <= limit
-          ? await host.read(Blob, { ...contentsRequest(path, at), path: `/git/blobs/${sha}` }, call)
-          : found;
-      const info = host.describe(contentsRequest(path, at));
-      if (encoding !== 'base64' || content == null || size > limit) {
-        throw gitHostError(info, {
-          code: 'forge-unexpected',
-          problem: `${path} is larger than ${limit / 1024 / 1024} MB`,
-          next: 'Check the file. It is too large to be a manifest.',
-        });
-      }
-      return decode(content) ?? Promise.reject(unexpectedResponseError(info, { status: 200 }));
+      return textOfFile(host, { file: found, path, at, limit }, call);
     },
     async listFolder(path, at, call) {
       const folders = await trees.read(at, call);

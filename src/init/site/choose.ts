@@ -78,22 +78,28 @@ export async function chooseSite(prompt: Prompt, context: SiteContext): Promise<
     ({ site }) => site.unit !== undefined || site.isManual || context.units.length === 0,
   );
   if (own.length > 0) return chooseAmong(prompt, own, own.length === 1 ? own[0] : undefined);
-  const sites = await findSites(context, await askNamespace(prompt));
-  const choices = sites.map((site) => ({ site, score: scoreSite(site, context.units) }));
-  const [best] = choices;
-  const isClear = isClearlyBest(sites);
-  const isSure = isClear && (choices.length === 1 || best === undefined || !isWeak(best.score));
-  // With `--yes`, the best guess is taken, unless the bot could do harm there.
-  const isTaken = isSure || (!prompt.isInteractive && (isClear || best?.site.rank !== ranks.doubtful));
-  const chosen = await chooseAmong(prompt, choices, isTaken ? best : undefined);
-  if (!isClear && isTaken && !prompt.hasAnswer('location'))
-    prompt.say(
-      '',
-      `▲ Several locations fit: ${sites.map(({ path }) => path).join(', ')}. To use another, set location in your answers.`,
-    );
+  const chosen = await chooseNewSite(prompt, context);
   return (
     existing.find(({ installation: { path } }) => [path, dirname(path)].includes(chosen.site.path)) ?? chosen
   );
+}
+
+async function chooseNewSite(prompt: Prompt, context: SiteContext): Promise<ChosenSite> {
+  const sites = await findSites(context, await askNamespace(prompt));
+  const choices = sites.map((site) => ({ site, score: scoreSite(site, context.units) }));
+  const [best] = choices;
+  if (isClearlyBest(sites)) {
+    const isUnsure = choices.length > 1 && best !== undefined && isWeak(best.score);
+    return chooseAmong(prompt, choices, isUnsure && prompt.isInteractive ? undefined : best);
+  }
+  // With `--yes`, the best guess is taken, unless the bot could do harm there.
+  if (prompt.isInteractive || prompt.hasAnswer('location') || best?.site.rank === ranks.doubtful)
+    return chooseAmong(prompt, choices, undefined);
+  prompt.say(
+    '',
+    `▲ Several locations fit: ${sites.map(({ path }) => path).join(', ')}. To use another, set location in your answers.`,
+  );
+  return chooseAmong(prompt, choices, best);
 }
 
 /** Returns the sites that would work, best first. */

@@ -47,7 +47,7 @@ export async function choosePlacement(
   request: NewObject,
 ): Promise<Placement> {
   const { category, target, directory } = request;
-  if (category === 'bootstrap' && (await isNeededByFlux(snapshot, target))) {
+  if (await isAppliedByHand(snapshot, request)) {
     const candidate = { folder: bootstrapFolder, notes: [appliedByHandNote] };
     return placeIn(snapshot, candidate, `${target.name}.sops.yaml`, target);
   }
@@ -68,6 +68,13 @@ export async function choosePlacement(
   }
   if (directory !== undefined) return placeInChosen(snapshot, directory, file, target);
   throw (await externalAppError(snapshot, target)) ?? refusal;
+}
+
+async function isAppliedByHand(
+  snapshot: RepositorySnapshot,
+  { category, target }: NewObject,
+): Promise<boolean> {
+  return category === 'bootstrap' && isNeededByFlux(snapshot, target);
 }
 
 /**
@@ -201,13 +208,18 @@ export async function* relatedFolders(
     yield* foldersOfApp(snapshot, owner);
   }
   const alike = startingWith(target.name.split('-')[0]);
-  for (const sibling of new Set([...alike, ...startingWith(name)])) {
-    for await (const found of foldersOfApp(snapshot, sibling)) {
-      // `home-assistant` has its own directory, so it isn't the app of the namespace `home`.
-      const isOtherApp = sibling.name !== name && found.folder.split('/').includes(sibling.name);
-      if (!isOtherApp || alike.includes(sibling)) yield found;
-    }
-  }
+  for (const sibling of alike) yield* foldersOfApp(snapshot, sibling);
+  for (const sibling of startingWith(name)) yield* foldersOfNamespaceApp(snapshot, sibling);
+}
+
+/** `home-assistant` has its own directory, so it isn't the app of the namespace `home`. */
+async function* foldersOfNamespaceApp(
+  snapshot: RepositorySnapshot,
+  secret: PlainObjectName,
+): AsyncGenerator<AppFolder> {
+  const isNamedAfterIt = String(secret.name) === secret.namespace;
+  for await (const found of foldersOfApp(snapshot, secret))
+    if (isNamedAfterIt || !found.folder.split('/').includes(secret.name)) yield found;
 }
 
 const maxSiblings = 3;

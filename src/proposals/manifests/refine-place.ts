@@ -49,14 +49,18 @@ export async function withUsualFileName(comparison: Comparison, placement: Place
     const name = fillParts(pattern, parts) ?? '';
     const usual = join(survey.folder, name);
     const isUsable =
-      isManifestName(name) &&
-      !/^_|\.sops\./.test(name) &&
+      isPlainManifest(name) &&
       RepoPath.safeParse(usual).success &&
       (await snapshot.repository.readFile(usual)) === undefined &&
       (await succeeds(checkApplied(snapshot, survey, usual, request.target)));
     if (isUsable) return { ...placement, path: usual };
   }
   return placement;
+}
+
+/** Helm skips a name that starts with an underscore, and SOPS rules would match the other. */
+function isPlainManifest(name: string): boolean {
+  return isManifestName(name) && !/^_|\.sops\./.test(name);
 }
 
 /** Returns the reason to doubt a directory that the user didn't choose. */
@@ -73,8 +77,12 @@ export async function doubtPlace(
   const own = { ...request.target, path };
   const isNew = (await snapshot.repository.listFolder(folder)) === undefined;
   const doubt = isNew ? await doubtNewFolder(comparison, own) : undefined;
-  if (doubt !== undefined) return doubt;
-  const convention = learnDirectories(examples, (each) => [endingOf(each)]);
+  return doubt ?? doubtUnusualFolder(comparison, own);
+}
+
+async function doubtUnusualFolder(comparison: Comparison, own: SecretFile): Promise<PlaceDoubt | undefined> {
+  const folder = dirname(own.path);
+  const convention = learnDirectories(comparison.neighbours.map(fileOf), (each) => [endingOf(each)]);
   const [usual] = convention.rank([]);
   const { score } = convention;
   if (usual === undefined || usual === endingOf(own) || score.total < 2) return undefined;

@@ -20,11 +20,11 @@ import {
   type ResourceName,
 } from '../../core/names/names.ts';
 import { listInProse } from '../../core/text.ts';
-import type { NewObject } from '../manifests/manifests.ts';
 import {
   appliedObject,
   type ManifestKind,
   type ManifestName,
+  type NewObject,
   type PlannedObject,
   type RepositorySnapshot,
 } from '../manifests/manifests.ts';

@@ -2,12 +2,22 @@
 
 import { dirname } from 'node:path/posix';
 import { describeScore } from '../conventions/vault-paths.ts';
-import type { PlaceDoubt } from '../manifests/manifests.ts';
+import type { ManifestChange, PlaceDoubt } from '../manifests/manifests.ts';
 import type { NewPath } from './new-path.ts';
 
 export interface Guess extends NewPath {
   readonly file: string;
   readonly placeDoubt: PlaceDoubt | undefined;
+}
+
+/** Returns no guess if the bot is sure, or the secret has no Vault path. */
+export function doubtsAbout(
+  path: NewPath | undefined,
+  { object, doubt }: ManifestChange,
+): { readonly guess?: Guess; readonly doubts: readonly string[] } {
+  if (path === undefined || (path.doubt ?? doubt) === undefined) return { doubts: [] };
+  const guess = { ...path, file: object.path, placeDoubt: doubt };
+  return { guess, doubts: describeDoubts(guess) };
 }
 
 /** Returns one sentence for each doubt, and none if the bot is sure. */

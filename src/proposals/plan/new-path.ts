@@ -70,18 +70,21 @@ export async function chooseNewPath(
   const [best, ...others] = usable;
   if (guess === undefined) return only(configured);
   if (best === undefined) return { ...only(configured), doubt: { code: 'adapted' } };
-  const isAdapted = best.isAdapted || best.path !== guess.candidates[0]?.path;
-  const adapted = isAdapted ? ({ code: 'adapted' } as const) : undefined;
-  // A few odd neighbours are no reason to question the default path, if the repository as a whole is predictable.
-  const isUnsure = isWeak(guess.score) && (best.path !== configured || isWeak(guess.overall));
   return {
     path: best.path,
-    doubt: isUnsure ? { code: 'no-pattern', score: guess.score } : adapted,
+    doubt: doubtPath(guess, best, configured),
     alternatives: others
       .toSorted((one, other) => Number(one.isAdapted) - Number(other.isAdapted))
       .slice(0, maxAlternatives)
       .map(({ path }) => path),
   };
+}
+
+function doubtPath(guess: PathGuess, best: PathCandidate, configured: VaultPath): PathDoubt | undefined {
+  // A few odd neighbours are no reason to question the default path, if the repository as a whole is predictable.
+  if (isWeak(guess.score) && (best.path !== configured || isWeak(guess.overall)))
+    return { code: 'no-pattern', score: guess.score };
+  return best.isAdapted || best.path !== guess.candidates[0]?.path ? { code: 'adapted' } : undefined;
 }
 
 /** Learns from the secrets of one cluster, because each cluster may have its own prefix. */

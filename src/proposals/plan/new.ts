@@ -41,7 +41,7 @@ import {
   overwriteWarnings,
 } from './collisions.ts';
 import { type Login, loginForNewPassword, planLogin } from './database-login.ts';
-import { describeDoubts, type Guess } from './doubts.ts';
+import { doubtsAbout, type Guess } from './doubts.ts';
 import { chooseNewPath } from './new-path.ts';
 import { parseTarget } from './parse-target.ts';
 import { isRepeatedRequest, type RepeatableRequest, withExistingValues } from './repeated-request.ts';
@@ -70,10 +70,7 @@ export async function planWithGuess(
   const gitops = requireProposalServices(context.gitops);
   const target = parseTarget(request.target, context.view);
   const { category, directory } = request;
-  context.permissions.require(context.actor, 'propose', { namespace: target.namespace });
-  // The requester will be asked to enter these values after the merge, so check now that they have permission to.
-  if (isStoredInVault(category) && userProvidedNames(request.sources).length > 0)
-    context.permissions.require(context.actor, 'set', { namespace: target.namespace });
+  assertMayRequest(context, request, target);
   const { commit: base, snapshot } = await readBase(context, gitops, target);
   const newPath = isStoredInVault(category)
     ? await chooseNewPath(context, gitops, {
@@ -111,14 +108,24 @@ export async function planWithGuess(
   });
   await assertSecretIsFree(context, snapshot, files.object);
   const all = login === undefined ? files : await planLogin(context, snapshot, login, files);
-  const guess = newPath && { ...newPath, file: files.object.path, placeDoubt: files.doubt };
-  const doubts = guess === undefined ? [] : describeDoubts(guess);
+  const { guess, doubts } = doubtsAbout(newPath, files);
   const warnings = [...overwriteWarnings(context, files.object), ...reservedWarnings(newPath), ...doubts];
   const plan = { ...all, notes: [...warnings, ...all.notes] };
   const state = stateForNewSecret(context, gitops, { request, target, path, base, plan, login });
-  if (newValues === undefined) return { state: finish(state), guess: doubts.length > 0 ? guess : undefined };
+  if (newValues === undefined) return { state: finish(state), guess };
   assertNothingLeaks(state, newValues, gitops.labels);
   return { state: { ...state, progress: withKeys(state.progress, newValues.publicKeys) } };
+}
+
+function assertMayRequest(
+  { actor, permissions }: PlanningContext,
+  { category, sources }: NewSecretRequest,
+  { namespace }: PlainObjectName,
+): void {
+  permissions.require(actor, 'propose', { namespace });
+  // The requester will be asked to enter these values after the merge, so check now that they have permission to.
+  if (isStoredInVault(category) && userProvidedNames(sources).length > 0)
+    permissions.require(actor, 'set', { namespace });
 }
 
 function siblingsOf(

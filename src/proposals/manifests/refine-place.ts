@@ -53,9 +53,18 @@ export async function withUsualFileName(comparison: Comparison, placement: Place
       RepoPath.safeParse(usual).success &&
       (await snapshot.repository.readFile(usual)) === undefined &&
       (await succeeds(checkApplied(snapshot, survey, usual, request.target)));
-    if (isUsable) return { ...placement, path: usual };
+    if (isUsable) return renamed(placement, usual);
   }
   return placement;
+}
+
+/** The warning about other clusters names the file. */
+function renamed(placement: Placement, path: string): Placement {
+  return {
+    ...placement,
+    path,
+    notes: placement.notes.map((note) => note.replace(placement.path, () => path)),
+  };
 }
 
 /** Helm skips a name that starts with an underscore, and SOPS rules would match the other. */

@@ -176,7 +176,7 @@ describe('if each cluster’s apps refer to a shared base', () => {
       'apps/base/media/kustomization.yaml',
     ]);
     expect(changes).toEqual([['+ ExternalSecret media/sonarr'], ['+ ExternalSecret media/sonarr']]);
-    expect(notes).toContain(note('sonarr/externalsecret.yaml'));
+    expect(notes).toContain(note('sonarr/sonarr-secret.yaml'));
   });
 });
 
@@ -190,7 +190,7 @@ spec: { path: ./cluster }
   expect((await changesOf({ ...folderPerNamespace, files }, making('media/sonarr'))).notes).toEqual([]);
   const other = { ...files, 'bootstrap/flux.yaml': begin.replace('flux-system,', 'garage,') };
   expect((await changesOf({ ...folderPerNamespace, files: other }, making('media/sonarr'))).notes).toEqual([
-    'This change also affects another cluster that deploys cluster/media/externalsecret.yaml (see bootstrap/flux.yaml).',
+    'This change also affects another cluster that deploys cluster/media/sonarr-secret.yaml (see bootstrap/flux.yaml).',
   ]);
 });
 

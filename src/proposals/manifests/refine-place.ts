@@ -25,6 +25,7 @@ import {
   type RepositorySnapshot,
 } from './manifests.ts';
 import type { Neighbour } from './neighbours.ts';
+import { otherClusterNotes } from './other-clusters.ts';
 import { choosePlacement, type Placement, relatedFolders } from './place.ts';
 import { textOf, valueAt } from './yaml.ts';
 
@@ -53,18 +54,18 @@ export async function withUsualFileName(comparison: Comparison, placement: Place
       RepoPath.safeParse(usual).success &&
       (await snapshot.repository.readFile(usual)) === undefined &&
       (await succeeds(checkApplied(snapshot, survey, usual, request.target)));
-    if (isUsable) return renamed(placement, usual);
+    if (isUsable) return renamed(snapshot, placement, usual);
   }
   return placement;
 }
 
 /** The warning about other clusters names the file. */
-function renamed(placement: Placement, path: string): Placement {
-  return {
-    ...placement,
-    path,
-    notes: placement.notes.map((note) => note.replace(placement.path, () => path)),
-  };
+async function renamed(snapshot: RepositorySnapshot, placement: Placement, path: string): Promise<Placement> {
+  const outdated = await otherClusterNotes(snapshot, placement.path, placement.survey);
+  const kept = placement.notes.filter((note) => !outdated.includes(note));
+  const current =
+    kept.length < placement.notes.length ? await otherClusterNotes(snapshot, path, placement.survey) : [];
+  return { ...placement, path, notes: [...kept, ...current] };
 }
 
 /** Helm skips a name that starts with an underscore, and SOPS rules would match the other. */

@@ -114,7 +114,7 @@ function doubleWrites(writes: readonly Write[]): readonly Contradiction[] {
 /**
  * The card of a batch names every secret that it wrote, and any other card must not deny its request's write. A request
  * can have an extra red card that says its outcome is unknown, so one card that reports the write is enough. Red
- * means that nothing changed, unless the app has failed.
+ * means that nothing changed, unless the app has failed or has refused the value.
  */
 function deniedWrite(write: Write, evidence: Evidence, cards: readonly Card[]): readonly Contradiction[] {
   const { requestId, path } = write;
@@ -128,7 +128,10 @@ function deniedWrite(write: Write, evidence: Evidence, cards: readonly Card[]): 
     return own.some(({ text }) => text.includes(path)) ? [] : found('leaves out a secret');
   const denial = /nothing (?:was )?changed|changed nothing|was not (?:written|rotated)/i;
   const isRed =
-    app !== undefined && own.every(({ title }) => title.startsWith('🔴')) && !hasFailedSince(write, evidence);
+    app !== undefined &&
+    app.login !== 'ignores new values' &&
+    own.every(({ title }) => title.startsWith('🔴')) &&
+    !hasFailedSince(write, evidence);
   return isRed || own.some(({ text }) => denial.test(text)) ? found('says that nothing changed') : [];
 }
 

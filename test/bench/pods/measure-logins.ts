@@ -54,7 +54,10 @@ export async function measureLogins(): Promise<readonly Row[]> {
   return [...compareMeans(times, 'a rotation with a login check', 'one without', 1.1), ...daily];
 }
 
-/** A new leader runs the daily test at once. Its time runs from the creation of its Job to its last record in Vault. */
+/**
+ * A new leader starts the daily test within 15 minutes. Its time runs from the creation of its Job to its last record in
+ * Vault.
+ */
 async function measureDaily(bot: Installation): Promise<readonly Row[]> {
   const { adminApi, vault } = openPodCluster();
   const call = vaultCall(vault.address, vault.rootToken);

@@ -127,15 +127,15 @@ describe('new', () => {
       ...app('wiki'),
     });
     const { cli } = await install();
-    await world.say('/secret new home/wiki-db password');
+    await ask(world, '/secret new home/wiki-db password');
     expect(await diff()).toContain('key: apps/wiki\n');
-    expect((await world.say('/secret new home/wiki-mail password --path apps/wiki')).text).toContain(
+    expect((await ask(world, '/secret new home/wiki-mail password --path apps/wiki')).text).toContain(
       'another secret already uses the Vault path apps/wiki',
     );
     await cli(['secret', 'new', 'home/wiki-mail', 'password']);
     expect(await diff(2)).toContain('key: apps/wiki-mail\n');
-    await world.say('/secret new home/pad-a password --path home/pad-b --directory apps/pad');
-    await world.say('/secret new home/pad-b password --path home/pad-b --directory apps/pad');
+    await ask(world, '/secret new home/pad-a password --path home/pad-b --directory apps/pad');
+    await ask(world, '/secret new home/pad-b password --path home/pad-b --directory apps/pad');
     expect(world.gitHost.pulls()[0].body).toContain('also uses the Vault path home/pad');
   });
 

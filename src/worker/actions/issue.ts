@@ -19,8 +19,8 @@ const storeWithinMs = 60_000;
 
 export async function checkIssue(task: IssuerTask): Promise<void> {
   const { state } = await findModel(task, await readCurrentVersion(task));
-  // A rotation can replace a key that has expired, but the scheduled check has to report it.
-  if (task.current === undefined && state !== 'active') throw new WorkerError('stored-invalid');
+  // A rotation can replace a key that has expired, but a check has to report it.
+  if (state !== 'active') throw new WorkerError('stored-invalid');
 }
 
 export async function issueKey(task: IssuerTask): Promise<void> {

@@ -9,7 +9,7 @@ import { keyArguments, pathArgument, secretTarget } from '../../src/dispatcher/a
 import { type CommandContext, defineCommand } from '../../src/dispatcher/command.ts';
 import { readWorkOn, workSourceOf } from '../../src/overview/open-work.ts';
 import { workLines } from '../../src/overview/todo/cards.ts';
-import { type WorkItem, workId } from '../../src/overview/todo/items.ts';
+import type { WorkItem } from '../../src/overview/todo/items.ts';
 import { workKinds } from '../../src/overview/todo/kinds.ts';
 import { readWork } from '../../src/overview/todo/read.ts';
 import { workFacts } from '../../src/overview/todo/wording.ts';
@@ -20,6 +20,7 @@ import {
   maxDismissalReason,
   readDismissals,
   storedDismissalReason,
+  workId,
 } from '../../src/secrets/metadata/dismissals.ts';
 import { previewHistory, updateHistory } from '../../src/secrets/metadata/update.ts';
 

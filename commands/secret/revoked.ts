@@ -191,11 +191,12 @@ function chooseValues(
   const doubted = states.flatMap(({ key, awaitingWord }) => awaitingWord.map((last) => ({ key, last })));
   const { records, atIssuers } = withOldCredentials(metadata, doubted);
   const isDoubted = (record: ValueRecord): boolean =>
-    doubted.some(({ key, last }) => key === record.key && isInVersion(record, last));
+    doubted.some(({ key, last }) => key === record.key && valuesIn(records, last).includes(record));
   const eligible = records.filter(({ revoked }) => (revoked !== undefined) === withdraw);
   const pending = withdraw ? eligible : records.filter((each) => atIssuers.has(each) || isDoubted(each));
+  const isOpen = (record: ValueRecord): boolean => eligible.includes(record) || pending.includes(record);
   // A version also finds a value that a rollback has put back into use since the user was asked to revoke it.
-  const chosen = (version === undefined ? pending : valuesIn(eligible, version)).filter(
+  const chosen = (version === undefined ? pending : valuesIn(records, version).filter(isOpen)).filter(
     ({ key }) => keys.length === 0 || keys.includes(key),
   );
   const isClear =
@@ -205,12 +206,14 @@ function chooseValues(
   return chosen;
 }
 
-/** A value that is known to be in the version takes precedence over one that only may be. */
+/** For each key, a value that was last in the version comes first, and one that only may be in it comes last. */
 function valuesIn(records: readonly ValueRecord[], version: number): readonly ValueRecord[] {
-  const known = records.filter((each) => isInVersion(each, version));
-  const isOnlyCandidate = (record: ValueRecord): boolean =>
-    mayBeInVersion(record, version) && known.every(({ key }) => key !== record.key);
-  return [...known, ...records.filter(isOnlyCandidate)];
+  const tests = [({ last }: ValueRecord): boolean => last === version, isInVersion, mayBeInVersion];
+  return [...Map.groupBy(records, ({ key }) => key).values()].flatMap(
+    (own) =>
+      tests.map((holds) => own.filter((each) => holds(each, version))).find((found) => found.length > 0) ??
+      [],
+  );
 }
 
 function listValues(records: readonly ValueRecord[]): string {

@@ -271,6 +271,8 @@ export interface SecretVersion {
   readonly state: 'live' | 'deleted' | 'destroyed';
   /** When `delete_version_after` will delete this live version, in milliseconds since 1970. */
   readonly expiresAt?: number | 'unknown';
+  /** When it was deleted, in the same unit. Vault doesn't record when a version is destroyed. */
+  readonly deletedAt?: number;
 }
 
 const expiryWarningMs = 7 * 24 * 60 * 60_000;

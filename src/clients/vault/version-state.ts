@@ -24,10 +24,10 @@ export function serverTime(response: Pick<HttpResponse, 'header'>, clock: Pick<C
 export function versionState(
   metadata: { readonly deletion_time: string; readonly destroyed: boolean },
   now: number,
-): Pick<SecretVersion, 'state' | 'expiresAt'> {
+): Pick<SecretVersion, 'state' | 'expiresAt' | 'deletedAt'> {
+  const time = Date.parse(metadata.deletion_time);
+  if (time <= now) return { state: metadata.destroyed ? 'destroyed' : 'deleted', deletedAt: time };
   if (metadata.destroyed) return { state: 'destroyed' };
   if (metadata.deletion_time === '') return { state: 'live' };
-  const time = Date.parse(metadata.deletion_time);
-  if (Number.isNaN(time)) return { state: 'live', expiresAt: 'unknown' };
-  return time <= now ? { state: 'deleted' } : { state: 'live', expiresAt: time };
+  return { state: 'live', expiresAt: Number.isNaN(time) ? 'unknown' : time };
 }

@@ -99,7 +99,7 @@ const needsPerson: readonly CredentialProgress['reason'][] = [
   'wrong-identity',
 ];
 
-export function revokeAction(state: State, { secretKey, reason }: CredentialProgress): Action {
+export function revokeAction(state: State, { secretKey, reason, failedVersion }: CredentialProgress): Action {
   // Someone has put it back into Vault. The rotation that replaces it revokes it too.
   if (reason === 'still-in-use')
     return {
@@ -113,7 +113,11 @@ export function revokeAction(state: State, { secretKey, reason }: CredentialProg
   if (needsPerson.includes(reason))
     return {
       label: 'I revoked it',
-      command: botCommand('secret revoked', { target: state.target, properties: [secretKey] }),
+      command: botCommand('secret revoked', {
+        target: state.target,
+        properties: [secretKey],
+        version: failedVersion,
+      }),
     };
   // A command that is limited to one cluster can't verify the others that read the same path.
   const target = state.readers.some(({ isHeldBack }) => isHeldBack)

@@ -2,8 +2,8 @@
 
 import { isRecoverableOrFrozen } from '../../core/async/interruption.ts';
 import type { MetadataChange, MetadataPatch, SecretMetadata } from '../../ports/vault.ts';
+import { findOverwrittenKey, setupOf } from '../../secrets/key-state/read.ts';
 import {
-  type CredentialRecord,
   credentialRecordsPatch,
   isDueForDeletion,
   readCredentialRecords,
@@ -31,7 +31,7 @@ export function annotatePath(
 }
 
 /** For a patch that closes work. If it is lost, the work only stays on the to-do list. */
-export function annotateIfPossible(context: CredentialContext, patch: MetadataPatch): Promise<void> {
+export function annotateIfPossible(context: CredentialContext, patch: MetadataChange): Promise<void> {
   return annotatePath(context, patch).catch((error: unknown) => {
     if (!isRecoverableOrFrozen(error, context.call)) throw error;
     context.log.warn({ path: context.state.path, reason: error.problem }, 'work at an issuer not recorded');
@@ -61,9 +61,20 @@ export async function writeWithCredentials(
 async function withdrawRecords(context: CredentialWriteContext): Promise<void> {
   const { credentials = [], before, path } = context.state;
   // A late Job of an earlier rotation may have replaced the key, and needs the same record.
-  for (const { method, secretKey } of credentials.filter(({ replaced }) => replaced !== undefined))
-    if (method === 'apply' || (await versionAfterJob(context, path)) === before)
-      await annotateIfPossible(context, credentialRecordsPatch(secretKey, [before]));
+  for (const credential of credentials.filter(({ replaced }) => replaced !== undefined))
+    if (credential.method === 'apply' || (await versionAfterJob(context, path)) === before)
+      await annotateIfPossible(context, (metadata) =>
+        credentialRecordsPatch(credential.secretKey, replacedVersions(context, metadata, credential)),
+      );
+}
+
+function replacedVersions(
+  context: CredentialWriteContext,
+  metadata: SecretMetadata,
+  { secretKey }: CredentialProgress,
+): readonly number[] {
+  const { path, before } = context.state;
+  return [...findOverwrittenKey(setupOf(context, path), metadata, secretKey), before];
 }
 
 async function prepare(context: CredentialWriteContext, credential: CredentialProgress): Promise<void> {
@@ -71,21 +82,22 @@ async function prepare(context: CredentialWriteContext, credential: CredentialPr
   const { method, secretKey, deleteAfterMs } = credential;
   if (method === 'apply') await checkDatabase(context, credential);
   else if (restores !== undefined) await enable(context, credential, restores);
-  let records: readonly CredentialRecord[] = [];
+  let replaced: readonly number[] = [];
   await annotatePath(context, (metadata) => {
     // The record of `before` then belongs to the operation that replaced that version.
     if (metadata.currentVersion !== before) throw issuerError(credential, 'conflict', 'Nothing was written.');
-    records = readCredentialRecords(metadata, secretKey);
+    const earlier = readCredentialRecords(metadata, secretKey).flatMap(({ state, version }) =>
+      version < before && (state !== 'disabled' || deleteAfterMs === undefined) ? version : [],
+    );
+    const added = replacedVersions(context, metadata, credential);
+    replaced = [...new Set([...earlier, ...added])];
     return {
       ...managedKeysPatch(metadata, credential),
       ...withoutReceiptPatch(metadata),
-      ...credentialRecordsPatch(secretKey, [before], { state: method === 'issue' ? 'valid' : 'unapplied' }),
+      ...credentialRecordsPatch(secretKey, added, { state: method === 'issue' ? 'valid' : 'unapplied' }),
     };
   });
-  const earlier = records.filter(
-    ({ state, version }) => version < before && (state !== 'disabled' || deleteAfterMs === undefined),
-  );
-  await saveCredential(context, credential, { replaced: [...earlier.map(({ version }) => version), before] });
+  await saveCredential(context, credential, { replaced: [...replaced] });
 }
 
 /** The location keeps a bot that doesn't know the issuer from writing a random value. */
@@ -125,8 +137,12 @@ async function enable(
   const disabled = records.find((each) => each === own && each.state === 'disabled');
   if (disabled !== undefined && isDueForDeletion(disabled, context.clock.now() + deletionMarginMs))
     throw issuerError(credential, 'credential-deleted', 'Nothing was undone.');
+  // The versions that were revoked together may have the same key.
+  const together = records.flatMap((each) =>
+    disabled && each.version <= disabled.version && each.deleteAt === disabled.deleteAt ? each.version : [],
+  );
   if (disabled)
-    await annotatePath(context, credentialRecordsPatch(secretKey, [disabled.version], { state: 'unknown' }));
+    await annotatePath(context, credentialRecordsPatch(secretKey, together, { state: 'unknown' }));
   const result = await askIssuer(context, credential, {
     action: 'enable',
     version,
@@ -134,6 +150,6 @@ async function enable(
   });
   if (result.state === 'done') return;
   if (result.state === 'failed' && disabled)
-    await annotateIfPossible(context, credentialRecordsPatch(secretKey, [disabled.version], disabled));
+    await annotateIfPossible(context, credentialRecordsPatch(secretKey, together, disabled));
   throw issuerError(credential, result.reason, 'Nothing was undone.');
 }

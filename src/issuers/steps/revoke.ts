@@ -34,7 +34,7 @@ async function revoke(
   await saveCredential(context, credential, { state: 'intended', reason: undefined });
   const deleteAt =
     deleteAfterMs === undefined ? undefined : new Date(context.clock.now() + deleteAfterMs).toISOString();
-  const results: IssuerJobResult[] = [];
+  const results: VersionResult[] = [];
   for (const version of replaced) {
     const result = await askIssuer(
       context,
@@ -48,10 +48,12 @@ async function revoke(
     // After a restore, an earlier version has the credential that is in use again.
     const mayBeCurrent = context.state.restores !== undefined || version !== replaced.at(-1);
     if (await recordResult(context, { secretKey, version, deleteAt, mayBeCurrent }, result))
-      results.push(result);
+      results.push({ ...result, version });
   }
   await saveCredential(context, credential, summarise(results, deleteAt));
 }
+
+type VersionResult = IssuerJobResult & { readonly version: number };
 
 interface Revoked extends Pick<CredentialProgress, 'secretKey' | 'deleteAt'> {
   readonly version: number;
@@ -72,13 +74,17 @@ async function recordResult(
 }
 
 function summarise(
-  results: readonly IssuerJobResult[],
+  results: readonly VersionResult[],
   deleteAt: string | undefined,
 ): Partial<CredentialProgress> {
   const others = results.filter((each) => each.state !== 'done');
   const failure = others.findLast((each) => !isRevoked(each));
   if (failure !== undefined)
-    return { state: failure.state === 'failed' ? 'failed' : 'intended', reason: failure.reason };
+    return {
+      state: failure.state === 'failed' ? 'failed' : 'intended',
+      reason: failure.reason,
+      failedVersion: failure.version,
+    };
   return results.length === 0
     ? { state: 'unchanged' }
     : { state: 'done', deleteAt, reason: others[0]?.reason };

@@ -24,6 +24,8 @@ const CredentialProgress = z.strictObject({
   state: z.enum(['waiting', 'intended', 'done', 'failed', 'unchanged']),
   /** A reason from a later release is left out. */
   reason: WorkerFailure.optional().catch(undefined),
+  /** The version with the credential that `reason` is about. */
+  failedVersion: z.int().optional(),
   deleteAt: z.iso.datetime().optional(),
   /** The earliest time at which the database rejected the apps' password, in milliseconds since 1970. */
   appliedAt: z.number().optional(),

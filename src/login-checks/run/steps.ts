@@ -258,6 +258,7 @@ function testedLogin(context: Context, progress: LoginCheckProgress): TestedLogi
     check,
     version,
     answer: reason.code === 'login-unknown' ? reason.doubt : answer,
+    isAlone: control === undefined,
     old,
     oldVersion: typeof control === 'number' ? control : undefined,
     refusedVersions: refusedControls,

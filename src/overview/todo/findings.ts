@@ -38,9 +38,10 @@ export function findLeakedVersionsToDelete({ facts, keys = [] }: Subject): reado
 }
 
 /** The sync that deletes a version first runs the test that may show it to be unneeded. */
-function mayGo({ reasonToKeep, needsTest }: KeyState, version: number): boolean {
+function mayGo({ reasonToKeep, needsTest, unapplied }: KeyState, version: number): boolean {
   const reason = reasonToKeep(version);
-  return reason === undefined || (reason === 'may-be-working' && needsTest);
+  const isUntilTested = reason === 'may-be-working' || (reason === 'last-working' && unapplied === undefined);
+  return reason === undefined || (isUntilTested && needsTest);
 }
 
 /** More wouldn't fit into a button. */
@@ -61,7 +62,7 @@ export function findOverdueKeys(subject: Subject, now: number): readonly WorkFin
     next === 'rotate' && modeOf(policy) !== 'reminder' && issuers.length === 0 ? (key ?? []) : [],
   );
   return found.map((each) =>
-    dueKeys.length <= maxDueKeys && dueKeys.includes(each.key ?? '') ? { ...each, dueKeys } : each,
+    dueKeys.length <= maxDueKeys && dueKeys.includes(each.key ?? '') ? { dueKeys, ...each } : each,
   );
 }
 

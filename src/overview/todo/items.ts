@@ -1,14 +1,14 @@
 /** Derives the to-do list from Vault's metadata and the failing syncs. The list itself is never stored. */
 
-import { createHash } from 'node:crypto';
 import { formatPlainName, locate, noFocus } from '../../core/names/locate.ts';
 import { formatObjectName } from '../../core/names/names.ts';
 import { maySupply, pathsOf } from '../../permissions/visible-secrets.ts';
 import type { SyncedSecret, SyncFailure } from '../../ports/secret-sync.ts';
 import type { KeyWork } from '../../secrets/key-state/open-work.ts';
-import { keyStatesOf, type PathSetup } from '../../secrets/key-state/read.ts';
+import { keyStatesOf } from '../../secrets/key-state/read.ts';
+import type { PathSetup } from '../../secrets/key-state/read-evidence.ts';
 import { listMissingKeys } from '../../secrets/keys/missing.ts';
-import { type Dismissal, readDismissals } from '../../secrets/metadata/dismissals.ts';
+import { type Dismissal, findDismissal } from '../../secrets/metadata/dismissals.ts';
 import { noEntries, type StoredEntries } from '../../secrets/metadata/lists.ts';
 import { readRenewalLink } from '../../secrets/metadata/values/renewal-links.ts';
 import type { Catalog, CatalogPath } from '../catalog/catalog.ts';
@@ -16,12 +16,12 @@ import { preferredReader } from '../catalog/metadata-cache.ts';
 import { joinCredentials } from './credentials.ts';
 import type { LocatedFinding, Subject, WorkFinding } from './item.ts';
 import { kindsOfWork, type WorkKind, workKinds } from './kinds.ts';
-import { findBlocker } from './problems.ts';
+import { findBlocker, isBlocker } from './problems.ts';
 
 export interface WorkItem extends LocatedFinding {
   readonly kind: WorkKind;
   readonly dismissal?: Dismissal | undefined;
-  /** Set if it comes earlier than its kind would, because a more urgent item waits for it. */
+  /** Set if it comes earlier or later than its kind would, because of another item of its path. */
   readonly rank?: number;
 }
 
@@ -87,7 +87,9 @@ export function byUrgency(a: WorkItem, b: WorkItem): number {
   return rankOf(a) - rankOf(b) || Number(first > second) - Number(first < second);
 }
 
-function rankOf({ kind, rank = workKinds.indexOf(kind) }: WorkItem): number {
+const ranks = new Map(workKinds.map((kind, index) => [kind, index]));
+
+function rankOf({ kind, rank = ranks.get(kind) ?? 0 }: WorkItem): number {
   return rank;
 }
 
@@ -99,13 +101,21 @@ function withoutEarlyDeletion(items: readonly WorkItem[]): readonly WorkItem[] {
   return isEarly ? items.filter(({ kind }) => kind !== 'leaked-versions') : items;
 }
 
-/** An open leak of a key includes the doubt about its old value. A dismissed one doesn't. */
+/** An open leak of a key includes the doubt about its old value, unless a different old value would fail its sync. */
 function withoutPartsOfLeaks(items: readonly WorkItem[]): readonly WorkItem[] {
-  const leaked = items.flatMap(({ kind, key, dismissal }) =>
-    kind === 'leaked' && !dismissal ? (key ?? []) : [],
-  );
-  return items.filter(
-    ({ kind, key }) => kind !== 'undelivered' || key === undefined || !leaked.includes(key),
+  const leaks = items.filter(({ kind, dismissal }) => kind === 'leaked' && !dismissal);
+  const includes = (leak: WorkItem, item: WorkItem): boolean =>
+    leak.key === item.key && (leak.version === item.version || leak.next !== 'sync' || !isBlocker(item));
+  return items.filter((item) => item.kind !== 'undelivered' || !leaks.some((leak) => includes(leak, item)));
+}
+
+/** A new value is delivered with the whole version, which saves the sync. A leak that isn't revoked yet could fail it. */
+function withSyncsLast(items: readonly WorkItem[]): readonly WorkItem[] {
+  const isLeakWith = (item: WorkItem, ...steps: readonly WorkItem['next'][]): boolean =>
+    item.kind === 'leaked' && !item.dismissal && steps.includes(item.next);
+  if (!items.some((each) => isLeakWith(each, 'rotate', 'set', 'revoke'))) return items;
+  return items.map((each) =>
+    isLeakWith(each, 'sync') && !isBlocker(each) ? { ...each, rank: rankOf(each) + 0.25 } : each,
   );
 }
 
@@ -120,11 +130,6 @@ function withBlockerFirst(items: readonly WorkItem[]): readonly WorkItem[] {
   const waiting = items.filter((each) => each !== blocker && waitsFor(each, blocker));
   const rank = Math.min(...waiting.map(rankOf)) - 0.5;
   return items.map((each) => (each === blocker && rank < rankOf(each) ? { ...each, rank } : each));
-}
-
-/** Identifies an item among those of its path. It is short, because custom_metadata has little room. */
-export function workId({ kind, key, occurrence }: Pick<WorkItem, 'kind' | 'key' | 'occurrence'>): string {
-  return createHash('sha256').update(`${kind} ${key} ${occurrence}`).digest('hex').slice(0, 8);
 }
 
 /** These kinds are about a server or an issuer, whatever the key is classified as. */
@@ -145,25 +150,29 @@ function pathSubject({ path, readers, facts }: CatalogPath, setup: PathSetup, no
 }
 
 function itemsOf(subject: Subject, now: number, metadata: StoredEntries = noEntries): readonly WorkItem[] {
-  const found: (WorkFinding & Pick<WorkItem, 'kind'>)[] = [];
+  const items: WorkItem[] = [];
   for (const kind of workKinds)
     for (const each of joinCredentials(kindsOfWork[kind].find(subject, now), subject.issuers ?? []))
-      found.push({ ...each, kind });
-  if (found.length === 0) return [];
-  const { path, role, readers, failure } = subject;
-  const dismissals = readDismissals(metadata);
-  const items = found.map((each) => ({
-    ...each,
+      items.push(itemOf(subject, metadata, kind, each));
+  return items.length < 2
+    ? items
+    : withBlockerFirst(withSyncsLast(withoutEarlyDeletion(withoutPartsOfLeaks(items))));
+}
+
+function itemOf(subject: Subject, metadata: StoredEntries, kind: WorkKind, found: WorkFinding): WorkItem {
+  const { path, role, readers, failure, facts } = subject;
+  return {
+    kind,
     path,
     role,
     readers,
     failure,
-    target: targetOf(subject, each.key),
-    link: each.key === undefined ? undefined : readRenewalLink(metadata, each.key),
-    isShared: subject.facts?.keys.some(({ key, location }) => key === each.key && location === 'shared'),
-    dismissal: dismissals.size === 0 ? undefined : dismissals.get(workId(each)),
-  }));
-  return withBlockerFirst(withoutEarlyDeletion(withoutPartsOfLeaks(items)));
+    target: targetOf(subject, found.key),
+    link: found.key === undefined ? undefined : readRenewalLink(metadata, found.key),
+    isShared: facts?.keys.some(({ key, location }) => key === found.key && location === 'shared'),
+    dismissal: findDismissal(metadata, kind, found),
+    ...found,
+  };
 }
 
 /** Prefers an ExternalSecret that fetches the key. */

@@ -7,27 +7,28 @@ import type { WorkKind } from './kinds.ts';
 type Related = LocatedFinding & { readonly kind: WorkKind; readonly dismissal?: Dismissal | undefined };
 
 /** While such an item is open, no sync of its path can succeed. */
-function isBlocker({ kind, doubt }: Related): boolean {
+export function isBlocker({ kind, doubt }: Related): boolean {
   return kind === 'password-not-set' || kind === 'login-refused' || (doubt ?? 'untested') !== 'untested';
+}
+
+/** A person only looks after a key's older values once no other leak of it would fail their test. */
+function comesBefore({ kind, key, dismissal, next, doubt, isUncertain }: Related, older: Related): boolean {
+  if (kind !== 'leaked' || dismissal !== undefined || key !== older.key) return false;
+  if (next === 'revoke') return doubt === undefined && older.doubt === 'still-accepted';
+  return isUncertain ? next !== 'sync' : next === 'rotate' && older.doubt === 'untestable';
 }
 
 /** Returns the item that has to be done before the others of its path, if any. */
 export function findBlocker<Item extends Related>(items: readonly Item[]): Item | undefined {
   const open = items.filter((each) => each.dismissal === undefined && isBlocker(each));
-  // A leaked value that is still in use is replaced before a person looks after the older ones.
-  const toRotate = items.find(
-    ({ kind, next, key, dismissal }) =>
-      kind === 'leaked' &&
-      next === 'rotate' &&
-      !dismissal &&
-      open[0]?.doubt === 'untestable' &&
-      open[0].key === key,
-  );
+  // A sync tests the value from before the unconfirmed writes first.
+  const first =
+    open.find(({ kind, doubt }) => kind === 'undelivered' && doubt === 'still-accepted') ?? open[0];
   return (
     open.find(({ kind }) => kind === 'password-not-set') ??
     open.find(({ kind, doubt }) => kind === 'login-refused' || doubt === 'replacement-refused') ??
-    toRotate ??
-    open[0]
+    items.find((each) => first !== undefined && comesBefore(each, first)) ??
+    first
   );
 }
 
@@ -48,6 +49,7 @@ export function distinctProblems<Item extends Related>(items: readonly Item[]): 
   const isCovered = (item: Related): boolean =>
     (agingKinds.includes(item.kind) && !item.dismissal && leaked.has(valueOf(item))) ||
     (item.kind === 'overdue' && undone.has(valueOf(item)));
+  if (blockers.size + leaked.size + undone.size === 0) return items;
   return items.filter((item) => {
     const { kind, key, path, dismissal, isBeingChecked } = item;
     if (isCovered(item)) return false;

@@ -4,6 +4,7 @@ import { KeyName } from '../../core/names/names.ts';
 import type { SecretMetadata } from '../../ports/vault.ts';
 import {
   findBaseline,
+  inTestOrder,
   isReplacedValue,
   isTestable,
   type KeyFacts,
@@ -17,7 +18,6 @@ import {
   isCurrentRefused,
   isSetInApp,
   type KeyWork,
-  mayBeRestoredOutside,
 } from './open-work.ts';
 
 /** Why a version must stay readable. */
@@ -41,7 +41,7 @@ export interface KeyState extends Pick<KeyFacts, 'key' | 'isVendor' | 'test' | '
   readonly toTest: readonly number[];
   /** The same for a test of the next value. */
   readonly toTestAfterWrite: readonly number[];
-  /** The versions with the replaced values that stay on the to-do list until they are seen refused. */
+  /** The versions with the replaced values that are kept, or stay on the to-do list, until they are seen refused. */
   readonly awaitingRefusal: readonly number[];
   /** The versions with the values whose open work a person's word can close. */
   readonly awaitingWord: readonly number[];
@@ -90,13 +90,12 @@ export function assess(facts: KeyFacts): KeyState {
     test,
     refusals: facts.refusals,
     isDelivered: isWrittenSince === undefined ? deliveredVersion === currentVersion : !isWrittenSince,
-    needsTest: needsTest(facts, roles),
+    needsTest: needsTest(facts),
     isUnconfirmed: baseline !== undefined,
     isRefused,
     isFollowed: values.some(({ standing }) => standing !== undefined),
     lastWorking: roles.lastWorking?.readable,
-    // After an interrupted change, the app has the newest password or the one before it.
-    fallback: unapplied !== undefined && !isRefused ? undefined : findFallback(facts, roles),
+    fallback: findFallback(facts, roles),
     ...planTests(facts, roles),
     awaitingWord: [
       ...new Set([
@@ -144,30 +143,31 @@ function unlessRefused({ overwritten, values }: KeyFacts): number | undefined {
   return value?.standing === 'refused' || value?.revoked !== undefined ? undefined : overwritten;
 }
 
-function findFallback(
-  { liveVersions, currentVersion, currentSince }: KeyFacts,
-  { working, overwritten }: Roles,
-): number | undefined {
-  if (overwritten !== undefined) return overwritten;
-  if (working?.readable !== undefined || liveVersions.includes(currentVersion - 1)) return working?.readable;
-  return liveVersions.findLast((each) => each < currentSince);
+function findFallback(facts: KeyFacts, { working, overwritten, unapplied }: Roles): number | undefined {
+  const { values, currentVersion, previousVersion } = facts;
+  const isPreviousRefused = values.some(
+    (each) => each.last === currentVersion - 1 && each.standing === 'refused',
+  );
+  // After an interrupted change, the app has the newest password or the one before it.
+  if (unapplied !== undefined && !isCurrentRefused(facts) && !isPreviousRefused) return undefined;
+  return (
+    overwritten ?? working?.readable ?? (previousVersion === currentVersion - 1 ? undefined : previousVersion)
+  );
 }
 
-/** Someone else may have written the value, and only a test can show that a leaked version is no longer needed. */
-function needsTest(
-  { test, hasCheck, deliveredVersion, currentSince, values }: KeyFacts,
-  roles: Roles,
-): boolean {
+/** An untested value needs a test if it is undelivered, is someone else's, or keeps a leaked version from being deleted. */
+function needsTest(facts: KeyFacts): boolean {
+  const { test, hasCheck, deliveredVersion, currentSince, isFromOutside, hasLeakedVersions } = facts;
   if (!hasCheck || test?.answer === 'accepted' || test?.answer === 'refused') return false;
-  const keepsLeaked = values.some((each) => each.leaked && each.readable);
-  return deliveredVersion < currentSince || (keepsLeaked && !roles.isCurrentAccepted);
+  return deliveredVersion < currentSince || isFromOutside || hasLeakedVersions;
 }
 
 function planTests(
   facts: KeyFacts,
   { current, isCurrentAccepted, baseline, working, leaked, unrevokedByHand }: Roles,
 ): Pick<KeyState, 'toTest' | 'toTestAfterWrite' | 'awaitingRefusal'> {
-  const leaks = [...leaked.filter(isAccepted), ...leaked];
+  // A dismissed leak would fail every delivery, so only the daily test tries it.
+  const leaks = inTestOrder(facts, leaked).filter(({ isDismissed }) => !isDismissed);
   const afterWrite =
     isCurrentRefused(facts) && working !== undefined
       ? versionsToTest(facts, [working, ...leaks, current?.leaked ? current : undefined])
@@ -175,7 +175,7 @@ function planTests(
   return {
     toTest: versionsToTest(facts, facts.isVendor ? [...leaks, baseline] : [baseline, ...leaks]),
     toTestAfterWrite: facts.issuer === 'issue' ? [] : [...new Set(afterWrite)],
-    awaitingRefusal: versionsToTest(facts, [...leaks, ...unrevokedByHand]),
+    awaitingRefusal: versionsToTest(facts, [...leaks, ...unrevokedByHand, ...leaked]),
   };
 }
 
@@ -193,8 +193,8 @@ function findReasonToKeep(facts: KeyFacts, roles: Roles, version: number): KeepC
   if (holds(roles.lastWorking) || version >= unapplied) return 'last-working';
   if (roles.unrevoked.includes(version) || (facts.hasCheck && roles.unrevokedByHand.some(holds)))
     return 'not-revoked';
-  // Once its version is deleted, nothing shows that a leaked value may be back.
-  const mayBeInUse = facts.values.filter((each) => each.leaked !== undefined && mayBeRestoredOutside(each));
+  // Once the bot has deleted its version, nothing shows that a leaked value may be back.
+  const mayBeInUse = facts.values.filter((each) => each.mayBeRestored);
   if ([...roles.leaked, ...mayBeInUse].some(holds)) return 'leak-open';
   return mayBeWorking(facts, roles, version) ? 'may-be-working' : undefined;
 }
@@ -210,13 +210,14 @@ function mayBeUnreplaced({ isBaseline, isUncertain, revoked }: KnownValue): bool
   return isBaseline && isUncertain && revoked === undefined;
 }
 
-function isNoneKnownToWork(
-  { hasCheck, issuer, values }: KeyFacts,
-  { current, isCurrentAccepted }: Roles,
-): boolean {
+function isNoneKnownToWork(facts: KeyFacts, { current, isCurrentAccepted }: Roles): boolean {
+  const { hasCheck, issuer, values } = facts;
   // An issuer that hasn't replaced a leaked value may have found that it doesn't work.
-  const isInDoubt = hasCheck || (issuer !== undefined && current?.leaked !== undefined);
-  return isInDoubt && !isCurrentAccepted && !values.some(wasWorking);
+  const isInDoubt =
+    hasCheck || isCurrentRefused(facts) || (issuer !== undefined && current?.leaked !== undefined);
+  return (
+    isInDoubt && !isCurrentAccepted && !values.some((each) => wasWorking(each) && each.readable !== undefined)
+  );
 }
 
 function isRecognised(value: KnownValue | undefined): boolean {
@@ -224,11 +225,7 @@ function isRecognised(value: KnownValue | undefined): boolean {
 }
 
 function wasWorking(value: KnownValue): boolean {
-  return isReplacedValue(value) && isAccepted(value) && value.revoked === undefined;
-}
-
-function isAccepted({ standing }: KnownValue): boolean {
-  return standing === 'accepted';
+  return value.standing === 'accepted' && value.revoked === undefined;
 }
 
 /** Finds the last working version of a key that Vault's `max_versions` would drop within the next `writes`. */

@@ -24,6 +24,12 @@ export interface KeyFacts {
   readonly liveVersions: readonly number[];
   /** The oldest version that is known to hold the current value. */
   readonly currentSince: number;
+  /** The newest readable version that may hold another value. */
+  readonly previousVersion: number | undefined;
+  /** Whether someone else may have written the value, and the bot has delivered it with another key's. */
+  readonly isFromOutside: boolean;
+  /** Whether an older version with a leaked value of any key can still be read. */
+  readonly hasLeakedVersions: boolean;
   /** The newest readable version with the bot's last value, if someone else may have replaced that since. */
   readonly overwritten?: number | undefined;
   /** The newest version that every workload was seen to have, or 0. */
@@ -49,10 +55,19 @@ export interface KnownValue
   readonly isBaseline: boolean;
   /** Whether a write by someone else may have replaced the value, or brought it back. */
   readonly isUncertain: boolean;
+  /** Whether that write may have brought it back after it leaked, because its version could still be read. */
+  readonly mayBeRestored: boolean;
+  /** Whether a person has dismissed its leak. */
+  readonly isDismissed: boolean;
   /** Whether a person has to revoke it where it was issued. */
   readonly awaitsRevocation: boolean;
-  /** False if only its evidence is stored, so that a report of a leak covers it without naming it. */
+  /** False if a report of a leak would only cover it without naming it. */
   readonly hasRecord: boolean;
+}
+
+/** Identifies a to-do item about a value among those of its kind and key. */
+export function occurrenceOf({ first }: Pick<KnownValue, 'first'>, date: string | undefined): string {
+  return `${first} ${date}`;
 }
 
 export function isReplacedValue({ replacedIn }: KnownValue): boolean {
@@ -84,4 +99,12 @@ export function isTestable(
   { readable, standing }: Pick<KnownValue, 'readable' | 'standing'>,
 ): boolean {
   return hasCheck && readable !== undefined && standing !== 'unrecognised';
+}
+
+/** The baseline comes first, except at a vendor. Then come the values that were seen to work, and the newer ones. */
+export function inTestOrder(facts: KeyFacts, values: readonly KnownValue[]): readonly KnownValue[] {
+  const baseline = facts.isVendor ? undefined : findBaseline(facts);
+  const rankOf = (value: KnownValue): number =>
+    value === baseline ? 2 : Number(value.standing === 'accepted');
+  return values.toSorted((a, b) => rankOf(b) - rankOf(a) || b.last - a.last);
 }

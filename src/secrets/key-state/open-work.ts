@@ -6,12 +6,14 @@ import { dayMs } from '../../core/time.ts';
 import { type CredentialRecord, isDueForDeletion } from '../metadata/credentials.ts';
 import {
   findBaseline,
+  inTestOrder,
   isOutOfUse,
   isReplacedValue,
   isTestable,
   type KeyFacts,
   type KnownValue,
   mayStillWork,
+  occurrenceOf,
 } from './facts.ts';
 
 /** The bot warns this many days before a value expires. */
@@ -63,21 +65,19 @@ export function findKeyWork(facts: KeyFacts, now: number): readonly KeyWork[] {
 
 /** The older values that a report covers share one item. Unless one is seen to work, it waits for the reported ones. */
 export function findOpenLeaks(facts: KeyFacts): readonly KeyWork[] {
+  // A test stops at the first value that is still accepted, so the items have the order in which it tries them.
+  const values = inTestOrder(facts, facts.values);
   const among = (hasRecord: boolean): readonly KeyWork[] =>
     eachValue(
       facts,
-      facts.values.filter((each) => each.hasRecord === hasRecord),
+      values.filter((each) => each.hasRecord === hasRecord),
       (value) => findLeak(facts, value),
     );
   const reported = among(true);
   const isWaiting = reported.some(({ next, doubt }) => next !== 'sync' || doubt !== undefined);
-  const older = among(false).filter(({ doubt }) => !isWaiting || doubt === 'still-accepted');
-  // A test stops at the first value that is still accepted, so the items have the order in which it tries them.
-  const baseline = findBaseline(facts)?.last;
-  const rankOf = ({ version }: KeyWork): number =>
-    version === baseline ? facts.currentVersion + 1 : version;
-  const byTest = (a: KeyWork, b: KeyWork): number => rankOf(b) - rankOf(a);
-  return [...reported, ...older.toSorted(byTest).slice(0, 1)].toSorted(byTest);
+  const older = among(false).find(({ doubt }) => !isWaiting || doubt === 'still-accepted');
+  const rankOf = ({ version }: KeyWork): number => values.findIndex(({ last }) => last === version);
+  return [...reported, ...(older ? [older] : [])].toSorted((a, b) => rankOf(a) - rankOf(b));
 }
 
 function eachValue(
@@ -88,8 +88,8 @@ function eachValue(
   return values.flatMap((value) => {
     const found = find(value);
     if (found === undefined) return [];
-    const { first, last: version, isUncertain } = value;
-    const occurrence = `${first} ${found.date}`;
+    const { last: version, isUncertain } = value;
+    const occurrence = occurrenceOf(value, found.date);
     return { key, version, occurrence, isUncertain, isReplaced: isReplacedValue(value), ...found };
   });
 }
@@ -103,19 +103,12 @@ function stepAfterLeak(facts: KeyFacts, value: KnownValue): Step | undefined {
   if (!isReplacedValue(value)) return stepForLeakInUse(facts, value);
   if (value.awaitsRevocation) return { next: 'revoke' };
   // Only another new value ends this doubt.
-  if (mayBeRestoredOutside(value)) return stepToRenew(facts);
+  if (value.mayBeRestored) return stepToRenew(facts);
   if (mayStillWork(facts, value))
     return isCurrentRefused(facts)
       ? { next: stepAfterRefusal(facts), doubt: 'replacement-refused' }
       : stepToEnd(facts, value);
   return isOutOfUse(facts, value) ? undefined : { next: 'sync' };
-}
-
-/** Whether someone else's write may have restored a replaced value. */
-export function mayBeRestoredOutside(value: KnownValue): boolean {
-  return (
-    isReplacedValue(value) && value.isUncertain && value.readable !== undefined && value.revoked === undefined
-  );
 }
 
 function stepToRenew(facts: KeyFacts): Step {
@@ -200,12 +193,17 @@ function findRefusedLogin(facts: KeyFacts): readonly KeyWork[] {
 function findUnconfirmedWrite(facts: KeyFacts): readonly KeyWork[] {
   const baseline = findBaseline(facts);
   if (baseline === undefined || isCurrentRefused(facts)) return [];
-  const isSeen = facts.test?.answer === 'accepted' && facts.test.old === 'accepted' && !facts.isVendor;
   const step: Step = facts.hasCheck
-    ? { next: 'sync', doubt: isSeen ? 'still-accepted' : 'untested' }
+    ? { next: 'sync', doubt: isSeenToWork(facts, baseline) ? 'still-accepted' : 'untested' }
     : stepToEnd(facts, baseline);
   if (step.doubt === 'untested' && !isOutOfUse(facts, baseline)) return [];
   return eachValue(facts, [baseline], () => ({ kind: 'undelivered', ...step }));
+}
+
+/** A test tries the baseline first if it can. A vendor is expected to accept it. */
+function isSeenToWork(facts: KeyFacts, baseline: KnownValue): boolean {
+  const { test, isVendor } = facts;
+  return test?.answer === 'accepted' && test.old === 'accepted' && !isVendor && isTestable(facts, baseline);
 }
 
 /** The records of the versions that were replaced, in one of these states. */

@@ -3,44 +3,23 @@
 import { KeyName, VaultPath } from '../../core/names/names.ts';
 import { issuerEntriesAt, keysOfEntry, type WorkerPort } from '../../issuers/steps/entries.ts';
 import { loginChecksAt } from '../../login-checks/run/checks.ts';
-import type { IssuerEntry } from '../../ports/issuers.ts';
-import type { LoginCheck } from '../../ports/login-checks.ts';
+import type { SecretMetadata } from '../../ports/vault.ts';
 import { readChanges } from '../metadata/changes.ts';
 import { readCredentialRecords, wasRotatedAtIssuer } from '../metadata/credentials.ts';
 import type { Dated } from '../metadata/dates.ts';
-import { isMarkedAsLeaked } from '../metadata/leaked-versions.ts';
 import { readLocations } from '../metadata/locations.ts';
 import { checkOfIssuer, type LoginTest, readLoginTest } from '../metadata/login-tests.ts';
 import { readLastRestore } from '../metadata/restores.ts';
 import { findUnverifiedWrites } from '../metadata/unverified-writes.ts';
-import {
-  type Evidence,
-  keysWithEvidence,
-  readEvidence,
-  type ValueEvidence,
-} from '../metadata/values/evidence.ts';
-import { type Lineage, valueLineageOf } from '../metadata/values/lineage.ts';
-import {
-  hasOutsideWrites,
-  isInVersion,
-  mayBeBack,
-  mayBeInVersion,
-  readValueRecords,
-  stateOfValue,
-  type ValueRecord,
-  versionsThatWrote,
-} from '../metadata/values/records.ts';
-import { awaitsRevocation } from '../metadata/values/revocation.ts';
-import { readVerifiedVersion } from '../metadata/versions.ts';
+import { keysWithEvidence } from '../metadata/values/evidence.ts';
+import { findLeakedVersions } from '../metadata/values/hazards.ts';
+import { valueLineageOf } from '../metadata/values/lineage.ts';
+import { hasOutsideWrites, readValueRecords, versionsThatWrote } from '../metadata/values/records.ts';
+import { readVerifiedVersion, readVersionRecords } from '../metadata/versions.ts';
 import { assess, type KeyState } from './assess.ts';
-import { afterLogin, afterWrite, findValue, type LoginObservation } from './evidence.ts';
-import { isTestable, type KeyFacts, type KnownValue, loginCheckAuthor } from './facts.ts';
-
-/** The checks and issuers of one path. */
-export interface PathSetup {
-  readonly loginChecks?: readonly LoginCheck[] | undefined;
-  readonly issuers?: readonly IssuerEntry[] | undefined;
-}
+import type { KeyFacts } from './facts.ts';
+import { type KeyEvidence, type PathSetup, readKeyEvidence } from './read-evidence.ts';
+import { findReadable, readValues } from './read-values.ts';
 
 export function setupOf(ports: WorkerPort, path: VaultPath): PathSetup {
   return { loginChecks: loginChecksAt(ports, path), issuers: issuerEntriesAt(ports, path) };
@@ -69,31 +48,12 @@ function readKeyFacts(
   allRecords = readValueRecords(metadata),
 ): KeyFacts {
   const known = readKeyEvidence(setup, metadata, key);
-  const { check, isVendor, lineage, evidence } = known;
+  const { check, isVendor, lineage } = known;
   const { currentVersion } = metadata;
-  const records = allRecords.filter((each) => each.key === key);
-  const recorded = records.map((record): KnownValue => {
-    const found = findValue(evidence, lineage, record.last);
-    return {
-      ...record,
-      // A record also spans the versions that only may hold the value, and a test of those would prove nothing.
-      readable: findReadable(metadata, (version) =>
-        (check ?? found) === undefined
-          ? isInVersion(record, version)
-          : lineage(version) === lineage(record.last),
-      ),
-      standing: found?.standing,
-      isBaseline: found?.isBaseline === true,
-      isUncertain: stateOfValue(metadata, record) === 'uncertain' || mayBeBack(metadata, record),
-      awaitsRevocation: awaitsRevocation(metadata, record),
-      hasRecord: true,
-    };
-  });
-  const others = evidence
-    .filter(({ version }) => !records.some(({ last }) => lineage(last) === lineage(version)))
-    .map((each) => valueWithoutRecord(metadata, known, each, records));
   const issuer = setup.issuers?.find((each) => keysOfEntry(each).includes(key))?.method;
   const atIssuer = wasRotatedAtIssuer(metadata, key);
+  const originOf = issuer === undefined ? lineage : valueLineageOf(metadata, key);
+  const currentSince = originOf(currentVersion);
   return {
     key,
     hasCheck: check !== undefined,
@@ -103,14 +63,33 @@ function readKeyFacts(
     wasRotatedAtIssuer: atIssuer,
     currentVersion,
     liveVersions: metadata.versions.filter(({ state }) => state === 'live').map(({ version }) => version),
-    currentSince: (issuer === undefined ? lineage : valueLineageOf(metadata, key))(currentVersion),
+    currentSince,
+    previousVersion: findReadable(metadata, (version) => originOf(version) !== currentSince),
+    isFromOutside: isCarriedFromOutside(metadata, key, currentSince),
+    hasLeakedVersions: findLeakedVersions(metadata).length > 0,
     overwritten: findOverwritten(setup, metadata, key),
     deliveredVersion: readVerifiedVersion(metadata) ?? 0,
     isWrittenSince: findUnverifiedWrites(metadata)?.keys.includes(key),
-    values: [...recorded, ...others].toSorted((a, b) => a.last - b.last),
+    values: readValues(metadata, known, key, allRecords),
     ...lastTestOf(metadata, check ? known : lastIssuerTest(setup, metadata, key)),
     credentials: readCredentialRecords(metadata, key),
   };
+}
+
+/**
+ * Someone else's write doesn't revoke the bot's last access key, so the next write has to. Returns its version, unless
+ * that write drops it.
+ */
+export function findOverwrittenKey(
+  setup: PathSetup,
+  metadata: Dated & Pick<SecretMetadata, 'maxVersions' | 'maxVersionsIs'>,
+  key: KeyName,
+): readonly number[] {
+  if (!setup.issuers?.some(({ method, secretKey }) => method === 'issue' && secretKey === key)) return [];
+  const version = findOverwritten(setup, metadata, key);
+  const { currentVersion, maxVersions, maxVersionsIs } = metadata;
+  const dropsUpTo = maxVersionsIs === 'exact' ? currentVersion + 1 - maxVersions : 0;
+  return version !== undefined && version > dropsUpTo ? [version] : [];
 }
 
 function findOverwritten(
@@ -127,6 +106,12 @@ function findOverwritten(
   const lineage = valueLineageOf(metadata, key);
   if (lineage(written) === lineage(metadata.currentVersion)) return undefined;
   return findReadable(metadata, (version) => lineage(version) === lineage(written));
+}
+
+/** A write of another key verifies the whole version, without testing this one. */
+function isCarriedFromOutside(metadata: Dated, key: KeyName, since: number): boolean {
+  const isOwn = [1, ...versionsThatWrote(metadata, key)].includes(since);
+  return !isOwn && readVersionRecords(metadata).some(({ version }) => version >= since);
 }
 
 type LastTest = Pick<KeyEvidence, 'test' | 'lineage' | 'refusals'>;
@@ -152,121 +137,16 @@ function isRestoredSince(metadata: Dated, { version }: LoginTest): boolean {
   return (readLastRestore(metadata)?.version ?? 0) > version;
 }
 
-function findReadable({ versions }: Dated, holds: (version: number) => boolean): number | undefined {
-  return versions.findLast(({ version, state }) => state === 'live' && holds(version))?.version;
-}
-
-function valueWithoutRecord(
-  metadata: Dated,
-  { lineage, isVendor, check }: KeyEvidence,
-  { version, standing, isBaseline = false }: ValueEvidence,
-  records: readonly ValueRecord[],
-): KnownValue {
-  const first = lineage(version);
-  const holds = (each: number): boolean => lineage(each) === first;
-  const last = metadata.versions.findLast((each) => holds(each.version))?.version ?? version;
-  const isCurrent = last === metadata.currentVersion;
-  // A vendor never issued a token that it refused, but another server may have taken the value later.
-  const isExempt = isCurrent || (isVendor && standing === 'refused');
-  const readable = findReadable(metadata, holds);
-  // Whoever could read a version could read the earlier ones.
-  const covering = records.filter(
-    (each) => mayBeInVersion(each, last) || (each.last > last && isMarkedAsLeaked(metadata, first)),
-  );
-  return {
-    first,
-    last,
-    replacedIn: isCurrent ? undefined : last + 1,
-    leaked: isExempt ? undefined : covering.find(({ leaked }) => leaked)?.leaked,
-    // A record may span several values, so a person's word about it doesn't count for one that can be tested.
-    revoked: isTestable({ hasCheck: check !== undefined }, { readable, standing })
-      ? undefined
-      : wordAbout(records, last),
-    readable,
-    standing,
-    isBaseline,
-    isUncertain: false,
-    awaitsRevocation: false,
-    hasRecord: false,
-  };
-}
-
-function wordAbout(records: readonly ValueRecord[], version: number): string | undefined {
-  return records.find((each) => isInVersion(each, version) && each.by !== loginCheckAuthor)?.revoked;
-}
-
-export interface KeyEvidence {
-  readonly check: LoginCheck | undefined;
-  readonly isVendor: boolean;
-  readonly lineage: Lineage;
-  readonly evidence: Evidence;
-  /** The key's last test, of whichever value. */
-  readonly test: LoginTest | undefined;
-  readonly refusals?: number | undefined;
-}
-
-/** Includes what a pod of release 0.3.0 has written and tested, because that release stores no evidence. */
-export function readKeyEvidence(setup: PathSetup, metadata: Dated, key: KeyName): KeyEvidence {
-  const check = setup.loginChecks?.find((each) => each.key === key);
-  const stored = readEvidence(metadata, key);
-  if (check === undefined && stored === undefined)
-    return { check, isVendor: false, lineage: (version) => version, evidence: [], test: undefined };
-  const lineage = valueLineageOf(metadata, key);
-  const known = stored ?? earlierWrites(metadata, lineage, key);
-  if (check === undefined) return { check, isVendor: false, lineage, evidence: known, test: undefined };
-  return withLastTest(metadata, {
-    check,
-    isVendor: isAtVendor(setup, metadata, check),
-    lineage,
-    evidence: known,
-  });
-}
-
-function withLastTest(
-  metadata: Dated,
-  { check, isVendor, lineage, evidence: known }: Omit<KeyEvidence, 'test'> & { readonly check: LoginCheck },
-): KeyEvidence {
-  const { test, refusals, isFromEarlierRelease } = readLoginTest(metadata, check) ?? {};
-  const evidence =
-    test && isFromEarlierRelease
-      ? afterLogin(known, lineage, earlierObservation(metadata, lineage, test), isVendor)
-      : known;
-  return { check, isVendor, lineage, evidence, test, refusals };
-}
-
-function isAtVendor({ issuers = [] }: PathSetup, metadata: Dated, { key, isExternal }: LoginCheck): boolean {
-  if (issuers.some(({ secretKey }) => secretKey === key)) return false;
-  return isExternal || readLocations(metadata, [key]).get(key) === 'external';
-}
-
-function earlierWrites(metadata: Dated, lineage: Lineage, key: KeyName): Evidence {
-  const unverified = findUnverifiedWrites(metadata);
-  return unverified?.keys.includes(key) ? afterWrite([], lineage, [unverified.baseVersion]) : [];
-}
-
-/** Release 0.3.0 doesn't record which old version it tried. It is the previous value. */
-function earlierObservation(
-  metadata: Dated,
-  lineage: Lineage,
-  { version, answer, old }: LoginTest,
-): LoginObservation {
-  const previous = lineage(version) - 1;
-  return {
-    version,
-    answer,
-    control: old === undefined || previous < 1 ? undefined : { version: previous, answer: old },
-    isConfirmed: old === 'refused' || (readVerifiedVersion(metadata) ?? 0) >= version,
-  };
-}
-
 /** Whether an app that ignores new values may still lack the key's value in `version`, because it has a different one. */
 export function mayDifferFrom(setup: PathSetup, metadata: Dated, key: KeyName, version: number): boolean {
   const lineage = valueLineageOf(metadata, key);
   if (lineage(version) === lineage(metadata.currentVersion)) return false;
-  const baseline = readKeyEvidence(setup, metadata, key).evidence.find(({ isBaseline }) => isBaseline);
+  const facts = readKeyFacts(setup, metadata, key);
+  const baseline = facts.values.find(({ isBaseline, revoked }) => isBaseline && revoked === undefined);
   // Whoever entered a value may have set it in the app too.
   const wasEntered = [...readChanges(metadata)].some(
     ([each, { action, keys }]) => each > version && action === 'set' && keys.includes(key),
   );
-  return wasEntered || (baseline !== undefined && lineage(baseline.version) !== lineage(version));
+  // Without a baseline, the app has the current value, as far as anything is known about the key.
+  return wasEntered || (baseline ? lineage(baseline.last) !== lineage(version) : assess(facts).isFollowed);
 }

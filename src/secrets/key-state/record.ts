@@ -12,18 +12,15 @@ import { checkOfIssuer, type LoginTest, loginTestPatch } from '../metadata/login
 import { combineChanges, updateHistory } from '../metadata/update.ts';
 import { type Evidence, evidencePatch, keysWithEvidence } from '../metadata/values/evidence.ts';
 import type { Lineage } from '../metadata/values/lineage.ts';
-import {
-  hasOutsideWrites,
-  mayBeInVersion,
-  readValueRecords,
-  type ValueRecord,
-} from '../metadata/values/records.ts';
+import { hasOutsideWrites, readValueRecords, type ValueRecord } from '../metadata/values/records.ts';
 import { awaitsRevocation } from '../metadata/values/revocation.ts';
 import { revokedPatch } from '../metadata/values/revoked.ts';
 import { readVersionRecords } from '../metadata/versions.ts';
 import { afterLogin, afterWrite, confirmed, findValue, type LoginObservation } from './evidence.ts';
 import { loginCheckAuthor } from './facts.ts';
-import { type KeyEvidence, type PathSetup, readKeyEvidence, setupOf } from './read.ts';
+import { findOverwrittenKey, setupOf } from './read.ts';
+import { type KeyEvidence, type PathSetup, readKeyEvidence } from './read-evidence.ts';
+import { coversInReport } from './read-values.ts';
 
 export interface KeyWrite {
   readonly version: number;
@@ -33,6 +30,8 @@ export interface KeyWrite {
   readonly inPods?: number | undefined;
   readonly restores: number | undefined;
   readonly keys: readonly KeyName[];
+  /** Whether a person has entered their values. */
+  readonly isEntered: boolean;
   /** The keys without a check whose app may ignore a new value. */
   readonly doubtful: readonly string[];
   /** The answers to the replaced values, just before the write. */
@@ -61,7 +60,13 @@ export function writeEvidencePatch(setup: PathSetup, stored: SecretMetadata, wri
           evidenceAfter(write, readKeyEvidence(setup, metadata, key), metadata, key),
         ),
   );
-  return combineChanges(stored, changes);
+  // A rotation or restore records an overwritten access key before its write.
+  const orphans = write.isEntered
+    ? keys.map((key) =>
+        credentialRecordsPatch(key, findOverwrittenKey(setup, metadata, key), { state: 'valid' }),
+      )
+    : [];
+  return combineChanges(stored, [...changes, ...orphans]);
 }
 
 function evidenceAfter(write: KeyWrite, known: KeyEvidence, metadata: Dated, key: KeyName): Evidence {
@@ -120,9 +125,8 @@ function withoutObsolete(metadata: Dated, key: KeyName, lineage: Lineage, eviden
     // A person's word has ended the doubt, so the next write starts a new one.
     const isRevoked = records.some((each) => each.revoked && lineage(each.last) === lineage(value.version));
     const isBaseline = value.isBaseline === true && !isRevoked;
-    const isLeaked = records.some(
-      (each) => each.leaked && !each.revoked && mayBeInVersion(each, value.version),
-    );
+    const isLeaked =
+      !isRevoked && records.some((each) => each.leaked && coversInReport(metadata, each, value.version));
     const isNeeded = isBaseline || isLeaked || holders.some(({ state }) => state === 'live');
     return isNeeded ? { ...value, isBaseline, version: holders.at(-1)?.version ?? value.version } : [];
   });
@@ -152,6 +156,8 @@ export interface TestedLogin extends LoginTest, Pick<LoginObservation, 'isConfir
   readonly oldVersion?: number | undefined;
   /** The other old versions that were refused while this one was accepted. */
   readonly refusedVersions?: readonly number[] | undefined;
+  /** Set if no other value was tried next to it. */
+  readonly isAlone?: boolean | undefined;
   /** The refused logins that now count towards a lockout. */
   readonly refusals?: number | undefined;
 }
@@ -180,11 +186,12 @@ export function recordIssuerTest(
 }
 
 /** Changes nothing if a later version has been tested. */
-function testPatch(setup: PathSetup, metadata: SecretMetadata, tested: TestedLogin): MetadataPatch {
+function testPatch(setup: PathSetup, metadata: SecretMetadata, given: TestedLogin): MetadataPatch {
+  const known = readKeyEvidence(setup, metadata, given.check.key);
+  const { isVendor, lineage, test: last } = known;
+  const tested = inViewOf(last, given);
   const { check, version, answer, at } = tested;
   const { key } = check;
-  const known = readKeyEvidence(setup, metadata, key);
-  const { isVendor, lineage, test: last } = known;
   if (last !== undefined && last.version > version) return {};
   const observations = observationsOf(tested);
   const after = observations.reduce((all, each) => afterLogin(all, lineage, each, isVendor), known.evidence);
@@ -215,6 +222,12 @@ function testPatch(setup: PathSetup, metadata: SecretMetadata, tested: TestedLog
         : revokedPatch(each, revoked, { revoked: at.slice(0, 10), by: loginCheckAuthor }),
     credentialRecordsPatch(key, applied),
   ]);
+}
+
+/** A check that has accepted anything has to refuse a value before its acceptance counts again. */
+function inViewOf(last: LoginTest | undefined, tested: TestedLogin): TestedLogin {
+  const isEmpty = tested.isAlone && tested.answer === 'accepted' && last?.answer === 'accepts-anything';
+  return isEmpty ? { ...tested, answer: 'accepts-anything', isConfirmed: false } : tested;
 }
 
 function observationsOf(tested: TestedLogin): readonly LoginObservation[] {

@@ -1,7 +1,7 @@
 /** Deletes the leaked versions of a rotated secret that are no longer needed. */
 
 import pLimit from 'p-limit';
-import { isRecoverable } from '../../core/async/interruption.ts';
+import { isRecoverable, isRecoverableOrFrozen } from '../../core/async/interruption.ts';
 import { capitalise, sentence } from '../../core/cards/card.ts';
 import { commandExample } from '../../core/cards/message.ts';
 import { isTransient } from '../../core/errors.ts';
@@ -17,6 +17,10 @@ import type { KeyPath } from '../../ports/vault.ts';
 import { isVisible, type Visibility } from '../../verdict/inventory.ts';
 import type { KeepCause } from '../key-state/assess.ts';
 import { keyStatesOf, setupOf } from '../key-state/read.ts';
+import type { Dated } from '../metadata/dates.ts';
+import { finishedDeletionPatch } from '../metadata/leaked-versions.ts';
+import { updateHistory } from '../metadata/update.ts';
+import { findLeakedVersions } from '../metadata/values/hazards.ts';
 import { findOtherHoldersOfPath } from './holders.ts';
 import {
   decideRetention,
@@ -83,10 +87,21 @@ export async function deleteAndConfirm(
 ): Promise<Retention['kept']> {
   if (deletable.length === 0) return [];
   await vault.deleteVersions(path, deletable, call);
-  const { versions } = await vault.metadata(path, call);
-  return versions
+  const metadata = await vault.metadata(path, call);
+  // If this is lost, a later write outside the bot only raises a doubt too many.
+  if (isNoneLeft(metadata))
+    await updateHistory({ vault, call }, path, (each) =>
+      isNoneLeft(each) ? finishedDeletionPatch(each) : {},
+    ).catch((error: unknown) => {
+      if (!isRecoverableOrFrozen(error, call)) throw error;
+    });
+  return metadata.versions
     .filter(({ version, state }) => state === 'live' && deletable.includes(version))
     .map(({ version }) => ({ version, reason: { code: 'not-deleted' } }));
+}
+
+function isNoneLeft(metadata: Dated): boolean {
+  return findLeakedVersions(metadata, metadata.currentVersion + 1).length === 0;
 }
 
 const maxConcurrentRequests = 8;

@@ -1,5 +1,6 @@
 /** Stores in custom_metadata which items of the to-do list were dismissed, by whom and why. */
 
+import { createHash } from 'node:crypto';
 import type { MetadataPatch } from '../../ports/vault.ts';
 import { boundedListPatch } from './bounded-lists.ts';
 import { readEntries, type StoredEntries } from './lists.ts';
@@ -15,6 +16,15 @@ export interface Dismissal {
   readonly reason: string;
 }
 
+/** Identifies an item among those of its path. It is short, because custom_metadata has little room. */
+export function workId(item: {
+  readonly kind: string;
+  readonly key?: string | undefined;
+  readonly occurrence: string;
+}): string {
+  return createHash('sha256').update(`${item.kind} ${item.key} ${item.occurrence}`).digest('hex').slice(0, 8);
+}
+
 /** An entry that can't be parsed dismisses nothing. */
 export function readDismissals({ custom }: StoredEntries): ReadonlyMap<string, Dismissal> {
   return new Map(
@@ -25,6 +35,15 @@ export function readDismissals({ custom }: StoredEntries): ReadonlyMap<string, D
         : [];
     }),
   );
+}
+
+export function findDismissal(
+  entries: StoredEntries,
+  kind: string,
+  { key, occurrence }: { readonly key?: string | undefined; readonly occurrence: string },
+): Dismissal | undefined {
+  const all = readDismissals(entries);
+  return all.size === 0 ? undefined : all.get(workId({ kind, key, occurrence }));
 }
 
 /** Replaces all dismissals. Throws limit-reached. */

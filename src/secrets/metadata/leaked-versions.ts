@@ -19,7 +19,7 @@ const maxCopies = 20;
 
 /**
  * Lets the latest report be withdrawn: `v7:v3` means that it moved the mark from v3 to v7, and `v7:` that it was the
- * first. A further `:delete` means that its plan promised to delete the versions once a later command has replaced them.
+ * first. A further `:delete` means that its plan promised to delete the versions, and that some are left.
  */
 const movedKey = 'chatelaine-leaked-moved';
 
@@ -63,6 +63,13 @@ export function withdrawnMarkPatch(entries: StoredEntries, fallback: number): Me
 
 export function isDeletionConfirmed(entries: StoredEntries): boolean {
   return readEarlierMark(entries) !== undefined && entries.custom[movedKey]?.endsWith(':delete') === true;
+}
+
+/** Records that no leaked version is left. */
+export function finishedDeletionPatch(entries: StoredEntries): MetadataPatch {
+  return isDeletionConfirmed(entries)
+    ? { [movedKey]: entries.custom[movedKey]?.replace(/:delete$/, '') ?? null }
+    : {};
 }
 
 /** Empty if there was none. Undefined if an earlier release has moved the mark. */

@@ -28,11 +28,16 @@ export function roomForList(custom: CustomMetadata, key: string): number {
  */
 export function readList(custom: CustomMetadata, key: string): readonly string[] {
   // Most paths lack most lists, and `secret list` asks for ten thousand of them.
-  if (!Object.keys(custom).some((each) => each.startsWith(key))) return [];
+  if (!hasList(custom, key)) return [];
   return partsOf(custom, key)
     .flatMap((part) => (custom[partKey(key, part)] ?? '').split(','))
     .map((item) => item.trim())
     .filter((item) => item !== '');
+}
+
+function hasList(custom: CustomMetadata, key: string): boolean {
+  for (const name in custom) if (name.startsWith(key)) return true;
+  return false;
 }
 
 /**

@@ -29,7 +29,7 @@ export function trackValues(
   };
   return {
     ...ifRoom(() => valueRecordsOf(context, metadata, { version, isGenerated })),
-    ...ifRoom(() => evidenceOf(context, metadata, version)),
+    ...ifRoom(() => evidenceOf(context, metadata, version, isGenerated)),
   };
 }
 
@@ -55,6 +55,7 @@ function evidenceOf(
   context: StepContext<VersionState>,
   metadata: SecretMetadata,
   version: number,
+  isGenerated: boolean,
 ): MetadataPatch {
   const { path, before, restores, properties, others = [], loginChecks = [], created = [] } = context.state;
   return writeEvidencePatch(setupOf(context, path), metadata, {
@@ -62,6 +63,7 @@ function evidenceOf(
     before,
     inPods: findVersionInPods(metadata, context.state.consumers),
     restores,
+    isEntered: !isGenerated && restores === undefined,
     keys: properties.map(({ name }) => name),
     doubtful: others.flatMap(({ reason }) => (reason?.code === 'first-start-password' ? reason.key : [])),
     tested: loginChecks,

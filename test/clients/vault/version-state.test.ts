@@ -5,7 +5,8 @@ const noon = Date.parse('2030-01-01T12:00:00Z');
 
 test.each([
   ['', false, { state: 'live' }],
-  ['2030-01-01T11:59:59.123456789Z', false, { state: 'deleted' }],
+  ['2030-01-01T11:59:59.123456789Z', false, { state: 'deleted', deletedAt: noon - 877 }],
+  ['2030-01-01T11:00:00Z', true, { state: 'destroyed', deletedAt: noon - 3_600_000 }],
   ['2030-01-01T13:00:00Z', false, { state: 'live', expiresAt: noon + 3_600_000 }],
   ['2030-01-01T13:00:00Z', true, { state: 'destroyed' }],
   ['soon', false, { state: 'live', expiresAt: 'unknown' }],

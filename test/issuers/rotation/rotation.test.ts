@@ -6,6 +6,7 @@ import { parseStored } from '../../../src/engine/records/unknown-fields.ts';
 import { describeWorkerFailure, WorkerFailure } from '../../../src/ports/worker.ts';
 import { BatchState } from '../../../src/rotation/batch/state.ts';
 import { scheduledBatchState } from '../../../src/rotation/schedule/schedule.ts';
+import { findOverwrittenKey } from '../../../src/secrets/key-state/read.ts';
 import { violations, withUnknownFields } from '../../compat/support/json-schema.ts';
 import { releases } from '../../compat/support/releases.ts';
 import { externalSecret, objectName, workload } from '../../support/fake-cluster.ts';
@@ -662,5 +663,46 @@ describe('a database password', () => {
     rejectNewValues(harness, wiki, 'db-password');
     expect((await run(line)).facts?.rollbacks).toMatchObject([{ state: 'recovered' }]);
     expect([issuers.password, issuers.actions.join(' ')]).toEqual([canary, 'check apply check apply']);
+  });
+});
+
+describe('after a write outside the bot', () => {
+  /** The bot has issued k8, and someone else has written v9. */
+  async function afterWrite(change: (harness: Opened['harness']) => object) {
+    const opened = open();
+    const { harness, run } = opened;
+    await run(rotate);
+    // The bot tells its writes apart by their second.
+    for (const name of ['chatelaine-versions', 'chatelaine-rotated'])
+      opened.custom()[name] = opened.custom()[name].replaceAll(/\d{4}-[\dT:-]+Z/g, '2026-01-01T00:00:00Z');
+    harness.vault.overwrite(path, {
+      ...(harness.vault.store.read(path)!.data as object),
+      ...change(harness),
+    });
+    return opened;
+  }
+
+  test('a rotation also revokes the key that the write has replaced', async () => {
+    const { run, issuers } = await afterWrite(() => ({ id: 'mine' }));
+    issuers.keys['mine'] = 'active';
+    expect((await run(rotate)).state).toBe('success');
+    expect(issuers.keys).toEqual({ k7: 'disabled', k8: 'disabled', mine: 'disabled', k10: 'active' });
+  });
+
+  test.each([
+    ['exact', []],
+    ['minimum', [8]],
+  ])('with room for two versions (%s), the next write has to revoke %j', async (maxVersionsIs, versions) => {
+    const { harness, issuers } = await afterWrite(() => ({}));
+    const metadata = { ...(await harness.vault.metadata(path, {})), maxVersions: 2, maxVersionsIs };
+    expect(findOverwrittenKey({ issuers: issuers.entries }, metadata, 's3-key')).toEqual(versions);
+  });
+
+  test('an undo leaves no deletion planned for the key that is back', async () => {
+    const { run, custom } = await afterWrite(() => ({}));
+    await run(rotate);
+    await run(`secret undo ${path} --version 9 --confirm`);
+    const records = Object.keys(custom()).filter((name) => name.startsWith('chatelaine-old-'));
+    expect(records).toEqual(['chatelaine-old-v7-s3-key', 'chatelaine-old-v10-s3-key']);
   });
 });

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { assess, findDroppedWorkingVersion } from '../../../src/secrets/key-state/assess.ts';
+import { assess, findDroppedWorkingVersion, unconfirmedKeys } from '../../../src/secrets/key-state/assess.ts';
 
 const now = Date.parse('2027-03-01T00:00:00Z');
 const leaked = '2027-02-01T00:00:00Z';
@@ -28,6 +28,9 @@ const stateOf = (values, more = {}) =>
     currentVersion: 3,
     liveVersions: [1, 2, 3, 4, 5, 6, 7, 8, 9],
     currentSince: 3,
+    previousVersion: 2,
+    isFromOutside: false,
+    hasLeakedVersions: false,
     deliveredVersion: 3,
     credentials: [],
     values,
@@ -172,8 +175,13 @@ test.each([
     ['leaked v3 rotate'],
   ],
   ['one that is replaced', [old(2, { leaked, awaitsRevocation: true })], {}, ['leaked v2 revoke']],
-  ['one that may be back', [old(1, { leaked, isUncertain: true })], {}, ['leaked v1 rotate']],
-  ['one that can’t be back', [old(1, { leaked, isUncertain: true, readable: undefined })], {}, []],
+  [
+    'one that may be back',
+    [old(1, { leaked, isUncertain: true, mayBeRestored: true })],
+    {},
+    ['leaked v1 rotate'],
+  ],
+  ['one that can’t be back', [old(1, { leaked, isUncertain: true })], {}, []],
   [
     'one that was accepted before its replacement',
     [old(2, { leaked, standing: 'accepted', isBaseline: true })],
@@ -275,6 +283,90 @@ test.each([
     [],
     { issuer: 'issue', credentials: [{ version: 2, state: 'valid' }], ...tested('refused') },
     ['login-refused v3 rotate', 'old-credential v2 revoke'],
+  ],
+  [
+    'a refused key that a person entered',
+    [],
+    { issuer: 'issue', ...tested('refused') },
+    ['login-refused v3 set'],
+  ],
+  [
+    'a refused key whose issuer is no longer configured',
+    [],
+    { credentials: [{ version: 2, state: 'valid' }], ...tested('refused') },
+    ['login-refused v3 set', 'old-credential v2 revoke'],
+  ],
+  [
+    'an older value beside a reported one that is in doubt',
+    [old(1, { leaked, standing: 'untested', hasRecord: false }), old(2, { leaked, standing: 'untested' })],
+    {},
+    ['leaked v2 sync untested'],
+  ],
+  [
+    'an older value that was seen to work',
+    [old(1, { leaked, standing: 'accepted', hasRecord: false }), value(3, { leaked })],
+    {},
+    ['leaked v1 sync still-accepted', 'leaked v3 rotate'],
+  ],
+  [
+    'two leaks, of which the older is tested first',
+    [old(1, { leaked, standing: 'untested', isBaseline: true }), old(2, { leaked, standing: 'untested' })],
+    { deliveredVersion: 1 },
+    ['leaked v1 sync untested', 'leaked v2 sync untested'],
+  ],
+  [
+    'an entered leak that may be back',
+    [old(1, { leaked, mayBeRestored: true })],
+    { replacedBy: 'set' },
+    ['leaked v1 set'],
+  ],
+  [
+    'the same at an issuer',
+    [old(1, { leaked, mayBeRestored: true })],
+    { replacedBy: 'set', issuer: 'issue' },
+    ['leaked v1 rotate'],
+  ],
+  [
+    'a leak that is revoked, and in use',
+    [value(3, { leaked, revoked: '2027-02-02' })],
+    {},
+    ['leaked v3 rotate'],
+  ],
+  [
+    'an expired value that is revoked',
+    [value(3, { expires: '2027-03-01', revoked: '2027-02-02' })],
+    {},
+    ['revoked v3 set'],
+  ],
+  [
+    'an expired value that was undone',
+    [old(2, { expires: '2027-03-01', revoke: 'no' })],
+    { deliveredVersion: 2 },
+    [],
+  ],
+  [
+    'a write whose old value wasn’t tried',
+    [old(2, { standing: 'accepted', isBaseline: true })],
+    tested('accepted'),
+    ['undelivered v2 sync untested'],
+  ],
+  [
+    'a vendor’s token, whose old one is expected to work',
+    [old(2, { standing: 'accepted', isBaseline: true })],
+    { isVendor: true, ...tested('accepted', { old: 'accepted' }) },
+    ['undelivered v2 sync untested'],
+  ],
+  [
+    'a write whose old value is gone, and whose new one a check can confirm',
+    [old(2, { standing: 'untested', isBaseline: true, readable: undefined })],
+    {},
+    ['undelivered v2 sync untested'],
+  ],
+  [
+    'a write whose old value is gone, while another one works',
+    [old(1, { standing: 'accepted', isBaseline: true, readable: undefined })],
+    tested('accepted', { old: 'accepted' }),
+    ['undelivered v1 sync untested'],
   ],
   ['an old credential', [], { credentials: [{ version: 2, state: 'valid' }] }, ['old-credential v2 revoke']],
   ['one that is about to be replaced', [], { credentials: [{ version: 3, state: 'valid' }] }, []],
@@ -387,4 +479,189 @@ test('a vendor’s leaked token is tested first, and the daily test also waits f
     old(2, { standing: 'untested', isBaseline: true, awaitsRevocation: true }),
   ];
   expect(stateOf(values, { isVendor: true })).toMatchObject({ toTest: [1, 2], awaitingRefusal: [1, 2] });
+});
+
+const revoked = '2027-02-02';
+const baseline = (version, more) => old(version, { standing: 'untested', isBaseline: true, ...more });
+const working = value(3, { standing: 'accepted' });
+const refused = value(3, { standing: 'refused' });
+
+test.each([
+  ['needsTest', 'nobody has delivered the value', [], { deliveredVersion: 2 }, true],
+  ['needsTest', 'the key has no check', [], { deliveredVersion: 2, hasCheck: false }, false],
+  ['needsTest', 'it was accepted', [], { deliveredVersion: 2, ...tested('accepted') }, false],
+  ['needsTest', 'it was refused', [], { deliveredVersion: 2, ...tested('refused') }, false],
+  ['needsTest', 'it is the bot’s own, and delivered', [], {}, false],
+  ['needsTest', 'someone else wrote it', [], { isFromOutside: true }, true],
+  ['needsTest', 'a leaked version is left', [], { hasLeakedVersions: true }, true],
+  ['isSetInApp', 'a vendor refused a token', [refused], { isVendor: true }, false],
+  ['isSetInApp', 'an issuer can change it', [refused], { issuer: 'replace' }, false],
+  ['isRecognised', 'the value was accepted', [working], {}, true],
+  ['isRecognised', 'its replacement is already on record', [old(3, { standing: 'accepted' })], {}, false],
+  ['isRecognised', 'it was refused beside another', [refused], {}, true],
+  ['isRecognised', 'someone else has written since', [value(2, { standing: 'accepted' })], {}, false],
+  [
+    'isUnconfirmed',
+    'the baseline is back',
+    [value(3, { standing: 'accepted', isBaseline: true })],
+    {},
+    false,
+  ],
+  ['needsRevoking', 'the token in use has leaked', [value(3, { awaitsRevocation: true })], {}, true],
+  ['needsRevoking', 'only an old one has', [old(2, { awaitsRevocation: true }), working], {}, false],
+  ['awaitingWord', 'a token awaits its revocation', [old(2, { awaitsRevocation: true })], {}, [2]],
+  ['awaitingRefusal', 'that token is in use', [value(3, { awaitsRevocation: true })], {}, []],
+  [
+    'awaitingRefusal',
+    'a leak is dismissed',
+    [old(2, { leaked, standing: 'accepted', isDismissed: true })],
+    {},
+    [2],
+  ],
+  ['toTest', 'a leak is dismissed', [old(2, { leaked, standing: 'accepted', isDismissed: true })], {}, []],
+  [
+    'toTest',
+    'a leak is older than the baseline',
+    [old(1, { leaked, standing: 'untested' }), baseline(2)],
+    {},
+    [2, 1],
+  ],
+  ['toTestAfterWrite', 'an issuer revokes the old key', [working], { issuer: 'issue' }, []],
+  ['toTestAfterWrite', 'no value is known to work', [refused], tested('refused'), [3]],
+  ['toTestAfterWrite', 'the current value works', [baseline(2), working], {}, [3]],
+  [
+    'toTestAfterWrite',
+    'it is untested',
+    [old(1, { leaked, standing: 'untested' }), baseline(2)],
+    {},
+    [3, 2, 1],
+  ],
+  [
+    'toTestAfterWrite',
+    'it is refused, and has leaked',
+    [old(1, { leaked, standing: 'untested' }), baseline(2), { ...refused, leaked }],
+    tested('refused'),
+    [2, 1, 3],
+  ],
+  ['lastWorking', 'the value may have been overwritten', [value(2, { standing: 'accepted' })], {}, 2],
+  [
+    'fallback',
+    'an interrupted change’s value is refused',
+    [old(1, { standing: 'accepted' })],
+    { credentials: [{ version: 1, state: 'unapplied' }], ...tested('refused') },
+    1,
+  ],
+  ['fallback', 'someone else replaced the bot’s value', [baseline(1)], { overwritten: 2 }, 2],
+  ['fallback', 'their value works', [working], { overwritten: 2 }, undefined],
+  [
+    'fallback',
+    'the bot’s was refused',
+    [baseline(1), value(2, { standing: 'refused' })],
+    { overwritten: 2 },
+    1,
+  ],
+  ['fallback', 'the bot’s was revoked', [baseline(1), value(2, { revoked })], { overwritten: 2 }, 1],
+  [
+    'fallback',
+    'the last value is gone',
+    [old(1, { standing: 'untested' }), old(2, { standing: 'untested', readable: undefined })],
+    {},
+    1,
+  ],
+  [
+    'fallback',
+    'an older value is the one that worked',
+    [baseline(1), old(2, { standing: 'untested' })],
+    {},
+    1,
+  ],
+  [
+    'fallback',
+    'the previous version is gone',
+    [baseline(1)],
+    { currentVersion: 4, currentSince: 4, liveVersions: [1, 2, 4] },
+    1,
+  ],
+  ['fallback', 'nothing else is known', [], { previousVersion: 1 }, 1],
+  [
+    'fallback',
+    'a refused value follows an interrupted change',
+    [old(1, { standing: 'accepted' }), old(2, { standing: 'refused' })],
+    { credentials: [{ version: 1, state: 'unapplied' }] },
+    1,
+  ],
+  [
+    'fallback',
+    'an older one was refused before that change',
+    [old(1, { standing: 'refused' }), baseline(2)],
+    { credentials: [{ version: 2, state: 'unapplied' }] },
+    undefined,
+  ],
+])('%s, if %s', (field, _case, values, more, expected) => {
+  expect(stateOf(values, more)[field]).toEqual(expected);
+});
+
+describe('version 2 is kept', () => {
+  const doubtful = { isBaseline: true, isUncertain: true };
+  const unchecked = { hasCheck: false };
+
+  test.each([
+    [
+      'as leak-open if its leak may be back',
+      [old(2, { leaked, mayBeRestored: true }), working],
+      {},
+      'leak-open',
+    ],
+    ['if someone else overwrote it', [], { ...unchecked, overwritten: 2 }, 'may-be-working'],
+    ['if an unknown write may not have replaced it', [value(2, doubtful)], unchecked, 'may-be-working'],
+    ['not if that is another version', [value(1, doubtful)], unchecked, undefined],
+    ['not if it was revoked', [value(2, { ...doubtful, revoked })], unchecked, undefined],
+    ['not if that write is confirmed', [value(2, { isUncertain: true })], unchecked, undefined],
+    ['not if the write is the bot’s', [baseline(2), working], {}, undefined],
+    [
+      'if an issuer hasn’t replaced a leak',
+      [value(3, { leaked })],
+      { ...unchecked, issuer: 'issue' },
+      'may-be-working',
+    ],
+    [
+      'if an issuer has refused the current key',
+      [],
+      { ...unchecked, ...tested('refused') },
+      'may-be-working',
+    ],
+    [
+      'not if the current value works, although it was deleted',
+      [{ ...working, readable: undefined }],
+      {},
+      undefined,
+    ],
+    ['not without a leak', [value(3)], { ...unchecked, issuer: 'issue' }, undefined],
+    ['not without an issuer', [value(3, { leaked })], unchecked, undefined],
+    ['not if another version is known to work', [old(1, { standing: 'accepted' })], {}, undefined],
+    [
+      'if that version is gone',
+      [old(1, { standing: 'accepted', readable: undefined })],
+      {},
+      'may-be-working',
+    ],
+    ['not for a token that no check can test', [old(2, { awaitsRevocation: true })], unchecked, undefined],
+  ])('%s', (_case, values, more, reason) => {
+    expect(stateOf(values, more).reasonToKeep(2)).toBe(reason);
+  });
+});
+
+test('a person has to revoke an old credential whose version is gone', () => {
+  const credentials = [{ version: 2, state: 'valid' }];
+  const isByHand = (liveVersions) => stateOf([], { credentials, liveVersions }).openWork(now)[0].isByHand;
+  expect([[2, 3], [3]].map(isByHand)).toEqual([undefined, true]);
+});
+
+test('a delivery has to confirm the keys with a baseline', () => {
+  expect(unconfirmedKeys([stateOf([baseline(2)]), stateOf([], { key: 'other' })])).toEqual(['password']);
+});
+
+test('a vendor’s leaks are tested newest first, whichever is the baseline', () => {
+  const values = [baseline(1, { leaked }), old(2, { leaked, standing: 'untested' })];
+  expect(stateOf(values, { isVendor: true }).toTest).toEqual([2, 1]);
 });

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { afterLogin, afterWrite } from '../../../src/secrets/key-state/evidence.ts';
+import { afterLogin, afterWrite, confirmed } from '../../../src/secrets/key-state/evidence.ts';
 
 /** Version 3 changed another key. */
 const lineage = (version) => (version === 3 ? 2 : version);
@@ -28,6 +28,8 @@ test.each([
   ['accepted', login('accepts-anything', 'accepted'), 'v1 accepted!, v2 untested'],
   ['accepted', login('inconsistent', 'refused'), 'v1 accepted!'],
   ['accepted', { version: 1, answer: 'refused' }, 'v1 refused!'],
+  ['refused', { version: 1, answer: 'refused' }, 'v1 refused!'],
+  ['untested', login('accepted', 'unreachable'), 'v1 untested!, v2 accepted'],
 ])('a value that was %s, after %j', (standing, observation, expected) => {
   expect(show(afterLogin(before(standing), lineage, observation, false))).toBe(expected);
 });
@@ -42,4 +44,16 @@ test('only the first of several unconfirmed writes sets the baseline', () => {
 
 test('a write of another key carries the value’s evidence forward', () => {
   expect(show(afterWrite([{ version: 2, standing: 'accepted' }], lineage, [3]))).toBe('v3 accepted!');
+});
+
+test('a write that may replace two values makes only the first one the baseline', () => {
+  expect(show(afterWrite([], lineage, [2, 1]))).toBe('v1 untested, v2 untested!');
+});
+
+test('a value keeps the number of its newest version', () => {
+  expect(show(afterWrite([{ version: 3, standing: 'accepted' }], lineage, [2]))).toBe('v3 accepted!');
+});
+
+test('a late confirmation doesn’t end the doubt about a newer write', () => {
+  expect(show(confirmed(afterWrite([], lineage, [2]), 2))).toBe('v2 untested!');
 });

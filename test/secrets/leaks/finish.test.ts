@@ -42,6 +42,15 @@ describe('mark-revoked', () => {
     expect(await todo()).toEqual(['leaked-versions delete']);
   });
 
+  test('closes no other value if it is repeated', async () => {
+    const { harness } = await afterLeak();
+    const { custom } = harness.vault.secrets.get(path);
+    custom['chatelaine-values'] += ',api-key=5-5|replacedIn:6|revoked:2026-01-01';
+    const before = custom['chatelaine-values'];
+    expect((await harness.ask(`${markRevoked} --version 5`)).title).toContain('No revocation was recorded');
+    expect(harness.vault.secrets.get(path).custom['chatelaine-values']).toBe(before);
+  });
+
   test('takes the person’s word if the server doesn’t answer', async () => {
     const { harness, logins, todo } = await afterLeak();
     logins.nextAnswers.push('unreachable');
@@ -114,4 +123,16 @@ test('a refused password after a leak is one line, and comes first', async () =>
   expect(kinds).toEqual(['leaked', 'login-refused', 'undelivered']);
   expect(card.lines.filter((line) => JSON.stringify(line).includes(path))).toHaveLength(1);
   expect(card.actions[0].command.name).toBe('secret set');
+});
+
+test('once the last leaked version is deleted, no write outside the bot reopens the leak', async () => {
+  const { harness } = openWithLogins('replaces');
+  onTestFinished(() => harness.operations.close());
+  expect((await harness.ask(`secret leaked ${path} --confirm`)).state).toBe('success');
+  // Vault drops the deleted version, and with it the time of its deletion.
+  harness.vault.store.config.maxVersions = 0;
+  harness.vault.store.entry(path).maxVersions = 2;
+  harness.vault.overwrite(path, { 'api-key': 'third' });
+  const { facts } = await harness.run(harness.read('secret todo --kind leaked'));
+  expect(facts().todo).toEqual([]);
 });

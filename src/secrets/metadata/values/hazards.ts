@@ -9,9 +9,9 @@ import { readLocations } from '../locations.ts';
 import { areChangesOnRecord, findRotatedAfter } from '../restores.ts';
 import {
   hasOutsideWrites,
-  isInVersion,
   mayBeInVersion,
   readValueRecords,
+  restorableUntil,
   stateOfValue,
   type ValueRecord,
 } from './records.ts';
@@ -40,12 +40,14 @@ export function hasLeaked(metadata: Dated, version: number, key?: KeyName): bool
   );
 }
 
-/** The readable versions before `newest` that hold a leaked value. */
+/** The readable versions before `newest` that hold a leaked value, or to which someone else may have restored one. */
 export function findLeakedVersions(metadata: Dated, newest = metadata.currentVersion): readonly number[] {
   // Every report marks the first version.
   if (!isMarkedAsLeaked(metadata, 1)) return [];
+  const mayHoldLeak = (version: number): boolean =>
+    hasLeaked(metadata, version) || findRestoredOutside(metadata, version).length > 0;
   return metadata.versions.flatMap(({ version, state }) =>
-    state === 'live' && version < newest && hasLeaked(metadata, version) ? version : [],
+    state === 'live' && version < newest && mayHoldLeak(version) ? version : [],
   );
 }
 
@@ -99,21 +101,18 @@ function mayContain(version: number, record: ValueRecord): boolean {
  * one was readable. That doubt lasts until the bot writes the key.
  */
 function findRestoredOutside(metadata: Dated, version: number): readonly KeyName[] {
-  return readValueRecords(metadata).flatMap((record) => {
-    const { key, leaked, replacedIn } = record;
-    if (leaked === undefined || replacedIn === undefined || !isStillReadable(metadata, record)) return [];
-    const { last = '', by } = dateInVersion(metadata, key, version) ?? {};
-    const writtenIn = by === undefined ? 0 : (versionWrittenAt(metadata, last) ?? 0);
-    return hasOutsideWrites(metadata, Math.max(replacedIn, writtenIn), version) ? key : [];
-  });
+  return readValueRecords(metadata).flatMap((record) =>
+    mayBeRestoredIn(metadata, record, version) ? record.key : [],
+  );
 }
 
-/** Whether a rollback outside the bot could bring the value back. A revoked one is of no use to anyone. */
-function isStillReadable({ versions }: Dated, record: ValueRecord): boolean {
-  return (
-    record.revoked === undefined &&
-    versions.some(({ version, state }) => state === 'live' && isInVersion(record, version))
-  );
+export function mayBeRestoredIn(metadata: Dated, record: ValueRecord, version: number): boolean {
+  const { key, leaked, replacedIn } = record;
+  if (leaked === undefined || replacedIn === undefined) return false;
+  const { last = '', by } = dateInVersion(metadata, key, version) ?? {};
+  const writtenIn = by === undefined ? 0 : (versionWrittenAt(metadata, last) ?? 0);
+  const upTo = Math.min(version, restorableUntil(metadata, record));
+  return hasOutsideWrites(metadata, Math.max(replacedIn, writtenIn), upTo);
 }
 
 /**

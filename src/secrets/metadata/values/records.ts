@@ -8,7 +8,8 @@ import { KeyName } from '../../../core/names/names.ts';
 import type { MetadataPatch, SecretMetadata } from '../../../ports/vault.ts';
 import { boundedListPatch } from '../bounded-lists.ts';
 import { readChanges } from '../changes.ts';
-import { readRotationTimes } from '../dates.ts';
+import { type Dated, readRotationTimes } from '../dates.ts';
+import { isDeletionConfirmed, isMarkedAsLeaked } from '../leaked-versions.ts';
 import { readList, type StoredEntries, splitEntry } from '../lists.ts';
 import { areChangesOnRecord, readLastRestore } from '../restores.ts';
 import { readVersionRecords } from '../versions.ts';
@@ -123,20 +124,46 @@ export function hasOutsideWrites({ custom }: StoredEntries, after: number, last:
   return own.length < last - after;
 }
 
+/**
+ * The newest version that a rollback outside the bot could have given this leaked value, or 0. Versions that are gone
+ * only count while the latest report has versions left to delete, because Vault forgets when they went.
+ */
+export function restorableUntil(metadata: Dated, record: ValueRecord): number {
+  const { versions, currentVersion } = metadata;
+  if (record.revoked !== undefined) return 0;
+  const isPending = isDeletionConfirmed(metadata);
+  // The key's older values have leaked too.
+  const isOlder = (version: number): boolean => version < record.last && isMarkedAsLeaked(metadata, version);
+  const holders = versions.filter(
+    ({ version }) => isInVersion(record, version) || (isPending && isOlder(version)),
+  );
+  if (holders.some(({ state }) => state === 'live')) return currentVersion;
+  if (!isPending) return 0;
+  // Vault's `max_versions` has dropped the value, at the latest with this version.
+  if (holders.length === 0) return Math.min(record.last + versions.length, currentVersion);
+  const goneAt = Math.max(...holders.map(({ deletedAt = Number.POSITIVE_INFINITY }) => deletedAt));
+  return versions.findLast(({ createdTime }) => Date.parse(createdTime) < goneAt)?.version ?? 0;
+}
+
 /** Whether a replaced value may have been restored in a way that these records don't show. */
-export function mayBeBack(metadata: Versioned, record: ValueRecord): boolean {
-  const { custom, currentVersion } = metadata;
+export function mayBeBack(metadata: Versioned, record: ValueRecord, upTo = metadata.currentVersion): boolean {
+  const { custom } = metadata;
   if (record.replacedIn === undefined) return false;
   const since = Math.max(record.replacedIn, versionsThatWrote(metadata, record.key).at(-1) ?? 0);
   const restore = readLastRestore({ custom });
-  if (restore !== undefined && restore.version > since && mayBeInVersion(record, restore.restores))
+  if (
+    restore !== undefined &&
+    restore.version > since &&
+    restore.version <= upTo &&
+    mayBeInVersion(record, restore.restores)
+  )
     return true;
   // An earlier release records an undo with an unknown author, and without its action.
   const changes = readChanges({ custom });
   return (
-    hasOutsideWrites({ custom }, since, currentVersion) ||
+    hasOutsideWrites({ custom }, since, upTo) ||
     readVersionRecords({ custom }).some(
-      ({ version, actor }) => version > since && actor === '?' && !changes.has(version),
+      ({ version, actor }) => version > since && version <= upTo && actor === '?' && !changes.has(version),
     )
   );
 }

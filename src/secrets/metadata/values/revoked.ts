@@ -3,6 +3,7 @@
 import type { KeyName } from '../../../core/names/names.ts';
 import type { MetadataPatch } from '../../../ports/vault.ts';
 import { credentialRecordsPatch, unrevokedCredentials } from '../credentials.ts';
+import { valueLineageOf } from './lineage.ts';
 import {
   isInVersion,
   readValueRecords,
@@ -41,7 +42,13 @@ export function withOldCredentials(
 } {
   const records = [...readValueRecords(metadata)];
   function recordOf(key: KeyName, version: number): ValueRecord {
-    const known = records.find((each) => each.key === key && isInVersion(each, version));
+    // A record also spans the values that someone else has replaced, and a word about one says nothing about another.
+    const lineage = valueLineageOf(metadata, key);
+    const known = records.find(
+      (each) =>
+        each.key === key &&
+        (each.last === version || (isInVersion(each, version) && lineage(each.last) === lineage(version))),
+    );
     const added = {
       key,
       first: version,
@@ -85,7 +92,8 @@ export function withdrawnRevocationPatch(
 
 /** A value is identified by its key and a version that contains it, because its record may have changed meanwhile. */
 function findAgain(records: readonly ValueRecord[], chosen: readonly ValueRecord[]): readonly ValueRecord[] {
-  return records.filter((each) =>
-    chosen.some(({ key, first }) => each.key === key && isInVersion(each, first)),
-  );
+  return chosen.flatMap(({ key, last }) => {
+    const own = records.filter((each) => each.key === key && isInVersion(each, last));
+    return own.find((each) => each.last === last) ?? own;
+  });
 }

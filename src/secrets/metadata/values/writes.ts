@@ -3,13 +3,14 @@
 import type { KeyName } from '../../../core/names/names.ts';
 import type { MetadataPatch } from '../../../ports/vault.ts';
 import { wasRotatedAtIssuer } from '../credentials.ts';
-import { isMarkedAsLeaked } from '../leaked-versions.ts';
+import { isDeletionConfirmed, isMarkedAsLeaked } from '../leaked-versions.ts';
 import type { StoredEntries } from '../lists.ts';
 import { readVerifiedVersion, readVersionRecords } from '../versions.ts';
 import { readEvidence } from './evidence.ts';
 import {
   hasOutsideWrites,
   isInVersion,
+  mayBeBack,
   mayBeInVersion,
   readValueRecords,
   stateOfValue,
@@ -43,10 +44,12 @@ export function writtenValuesPatch({ custom }: StoredEntries, write: ValueWrite)
   const records = restores === undefined ? afterWrite(before, write) : afterRestore(before, restores);
   const hasEvidence = (record: ValueRecord): boolean =>
     readEvidence({ custom }, record.key)?.some((each) => mayBeInVersion(record, each.version)) === true;
+  const isInDoubt = (record: ValueRecord): boolean =>
+    isDeletionConfirmed({ custom }) && mayBeBack(before, record);
   const isNeeded = (each: ValueRecord): boolean =>
     each.last >= version - keptForVersions ||
     (each.replacedIn ?? version) > (readVerifiedVersion({ custom }) ?? 0) ||
-    (each.leaked !== undefined && each.revoked === undefined && hasEvidence(each)) ||
+    (each.leaked !== undefined && each.revoked === undefined && (hasEvidence(each) || isInDoubt(each))) ||
     awaitsRevocation({ custom }, each);
   return valueRecordsPatch({ custom }, records.filter(isNeeded));
 }

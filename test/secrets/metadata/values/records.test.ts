@@ -4,7 +4,12 @@ import type { SecretMetadata } from '../../../../src/ports/vault.ts';
 import { findObstacleInVault } from '../../../../src/rollback/automatic/conditions.ts';
 import { historyOf } from '../../../../src/secrets/metadata/history.ts';
 import { expiryPatch } from '../../../../src/secrets/metadata/values/expiry.ts';
-import { mayBeBack, withCurrentFacts } from '../../../../src/secrets/metadata/values/records.ts';
+import {
+  mayBeBack,
+  readValueRecords,
+  restorableUntil,
+  withCurrentFacts,
+} from '../../../../src/secrets/metadata/values/records.ts';
 import { readRenewalLink } from '../../../../src/secrets/metadata/values/renewal-links.ts';
 import { writtenValuesPatch } from '../../../../src/secrets/metadata/values/writes.ts';
 
@@ -107,4 +112,35 @@ test.each([
 test('a leak that is reported between a write and its record stays with the new value', () => {
   const custom = values(`token=1-8|leaked:${at}`);
   expect(writtenValuesPatch({ custom }, { version: 8, keys: [token] })).toEqual(custom);
+});
+
+const pending = { 'chatelaine-leaked': 'v1', 'chatelaine-leaked-moved': 'v1::delete' };
+const leakedFirst = values(`token=1-1|leaked:${at}|replacedIn:2|revoke:no`);
+const day = (number) => Date.UTC(2030, 0, number);
+
+test.each([
+  ['is readable', {}, { state: 'live' }, 5],
+  ['was deleted by an earlier release', {}, { state: 'deleted', deletedAt: day(4) }, 0],
+  ['was deleted after v3', pending, { state: 'deleted', deletedAt: day(3) + 1 }, 3],
+  ['was destroyed at some time', pending, { state: 'destroyed' }, 5],
+  ['was dropped when Vault got v4', pending, undefined, 4],
+  [
+    'is readable, but revoked',
+    values(`token=1-1|leaked:${at}|replacedIn:2|revoked:2030-01-01`),
+    { state: 'live' },
+    0,
+  ],
+])('a rollback to a leaked version that %s', (_what, more, first, newest) => {
+  const versions = (first ? [1, 2, 3, 4, 5] : [3, 4, 5]).map((version) => ({
+    version,
+    createdTime: new Date(day(version)).toISOString(),
+    ...(version === 1 ? first : { state: 'live' }),
+  }));
+  const metadata = { custom: { ...leakedFirst, ...more }, currentVersion: 5, versions };
+  expect(restorableUntil(metadata, readValueRecords(metadata)[0])).toBe(newest);
+});
+
+test('the record of an old leak is kept while someone else may have restored its value', () => {
+  const custom = { ...leakedFirst, ...pending, 'chatelaine-proven': 'v39' };
+  expect(writtenValuesPatch({ custom }, { version: 40, keys: [] })).toEqual(leakedFirst);
 });

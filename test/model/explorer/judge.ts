@@ -2,7 +2,7 @@
 
 import { workerExitCodes } from '../../../src/ports/worker-job.ts';
 import { exitCodeOf } from '../../../src/terminal/result.ts';
-import type { Played } from './play.ts';
+import { outsidePrefix, type Played } from './play.ts';
 import { findRepetition } from './repetition.ts';
 import { works } from './servers.ts';
 import { type Memory, nameOf, newestData, readableValues, type State, servingPods } from './state.ts';
@@ -81,6 +81,7 @@ function remember(played: Played): Memory {
     closed = [...closed, ...leaked];
     if (isCommand(played, 'mark-revoked')) revoked = [...revoked, ...leaked];
   }
+  closed = [...closed, ...trulyRevoked(played)];
   const accepted = logins.filter((each) => each.isAccepted && each.isAboutValue).map(({ value }) => value);
   // An issuer tests the key that it has made. Without a server, the pods are the evidence.
   const proven = world.keys.flatMap((key) =>
@@ -98,19 +99,47 @@ function remember(played: Played): Memory {
     revoked,
     seenWorking: [...new Set([...before.memory.seenWorking, ...accepted, ...proven])],
     seenRefused: [...seenRefused],
+    hidden: [...before.memory.hidden, ...hiddenBy(played)],
+    untested: before.memory.untested.filter((value) => !accepted.includes(value)),
   };
+}
+
+function hiddenBy({ move, before, after }: Played): string[] {
+  if (move.type === 'command')
+    return move.entered?.value === 'same' ? [newestData(after)[move.entered.key.name]!] : [];
+  if (move.type !== 'outside' || move.action.what !== 'revoke-old') return [];
+  const { key } = move.action;
+  return key.check === undefined
+    ? valuesOf(after, key).filter(
+        (value) => works(before, key, value) && !works(after, key, value) && key.issuer === undefined,
+      )
+    : [];
+}
+
+/** The simulated user's word closes a leak only if it is true. */
+function trulyRevoked(played: Played): string[] {
+  const { move, world, after } = played;
+  if (move.type !== 'command' || move.verb !== 'revoked') return [];
+  const data = after.history[Number(move.words[move.words.indexOf('--version') + 1]) - 1];
+  return world.keys.flatMap((key) =>
+    hasWord(played, key.name) && data && !works(after, key, data[key.name]) ? data[key.name]! : [],
+  );
 }
 
 /** Leaves out an old value that a server accepts if it was neither in use when it leaked, nor ever seen to work. */
 function openLeaks({ after }: Played, key: Key) {
-  const { reports, closed, seenWorking } = after.memory;
+  const { reports, closed, seenWorking, hidden } = after.memory;
   const leaked = valuesOf(after, key).filter(
     (value) => !closed.includes(value) && reports.some(({ values }) => values.includes(value)),
   );
   const isTraceable = (value: string) =>
-    seenWorking.includes(value) || reports.some(({ inUse }) => inUse.includes(value));
+    (seenWorking.includes(value) && !isReplacedUnseen(after, key, value)) ||
+    reports.some(({ inUse }) => inUse.includes(value));
   return {
-    used: leaked.filter((value) => inPod(after, key, value)),
+    // The bot can't compare values, so only a login could show that an entered one has leaked.
+    used: leaked.filter(
+      (value) => inPod(after, key, value) && (works(after, key, value) || !hidden.includes(value)),
+    ),
     accepted: leaked.filter(
       (value) => !inPod(after, key, value) && isTraceable(value) && works(after, key, value),
     ),
@@ -141,7 +170,9 @@ function workingValueIsKept(played: Played, key: Key): Violation[] {
   if (last === undefined || before.memory.revoked.includes(last)) return [];
   const found = (kind: string) => [violation(2, kind, played, key, last)];
   if (working(after).length > 0)
-    return isOutOfReach(played, key) ? found('a rotation can’t reach the working value') : [];
+    return isOutOfReach(played, key) && !isBuried(before, key, last)
+      ? found('a rotation can’t reach the working value')
+      : [];
   if (!works(after, key, last))
     return key.idKey === undefined ? [] : found('the last working value was revoked');
   if (
@@ -159,6 +190,17 @@ function isOutOfReach(played: Played, key: Key): boolean {
   return (
     isPlain && hasTried && key.server === 'keeps-first' && !works(after, key, newestData(after)[key.name])
   );
+}
+
+/** Whether an outside write replaced the key's first value before any login had tested it. */
+function isReplacedUnseen(state: State, key: Key, value: string): boolean {
+  return state.memory.untested.includes(value) && valuesOf(state, key)[1]?.startsWith(outsidePrefix) === true;
+}
+
+/** The worker falls back on the previous version, and nothing points to such a value if it is further back. */
+function isBuried(state: State, key: Key, value: string): boolean {
+  const [, second = '', third] = valuesOf(state, key);
+  return isReplacedUnseen(state, key, value) && (third !== undefined || state.memory.hidden.includes(second));
 }
 
 /** Rule 3. */
@@ -194,15 +236,12 @@ function greenIsTrue(played: Played, key: Key): Violation[] {
   if (!isChanged && !isRevocation && !isEntered && !isCommand(played, 'sync')) return found;
   refute(!isDelivered && !isRevocation, 'green, but a pod has another value');
   refute(isChanged && servingPods(after).length < after.cluster.pods.length, 'green, but the app crashes');
-  // Without a check, nothing shows what someone else has done to a value.
-  const canTell =
-    key.check !== undefined || (key.issuer !== undefined && key.idKey === undefined) || isChanged;
   // A sync doesn't claim that a token still works, if it worked when the bot last saw it.
   const { seenWorking, seenRefused } = after.memory;
   const isRevokedUnreachable =
     key.server === 'vendor' && seenWorking.includes(newest) && !seenRefused.includes(newest);
   refute(
-    isRefused && canTell && !(isRevokedUnreachable && isCommand(played, 'sync')),
+    isRefused && canTell(played, key, isChanged) && !(isRevokedUnreachable && isCommand(played, 'sync')),
     'green, but the server refuses the value',
   );
   const isToBeRevoked = isListed(played, key, 'revocation', 'old-credential', 'leaked');
@@ -218,6 +257,15 @@ function greenIsTrue(played: Played, key: Key): Violation[] {
     'green, but the to-do list says that the value doesn’t work',
   );
   return found;
+}
+
+/** Without a working check, nothing shows what someone else has done to a value. */
+function canTell({ after }: Played, key: Key, isChanged: boolean): boolean {
+  const newest = newestData(after)[key.name] ?? '';
+  const isForeign = newest.startsWith(outsidePrefix);
+  if (key.check !== undefined) return !(isForeign && key.wrongPreset === 'accepts-everything');
+  if (key.issuer !== undefined) return key.idKey === undefined || isChanged;
+  return isChanged && !isForeign && !after.memory.hidden.includes(newest);
 }
 
 /** No check can show that a padded value works. Only a leak has to stay open for that. */

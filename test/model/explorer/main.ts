@@ -51,7 +51,7 @@ function printGroup(group: readonly Finding[]): void {
 
 async function explore(): Promise<boolean> {
   const [began, cpu] = [performance.now(), process.cpuUsage()];
-  const { findings, sequences, states, valueStates, ways } = await search({
+  const { findings, sequences, states, valueStates, ways, longWays } = await search({
     worlds: options.worlds.split(',').map(worldNamed),
     depth: numberIn('depth'),
     maxDepth: numberIn('max-depth'),
@@ -69,6 +69,7 @@ async function explore(): Promise<boolean> {
   );
   for (const [steps, count] of [...ways].toSorted(([a], [b]) => a - b))
     console.log(`The user took ${steps} steps from ${count} states`);
+  if (options.user) console.log(`It took more than three steps for each key from ${longWays} states`);
   return findings.length === 0;
 }
 

@@ -15,12 +15,14 @@ import { Jobs, type WorkerJob } from './jobs.ts';
 import type { CommandMove, Fault, Move, Outside } from './moves.ts';
 import { answerAsVault, routeRequestsTo } from './network.ts';
 import { setSeed } from './random.ts';
-import { type Login, retire, Servers, user } from './servers.ts';
+import { type Login, retire, Servers, user, works } from './servers.ts';
 import { type Data, isDelivered, newestData, type State } from './state.ts';
 import { clock, passTime, setTime } from './time.ts';
 import { type Key, path, type World } from './worlds.ts';
 
 const minuteMs = 60_000;
+
+export const outsidePrefix = 'Outside-';
 
 export interface Played {
   readonly world: World;
@@ -68,7 +70,15 @@ export async function firstState(installation: Installation): Promise<State> {
     leases: [],
     cluster: { secret: data, syncedAt: now, generation: 1, pods: [pod] },
     servers,
-    memory: { reports: [], closed: [], revoked: [], seenWorking: Object.values(data), seenRefused: [] },
+    memory: {
+      reports: [],
+      closed: [],
+      revoked: [],
+      seenWorking: Object.values(data),
+      seenRefused: [],
+      untested: Object.values(data),
+      hidden: [],
+    },
   });
   for (const { name, location, issuer } of keys) {
     const isScheduled = location === 'vault-only' || (issuer !== undefined && location === undefined);
@@ -195,6 +205,7 @@ class Stage implements Surroundings {
     this.#fault = fault;
     this.servers.isDown = fault === 'down';
     if (fault === 'crash') this.cluster.onlyStartsWith = state.cluster.pods[0]?.data;
+    const [servers, versions] = [structuredClone(state.servers), state.history.length];
     if (entered !== undefined) this.input = this.#valueToEnter(entered);
     const file = entered === undefined ? [] : ['--from-file', '-'];
     const line = ['secret', verb, path, ...words, ...file].join(' ');
@@ -202,6 +213,8 @@ class Stage implements Surroundings {
     if (this.#wasKilled) this.bot = startBot(this, 'successor');
     const isIdle = () => [...this.leases.stored.values()].every((each) => !isJournal(each) || isClosed(each));
     if (!(await passTime(30 * minuteMs, isIdle))) this.errors.push('an operation never ended');
+    // If the bot doesn't take a value, the person changes the server back.
+    if (entered !== undefined && state.history.length === versions) Object.assign(state.servers, servers);
     return this.#wasKilled ? undefined : report;
   }
 
@@ -212,13 +225,18 @@ class Stage implements Surroundings {
     return value === 'working' ? this.#makeWork(key, text) : text;
   }
 
-  #makeWork({ name, idKey = '', server: behaviour }: Key, text: string): string {
+  #makeWork(key: Key, text: string): string {
+    const { name, idKey = '', server: behaviour } = key;
     const server = this.#state.servers[name]!;
     const id = newestData(this.#state)[idKey];
-    // A deleted key is made again under its ID, because a move enters only one value.
-    if (id !== undefined)
-      return (server.accessKeys.get(id) ?? addKey(server.accessKeys, { name: user }, { id, secret: text }))
-        .secret;
+    if (id !== undefined) {
+      const { secret = '' } = server.accessKeys.get(id) ?? {};
+      const hasLeaked = this.#state.memory.reports.some(({ values }) => values.includes(secret));
+      if (works(this.#state, key, secret) && !hasLeaked) return secret;
+      // Any other key is made again under its ID, because a move enters only one value.
+      server.accessKeys.delete(id);
+      return addKey(server.accessKeys, { name: user }, { id, secret: text }).secret;
+    }
     if (behaviour === 'vendor') server.stored.push(text);
     else if (behaviour !== 'accepts-both') server.stored = [text];
     return text;
@@ -231,7 +249,7 @@ class Stage implements Surroundings {
       case 'write':
         return this.vault.overwrite(path, {
           ...newest,
-          [action.key.name]: `Outside-${state.moves}-0123456789`,
+          [action.key.name]: `${outsidePrefix}${state.moves}-0123456789`,
         });
       case 'rollback':
         return this.vault.overwrite(path, { ...state.history[action.version - 1] });
@@ -243,6 +261,7 @@ class Stage implements Surroundings {
         this.cluster.refresh();
         return this.cluster.rollOut(this.cluster.workloads[0]!.workload);
       default: {
+        if (action.key.server === 'keeps-first') return retire(state, action.key, '');
         const server = state.servers[action.key.name]!;
         const isNewest = (value: string) => value === newest[action.key.name]?.trim();
         server.stored = server.stored.filter((value) => isNewest(value) === (action.what === 'revoke-old'));

@@ -6,7 +6,7 @@ import { judge, type Violation } from './judge.ts';
 import { type Move, movesIn } from './moves.ts';
 import { firstState, play } from './play.ts';
 import type { State } from './state.ts';
-import { followTheList, userMove } from './user.ts';
+import { followTheList, maxStepsPerKey, userMove } from './user.ts';
 import type { World } from './worlds.ts';
 
 export interface SearchOptions {
@@ -34,6 +34,8 @@ export interface SearchResult {
   readonly valueStates: number;
   /** For each number of steps, the number of states from which the simulated user needed that many. */
   readonly ways: ReadonlyMap<number, number>;
+  /** The number of states from which it needed more than three steps for each key. */
+  readonly longWays: number;
 }
 
 interface Node {
@@ -80,9 +82,11 @@ export async function search({
     return { installation, state: played.after, moves, violations: violations.map(idOf) };
   };
   const ways = new Map<number, number>();
+  let longWays = 0;
   const recover = async ({ installation, state, moves }: Node): Promise<void> => {
     const { steps, violations } = await followTheList(installation, state, moves);
     ways.set(steps, (ways.get(steps) ?? 0) + 1);
+    if (steps > maxStepsPerKey * installation.world.keys.length) longWays += 1;
     for (const each of violations)
       findings.push({ ...each, world: installation.world.name, moves: [...moves, userMove] });
   };
@@ -109,7 +113,7 @@ export async function search({
   }
   for (let node = frontier.take(); node !== undefined && performance.now() < end; node = frontier.take())
     await expand(node);
-  return { findings, sequences, states: states.size, valueStates: valueStates.size, ways };
+  return { findings, sequences, states: states.size, valueStates: valueStates.size, ways, longWays };
 }
 
 /** The states whose moves haven't been tried. The choice is seeded, so a longer run repeats a shorter one first. */

@@ -46,6 +46,10 @@ export interface Memory {
   revoked: string[];
   /** The first values, and those that a login has shown to work. */
   seenWorking: string[];
+  /** The first values, until a login has accepted them. */
+  untested: string[];
+  /** Values that a person has entered a second time, or removed from their server, without telling the bot. */
+  hidden: string[];
   /** Values that a server refused at their latest login. */
   seenRefused: string[];
 }

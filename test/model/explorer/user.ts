@@ -11,7 +11,12 @@ import type { Behaviour, Key, World } from './worlds.ts';
 
 export const userMove = 'follow the to-do list';
 
-const maxStepsPerKey = 3;
+export const maxStepsPerKey = 3;
+
+/** After more than two moves, each can have left work of its own, such as one more token to revoke. */
+function maxSteps({ keys }: World, moves: readonly string[]): number {
+  return moves.filter((each) => each !== userMove).length > 2 ? 20 : maxStepsPerKey * keys.length;
+}
 
 const repaired: Partial<Record<Behaviour, Behaviour>> = {
   locks: 'takes-at-restart',
@@ -61,7 +66,7 @@ export async function followTheList(
   const hasEnteredAgain = (state: State) =>
     enteredAgain.filter((name) => newestData(state)[name] === newestData(start)[name]);
   while (played.todo?.result.todo?.length !== 0) {
-    if (taken.length >= maxStepsPerKey * world.keys.length) {
+    if (taken.length >= maxSteps(world, moves)) {
       const kind = `the list isn’t empty, and ends with ${taken.at(-1)}`;
       return { steps: taken.length, violations: [{ rule: 5, kind, about: taken.join(', ') }] };
     }
@@ -99,18 +104,19 @@ function movesFor(
     undefined,
     verb === 'set' ? { key: key!, value: 'working' } : undefined,
   );
-  const hasSeveral = report?.result.credentials?.some(({ reason }) => reason === 'several-secrets');
-  if (key !== undefined && key.server !== 'keeps-first' && (hasSeveral || doubt === 'untestable'))
-    return [outside(`remove the older values of ${name}`, { what: 'revoke-old', key }), button];
-  const isByHand = verb === 'revoked' || doubt === 'still-accepted';
-  if (!isByHand || key === undefined || version === undefined) return [button];
+  if (key === undefined) return [button];
+  const isByHand = (verb === 'revoked' || doubt === 'still-accepted') && version !== undefined;
   // Whoever sets out to remove the old value notices if they have entered it again.
   const isSame =
-    after.history[version - 1]![key.name] === newestData(after)[key.name] ||
-    (doubt === 'still-accepted' && enteredAgain.includes(key.name));
-  if (isSame && version < after.vault.current && key.idKey !== undefined) return [button];
-  if (isSame && version < after.vault.current)
-    return [command(`set ${name}`, undefined, { key, value: 'working' })];
+    isByHand &&
+    version < after.vault.current &&
+    (after.history[version - 1]![key.name] === newestData(after)[key.name] ||
+      (doubt !== undefined && enteredAgain.includes(key.name)));
+  const hasSeveral = report?.result.credentials?.some(({ reason }) => reason === 'several-secrets');
+  if (hasSeveral || (doubt === 'untestable' && !isSame))
+    return [outside(`remove the older values of ${name}`, { what: 'revoke-old', key }), button];
+  if (!isByHand || (isSame && key.idKey !== undefined)) return [button];
+  if (isSame) return [command(`set ${name}`, undefined, { key, value: 'working' })];
   return [outside(`remove ${name} of v${version} from its server`, { what: 'retire', key, version }), button];
 }
 

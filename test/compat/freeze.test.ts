@@ -7,9 +7,12 @@ import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
 import { newestRelease, openRelease } from './support/releases.ts';
 
-const capturedSeparately = ['issuers-and-marks', 'todo-metadata', 'logins-and-leaks'].map(
-  (name) => `stored/${name}.json`,
-);
+const capturedSeparately = [
+  'issuers-and-marks',
+  'todo-metadata',
+  'logins-and-leaks',
+  'states-and-incidents',
+].map((name) => `stored/${name}.json`);
 
 test('freezing the current code records every file and command of the newest release', async ({ signal }) => {
   const parent = mkdtempSync(join(tmpdir(), 'chatelaine-frozen-'));

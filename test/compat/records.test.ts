@@ -1,10 +1,11 @@
 /* The records and journals that a release stored still verify and parse, and still mean the same steps. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { signingKeys } from '../../playground/configuration.ts';
 import { Installation } from './support/installation.ts';
 import { breakingChanges } from './support/json-schema.ts';
 import { hasRecord, journalOf, recordOf, roleOf } from './support/leases.ts';
 import { collectRecordFormats, listOperations, type RecordFormat } from './support/product.ts';
-import { newestRelease, releases } from './support/releases.ts';
+import { newestRelease, openRelease, releases } from './support/releases.ts';
 
 const operations = listOperations();
 
@@ -66,4 +67,23 @@ describe.each(releases)('release $name', (release) => {
       for (const { state } of stored) expect(operation?.parse(state)).toMatchObject(state);
     });
   });
+});
+
+describe('the incidents, edits and key states of eeadc3e7', () => {
+  const { evidence, promises, incidents, edit } = JSON.parse(
+    openRelease('eeadc3e7').text('stored/states-and-incidents.json'),
+  );
+
+  test.each([...incidents.leases, edit.lease])('$metadata.name parses without loss', async (lease) => {
+    const format = await formatOf(roleOf(lease));
+    const keys = { ...signingKeys, AGENT_KEYS: 'unused' };
+    expect({ record: format.decode(lease, keys) }).toMatchObject({ record: recordOf(lease) });
+  });
+
+  test.each([...Object.entries(evidence.journals), ...Object.entries(promises.journals)])(
+    'the journal %s parses without loss',
+    (_name, { kind, state }) => {
+      expect(operations.get(kind)?.parse(state)).toMatchObject(state);
+    },
+  );
 });

@@ -29,6 +29,7 @@ import { withoutTag } from './servers.ts';
 import { findWrittenPaths } from './terraform.ts';
 
 export interface DiscoveryOptions {
+  readonly now: number;
   /** The stores that point at the bot's Vault. */
   readonly stores: readonly VaultStore[];
   /** Returns the names of a path's keys, or undefined if Vault doesn't say. */
@@ -54,6 +55,8 @@ function keyIdOf({ mount, path, key }: Pick<StoredKey, 'mount' | 'path' | 'key'>
 interface KeyFacts {
   readonly key: StoredKey;
   readonly readers: readonly string[];
+  /** Every namespace with an ExternalSecret that may read it, whether or not that still syncs. */
+  readonly namespaces: readonly string[];
   readonly inPods: readonly KeyUse[];
   readonly inSecrets: readonly KeyUse[];
 }
@@ -67,7 +70,15 @@ export function findKeys(topology: Topology, terraformFiles: ReadonlyMap<string,
     );
   const inPods = usesBy(topology.apps);
   const inSecrets = usesBy(topology.secrets.map(asApp));
-  const reads = topology.secrets.flatMap(({ reader, keys }) => keys.map((key) => ({ reader, key })));
+  const reads = topology.secrets.flatMap(({ reader, namespace, keys }) =>
+    keys.map((key) => ({ reader, namespace, key })),
+  );
+  const wholeReads = Map.groupBy(
+    topology.secrets.flatMap(({ namespace, unlistedPaths }) =>
+      unlistedPaths.map((place) => ({ namespace, ...place })),
+    ),
+    ({ mount, path }) => `${mount}/${path}`,
+  );
   const managers = new Map(
     topology.managed.map(({ mount, path, key = '', by }) => [`${mount}/${path}/${key}`, by]),
   );
@@ -78,9 +89,19 @@ export function findKeys(topology: Topology, terraformFiles: ReadonlyMap<string,
       const { key } = all.find((each) => each.key.isProven) ?? all[0] ?? {};
       if (key === undefined) return [];
       const readers = [...new Set(all.map(({ reader }) => reader))];
-      const facts = { key, readers, inPods: inPods.get(id) ?? [], inSecrets: inSecrets.get(id) ?? [] };
       // An answer may choose any of the possible paths.
       const paths = [...new Set(all.flatMap((each) => each.key.possiblePaths ?? each.key.path))];
+      const namespaces = [
+        ...all,
+        ...paths.flatMap((path) => wholeReads.get(`${key.mount}/${path}`) ?? []),
+      ].map(({ namespace }) => namespace);
+      const facts = {
+        key,
+        readers,
+        namespaces,
+        inPods: inPods.get(id) ?? [],
+        inSecrets: inSecrets.get(id) ?? [],
+      };
       const manager = paths
         .flatMap((path) => [key.key, ''].map((name) => managers.get(`${key.mount}/${path}/${name}`)))
         .find(Boolean);
@@ -115,7 +136,7 @@ function findingOf(facts: KeyFacts, network: Network, manager: string | undefine
   const names = [...new Set([key.key, ...whole.map(({ setting }) => setting.name)])];
   const location = locationOf(facts, names);
   const common = { mount: key.mount, path: key.path, key: key.key, readers };
-  const chosen = chooseLogin(inPods, inSecrets);
+  const chosen = chooseLogin(inPods, inSecrets, facts.namespaces);
   const login = chosen ?? vendorLogin(facts, names);
   const evidence = evidenceOf(facts, chosen);
   if (login === undefined || location === 'encryption-key')

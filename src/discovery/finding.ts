@@ -59,6 +59,8 @@ export interface OpenField {
   readonly field: 'type' | 'url' | 'user' | 'database' | 'tls' | 'region' | 'path';
   /** A guess, which only a person may accept. */
   readonly suggestion?: string | undefined;
+  /** The addresses that were found, if there are too many for a `suggestion`. */
+  readonly candidates?: readonly string[] | undefined;
   /** The only valid answers. */
   readonly choices?: readonly string[] | undefined;
 }
@@ -66,9 +68,16 @@ export interface OpenField {
 /**
  * vendor: the value would leave the cluster. issuer: the worker would change a login. privileged-user: a client names
  * an admin, whom failed tests could lock out. unproven-reader: nothing proves that the team may read the key.
- * shared-key: another namespace uses the key too, and doesn't show that it means the same server.
+ * shared-key: another namespace reads the key too, and doesn't show that it means the same server. guessed-server: none
+ * of the key's workloads names the suggested server.
  */
-export type ConfirmReason = 'vendor' | 'issuer' | 'privileged-user' | 'unproven-reader' | 'shared-key';
+export type ConfirmReason =
+  | 'vendor'
+  | 'issuer'
+  | 'privileged-user'
+  | 'unproven-reader'
+  | 'shared-key'
+  | 'guessed-server';
 
 /** Workloads and Services are named `NAMESPACE/NAME`. */
 export type FoundEvidence =

@@ -105,10 +105,11 @@ export class Network {
     };
   }
 
-  publicHostOf(server: Server): string | undefined {
+  publicHostsOf(server: Server): readonly string[] {
     return (this.#inFront.get(server) ?? [])
       .flatMap(({ namespace, name }) => this.#routesTo.get(`${namespace}/${name}`) ?? [])
-      .find(({ host }) => isHostName(host))?.host;
+      .map(({ host }) => host)
+      .filter(isHostName);
   }
 
   #resolveOwnPod(app: App, port: number | undefined): Endpoint {

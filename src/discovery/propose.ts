@@ -17,9 +17,9 @@ export function proposeCheck(key: StoredKey, login: FoundLogin, network: Network
   const choice = (field: OpenField['field'], suggestion: string, choices?: readonly string[]): OpenField[] =>
     choices === undefined ? [] : [{ id: id(field), field, suggestion, choices }];
   const open = loginFields.flatMap((field): OpenField[] => {
-    const { value, suggestion } = login[field] ?? { value: '' };
+    const { value, suggestion, candidates } = login[field] ?? { value: '' };
     return value === undefined
-      ? [{ id: id(field), field, suggestion, choices: field === 'tls' ? tlsModes : undefined }]
+      ? [{ id: id(field), field, suggestion, candidates, choices: field === 'tls' ? tlsModes : undefined }]
       : [];
   });
   return {
@@ -36,6 +36,7 @@ export function proposeCheck(key: StoredKey, login: FoundLogin, network: Network
     ],
     confirm: [
       ...(key.isProven ? [] : ['unproven-reader' as const]),
+      ...(login.isServerGuessed ? ['guessed-server' as const] : []),
       ...(login.isContested ? ['shared-key' as const] : []),
     ],
   };

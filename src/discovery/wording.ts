@@ -89,9 +89,11 @@ const confirmReasons: Readonly<Record<ConfirmReason, string>> = {
   issuer: 'The worker would change this user’s credential, and send any admin credential to this address.',
   'privileged-user': 'A client’s settings name a privileged user, whom failed tests could lock out.',
   'shared-key':
-    'Workloads in several namespaces get this key, and not all of them are seen to use this server. It would get every new value, and decide whether a rotation has worked.',
+    'Several namespaces read this key, and not all of them are seen to use this server. It would get every new value, and decide whether a rotation has worked.',
   'unproven-reader':
-    'The worker would send the value to this address, and no ExternalSecret that has synced through a ClusterSecretStore shows that its namespace may read it.',
+    'The worker would send the value to this address, and no ExternalSecret that has recently synced through a ClusterSecretStore shows that its namespace may read it.',
+  'guessed-server':
+    'The worker would send the value to this address, and the cluster doesn’t show which provider the app uses.',
 };
 
 export function describeConfirmReason(reason: ConfirmReason): string {

@@ -45,6 +45,8 @@ export interface Setting {
 }
 
 export interface SecretContent {
+  /** The paths that it reads whole, and whose keys Vault didn't list. */
+  readonly unlistedPaths: readonly Pick<StoredKey, 'mount' | 'path'>[];
   readonly namespace: string;
   /** The ExternalSecret, as `NAMESPACE/NAME`. */
   readonly reader: string;

@@ -22,7 +22,13 @@ export function manifest(kind: string, name: string, fields: object): Manifest {
   };
 }
 
-const synced = { conditions: [{ type: 'Ready', status: 'True' }], syncedResourceVersion: '1-abc' };
+const now = Date.parse('2026-01-01T12:00:00Z');
+
+export const synced = {
+  conditions: [{ type: 'Ready', status: 'True' }],
+  syncedResourceVersion: '1-abc',
+  refreshTime: '2026-01-01T11:00:00Z',
+};
 
 /** Reads these keys of the path that has the ExternalSecret's name. */
 export function secret(
@@ -94,7 +100,7 @@ export function listing(objects: readonly Manifest[], onRequest?: (request: ApiR
 export function discoverWith(send: Send, options: Partial<DiscoveryOptions> = {}): Promise<Discovered> {
   return discoverKeys(
     send,
-    { stores, ...options },
+    { stores, now, ...options },
     { signal: new AbortController().signal, requestId: 'test' },
   );
 }

@@ -12,6 +12,7 @@ import {
   postgres,
   secret,
   service,
+  synced,
   workload,
 } from './cluster.ts';
 
@@ -117,13 +118,24 @@ describe('a person has to confirm', () => {
     expect([check?.confirm, issuer?.confirm]).toEqual([[], ['issuer']]);
   });
 
-  const stale = { conditions: [{ type: 'Ready', status: 'True' }], syncedResourceVersion: '0-abc' };
-  const failed = { conditions: [{ type: 'Ready', status: 'False' }], syncedResourceVersion: '1-abc' };
+  const stale = { ...synced, syncedResourceVersion: '0-abc' };
+  const failed = { ...synced, conditions: [{ type: 'Ready', status: 'False' }] };
+  const old = { ...synced, refreshTime: '2026-01-01T09:00:00Z' };
 
   test.each([
     ['a vendor', 'vendor', client({ CF_API_TOKEN: own })],
     ['a client’s privileged user', 'privileged-user', client({ ...databaseLogin, DB_USER: 'root' })],
     ['a key that can’t be synced', 'unproven-reader', [secret('shop/shop', ['password'], {}, failed), shop]],
+    [
+      'a key that last synced hours ago',
+      'unproven-reader',
+      [secret('shop/shop', ['password'], {}, old), shop],
+    ],
+    [
+      'a key that never syncs again',
+      'unproven-reader',
+      [secret('shop/shop', ['password'], { refreshPolicy: 'CreatedOnce' }), shop],
+    ],
     [
       'a key that was added since the last sync',
       'unproven-reader',
@@ -177,6 +189,32 @@ describe('a key that two namespaces share', () => {
   ])('if the client %s', async (_, host, missing, confirm) => {
     const { check } = await findingIn([...server, ...client({ REDIS_HOST: host, REDIS_PASSWORD: own })]);
     expect([check?.missing.map(({ field }) => field), check?.confirm]).toEqual([missing, confirm]);
+  });
+
+  const viaOwnStore = { secretStoreRef: { kind: 'SecretStore', name: 'own' } };
+
+  test.each([
+    [
+      'has its own store and server',
+      [
+        secret('shop/shop', ['password'], viaOwnStore),
+        workload('shop/cache', container('redis', { REDIS_PASSWORD: own })),
+      ],
+    ],
+    ['has no workload', [secret('shop/shop', ['password'])]],
+    ['reads the whole path', [secret('shop/shop', [], { dataFrom: [{ extract: { key: 'shop/shop' } }] })]],
+  ])('needs a confirmation if the owner %s', async (_, owner) => {
+    expect((await findingIn([...server, ...owner])).check?.confirm).toEqual(['shared-key']);
+  });
+
+  test('has no default among the servers that they name', async () => {
+    const { check } = await findingIn([
+      ...server,
+      ...client({ REDIS_HOST: 'cache.example.org', REDIS_PASSWORD: own }),
+    ]);
+    expect(check?.missing).toMatchObject([
+      { suggestion: undefined, candidates: ['redis://cache.other.svc:6379', 'redis://cache.example.org'] },
+    ]);
   });
 
   test('gets no user from the other namespace without a question', async () => {
@@ -240,6 +278,37 @@ test.each<Record<string, string>>([
   { REDIS_PASSWORD: own, REDIS_URL: 'redis://hunter2@cache.example.org' },
 ])('the literal secret in %j doesn’t become a user', async (variables) => {
   expect(JSON.stringify(await findingIn(client(variables)))).not.toContain('hunter2');
+});
+
+describe('an OIDC client that doesn’t show its provider', () => {
+  const app = client({ OIDC_CLIENT_ID: 'shop', OIDC_CLIENT_SECRET: own, OIDC_ISSUER: 'settings#issuer' });
+  const http = { paths: [{ backend: { service: { name: 'authentik' } } }] };
+  const provider = (namespace: string, ...hosts: string[]) => [
+    workload(`${namespace}/authentik`, container('ghcr.io/goauthentik/server:2026.8.0', {})),
+    service(`${namespace}/authentik`, 'authentik', { 80: 9000 }),
+    manifest('Ingress', `${namespace}/authentik`, { spec: { rules: hosts.map((host) => ({ host, http })) } }),
+  ];
+
+  test.each([
+    ['two providers', [...provider('lab', 'lab.example.org'), ...provider('sso', 'sso.example.org')]],
+    ['two providers, one without an address', [...provider('lab', 'lab.example.org'), ...provider('sso')]],
+    ['two host names', provider('sso', 'lab.example.org', 'sso.example.org')],
+  ])('gets no default with %s', async (_, objects) => {
+    expect((await findingIn([...app, ...objects])).check?.missing).toMatchObject([
+      {
+        field: 'url',
+        suggestion: undefined,
+        candidates: expect.arrayContaining(['https://lab.example.org']),
+      },
+    ]);
+  });
+
+  test('is offered the only provider, which a person has to confirm', async () => {
+    expect((await findingIn([...app, ...provider('sso', 'sso.example.org')])).check).toMatchObject({
+      missing: [{ suggestion: 'https://sso.example.org' }],
+      confirm: ['guessed-server'],
+    });
+  });
 });
 
 test('an address that no workload uses is only suggested', async () => {

@@ -68,7 +68,12 @@ export async function runInit(options: InstallOptions, words: readonly string[])
     activeService: async (address, call) => (await cluster()).activeService(address, call),
     async discover(stores, namespace, call) {
       const vault = openVaultSettings(options, namespace);
-      const found = { stores, folder: checkout.folder, listKeys: vault && keyLister(vault, call) };
+      const found = {
+        stores,
+        now: clock.now(),
+        folder: checkout.folder,
+        listKeys: vault && keyLister(vault, call),
+      };
       try {
         return await discoverKeys((await cluster()).send, found, call);
       } finally {

@@ -77,7 +77,11 @@ export async function openReadOnlyMode(options: ReadOnlyOptions): Promise<ReadOn
         openVault,
         discover(listKeys, call) {
           const ours = stores.filter((each) => sharesVault(each, found.store));
-          return discoverKeys(surveyor.send, { stores: ours, listKeys, folder: options.folder }, call);
+          return discoverKeys(
+            surveyor.send,
+            { stores: ours, now: options.clock.now(), listKeys, folder: options.folder },
+            call,
+          );
         },
       },
       adapt: (dispatcher) => ({

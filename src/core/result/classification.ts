@@ -27,7 +27,7 @@ export const classification = listOf(
       idKey: text('Key that contains an S3 key’s ID').optional(),
       missing: texts('Fields that `init` would ask for'),
       confirm: texts(
-        'Why a person has to confirm the entry: `vendor`, `issuer`, `privileged-user`, `unproven-reader` or `shared-key`',
+        'Why a person has to confirm the entry: `vendor`, `issuer`, `privileged-user`, `unproven-reader`, `shared-key` or `guessed-server`',
       ),
     }),
   },

@@ -2,7 +2,7 @@
 
 import type { LoginType } from '../../login-checks/presets/presets.ts';
 import { findClientLogin } from './client.ts';
-import { asGuess, type FoundLogin, type KeyUse, type LoginField } from './login.ts';
+import { asGuess, type FoundLogin, guessAddress, type KeyUse, type LoginField } from './login.ts';
 import { findOidcLogin } from './oidc.ts';
 import { findS3Login } from './s3.ts';
 import { findServerLogin } from './server.ts';
@@ -16,11 +16,12 @@ export interface ChosenLogin extends FoundLogin {
 
 /**
  * `inPods` are the uses by workloads, and `inSecrets` those in the templates of its ExternalSecrets. An address that no
- * workload uses is only a suggestion.
+ * workload uses is only a suggestion. `namespaces` are those of all the key's readers.
  */
 export function chooseLogin(
   inPods: readonly KeyUse[],
   inSecrets: readonly KeyUse[],
+  namespaces: readonly string[],
 ): ChosenLogin | undefined {
   // Threat: a team that can't read the key names it in an ExternalSecret, to decide how and where it is sent.
   const hasProven = [...inPods, ...inSecrets].some(({ key }) => key.isProven);
@@ -33,17 +34,21 @@ export function chooseLogin(
   const same = all.filter((each) => isSameType(each, best.type));
   const fields = loginFields.flatMap((name) => {
     const own = best[name];
-    return own === undefined ? [] : [[name, merge(own, rivalsFor(name, best, same))] as const];
+    return own === undefined ? [] : [[name, merge(name, own, rivalsFor(name, best, same))] as const];
   });
+  // Threat: the reader without proof is the key's owner, and the one with proof has since lost its access.
   const agreeing = new Set(
-    [best, ...same.filter((each) => each.url?.value && isAtSameServer(each, best))].map(namespaceOf),
+    [
+      best,
+      ...found.filter((each) => isSameType(each, best.type) && each.url?.value && isAtSameServer(each, best)),
+    ].map(namespaceOf),
   );
   return {
     ...best,
     ...Object.fromEntries(fields),
     isAdmin: [...found, ...guessed].some(({ isAdmin }) => isAdmin),
     setBy: [...found, ...guessed].find(({ setBy }) => setBy)?.setBy,
-    isContested: inPods.some((use) => counts(use) && !agreeing.has(use.app.namespace)),
+    isContested: namespaces.some((each) => !agreeing.has(each)),
   };
 }
 
@@ -99,9 +104,14 @@ function rivalsFor(
   });
 }
 
-function merge(own: LoginField, rivals: readonly LoginField[]): LoginField {
+function merge(
+  name: (typeof loginFields)[number],
+  own: LoginField,
+  rivals: readonly LoginField[],
+): LoginField {
   const known = [own, ...rivals].filter(({ value }) => value !== undefined);
   const values = new Set(known.map(({ value }) => value));
+  if (name === 'url' && values.size !== 1) return guessAddress([own, ...rivals]);
   const [first = [own, ...rivals].find(({ suggestion }) => suggestion) ?? own] = known;
   return values.size > 1 ? asGuess(first) : first;
 }

@@ -186,7 +186,7 @@ function addressFields(
 function withClientTls(reached: Reached, { address: { scheme = '' }, near }: Connection): Reached {
   if (!/^(?:https|rediss|valkeys)$/.test(scheme) && !isSwitchedOn(near.find(suffixes.tls))) return reached;
   const suggestion = asGuess(reached.url ?? {}).suggestion?.replace(/^(http|redis):/, '$1s:');
-  return { ...reached, url: { suggestion } };
+  return { ...reached, url: { suggestion, candidates: reached.url?.candidates } };
 }
 
 function clientUrl(

@@ -19,7 +19,7 @@ export interface KeyUse {
 }
 
 /** A field without a value has to be asked for. */
-export interface LoginField extends Pick<OpenField, 'suggestion' | 'choices'> {
+export interface LoginField extends Pick<OpenField, 'suggestion' | 'choices' | 'candidates'> {
   readonly value?: string | undefined;
   /** The setting that has the value. */
   readonly source?: string | undefined;
@@ -37,7 +37,9 @@ export interface FoundLogin
   /** Set if the setting gives the server its password, and isn't a client's. */
   readonly isServers?: true | undefined;
   readonly isAdmin?: boolean | undefined;
-  /** Set if workloads in another namespace get the key too, and don't show that they use this server. */
+  /** Set if none of the key's workloads names the server, or is it. */
+  readonly isServerGuessed?: true | undefined;
+  /** Set if another namespace reads the key too, and doesn't show that it uses this server. */
   readonly isContested?: boolean | undefined;
   /** What sets this password at the server whenever the app starts. */
   readonly setBy?: string | undefined;
@@ -61,8 +63,21 @@ export function urlOf(
   return isDoubtful ? { suggestion: url } : { value: url };
 }
 
-export function asGuess({ value, suggestion, choices }: LoginField): LoginField {
-  return { suggestion: value ?? suggestion, choices };
+export function asGuess({ value, suggestion, choices, candidates }: LoginField): LoginField {
+  return { suggestion: value ?? suggestion, choices, candidates };
+}
+
+export function addressesIn(fields: readonly LoginField[]): readonly string[] {
+  return [
+    ...new Set(fields.flatMap(({ value, suggestion, candidates = [] }) => value ?? suggestion ?? candidates)),
+  ];
+}
+
+/** Suggests an address only if it is the only one. Threat: pressing Enter sends the key to another team's server. */
+export function guessAddress(fields: readonly LoginField[]): LoginField {
+  const candidates = addressesIn(fields);
+  const isUnclear = candidates.length > 1 || fields.some((each) => each.candidates !== undefined);
+  return isUnclear ? { candidates } : { suggestion: candidates[0] };
 }
 
 export function schemeOf(type: LoginType): string {

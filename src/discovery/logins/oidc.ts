@@ -5,7 +5,15 @@ import { wholeKeyOf } from '../../ports/topology.ts';
 import { type Address, asIdentifier, parseAddress } from '../address.ts';
 import { type NamedSetting, Neighbours, suffix } from '../neighbours.ts';
 import type { Endpoint } from '../network.ts';
-import { asGuess, type FoundLogin, type KeyUse, type LoginField, urlOf } from './login.ts';
+import {
+  addressesIn,
+  asGuess,
+  type FoundLogin,
+  guessAddress,
+  type KeyUse,
+  type LoginField,
+  urlOf,
+} from './login.ts';
 import { reach } from './server.ts';
 
 const secretSuffix = /(?:^|_)CLIENT_SECRET$|(?<=OIDC|OAUTH2?|OPENID)_SECRET$/;
@@ -106,9 +114,11 @@ function guessProvider({ network }: KeyUse, user: FoundLogin['user']): FoundLogi
   const { providers } = network;
   const [type, another] = new Set(providers.flatMap(({ kind }) => kind.oidc ?? []));
   if (type === undefined || another !== undefined) return undefined;
-  const url = providers
-    .slice(0, 5)
-    .map((each) => asGuess(reach(each, network).url))
-    .find(({ suggestion }) => suggestion);
-  return { type, url: type === 'keycloak-oidc' ? {} : (url ?? {}), user };
+  if (type === 'keycloak-oidc') return { type, url: {}, user };
+  const urls = providers.slice(0, 5).map((each) => reach(each, network).url);
+  // One provider may have several workloads. Another team's counts even if its address is unknown.
+  const isOnly = providers.every(({ app }) => app.namespace === providers[0]?.app.namespace);
+  if (!isOnly) return { type, url: { candidates: addressesIn(urls) }, user };
+  const url = guessAddress(urls);
+  return { type, url, user, isServerGuessed: url.suggestion === undefined ? undefined : true };
 }

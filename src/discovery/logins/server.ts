@@ -8,6 +8,7 @@ import type { ServerLogin } from '../servers.ts';
 import {
   asGuess,
   type FoundLogin,
+  guessAddress,
   isDatabase,
   isSwitchedOn,
   type KeyUse,
@@ -85,9 +86,11 @@ export function reach(
 ): Pick<FoundLogin, 'endpoint' | 'server'> & { url: LoginField } {
   const { type, reachedBy, basePath } = server.kind;
   if (reachedBy === 'public-url') {
-    const host = network.publicHostOf(server);
     // Threat: a team's Ingress claims a host name that leads to another team's server.
-    return { server, url: asGuess(urlOf('https', host === undefined ? undefined : { host })) };
+    return {
+      server,
+      url: guessAddress(network.publicHostsOf(server).map((host) => urlOf('https', { host }))),
+    };
   }
   const endpoint = network.endpointOf(server);
   const base = settingOf(server, basePath)?.value ?? [];

@@ -65,10 +65,7 @@ function askField(
 ): Promise<string> {
   return prompt.ask<string>({
     ask: `${askFor(finding, proposal, open)}${open.choices === undefined ? '' : ` (${open.choices.join(', ')})`}`,
-    hint:
-      open.suggestion === undefined
-        ? 'The cluster doesn’t show this. Press Enter to leave the entry out.'
-        : 'The default is a guess. Enter - to leave the entry out.',
+    hint: hintFor(open),
     default: open.suggestion ?? '',
     read(typed) {
       if (typed === '' || typed === '-') return { answer: '' };
@@ -76,6 +73,13 @@ function askField(
       return problem === undefined ? { answer: typed } : { problem: `the answer ${problem}` };
     },
   });
+}
+
+function hintFor({ suggestion, candidates = [] }: OpenField): string {
+  if (suggestion !== undefined) return 'The default is a guess. Enter - to leave the entry out.';
+  return candidates.length === 0
+    ? 'The cluster doesn’t show this. Press Enter to leave the entry out.'
+    : `The cluster shows several servers or addresses, such as ${listSome(candidates)}. Type the right URL, or press Enter to leave the entry out.`;
 }
 
 async function isConfirmed(asking: Asking, finding: KeyFinding, proposal: EntryProposal): Promise<boolean> {

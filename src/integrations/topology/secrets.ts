@@ -53,7 +53,7 @@ type KeyLists = ReadonlyMap<string, readonly KeyName[] | undefined>;
 export async function openSecrets(
   specs: readonly SecretSpec[],
   locate: Locate,
-  listKeys: VaultAccess['listKeys'],
+  { listKeys, now }: VaultAccess,
 ): Promise<Secrets> {
   const whole = specs.flatMap(({ summary: { references, name } }) =>
     references.flatMap(
@@ -67,7 +67,7 @@ export async function openSecrets(
       await listKeys?.(mount, path),
     ]),
   );
-  const readers = specs.map((spec) => new SecretReader(spec, locate, lists));
+  const readers = specs.map((spec) => new SecretReader(spec, locate, lists, now));
   const byTarget = Map.groupBy(readers, ({ target }) => target);
   return {
     entriesOf(namespace, secret) {
@@ -94,12 +94,15 @@ class SecretReader {
   readonly target: string;
   readonly entries: Entries;
   readonly #summary: SecretSummary;
+  readonly #now: number;
   readonly #keys = new Map<string, StoredKey>();
   readonly #inputs = new Map<string, Parts>();
   readonly #open: OpenSource[];
+  readonly #unlistedPaths: Place[] = [];
 
-  constructor({ summary, template }: SecretSpec, locate: Locate, lists: KeyLists) {
+  constructor({ summary, template }: SecretSpec, locate: Locate, lists: KeyLists, now: number) {
     this.#summary = summary;
+    this.#now = now;
     this.target = `${summary.name.namespace}/${summary.targetSecret}`;
     this.#open = [...(summary.generatorSources ?? [])];
     // `data` takes precedence over `dataFrom`.
@@ -108,7 +111,9 @@ class SecretReader {
     );
     for (const each of ordered) {
       const place = each.how === 'find' ? undefined : locate(each.store, summary.name.namespace, each.key);
-      this.#add(each, place, place && lists.get(nameOf(place)));
+      const keys = place && lists.get(nameOf(place));
+      if (each.how === 'extract' && place && !keys) this.#unlistedPaths.push(place);
+      this.#add(each, place, keys);
     }
     this.entries = this.#applyTemplate(template);
   }
@@ -119,7 +124,13 @@ class SecretReader {
       { name: entry, value },
       ...settingsInText(entry, value),
     ]);
-    return { namespace, reader: `${namespace}/${name}`, keys: [...this.#keys.values()], settings };
+    return {
+      namespace,
+      reader: `${namespace}/${name}`,
+      keys: [...this.#keys.values()],
+      unlistedPaths: this.#unlistedPaths,
+      settings,
+    };
   }
 
   #add(reference: Reference, place: Place | undefined, keys: readonly KeyName[] | undefined): void {
@@ -128,7 +139,7 @@ class SecretReader {
       return;
     }
     const { how, secretKey = '', property, decoding } = reference;
-    const isProven = provesAccess(this.#summary, reference);
+    const isProven = provesAccess(this.#summary, reference, this.#now);
     const read = (key = ''): Parts => {
       const stored = this.#record(place, key, { isProven });
       return decoding === undefined && stored !== undefined ? [stored] : [{ from: stored ? [stored] : [] }];
@@ -184,9 +195,17 @@ class SecretReader {
   }
 }
 
-/** Threat: a team names a path that its store may not read, or points its own store elsewhere for one sync. */
-function provesAccess({ ready, isCurrent }: SecretSummary, { store }: Reference): boolean {
-  return ready.status === 'True' && isCurrent && store.kind === 'ClusterSecretStore';
+/** Twice the default refresh interval. */
+const maxSyncAgeMs = 2 * 3_600_000;
+
+/**
+ * Threat: a team names a path that its store may not read, or points its own store elsewhere for one sync. An
+ * ExternalSecret also stays Ready after it has lost access, until it next tries to sync, which may be never.
+ */
+function provesAccess(summary: SecretSummary, { store }: Reference, now: number): boolean {
+  const { ready, isCurrent, refreshPolicy, refreshTime = '' } = summary;
+  const isRecent = refreshPolicy === 'Periodic' && now - Date.parse(refreshTime) <= maxSyncAgeMs;
+  return ready.status === 'True' && isCurrent && isRecent && store.kind === 'ClusterSecretStore';
 }
 
 function rename(key: string, renaming: Renaming): string | undefined {

@@ -11,6 +11,8 @@ import { normaliseKey } from '../external-secrets/key-paths.ts';
 import { parsePath } from '../external-secrets/names.ts';
 
 export interface VaultAccess {
+  /** The current time, against which an ExternalSecret's last sync is measured. */
+  readonly now: number;
   readonly stores: readonly VaultStore[];
   readonly listKeys?:
     | ((mount: string, path: VaultPath) => Promise<readonly KeyName[] | undefined>)

@@ -41,7 +41,7 @@ export async function readTopology(send: Send, vault: VaultAccess, call: Call): 
     list('HTTPRoute', readHttpRoute),
     list('PushSecret', (object) => readPushSecret(object, locate)),
   ]);
-  const secrets = await openSecrets(specs, locate, vault.listKeys);
+  const secrets = await openSecrets(specs, locate, vault);
   const owners = workloads.flat();
   const wanted = new Set(owners.flatMap(configMapsOf));
   const [configMaps, databases, objectStores] = await Promise.all([

@@ -13,6 +13,7 @@ import {
 } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { ChatelaineError } from '../core/errors.ts';
+import { decodeText } from '../core/formats/yaml.ts';
 
 /** A clone of the cluster's repository, on this machine. */
 export interface Checkout {
@@ -111,7 +112,9 @@ function commonFolder(git: string): string {
 
 function readText(path: string): string {
   try {
-    return readFileSync(path, 'utf8');
+    const bytes = readFileSync(path);
+    // Only UTF-16 starts like this. A UTF-8 file keeps its byte order mark, so that an edit does too.
+    return (bytes[0] ?? 0) >= 0xfe ? decodeText(bytes) : bytes.toString();
   } catch {
     return '';
   }

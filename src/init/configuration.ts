@@ -289,12 +289,16 @@ function mergeValues(defaults: unknown, values: unknown): unknown {
   return Object.fromEntries(Object.entries(merged).filter(([, value]) => value !== null));
 }
 
+export function parseConfiguration(configuration: Readonly<Record<string, unknown>>) {
+  return Configuration.safeParse(mergeValues(chartDefaults, configuration));
+}
+
 /**
  * Merges in the chart's defaults, giving the configuration that the bot will run with. Throws config-invalid if it is
  * invalid, so that the user finds out now and not when the pod starts.
  */
 export function completeConfiguration(configuration: Readonly<Record<string, unknown>>): Configuration {
-  const checked = Configuration.safeParse(mergeValues(chartDefaults, configuration));
+  const checked = parseConfiguration(configuration);
   if (checked.success) return checked.data;
   const keys = checked.error.issues.map(({ path, message }) => `${path.join('.')} ${message}`);
   throw new ChatelaineError({

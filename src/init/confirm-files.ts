@@ -3,16 +3,20 @@
 import { count } from '../core/text.ts';
 import { type Checkout, writeFiles } from './checkout.ts';
 import type { Prompt } from './interview/prompt.ts';
+import { refuseOverwrites } from './overwrites.ts';
 import type { PlannedChange } from './site/site.ts';
 
 /**
  * Shows the planned changes, and writes them if the user confirms. Returns whether the repository is now up to date.
+ * Throws config-invalid if a change would overwrite something.
  */
 export async function confirmAndWrite(
   prompt: Prompt,
   checkout: Checkout,
-  changes: readonly PlannedChange[],
+  planned: readonly PlannedChange[],
 ): Promise<boolean> {
+  const changes = planned.filter(({ path, text }) => checkout.files.get(path) !== text);
+  refuseOverwrites(checkout, changes);
   if (changes.length === 0) {
     prompt.say('', '✓ All files are up to date.');
     return true;
@@ -33,6 +37,8 @@ export async function confirmAndWrite(
     prompt.say('', 'Nothing was written.');
     return false;
   }
+  // The user may have edited a file while the question was open.
+  refuseOverwrites(checkout, changes);
   writeFiles(checkout, changes);
   prompt.say('', `✓ Wrote ${count(changes.length, 'file')}.`);
   return true;

@@ -16,15 +16,17 @@ import { describeUnit } from '../proposals/manifests/build-tool.ts';
 import { isRecord, type PlainMap } from '../proposals/manifests/yaml.ts';
 import { type Chart, platformValues } from './chart-source.ts';
 import type { Checkout } from './checkout.ts';
-import { buildConfiguration, completeConfiguration, type Facts } from './configuration.ts';
+import { buildConfiguration, type Facts } from './configuration.ts';
 import { confirmAndWrite } from './confirm-files.ts';
 import { withRequirements } from './flux/requirements.ts';
+import { hasVariables, resolveVariables, type Variables } from './flux/variables.ts';
 import { chooseStore } from './interview/choose-store.ts';
-import { askForChart, askUser, type KnownChart } from './interview/interview.ts';
+import { askForChart, askUser, type InterviewOptions, type KnownChart } from './interview/interview.ts';
 import type { Prompt } from './interview/prompt.ts';
 import { askVaultAddress, type CredentialChecks } from './interview/questions.ts';
 import { chooseSecretPath, describeSecretFiles } from './interview/secret-path.ts';
 import { reportOutcome } from './next-steps.ts';
+import { refuseOverwrites } from './overwrites.ts';
 import { namespaceLabels, releaseName } from './release.ts';
 import { type ChosenSite, chooseSite, readSiteContext } from './site/choose.ts';
 import { mayHideLists } from './site/installations.ts';
@@ -98,20 +100,26 @@ export async function initialise(options: InitOptions): Promise<boolean> {
   const chosen = await chooseSite(prompt, context);
   const { site, installation } = chosen;
   prompt.say('', ...describeChoice(context, chosen));
+  const variables = await resolveVariables(prompt, installation);
   const layout = await chooseLayout(prompt, context, chosen, vault.store);
   // The chart comes first, so that a user without an image finds out before creating any tokens.
   const chart = await chooseChart(options, survey, chosen, vault.store);
   const existing = installation?.configuration;
   const caFile = chart.vaultCa && vaultCaFile;
   const facts = { survey, ...vault, isStoreChosen: prompt.hasAnswer('store'), caFile, ...layout, existing };
-  const collected = await collectAnswers(options, context, chosen, () => askWorker(options, facts, chosen));
+  const collected = await collectAnswers(options, context, chosen, {
+    known: variables.complete({ ...existing }),
+    offerWorker: () => askWorker(options, facts, chosen, variables),
+  });
   const { answers, worker, tokens, additions, storage, isRunning, secret } = collected;
-  const configuration = buildConfiguration({ ...facts, ...answers, workerLists: worker.lists });
-  const complete = withExisting(configuration, existing);
-  const known = isReadable(chosen) ? complete : undefined;
+  const { configuration, known } = configure(
+    { ...facts, ...answers, workerLists: worker.lists },
+    chosen,
+    variables,
+  );
   const plan = await withRequirements(context, site, site.plan({ chart, configuration, secret }));
   const unverified = await verifyPlan(context, site, plan);
-  if (known !== undefined) prompt.say(...describeOmittedStores(known, survey.stores));
+  prompt.say(...describeOmissions(plan, known, survey));
   if (!(await confirmAndWrite(prompt, checkout, plan.changes))) return false;
   const notStored = await storeTokens(options, site, collected);
   return reportOutcome(prompt, {
@@ -120,7 +128,7 @@ export async function initialise(options: InitOptions): Promise<boolean> {
     command,
     isRunning,
     storage,
-    configuration: known,
+    configuration: variables.isComplete ? known : undefined,
     blockers: [...notStored, ...unverified, ...findClusterBlockers(survey, vault.store)],
     entered: [...(tokens ?? additions ?? new Map<string, unknown>()).keys()],
     lacksPaths: installation === undefined && layout.appDirectory === undefined,
@@ -129,11 +137,28 @@ export async function initialise(options: InitOptions): Promise<boolean> {
   });
 }
 
+/** Returns the settings to write, and the configuration that the bot will run with, if `init` can tell. */
+function configure(facts: Facts, chosen: ChosenSite, variables: Variables) {
+  const { worker, ...sections } = buildConfiguration(facts);
+  const configuration = { ...(worker !== undefined && { worker }), ...variables.hide(sections) };
+  const complete = variables.complete(withExisting(configuration, facts.existing));
+  return { configuration, known: isReadable(chosen) && variables.isVaultKnown ? complete : undefined };
+}
+
+function describeOmissions(
+  { notes = [] }: SitePlan,
+  known: Configuration | undefined,
+  { stores }: ClusterSurvey,
+): readonly string[] {
+  const isComparable = known !== undefined && !hasVariables([known.vault, known.vaults]);
+  return [...(isComparable ? describeOmittedStores(known, stores) : []), ...notes.map((note) => `▲ ${note}`)];
+}
+
 /** An existing installation keeps its sections, apart from the worker's lists. */
-function withExisting(configuration: PlainMap, existing: PlainMap = {}): Configuration {
+function withExisting(configuration: PlainMap, existing: PlainMap = {}): PlainMap {
   const { worker } = configuration;
   const merged = isRecord(worker) && { worker: { ...(existing['worker'] as object), ...worker } };
-  return completeConfiguration({ ...configuration, ...existing, ...merged });
+  return { ...configuration, ...existing, ...merged };
 }
 
 const mergedValuesNote =
@@ -143,21 +168,21 @@ async function askWorker(
   { prompt, ports, checkout, call }: InitOptions,
   facts: Omit<Facts, 'administrators'>,
   chosen: ChosenSite,
+  variables: Variables,
 ): Promise<WorkerChoice> {
-  if (!isReadable(chosen)) return noWorkerChoice;
+  if (!isReadable(chosen) || !variables.isVaultKnown) return noWorkerChoice;
   const { installation } = chosen;
   if (installation !== undefined && mayHideLists(installation)) {
     prompt.say('', mergedValuesNote);
     return noWorkerChoice;
   }
-  const { survey, store, vaultAddress, existing } = facts;
-  const { vault } = withExisting(buildConfiguration({ ...facts, administrators: [] }), existing);
-  const isOwn = (url: string): boolean =>
-    [vault.address, ...vault.knownAs].some((each) => isSameVault(each, url));
-  const stores = survey.stores.filter(
-    (each) => store !== undefined && sharesVault(each, store) && [vaultAddress, each.server].some(isOwn),
+  const { existing } = facts;
+  const { vault } = variables.complete(
+    withExisting(buildConfiguration({ ...facts, administrators: [] }), existing),
   );
+  const stores = findOwnStores(prompt, facts, vault);
   return offerWorker({
+    variables,
     prompt,
     discover: stores.length === 0 ? undefined : () => ports.discover(stores, vault.namespace, call),
     vault,
@@ -165,6 +190,25 @@ async function askWorker(
     file: (installation && checkout.files.get(installation.path)) ?? '',
     call,
   });
+}
+
+function findOwnStores(
+  prompt: Prompt,
+  { survey, store, vaultAddress }: Omit<Facts, 'administrators'>,
+  vault: Configuration['vault'],
+): readonly VaultStore[] {
+  if (store === undefined) return [];
+  const isOwn = (url: string): boolean =>
+    [vault.address, ...vault.knownAs].some((each) => isSameVault(each, url));
+  const stores = survey.stores.filter(
+    (each) => sharesVault(each, store) && [vaultAddress, each.server].some(isOwn),
+  );
+  if (stores.length === 0)
+    prompt.say(
+      '',
+      `▲ Didn’t look for login checks and issuers, because no store is known to use the Vault at ${vault.address}.`,
+    );
+  return stores;
 }
 
 interface Written {
@@ -193,15 +237,17 @@ async function finishSetup(options: InitOptions, { survey, chosen, known, worker
 }
 
 async function chooseChart(
-  { prompt, chart, ports, call }: InitOptions,
+  { prompt, checkout, chart, ports, call }: InitOptions,
   survey: ClusterSurvey,
   { installation, site }: ChosenSite,
   store: VaultStore | undefined,
 ): Promise<Chart> {
   // An existing installation may be pinned to an older chart, which rejects values that it doesn't know.
   if (installation !== undefined) return { version: chart.version, url: '' };
+  const source = await askForChart(prompt, site.deployer, chart);
+  refuseOverwrites(checkout, [site.plan({ chart: source, configuration: {} }).values]);
   return {
-    ...(await askForChart(prompt, site.deployer, chart)),
+    ...source,
     ...(site.deployer === 'Flux' && { sourceController: survey.sourceController }),
     platform: platformValues(survey),
     vaultCa: hasPrivateCa(store) ? await findVaultCa(prompt, ports.authority, store, call) : undefined,
@@ -292,18 +338,30 @@ function describeChoice(
  */
 async function collectAnswers(
   options: InitOptions,
-  { survey, source }: SiteContext,
+  { survey, source, units }: SiteContext,
   chosen: ChosenSite,
-  offer: () => Promise<WorkerChoice>,
+  interview: Pick<InterviewOptions, 'known' | 'offerWorker'>,
 ) {
   const { prompt, checkout, ports, call } = options;
   const { encrypter, checks } = ports;
   const { namespace } = chosen.site;
   const secrets = isClusterReachable(survey) ? ports.secrets : undefined;
   const isRunning = secrets !== undefined && (await ports.isRunning({ namespace, name: releaseName }, call));
-  const appliedSecrets = survey.deployments?.appliedSecrets() ?? [];
+  const appliedSecrets = (survey.deployments?.appliedSecrets() ?? []).filter(
+    ({ unit: { id } }) =>
+      units.length === 0 || units.some(({ unit }) => formatObjectName(unit.id) === formatObjectName(id)),
+  );
   const storage = await chooseStorage(
-    { prompt, checkout, encrypter, secrets, appliedSecrets, isRunning, call },
+    {
+      prompt,
+      checkout,
+      encrypter,
+      secrets,
+      appliedSecrets,
+      appliedFiles: units.flatMap(({ files }) => files),
+      isRunning,
+      call,
+    },
     chosen,
   );
   const { installation } = chosen;
@@ -318,7 +376,7 @@ async function collectAnswers(
     source,
     installation,
     storage: storage.kind,
-    offerWorker: offer,
+    ...interview,
     call,
   });
   const keys = ['signing-keys', 'terminal-keys'].map(

@@ -97,7 +97,10 @@ async function initialise(world: World, { clone, kubeconfig, replies, run }: Ses
   const write = (more: string): void => {
     text += more.replaceAll('\r', '');
     if (!text.endsWith('\n> ')) return;
-    const lines = text.slice(text.lastIndexOf('\n\n')).trim().split('\n');
+    const lines = text
+      .slice(text.lastIndexOf('\n\n') + 1)
+      .trim()
+      .split('\n');
     const question = /^ *✗/.test(lines[0] ?? '') ? (asked.at(-1) ?? '') : (lines[0] ?? '');
     asked.push(question);
     // Multiple replies to one question are separated by `|`.

@@ -8,6 +8,7 @@ import type { Checkout } from '../checkout.ts';
 import { confirmAndWrite } from '../confirm-files.ts';
 import type { Checked, Prompt } from '../interview/prompt.ts';
 import { findInstallations, type Installation } from '../site/installations.ts';
+import { refuseHiddenInstallation, refuseUnreadValues } from '../site/unread.ts';
 import { clusterSteps, localClusterOf, type NewCluster } from './next-steps.ts';
 import { helmRelease, type RemotePlanner, remotePlanner } from './release.ts';
 
@@ -27,6 +28,8 @@ export async function setUpCluster(
 ): Promise<boolean> {
   const { name } = cluster;
   const bot = chooseInstallation(findInstallations(checkout.files));
+  if (bot === undefined) refuseHiddenInstallation(checkout.files);
+  refuseUnreadValues(checkout.files, bot);
   if (localClusterOf(bot) === name)
     throw invalid(
       `the bot already runs in cluster ${name}`,
@@ -40,6 +43,7 @@ export async function setUpCluster(
   );
   const release =
     planner === undefined ? helmRelease(name) : planner.plan(await chooseDirectory(prompt, planner, cluster));
+  prompt.say(...(release.notes ?? []));
   if (planner !== undefined && !(await confirmAndWrite(prompt, checkout, release.changes))) return false;
   const steps = clusterSteps(cluster, release, bot);
   prompt.say(

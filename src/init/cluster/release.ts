@@ -1,10 +1,18 @@
 /** Plans the release of the chart that gives the bot access to a remote cluster. */
 
 import { dirname, join } from 'node:path/posix';
+import { isDeepStrictEqual } from 'node:util';
 import type { ClusterName } from '../../core/names/names.ts';
 import { namespaceSetBy } from '../../proposals/manifests/built-paths.ts';
 import { defaultFormatting, writeManifest } from '../../proposals/manifests/formatting.ts';
-import { isRecord, mapsIn, type PlainMap, plainDocuments, valueAt } from '../../proposals/manifests/yaml.ts';
+import {
+  isRecord,
+  mapsIn,
+  type PlainMap,
+  plainDocuments,
+  textOf,
+  valueAt,
+} from '../../proposals/manifests/yaml.ts';
 import { addToKustomization } from '../flux/plan.ts';
 import { namespaceLabels, remoteReleaseName } from '../release.ts';
 import { type Files, kustomizationAt } from '../site/applied.ts';
@@ -16,6 +24,7 @@ export interface RemoteRelease {
   /** The namespace of the ServiceAccount in the remote cluster. */
   readonly namespace: string;
   readonly deployStep: string;
+  readonly notes?: readonly string[];
 }
 
 /**
@@ -99,7 +108,7 @@ function fluxPlanner(files: Files, bot: BotManifest, cluster: ClusterName): Remo
           ? ''
           : ` The chart’s source has a secretRef, so create that Secret in the namespace ${namespace} there.`;
       return {
-        changes: changesFor(files, join(directory, `${remoteReleaseName}.yaml`), manifests),
+        ...changesFor(files, join(directory, `${remoteReleaseName}.yaml`), manifests),
         namespace,
         deployStep: `Commit and push. Check that Flux applies the new file in ${cluster}.${credentials}`,
       };
@@ -149,7 +158,7 @@ function argoPlanner(files: Files, bot: BotManifest, cluster: ClusterName): Remo
     defaultDirectory: dirname(bot.path),
     hint: 'A directory from which Argo CD creates Applications.',
     plan: (directory) => ({
-      changes: changesFor(files, join(directory, `${name}.yaml`), [application]),
+      ...changesFor(files, join(directory, `${name}.yaml`), [application]),
       namespace: remoteReleaseName,
       deployStep: `Commit and push, then create and sync the Application ${name}, unless Argo CD does so automatically. The cluster must be registered in Argo CD as ${cluster}, and the project must allow it as a destination.`,
     }),
@@ -157,12 +166,37 @@ function argoPlanner(files: Files, bot: BotManifest, cluster: ClusterName): Remo
 }
 
 /**
- * Returns the manifest file, and the kustomization file that lists it, if the directory has one. Files that are
- * already up to date are left out, so that running the command again changes nothing.
+ * Returns the manifest file, and the kustomization file that lists it, if the directory has one. A later run
+ * updates the chart's source, unless the user has edited something else in the file.
  */
-function changesFor(files: Files, path: string, manifests: readonly PlainMap[]): readonly PlannedChange[] {
+function changesFor(
+  files: Files,
+  path: string,
+  manifests: readonly PlainMap[],
+): Pick<RemoteRelease, 'changes' | 'notes'> {
   const text = manifests.map((each) => writeManifest(each, { ...defaultFormatting, marker: true })).join('');
   const list = kustomizationAt(files, dirname(path));
   const listed = list === undefined ? [] : [{ ...addToKustomization(list, path), why: 'adds the new file' }];
-  return [{ path, text, why }, ...listed].filter((change) => files.get(change.path) !== change.text);
+  const before = files.get(path) ?? '';
+  const documents = plainDocuments(before) ?? [];
+  if (!documents.some((each) => textOf(valueAt(each, 'metadata', 'name')).startsWith(remoteReleaseName)))
+    return { changes: [{ path, text, why }, ...listed] };
+  const isUnedited =
+    !/(?:^|\s)#/.test(before) &&
+    isDeepStrictEqual(documents.map(withoutChart), plainDocuments(text)?.map(withoutChart));
+  if (isUnedited) return { changes: [{ path, text, why, isEdit: true }, ...listed] };
+  return {
+    changes: listed,
+    notes: [
+      `▲ Keeping ${path}, because it has been edited. Check that its chart version is the same as the bot’s.`,
+    ],
+  };
+}
+
+const chartFields = new Set(['ref', 'url', 'verify', 'version', 'repoURL', 'targetRevision']);
+
+function withoutChart(manifest: unknown): unknown {
+  return JSON.parse(
+    JSON.stringify(manifest ?? null, (key, value: unknown) => (chartFields.has(key) ? undefined : value)),
+  );
 }

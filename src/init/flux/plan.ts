@@ -166,6 +166,7 @@ export function addToKustomization(list: TextFile, entry: string): PlannedChange
     path: list.path,
     text: addResource(list, relative(dirname(list.path), entry)),
     why: 'adds the bot',
+    isEdit: true,
   };
 }
 

@@ -7,7 +7,7 @@ import type { KeyName } from '../../core/names/names.ts';
 import type { SecretValue } from '../../core/secret-value.ts';
 import type { GitBranch } from '../../ports/deployer.ts';
 import { type Chart, isCommit, isPublished } from '../chart-source.ts';
-import { adminGroup, completeConfiguration, type Facts, parseGitRemote } from '../configuration.ts';
+import { adminGroup, type Facts, parseGitRemote } from '../configuration.ts';
 import type { Installation } from '../site/installations.ts';
 import type { Tokens, TokensStorage } from '../tokens/storage.ts';
 import type { WorkerChoice } from '../worker/offer.ts';
@@ -34,6 +34,8 @@ export interface InterviewOptions {
   readonly checks: CredentialChecks;
   readonly source: GitBranch | undefined;
   readonly installation: Installation | undefined;
+  /** The installation's configuration, with the chart's defaults. */
+  readonly known: Configuration;
   readonly storage: TokensStorage['kind'];
   readonly offerWorker: () => Promise<WorkerChoice>;
   readonly call: Call;
@@ -52,8 +54,7 @@ export interface UserAnswers extends Pick<Facts, 'administrators' | 'alerts' | '
  * an existing installation already configures them.
  */
 export async function askUser(options: InterviewOptions): Promise<UserAnswers> {
-  const { prompt, checks, installation, storage } = options;
-  const known = completeConfiguration(installation?.configuration ?? {});
+  const { prompt, checks, known, storage } = options;
   const slack = ['sops', 'cluster'].includes(storage) ? await askSlack(prompt, checks) : noSlack;
   const people =
     isKnown(options, 'grants') || isKnown(options, 'groups')

@@ -82,8 +82,12 @@ export function objectsInFile(file: TextFile): readonly BuiltObject[] {
 
 function parseIfDefining({ path, text }: TextFile, kinds: readonly string[]): readonly BuiltObject[] {
   if (!mayDefine(text, kinds)) return [];
-  const rendered = /(?:^|\/)templates\//.test(path) ? unescapeHelm(text).text : text;
-  return objectsIn(rendered).map((object) => ({ ...object, path }));
+  return objectsIn(asRendered({ path, text })).map((object) => ({ ...object, path }));
+}
+
+/** Resolves Helm's escapes if the file is a chart's template. */
+export function asRendered({ path, text }: TextFile): string {
+  return /(?:^|\/)templates\//.test(path) ? unescapeHelm(text).text : text;
 }
 
 export function isWorkload({ kind }: FoundObject): boolean {

@@ -19,10 +19,11 @@ import { isClusterReachable } from '../survey-report.ts';
 import { buildUnits, objectsInFile } from './applied.ts';
 import { existingSite } from './existing.ts';
 import { helmSite } from './helm.ts';
-import { findInstallations, type Installation } from './installations.ts';
+import { findReleases, type Installation } from './installations.ts';
 import { scoreSite } from './score.ts';
 import { type Release, ranks, type Site, type SiteContext } from './site.ts';
 import { classifyUnits } from './unit-roles.ts';
+import { refuseHiddenInstallation, refuseUnreadValues } from './unread.ts';
 import { findSiteProblem } from './verify.ts';
 
 /** Works out which files the Flux Kustomizations and Argo CD Applications in the cluster apply from this clone. */
@@ -66,21 +67,30 @@ export interface ChosenSite {
 
 /**
  * Chooses where the bot's files go, preferring an existing installation, and asks the user if the choice is unclear.
- * Throws config-invalid if Flux applies this repository, but no place in it would work.
+ * Throws config-invalid if Flux applies this repository, but no place in it would work, or if the repository may have
+ * an installation that `init` can't read.
  */
 export async function chooseSite(prompt: Prompt, context: SiteContext): Promise<ChosenSite> {
+  const chosen = await chooseAnySite(prompt, context);
+  refuseUnreadValues(context.checkout.files, chosen.installation);
+  return chosen;
+}
+
+async function chooseAnySite(prompt: Prompt, context: SiteContext): Promise<ChosenSite> {
   const existing = await Promise.all(
-    findInstallations(context.checkout.files).map(async (installation) => ({
+    findReleases(context.checkout.files).map(async (installation) => ({
       installation,
       site: await existingSite(context, installation),
     })),
   );
   // Ignore an installation that this cluster doesn't deploy, because it may belong to another cluster that shares the
   // repository.
-  const own = existing.filter(
+  const deployed = existing.filter(
     ({ site }) => site.unit !== undefined || site.isManual || context.units.length === 0,
   );
+  const own = deployed.filter(({ installation }) => installation.otherName === undefined);
   if (own.length > 0) return chooseAmong(prompt, own, own.length === 1 ? own[0] : undefined);
+  refuseHiddenInstallation(context.checkout.files, deployed[0]?.installation);
   const chosen = await chooseNewSite(prompt, context);
   return (
     existing.find(({ installation: { path } }) => [path, dirname(path)].includes(chosen.site.path)) ?? chosen

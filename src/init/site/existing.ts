@@ -38,7 +38,7 @@ export async function existingSite(context: SiteContext, installation: Installat
     sopsFolder: isFlux && decrypts({ unit, builder }, layout) ? dirname(path) : undefined,
     appDirectory: layout === undefined ? appDirectoryPattern(units) : appDirectoryOf(layout),
     plan: ({ configuration, secret }) => {
-      const { changes, blockers } = extendValues(checkout, installation, configuration);
+      const { changes, blockers, notes } = extendValues(checkout, installation, configuration);
       return {
         changes: [
           ...(secret === undefined
@@ -49,6 +49,7 @@ export async function existingSite(context: SiteContext, installation: Installat
         values: installation,
         deploySteps: deployStepsFor(installation, isManual),
         blockers,
+        notes,
       };
     },
   };

@@ -1,6 +1,5 @@
 /** Adds the missing settings to an existing configuration, where a single run of `init` would have written them. */
 
-import { isMap } from 'yaml';
 import { inferFormatting, writeYaml } from '../../proposals/manifests/formatting.ts';
 import {
   applyEdits,
@@ -13,12 +12,15 @@ import {
 } from '../../proposals/manifests/yaml.ts';
 import type { Checkout } from '../checkout.ts';
 import { compactStyle } from '../compact-yaml.ts';
-import { growYaml } from './grow-yaml.ts';
+import { growYaml, isBlockMap } from './grow-yaml.ts';
 import { type Installation, isWorkerEnabled } from './installations.ts';
 import type { SitePlan } from './site.ts';
 
 /** The sections with settings that refer to the admins. They are completed by the run that adds the admins. */
 const sectionsWithAdmins = ['alerts', 'recovery'];
+
+/** The sections that come from the user's answers, and not from the cluster. */
+const askedSections = ['groups', 'grants', 'git', 'alerts'];
 
 interface Addition {
   /** The keys of the map that gets the setting, under `config`. */
@@ -43,26 +45,36 @@ export function extendValues(
   { files }: Checkout,
   installation: Installation,
   { worker: lists, ...configuration }: PlainMap,
-): Required<Pick<SitePlan, 'changes' | 'blockers'>> {
+): Required<Pick<SitePlan, 'changes' | 'blockers' | 'notes'>> {
   const { path, keys, documentIndex, configuration: known } = installation;
   let text = files.get(path) ?? '';
   const style = inferFormatting([{ path, text }]);
   const added: string[] = [];
   const blockers: string[] = [];
+  const notes: string[] = [];
   for (const { parent, key, value, after } of findAdditions(known ?? configuration, configuration, [])) {
     const map = nodeAt(readDocuments(text)?.[documentIndex]?.contents, ...keys, ...parent);
     const lines = writeYaml(compactStyle({ [key]: value }), style);
-    if (isMap(map) && map.flow !== true) {
+    const place = `${path}, under ${[...keys, ...parent].join('.')}`;
+    if (installation.hasOtherValues) {
+      // A setting in the release would override the same one in the values that `init` can't read.
+      const step = `The release also takes values from elsewhere. Unless they set ${key}, add this in ${place}:`;
+      (askedSections.includes(key) ? blockers : notes).push([step, ...lines].join('\n'));
+    } else if (isBlockMap(map)) {
       text = applyEdits(text, [insertPair(text, map, lines, after)]);
       added.push([...parent, key].join('.'));
     } else {
-      blockers.push([`In ${path}, under ${[...keys, ...parent].join('.')}, add:`, ...lines].join('\n'));
+      blockers.push([`In ${place}, add:`, ...lines].join('\n'));
     }
   }
   const extended = { text, added, blockers };
   const all = isRecord(lists) ? withWorkerValue(extended, installation, lists) : extended;
-  const why = `adds ${all.added.join(', ')}, and keeps your existing settings`;
-  return { changes: all.added.length === 0 ? [] : [{ path, text: all.text, why }], blockers: all.blockers };
+  return { changes: changesFor(path, all), blockers: all.blockers, notes };
+}
+
+function changesFor(path: string, { text, added }: Extended): SitePlan['changes'] {
+  const why = `adds ${added.join(', ')}, and keeps your existing settings`;
+  return added.length === 0 ? [] : [{ path, text, why, isEdit: true }];
 }
 
 interface Extended {

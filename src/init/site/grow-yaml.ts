@@ -76,7 +76,7 @@ function withValues(value: unknown, [key, ...rest]: readonly string[], wanted: P
   return key === undefined ? { ...map, ...wanted } : { ...map, [key]: withValues(map[key], rest, wanted) };
 }
 
-function isBlockMap(node: unknown): node is YAMLMap {
+export function isBlockMap(node: unknown): node is YAMLMap {
   return isMap(node) && node.flow !== true;
 }
 

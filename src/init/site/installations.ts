@@ -4,7 +4,14 @@ import { basename, dirname, join } from 'node:path/posix';
 import { Namespace } from '../../core/names/names.ts';
 import { namespaceSetBy } from '../../proposals/manifests/built-paths.ts';
 import type { TextFile } from '../../proposals/manifests/kustomization.ts';
-import { isRecord, mapsIn, type PlainMap, plainDocuments, valueAt } from '../../proposals/manifests/yaml.ts';
+import {
+  isRecord,
+  mapsIn,
+  type PlainMap,
+  plainDocuments,
+  textOf,
+  valueAt,
+} from '../../proposals/manifests/yaml.ts';
 import { applicationValuesKeys } from '../argo-cd/application.ts';
 import { chartPath } from '../chart-source.ts';
 import { withWorker } from '../configuration.ts';
@@ -19,6 +26,7 @@ import {
   isUnder,
   kustomizationsAbove,
   objectsInFile,
+  objectsOfKind,
 } from './applied.ts';
 import { helmValuesPath, namespaceInValuesFile } from './helm.ts';
 import type { Site, ValuesLocation } from './site.ts';
@@ -33,8 +41,10 @@ export interface Installation extends ValuesLocation {
   readonly fromOtherValues?: PlainMap;
   /** All chart values, as they are written. */
   readonly values: PlainMap;
-  /** Whether the release also takes values from a file, a ConfigMap or a Secret. */
+  /** Whether the release also takes values from another file or document, a ConfigMap or a Secret. */
   readonly hasOtherValues?: boolean;
+  /** Set for a HelmRelease whose name gives the bot's objects other names than those that `init` uses. */
+  readonly otherName?: string | undefined;
 }
 
 /** Whether the worker's lists may be in those other values. Helm replaces a list instead of merging it. */
@@ -42,17 +52,30 @@ export function mayHideLists({ hasOtherValues, values }: Installation): boolean 
   return hasOtherValues === true && ['checks', 'issuers'].some((name) => !valueAt(values, 'worker', name));
 }
 
+/** Returns the installations that `init` can work with. */
 export function findInstallations(files: Files): readonly Installation[] {
+  return findReleases(files).filter(({ otherName }) => otherName === undefined);
+}
+
+/** Also returns the installations with another name. */
+export function findReleases(files: Files): readonly Installation[] {
+  const sources = findChartSources(files);
   const mentioning = [...files]
-    .filter(([path, text]) => path === helmValuesPath || text.includes(releaseName))
+    .filter(([path, text]) => path === helmValuesPath || sources.some((name) => text.includes(name)))
     .map(([path, text]) => ({ path, text }));
   const objects = mentioning.flatMap(objectsInFile);
   return [
     ...objects
-      .filter(({ kind, name }) => kind === 'HelmRelease' && name === releaseName)
+      .filter(
+        ({ kind, name, plain }) =>
+          kind === 'HelmRelease' && (name === releaseName || releasesChart(plain, sources)),
+      )
       // A patch in an overlay has the same kind and name, but doesn't say which chart to install.
       .filter(({ plain }) => ['chart', 'chartRef'].some((key) => valueAt(plain, 'spec', key) !== undefined))
-      .map((release) => fromObject(release, 'Flux', fluxNamespace(files, release, objects))),
+      .map((release) => ({
+        ...fromObject(release, 'Flux', fluxNamespace(files, release, objects)),
+        otherName: otherNameOf(release),
+      })),
     ...objects
       .filter((object) => isApplication(object) && installsChart(object) && !isForRemoteCluster(object))
       .map((object) =>
@@ -60,6 +83,35 @@ export function findInstallations(files: Files): readonly Installation[] {
       ),
     ...mentioning.flatMap((file) => fromValuesFile(files, file)),
   ];
+}
+
+function isChartUrl(url: unknown): boolean {
+  return basename(textOf(url), '.git') === releaseName;
+}
+
+/** Returns the names that a Flux source for the chart may have. */
+function findChartSources(files: Files): readonly string[] {
+  const mentioning = new Map([...files].filter(([, text]) => text.includes(`/${releaseName}`)));
+  const sources = ['OCIRepository', 'GitRepository'].flatMap((kind) => objectsOfKind(mentioning, kind));
+  return [
+    releaseName,
+    ...sources.filter(({ plain }) => isChartUrl(valueAt(plain, 'spec', 'url'))).map(({ name }) => name),
+  ];
+}
+
+/** Whether a HelmRelease installs the bot, whatever its name. */
+function releasesChart({ spec }: PlainMap, sources: readonly string[]): boolean {
+  if (valueAt(spec, 'values', 'remoteCluster', 'enabled') === true) return false;
+  const chart = textOf(valueAt(spec, 'chart', 'spec', 'chart'));
+  const source = chart.endsWith(chartPath)
+    ? valueAt(spec, 'chart', 'spec', 'sourceRef')
+    : valueAt(spec, 'chartRef');
+  return chart === releaseName || sources.includes(textOf(valueAt(source, 'name')));
+}
+
+function otherNameOf({ name, plain: { spec } }: BuiltObject): string | undefined {
+  const fullName = valueAt(spec, 'values', 'fullnameOverride') || valueAt(spec, 'releaseName');
+  return name === releaseName || fullName === releaseName ? undefined : name;
 }
 
 function isForRemoteCluster({ plain }: BuiltObject): boolean {
@@ -75,7 +127,12 @@ export function isWorkerEnabled(worker: unknown): boolean {
 function installsChart({ plain, name }: BuiltObject): boolean {
   const sources = mapsIn([valueAt(plain, 'spec', 'source'), valueAt(plain, 'spec', 'sources')].flat());
   return sources.some(
-    ({ chart, path }) => chart === releaseName || (path === chartPath && name.startsWith(releaseName)),
+    ({ chart, path, repoURL, helm }) =>
+      chart === releaseName ||
+      (path === chartPath &&
+        (name.startsWith(releaseName) ||
+          isChartUrl(repoURL) ||
+          valueAt(helm, 'releaseName') === releaseName)),
   );
 }
 
@@ -142,12 +199,14 @@ function fluxNamespace(files: Files, release: BuiltObject, objects: readonly Bui
 function fromValuesFile(files: Files, file: TextFile): readonly Installation[] {
   const read = (path: string, deployer: Site['deployer'], keys: readonly string[]): Installation => {
     const text = files.get(path) ?? '';
-    const values = valueAt(plainDocuments(text)?.[0], ...keys.slice(0, -1));
+    const [first, ...others] = plainDocuments(text) ?? [];
+    const values = valueAt(first, ...keys.slice(0, -1));
     return {
       deployer,
       path,
       keys,
       documentIndex: 0,
+      hasOtherValues: others.some(isRecord),
       ...settings(values, namespaceInValuesFile(text)),
     };
   };

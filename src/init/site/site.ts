@@ -65,6 +65,8 @@ export interface SitePlan {
   readonly deploySteps: readonly string[];
   /** Problems that the user must fix before the bot can run. */
   readonly blockers?: readonly string[];
+  /** Settings that were left out, and that the bot can run without. */
+  readonly notes?: readonly string[];
 }
 
 /** The file that holds the chart's `config` value, and the YAML keys that lead to it. */
@@ -76,4 +78,6 @@ export interface ValuesLocation {
 /** A file to write, with a one-line reason to show the user. */
 export interface PlannedChange extends NewFile {
   readonly why: string;
+  /** Set if `text` was made from the file's present text, and keeps it. Otherwise, the file must not exist yet. */
+  readonly isEdit?: true;
 }

@@ -8,10 +8,12 @@ import type { SecretValue } from '../../core/secret-value.ts';
 import type { AppliedSecret } from '../../ports/deployer.ts';
 import type { Encrypter } from '../../ports/encrypter.ts';
 import type { SecretCreator } from '../../ports/survey.ts';
+import type { BuiltPath } from '../../proposals/manifests/built-paths.ts';
 import { objectsIn } from '../../proposals/manifests/survey.ts';
-import { valueAt } from '../../proposals/manifests/yaml.ts';
+import { textOf, valueAt } from '../../proposals/manifests/yaml.ts';
 import type { Checkout } from '../checkout.ts';
 import type { Prompt } from '../interview/prompt.ts';
+import { refuseInvalidYaml, refuseOverwrites } from '../overwrites.ts';
 import { tokensSecretName } from '../release.ts';
 import type { ChosenSite } from '../site/choose.ts';
 import type { Site } from '../site/site.ts';
@@ -45,10 +47,12 @@ export interface StorageOptions {
   readonly encrypter: Encrypter;
   /** Absent if the cluster is unreachable. */
   readonly secrets: SecretCreator | undefined;
-  /** The Secrets that Flux applies from Git. */
+  /** The Secrets that Flux may have applied from this repository. */
   readonly appliedSecrets: readonly AppliedSecret[];
   /** Whether the bot is running. If so, its Secret must exist, even if the user lacks the permission to check that. */
   readonly isRunning: boolean;
+  /** The files that this cluster applies from the clone. */
+  readonly appliedFiles: readonly BuiltPath[];
   readonly call: Call;
 }
 
@@ -58,18 +62,31 @@ export function tokensSecretOf({ namespace }: Site): PlainObjectName {
 
 export async function chooseStorage(options: StorageOptions, chosen: ChosenSite): Promise<TokensStorage> {
   const { prompt, checkout, secrets, isRunning, call } = options;
-  const inGit = findInRepository(checkout, chosen);
+  const inGit = findInRepository(options, chosen);
   if (inGit !== undefined) return inGit;
   const secret = tokensSecretOf(chosen.site);
   const file = findSopsFile(options, chosen.site);
   const state = await secrets?.probe(secret, call);
+  const exists = state === 'exists' || (isRunning && state !== 'free');
   // Keep an existing Secret, unless Flux applied it. In that case its encrypted file is no longer in the clone, so
   // the user has deleted it in order to enter the tokens again.
-  if (state === 'exists' && !isManagedByFlux(options, secret)) return keep(prompt, secret);
-  if (typeof file !== 'string') return { kind: 'sops', file };
-  if (state === 'exists' || (isRunning && state !== 'free')) return keep(prompt, secret);
+  if (exists && !isManagedByFlux(options, secret)) return keep(prompt, secret);
+  if (typeof file !== 'string') {
+    refuseOverwrites(checkout, [file]);
+    warnOfNewKeys(prompt, chosen, state);
+    return { kind: 'sops', file };
+  }
+  if (exists) return keep(prompt, secret);
   prompt.say('', `▲ The tokens can’t be stored in Git: ${file}`);
   return offerCreation(prompt, secret, state);
+}
+
+function warnOfNewKeys(prompt: Prompt, { site, installation }: ChosenSite, state: string | undefined): void {
+  if (state === 'exists' || (state !== 'free' && installation !== undefined))
+    prompt.say(
+      '',
+      `▲ The file of the Secret ${formatObjectName(tokensSecretOf(site))} isn’t in this clone. If you enter new tokens, they and new signing keys replace any current ones once you push.`,
+    );
 }
 
 const obstacles = {
@@ -109,12 +126,29 @@ function isManagedByFlux({ appliedSecrets }: StorageOptions, { namespace, name }
   return appliedSecrets.some((each) => each.namespace === namespace && each.name === name);
 }
 
-function findInRepository({ files }: Checkout, { installation }: ChosenSite): TokensInGit | undefined {
-  const found = [...files]
-    .filter(([path]) => installation !== undefined && dirname(path) === dirname(installation.path))
-    .flatMap(([path, text]) => objectsIn(text).map((object) => ({ ...object, path })))
-    .find(({ name, plain }) => [name, valueAt(plain, 'spec', 'target', 'name')].includes(tokensSecretName));
-  if (found === undefined) return undefined;
+/**
+ * Looks next to the installation, and in the other files that this cluster applies. Throws config-invalid if the Secret
+ * may be in a file that can't be read, because a second manifest would replace its signing keys.
+ */
+function findInRepository(
+  { checkout: { files }, appliedFiles }: StorageOptions,
+  { installation, site }: ChosenSite,
+): TokensInGit | undefined {
+  const secret = textOf(installation?.values['existingSecret']) || tokensSecretName;
+  const nearby = [...files.keys()]
+    .filter((path) => installation !== undefined && dirname(path) === dirname(installation.path))
+    .map((path) => ({ path, namespace: site.namespace }));
+  const candidates = [...nearby, ...appliedFiles]
+    .map(({ path, namespace }) => ({ path, namespace, text: files.get(path) ?? '' }))
+    .filter(({ text }) => text.includes(secret));
+  const found = candidates
+    .flatMap(({ path, text, namespace }) => objectsIn(text, namespace).map((object) => ({ ...object, path })))
+    .filter(({ namespace = site.namespace }) => namespace === site.namespace)
+    .find(({ name, plain }) => [name, valueAt(plain, 'spec', 'target', 'name')].includes(secret));
+  if (found === undefined) {
+    for (const file of candidates) if (!file.text.includes('{{')) refuseInvalidYaml(file);
+    return undefined;
+  }
   const keys = ['data', 'stringData'].flatMap((field) => Object.keys(found.plain[field] ?? {}));
   return { kind: 'git', path: found.path, keys: found.kind === 'Secret' ? keys : undefined };
 }

@@ -10,11 +10,12 @@ import { quoted } from '../../core/cards/message.ts';
 import { ChatelaineError } from '../../core/errors.ts';
 import { Namespace } from '../../core/names/names.ts';
 import type { Checkout } from '../checkout.ts';
-import { completeConfiguration } from '../configuration.ts';
+import { resolveVariables } from '../flux/variables.ts';
 import type { Prompt } from '../interview/prompt.ts';
 import { releaseName } from '../release.ts';
 import { askLocation } from '../site/choose.ts';
-import { findInstallations } from '../site/installations.ts';
+import { findInstallations, findReleases, type Installation } from '../site/installations.ts';
+import { refuseHiddenInstallation, refuseUnreadValues } from '../site/unread.ts';
 import type { VaultSetupTarget } from './settings.ts';
 
 export interface ConfiguredVault extends VaultSetupTarget {
@@ -34,6 +35,8 @@ export async function findVaultTarget(
   name?: string,
 ): Promise<ConfiguredVault> {
   const found = findInstallations(files);
+  // The default policies would replace those of an installation that can't be read.
+  if (found.length === 0) refuseHiddenInstallation(files, findReleases(files)[0]);
   const installation =
     found.length > 1
       ? await askLocation(prompt, found, ({ deployer, path, namespace }) => [
@@ -41,10 +44,26 @@ export async function findVaultTarget(
           `namespace ${namespace}`,
         ])
       : found[0];
-  const configuration = completeConfiguration(
-    installation?.configuration ?? installation?.fromOtherValues ?? {},
-  );
+  refuseUnreadValues(files, installation);
+  const configuration = await readVaultSettings(prompt, installation);
   return vaultTargetOf(configuration, installation?.namespace ?? Namespace.parse(releaseName), name);
+}
+
+async function readVaultSettings(
+  prompt: Prompt,
+  installation: Installation | undefined,
+): Promise<Configuration> {
+  const variables = await resolveVariables(prompt, installation);
+  if (!variables.isVaultKnown) {
+    throw new ChatelaineError({
+      code: 'config-invalid',
+      activity: `reading ${installation?.path}`,
+      problem: `the Vault settings depend on ${variables.unknown.join(', ')}, which only Flux can fill in`,
+      state: 'Nothing was changed in Vault.',
+      next: 'Run init vault in a terminal, without --yes, and enter the values.',
+    });
+  }
+  return variables.complete(installation?.configuration ?? installation?.fromOtherValues ?? {});
 }
 
 export function vaultTargetOf(

@@ -17,6 +17,7 @@ import type { KeyFinding } from '../../discovery/finding.ts';
 import { summarise } from '../../discovery/wording.ts';
 import { issuerTypes } from '../../ports/issuer-types.ts';
 import { mapsIn, type PlainMap } from '../../proposals/manifests/yaml.ts';
+import type { Variables } from '../flux/variables.ts';
 import type { Prompt } from '../interview/prompt.ts';
 import { isWorkerEnabled } from '../site/installations.ts';
 import { completeEntries, describeLeftOut } from './questions.ts';
@@ -28,6 +29,7 @@ export interface WorkerOffer {
   readonly vault: Configuration['vault'];
   /** The `worker` value of an existing installation, which is empty if it has none. */
   readonly current: PlainMap | undefined;
+  readonly variables: Variables;
   /** The text of the file that has that value. */
   readonly file: string;
   readonly call: Call;
@@ -53,10 +55,10 @@ const Lists = z.object({
 });
 
 export async function offerWorker(offer: WorkerOffer): Promise<WorkerChoice> {
-  const { prompt, current = {} } = offer;
+  const { prompt, variables, current = {} } = offer;
   const { findings, isClusterPartial } = await findKeys(offer);
   const existing: ExistingEntries = {
-    ...Lists.parse(current),
+    ...Lists.parse(variables.fill(current)),
     mount: offer.vault.mount,
     vault: offer.vault.name,
   };
@@ -75,7 +77,12 @@ export async function offerWorker(offer: WorkerOffer): Promise<WorkerChoice> {
     entries.leftOut.flatMap(({ entry, finding }) => (entry === 'check' ? finding : [])),
   );
   const checked = completed.filter((each) => each.check !== undefined && !unchecked.has(each));
-  return { lists: withEntries(current, entries), added: entries.issuers, checked, findings };
+  if (variables.unfilled.length > 0 && entries.checks.length + entries.issuers.length > 0)
+    prompt.say(
+      `▲ The new entries have their addresses written out. Before you commit, check them for the value of ${listInProse(variables.unfilled)}.`,
+    );
+  const added = { checks: variables.hide(entries.checks), issuers: variables.hide(entries.issuers) };
+  return { lists: withEntries(current, added), added: entries.issuers, checked, findings };
 }
 
 async function findKeys({ prompt, discover, vault, call }: WorkerOffer): Promise<Omit<Discovered, 'unseen'>> {
@@ -148,7 +155,7 @@ async function isWanted(offer: WorkerOffer, open: readonly KeyFinding[]): Promis
 }
 
 /** Keeps the existing items as they were written. */
-function withEntries(current: PlainMap, added: NewEntries): PlainMap {
+function withEntries(current: PlainMap, added: Omit<NewEntries, 'leftOut'>): PlainMap {
   const known = mapsIn(current['issuers']);
   const issuers = [
     ...known.map((issuer) => {

@@ -68,6 +68,29 @@ test('writes a HelmRelease with the bot’s chart into the cluster’s directory
   expect(await laptop.files()).toEqual(files);
 });
 
+test('updates the chart’s version in its own file, but keeps an edited one and stops at an invalid one', async () => {
+  const laptop = await open(argo);
+  const path = 'apps/chatelaine-remote-staging.yaml';
+  const read = async () => (await laptop.files()).get(path);
+  await laptop.run('staging');
+  await laptop.write('apps/bot.yaml', argo['apps/bot.yaml'].replace('1.2.3', '1.3.0'));
+  await laptop.run('staging');
+  const written = await read();
+  expect(written).toContain('1.3.0');
+
+  for (const edited of [written.replace('project: platform', 'project: edge'), `# Reviewed.\n${written}`]) {
+    await laptop.write(path, edited);
+    expect(await laptop.run('staging')).toMatchObject({
+      code: 0,
+      text: expect.stringContaining(`Keeping ${path}`),
+    });
+    expect(await read()).toBe(edited);
+  }
+
+  await laptop.write(path, `${written}kind: Application\n`);
+  expect((await laptop.run('staging')).text).toMatch(/remote-staging.yaml.*invalid on line \d+/);
+});
+
 test('uses the namespace that the directory’s kustomization sets', async () => {
   const laptop = await open({ ...flux, 'tools/kustomization.yaml': 'namespace: tools\nresources: []\n' });
   const { text } = await laptop.run('staging', '--directory', './tools/');
@@ -108,6 +131,7 @@ test.for<[string[], string, object]>([
   [['staging', '--context', 'staging'], 'invalid arguments for init cluster', flux],
   [['staging', '--directory', '../outside'], '--directory is not valid', flux],
   [['edge'], 'which directory belongs to the cluster', flux],
+  [['staging'], 'invalid on line 2', { 'apps/bot.yaml': `metadata:\n\ta: b\n${argo['apps/bot.yaml']}` }],
   [['hub'], 'the bot already runs in cluster hub', argo],
 ])('refuses %j, and writes nothing', async ([words, expected, files]) => {
   const laptop = await open(files);

@@ -1,4 +1,4 @@
-import { expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { parse } from 'yaml';
 import { app } from '../../../playground/slack/seed.ts';
 import { startWorld, type World } from '../../../playground/world.ts';
@@ -131,6 +131,96 @@ test.each([
   const edited = (await release()).replace('  values:\n', values);
   await laptop.write(path, edited);
   expect((await laptop.answer({ worker: true }, { env })).text).toContain('All files are up to date');
+});
+
+describe('Flux variables', () => {
+  const variable = (name) => `\${${name}}`;
+  const domain = variable('SECRET_DOMAIN');
+
+  async function openWith(edit) {
+    const opened = await open();
+    const { world, laptop, path, release, env } = opened;
+    const { apiVersion, kind, spec } = structuredClone(
+      world.kubernetes.object('ClusterSecretStore', undefined, 'vault'),
+    );
+    spec.provider.vault.server = 'https://vault.example.org';
+    world.kubernetes.put({ apiVersion, kind, metadata: { name: 'vault' }, spec });
+    await laptop.answer({ ...answers, alerts: 'C0PLATFORM' }, { env });
+    const edited = edit(await release());
+    expect(edited).toMatch(/\$\{/);
+    await laptop.write(path, edited);
+    return { ...opened, edited };
+  }
+
+  test('a person enters the value, which stays out of Git', async () => {
+    const { laptop, release, worker, env } = await openWith((text) =>
+      text.replaceAll('https://vault.example.org', `"https://vault.${domain}"`),
+    );
+    const { code, text } = await laptop.init(
+      { [domain]: 'example.org', 'Install the worker': 'yes', 'Set up the': 'no' },
+      { env, isTerminal: true },
+    );
+    expect(code, text).toBe(0);
+    expect((await worker()).checks).toContainEqual(
+      expect.objectContaining({ url: `postgresql://db.${domain}:5432/web` }),
+    );
+    expect(await release()).not.toContain('example.org');
+  });
+
+  test.each([
+    ['part of Vault’s address', 'example.org', domain, 'Didn’t look for login checks'],
+    [
+      'Vault’s address',
+      'https://vault.example.org',
+      variable('VAULT:=http://vault'),
+      'Skipped looking for login checks',
+    ],
+    [
+      'Vault’s role',
+      '      vault:\n',
+      `      vault:\n        auth:\n          kubernetes:\n            role: ${variable('ROLE')}\n`,
+      'and setting up Vault',
+    ],
+    [
+      'the worker’s list',
+      '  values:\n',
+      `  values:\n    worker:\n      checks: ${variable('CHECKS')}\n`,
+      'Skipped looking for login checks',
+    ],
+  ])('--yes says what it skips without %s', async (_, from, to, said) => {
+    const { laptop, release, edited, env } = await openWith((text) => text.replace(from, () => to));
+    const { code, text } = await laptop.answer({ worker: true }, { env });
+    expect(code, text).toBe(0);
+    expect(text).toContain(said);
+    expect(text).not.toContain('won’t manage');
+    expect((await release()).slice(0, edited.length)).toBe(edited);
+  });
+
+  test('variables in other sections don’t hold up the checks', async () => {
+    const { laptop, release, checked, env } = await openWith((text) =>
+      text
+        .replace('C0PLATFORM', variable('CHANNEL'))
+        .replace(/\[U0\w+\]|U0\w+/, (id) => id.replace(/U0\w+/, `"${variable('ADMIN')}"`)),
+    );
+    const { code, text } = await laptop.answer({ worker: true }, { env });
+    expect(code, text).toBe(0);
+    expect(text).toContain('depend on them: groups, alerts');
+    expect(await checked()).toEqual(['shop/web']);
+    expect(await release()).toContain(`channel: ${variable('CHANNEL')}`);
+  });
+
+  test('init vault doesn’t create a role that is named after a variable', async () => {
+    const auth = `      vault:\n        auth:\n          kubernetes:\n            role: ${variable('ROLE')}\n`;
+    const { laptop, env } = await openWith((text) => text.replace('      vault:\n', () => auth));
+    expect((await laptop.init({}, { env, words: ['vault', '--yes'] })).text).toContain(
+      `depend on ${variable('ROLE')}`,
+    );
+    const { text } = await laptop.init(
+      { [variable('ROLE')]: 'keeper' },
+      { env, words: ['vault'], isTerminal: true },
+    );
+    expect(text).toContain('role keeper');
+  });
 });
 
 test('an entry that is commented out stays out', async () => {

@@ -12,7 +12,12 @@ import type { Received, StandInOptions } from './http-stand-in.ts';
 import type { SimulatedIssuer } from './issuers/install.ts';
 import type { Timing } from './kubernetes/controller.ts';
 import type { ReadTree } from './kubernetes/flux/build.ts';
-import { type KubernetesSeed, type KubernetesStandIn, startKubernetes } from './kubernetes/stand-in.ts';
+import {
+  type KubernetesOptions,
+  type KubernetesSeed,
+  type KubernetesStandIn,
+  startKubernetes,
+} from './kubernetes/stand-in.ts';
 import { installWorker } from './kubernetes/worker/install.ts';
 import { app, type SlackSeed } from './slack/seed.ts';
 import { type SlackStandIn, startSlack } from './slack/stand-in.ts';
@@ -21,7 +26,7 @@ import { homelab, type VaultSeed } from './vault/seed.ts';
 import { startVault, type VaultStandIn } from './vault/stand-in.ts';
 import { waitFor } from './wait-for.ts';
 
-export interface WorldOptions {
+export interface WorldOptions extends Pick<KubernetesOptions, 'runWorker'> {
   readonly record?: (received: Received) => void;
   readonly gate?: StandInOptions['gate'];
   /** The GitOps tool that deploys the repository. The cluster has no CRDs of the other tools. Default: `flux`. */
@@ -98,6 +103,7 @@ export async function startWorld(options: WorldOptions = {}): Promise<World> {
       return { status: answer.status, body: await answer.json() };
     },
     timing: options.timing,
+    runWorker: options.runWorker,
   });
   cluster.kubernetes = kubernetes;
   const slack = await startSlack({ ...common, ...slackOptions(options) });

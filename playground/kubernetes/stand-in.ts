@@ -34,6 +34,7 @@ import { readYaml } from './read-yaml.ts';
 import { startReloader } from './reloader.ts';
 import { startRollouts } from './rollouts.ts';
 import { startWorkerJobs } from './worker/jobs.ts';
+import type { RunWorker } from './worker/pod.ts';
 
 /** The initial objects of a cluster. Their namespaces are created automatically. */
 export interface KubernetesSeed {
@@ -52,6 +53,8 @@ export interface KubernetesOptions extends StandInOptions {
   readonly askPod?: AskPod;
   /** The file with the bot's manifests, whose roles determine its permissions. Default: manifests/chatelaine.yaml. */
   readonly manifests?: string;
+  /** Runs the program of a worker's pod. Default: the worker's source, in this process. */
+  readonly runWorker?: RunWorker;
   readonly now?: () => Date;
   readonly random?: () => number;
 }
@@ -144,7 +147,7 @@ export async function startKubernetes(options: KubernetesOptions): Promise<Kuber
     startCloudNativePg(context, passwords),
     ...startDeployers(context, options.deployers ?? ['flux'], options.trees),
     startJobs(context),
-    startWorkerJobs(context, tokens, workerOutput),
+    startWorkerJobs(context, tokens, { output: workerOutput, runWorker: options.runWorker }),
   ]);
   const answer = serveApi({ api, tokens, watches, faults, askPod: options.askPod });
   const handler: Handler = async (received) => {

@@ -16,7 +16,7 @@ import { type Controller, type ControllerContext, controllerOf, pause } from '..
 import { isWorkerJob, jobCondition } from '../jobs.ts';
 import { administrator, putObject } from '../put-object.ts';
 import { WorkQueue } from '../work-queue.ts';
-import { runWorkerPod } from './pod.ts';
+import { runWorkerPod, type WorkerPodOptions } from './pod.ts';
 
 const killedExitCode = 137;
 
@@ -27,7 +27,11 @@ const stuckStatus = {
   },
 };
 
-export function startWorkerJobs(context: ControllerContext, tokens: Tokens, output: string[]): Controller {
+export function startWorkerJobs(
+  context: ControllerContext,
+  tokens: Tokens,
+  options: WorkerPodOptions,
+): Controller {
   const { api, faults, timing, now } = context;
   const isPresent = ({ kind, metadata }: KubeObject): boolean =>
     api.store.get(kind, metadata.namespace, metadata.name) !== undefined;
@@ -45,7 +49,7 @@ export function startWorkerJobs(context: ControllerContext, tokens: Tokens, outp
 
   async function runPod(pod: KubeObject): Promise<number> {
     const kill = faults.workerKills.shift();
-    const result = kill === 'before-write' ? undefined : await runWorkerPod(pod, api.store, tokens, output);
+    const result = kill === 'before-write' ? undefined : await runWorkerPod(pod, api.store, tokens, options);
     const exitCode = kill === undefined ? (result?.exitCode ?? 1) : killedExitCode;
     const at = wholeSeconds(now());
     setStatus(pod, {

@@ -8,11 +8,19 @@ import { type KubeObject, listAt, objectsAt, textAt } from '../api/kube-object.t
 import type { ObjectStore } from '../api/object-store.ts';
 import type { Tokens } from '../api/tokens.ts';
 
+export type RunWorker = typeof runWorker;
+
+export interface WorkerPodOptions {
+  /** Collects the lines that the worker prints. */
+  readonly output: string[];
+  readonly runWorker?: RunWorker | undefined;
+}
+
 export async function runWorkerPod(
   pod: KubeObject,
   store: ObjectStore,
   tokens: Tokens,
-  output: string[],
+  { output, runWorker: run = runWorker }: WorkerPodOptions,
 ): Promise<{ readonly exitCode: number; readonly message: string | undefined }> {
   const [container] = objectsAt(pod, 'spec', 'containers');
   const env = Object.fromEntries(
@@ -30,7 +38,7 @@ export async function runWorkerPod(
       [name]: JSON.stringify({ ...(JSON.parse(env[name] ?? '{}') as object), ...paths }),
     });
     let message: string | undefined;
-    const exitCode = await runWorker({
+    const exitCode = await run({
       args: listAt(container, 'command').slice(2) as readonly string[],
       env: {
         ...env,

@@ -58,7 +58,7 @@ async function recordLines(program: Program, world: World, lines: readonly strin
 }
 
 /** The state of each thing that a command can write, by a name that is the same in every run. */
-function snapshot(world: World): ReadonlyMap<string, unknown> {
+export function snapshot(world: World): ReadonlyMap<string, unknown> {
   const { vault, kubernetes, gitHost } = world;
   return new Map<string, unknown>([
     ...vault.list().flatMap((path) => entriesAt(world, path)),

@@ -22,7 +22,7 @@ const addedRoles = ['ledger-a', 'ledger-b', 'mixed', 'mealie', 'mealie-a', 'meal
 export const staticRoles = ['wallabag-a', 'wallabag-b', 'miniflux', ...addedRoles];
 
 /** `hasSettleTime` is false for a release whose configuration has no such key. */
-function configurationWith(hasSettleTime: boolean, limits: JsonObject = {}): JsonObject {
+export function configurationWith(hasSettleTime: boolean, limits: JsonObject = {}): JsonObject {
   const settling: JsonObject = hasSettleTime ? { settleSeconds: 0, watchSeconds: 0 } : {};
   return {
     grants: [{ to: ['platform-admins', 'terminal'], may, namespaces: ['*'], paths: ['**'] }],

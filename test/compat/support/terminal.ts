@@ -43,11 +43,12 @@ export function runForResult<Facts extends object>(
   { program, env }: Program,
   world: World,
   line: string,
+  input = '',
 ): Promise<{ readonly exitCode: number; readonly result: Partial<Facts> & { readonly outcome: string } }> {
   const words = (line.match(/"[^"]*"|\S+/g) ?? []).map((word) => word.replaceAll('"', ''));
   const args = [program, ...words, '--config', world.config, '--output', 'json'];
   return new Promise((resolve, reject) => {
-    execFile(
+    const child = execFile(
       process.execPath,
       args,
       { env: { ...env, ...world.env }, timeout: 180_000 },
@@ -60,6 +61,8 @@ export function runForResult<Facts extends object>(
           });
       },
     );
+    // A command may end without reading its input.
+    child.stdin?.on('error', () => {}).end(input);
   });
 }
 

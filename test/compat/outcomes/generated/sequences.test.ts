@@ -1,0 +1,52 @@
+/* The sample is repeatable, and its start already covers every command and feature. */
+import { expect, test } from 'vitest';
+import { listCommands } from '../../support/product.ts';
+import { commandForms } from './commands.ts';
+import { generateSequences, type Sequence } from './sequences.ts';
+import { subjects, worldNames } from './subjects.ts';
+
+const sampleOf = (seed: string, size: number): Sequence[] => [...generateSequences(seed).take(size)];
+
+const start = sampleOf('1', 30);
+
+test('a seed always gives the same sequences, whatever the size of the sample', () => {
+  expect(sampleOf('1', 5)).toEqual(start.slice(0, 5));
+});
+
+test('another seed gives other sequences', () => {
+  expect(sampleOf('2', 5)).not.toEqual(start.slice(0, 5));
+});
+
+test('a sequence has one to three commands', () => {
+  expect(new Set(start.map(({ steps }) => steps.length))).toEqual(new Set([1, 2, 3]));
+});
+
+test('the first 30 sequences have every form of command', () => {
+  expect(new Set(start.flatMap(({ steps }) => steps.map(({ form }) => form)))).toEqual(new Set(commandForms));
+});
+
+test('the first 30 sequences have every world and trait', () => {
+  expect(new Set(start.flatMap(({ world, subject }) => [world, subject.trait]))).toEqual(
+    new Set([...worldNames, ...subjects.map(({ trait }) => trait)]),
+  );
+});
+
+test('a secret is only used in the worlds that have it', () => {
+  const misplaced = start.filter(({ world, subject }) => subject.worlds?.includes(world) === false);
+  expect(misplaced).toEqual([]);
+});
+
+test('every usual next command exists', () => {
+  const names = commandForms.map(({ name }) => name);
+  expect(names).toEqual(expect.arrayContaining(commandForms.flatMap(({ next = [] }) => next)));
+});
+
+test('every secret command has a form', () => {
+  const lines = commandForms.flatMap((form) => form.lines);
+  const hasForm = (name: string): boolean => lines.some((line) => line.startsWith(`${name} `));
+  const missing = listCommands()
+    .map(({ name }) => name)
+    .filter((name) => name.startsWith('secret ') && !hasForm(name));
+  // `activity` has no JSON result, and `lease` needs a Slack user.
+  expect(missing).toEqual(['secret activity', 'secret lease']);
+});

@@ -73,8 +73,9 @@ test.each([
   [
     'a misspelled kind',
     { [release]: (text) => text.replace('kind: HelmRelease', 'kind: HelmRelase') },
-    /helmrelease.yaml.*already exists/,
+    /helmrelease.yaml.*line \d+ names the bot’s chart/,
   ],
+  ['an emptied release', { [release]: () => '' }, /helmrelease.yaml.*already exists/],
   [
     'an invalid release in another file',
     { [`${folder}/bot.yaml`]: () => withTab(installed[release]), [release]: removed },

@@ -100,7 +100,7 @@ function findChartSources(files: Files): readonly string[] {
 }
 
 /** Whether a HelmRelease installs the bot, whatever its name. */
-function releasesChart({ spec }: PlainMap, sources: readonly string[]): boolean {
+export function releasesChart({ spec }: PlainMap, sources: readonly string[]): boolean {
   if (valueAt(spec, 'values', 'remoteCluster', 'enabled') === true) return false;
   const chart = textOf(valueAt(spec, 'chart', 'spec', 'chart'));
   const source = chart.endsWith(chartPath)

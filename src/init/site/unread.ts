@@ -2,11 +2,18 @@
 
 import { basename } from 'node:path/posix';
 import { oneLine } from '../../core/sanitize.ts';
-import { nodeAt, nodeStart, readDocuments } from '../../proposals/manifests/yaml.ts';
+import { objectsIn } from '../../proposals/manifests/survey.ts';
+import {
+  isRecord,
+  nodeAt,
+  nodeStart,
+  plainDocuments,
+  readDocuments,
+} from '../../proposals/manifests/yaml.ts';
 import { refuseInvalidYaml, unreadFileError } from '../overwrites.ts';
 import { releaseName } from '../release.ts';
 import { asRendered, type Files } from './applied.ts';
-import type { Installation } from './installations.ts';
+import { type Installation, releasesChart } from './installations.ts';
 
 /** The file doesn't parse, so these patterns work on its text. */
 const installingKind = /^[^\w#\r\n]{0,8}kind\W{1,8}(?:HelmRelease|Application|Kustomization)\b/m;
@@ -22,7 +29,30 @@ export function refuseHiddenInstallation(files: Files, renamed?: Installation): 
     const mayInstall = installingKind.test(text) || basename(path) === 'Chart.yaml';
     if (mayInstall && botName.test(`${path}\n${text.replace(/#.*/g, '')}`))
       refuseInvalidYaml({ path, text: asRendered({ path, text }) });
+    if (text.includes(releaseName)) refuseMalformedRelease(path, text);
   }
+}
+
+/** Looks for a document that names the bot's chart as a HelmRelease does, but isn't one. */
+function refuseMalformedRelease(path: string, text: string): void {
+  const releases = objectsIn(text).filter(({ kind }) => kind === 'HelmRelease');
+  const index = (plainDocuments(text) ?? []).findIndex(
+    (plain, at) =>
+      isRecord(plain) &&
+      releasesChart(plain, [releaseName]) &&
+      !releases.some(({ documentIndex }) => documentIndex === at),
+  );
+  if (index < 0) return;
+  throw unreadFileError(
+    path,
+    `the manifest on line ${lineOf(text, index)} names the bot’s chart, but its apiVersion, kind or metadata.name isn’t that of a HelmRelease`,
+    'Fix the file, then run init again.',
+  );
+}
+
+function lineOf(text: string, documentIndex: number, ...keys: readonly string[]): number {
+  const node = nodeAt(readDocuments(text)?.[documentIndex]?.contents, ...keys);
+  return text.slice(0, nodeStart(node)).split('\n').length;
 }
 
 /** Throws config-invalid if the installation's values aren't valid YAML, or its release has another name. */
@@ -32,8 +62,7 @@ export function refuseUnreadValues(files: Files, installation: Installation | un
   const text = asRendered({ path, text: files.get(path) ?? '' });
   refuseInvalidYaml({ path, text });
   if (otherName === undefined) return;
-  const name = nodeAt(readDocuments(text)?.[documentIndex]?.contents, 'metadata', 'name');
-  const line = text.slice(0, nodeStart(name)).split('\n').length;
+  const line = lineOf(text, documentIndex, 'metadata', 'name');
   throw unreadFileError(
     path,
     `line ${line} installs the bot as ${oneLine(otherName, 100)}, and init only works with a release named ${releaseName}`,

@@ -3,7 +3,7 @@
 import { botCommand } from '../../../src/core/cards/bot-command.ts';
 import type { Text } from '../../../src/core/cards/card.ts';
 import { describeExpiryDate, resolveExpiry, utcDate } from '../../../src/core/expiry-date.ts';
-import type { KeyName } from '../../../src/core/names/names.ts';
+import type { KeyName, VaultPath } from '../../../src/core/names/names.ts';
 import { count, quoteIfWord } from '../../../src/core/text.ts';
 import type { SecretMetadata } from '../../../src/ports/vault.ts';
 import { locationWarnings } from '../../../src/secrets/location-cards.ts';
@@ -17,6 +17,7 @@ import {
 import type { SharedDatabases } from '../../../src/secrets/metadata/shared-databases.ts';
 import { parseRenewalLink } from '../../../src/secrets/metadata/values/renewal-links.ts';
 import { createRecipe, describeRecipe } from '../../../src/secrets/values/generate.ts';
+import type { Confirmation } from './confirmation.ts';
 
 /** Explains how to remove the policy of a mistyped key, whose reminders would otherwise never stop. */
 export function undoLines(
@@ -77,6 +78,31 @@ export function dueLines(metadata: SecretMetadata, keys: readonly string[], now:
   if (due === undefined) return [];
   const date = utcDate(Date.parse(due));
   return [Date.parse(due) <= now ? `It has been due since ${date}.` : `It is next due on ${date}.`];
+}
+
+export function confirmationLines(
+  target: string,
+  path: VaultPath,
+  confirmation: Confirmation | undefined,
+): readonly Text[] {
+  if (confirmation === undefined) return [];
+  const { resets, unanswered } = confirmation;
+  const confirm = (key: KeyName) =>
+    botCommand('secret policy', { target, properties: [key], path, location: 'vault-only', confirm: true });
+  return [
+    ...resets.map(
+      ({ app, key }) =>
+        `You confirmed that ${app} resets its admin password to ${key} at every start, so running pods now count as verification. If it doesn’t, the old password will keep working after a rotation.`,
+    ),
+    ...unanswered.passwords.map(({ app, key }) => [
+      `${app} may read ${key} only at its first start, and your confirmation doesn’t cover that. If it resets the password at every start, run `,
+      confirm(key),
+    ]),
+    ...unanswered.hashes.map((key) => [
+      `${key} seems to hold a password hash, and your confirmation doesn’t cover that. If any value will do, run `,
+      confirm(key),
+    ]),
+  ];
 }
 
 export function independenceLines(isIndependent: boolean | undefined): readonly Text[] {

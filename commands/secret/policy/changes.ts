@@ -20,18 +20,10 @@ import {
 } from '../../../src/ports/vault.ts';
 import { assertNoRefusal } from '../../../src/refusals/refusal-error.ts';
 import { findReplaceable } from '../../../src/rotation/kinds/kv-eligibility.ts';
-import { findSuspectedEncryptionKeys } from '../../../src/secrets/keys/encryption.ts';
-import { findHashKeys } from '../../../src/secrets/keys/hashes.ts';
-import { findFirstStartKeys } from '../../../src/secrets/keys/names-in-use.ts';
 import { findLeaves } from '../../../src/secrets/keys/nested.ts';
 import { chooseKeys } from '../../../src/secrets/keys/select.ts';
 import { encryptionKeyQuestion } from '../../../src/secrets/location-cards.ts';
-import {
-  isConfirmedRotatable,
-  locationsPatch,
-  readLocations,
-  secretKeysAmong,
-} from '../../../src/secrets/metadata/locations.ts';
+import { locationsPatch, secretKeysAmong } from '../../../src/secrets/metadata/locations.ts';
 import { parseDays, rotationPolicyPatch } from '../../../src/secrets/metadata/rotation-policy.ts';
 import {
   type SharedDatabases,
@@ -40,6 +32,7 @@ import {
 import { expiryPatch } from '../../../src/secrets/metadata/values/expiry.ts';
 import { renewalLinkPatch } from '../../../src/secrets/metadata/values/renewal-links.ts';
 import { intervalLines, type Policy, policyTitle } from './cards.ts';
+import { type Confirmation, planConfirmation } from './confirmation.ts';
 
 export interface PathChange extends Policy {
   readonly path: VaultPath;
@@ -64,42 +57,25 @@ export async function planLocation(
 ): Promise<{
   readonly located?: MetadataChange;
   readonly question?: Card;
+  readonly confirmation?: Confirmation;
   readonly shared?: SharedDatabases | undefined;
 }> {
-  const { secretSync, workloads, permissions, actor } = context;
+  const { permissions, actor } = context;
   const { path, keys, location, confirm, confirmCommand } = change;
   if (location === undefined) return {};
   permissions.require(actor, 'policy', { namespace, path });
-  const { metadata } = change;
-  const stored = readLocations(metadata, keys);
-  const marked = keys.filter((name) => stored.get(name) === 'encryption-key');
-  const suspected = findSuspectedEncryptionKeys({ secretSync, workloads }, path, keys).filter(
-    (name) => (location === 'vault-only' || confirm === true) && !isConfirmedRotatable(metadata, name),
-  );
-  const names = location === 'encryption-key' ? [] : [...new Set([...marked, ...suspected])];
-  if (names.length > 0 && confirm !== true) {
-    return {
-      question: encryptionKeyQuestion({ target, names, isMarked: marked.length > 0, confirmCommand }),
-    };
-  }
+  const confirmation = planConfirmation(context, change);
+  const { asked: names, isMarked, confirmed } = confirmation;
+  if (names.length > 0 && confirm !== true)
+    return { question: encryptionKeyQuestion({ target, names, isMarked, confirmCommand }) };
   const changes = new Map(keys.map((name) => [name, location]));
   const shared = await findSharedDatabases(context, change);
   const withdrawn = location === 'vault-only' ? [] : keys;
-  const hashes = confirm === true ? findHashKeys({ secretSync, workloads }, path, keys) : [];
-  const resets = findConfirmedResets(context, change).map(({ key }) => key);
   const located: MetadataChange = (newest) => ({
-    ...locationsPatch(newest, changes, [...names, ...hashes, ...resets]),
+    ...locationsPatch(newest, changes, confirmed),
     ...sharedDatabasesPatch(newest, shared ?? new Map(), withdrawn),
   });
-  return { located, shared };
-}
-
-/** Returns the admin passwords of which the request says that their app resets them at every start. */
-export function findConfirmedResets(
-  context: CommandContext,
-  { path, keys, location, confirm }: PathChange,
-): ReturnType<typeof findFirstStartKeys> {
-  return confirm === true && location === 'vault-only' ? findFirstStartKeys(context, path, keys) : [];
+  return { located, shared, confirmation };
 }
 
 /**

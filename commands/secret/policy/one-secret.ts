@@ -14,6 +14,7 @@ import { independentKeysPatch } from '../../../src/secrets/metadata/independent-
 import type { SharedDatabases } from '../../../src/secrets/metadata/shared-databases.ts';
 import { previewHistory, updateHistory } from '../../../src/secrets/metadata/update.ts';
 import {
+  confirmationLines,
   dueLines,
   expiryLines,
   independenceLines,
@@ -25,7 +26,6 @@ import {
   undoLines,
 } from './cards.ts';
 import {
-  findConfirmedResets,
   type PathChange,
   planExpiry,
   planInterval,
@@ -33,6 +33,7 @@ import {
   saveRolePolicy,
   selectedRoles,
 } from './changes.ts';
+import type { Confirmation } from './confirmation.ts';
 
 export interface PolicyRequest extends Omit<PathChange, 'path' | 'tree' | 'metadata'> {
   readonly target: string;
@@ -56,6 +57,7 @@ export async function changeOneSecret(context: CommandContext, request: PolicyRe
   const {
     question,
     shared,
+    confirmation,
     located = {},
   } = await planLocation(context, secret, { ...request, path, tree, metadata });
   if (question !== undefined) return { card: question };
@@ -93,7 +95,12 @@ export async function changeOneSecret(context: CommandContext, request: PolicyRe
     },
   ]);
   await updateHistory(context, path, ...changes);
-  const { outcome, ...card } = describeChange(context, secret.name, { ...change, changed }, shared);
+  const { outcome, ...card } = describeChange(
+    context,
+    secret.name,
+    { ...change, changed, confirmation },
+    shared,
+  );
   const rotate = botCommand('secret rotate', {
     target: secret.name,
     properties: keys,
@@ -108,7 +115,7 @@ export async function changeOneSecret(context: CommandContext, request: PolicyRe
 function describeChange(
   context: CommandContext,
   name: string,
-  change: PathChange & { readonly changed: SecretMetadata },
+  change: PathChange & { readonly changed: SecretMetadata; readonly confirmation: Confirmation | undefined },
   shared: SharedDatabases | undefined,
 ): Card & Pick<Answer, 'outcome'> {
   const { vault, clock } = context;
@@ -131,10 +138,7 @@ function describeChange(
       ...warnings,
       ...sharedDatabaseLines(shared),
       ...locationLines(location),
-      ...findConfirmedResets(context, change).map(
-        ({ app, key }) =>
-          `You confirmed that ${app} resets its admin password to ${key} at every start, so running pods now count as verification. If it doesn’t, the old password will keep working after a rotation.`,
-      ),
+      ...confirmationLines(name, path, change.confirmation),
       ...independenceLines(change.independent),
       ...(every === undefined ? [] : dueLines(change.changed, keys, clock.now())),
       ...intervalLines(every, auto),

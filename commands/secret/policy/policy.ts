@@ -58,7 +58,7 @@ const args = z
     confirm: z.boolean().optional().meta({
       title: 'Confirm',
       description:
-        'Confirm that the value is not an encryption key, a password hash, or a password that its app reads only at the first start. Only needed if Chatelaine suspects that. With several secrets, save the policy without a preview',
+        'Confirm that the value is not an encryption key, a password hash, or a password that its app reads only at the first start. Only needed if Chatelaine suspects that, and it answers one of these questions at a time. With several secrets, save the policy without a preview',
       isAskedLater: true,
     }),
     sharedDatabase: z.boolean().optional().meta({

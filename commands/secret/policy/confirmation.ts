@@ -1,0 +1,75 @@
+/** Decides which question `--confirm` answers. All three answers are stored as the same mark on a key. */
+
+import type { KeyName, VaultPath } from '../../../src/core/names/names.ts';
+import type { CommandContext } from '../../../src/dispatcher/command.ts';
+import type { SecretMetadata } from '../../../src/ports/vault.ts';
+import { findSuspectedEncryptionKeys } from '../../../src/secrets/keys/encryption.ts';
+import { findHashKeys } from '../../../src/secrets/keys/hashes.ts';
+import { findFirstStartKeys } from '../../../src/secrets/keys/names-in-use.ts';
+import {
+  isConfirmedRotatable,
+  type Location,
+  readLocations,
+} from '../../../src/secrets/metadata/locations.ts';
+
+interface Request {
+  readonly path: VaultPath;
+  readonly metadata: SecretMetadata;
+  readonly keys: readonly KeyName[];
+  readonly location?: Location | undefined;
+  readonly confirm?: boolean | undefined;
+}
+
+export interface Confirmation {
+  /** The keys about which the user is asked whether they encrypt stored data. */
+  readonly asked: readonly KeyName[];
+  readonly isMarked: boolean;
+  /** The keys that get the mark. */
+  readonly confirmed: readonly KeyName[];
+  /** The admin passwords that now count as reset by their app at every start. */
+  readonly resets: ReturnType<typeof findFirstStartKeys>;
+  /** The keys whose own question is still open, because `--confirm` may have been meant for another one. */
+  readonly unanswered: {
+    readonly passwords: ReturnType<typeof findFirstStartKeys>;
+    readonly hashes: readonly KeyName[];
+  };
+}
+
+export function planConfirmation(
+  context: Pick<CommandContext, 'secretSync' | 'workloads'>,
+  { path, metadata, keys, location, confirm }: Request,
+): Confirmation {
+  const isOpen = (key: KeyName): boolean => !isConfirmedRotatable(metadata, key);
+  const stored = readLocations(metadata, keys);
+  const marked = keys.filter((key) => stored.get(key) === 'encryption-key');
+  const suspected = findSuspectedEncryptionKeys(context, path, keys);
+  const isMarked = marked.length > 0;
+  const mayAsk = location !== 'encryption-key' && (location === 'vault-only' || confirm === true || isMarked);
+  const asked = mayAsk ? [...new Set([...marked, ...suspected.filter(isOpen)])] : [];
+  const passwords = confirm === true ? findFirstStartKeys(context, path, keys) : [];
+  const hashes = confirm === true ? findHashKeys(context, path, keys) : [];
+  const hasOwnQuestion = (key: KeyName): boolean =>
+    hashes.includes(key) || passwords.some((each) => each.key === key);
+  // A key that is already confirmed counts too, so that repeating a command doesn't answer the next question.
+  const isAboutEncryption =
+    isMarked || suspected.length > 0 || keys.some((key) => !isOpen(key) && !hasOwnQuestion(key));
+  const isAboutResets = location === 'vault-only' && !isAboutEncryption && passwords.length === keys.length;
+  const confirmed = [
+    // A new location is enough to lift a key's own mark. A nested key may have its object's.
+    ...asked.filter((key) => !hasOwnQuestion(key) || suspected.includes(key) || key.includes('.')),
+    ...(isAboutEncryption ? [] : hashes),
+    ...(isAboutResets ? keys : []),
+  ];
+  const isUnanswered = (key: KeyName): boolean =>
+    location === 'vault-only' && isOpen(key) && !confirmed.includes(key);
+  return {
+    asked,
+    isMarked,
+    confirmed,
+    resets: location === 'vault-only' ? passwords.filter(({ key }) => confirmed.includes(key)) : [],
+    unanswered: {
+      passwords: passwords.filter(({ key }) => isUnanswered(key)),
+      hashes: hashes.filter(isUnanswered),
+    },
+  };
+}

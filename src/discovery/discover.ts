@@ -4,6 +4,7 @@ import type { Call } from '../core/async/call.ts';
 import { looksLikeEncryptionKey } from '../core/encryption-key-names.ts';
 import type { KeyName, VaultPath } from '../core/names/names.ts';
 import { uniqueBy } from '../core/unique-by.ts';
+import { withoutTag } from '../login-checks/presets/servers.ts';
 import type { VaultStore } from '../ports/survey.ts';
 import {
   type App,
@@ -25,7 +26,6 @@ import { toWords } from './neighbours.ts';
 import { Network } from './network.ts';
 import { proposeCheck, proposeIssuer } from './propose.ts';
 import { applySafetyRules } from './safety.ts';
-import { withoutTag } from './servers.ts';
 import { findWrittenPaths } from './terraform.ts';
 
 export interface DiscoveryOptions {

@@ -1,8 +1,8 @@
 /** Finds the server behind an address, and the address of a server. */
 
+import { findServerKind, type ServerKind } from '../login-checks/presets/servers.ts';
 import type { App, AppContainer, AppService, Topology } from '../ports/topology.ts';
 import { isHostName } from './address.ts';
-import { findServerKind, type ServerKind } from './servers.ts';
 
 export interface Server {
   readonly app: App;

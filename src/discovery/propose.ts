@@ -2,6 +2,7 @@
 
 import { changePresets, isAppType } from '../login-checks/presets/changes.ts';
 import type { LoginType } from '../login-checks/presets/presets.ts';
+import { garageAdminPort } from '../login-checks/presets/servers.ts';
 import type { IssuerType } from '../ports/issuer-types.ts';
 import type { StoredKey } from '../ports/topology.ts';
 import { type EntryProposal, type OpenField, tlsModes } from './finding.ts';
@@ -9,7 +10,6 @@ import { loginFields } from './logins/choose.ts';
 import { asGuess, type FoundLogin, isDatabase, type LoginField, urlOf } from './logins/login.ts';
 import { type Network, replicaName } from './network.ts';
 import { reservedUsersOf } from './reserved-users.ts';
-import { garageAdminPort } from './servers.ts';
 
 export function proposeCheck(key: StoredKey, login: FoundLogin, network: Network): EntryProposal<LoginType> {
   const { type, possibleTypes, server, idKey, isServers } = login;

@@ -189,6 +189,8 @@ export interface Workload extends WorkloadName {
   readonly encryptionKeys?: readonly string[];
   /** The Secret's keys that it reads into a variable that a well-known app uses only at its first start. */
   readonly firstStartVariables?: readonly { readonly name: string; readonly key: string }[];
+  /** The Secret's keys from which it reads its own passwords, as a database server. */
+  readonly serverKeys?: readonly string[];
   /** Lists what may hide a key of the Secret from a container. Absent if no variable has several sources. */
   readonly overridesOf?: (key: string) => readonly Override[];
   /** Set if it runs a Vault or OpenBao server. */

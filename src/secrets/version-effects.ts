@@ -31,7 +31,9 @@ export async function predictVersionEffects(
   const all = await Promise.all(versions.map((version) => predictOne(context, version)));
   return {
     versions: all.map(({ version }) => version),
-    others: all.flatMap(({ others = [] }) => others).filter(({ state }) => state !== 'unaffected'),
+    others: all
+      .flatMap(({ others = [] }) => others)
+      .filter(({ state, reason }) => state !== 'unaffected' || reason?.code === 'own-value'),
     doubtAbout: (reader) => all.map((each) => each.doubtAbout?.(reader)).find((doubt) => doubt !== undefined),
   };
 }

@@ -9,7 +9,12 @@ import { dayMs } from '../../../src/core/time.ts';
 import type { Parsed } from '../../../src/core/typed-time.ts';
 import { noteUnusedFlags } from '../../../src/core/unused-flags.ts';
 import { expiresArgument, renewUrlArgument } from '../../../src/dispatcher/arguments/expiry.ts';
-import { keyArguments, pathArgument, secretTargets } from '../../../src/dispatcher/arguments/schemas.ts';
+import {
+  keyArguments,
+  pathArgument,
+  secretTargets,
+  typedName,
+} from '../../../src/dispatcher/arguments/schemas.ts';
 import { durationArgument } from '../../../src/dispatcher/arguments/time.ts';
 import { type CommandContext, defineCommand, type WiredTo } from '../../../src/dispatcher/command.ts';
 import { typedCommand } from '../../../src/dispatcher/help.ts';
@@ -20,6 +25,7 @@ import { maxDays } from '../../../src/secrets/metadata/rotation-policy.ts';
 import { describeCurrentPolicy } from './form.ts';
 import { changeManySecrets } from './many-secrets.ts';
 import { changeOneSecret, type PolicyRequest } from './one-secret.ts';
+import { changeOwnValue, type OwnValueRequest } from './own-value.ts';
 import { impliedKey, isNamespace } from './targets.ts';
 
 /** Checks the interval and formats it as whole days (`90d`), the unit in which policies are stored. */
@@ -73,6 +79,22 @@ const args = z
         'Confirm that the keys contain no copy of a password or access key that is stored at the same path',
       isAskedLater: true,
     }),
+    ownValue: z.boolean().optional().meta({
+      title: 'Own value',
+      description:
+        'Confirm that a workload overrides a variable with a value of its own, and not with a copy of this secret. Requires --workload and --variable. To withdraw the confirmation, use --no-own-value',
+      isAskedLater: true,
+    }),
+    workload: typedName(1).optional().meta({
+      title: 'Workload',
+      description: 'Workload for --own-value, in the secret’s namespace, such as deployment/web',
+      isAskedLater: true,
+    }),
+    variable: z.string().min(1).max(253).optional().meta({
+      title: 'Variable',
+      description: 'Environment variable for --own-value',
+      isAskedLater: true,
+    }),
     path: pathArgument(),
   })
   .refine(({ sharedDatabase, location }) => sharedDatabase !== true || location === 'vault-only', {
@@ -83,11 +105,21 @@ const args = z
     path: ['every'],
     message: 'is missing: specify a rotation interval',
   })
-  .superRefine(({ target, location, every, properties, expires, renewUrl, independent, path }, context) => {
+  .superRefine((values, context) => {
+    const { target, location, every, properties, expires, renewUrl, independent, path } = values;
+    const { ownValue, workload, variable, auto, confirm } = values;
     const report = (key: string, message: string): void =>
       context.addIssue({ code: 'custom', path: [key], message });
     const named = properties.length > 0;
     const ofKeys = Object.keys(planSettings({ location, expires, renewUrl, independent }));
+    if ((ownValue ?? workload ?? variable) !== undefined) {
+      for (const [key, value] of Object.entries({ ownValue, workload, variable }))
+        if (value === undefined) report(key, 'is missing');
+      for (const key of [...ofKeys, ...Object.keys(planSettings({ every, auto, confirm }))])
+        report(key, 'can’t be used with --own-value');
+      if (isBatchTarget(target)) report('ownValue', 'can’t be used with several secrets');
+      return;
+    }
     if (ofKeys.length === 0 && every === undefined) report(named ? 'location' : 'every', 'is missing');
     if (isBatchTarget(target)) {
       for (const key of [...ofKeys, ...Object.keys(planSettings({ path, properties: properties[0] }))])
@@ -118,15 +150,16 @@ export const policy = defineCommand({
     'secret policy media/jellyfin api-key --every never',
     'secret policy media/* --every 90d',
     'secret policy network/external-dns api-token --expires 90d',
+    'secret policy shop/mail --workload deployment/web --variable SMTP_PASSWORD --own-value',
   ],
   permission: 'policy',
   writes: false,
   allowedWhileFrozen: false,
-  needsPerson: ({ target, location, auto, renewUrl, independent, confirm }) =>
-    (location ?? auto ?? renewUrl ?? independent) !== undefined ||
+  needsPerson: ({ target, location, auto, renewUrl, independent, ownValue, confirm }) =>
+    (location ?? auto ?? renewUrl ?? independent ?? ownValue) !== undefined ||
     (confirm === true && isBatchTarget(secretTargets().catch('').parse(target))),
   implies: impliedKey,
-  args: args satisfies WiredTo<typeof args, PolicyRequest, 'properties'>,
+  args: args satisfies WiredTo<typeof args, PolicyRequest & OwnValueRequest, 'properties'>,
   positional: ['target', 'properties'],
   keywordFlags: ['every'],
   // The permission is checked for each path and role.
@@ -147,6 +180,9 @@ export const policy = defineCommand({
 });
 
 async function changePolicy(context: CommandContext, values: z.infer<typeof args>): Promise<Answer> {
+  const { ownValue, workload, variable } = values;
+  if (ownValue !== undefined && workload !== undefined && variable !== undefined)
+    return changeOwnValue(context, { ...values, keys: values.properties, ownValue, workload, variable });
   const change = isBatchTarget(values.target) ? changeManySecrets : changeOneSecret;
   const isAutoUnused = values.auto === false && values.every === undefined;
   noteUnusedFlags(context, 'no-interval', { 'no-auto': isAutoUnused });

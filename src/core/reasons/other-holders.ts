@@ -71,9 +71,17 @@ export const otherHolderReasons = {
       variable: text,
       through: z.enum(['env', 'envFrom']),
       by: text.optional(),
+      /** The arguments with which a person confirms it. Absent in the records of 0.4.0. */
+      confirm: z.object({ target: text, path: text, workload: text }).optional(),
     },
-    ({ secret, container, variable, through, by }) => ({
-      its: `container ${container} doesn’t get ${variable} from Secret ${secret}, because ${through === 'env' ? 'an' : 'a later'} ${through} entry${by === undefined ? '' : ` for Secret ${by}`} overrides it, possibly with the old value. Remove the override in Git, then sync the secret`,
+    ({ secret, container, variable, through, by, confirm }) => ({
+      its: `container ${container} doesn’t get ${variable} from Secret ${secret}, because ${through === 'env' ? 'an' : 'a later'} ${through} entry${by === undefined ? '' : ` for Secret ${by}`} overrides it, possibly with the old value. Remove the override in Git, then sync the secret${confirm === undefined ? '' : `. If it is a value of its own, and no copy, run ${commandExample('secret policy', { ...confirm, variable, ownValue: true })}`}`,
+    }),
+  ),
+  'own-value': withParameters(
+    { variable: text, by: text.optional(), isConfirmed: z.boolean() },
+    ({ variable, by, isConfirmed }) => ({
+      it: `overrides ${variable} with its own value${by === undefined ? '' : ` from Secret ${by}`}${isConfirmed ? ', as someone has confirmed' : ', which comes from another Vault path'}`,
     }),
   ),
 

@@ -40,6 +40,7 @@ import { adviceLines, canSync, syncAction } from './advice.ts';
 import { clusterLines } from './clusters.ts';
 import { describeLockOut } from './lock-out.ts';
 import { enterAction } from './login-advice.ts';
+import { ownValueActions } from './overrides.ts';
 import { blockingPodLines, excusedRestartLines } from './pods.ts';
 import { type DeliveryProblem, findProblem, openOthers } from './problems.ts';
 import { consumerSteps, databaseSteps, otherSteps, readerSteps } from './progress.ts';
@@ -259,7 +260,7 @@ function concludeIncomplete(
       ...adviceLines(state, target, isFrozen),
       ...lines,
     ],
-    actions: [...remedies.actions, ...actions],
+    actions: [...remedies.actions, ...ownValueActions(openOthers(state)), ...actions],
   };
 }
 

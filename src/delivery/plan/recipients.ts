@@ -1,6 +1,6 @@
 /** Finds the ExternalSecrets and workloads that a changed value reaches. */
 
-import { formatObjectName, type VaultPath } from '../../core/names/names.ts';
+import { formatObjectName, type KeyName, type VaultPath } from '../../core/names/names.ts';
 import type { SyncDoubt } from '../../core/reasons/external-secrets.ts';
 import { type Reason, withSentence } from '../../core/reasons/reason.ts';
 import type { UpdateBlocker } from '../../core/reasons/update-blockers.ts';
@@ -13,7 +13,7 @@ import { affectedWorkloads, type SecretChange } from './affected-workloads.ts';
 import type { PlanContext } from './context.ts';
 import type { DatabaseUsage } from './database-usage.ts';
 import { type UnloadedCluster, unloadedClusters } from './loading-clusters.ts';
-import { findOverriddenKeys } from './overridden-keys.ts';
+import { findOverrideHolders } from './override-holders.ts';
 
 /** Everything that must receive a new value. */
 export interface Recipients {
@@ -67,6 +67,11 @@ export async function recipientsOfKeys(
   const certain = new Set(consumers.map(({ workload }) => formatWorkload(workload)));
   const isCertain = ({ workload }: Consumer): boolean => certain.has(formatWorkload(workload));
   const secrets = changes.flatMap(secretLocation);
+  const changesOf = async (key: KeyName): Promise<readonly SecretChange[]> =>
+    possibleChanges(await secretSync.predictEffects({ ...write, keys: [key] }, vault, call));
+  const { path, keys = [] } = write;
+  const changesByKey = async () => (keys.length === 1 ? [changes] : Promise.all(keys.map(changesOf)));
+  const overrides = isWholePath ? [] : await findOverrideHolders(context, { path, changes, changesByKey });
   return {
     readers: effects.map(({ reader }) => reader),
     unloaded,
@@ -75,7 +80,7 @@ export async function recipientsOfKeys(
     others: [
       ...all.flatMap((effect) => (effect.state === 'overridden' ? overriddenHolder(context, effect) : [])),
       ...secretSync.foreignReadersOf(write).map(foreignHolder),
-      ...(isWholePath ? [] : findOverriddenKeys(context, secrets)),
+      ...overrides,
     ],
     locations: { secrets, paths: [write.path] },
     updateBlockerOf: (reader) => reader.updateBlocker ?? pinBlocker(byName.get(formatObjectName(reader))),

@@ -195,6 +195,7 @@ export class WorkloadIndex {
       ...(summary.images && { images: summary.images }),
       ...encryptionKeysIn(summary, secret),
       ...firstStartVariablesIn(summary, secret),
+      ...serverKeysIn(summary, secret),
       ...overridesIn(summary, secret),
       isVaultServer: summary.isVaultServer,
     };
@@ -274,6 +275,11 @@ function firstStartVariablesIn(
   secret: string,
 ): Pick<Workload, 'firstStartVariables'> {
   return all === undefined ? {} : { firstStartVariables: all.filter((each) => each.secret === secret) };
+}
+
+function serverKeysIn({ ownPasswords = [] }: WorkloadSummary, secret: string): Pick<Workload, 'serverKeys'> {
+  const keys = ownPasswords.filter((each) => each.secret === secret).map(({ key }) => key);
+  return keys.length === 0 ? {} : { serverKeys: keys };
 }
 
 function overridesIn({ environments }: WorkloadSummary, secret: string): Pick<Workload, 'overridesOf'> {

@@ -27,7 +27,10 @@ export async function findUnrestartedWorkloads(
 ): Promise<readonly OtherHolder[]> {
   const { consumers, others = [] } = delivery;
   const planned = new Map(consumers.map((each) => [formatWorkload(each), each]));
-  const listed = new Set(others.map((each) => otherHolder(each).name));
+  // A workload with its own value for a variable may still mount the leaked one.
+  const listed = new Set(
+    others.filter(({ reason }) => reason?.code !== 'own-value').map((each) => otherHolder(each).name),
+  );
   const holders = (await currentConsumers(context, delivery, write))
     .map(({ workload }) => workload)
     .filter((workload) => mayHoldValue(workload) && !listed.has(formatWorkload(workload)))

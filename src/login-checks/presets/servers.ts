@@ -1,6 +1,6 @@
 /** The servers that have a login type: their images, their ports, and the variables that give them a password. */
 
-import type { LoginType } from '../login-checks/presets/presets.ts';
+import type { LoginType } from './presets.ts';
 
 export interface ServerKind {
   readonly type: LoginType;

@@ -7,6 +7,7 @@ import type { Configuration } from './schema/schema.ts';
 
 interface Item extends Partial<EntryLocation> {
   readonly list: AmbiguousPath['list'];
+  readonly entry: string;
   readonly path: VaultPath;
   readonly key: KeyName;
 }
@@ -17,19 +18,34 @@ export function ambiguousPathsIn(
 ): readonly AmbiguousPath[] {
   const { checks = [], issuers = [] } = configuration.worker ?? {};
   const items = [
-    ...checks.map((check): Item => ({ ...check, list: 'checks' })),
-    ...issuers.flatMap(({ entries }) =>
-      entries.map((entry): Item => ({ ...entry, key: entry.secretKey, list: 'issuers' })),
+    ...checks.map((check, at): Item => ({ ...check, list: 'checks', entry: `worker.checks[${at}]` })),
+    ...issuers.flatMap(({ entries }, issuer) =>
+      entries.map(
+        (entry, at): Item => ({
+          ...entry,
+          key: entry.secretKey,
+          list: 'issuers',
+          entry: `worker.issuers[${issuer}].entries[${at}]`,
+        }),
+      ),
     ),
   ].filter((item) => locateIssuerEntry(configuration, item).vault === wanted.vault);
   const fullName = (item: Item): string =>
     `${locateIssuerEntry(configuration, item).mount}/${pathInMount(configuration, item)}`;
   const covered = new Set(items.map((item) => `${item.list} ${fullName(item)} ${item.key}`));
   return items.flatMap((item) => {
-    const { list, key } = item;
+    const { list, entry, key } = item;
     return otherReadings(configuration, item, wanted)
       .filter((path) => !covered.has(`${list} ${wanted.mount}/${path} ${key}`))
-      .map((path) => ({ list, written: item.path, readAs: fullName(item), mount: wanted.mount, path, key }));
+      .map((path) => ({
+        list,
+        entry,
+        written: item.path,
+        readAs: fullName(item),
+        mount: wanted.mount,
+        path,
+        key,
+      }));
   });
 }
 

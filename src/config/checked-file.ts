@@ -13,8 +13,6 @@ export type CheckedFile<Value> =
       readonly describe: (problem: Problem) => string;
       /** Returns the line of a key, or else of its nearest parent in the file. Undefined if the file has neither. */
       readonly lineOf: (key: Problem['key']) => number | undefined;
-      /** Whether the file itself has a key, which `value` can't tell from a default. */
-      readonly has: (key: Problem['key']) => boolean;
     };
 
 /**
@@ -48,10 +46,7 @@ export function checkFile<Value>(text: string, schema: z.ZodType<Value>): Checke
     return `${line}${formatKey(key)} ${isEmpty ? `is empty${why}. It ` : ''}${wrong}`;
   };
   const result = validate(schema, document?.value ?? {});
-  const has = (key: Problem['key']): boolean => document?.tree.hasIn(key) === true;
-  return 'problems' in result
-    ? { errors: result.problems.map(describe) }
-    : { ...result, describe, lineOf, has };
+  return 'problems' in result ? { errors: result.problems.map(describe) } : { ...result, describe, lineOf };
 }
 
 /** Finds mistakes that an editor doesn't show. They often parse, and would then cause misleading errors. */

@@ -1,6 +1,6 @@
 /** Works out from the configuration which clusters use which Vault mounts. */
 
-import type { ClusterName, VaultMount } from '../core/names/names.ts';
+import type { ClusterName, ResourceName, VaultMount } from '../core/names/names.ts';
 import type { FleetLayout, FleetMount } from '../ports/fleet.ts';
 import type { ClusterEntry } from './schema/clusters.ts';
 import type { Gitops } from './schema/gitops.ts';
@@ -54,21 +54,28 @@ export function vaultNamesOf({ vault }: FleetSections, entry: ClusterEntry): rea
   return entry.vaults ?? [vault.name];
 }
 
+interface ClusterGitops extends Gitops {
+  readonly store: Required<NonNullable<Gitops['store']>>;
+  /** If false, `store` is only the one to prefer when nothing suggests another. */
+  readonly isStoreChosen: boolean;
+}
+
 /** The `gitops` settings with a cluster's overrides applied. Without a name, the cluster is the bot's own. */
 export function gitopsOf(
   { gitops, clusters }: Pick<Configuration, 'gitops' | 'clusters'>,
   cluster?: ClusterName,
-): Gitops {
+): ClusterGitops {
   const own = gitopsOverridesOf({ clusters }, cluster);
   return {
     ...gitops,
     ...own,
     paths: { ...gitops.paths, ...own?.paths },
-    store: { ...gitops.store, ...own?.store },
+    store: { kind: 'ClusterSecretStore', name: 'vault' as ResourceName, ...gitops.store, ...own?.store },
+    isStoreChosen: (gitops.store ?? own?.store) !== undefined,
   };
 }
 
-export function gitopsOverridesOf(
+function gitopsOverridesOf(
   { clusters }: Pick<Configuration, 'clusters'>,
   cluster?: ClusterName,
 ): ClusterEntry['gitops'] {

@@ -22,8 +22,6 @@ export interface Environment {
 export interface LoadedConfiguration {
   readonly configuration: Configuration;
   readonly grants: readonly Grant[];
-  /** Whether the file sets `gitops.store`. */
-  readonly hasStore?: boolean;
   readonly secret: (source: SecretSource) => ReadSecret;
 }
 
@@ -79,7 +77,6 @@ function checkConfiguration(text: string, environment: Environment): CheckedConf
   const loaded: LoadedConfiguration = {
     configuration: checked.value,
     grants: toGrants(checked.value),
-    hasStore: checked.has(['gitops', 'store']),
     secret: (source) => () => readSecret(source, environment),
   };
   return {

@@ -57,6 +57,9 @@ const wording = {
   undeliverable: (problems) =>
     `A new value likely can’t be delivered while ${listInProse(problems)}, as seen at the start of this command.`,
 
+  // This names the problems, as sentences.
+  'entry-not-applied': (problems) => problems.join(' '),
+
   // These name nothing, because the word may be a value.
   'word-omitted': () =>
     `A word that looked like a secret value was replaced with ${omittedWord}. If it was a secret, treat it as exposed and get a new one.`,
@@ -87,6 +90,11 @@ export function collectNotes(): { readonly add: AddNote; list(): readonly Stored
         return { code, names: [...[...all].slice(0, maxNames), ...more] };
       }),
   };
+}
+
+/** The other notes describe a change that was made, so they don't belong on an error. */
+export function explainsRefusal({ code }: StoredNote): boolean {
+  return code === 'entry-not-applied';
 }
 
 export function describeRequestNote(code: NoteCode, names: Names): string {

@@ -11,7 +11,7 @@ import type { Clock } from '../core/clock.ts';
 import { ChatelaineError, describeUnknown, type ErrorCode, isKnownError } from '../core/errors.ts';
 import type { LogFields } from '../core/log.ts';
 import type { Actor } from '../core/names/names.ts';
-import { collectNotes, type StoredNote, withRequestNotes } from '../core/request-notes.ts';
+import { collectNotes, explainsRefusal, type StoredNote, withRequestNotes } from '../core/request-notes.ts';
 import { errorFacts, factsInVault } from '../core/result/facts.ts';
 import type { ResultFacts } from '../core/result/schema.ts';
 import type { Operations } from '../engine/operation.ts';
@@ -247,7 +247,10 @@ async function runCommand(
     const reported = isKnownError(error) ? error : internalError(`running /${command.name}`);
     reportFailure(options, { ...fields, ms: elapsedMs(clock, started) }, error);
     const refusal = isKnownError(error) && error.outcomeUnknown !== true ? error : undefined;
-    const card = refusedCard(request, reported, requestId);
+    const card = withRequestNotes(
+      refusedCard(request, reported, requestId),
+      notes.list().filter(explainsRefusal),
+    );
     const actions = card.actions ?? errorButtons(options, request, reported);
     return {
       card: withVault({ ...card, actions }, vault, reported.code),

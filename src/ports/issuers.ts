@@ -29,6 +29,8 @@ export type WorkerTaskName =
 /** A key that an item of the configuration may have been meant for, but doesn't apply to. */
 export interface AmbiguousPath {
   readonly list: 'checks' | 'issuers';
+  /** Where the configuration has the item, such as `worker.checks[0]`. */
+  readonly entry: string;
   /** The item's `path`. */
   readonly written: string;
   /** The mount and the path that the item applies to. */

@@ -7,7 +7,7 @@ import type { Connection } from '../../clients/kubernetes/connection.ts';
 import type { ClusterAccess } from '../../clients/kubernetes/kubeconfig.ts';
 import { createEncrypter } from '../../clients/sops/write-secret.ts';
 import { connectVault, type VaultAdapter, type VaultOptions } from '../../clients/vault/connect.ts';
-import { gitopsOf, gitopsOverridesOf, layoutOf } from '../../config/fleet-layout.ts';
+import { gitopsOf, layoutOf } from '../../config/fleet-layout.ts';
 import type { LoadedConfiguration } from '../../config/load.ts';
 import type { ClusterEntry } from '../../config/schema/clusters.ts';
 import type { Configuration } from '../../config/schema/schema.ts';
@@ -204,14 +204,9 @@ export function createProposalServices(
   function inView(view: ViewName): ProposalServices {
     const { vault, mount, focus } = view;
     const key = JSON.stringify([vault, mount, focus]);
-    const isStoreChosen =
-      loaded.hasStore === true || gitopsOverridesOf(configuration, focus)?.store !== undefined;
     const services = known.get(key) ?? {
       ...shared,
-      ...clusterServices(
-        { ...gitopsOf(configuration, focus), isStoreChosen },
-        { layout: fleet, view, clusterOf },
-      ),
+      ...clusterServices(gitopsOf(configuration, focus), { layout: fleet, view, clusterOf }),
       view,
       inView,
     };
@@ -229,7 +224,7 @@ interface ProposalParts {
 
 /** The services that depend on a cluster's settings, stores and schemas. */
 function clusterServices(
-  gitops: ReturnType<typeof gitopsOf> & { readonly isStoreChosen: boolean },
+  gitops: ReturnType<typeof gitopsOf>,
   {
     layout,
     view,

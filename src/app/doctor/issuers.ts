@@ -116,7 +116,7 @@ async function checkAmbiguousPaths(
   call: Call,
 ): Promise<readonly Finding[]> {
   const found = await pLimit(8).map(paths, async (each) => {
-    const { list, written, readAs, mount, path, key } = each;
+    const { entry, written, readAs, mount, path, key } = each;
     const keys = await vault.keys(path, call).catch((error: unknown): readonly KeyName[] => {
       if (!isRecoverable(error, call)) throw error;
       // If Vault is unavailable, the check of the item itself says so.
@@ -125,11 +125,7 @@ async function checkAmbiguousPaths(
     if (!keys.includes(key)) return [];
     const evidence = `Chatelaine reads it as ${readAs}, but ${mount}/${path} has a key ${key}`;
     return [
-      findings.warning(
-        `the path ${written} in worker.${list} is ambiguous`,
-        evidence,
-        `${clarifyPath(each)}.`,
-      ),
+      findings.warning(`the path ${written} in ${entry} is ambiguous`, evidence, `${clarifyPath(each)}.`),
     ];
   });
   return found.flat();

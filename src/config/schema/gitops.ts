@@ -39,15 +39,17 @@ export const Gitops = z
     }),
     store: z
       .strictObject({
-        kind: z.enum(['ClusterSecretStore', 'SecretStore']).default('ClusterSecretStore').meta({
-          description: 'Kind of the secret store',
+        kind: z.enum(['ClusterSecretStore', 'SecretStore']).optional().meta({
+          description: 'Kind of the secret store. If only `name` is set, it is `ClusterSecretStore`',
         }),
-        name: ObjectName.default('vault' as ResourceName),
+        name: ResourceName.optional().meta({
+          description: 'Name of the secret store. If only `kind` is set, it is `vault`',
+        }),
       })
-      .prefault({})
+      .optional()
       .meta({
         description:
-          'Secret store for new ExternalSecrets. If it isn’t set and several stores could be used, a new secret follows those of its app',
+          'Secret store for new ExternalSecrets. If it isn’t set and several stores could be used, a new secret follows those of its app. Without such evidence, the ClusterSecretStore `vault` is preferred',
       }),
     key: z.enum(['mount/data/path', 'mount/path', 'path']).default('mount/data/path').meta({
       description:
@@ -89,7 +91,6 @@ function override<Value extends z.ZodType>(field: z.ZodDefault<Value>): z.ZodOpt
 }
 
 const pathFields = paths.unwrap().shape;
-const storeFields = store.unwrap().shape;
 
 export const GitopsOverrides = z.strictObject({
   paths: z
@@ -109,11 +110,11 @@ export const GitopsOverrides = z.strictObject({
   }),
   store: z
     .strictObject({
-      kind: override(storeFields.kind),
+      kind: store.unwrap().shape.kind.meta({ description: 'Kind of the secret store' }),
       name: ObjectName.optional().meta({ description: ObjectName.description }),
     })
     .optional()
-    .meta({ description: store.description }),
+    .meta({ description: 'Secret store for this cluster’s new ExternalSecrets' }),
   key: override(key),
   read: override(read),
   refreshInterval: override(refreshInterval),

@@ -106,9 +106,9 @@ export const otherHolderReasons = {
     it: `seems to hold a password hash, and nobody can log in if that is a random value. Enter a real hash with ${commandExample('secret set', { target, properties: [key], path })}. If any value will do, run ${commandExample('secret policy', { target, properties: [key], path, location: 'vault-only', confirm: true })}`,
   })),
   'ambiguous-path': withParameters(
-    { list: text, written: text, readAs: text, mount: text, path: text, key: text },
-    ({ list, written, readAs, mount, path, key }) => ({
-      complete: `the path ${written} in worker.${list} is ambiguous. Chatelaine reads it as ${readAs}, so it wasn’t applied to ${key} in ${mount}/${path}. ${clarifyPath({ mount, path })}`,
+    { list: text, entry: text.optional(), written: text, readAs: text, mount: text, path: text, key: text },
+    ({ list, entry = `worker.${list}`, written, readAs, mount, path, key }) => ({
+      complete: `the path ${written} in ${entry} is ambiguous. Chatelaine reads it as ${readAs}, so it wasn’t applied to ${key} in ${mount}/${path}. ${clarifyPath({ mount, path })}`,
     }),
   ),
   'lacks-key-id': withParameters({ idKey: text }, ({ idKey }) => ({

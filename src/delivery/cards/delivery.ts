@@ -226,7 +226,10 @@ function concludeSuccess(
   const verdict = verdictOf(inventory);
   const { lines = [], ...complete } = wording.complete(verdict);
   const noted = deliveryInventory(state).filter(
-    (each) => each.state === 'unaffected' || isMountOnly(each) || each.reason?.code === 'run-by-reloader',
+    (each) =>
+      (each.state === 'unaffected' && each.type !== 'login') ||
+      isMountOnly(each) ||
+      each.reason?.code === 'run-by-reloader',
   );
   const unconfirmed = wording.omitsUpToDateWorkloads ? [] : unconfirmedLines(inventory);
   const logins = (wording.isNewValue ? describeLogins : describeRetestedLogins)(state.loginChecks);

@@ -20,6 +20,7 @@ import type { SecretMetadata } from '../../ports/vault.ts';
 import { assertNoRefusal } from '../../refusals/refusal-error.ts';
 import { checkPasswordsSet } from '../../secrets/checks/path-checks.ts';
 import { keyStateOf, setupOf } from '../../secrets/key-state/read.ts';
+import { noteAmbiguousPaths } from '../../secrets/keys/ambiguous-paths.ts';
 import { existingKeyNames } from '../../secrets/keys/existing.ts';
 import { historyOf } from '../../secrets/metadata/history.ts';
 import { inSecretSince, type NewestValue, newestVersion } from '../../secrets/newest-value.ts';
@@ -54,7 +55,11 @@ export async function planRevocation(
       : { ...plannedCredential(entry, isLeak), replaced };
   });
   const keys = credentials.flatMap(keysOfEntry);
-  if (keys.length === 0 || named.some((key) => !keys.includes(key))) throw nothingToRevoke(target, keys);
+  if (keys.length === 0 || named.some((key) => !keys.includes(key))) {
+    const meant = named.length > 0 ? named : (context.worker?.ambiguousPaths ?? []).map(({ key }) => key);
+    noteAmbiguousPaths(context, { path, keys: meant });
+    throw nothingToRevoke(target, keys);
+  }
   const recipients = await recipientsOfKeys(context, { path, keys });
   const activity = `revoking the old credential of ${target}`;
   assertNoRefusal([checkPasswordsSet(context, { target, path }, metadata)], activity);

@@ -18,7 +18,13 @@ function findingOf(check: LoginCheckProgress): Finding {
   if (answer === undefined) return unverifiable({ code: 'login-not-tested', server, app, key });
   if (answer === 'accepted') return findingIfAccepted(check);
   if (answer === 'refused') return findingIfRefused(check);
-  return unverifiable({ code: 'login-unknown', server, app, key, doubt: answer });
+  const reason: Reason = { code: 'login-unknown', server, app, key, doubt: answer };
+  return isWaived(check) ? { state: 'unaffected', reason } : unverifiable(reason);
+}
+
+/** Whether the server of an optional test is down. A proxy in front of it then gives an unexpected answer. */
+export function isWaived({ isOptional, answer }: LoginCheckProgress): boolean {
+  return isOptional === true && (answer === 'unreachable' || answer === 'unexpected');
 }
 
 function findingIfAccepted({ server, app, key, old, isExternal }: LoginCheckProgress): Finding {

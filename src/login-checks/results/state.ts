@@ -40,6 +40,8 @@ export const LoginCheckProgress = z.strictObject({
   holdsClients: z.literal(true).optional(),
   /** Set with `holdsClients` if a person entered the value. */
   isEntered: z.literal(true).optional(),
+  /** Set if the value was already delivered and no leak depends on the test, so that a server that is down only gets a warning. */
+  isOptional: z.literal(true).optional(),
   state: z.enum(['waiting', 'working', 'done', 'skipped']),
   answer: LoginAnswer.optional(),
   old: LoginAnswer.optional(),

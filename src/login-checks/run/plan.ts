@@ -9,6 +9,7 @@ import type { SecretMetadata } from '../../ports/vault.ts';
 import type { KvWrite } from '../../secrets/checks/change.ts';
 import type { KeyState } from '../../secrets/key-state/assess.ts';
 import { keyStateOf, setupOf } from '../../secrets/key-state/read.ts';
+import { findLeakedVersions } from '../../secrets/metadata/values/hazards.ts';
 import { appNameOf } from '../presets/app-names.ts';
 import type { LoginCheckProgress } from '../results/state.ts';
 import { loginChecksAt, serverOf } from './checks.ts';
@@ -70,11 +71,21 @@ export function planRepeatedLoginChecks(
         const isVerified =
           isDelivered && !isUnconfirmed && !needsTest && (test?.answer ?? 'accepted') === 'accepted';
         if (keys === undefined && isVerified && toTest.length === 0) return [];
-        const progress = withinLockout(check, key, now, planned(check, key, metadata.currentVersion, toTest));
+        const progress = withinLockout(check, key, now, {
+          ...planned(check, key, metadata.currentVersion, toTest),
+          ...(keys === undefined && isOnlyUntested(key, metadata) && { isOptional: true }),
+        });
         return [hasOutlastedLock(check, test, now) ? { ...progress, mayLock: undefined } : progress];
       }),
     ),
   );
+}
+
+/** Whether the key is in order, except that no test of its value is on record. */
+function isOnlyUntested(key: KeyState, metadata: SecretMetadata): boolean {
+  const { isDelivered, isUnconfirmed, isRefused, test, toTest, leaks } = key;
+  const hasLeak = leaks.length > 0 || findLeakedVersions(metadata).length > 0;
+  return isDelivered && !isUnconfirmed && !isRefused && test === undefined && toTest.length === 0 && !hasLeak;
 }
 
 function planned(

@@ -13,7 +13,7 @@ import { type DeliveryState, isUnfinished, isUpToDate } from '../../delivery/sta
 import type { StepContext } from '../../engine/operation.ts';
 import { isReconciled } from '../../ports/workloads.ts';
 import { recordLoginTests, type TestedLogin } from '../../secrets/key-state/record.ts';
-import { loginHolder } from '../results/holders.ts';
+import { isWaived, loginHolder } from '../results/holders.ts';
 import type { LoginCheckProgress } from '../results/state.ts';
 import { loginChecksAt } from './checks.ts';
 import { runLoginJob } from './job.ts';
@@ -253,6 +253,8 @@ function testedLogin(context: Context, progress: LoginCheckProgress): TestedLogi
   const check = loginChecksAt(context, path).find((each) => each.key === key);
   if (!check || !answer || testedAt === undefined || (answer === 'refused' && progress.mayBeLoading))
     return undefined;
+  // A recorded failure would make the next test a required one.
+  if (isWaived(progress)) return undefined;
   const { state, reason } = loginHolder(progress);
   return {
     check,

@@ -7,6 +7,7 @@ import { managedKeysAt } from '../../issuers/steps/entries.ts';
 import type { KeyTree } from '../../ports/vault.ts';
 import type { Refusal } from '../../refusals/refusal.ts';
 import { isAppliedToDatabase } from '../../secrets/checks/key-checks.ts';
+import { noteAmbiguousPaths } from '../../secrets/keys/ambiguous-paths.ts';
 import { findStructuredKeys, isNestedKey } from '../../secrets/keys/nested.ts';
 import { findProtections } from '../../secrets/keys/protected.ts';
 import { checkNotParsed } from '../../secrets/keys/template-uses.ts';
@@ -27,7 +28,7 @@ export interface Replaceable {
 }
 
 export async function findReplaceable(
-  context: DatabaseContext & Pick<VersionContext, 'workloads' | 'worker'>,
+  context: DatabaseContext & Pick<VersionContext, 'workloads' | 'worker' | 'addNote'>,
   {
     target,
     path,
@@ -75,5 +76,6 @@ export async function findReplaceable(
       !lockedOut.includes(name) &&
       (locations.get(name) === 'vault-only' || isAppliedToDatabase(name, locations, databases)),
   );
+  noteAmbiguousPaths(context, { path, keys: keys.filter((name) => !replaceable.includes(name)) });
   return { replaceable: [...managed, ...replaceable], lockedOut, protections };
 }

@@ -6,6 +6,7 @@ import { previewDelivery } from '../../delivery/plan/plan.ts';
 import { confirmRegeneration } from '../../delivery/plan/regeneration.ts';
 import type { DeliveryState } from '../../delivery/state.ts';
 import { assertNoRefusal } from '../../refusals/refusal-error.ts';
+import { noteAmbiguousPaths } from '../keys/ambiguous-paths.ts';
 import type { ChangeCheck, KvWrite, PlannedChange } from './change.ts';
 import { deliveryChecks } from './delivery-checks.ts';
 import { checkIssuerMayReplace, keyChecks } from './key-checks.ts';
@@ -39,8 +40,13 @@ export async function planChange(
     previewDelivery(context, recipients, request),
     change.deniedRestarts ?? findDeniedRestarts(context, recipients, request),
   ]);
-  for (const check of checks)
-    assertNoRefusal([await check({ ...change, delivery, deniedRestarts }, context)], request.activity);
+  try {
+    for (const check of checks)
+      assertNoRefusal([await check({ ...change, delivery, deniedRestarts }, context)], request.activity);
+  } catch (error) {
+    if (change.source.type === 'kv') noteAmbiguousPaths(context, change.source);
+    throw error;
+  }
   addWarnings(change, context);
   return { ...delivery, readers: confirmRegeneration(context, delivery.readers, request) };
 }

@@ -1,6 +1,7 @@
 /** Keeps a key unverified if a login check or an issuer may have been meant for it, and didn't apply. */
 
 import type { KeyName, VaultPath } from '../../core/names/names.ts';
+import type { AddNote } from '../../core/request-notes.ts';
 import { type OtherHolder, unverifiableHolder } from '../../delivery/state.ts';
 import type { Ports } from '../../engine/operation.ts';
 import type { SecretMetadata } from '../../ports/vault.ts';
@@ -27,4 +28,12 @@ export function findUnverifiedAmbiguousPaths(
   { path, metadata }: { readonly path: VaultPath; readonly metadata: SecretMetadata },
 ): readonly OtherHolder[] {
   return findAmbiguousPaths(ports, { path, keys: findUnverifiedWrites(metadata)?.keys ?? [] });
+}
+
+/** For a refusal, which the entry might have prevented. */
+export function noteAmbiguousPaths(
+  context: Pick<Ports, 'worker'> & { readonly addNote?: AddNote | undefined },
+  change: { readonly path: VaultPath; readonly keys: readonly KeyName[] },
+): void {
+  for (const { why } of findAmbiguousPaths(context, change)) context.addNote?.('entry-not-applied', why);
 }

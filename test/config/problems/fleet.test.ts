@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { stringify } from 'yaml';
 import { gitopsOf, layoutOf } from '../../../src/config/fleet-layout.ts';
 import { checkConfigurationFile } from '../../../src/config/load.ts';
+import { Gitops } from '../../../src/config/schema/gitops.ts';
 import { isFleetOfOne } from '../../../src/ports/fleet.ts';
 
 const vault = { address: 'http://vault.security.svc:8200', auth: { tokenFile: '/token' } };
@@ -70,11 +71,25 @@ test('a cluster overrides only the gitops keys that it sets', () => {
       production,
     ],
   });
-  expect(gitopsOf(configuration)).toEqual(configuration.gitops);
+  expect(gitopsOf(configuration)).toEqual({
+    ...configuration.gitops,
+    store: { kind: 'SecretStore', name: 'vault' },
+    isStoreChosen: true,
+  });
   expect(gitopsOf(configuration, 'staging')).toEqual({
     ...configuration.gitops,
     store: { kind: 'SecretStore', name: 'bao' },
+    isStoreChosen: true,
     paths: { ...configuration.gitops.paths, application: 'staging/{namespace}/{app}.yaml' },
+  });
+});
+
+test('without gitops.store, no store is chosen', () => {
+  const gitops = Gitops.parse({});
+  expect(gitops.store).toBeUndefined();
+  expect(gitopsOf({ gitops, clusters: [] })).toMatchObject({
+    store: { kind: 'ClusterSecretStore', name: 'vault' },
+    isStoreChosen: false,
   });
 });
 

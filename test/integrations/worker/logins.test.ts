@@ -144,6 +144,6 @@ test('a path may start with the mount’s name, and the doctor says if that is a
   expect(await problems()).toEqual([]);
   vault.write('kv/checked/app0', { token: 'other' }, 'admin');
   expect(await problems()).toEqual([
-    expect.stringContaining('warning: the path kv/checked/app0 in worker.checks is ambiguous'),
+    expect.stringContaining('warning: the path kv/checked/app0 in worker.checks[0] is ambiguous'),
   ]);
 });

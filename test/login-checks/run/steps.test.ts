@@ -366,3 +366,55 @@ describe('a first-start admin password without a check', () => {
     expect(newestValue(harness, path)).toBe(canary);
   });
 });
+
+describe('a delivered value that someone else wrote', () => {
+  const sync = `secret sync ${path}`;
+
+  /** The rotation of another key verifies the whole version. */
+  async function openUntested(wasTested = false) {
+    const opened = open('replaces');
+    const { harness } = opened;
+    if (wasTested) await harness.ask(rotate);
+    harness.vault.put(path, {
+      ...harness.vault.store.read(path)?.data,
+      'api-key': 'from-outside',
+      other: canary,
+    });
+    await harness.ask(`secret rotate ${path} other --location vault-only --restart`);
+    return opened;
+  }
+
+  test.each([
+    ['unreachable', false],
+    ['unexpected', false],
+    ['unreachable', true],
+  ] as const)(
+    'only gets a warning while its server is %s (earlier value tested: %s)',
+    async (answer, wasTested) => {
+      const { harness, logins } = await openUntested(wasTested);
+      logins.nextAnswers.push(...Array.from({ length: 4 }, () => answer));
+      for (const card of [await harness.ask(sync), await harness.ask(sync)]) {
+        expect(card.state).toBe('success');
+        expect(wordsOf(card)).toMatch(/couldn’t reach it|neither accepted nor refused/);
+      }
+    },
+  );
+
+  test('fails if its server refuses it', async () => {
+    const { harness, logins } = await openUntested();
+    logins.nextAnswers.push('refused');
+    expect((await harness.ask(sync)).state).toBe('failure');
+  });
+
+  test('isn’t verified without an answer while the path has a leak', async () => {
+    const { harness, logins } = await openUntested();
+    await harness.vault.annotate(
+      path,
+      { 'chatelaine-leaked': 'v7' },
+      { signal: new AbortController().signal, requestId: 'test' },
+    );
+    logins.nextAnswers.push('unreachable', 'unreachable');
+    expect((await harness.ask(sync)).state).toBe('warning');
+    expect(isKept(harness)).toBe(true);
+  });
+});

@@ -298,6 +298,7 @@ const samples: Readonly<Record<string, { readonly value: unknown; readonly off?:
     off: true,
   },
   docsUrl: { value: 'https://github.com/home/chatelaine/blob/main/docs', off: true },
+  'gitops.store': { value: { kind: 'ClusterSecretStore', name: 'vault' }, off: true },
   'gitops.secretPath': { value: '{namespace}/{app}', off: true },
   'signing.terminalKeys': { value: { file: `${secrets}/signing/terminal` } },
   'signing.agentKeys': { value: { file: `${secrets}/signing/agent` }, off: true },

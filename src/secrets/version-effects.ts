@@ -8,11 +8,12 @@ import { formatObjectName, type KeyName } from '../core/names/names.ts';
 import type { SyncDoubt } from '../core/reasons/external-secrets.ts';
 import type { Reason } from '../core/reasons/reason.ts';
 import type { PlanContext } from '../delivery/plan/context.ts';
-import { type Recipients, recipientsOfKeys } from '../delivery/plan/recipients.ts';
+import type { Recipients } from '../delivery/plan/recipients.ts';
 import { formatWorkload, type OtherHolder, unverifiableHolder } from '../delivery/state.ts';
 import type { Consumer } from '../permissions/visible-secrets.ts';
 import type { SyncedSecret } from '../ports/secret-sync.ts';
 import type { NewestValue, NewestVersion, PartialChange } from './newest-value.ts';
+import { recipientsOfKeys } from './recipients.ts';
 
 export interface VersionEffects {
   /** The same versions, with `partial` set if they are known to have changed only some keys. */

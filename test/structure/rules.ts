@@ -370,6 +370,7 @@ const greenWithoutVerdict = [
   'commands/secret/policy/changes.ts',
   // A person's word was recorded.
   'commands/secret/dismiss.ts',
+  'commands/secret/policy/own-value.ts',
   'commands/secret/leaked/close.ts',
   'commands/secret/revoked.ts',
   'playground',

@@ -12,6 +12,8 @@ import {
   readLocations,
 } from '../../../src/secrets/metadata/locations.ts';
 
+type Context = Pick<CommandContext, 'secretSync' | 'workloads'>;
+
 interface Request {
   readonly path: VaultPath;
   readonly metadata: SecretMetadata;
@@ -35,19 +37,23 @@ export interface Confirmation {
   };
 }
 
-export function planConfirmation(
-  context: Pick<CommandContext, 'secretSync' | 'workloads'>,
-  { path, metadata, keys, location, confirm }: Request,
-): Confirmation {
-  const isOpen = (key: KeyName): boolean => !isConfirmedRotatable(metadata, key);
+function planEncryptionQuestion(context: Context, { path, metadata, keys, location, confirm }: Request) {
   const stored = readLocations(metadata, keys);
   const marked = keys.filter((key) => stored.get(key) === 'encryption-key');
   const suspected = findSuspectedEncryptionKeys(context, path, keys);
   const isMarked = marked.length > 0;
   const mayAsk = location !== 'encryption-key' && (location === 'vault-only' || confirm === true || isMarked);
-  const asked = mayAsk ? [...new Set([...marked, ...suspected.filter(isOpen)])] : [];
-  const passwords = confirm === true ? findFirstStartKeys(context, path, keys) : [];
-  const hashes = confirm === true ? findHashKeys(context, path, keys) : [];
+  const open = suspected.filter((key) => !isConfirmedRotatable(metadata, key));
+  return { asked: mayAsk ? [...new Set([...marked, ...open])] : [], isMarked, suspected };
+}
+
+export function planConfirmation(context: Context, request: Request): Confirmation {
+  const { path, metadata, keys, location, confirm } = request;
+  const { asked, isMarked, suspected } = planEncryptionQuestion(context, request);
+  const isOpen = (key: KeyName): boolean => !isConfirmedRotatable(metadata, key);
+  const answered = confirm === true ? keys : [];
+  const passwords = findFirstStartKeys(context, path, answered);
+  const hashes = findHashKeys(context, path, answered);
   const hasOwnQuestion = (key: KeyName): boolean =>
     hashes.includes(key) || passwords.some((each) => each.key === key);
   // A key that is already confirmed counts too, so that repeating a command doesn't answer the next question.

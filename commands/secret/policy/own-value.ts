@@ -8,7 +8,6 @@ import { isOutsideRequest, locate, qualifiedNamespace } from '../../../src/core/
 import type { KeyName, VaultPath } from '../../../src/core/names/names.ts';
 import { planSettings } from '../../../src/core/plan.ts';
 import { listInProse } from '../../../src/core/text.ts';
-import { findOverriddenKeys, toOwnValue } from '../../../src/delivery/plan/overridden-keys.ts';
 import { possibleChanges } from '../../../src/delivery/plan/recipients.ts';
 import type { CommandContext } from '../../../src/dispatcher/command.ts';
 import { type Secret, singlePath } from '../../../src/permissions/visible-secrets.ts';
@@ -23,6 +22,7 @@ import {
   withdrawOwnValuesPatch,
 } from '../../../src/secrets/metadata/own-values.ts';
 import { previewHistory, updateHistory } from '../../../src/secrets/metadata/update.ts';
+import { findOverriddenKeys, toOwnValue } from '../../../src/secrets/overrides/find.ts';
 
 export interface OwnValueRequest {
   readonly target: string;
@@ -45,7 +45,7 @@ export async function changeOwnValue(context: CommandContext, request: OwnValueR
   const path = singlePath(secret, vault.mount);
   const metadata = await vault.metadata(path, call);
   const all = ownValue ? await findOverrides(context, path) : findOwnValues(metadata, variable);
-  const chosen = choose(context, secret, path, request, all);
+  const chosen = choose(context, secret, { ...request, path }, all);
   const change: MetadataChange = (newest) =>
     ownValue ? ownValuesPatch(newest, chosen) : withdrawOwnValuesPatch(newest, chosen);
   // A dry run must fail too if the metadata is full.
@@ -94,8 +94,7 @@ async function findOverrides(context: CommandContext, path: VaultPath): Promise<
 function choose<Item extends OverriddenVariable>(
   { view, permissions, actor }: CommandContext,
   secret: Secret,
-  path: VaultPath,
-  { workload, variable, ownValue }: OwnValueRequest,
+  { path, workload, variable, ownValue }: OwnValueRequest & { readonly path: VaultPath },
   all: readonly Item[],
 ): readonly Item[] {
   const { namespace } = locate(view, secret.target);

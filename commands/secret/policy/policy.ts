@@ -36,6 +36,10 @@ function formatInterval(milliseconds: number): Parsed<{ readonly text: string }>
     : { problem: `must be a whole number of days from 1 to ${maxDays}, or never` };
 }
 
+function isAboutOwnValue(values: Partial<Record<'ownValue' | 'workload' | 'variable', unknown>>): boolean {
+  return (values.ownValue ?? values.workload ?? values.variable) !== undefined;
+}
+
 const args = z
   .object({
     target: secretTargets(),
@@ -106,20 +110,22 @@ const args = z
     message: 'is missing: specify a rotation interval',
   })
   .superRefine((values, context) => {
+    if (!isAboutOwnValue(values)) return;
+    const report = (key: string, message: string): void =>
+      context.addIssue({ code: 'custom', path: [key], message });
+    const { target, ownValue, workload, variable, properties: _keys, path: _path, ...others } = values;
+    for (const [key, value] of Object.entries({ ownValue, workload, variable }))
+      if (value === undefined) report(key, 'is missing');
+    for (const key of Object.keys(planSettings(others))) report(key, 'can’t be used with --own-value');
+    if (isBatchTarget(target)) report('ownValue', 'can’t be used with several secrets');
+  })
+  .superRefine((values, context) => {
+    if (isAboutOwnValue(values)) return;
     const { target, location, every, properties, expires, renewUrl, independent, path } = values;
-    const { ownValue, workload, variable, auto, confirm } = values;
     const report = (key: string, message: string): void =>
       context.addIssue({ code: 'custom', path: [key], message });
     const named = properties.length > 0;
     const ofKeys = Object.keys(planSettings({ location, expires, renewUrl, independent }));
-    if ((ownValue ?? workload ?? variable) !== undefined) {
-      for (const [key, value] of Object.entries({ ownValue, workload, variable }))
-        if (value === undefined) report(key, 'is missing');
-      for (const key of [...ofKeys, ...Object.keys(planSettings({ every, auto, confirm }))])
-        report(key, 'can’t be used with --own-value');
-      if (isBatchTarget(target)) report('ownValue', 'can’t be used with several secrets');
-      return;
-    }
     if (ofKeys.length === 0 && every === undefined) report(named ? 'location' : 'every', 'is missing');
     if (isBatchTarget(target)) {
       for (const key of [...ofKeys, ...Object.keys(planSettings({ path, properties: properties[0] }))])

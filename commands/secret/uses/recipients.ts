@@ -2,13 +2,10 @@
 
 import { isRecoverable } from '../../../src/core/async/interruption.ts';
 import type { KeyName, VaultPath } from '../../../src/core/names/names.ts';
-import {
-  possibleRecipients,
-  type Recipients,
-  recipientsOfKeys,
-} from '../../../src/delivery/plan/recipients.ts';
+import { possibleRecipients, type Recipients } from '../../../src/delivery/plan/recipients.ts';
 import type { CommandContext } from '../../../src/dispatcher/command.ts';
 import { mayRead } from '../../../src/secrets/keys/select.ts';
+import { recipientsOfKeys } from '../../../src/secrets/recipients.ts';
 
 interface Found {
   readonly keys: readonly KeyName[];

@@ -5,7 +5,7 @@ import type { ClusterName, KeyName, VaultPath } from '../../core/names/names.ts'
 import type { KeyTree } from '../../ports/vault.ts';
 import type { PlanContext } from './context.ts';
 import { findDatabaseUsage, isSetInAnyDatabase, isSetInDatabase } from './database-usage.ts';
-import { type Recipients, recipientsOfKeys } from './recipients.ts';
+import { predictRecipients, type Recipients } from './recipients.ts';
 
 /**
  * Returns the clusters that read the value, or may read it, and that a search for databases would skip right now
@@ -38,7 +38,7 @@ export async function findConfirmableClusters(
 ): Promise<readonly ClusterName[]> {
   const clusters = await findClustersThatOnlyRead(context, { path, tree }, key);
   if (clusters.length === 0) return [];
-  const recipients = await recipientsOfKeys(context, { path, keys: [key], tree });
+  const recipients = await predictRecipients(context, { path, keys: [key], tree });
   const unchecked = findUncheckedClusters(context, recipients);
   const change = { readers: recipients.readers, path, keys: [key] };
   if (!isSetInAnyDatabase(key, await findDatabaseUsage(context, change, context.call))) return [];
@@ -51,7 +51,7 @@ export async function findClustersThatOnlyRead(
   { path, tree }: PasswordChange,
   key: KeyName,
 ): Promise<readonly ClusterName[]> {
-  const recipients = await recipientsOfKeys(context, { path, keys: [key], tree });
+  const recipients = await predictRecipients(context, { path, keys: [key], tree });
   const byCluster = Map.groupBy(recipients.readers, (each) => locate(context.view, each).cluster);
   if (byCluster.size < 2) return [];
   const usages = await Promise.all(

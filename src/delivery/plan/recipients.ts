@@ -1,6 +1,6 @@
 /** Finds the ExternalSecrets and workloads that a changed value reaches. */
 
-import { formatObjectName, type KeyName, type VaultPath } from '../../core/names/names.ts';
+import { formatObjectName, type VaultPath } from '../../core/names/names.ts';
 import type { SyncDoubt } from '../../core/reasons/external-secrets.ts';
 import { type Reason, withSentence } from '../../core/reasons/reason.ts';
 import type { UpdateBlocker } from '../../core/reasons/update-blockers.ts';
@@ -13,7 +13,6 @@ import { affectedWorkloads, type SecretChange } from './affected-workloads.ts';
 import type { PlanContext } from './context.ts';
 import type { DatabaseUsage } from './database-usage.ts';
 import { type UnloadedCluster, unloadedClusters } from './loading-clusters.ts';
-import { findOverrideHolders } from './override-holders.ts';
 
 /** Everything that must receive a new value. */
 export interface Recipients {
@@ -47,15 +46,11 @@ export interface Recipients {
  */
 const templateDoubts: ReadonlySet<SyncDoubt['code']> = new Set(['template-unreadable', 'template-unclear']);
 
-/**
- * Finds the recipients of new values for some keys of a KV path. Reads key names from Vault. `isWholePath` means that
- * most of the keys don't change, so a setting that a workload overrides on purpose isn't reported.
- */
-export async function recipientsOfKeys(
+/** Reads key names from Vault. It doesn't look for workloads that override a key, which `recipientsOfKeys` adds. */
+export async function predictRecipients(
   context: Omit<PlanContext, 'settings'>,
   write: VaultWrite,
-  isWholePath = write.keys === undefined,
-): Promise<Recipients> {
+): Promise<Recipients & { readonly changes: readonly SecretChange[] }> {
   const { secretSync, vault, call } = context;
   const unloaded = unloadedClusters(context.cluster);
   const all = await secretSync.predictEffects(write, vault, call);
@@ -67,12 +62,8 @@ export async function recipientsOfKeys(
   const certain = new Set(consumers.map(({ workload }) => formatWorkload(workload)));
   const isCertain = ({ workload }: Consumer): boolean => certain.has(formatWorkload(workload));
   const secrets = changes.flatMap(secretLocation);
-  const changesOf = async (key: KeyName): Promise<readonly SecretChange[]> =>
-    possibleChanges(await secretSync.predictEffects({ ...write, keys: [key] }, vault, call));
-  const { path, keys = [] } = write;
-  const changesByKey = async () => (keys.length === 1 ? [changes] : Promise.all(keys.map(changesOf)));
-  const overrides = isWholePath ? [] : await findOverrideHolders(context, { path, changes, changesByKey });
   return {
+    changes,
     readers: effects.map(({ reader }) => reader),
     unloaded,
     consumers: possible.filter(isCertain),
@@ -80,7 +71,6 @@ export async function recipientsOfKeys(
     others: [
       ...all.flatMap((effect) => (effect.state === 'overridden' ? overriddenHolder(context, effect) : [])),
       ...secretSync.foreignReadersOf(write).map(foreignHolder),
-      ...overrides,
     ],
     locations: { secrets, paths: [write.path] },
     updateBlockerOf: (reader) => reader.updateBlocker ?? pinBlocker(byName.get(formatObjectName(reader))),

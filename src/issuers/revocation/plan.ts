@@ -12,7 +12,6 @@ import {
 } from '../../delivery/observe-pods.ts';
 import type { PlanContext } from '../../delivery/plan/context.ts';
 import { planDelivery } from '../../delivery/plan/plan.ts';
-import { recipientsOfKeys } from '../../delivery/plan/recipients.ts';
 import { type ConsumerProgress, formatWorkload, type OtherHolder } from '../../delivery/state.ts';
 import { planRepeatedLoginChecks } from '../../login-checks/run/plan.ts';
 import { type Secret, singlePath } from '../../permissions/visible-secrets.ts';
@@ -24,6 +23,7 @@ import { noteAmbiguousPaths } from '../../secrets/keys/ambiguous-paths.ts';
 import { existingKeyNames } from '../../secrets/keys/existing.ts';
 import { historyOf } from '../../secrets/metadata/history.ts';
 import { inSecretSince, type NewestValue, newestVersion } from '../../secrets/newest-value.ts';
+import { recipientsOfKeys } from '../../secrets/recipients.ts';
 import { isBehind } from '../../secrets/workload-values.ts';
 import { findPossibleCopies, findWorkloadsWithoutId } from '../steps/dependents.ts';
 import { issuerEntriesAt, keysOfEntry } from '../steps/entries.ts';

@@ -2,12 +2,12 @@
 
 import type { KeyName, VaultPath } from '../../core/names/names.ts';
 import type { PlanContext } from '../../delivery/plan/context.ts';
-import { recipientsOfKeys } from '../../delivery/plan/recipients.ts';
 import { formatWorkload, type OtherHolder, unverifiableHolder } from '../../delivery/state.ts';
 import type { IssuerEntry } from '../../ports/issuers.ts';
 import { readIndependentKeys } from '../../secrets/metadata/independent-keys.ts';
 import type { StoredEntries } from '../../secrets/metadata/lists.ts';
 import { readLocations } from '../../secrets/metadata/locations.ts';
+import { recipientsOfKeys } from '../../secrets/recipients.ts';
 
 /** Files and strings that hold a whole login, and passwords that are derived from an access key. */
 const bundleName =

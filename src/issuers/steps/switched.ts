@@ -8,7 +8,7 @@ import type { Reason } from '../../core/reasons/reason.ts';
 import { isVerifiedEverywhere } from '../../delivery/inventory.ts';
 import { findOtherHolders, uniqueHolders } from '../../delivery/other-holders.ts';
 import { unloadedHolder, waitForClusters } from '../../delivery/plan/loading-clusters.ts';
-import { type Recipients, recipientsOfKeys } from '../../delivery/plan/recipients.ts';
+import type { Recipients } from '../../delivery/plan/recipients.ts';
 import { keepsPreviousValue } from '../../delivery/plan/restart-decision.ts';
 import { recheckDelivery } from '../../delivery/recheck-delivery.ts';
 import {
@@ -24,6 +24,7 @@ import { isReconciled, type Workload } from '../../ports/workloads.ts';
 import { keyStateOf, setupOf } from '../../secrets/key-state/read.ts';
 import { noEntries } from '../../secrets/metadata/lists.ts';
 import { readVerifiedVersion } from '../../secrets/metadata/versions.ts';
+import { recipientsOfKeys } from '../../secrets/recipients.ts';
 import { despiteOutage } from '../../secrets/worker-job.ts';
 import { issuerEntriesAt, keysOfEntry } from './entries.ts';
 import { type CredentialContext, openCredentials } from './state.ts';

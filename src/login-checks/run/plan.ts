@@ -67,10 +67,8 @@ export function planRepeatedLoginChecks(
     paths.flatMap(({ path, metadata }) =>
       loginChecksAt(ports, path, keys).flatMap((check): readonly LoginCheckProgress[] => {
         const key = keyStateOf(setupOf(ports, path), metadata, check.key);
-        const { isDelivered, isUnconfirmed, needsTest, test, toTest } = key;
-        const isVerified =
-          isDelivered && !isUnconfirmed && !needsTest && (test?.answer ?? 'accepted') === 'accepted';
-        if (keys === undefined && isVerified && toTest.length === 0) return [];
+        const { test, toTest } = key;
+        if (keys === undefined && isVerified(key) && toTest.length === 0) return [];
         const progress = withinLockout(check, key, now, {
           ...planned(check, key, metadata.currentVersion, toTest),
           ...(keys === undefined && isOnlyUntested(key, metadata) && { isOptional: true }),
@@ -79,6 +77,10 @@ export function planRepeatedLoginChecks(
       }),
     ),
   );
+}
+
+function isVerified({ isDelivered, isUnconfirmed, needsTest, test }: KeyState): boolean {
+  return isDelivered && !isUnconfirmed && !needsTest && (test?.answer ?? 'accepted') === 'accepted';
 }
 
 /** Whether the key is in order, except that no test of its value is on record. */

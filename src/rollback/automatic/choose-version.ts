@@ -1,11 +1,11 @@
 /** Chooses the version that an automatic rollback restores. */
 
 import type { PlanContext } from '../../delivery/plan/context.ts';
-import { recipientsOfKeys } from '../../delivery/plan/recipients.ts';
 import { formatWorkload } from '../../delivery/state.ts';
 import type { SecretMetadata } from '../../ports/vault.ts';
 import { historyOf } from '../../secrets/metadata/history.ts';
 import { findKeysChangedBetween, mayHaveRunOn, readLastRestore } from '../../secrets/metadata/restores.ts';
+import { recipientsOfKeys } from '../../secrets/recipients.ts';
 import { isBrokenByChange } from './conditions.ts';
 import type { RollbackItem } from './state.ts';
 

@@ -8,11 +8,11 @@ import { uniqueBy } from '../../core/unique-by.ts';
 import { otherHolder } from '../../delivery/inventory.ts';
 import type { PlanContext } from '../../delivery/plan/context.ts';
 import { previewDelivery } from '../../delivery/plan/plan.ts';
-import { recipientsOfKeys } from '../../delivery/plan/recipients.ts';
 import { type DeliveryState, formatWorkload, type OtherHolder } from '../../delivery/state.ts';
 import type { Consumer } from '../../permissions/visible-secrets.ts';
 import type { VaultWrite } from '../../ports/secret-sync.ts';
 import { isReconciled, type Workload } from '../../ports/workloads.ts';
+import { recipientsOfKeys } from '../recipients.ts';
 
 /**
  * Finds the workloads that may still have the leaked value: those that started using the Secret during the rotation,

@@ -8,7 +8,6 @@ import { findUncheckedClusters } from '../../delivery/plan/cluster-databases.ts'
 import type { PlanContext } from '../../delivery/plan/context.ts';
 import { type DatabaseUsage, findDatabaseUsage, passwordKeys } from '../../delivery/plan/database-usage.ts';
 import { findDeniedRestarts } from '../../delivery/plan/denied-restarts.ts';
-import { recipientsOfKeys } from '../../delivery/plan/recipients.ts';
 import type { RestartMode } from '../../delivery/plan/restart-decision.ts';
 import type { OtherHolder } from '../../delivery/state.ts';
 import {
@@ -40,6 +39,7 @@ import { planLeakedVersions } from '../leaks/finish.ts';
 import { noEntries, type StoredEntries } from '../metadata/lists.ts';
 import { readLocations, secretKeysAmong } from '../metadata/locations.ts';
 import { readVerifiedVersion } from '../metadata/versions.ts';
+import { recipientsOfKeys } from '../recipients.ts';
 import type { VersionState } from './state.ts';
 
 export interface VersionContext extends PlanContext {

@@ -68,3 +68,11 @@ test('the question names every key that its answer would confirm', async () => {
   const question = await harness.ask(`secret policy ${app} token ${encryptionKey} --location shared`);
   expect(question.title).toContain(`token, ${encryptionKey}?`);
 });
+
+test.each([
+  '--workload web --variable TOKEN --confirm',
+  '--workload web --own-value',
+  '--workload web --variable TOKEN --own-value --every 90d',
+])('%s doesn’t confirm an override', (flags) => {
+  expect(open().harness.read(`secret policy ${app} ${flags}`).kind).not.toBe('ready');
+});

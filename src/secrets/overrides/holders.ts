@@ -6,15 +6,15 @@ import { formatFullName } from '../../core/names/locate.ts';
 import { formatObjectName, type VaultPath } from '../../core/names/names.ts';
 import { withSentence } from '../../core/reasons/reason.ts';
 import { upperSnakeCase } from '../../core/text.ts';
+import { narrowToKeys, type SecretChange } from '../../delivery/plan/affected-workloads.ts';
+import type { PlanContext } from '../../delivery/plan/context.ts';
+import { formatWorkload, type OtherHolder, unverifiableHolder } from '../../delivery/state.ts';
 import { findServerKind } from '../../login-checks/presets/servers.ts';
 import type { SyncedSecret } from '../../ports/secret-sync.ts';
 import { runsPods, type Workload } from '../../ports/workloads.ts';
-import { noEntries } from '../../secrets/metadata/lists.ts';
-import { isOwnValue } from '../../secrets/metadata/own-values.ts';
-import { formatWorkload, type OtherHolder, unverifiableHolder } from '../state.ts';
-import { narrowToKeys, type SecretChange } from './affected-workloads.ts';
-import type { PlanContext } from './context.ts';
-import { findOverriddenKeys, type OverriddenKey, toOwnValue } from './overridden-keys.ts';
+import { noEntries } from '../metadata/lists.ts';
+import { isOwnValue } from '../metadata/own-values.ts';
+import { findOverriddenKeys, type OverriddenKey, toOwnValue } from './find.ts';
 
 type Context = Pick<PlanContext, 'workloads' | 'secretSync' | 'vault' | 'call' | 'view'>;
 

@@ -1,11 +1,11 @@
 /** Finds the workloads that don't get a changed key, because another source of the same variable takes precedence. */
 
 import { type Focus, locate, qualifiedNamespace } from '../../core/names/locate.ts';
+import type { SecretChange } from '../../delivery/plan/affected-workloads.ts';
+import type { PlanContext } from '../../delivery/plan/context.ts';
 import type { SyncedSecret } from '../../ports/secret-sync.ts';
 import type { Override, Workload } from '../../ports/workloads.ts';
-import type { OwnValue } from '../../secrets/metadata/own-values.ts';
-import type { SecretChange } from './affected-workloads.ts';
-import type { PlanContext } from './context.ts';
+import type { OwnValue } from '../metadata/own-values.ts';
 
 type Context = Pick<PlanContext, 'workloads' | 'secretSync'>;
 

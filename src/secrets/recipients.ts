@@ -1,0 +1,27 @@
+/** Finds everything that new values for some keys of a path reach, or should reach and don't. */
+
+import type { KeyName } from '../core/names/names.ts';
+import type { PlanContext } from '../delivery/plan/context.ts';
+import { possibleChanges, predictRecipients, type Recipients } from '../delivery/plan/recipients.ts';
+import type { VaultWrite } from '../ports/secret-sync.ts';
+import { findOverrideHolders } from './overrides/holders.ts';
+
+/**
+ * Reads key names from Vault. `isWholePath` means that most of the keys don't change, so a setting that a workload
+ * overrides on purpose isn't reported.
+ */
+export async function recipientsOfKeys(
+  context: Omit<PlanContext, 'settings'>,
+  write: VaultWrite,
+  isWholePath = write.keys === undefined,
+): Promise<Recipients> {
+  const { secretSync, vault, call } = context;
+  const { changes, ...recipients } = await predictRecipients(context, write);
+  if (isWholePath) return recipients;
+  const { path, keys = [] } = write;
+  const changesOf = async (key: KeyName) =>
+    possibleChanges(await secretSync.predictEffects({ ...write, keys: [key] }, vault, call));
+  const changesByKey = async () => (keys.length === 1 ? [changes] : Promise.all(keys.map(changesOf)));
+  const overrides = await findOverrideHolders(context, { path, changes, changesByKey });
+  return { ...recipients, others: [...(recipients.others ?? []), ...overrides] };
+}

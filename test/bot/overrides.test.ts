@@ -126,6 +126,7 @@ test.each([
 test('a deliberate override lets a leak close', async () => {
   const card = await run('leaked', 'exposed', '--confirm');
   expect(card.state, card.text).toBe('success');
+  expect(card.text).toContain(`exposed/two overrides ${key} with its own value`);
   expect(versionsOf('exposed').at(-1)).not.toBe('live');
 });
 

@@ -16,7 +16,7 @@ import { describeCredential, repairCommand, revokeAction, revokeAdvice } from '.
 import { type CredentialState, openCredentials, openPasswords } from '../../issuers/steps/state.ts';
 import { missingCheckLines } from '../../login-checks/results/cards.ts';
 import type { Visibility } from '../../verdict/inventory.ts';
-import { hiddenHolderLines } from '../../verdict/inventory-cards.ts';
+import { hiddenHolderLines, reasonsOf } from '../../verdict/inventory-cards.ts';
 
 const text = z.string();
 
@@ -29,6 +29,7 @@ const batchReasons = {
   credentials: explained,
   logins: explained,
   'secrets-unused': explained,
+  'own-values': explained,
   refused: explained,
   'versions-kept': explained,
   'failed-later': explained,
@@ -83,6 +84,13 @@ export function describeUnverified(delivery: TargetedDelivery, noun: string, can
     ...hiddenHolderLines(deliveryInventory(delivery), canSee),
   ];
   return sentences.filter(Boolean).join(' ');
+}
+
+export function ownValuesReason(delivery: TargetedDelivery, canSee: Visibility): BatchReason | undefined {
+  const own = deliveryInventory(visibleState(delivery, canSee)).filter(
+    ({ reason }) => reason?.code === 'own-value',
+  );
+  return own.length === 0 ? undefined : { code: 'own-values', text: reasonsOf(own).join(' ') };
 }
 
 export function describeCredentials(state: CredentialState): string {

@@ -25,7 +25,7 @@ import { generatedKey, writeStep } from '../../secrets/write/plan-steps.ts';
 import { touchedByVersion, type VersionState, versionFacts } from '../../secrets/write/state.ts';
 import { afterVersion, versionSteps, writeVersion } from '../../secrets/write/steps.ts';
 import type { Visibility } from '../../verdict/inventory.ts';
-import type { BatchReason } from './batch-reasons.ts';
+import { type BatchReason, ownValuesReason } from './batch-reasons.ts';
 import {
   type BatchResult,
   defineRotation,
@@ -173,6 +173,7 @@ export async function finishVersionInBatch(
       ...isOnlyLoginOpen(retention),
     },
     loginChecks && { code: 'logins', text: describeLogins(loginChecks).join(' ') },
+    ownValuesReason(context.state, requesterVisibility(context)),
     kept,
     unsaved,
   );

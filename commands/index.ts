@@ -1,6 +1,7 @@
 /** Registers every command. */
 
 import type { Command } from '../src/dispatcher/command.ts';
+import { accept } from './secret/accept.ts';
 import { activity } from './secret/activity/activity.ts';
 import { adopt } from './secret/adopt.ts';
 import { classify } from './secret/classify/classify.ts';
@@ -53,6 +54,7 @@ export const commands: readonly Command[] = [
   revoke,
   revoked,
   dismiss,
+  accept,
   lease,
   freeze,
   thaw,

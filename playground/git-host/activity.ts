@@ -11,12 +11,12 @@ import { type GitHostState, headOf, type RepositoryState } from './state.ts';
 const reactionMs = 1_000;
 
 /** Records that a branch has just been created, updated or deleted. */
-export function recordUpdate(state: RepositoryState, branch: string): void {
+export function recordUpdate(state: RepositoryState, branch: string, by: string): void {
   const previous = state.activity.findLast((each) => each.branch === branch);
   const open = [...state.pulls.values()].filter((pull) => pull.branch === branch && pull.state === 'open');
   const afterReviews = open.flatMap(({ reviews }) => reviews.map(({ at }) => at + reactionMs));
   const at = Math.max(state.now(), previous?.at ?? 0, ...afterReviews);
-  state.activity.push({ branch, before: previous?.after, after: headOf(state, branch), at });
+  state.activity.push({ branch, by, before: previous?.after, after: headOf(state, branch), at });
 }
 
 /**
@@ -32,11 +32,12 @@ export function listActivity({ activity, faults }: GitHostState, { query }: GitH
   if (faults.noActivity) return notFound;
   const none = '0'.repeat(40);
   const entries = activity
-    .map(({ branch, before = none, after = none, at }) => ({
+    .map(({ branch, by, before = none, after = none, at }) => ({
       ref: `refs/heads/${branch}`,
       before,
       after,
       timestamp: time(at),
+      actor: { login: by },
     }))
     .filter(({ ref }) => ref === (query.get('ref') ?? ref));
   return { status: 200, body: pageOf(entries.toReversed(), query) };

@@ -143,6 +143,7 @@ const repositoryRoutes: readonly Route[] = [
   { method: 'GET', path: /^\/activity$/, answer: listActivity },
   { method: 'GET', path: /^\/hooks$/, answer: listHooks },
   { method: 'GET', path: /^\/rules\/branches\/(.+)$/, answer: listRules },
+  { method: 'GET', path: /^\/rulesets\/(\d+)$/, answer: getRuleset },
 ];
 
 function getRepository(state: GitHostState, { who }: GitHostRequest): Reply {
@@ -164,6 +165,16 @@ function getRepository(state: GitHostState, { who }: GitHostRequest): Reply {
 
 function listRules({ rules, faults }: GitHostState, { query }: GitHostRequest): Reply {
   return faults.freePlan ? notInPlan : { status: 200, body: pageOf(rules, query) };
+}
+
+function getRuleset(
+  { rules, bypasses }: GitHostState,
+  _request: GitHostRequest,
+  [text]: readonly string[],
+): Reply {
+  const id = Number(text);
+  if (!rules.some((rule) => rule.ruleset_id === id)) return notFound;
+  return { status: 200, body: { id, current_user_can_bypass: bypasses.get(id) ?? 'never' } };
 }
 
 async function getBranch(

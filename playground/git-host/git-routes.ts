@@ -40,7 +40,7 @@ async function getRef(
   return { status: 200, body: refBody(branch, sha) };
 }
 
-async function createRef(state: GitHostState, { body }: GitHostRequest): Promise<Reply> {
+async function createRef(state: GitHostState, { body, who }: GitHostRequest): Promise<Reply> {
   const [, branch] = /^refs\/heads\/(.+)$/.exec(textOf(body, 'ref')) ?? [];
   const sha = textOf(body, 'sha');
   if (branch === undefined) return invalid("Reference name must start with 'refs/'");
@@ -48,13 +48,13 @@ async function createRef(state: GitHostState, { body }: GitHostRequest): Promise
   if (state.faults.restrictsBranches) return invalid('Reference update failed');
   const made = state.git.moveBranch(branch, sha, undefined);
   if (!made) return invalid('Reference already exists');
-  syncPullsWithBranch(state, branch);
+  syncPullsWithBranch(state, branch, who.login);
   return { status: 201, body: refBody(branch, sha) };
 }
 
 async function updateRef(
   state: GitHostState,
-  { body }: GitHostRequest,
+  { body, who }: GitHostRequest,
   [branch = '']: readonly string[],
 ): Promise<Reply> {
   const now = headOf(state, branch);
@@ -66,13 +66,13 @@ async function updateRef(
   if (!forward || !state.git.moveBranch(branch, sha, now)) {
     return invalid('Update is not a fast forward');
   }
-  syncPullsWithBranch(state, branch);
+  syncPullsWithBranch(state, branch, who.login);
   return { status: 200, body: refBody(branch, sha) };
 }
 
 async function deleteRef(
   state: GitHostState,
-  _request: GitHostRequest,
+  { who }: GitHostRequest,
   [branch = '']: readonly string[],
 ): Promise<Reply> {
   const now = headOf(state, branch);
@@ -80,7 +80,7 @@ async function deleteRef(
   if (now === undefined || !state.git.moveBranch(branch, undefined, now)) {
     return invalid('Reference does not exist');
   }
-  syncPullsWithBranch(state, branch);
+  syncPullsWithBranch(state, branch, who.login);
   return { status: 204 };
 }
 

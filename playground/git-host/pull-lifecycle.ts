@@ -4,9 +4,9 @@ import { recordUpdate } from './activity.ts';
 import { headOf, type PullRequest, type RepositoryState } from './state.ts';
 
 /** Updates a branch's open pull requests: a push moves their head, and deleting the branch closes them. */
-export function syncPullsWithBranch(state: RepositoryState, branch: string): void {
+export function syncPullsWithBranch(state: RepositoryState, branch: string, by: string): void {
   const head = headOf(state, branch);
-  recordUpdate(state, branch);
+  recordUpdate(state, branch, by);
   for (const pull of state.pulls.values()) {
     if (pull.state !== 'open' || pull.branch !== branch) continue;
     if (head === undefined) close(state, pull);

@@ -6,6 +6,7 @@
 import { stringify } from 'yaml';
 import type { JsonObject, Manifest } from '../kubernetes/api/kube-object.ts';
 import { seedHomelab } from '../kubernetes/seed.ts';
+import type { Rule } from './state.ts';
 
 const repository = 'homelab/cluster';
 
@@ -140,6 +141,8 @@ export interface GitHostSeed {
   readonly bot: { readonly login: string; readonly token: string };
   /** The status checks that the base branch requires. */
   readonly required: readonly string[];
+  /** The ruleset rules of the base branch. */
+  readonly rules?: readonly Rule[];
   /** The author of the first commit. */
   readonly author: string;
 }
@@ -150,6 +153,7 @@ export const gitHostSeed: GitHostSeed = {
   files: homelabFiles(),
   bot: { login: 'chatelaine-bot', token: 'github_pat_playground_bot' },
   required: [],
+  rules: [{ type: 'update', ruleset_id: 1 }],
   author: accounts.admin,
 };
 

@@ -55,6 +55,7 @@ export interface GitHostStandIn {
   readonly labels: Set<string>;
   /** The repository's webhooks. The mock never delivers events to them. */
   readonly hooks: Webhook[];
+  readonly bypasses: GitHostState['bypasses'];
   /** Returns a branch's commit and all its files, for the simulated Flux. Throws if the branch doesn't exist. */
   tree(ref: string): Promise<{ readonly revision: string; readonly files: ReadonlyMap<string, string> }>;
   /** Calls the listener after each visible change. Returns a function that unsubscribes. */
@@ -79,10 +80,12 @@ export async function startGitHost(options: GitHostStandInOptions = {}): Promise
     tokens: new Map([[seed.bot.token, { login: seed.bot.login, role: 'write', writes: botWrites() }]]),
     faults: defaultFaults(),
     hooks: [],
+    bypasses: new Map(),
     labels: new Set(),
     app: { slug: 'chatelaine', id: appId, installation, publicKey: () => keys().publicKey },
   };
   for (const context of seed.required) state.required.add(context);
+  state.rules.push(...(seed.rules ?? []));
   const http = await startHttpStandIn('git-host', (received) => serveGitHost(state, received), {
     ...common,
     faults: state.faults,
@@ -97,6 +100,7 @@ export async function startGitHost(options: GitHostStandInOptions = {}): Promise
     rules: state.rules,
     labels: state.labels,
     hooks: state.hooks,
+    bypasses: state.bypasses,
     issueToken(token) {
       const text = `ghp_playground_${state.next()}`;
       state.tokens.set(text, token);

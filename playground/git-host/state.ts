@@ -60,6 +60,8 @@ export interface Review {
  */
 export interface BranchUpdate {
   readonly branch: string;
+  /** The account that pushed. */
+  readonly by: string;
   readonly before: string | undefined;
   readonly after: string | undefined;
   readonly at: number;
@@ -143,6 +145,7 @@ export interface RepositoryState {
 /** A ruleset rule in GitHub's format. */
 export interface Rule {
   readonly type: string;
+  readonly ruleset_id?: number;
   readonly parameters?: object;
 }
 
@@ -166,6 +169,8 @@ export interface GitHostState extends RepositoryState {
   readonly tokens: Map<string, GitHostToken>;
   readonly faults: GitHostFaults;
   readonly hooks: Webhook[];
+  /** How the bot can bypass a ruleset, by its ID. Default: never. */
+  readonly bypasses: Map<number, 'always' | 'pull_requests_only'>;
   /** The labels defined in the repository, whether or not a pull request uses them. */
   readonly labels: Set<string>;
   readonly app: {

@@ -108,7 +108,7 @@ async function updateBranch(
   const commit =
     tree === undefined ? undefined : git.makeCommit({ tree, parents: [head, onto], message, author });
   if (commit === undefined || !git.moveBranch(branch, commit, head)) throw new Error('merge conflict');
-  syncPullsWithBranch(state, branch);
+  syncPullsWithBranch(state, branch, author);
 }
 
 interface Push {
@@ -128,6 +128,6 @@ async function push(state: GitHostState, { login, branch, files, message, onto }
   const commit =
     tree === undefined ? undefined : git.makeCommit({ tree, parents: [parent], message, author: login });
   if (commit === undefined || !git.moveBranch(branch, commit, old)) throw new Error('the push was refused');
-  syncPullsWithBranch(state, branch);
+  syncPullsWithBranch(state, branch, login);
   return commit;
 }

@@ -67,6 +67,8 @@ export async function seedRepository(servers: Servers): Promise<SeededRepository
   await git.admin.need('POST', `${at}/branch_protections`, {
     rule_name: 'main',
     enable_push: false,
+    enable_merge_whitelist: true,
+    merge_whitelist_usernames: [git.admin.name, ...people.keys()],
     enable_status_check: true,
     status_check_contexts: required,
   });

@@ -17,7 +17,7 @@ const groups: Readonly<Record<string, readonly string[]>> = {
   ),
   Schedules: ['secret policy', 'secret classify'],
   'History and usage': ['secret history', 'secret activity', 'secret uses'],
-  'Unfinished work': ['secret sync', 'secret revoke', 'secret revoked', 'secret dismiss'],
+  'Unfinished work': ['secret sync', 'secret revoke', 'secret revoked', 'secret dismiss', 'secret accept'],
   'Adoption and removal': ['secret adopt', 'secret remove'],
   Access: ['secret get', 'secret lease'],
   Freezes: ['secret freeze', 'secret thaw'],

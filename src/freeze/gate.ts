@@ -138,6 +138,7 @@ const reads: PortMethods = {
     'findProposals',
     'newestProposal',
     'proposal',
+    'pushes',
     'reviews',
     'commentedApprovals',
     'changedFiles',

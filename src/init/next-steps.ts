@@ -135,6 +135,9 @@ function usualSteps({
       'If the installed chart is older than this CLI, upgrade it together with these values. See docs/upgrading.md.',
     ...(isRunning && plan.changes.length === 0 ? [] : plan.deploySteps),
     ...workerSteps,
+    configuration?.git !== undefined &&
+      !isRunning &&
+      `Protect ${configuration.git.base}, so that only people can push or merge. Otherwise, the bot’s Git token can change what the cluster runs. See docs/git-host.md.`,
     slackStep(configuration, isRunning),
   ];
   return steps.filter((each) => each !== false);

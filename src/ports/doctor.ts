@@ -39,8 +39,9 @@ export interface Finding {
   /**
    * ok: checked and correct. warning: works, but may not be intended. error: doesn't work, or gives the bot more
    * permissions than it should have. unknown: can't be checked from here; `fix` says who can check it, and how.
+   * note: a risk that the admin may accept, which doesn't change the exit code.
    */
-  readonly state: 'ok' | 'warning' | 'error' | 'unknown';
+  readonly state: 'ok' | 'warning' | 'error' | 'unknown' | 'note';
   /** Set for an unknown that the bot can normally check. Until it has, the installation may not work. */
   readonly isNotRun?: true;
   /** A self-contained statement, such as "the bot may read values in Vault". Never contains a secret value. */
@@ -55,6 +56,7 @@ export type MakeProblem = (what: string, evidence: string, fix: Text) => Finding
 
 export interface Findings {
   readonly ok: (what: string, evidence: string) => Finding;
+  readonly note: MakeProblem;
   readonly warning: MakeProblem;
   readonly error: MakeProblem;
   readonly unknown: (what: string, evidence: string, fix?: Text) => Finding;
@@ -76,6 +78,7 @@ export function findingsFor(area: Area): Findings {
   return {
     notRun,
     ok: make('ok'),
+    note: make('note'),
     warning: make('warning'),
     error: make('error'),
     unknown: make('unknown'),

@@ -83,6 +83,11 @@ export interface GitHost {
    * names. Names that aren't a valid `RepoPath` are left out, and a list of a thousand files may be incomplete.
    */
   changedFiles(number: number, call: Call): Promise<readonly RepoPath[]>;
+  /**
+   * The latest pushes to a pull request's branch, oldest first, as the host recorded them. The list can have gaps, and
+   * a push can take some seconds to appear.
+   */
+  pushes(number: number, call: Call): Promise<readonly Push[]>;
   /** Every submitted review, oldest first. If a person has submitted several, the caller should use only the newest. */
   reviews(number: number, call: Call): Promise<readonly Review[]>;
 
@@ -201,6 +206,14 @@ export interface Proposal {
   readonly createdAt: string;
   readonly updatedAt: string;
   readonly endedAt?: string;
+}
+
+export interface Push {
+  /** The account that pushed, whatever the commits name as their author. Absent if it is unknown. */
+  readonly by?: string | undefined;
+  /** The branch's previous head. Absent if the branch is new, or if the host doesn't tell. */
+  readonly before?: CommitId | undefined;
+  readonly after: CommitId;
 }
 
 export interface Review {

@@ -34,6 +34,8 @@ export interface ApprovalStatus extends NewStatus {
    * only repeat that approval is needed.
    */
   readonly isUnreviewed?: true;
+  /** On success, the Slack user IDs of the owners of each account whose approval counts. */
+  readonly approvers?: readonly (readonly string[])[];
 }
 
 export interface Approval {
@@ -146,10 +148,11 @@ export function evaluateApproval(approval: Approval): ApprovalStatus {
       peopleNeeded,
     )
   ) {
-    const approvers = atHead
-      .filter(({ account }) => account.owners.length > 0)
-      .map(({ review }) => review.by);
-    return status('success', `approved by ${approvers.join(' and ')}`);
+    const counted = atHead.filter(({ account }) => account.owners.length > 0);
+    return {
+      ...status('success', `approved by ${counted.map(({ review }) => review.by).join(' and ')}`),
+      approvers: counted.map(({ account }) => account.owners),
+    };
   }
   if (peopleNeeded === 1 && attributed.length === 0)
     return { ...status('pending', notReviewed), isUnreviewed: true };
@@ -178,14 +181,21 @@ interface AccountOwners {
   readonly reason: string;
 }
 
+/** Returns the Slack user IDs of the people who own a Git account. */
+export function ownersOf(people: LoginsByPerson, login: string): readonly string[] {
+  return [...people]
+    .filter(([, logins]) => logins.some((each) => isSameLogin(each, login)))
+    .map(([id]) => id);
+}
+
 function ownersOfAccount(login: string, { people, requester, bot, proposal }: Approval): AccountOwners {
-  const owners = [...people].filter(([, logins]) => logins.some((each) => isSameLogin(each, login)));
+  const owners = ownersOf(people, login);
   const uncounted = (reason: string): AccountOwners => ({ owners: [], reason });
   if (isSameLogin(login, bot) || isSameLogin(login, proposal.author))
     return uncounted(`${login} opened the pull request`);
   if (owners.length === 0) return uncounted(`${login} is not listed in git.people`);
-  if (owners.some(([id]) => id === requester.id)) return uncounted(`${login} requested the change`);
-  return { owners: owners.map(([id]) => id), reason: '' };
+  if (owners.includes(requester.id)) return uncounted(`${login} requested the change`);
+  return { owners, reason: '' };
 }
 
 /** Whether the accounts certainly belong to this many different people. A shared account counts as one person. */

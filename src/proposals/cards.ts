@@ -155,7 +155,7 @@ export function approverLines({ approvers, approval }: ProposalProgress): readon
     return [
       'No one can approve this pull request, because git.people in the configuration doesn’t list anyone else.',
     ];
-  return [[...namePeople(approvers), ' must approve the pull request. After that, anyone can merge it.']];
+  return [[...namePeople(approvers), ' must approve the pull request. After that, it can be merged.']];
 }
 
 export function namePeople(approvers: ProposalProgress['approvers']): Exclude<Text, string> {

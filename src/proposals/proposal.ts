@@ -239,6 +239,11 @@ export const ProposalRecord = z.strictObject({
    * ignores this follows the plan.
    */
   revised: RevisionSummary.optional(),
+  /**
+   * The edited head commit that the requester has confirmed. A release that ignores this asks for no confirmation,
+   * and if it drops the field, the requester is asked again.
+   */
+  confirmedEdit: CommitId.optional(),
   /** The merge commit. Set only after the merge and its approval were verified. */
   merged: CommitId.optional(),
   /** Whether a message has asked a person to enter the missing values. */

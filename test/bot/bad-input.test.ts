@@ -69,6 +69,7 @@ const usage: Readonly<Record<string, string>> = {
   'secret revoke': '/secret revoke SECRET [KEYS…]',
   'secret revoked': '/secret mark-revoked SECRET [KEYS…]',
   'secret dismiss': '/secret dismiss SECRET [KEYS…]',
+  'secret accept': '/secret accept --pull-request',
   'secret get': '/secret get SECRET',
   'secret uses': '/secret uses SECRET [KEYS…]',
   'secret sync': '/secret sync SECRET',

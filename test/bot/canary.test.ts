@@ -119,6 +119,7 @@ function linesFor(name: string): readonly string[] {
     `/secret revoke ${target}`,
     `/secret revoked ${target} --version 99`,
     `/secret dismiss ${target} --kind paused --reason canary`,
+    `/secret accept --pull-request 999 --commit ${'a'.repeat(40)}`,
     // A real undo would wait for a person to run its command.
     `/secret undo ${target} --dry-run`,
     `/secret leaked ${target}`,

@@ -26,8 +26,20 @@ test.each([
   await ada.push(branch, { [file]: text.replace('name: vault', 'name: vault-apps').replace('kv/data/', '') });
   ada.review(number, 'approve');
   await ada.merge(number, 'squash');
-  const isShown = () => slack.history.find(({ versions }) => outcome.test(versions.at(-1)?.text ?? ''));
-  await slack.until(isShown, String(outcome), 40_000);
+  const untilShown = (text: RegExp) =>
+    slack.until(
+      () => slack.history.find(({ versions }) => text.test(versions.at(-1)?.text ?? '')),
+      String(text),
+      40_000,
+    );
+  if (clusters !== undefined) {
+    // Ada has no grant, so she can't approve her own edit of the mount.
+    await untilShown(/the edit is not approved/);
+    expect(vault.mount('apps').read('media/jellyseerr')).toBeUndefined();
+    const { revision } = await gitHost.tree(branch);
+    await world.say(`/secret accept --pull-request ${number} --commit ${revision}`, people.requester);
+  }
+  await untilShown(outcome);
   const value = vault.mount('apps').read('media/jellyseerr')?.data['api-key'];
   expect(value !== undefined).toBe(clusters !== undefined);
   expect(kubernetes.secretValue('media', 'jellyseerr-secret', 'api-key')).toBe(value);

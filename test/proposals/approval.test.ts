@@ -100,6 +100,7 @@ describe('approval by a second person', () => {
 
   test('exists once someone else has approved this exact commit', () => {
     expect(judge([approved('BEN')])).toEqual({
+      approvers: [['U2']],
       context: approvalContext,
       state: 'success',
       description: 'approved by BEN',

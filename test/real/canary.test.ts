@@ -122,6 +122,7 @@ function linesFor(name: string): readonly string[] {
     `/secret revoke ${target}`,
     `/secret revoked ${target} --version 99`,
     `/secret dismiss ${target} --kind paused --reason canary`,
+    `/secret accept --pull-request 999 --commit ${'a'.repeat(40)}`,
     `/secret leaked ${target}`,
     `/secret undo ${target} --version 99`,
     '/secret activity',

@@ -11,6 +11,7 @@ import { type Bundle, buildBundle } from '../support/bundle.ts';
 import { addLeaseNamespace, type BotSite, keepReplicas } from './bot-world.ts';
 import { bringByPage, pageLinkIn } from './bring-value.ts';
 import { type Asker, askIn, numberIn } from './follow-cards.ts';
+import { personOn } from './gitea-person.ts';
 import {
   allOfGit,
   appFiles,
@@ -252,7 +253,8 @@ test('follows a review that changes the path, the file and a key', async () => {
   const branch = await homelab.branchOf(number);
   const folder = `${appsFolder}/wizarr/app`;
   const listed = (await homelab.bare.read(branch, `${folder}/kustomization.yaml`)) ?? '';
-  await homelab.reviewer.push(branch, {
+  // The reviewer has no grant, so the requester pushes the edit.
+  await personOn(`repos/${homelab.repository.path}`, cluster.gitea.admin).push(branch, {
     [`${folder}/externalsecret.yaml`]: null,
     [`${folder}/secret.yaml`]: readsByName('wizarr', ['TOKEN']).replace('media/wizarr', 'media/invites'),
     [`${folder}/kustomization.yaml`]: listed.replace('externalsecret.yaml', 'secret.yaml'),

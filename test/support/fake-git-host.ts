@@ -19,6 +19,7 @@ import type {
   NewProposal,
   NewStatus,
   Proposal,
+  Push,
   Review,
 } from '../../src/ports/git-host.ts';
 
@@ -109,8 +110,8 @@ export class FakeGitHost implements GitHost {
   }
 
   /** Pushes several files on top of a branch. A value of undefined deletes the file. */
-  pushAllTo(branch: string, files: Readonly<Record<string, string | undefined>>): void {
-    this.#push(branch, headOf(this.#state, branch), files);
+  pushAllTo(branch: string, files: Readonly<Record<string, string | undefined>>, by = 'ada'): void {
+    this.#push(branch, headOf(this.#state, branch), files, undefined, by);
   }
 
   /** The files of a branch. */
@@ -207,7 +208,7 @@ export class FakeGitHost implements GitHost {
     const head = headOf(this.#state, branch);
     if (head === undefined) return;
     this.#state.git.moveBranch(branch, undefined, head);
-    syncPullsWithBranch(this.#state, branch);
+    syncPullsWithBranch(this.#state, branch, bot);
     this.did.push('delete branch');
   }
 
@@ -264,6 +265,14 @@ export class FakeGitHost implements GitHost {
     );
   }
 
+  async pushes(number: number): Promise<readonly Push[]> {
+    this.#failing('pushes');
+    const { branch } = this.#at(number);
+    return this.#state.activity.filter(
+      (each) => each.branch === branch && each.after !== undefined,
+    ) as Push[];
+  }
+
   async reviews(number: number): Promise<readonly Review[]> {
     return this.#at(number).reviews.map(({ by, commit, at }) => ({
       by,
@@ -295,6 +304,7 @@ export class FakeGitHost implements GitHost {
     parent: string | undefined,
     files: Readonly<Record<string, string | undefined>>,
     message = `Change ${Object.keys(files).length}\n`,
+    by = bot,
   ): CommitId {
     const { git } = this.#state;
     const changes = Object.entries(files).map(([path, text = null]) => ({ path, text }));
@@ -303,7 +313,7 @@ export class FakeGitHost implements GitHost {
     const commit = git.makeCommit({ tree, parents, message, author: bot }) ?? '';
     if (!git.moveBranch(branch, commit, headOf(this.#state, branch)))
       throw new Error(`${branch} can't be moved`);
-    syncPullsWithBranch(this.#state, branch);
+    syncPullsWithBranch(this.#state, branch, by);
     return commit as CommitId;
   }
 

@@ -5,7 +5,7 @@ import { type Card, formatMarkup, type Text } from '../../../src/core/cards/card
 import { count } from '../../../src/core/text.ts';
 import { areas, type Finding } from '../../../src/ports/doctor.ts';
 
-const marks = { error: '✗', warning: '▲', unknown: '?', ok: '✓' } as const;
+const marks = { error: '✗', warning: '▲', unknown: '?', note: 'ℹ', ok: '✓' } as const;
 
 /** Lists the findings, worst first. With `all`, it also lists every check that passed. */
 export function doctorCard(found: readonly Finding[], all: boolean, showsDetails = false): Card {
@@ -18,14 +18,23 @@ export function doctorCard(found: readonly Finding[], all: boolean, showsDetails
   return {
     state: stateOf(problems[0]),
     title: titleOf(errors.length, warnings.length, notRun.length),
-    lines: [...problems.flatMap(linesOf), ...(all ? rest : uncheckedLine(manual.length, showsDetails))],
+    lines: [
+      ...[...problems, ...of('note')].flatMap(linesOf),
+      ...(all ? rest : uncheckedLine(manual.length, showsDetails)),
+    ],
     ...(all ? {} : { details: rest }),
   };
 }
 
 /** A check that hasn't run isn't a warning, so that it doesn't change the exit code. */
 function stateOf(worst: Finding | undefined): Card['state'] {
-  const states = { error: 'failure', warning: 'warning', unknown: 'info', ok: 'success' } as const;
+  const states = {
+    error: 'failure',
+    warning: 'warning',
+    unknown: 'info',
+    note: 'success',
+    ok: 'success',
+  } as const;
   return states[worst?.state ?? 'ok'];
 }
 

@@ -11,7 +11,7 @@ import type { HttpProxy } from '../proxy.ts';
 import type { Connection } from './dialect.ts';
 import { createGitDoctorCheck } from './doctor.ts';
 import { createGitHost } from './git-host.ts';
-import { giteaDialect, giteaScope } from './gitea.ts';
+import { giteaDialect, giteaScope } from './gitea/gitea.ts';
 import { appCredential, InstallationToken } from './github/app.ts';
 import { githubDialect } from './github/github.ts';
 import { tokenIdentity } from './github/token.ts';

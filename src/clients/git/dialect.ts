@@ -4,13 +4,13 @@ import type { Call } from '../../core/async/call.ts';
 import type { ChatelaineError } from '../../core/errors.ts';
 import type { BranchName } from '../../core/names/git.ts';
 import { CommitId } from '../../core/names/names.ts';
-import type { Ancestry, Change, Committed, RepositoryInfo, Review } from '../../ports/git-host.ts';
+import type { Ancestry, Change, Committed, Push, RepositoryInfo, Review } from '../../ports/git-host.ts';
 import type { PageSize } from './pagination.ts';
 import { HostClient, type Request } from './request.ts';
 import { Pull } from './schemas.ts';
 
 /**
- * Implemented in src/clients/git/github/github.ts and gitea.ts. The shared logic, including every check before a change, is in git-host.ts
+ * Implemented in github/github.ts and gitea/gitea.ts. The shared logic, including every check before a change, is in git-host.ts
  * and pull-requests.ts.
  */
 export interface Dialect {
@@ -55,6 +55,7 @@ export interface Dialect {
     readPull: () => Promise<Pull>,
     call: Call,
   ) => Promise<readonly Review[]>;
+  readonly pushes: (pull: Pull, call: Call) => Promise<readonly Push[]>;
   /**
    * For each required permission, a request that tests it without changing anything. Writes are deliberately invalid:
    * the host rejects them as invalid if the token has the permission, and as forbidden otherwise.
@@ -72,6 +73,7 @@ export interface Protection {
   readonly isInPlan?: boolean;
   readonly requiredChecks?: readonly string[];
   readonly botMayPush?: boolean;
+  readonly botMayMerge?: 'yes' | 'once-approved' | 'no';
   /** The branch requires signed commits, and the bot's aren't signed. */
   readonly refusesBotCommits?: boolean;
 }

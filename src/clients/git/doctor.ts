@@ -11,7 +11,7 @@ import {
   type RepositoryInfo,
 } from '../../ports/git-host.ts';
 import { describeGitPermissions, gitPermissions, labelPermission } from '../../ports/git-permissions.ts';
-import type { Dialect } from './dialect.ts';
+import type { Dialect, Protection } from './dialect.ts';
 import type { HostClient } from './request.ts';
 import { inspectWebhook, type WebhookDoctorOptions } from './webhook-doctor.ts';
 
@@ -153,30 +153,23 @@ async function inspectProtection(
   { dialect, gitHost }: GitDoctorOptions,
   call: Call,
 ): Promise<readonly Finding[]> {
-  const {
-    isInPlan,
-    requiredChecks = [],
-    botMayPush,
-    refusesBotCommits,
-  } = await dialect.protection(gitHost.base, call);
+  const protection = await dialect.protection(gitHost.base, call);
+  const { isInPlan, requiredChecks = [], refusesBotCommits } = protection;
   if (isInPlan === false) {
     return [
       findings.ok(
         `${gitHost.base} is not protected: your plan doesn’t include branch protection for private repositories`,
         'the bot checks the approval itself before it writes to Vault',
       ),
+      findings.note(
+        `the bot’s token can merge pull requests and push directly to ${gitHost.base}`,
+        stolenTokenRisk,
+        'To prevent that, you need a GitHub plan with rulesets. See “Branch protection” in docs/git-host.md.',
+      ),
     ];
   }
   return [
-    ...(botMayPush === true
-      ? [
-          findings.warning(
-            `the bot can push directly to ${gitHost.base}`,
-            gitHost.repository,
-            `The bot only needs to open pull requests. Protect ${gitHost.base} under “Branches” in the repository settings, and don’t allow the bot to push to that branch.`,
-          ),
-        ]
-      : []),
+    ...checkBaseAccess(dialect.host, gitHost, protection),
     ...(refusesBotCommits === true
       ? [
           findings.warning(
@@ -196,6 +189,34 @@ async function inspectProtection(
         ]
       : []),
   ];
+}
+
+const stolenTokenRisk = 'anyone who steals the token could change what the cluster runs';
+
+const protectionAdvice: Record<Dialect['host'], string> = {
+  github: 'Add a ruleset for the branch with “Restrict updates”, and put only people on its bypass list.',
+  gitea:
+    'Protect the branch in the repository settings, and put only people on its push and merge allowlists.',
+};
+
+/** Reports whether the token can change the base branch. Only a push on Gitea affects the doctor's exit code. */
+function checkBaseAccess(
+  host: Dialect['host'],
+  { base }: GitHost,
+  { botMayPush, botMayMerge = 'no' }: Protection,
+): readonly Finding[] {
+  const fix = `${protectionAdvice[host]} See “Branch protection” in docs/git-host.md.`;
+  if (botMayPush === true) {
+    const report = host === 'gitea' ? findings.warning : findings.note;
+    const merging = botMayMerge === 'no' ? '' : ', and merge pull requests';
+    return [report(`the bot can push directly to ${base}${merging}`, stolenTokenRisk, fix)];
+  }
+  const what = `the bot’s token can merge pull requests into ${base}`;
+  if (botMayMerge === 'no') return [];
+  if (botMayMerge === 'yes') return [findings.note(what, stolenTokenRisk, fix)];
+  const risk =
+    'unless you limit whose approval counts, the token can push to someone else’s pull request, approve it and merge it';
+  return [findings.note(`${what} once they are approved`, risk, fix)];
 }
 
 function checkRepository({ repository, archived, bot, url }: RepositoryInfo): readonly Finding[] {

@@ -30,6 +30,7 @@ type Proposals = Pick<
   | 'closeProposal'
   | 'comment'
   | 'changedFiles'
+  | 'pushes'
   | 'reviews'
   | 'commentedApprovals'
 >;
@@ -211,6 +212,7 @@ export function createProposals(host: HostClient, dialect: Dialect, context: Pro
       const names = all.flatMap((each) => [each.filename, each.previous_filename]);
       return [...new Set(names.flatMap((name) => RepoPath.safeParse(name).data ?? []))];
     },
+    pushes: async (number, call) => dialect.pushes(await getPull(number, call), call),
     async reviews(number, call) {
       const request = {
         path: `/pulls/${number}/reviews`,

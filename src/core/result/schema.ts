@@ -428,7 +428,9 @@ export const CommandResult = z.strictObject({
     area: text('Part of the installation that was checked, such as `Vault`'),
     cluster: text('Cluster that was checked, if several are configured').optional(),
     vault: text('Vault that was checked, if several are configured').optional(),
-    state: z.enum(['ok', 'warning', 'error', 'unknown']).describe('Result of the check'),
+    state: z
+      .enum(['ok', 'warning', 'error', 'unknown', 'note'])
+      .describe('Result of the check. A `note` doesn’t affect the exit code'),
     message: text('Human-readable description. Its wording may change'),
   }).optional(),
   truncated: flag('Whether any list was truncated to 300 entries. Only returned by MCP tools').optional(),

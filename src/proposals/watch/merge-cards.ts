@@ -8,8 +8,10 @@ import type { KeyName } from '../../core/names/names.ts';
 import { listKeys, nameKeys, plural } from '../../core/text.ts';
 import type { ApplyDelay } from '../../ports/deployer.ts';
 import { describeProposed, destroyCommand, namePeople, proposalCard, pullRequestLinks } from '../cards.ts';
-import type { ProposalProgress } from '../proposal.ts';
+import type { ProposalProgress, RevisionSummary } from '../proposal.ts';
+import type { UnapprovedEdit } from '../revisions/approval.ts';
 import type { Revision } from '../revisions/revision.ts';
+import { confirmActions, describeUnapprovedEdit, destinationLines, editAdvice } from './edit-wording.ts';
 
 /**
  * The reason why the bot doesn't act on a merged pull request, such as a missing approval. Such a merge is called
@@ -20,6 +22,7 @@ export interface MergeProblem {
   readonly what: string;
   /** How people can fix the problem. */
   readonly next: Text;
+  readonly actions?: readonly Action[];
   /** Whether the problem can't be fixed. */
   readonly isFinal?: boolean;
 }
@@ -36,6 +39,18 @@ export function unapprovedMerge({ approvers }: ProposalProgress, head: string): 
       ' can still approve it by commenting on the pull request: ',
       { code: `/approve ${head}` },
     ],
+  };
+}
+
+export function unapprovedEditMerge(
+  edit: UnapprovedEdit,
+  revised: RevisionSummary | undefined,
+): MergeProblem {
+  const why = [...destinationLines(revised), `It ${describeUnapprovedEdit(edit)}. `].join(' ');
+  return {
+    what: 'the edit is not approved',
+    next: [why, ...editAdvice(edit, true)],
+    actions: confirmActions(edit),
   };
 }
 
@@ -56,7 +71,11 @@ export function unfollowedEdit(revision: Revision | undefined): MergeProblem | u
 }
 
 /** Shown while a merge is held. `until` is in ISO 8601. */
-export function heldMergeCard(progress: ProposalProgress, { what, next }: MergeProblem, until: string): Card {
+export function heldMergeCard(
+  progress: ProposalProgress,
+  { what, next, actions }: MergeProblem,
+  until: string,
+): Card {
   return proposalCard(progress, {
     state: 'warning',
     title: `${describeProposed(progress)}: merged, but ${what}`,
@@ -64,6 +83,7 @@ export function heldMergeCard(progress: ProposalProgress, { what, next }: MergeP
       next,
       [`${nothingInVault(progress)} in the meantime. This request expires `, { time: until }, '.'],
     ],
+    ...(actions && { actions }),
   });
 }
 

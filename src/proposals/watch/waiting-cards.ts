@@ -1,13 +1,14 @@
 /** The cards of a proposal that is waiting, or that was closed while it waited. */
 
-import { type Card, capitalise, formatMarkup, type Text } from '../../core/cards/card.ts';
+import { type Action, type Card, capitalise, formatMarkup, type Text } from '../../core/cards/card.ts';
 import { quoted } from '../../core/cards/message.ts';
-import { listKeys } from '../../core/text.ts';
 import { thawCommand, unreadableRemedy } from '../../freeze/frozen-error.ts';
 import type { BlockingFreeze } from '../../freeze/state.ts';
 import { describeWritesFirst } from '../../permissions/freeze-scope.ts';
 import { approverLines, describeProposed, describeUndone, proposalCard } from '../cards.ts';
 import type { ProposalProgress, RevisionSummary } from '../proposal.ts';
+import type { UnapprovedEdit } from '../revisions/approval.ts';
+import { confirmActions, destinationLines, editAdvice } from './edit-wording.ts';
 
 /** The state of an open pull request. */
 export interface OpenStatus {
@@ -20,6 +21,7 @@ export interface OpenStatus {
   readonly conflicts?: boolean;
   /** Why the reviews so far are not enough, in the words of the commit status. */
   readonly approvalProblem?: string | undefined;
+  readonly unapprovedEdit?: UnapprovedEdit | undefined;
 }
 
 /** Shown while a proposal waits on the Git host. */
@@ -28,7 +30,7 @@ export function waitingCard(progress: ProposalProgress, status: OpenStatus): Car
   const problem = problemOf(status);
   const expiry =
     expires === undefined ? [] : [' If it isn’t merged by ', { time: expires }, ', it will be closed.'];
-  const { step, lines } = conflicts ? conflict : nextStep(progress, status);
+  const { step, lines, ...buttons } = conflicts ? conflict : nextStep(progress, status);
   const [first = '', ...rest] = lines;
   return proposalCard(progress, {
     state: problem !== undefined || conflicts || isExpiring ? 'warning' : 'waiting',
@@ -39,6 +41,7 @@ export function waitingCard(progress: ProposalProgress, status: OpenStatus): Car
       ...rest,
       ...destinationLines(revised),
     ],
+    ...buttons,
   });
 }
 
@@ -50,17 +53,12 @@ function problemOf({ problem, revised }: OpenStatus): string | undefined {
   );
 }
 
-function destinationLines(revised: RevisionSummary | undefined): readonly string[] {
-  if (revised?.shown === undefined) return [];
-  const { target, properties: keys, where } = revised.shown;
-  return [`The pull request was edited. ${target} will read ${listKeys(keys)} from ${where}.`];
-}
-
 /** The step that a proposal is waiting for, with instructions. */
 interface NextStep {
   /** `waiting for approval` */
   readonly step: string;
   readonly lines: readonly Text[];
+  readonly actions?: readonly Action[];
 }
 
 const conflict: NextStep = {
@@ -70,7 +68,7 @@ const conflict: NextStep = {
   ],
 };
 
-function nextStep(progress: ProposalProgress, { approvalProblem }: OpenStatus): NextStep {
+function nextStep(progress: ProposalProgress, { approvalProblem, unapprovedEdit }: OpenStatus): NextStep {
   const { approval, change } = progress;
   if (approval?.state === 'done') {
     const line =
@@ -79,13 +77,17 @@ function nextStep(progress: ProposalProgress, { approvalProblem }: OpenStatus): 
         : 'Merge the pull request to apply the change.';
     return { step: `${approval.text}, ready to merge`, lines: [line] };
   }
+  const problemLines = approvalProblem === undefined ? [] : [`The pull request ${approvalProblem}.`];
+  if (unapprovedEdit !== undefined)
+    return {
+      step: 'waiting for approval of the edit',
+      lines: [...problemLines, editAdvice(unapprovedEdit, false)],
+      actions: confirmActions(unapprovedEdit),
+    };
   const step = approval?.state === 'skipped' ? 'ready to merge' : 'waiting for approval';
   return {
     step,
-    lines: [
-      ...approverLines(progress),
-      ...(approvalProblem === undefined ? [] : [`The pull request ${approvalProblem}.`]),
-    ],
+    lines: [...approverLines(progress), ...problemLines],
   };
 }
 

@@ -12,6 +12,7 @@ const people = new Map([
   ['U1', ['ada']],
   ['U2', ['robin']],
 ]);
+const restrictUpdates: Rule = { type: 'update', ruleset_id: 1 };
 let gitHost: GitHostStandIn;
 
 beforeAll(async () => {
@@ -24,7 +25,8 @@ beforeEach(() => {
   Object.assign(gitHost.faults, { freePlan: false, ownedByPerson: false, tooFast: false });
   gitHost.faults.lacks.clear();
   gitHost.required.clear();
-  gitHost.rules.length = 0;
+  gitHost.rules.splice(0, gitHost.rules.length, restrictUpdates);
+  gitHost.bypasses.clear();
   gitHost.labels.clear();
 });
 
@@ -224,9 +226,36 @@ describe('the Git host inspector', () => {
     expect(await inspect(breakIt())).toEqual(wanted);
   });
 
+  const canPush = 'note: the bot can push directly to main, and merge pull requests';
+  const canMerge = 'note: the bot’s token can merge pull requests into main';
+  const reviews = (count: number): Rule => ({
+    type: 'pull_request',
+    ruleset_id: 1,
+    parameters: { required_approving_review_count: count },
+  });
+  test.each([
+    ['no rules', [], undefined, [canPush]],
+    ['a required pull request', [reviews(0)], undefined, [canMerge]],
+    ['a required approval', [reviews(1)], undefined, [`${canMerge} once they are approved`]],
+    ['a ruleset that it can bypass', [restrictUpdates], 'always', [canPush]],
+    ['a ruleset that it can bypass in pull requests', [restrictUpdates], 'pull_requests_only', [canMerge]],
+  ] as const)('notes what the token can do with %s', async (_what, rules, bypass, wanted) => {
+    gitHost.rules.splice(0, 1, ...rules);
+    if (bypass !== undefined) gitHost.bypasses.set(1, bypass);
+    expect(await inspect()).toEqual(wanted);
+  });
+
+  test('doesn’t guess whom a classic protection rule allows', async () => {
+    gitHost.rules.length = 0;
+    gitHost.required.add('lint');
+    expect(await inspect()).toEqual([]);
+  });
+
   test('accepts a billing plan without branch protection', async () => {
     gitHost.faults.freePlan = true;
-    expect(await inspect()).toEqual([]);
+    expect(await inspect()).toEqual([
+      'note: the bot’s token can merge pull requests and push directly to main',
+    ]);
     expect(await inspect({}, true)).toContain(
       'ok: main is not protected: your plan doesn’t include branch protection for private repositories',
     );

@@ -5,6 +5,7 @@ import { describe, expect, test } from 'vitest';
 import type { z } from 'zod';
 import type * as githubApp from '../../../src/clients/git/github/app.ts';
 import type * as github from '../../../src/clients/git/github/github.ts';
+import type * as protection from '../../../src/clients/git/github/protection.ts';
 import type * as githubToken from '../../../src/clients/git/github/token.ts';
 import * as schemas from '../../../src/clients/git/schemas.ts';
 import type { Hook } from '../../../src/clients/git/webhook-doctor.ts';
@@ -37,12 +38,15 @@ export type Taken = [
   Takes<typeof schemas.Status, Answers['status']>,
   Takes<typeof schemas.Tree, Answers['git-tree']>,
   Takes<typeof githubApp.App, NonNullable<Answers['integration']> & { slug: string }>,
-  Takes<typeof github.Branch, Answers['branch-with-protection']>,
+  Takes<typeof protection.Branch, Answers['branch-with-protection']>,
   Takes<typeof github.Commit, Answers['git-commit']>,
   Takes<typeof github.Comparison, Answers['commit-comparison']>,
   Takes<typeof githubToken.Owner, Answers['public-user']>,
   Takes<typeof github.Ref, Answers['git-ref']>,
-  Takes<typeof github.Rule, Extract<Answers['repository-rule-detailed'], { type: 'required_status_checks' }>>,
+  Takes<
+    typeof protection.Rule,
+    Extract<Answers['repository-rule-detailed'], { type: 'required_status_checks' }>
+  >,
   Takes<typeof githubApp.Token, Answers['installation-token']>,
   Takes<typeof github.Tree, Answers['git-tree']>,
   Takes<typeof Hook, Answers['hook']>,

@@ -347,6 +347,27 @@ export function runForgeContract(name: string, getForge: () => ContractForge): v
       });
     });
 
+    test('reports who pushed each commit, also after the merge', async () => {
+      const { reviewer } = getForge();
+      const { number, branch, head: before } = await propose('pushes', [put('apps/pushes.yaml', 'x: 1\n')]);
+      await reviewer.push(branch, { 'apps/pushes.yaml': 'x: 2\n' });
+      const push = { by: reviewer.login, before, after: await forge.head(branch, call) };
+      await soon(
+        'the push to be recorded',
+        async () => (await forge.pushes(number, call)).at(-1)?.after === push.after,
+      );
+      await merge(number, 'squash');
+      await forge.deleteBranch(branch, call);
+      expect((await forge.pushes(number, call)).at(-1)).toEqual(push);
+    });
+
+    test('reports that the token can merge and push without branch protection', async () => {
+      const found = await adapter.inspector().inspect(call);
+      expect(found.map(({ what }) => what)).toContain(
+        'the bot can push directly to main, and merge pull requests',
+      );
+    });
+
     test('closes the pull request and deletes the branch, and reports both afterwards', async () => {
       const { number, branch, head } = await propose('closed', [put('apps/closed.yaml', 'x: 1\n')]);
       for (const _ of [1, 2]) {

@@ -176,6 +176,7 @@ test('GitHub’s API description covers every bot request and every mock respons
   skip(exchanges.length === 0, 'no test has asked anything');
   const { id: appId, installation: installationId, privateKey } = standIn.app;
   const app = connect({ kind: 'app', appId, installationId, privateKey });
+  standIn.rules.push({ type: 'update', ruleset_id: 1 });
   await app.inspector().inspect({ signal: new AbortController().signal, requestId: 'r' });
   await app.close();
   expect(await findUndescribed(exchanges, `${standIn.url}/api/v3`)).toEqual([]);

@@ -104,8 +104,11 @@ const cases: readonly Case[] = [
   { line: 'vault confirm age-key', action: 'save-record' },
 ];
 
-/** `adopt` needs a database in Git, so test/bot/plans.test.ts has its case. */
-const withoutCase = ['secret adopt'];
+/**
+ * `adopt` needs a database in Git, so test/bot/plans.test.ts has its case. `accept` needs a commit, so
+ * test/proposals/revisions/approval.test.ts has its case.
+ */
+const withoutCase = ['secret adopt', 'secret accept'];
 
 test('every command that changes something has a case, and the flags in its MCP tool', () => {
   const changing = commands.filter((command) => command.writes || !isReadOnly(command));

@@ -54,7 +54,7 @@ describe('a new secret', () => {
     const card = await harness.ask(ask);
     // Slack notifies mentioned users when a message is posted, but not when it is edited.
     expect(wordsOf(harness.messages[0]?.[0] as Card)).toContain(
-      '@U0MEDIA must approve the pull request. After that, anyone can merge it.',
+      '@U0MEDIA must approve the pull request. After that, it can be merged.',
     );
     expect(harness.gitHost.reviewersOf(1)).toEqual(['kim']);
     expect(wordsOf(card)).toMatch(/merged by \d{4}-\d\d-\d\dT\S+Z, it will be closed\./);

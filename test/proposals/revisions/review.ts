@@ -71,8 +71,11 @@ export async function openReview(options: ReviewOptions = {}) {
           .filter(([path, { versions }]) => seeded.get(path) !== versions.length)
           .map(([path, { versions }]) => [path, Object.fromEntries(versions.at(-1))]),
       ),
-    push(files: Record<string, string | undefined> = { [record.object.path]: stringify(manifest) }) {
-      gitHost.pushAllTo(pull.branch, files);
+    push(
+      files: Record<string, string | undefined> = { [record.object.path]: stringify(manifest) },
+      by = actor === admin ? 'ada' : 'kim',
+    ) {
+      gitHost.pushAllTo(pull.branch, files, by);
     },
     /** Puts an ExternalSecret into the cluster, as the deployer would. */
     apply({ metadata, spec } = manifest) {

@@ -6,20 +6,12 @@
 import { LRUCache } from 'lru-cache';
 import { z } from 'zod';
 import type { Call } from '../../../core/async/call.ts';
-import { CommitId } from '../../../core/names/names.ts';
+import type { CommitId } from '../../../core/names/names.ts';
 import type { Review } from '../../../ports/git-host.ts';
 import type { Dialect } from '../dialect.ts';
 import type { HostClient, Request } from '../request.ts';
 import type { Pull } from '../schemas.ts';
-
-/** One update of a branch. GitHub records the time itself, whereas the dates in a commit can be forged. */
-const BranchUpdate = z.object({
-  before: z.string(),
-  after: z.string(),
-  timestamp: z.iso.datetime({ offset: true }),
-});
-
-type BranchUpdate = z.infer<typeof BranchUpdate>;
+import { type BranchUpdate, commitOf, readUpdates } from './activity.ts';
 
 /** The files that a commit changes. `sha` identifies a file's new content. */
 const ChangedFiles = z.object({
@@ -82,16 +74,6 @@ export function createApprovalCheck(host: HostClient): Dialect['confirmApprovals
   };
 }
 
-/** Returns the branch's latest 100 updates, newest first. The list is empty if GitHub doesn't provide it. */
-async function readUpdates(host: HostClient, branch: string, call: Call): Promise<readonly BranchUpdate[]> {
-  const request: Request = {
-    path: `/activity?ref=${encodeURIComponent(`refs/heads/${branch}`)}&direction=desc&per_page=100`,
-    activity: `reading the push history of ${branch}`,
-    permission: 'Contents: read',
-  };
-  return (await host.find(z.array(BranchUpdate), request, call)) ?? [];
-}
-
 /**
  * Returns the commits that the branch may have pointed to at a given time. GitHub reports whole seconds, so there are
  * several if the branch was updated in that same second. `updates` is sorted newest first.
@@ -101,6 +83,5 @@ export function headsAt(updates: readonly BranchUpdate[], at: string): readonly 
   const previous = updates.find(({ timestamp }) => Date.parse(timestamp) < time);
   const simultaneous = updates.filter(({ timestamp }) => Date.parse(timestamp) === time);
   const ids = new Set([previous?.after, ...simultaneous.flatMap(({ before, after }) => [before, after])]);
-  // An ID of zeros means that the branch didn't exist.
-  return [...ids].flatMap((id) => (/^0+$/.test(id ?? '0') ? [] : (CommitId.safeParse(id).data ?? [])));
+  return [...ids].flatMap((id) => commitOf(id) ?? []);
 }

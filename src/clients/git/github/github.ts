@@ -2,7 +2,6 @@
 
 import { z } from 'zod';
 import type { Call } from '../../../core/async/call.ts';
-import { isKnownError } from '../../../core/errors.ts';
 import type { BranchName } from '../../../core/names/git.ts';
 import { CommitId } from '../../../core/names/names.ts';
 import type { Change, Committed } from '../../../ports/git-host.ts';
@@ -16,10 +15,12 @@ import {
 } from '../conflicts.ts';
 import type { Dialect } from '../dialect.ts';
 import { waitForBranch } from '../new-branch.ts';
-import { listPages, type PageSize } from '../pagination.ts';
+import type { PageSize } from '../pagination.ts';
 import { encodePath, type HostClient, type Request } from '../request.ts';
 import { Sha } from '../schemas.ts';
+import { readGithubPushes } from './activity.ts';
 import { createApprovalCheck } from './approvals.ts';
+import { readProtection } from './protection.ts';
 
 /** Looks up the bot's GitHub account and permissions. Personal access tokens and GitHub Apps do this differently. */
 export type Identity = Pick<Dialect, 'bot' | 'permissions' | 'tokenProblem'> & {
@@ -52,19 +53,6 @@ const probes: Record<GitPermission<'github'>, Request> = {
   },
   'Commit statuses: write': { ...probe, path: `/statuses/${zeroId}`, body: { state: 'pending' } },
 };
-
-export const Branch = z.object({
-  protection: z
-    .object({ required_status_checks: z.object({ contexts: z.array(z.string()) }).nullish() })
-    .nullish(),
-});
-
-export const Rule = z.object({
-  type: z.string(),
-  parameters: z
-    .object({ required_status_checks: z.array(z.object({ context: z.string() })).nullish() })
-    .nullish(),
-});
 
 const pageSize: PageSize = { parameter: 'per_page', max: 100 };
 
@@ -100,22 +88,9 @@ export function githubDialect(host: HostClient, { signsCommits, ...identity }: I
     branchName: (pull) => pull.head.ref,
     mergedHead: async (pull) => pull.head.sha,
     confirmApprovals: createApprovalCheck(host),
+    pushes: (pull, call) => readGithubPushes(host, pull.head.ref, call),
     probes,
-    async protection(base, call) {
-      const activity = `reading the branch protection rules for ${base}`;
-      const branch = await host.find(Branch, { path: `/branches/${encodePath(base)}`, activity }, call);
-      const rules = await readRules(host, { path: `/rules/branches/${encodePath(base)}`, activity }, call);
-      if (rules === 'not-in-plan') return { isInPlan: false };
-      const classic = branch?.protection?.required_status_checks?.contexts;
-      if (classic === undefined && rules === undefined) return {};
-      const rulesetChecks = (rules ?? []).flatMap(
-        ({ parameters }) => parameters?.required_status_checks ?? [],
-      );
-      return {
-        requiredChecks: [...(classic ?? []), ...rulesetChecks.map(({ context }) => context)],
-        refusesBotCommits: !signsCommits && requiresSignatures(rules),
-      };
-    },
+    protection: (base, call) => readProtection(host, { base, size: pageSize, signsCommits }, call),
     async addLabels(number, labels, call) {
       const path = `/issues/${number}/labels`;
       const activity = `labelling pull request ${number}`;
@@ -141,30 +116,6 @@ async function readHead(host: HostClient, branch: BranchName, call: Call): Promi
     permission: 'Contents: read',
   };
   return (await host.find(Ref, request, call))?.object.sha;
-}
-
-/**
- * Lists the ruleset rules for a branch. Returns undefined on GitHub Enterprise Server versions that don't support
- * rulesets.
- */
-async function readRules(
-  host: HostClient,
-  request: Request,
-  call: Call,
-): Promise<readonly z.infer<typeof Rule>[] | 'not-in-plan' | undefined> {
-  try {
-    return await listPages(host, Rule, { request, size: pageSize }, call);
-  } catch (error) {
-    if (isKnownError(error, 'forge-missing')) return undefined;
-    // Anyone who can read a repository can read its rulesets. A 403 therefore means GitHub Free, which has no
-    // rulesets for private repositories.
-    if (isKnownError(error, 'forge-denied')) return 'not-in-plan';
-    throw error;
-  }
-}
-
-function requiresSignatures(rules: readonly z.infer<typeof Rule>[] = []): boolean {
-  return rules.some(({ type }) => type === 'required_signatures');
 }
 
 export const Tree = z.object({ sha: z.string().regex(/^[0-9a-f]{40,64}$/) });

@@ -7,7 +7,7 @@ import type { Call } from '../../../core/async/call.ts';
 import { isSameLogin, RepoPath } from '../../../core/names/git.ts';
 import { dayMs } from '../../../core/time.ts';
 import type { Proposal } from '../../../ports/git-host.ts';
-import { firstApproval, readApproval } from '../../approval.ts';
+import { type ApprovalStatus, firstApproval, readApproval } from '../../approval.ts';
 import type { UnverifiedMerge } from '../../phase.ts';
 import type {
   ProposalProgress,
@@ -16,6 +16,7 @@ import type {
   StepProgress,
   StoredProposal,
 } from '../../proposal.ts';
+import { findUnapprovedEdit } from '../../revisions/approval.ts';
 import { readRevision } from '../../revisions/follow.ts';
 import {
   type Revision,
@@ -24,11 +25,13 @@ import {
   summarizeRevision,
 } from '../../revisions/revision.ts';
 import type { ProposalServices } from '../../services.ts';
+import { describeUnapprovedEdit } from '../edit-wording.ts';
 import {
   abandonedMergeCard,
   heldMergeCard,
   heldMergeNotice,
   type MergeProblem,
+  unapprovedEditMerge,
   unapprovedMerge,
   unfollowedEdit,
 } from '../merge-cards.ts';
@@ -58,14 +61,13 @@ export async function verifyMerge(
     state: 'done' as const,
     text: `merged${mergedBy(pull, gitops)} as ${commit.slice(0, 7)}`,
   };
-  const { step: approval, blocksVault } = await readMergeApproval(options, merge, call);
+  const { approval, revision, revised, problem: reviewProblem } = await readReview(options, merge, call);
   const progress: ProposalProgress = { ...record.progress, approval, merged };
-  const { revision, revised } = await readMergedEdit(options, merge, blocksVault, call);
   const expiresAt = new Date(clock.now() + gitops.expiryDays * dayMs).toISOString();
   const problem =
     (await findBaseProblem(options, merge, call)) ??
     (await findRevert(options, { ...merge, revised }, call)) ??
-    (blocksVault ? unapprovedMerge(progress, pull.head) : unfollowedEdit(revision));
+    reviewProblem;
   if (problem !== undefined) {
     const held = {
       ...record,
@@ -83,13 +85,40 @@ export async function verifyMerge(
   return gitops.proposals.change(stored, verified, call);
 }
 
+interface MergedEdit {
+  readonly revision?: Revision;
+  readonly revised?: RevisionSummary | undefined;
+}
+
+/** Reads the approval and the edit. `problem` is set unless the edit can be followed, and the approval covers it. */
+async function readReview(
+  options: ProposalWatchOptions,
+  merge: MergedProposal,
+  call: Call,
+): Promise<MergedEdit & { readonly approval: StepProgress; readonly problem: MergeProblem | undefined }> {
+  const {
+    stored: { record },
+    pull,
+  } = merge;
+  const { step, blocksVault, approved } = await readMergeApproval(options, merge, call);
+  const edit = await readMergedEdit(options, merge, blocksVault, call);
+  if (blocksVault) return { ...edit, approval: step, problem: unapprovedMerge(record.progress, pull.head) };
+  const { revised } = edit;
+  const unapproved =
+    approved &&
+    (await findUnapprovedEdit(options, { ...record, revised }, { pull, approval: approved }, call));
+  if (unapproved === undefined) return { ...edit, approval: step, problem: unfollowedEdit(edit.revision) };
+  const approval = { state: 'working' as const, text: describeUnapprovedEdit(unapproved) };
+  return { ...edit, approval, problem: unapprovedEditMerge(unapproved, revised) };
+}
+
 /** An unapproved merge can be held for days, so its summary is reused. Writes to Vault never rely on a summary. */
 async function readMergedEdit(
   options: ProposalWatchOptions,
   { stored: { record }, pull, commit }: MergedProposal,
   isUnapproved: boolean,
   call: Call,
-): Promise<{ readonly revision?: Revision; readonly revised?: RevisionSummary | undefined }> {
+): Promise<MergedEdit> {
   if (revisedCommit(record, pull) === undefined) return {};
   if (isUnapproved && record.revised?.commit === commit) return { revised: record.revised };
   const revision = await readRevision(options, record, pull, call);
@@ -101,6 +130,8 @@ interface MergeApproval {
   readonly step: StepProgress;
   /** Whether the change in Vault must wait for a second person. */
   readonly blocksVault: boolean;
+  /** Set if a second person has approved the head commit. */
+  readonly approved?: ApprovalStatus;
 }
 
 async function readMergeApproval(
@@ -112,8 +143,10 @@ async function readMergeApproval(
   const { path, commit: pushed, actor, object } = stored.record;
   const file = RepoPath.parse(object.path);
   const source = { proposal: pull, pushed, file, requester: actor, people: gitops.people };
-  const { state, description } = await readApproval(gitHost, source, call);
-  if (state === 'success') return { step: { state: 'done', text: description }, blocksVault: false };
+  const status = await readApproval(gitHost, source, call);
+  const { state, description } = status;
+  if (state === 'success')
+    return { step: { state: 'done', text: description }, blocksVault: false, approved: status };
   if (path !== undefined) return { step: { state: 'working', text: description }, blocksVault: true };
   // This proposal changes nothing in Vault, so there is nothing left to block after the merge.
   return {

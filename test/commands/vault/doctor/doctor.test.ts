@@ -91,6 +91,13 @@ describe('vault doctor', () => {
     expect(card).toMatchObject({ state, title });
   });
 
+  test('shows a note, and still succeeds', async () => {
+    const note = kubernetes.note('the token can merge', 'main', 'Limit who can merge.');
+    const card = await openHarness({ inspectors: [finding(...good, note)] }).ask('vault doctor');
+    expect(card.state).toBe('success');
+    expect(shownText(card)).toContain('ℹ Kubernetes: the token can merge');
+  });
+
   test('lists the passed checks on request', async () => {
     const harness = openHarness({ inspectors: [finding(...good)] });
     const text = shownText(await harness.ask('vault doctor --all'));

@@ -1,16 +1,17 @@
 /** Implements the Git host dialect for Gitea (including Forgejo). */
 
 import { z } from 'zod';
-import type { Call } from '../../core/async/call.ts';
-import { CommitId } from '../../core/names/names.ts';
-import type { Ancestry, Change, Committed, FileChange } from '../../ports/git-host.ts';
-import type { GitPermission } from '../../ports/git-permissions.ts';
-import { branchHasOtherCommits, branchMoved, nothingToCommit } from './conflicts.ts';
-import type { Dialect } from './dialect.ts';
-import { unexpectedResponseError } from './errors.ts';
-import { listPages, type PageSize } from './pagination.ts';
-import { encodePath, type HostClient, type Request } from './request.ts';
-import { Account, Sha } from './schemas.ts';
+import type { Call } from '../../../core/async/call.ts';
+import { CommitId } from '../../../core/names/names.ts';
+import type { Ancestry, Change, Committed, FileChange } from '../../../ports/git-host.ts';
+import type { GitPermission } from '../../../ports/git-permissions.ts';
+import { branchHasOtherCommits, branchMoved, nothingToCommit } from '../conflicts.ts';
+import type { Dialect } from '../dialect.ts';
+import { unexpectedResponseError } from '../errors.ts';
+import { listPages, type PageSize } from '../pagination.ts';
+import { encodePath, type HostClient, type Request } from '../request.ts';
+import { Account, Sha } from '../schemas.ts';
+import { readGiteaPushes } from './pushes.ts';
 
 const Branch = z.object({ commit: z.object({ id: CommitId }) });
 
@@ -43,6 +44,8 @@ const BranchProtection = z.object({
   enable_status_check: z.boolean(),
   status_check_contexts: z.array(z.string()).nullish(),
   user_can_push: z.boolean(),
+  user_can_merge: z.boolean().nullish(),
+  required_approvals: z.int().nullish(),
 });
 
 const pageSize: PageSize = { parameter: 'limit', max: 50 };
@@ -88,6 +91,7 @@ export function giteaDialect(host: HostClient): Dialect {
     },
     // Gitea never changes the commit of a review.
     confirmApprovals: async (reviews) => reviews,
+    pushes: (pull, call) => readGiteaPushes(host, pull, (commits) => isDescendant(host, commits, call), call),
     probes,
     async protection(base, call) {
       const request = {
@@ -100,8 +104,15 @@ export function giteaDialect(host: HostClient): Dialect {
         enable_status_check: checks,
         status_check_contexts: contexts,
         user_can_push: push,
+        user_can_merge: merge,
+        required_approvals: approvals,
       } = protection;
-      return { requiredChecks: checks ? (contexts ?? []) : [], botMayPush: push };
+      const whenAllowed = (approvals ?? 0) > 0 ? 'once-approved' : 'yes';
+      return {
+        requiredChecks: checks ? (contexts ?? []) : [],
+        botMayPush: push,
+        ...(merge != null && { botMayMerge: merge ? whenAllowed : 'no' }),
+      };
     },
     addLabels: (number, labels, call) => addLabels(host, number, labels, call),
     // Labels need the same scope as comments, which the probes above already check.

@@ -11,6 +11,7 @@ import { loginPlanSteps } from '../login-checks/results/facts.ts';
 import { visibleNamespaces } from '../permissions/permissions.ts';
 import { isReconciled } from '../ports/workloads.ts';
 import { isVisible } from '../verdict/inventory.ts';
+import { describeLoss } from './cards/kept-versions.ts';
 import { consumerState, otherHolder } from './inventory.ts';
 import { skipIfSecretIsStale } from './plan/restart-decision.ts';
 import {
@@ -36,13 +37,17 @@ export function stepsOfDelivery(delivery: TargetedDelivery, viewer: PlanViewer):
     ...findVaultServers(consumers, viewer).map((each) => vaultServerNote(objectOf(each))),
     ...loginPlanSteps(loginChecks.filter(({ testsFirst }) => !testsFirst)),
     ...others.map((each) => otherHolderStep(each, objectOf(each))),
-    ...(delivery.leakedVersions ?? []).map(
-      ({ path }): PlanStep => ({
-        action: 'delete-versions',
-        ...inVault(`${viewer.vault.mount}/${path}`, viewer),
-        message: 'only once the new version is verified everywhere',
-      }),
-    ),
+    ...(delivery.leakedVersions ?? []).flatMap(({ path, isRequested, unproven }): readonly PlanStep[] => {
+      const object = inVault(`${viewer.vault.mount}/${path}`, viewer);
+      const message = `only once the new version is verified everywhere${isRequested ? '' : ', and only if their replacements are proven to work'}`;
+      const step: PlanStep = { action: 'delete-versions', ...object, message };
+      return unproven === undefined
+        ? [step]
+        : [
+            step,
+            { action: 'note', ...object, reason: 'deletes-needed-version', message: describeLoss(unproven) },
+          ];
+    }),
   ];
 }
 

@@ -204,6 +204,14 @@ export function unverifiableHolder(holder: UnverifiableHolder): OtherHolder {
   return { ...holder, state: 'unverifiable', ...withSentence(holder.reason) };
 }
 
+/** The leaked versions that only a person may delete, because these keys may still need them. */
+export const UnprovenVersions = z.strictObject({
+  code: z.enum(['untested', 'protects-data']),
+  keys: z.array(z.string()),
+  versions: z.array(z.int()),
+});
+export type UnprovenVersions = z.infer<typeof UnprovenVersions>;
+
 /** The deletion of a path's leaked versions. It has neither `deleted` nor `kept` until the delivery is verified. */
 const LeakedVersions = z.strictObject({
   path: VaultPath,
@@ -214,6 +222,8 @@ const LeakedVersions = z.strictObject({
   deleted: z.array(z.int()).optional(),
   /** Why some are still readable. */
   kept: z.string().optional(),
+  /** They are deleted only if `isRequested`. */
+  unproven: UnprovenVersions.optional(),
 });
 export type LeakedVersions = z.infer<typeof LeakedVersions>;
 
@@ -279,6 +289,12 @@ export type FailingConsumer = ConsumerProgress & { readonly reason: FailureReaso
 export function isFailingConsumer(consumer: ConsumerProgress): consumer is FailingConsumer {
   // The previous release keeps a stored reason when it takes over and changes the state.
   return consumer.state === 'failed' && isFailure(consumer.reason);
+}
+
+/** Whether a restart is held back because it would deliver another key too early. */
+export function isHeldForOtherKey({ reason }: ConsumerProgress): boolean {
+  const isSkipped = reason?.code === 'restart-skipped' || reason?.code === 'reconcile-skipped';
+  return isSkipped && reason.cause.code === 'other-key-unapplied';
 }
 
 export function hasRecovered({ reason }: ConsumerProgress): boolean {

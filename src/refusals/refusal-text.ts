@@ -76,6 +76,11 @@ const texts: { readonly [Code in RefusalCode]: (parameters: RefusalParameters[Co
     state: 'Nothing was changed.',
     next: say`The schedule skips this key until its server accepts it. To see the next step, run ${suggest('secret status', { target })}.`,
   }),
+  'restart-held': ({ target }) => ({
+    problem: 'a restart would also deliver the new value of another key, which its server doesn’t have yet',
+    state: 'Nothing was changed.',
+    next: say`The schedule skips this path until that change is finished. To see the next step, run ${suggest('secret status', { target })}.`,
+  }),
   'working-version-dropped': ({ target, key, version }) => ({
     problem: `a new version could make Vault discard v${version}, the last one in which ${key} is known to work`,
     state: 'Nothing was changed.',

@@ -63,6 +63,7 @@ export interface RefusalParameters {
 
   // The key.
   'value-refused': OfKey;
+  'restart-held': OfSecret;
   'working-version-dropped': OfKey & { readonly version: number };
   'key-removed': OfSecret & { readonly keys: readonly KeyName[] };
   'no-first-value': OfReader & { readonly keys: readonly KeyName[] };

@@ -7,8 +7,10 @@ import type { Consumer } from '../permissions/visible-secrets.ts';
 import type { SyncedSecret } from '../ports/secret-sync.ts';
 import { credentialsPath, type SecretMetadata, type StaticRole } from '../ports/vault.ts';
 import { type ActiveUser, isActiveUserVerified } from './active-user.ts';
+import type { Dated } from './metadata/dates.ts';
+import { readSeenSecrets } from './metadata/seen-secrets.ts';
 import { findUnverifiedWrites } from './metadata/unverified-writes.ts';
-import { readSeenSecrets, readVerifiedVersion, readVersionRecords } from './metadata/versions.ts';
+import { readVerifiedVersion, readVersionRecords } from './metadata/versions.ts';
 
 /** The newest value of a KV path or a database role, with what is known about its delivery. */
 export interface NewestValue extends Pick<RestartRules, 'isOtherLogin'> {
@@ -50,7 +52,9 @@ export interface NewestVersion extends NewestValue {
   readonly unverified?: { readonly base: NewestVersion; readonly keys: readonly KeyName[] };
 }
 
-export function newestVersion(path: VaultPath, metadata: SecretMetadata): NewestVersion {
+type VersionMetadata = Dated & Partial<Pick<SecretMetadata, 'updatedTime' | 'partlyVerified'>>;
+
+export function newestVersion(path: VaultPath, metadata: VersionMetadata): NewestVersion {
   const newest = describeVersion(path, metadata);
   const writes = findUnverifiedWrites(metadata);
   if (writes === undefined) return newest;
@@ -58,8 +62,8 @@ export function newestVersion(path: VaultPath, metadata: SecretMetadata): Newest
   return { ...newest, unverified: { base, keys: writes.keys } };
 }
 
-function describeVersion(path: VaultPath, metadata: SecretMetadata): NewestVersion {
-  const { currentVersion: version, updatedTime, versions, partlyVerified } = metadata;
+function describeVersion(path: VaultPath, metadata: VersionMetadata): NewestVersion {
+  const { currentVersion: version, updatedTime = '', versions, partlyVerified } = metadata;
   const record = readVersionRecords(metadata).find((each) => each.version === version);
   return {
     isReadBy: ({ reads }) => reads.some((each) => each.path === path || path.startsWith(`${each.path}/`)),
@@ -71,7 +75,7 @@ function describeVersion(path: VaultPath, metadata: SecretMetadata): NewestVersi
     mark: record?.operation,
     isProven: readVerifiedVersion(metadata) === version,
     isProvenIn: partlyVerified?.version === version ? partlyVerified.covers : undefined,
-    seenBefore: record === undefined ? new Map() : readSeenSecrets(metadata, version),
+    seenBefore: readSeenSecrets(metadata),
   };
 }
 

@@ -5,7 +5,7 @@ import { seedHomelab } from '../../playground/kubernetes/seed.ts';
 import { channels, people } from '../../playground/slack/seed.ts';
 import { type BotWorld, startBotWorld } from '../support/bot-world.ts';
 import { fastClock } from '../support/fast-clock.ts';
-import { ask } from './ask.ts';
+import { ask, cardsOf } from './ask.ts';
 
 /*
  * Tests database passwords. One command changes both sides, because CloudNativePG or Vault updates the
@@ -123,6 +123,26 @@ test('needs no manual step after a leak or when it is due', async () => {
   expect(policy.text).toContain(
     '✅ db-password in home/paperless will be rotated automatically every 90 days',
   );
+});
+
+test('another key’s rotation waits for a password that the database lacks, and a sync finishes both', async () => {
+  const [old, before] = [newestPassword(), restarts()];
+  const { version } = world.vault.read('home/paperless');
+  world.kubernetes.faults.databaseDown = true;
+  await ask(world, '/secret leaked home/paperless --confirm');
+  await expect.poll(() => JSON.stringify(cardsOf(world))).toContain('Leak report');
+  expect((await ask(world, '/secret rotate home/paperless secret-key')).text).toContain('Run it anyway?');
+  const card = await ask(world, '/secret rotate home/paperless secret-key --confirm');
+  expect(card.state).toBe('warning');
+  expect(card.text).toContain('it would also get the new db-password');
+  expect([canLogIn(old), restarts()]).toEqual([true, before]);
+  expect(world.vault.read('home/paperless', version).deleted).toBeFalsy();
+  expect((await ask(world, '/secret todo home')).text).toContain('db-password');
+
+  world.kubernetes.faults.databaseDown = false;
+  await vi.waitFor(() => expect(canLogIn()).toBe(true));
+  expect((await ask(world, '/secret sync home/paperless')).state).toBe('success');
+  expect(world.vault.read('home/paperless', version).deleted).toBeTruthy();
 });
 
 test.each([

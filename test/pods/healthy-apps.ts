@@ -1,6 +1,7 @@
 /** Scenarios in which the apps accept their new value. */
 
 import { expect } from 'vitest';
+import { vaultCall } from '../real/support.ts';
 import { applyManifests } from '../servers/manifests.ts';
 import { externalSecretManifest, scripts, workloadManifest } from './app-manifests.ts';
 import { leaked, rotate } from './commands.ts';
@@ -15,6 +16,23 @@ export function healthyApps(): void {
     expect(value).not.toBe(app.initialValue);
     expect(await app.runningValues()).toContain(value);
   });
+
+  scenario(
+    'running pods don’t prove a mistyped replacement for a leaked password',
+    async ({ bot, apps, chat }) => {
+      const app = await apps.start({ probe: true });
+      await chat.ask(`/secret policy ${app.id} TOKEN --location shared`);
+      await chat.ask(`/secret leaked ${app.id} --confirm`);
+      await chat.send(`/secret set ${app.id} TOKEN`);
+      await expect.poll(chat.transcript).toContain('kv patch');
+      const { address, rootToken } = bot.cluster.vault;
+      const typo = { options: { cas: 1 }, data: { TOKEN: 'a-mistyped-value' } };
+      await vaultCall(address, rootToken)('PATCH', `kv/data/${app.id}`, typo);
+      await expect.poll(chat.transcript, { timeout: 300_000 }).toContain('Nothing has tested the new TOKEN');
+      expect(await app.runningValues()).toEqual([typo.data.TOKEN]);
+      expect(await app.valueInVault(1)).toBe(app.initialValue);
+    },
+  );
 
   for (const [kind, replicas] of [
     ['Deployment', 2],

@@ -284,6 +284,37 @@ describe.skipIf(missing)(`passwords in PostgreSQL${missing ? ` (${missing})` : '
       },
     );
 
+    test('another key’s rotation doesn’t close the leak of a password that PostgreSQL still has', async () => {
+      const [role, leaked] = ['outline', 'the-leaked-password'];
+      const { adminApi, vault } = cluster();
+      const asRoot = vaultCall(vault.address, vault.rootToken);
+      const leakedVersion = async () =>
+        (await asRoot('GET', `kv/data/home/${role}?version=2`)).body.data.data;
+      await addManagedRole(cluster(), role, leaked);
+      await asRoot('PATCH', `kv/data/home/${role}`, { options: { cas: 1 }, data: { cookie: 'a-cookie' } });
+      const locations = { 'chatelaine-locations': 'cookie=vault-only' };
+      await asRoot('POST', `kv/metadata/home/${role}`, { max_versions: 500, custom_metadata: locations });
+      const data = [
+        { secretKey: 'password', remoteRef: { key: `home/${role}`, property: 'db-password' } },
+        { secretKey: 'cookie', remoteRef: { key: `home/${role}`, property: 'cookie' } },
+      ];
+      await adminApi.patch('merge', externalSecretAt(`${role}-db`), { spec: { data } });
+      await expect.poll(() => say(`/secret status home/${role}-db`)).toContain('cookie');
+
+      await postgres().stop();
+      try {
+        expect(await say(`/secret leaked home/${role}-db --confirm`)).not.toContain('✅');
+        await say(`/secret rotate home/${role}-db cookie --confirm`);
+        expect(await say(`/secret todo home/${role}-db`)).toMatch(/db-password.* has leaked/);
+        expect(await leakedVersion()).toMatchObject({ 'db-password': leaked });
+      } finally {
+        await postgres().start();
+      }
+      await expect.poll(() => canLogInWithSecret(cluster(), `${role}-db`)).toBe(true);
+      await expect.poll(() => say(`/secret sync home/${role}-db`)).toContain('Deleted the leaked');
+      expect(await postgres().canLogIn(role, leaked)).toBe(false);
+    });
+
     test('with a dynamic user: the old user stays valid until all leases are revoked', async () => {
       const role = 'ledger';
       await addDynamicRole(cluster(), role);

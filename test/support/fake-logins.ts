@@ -105,10 +105,10 @@ export async function enterValue(
   harness: Harness,
   value: string,
   actor?: Actor,
-  { path, key } = { path: 'media/jellyfin', key: 'api-key' },
+  { path, key, flags = '' } = { path: 'media/jellyfin', key: 'api-key' },
 ): Promise<Card> {
   const call = { signal: new AbortController().signal, requestId: 'test' };
-  const { links } = await harness.ask(`secret set ${path} ${key}`, actor);
+  const { links } = await harness.ask(`secret set ${path} ${key} ${flags}`, actor);
   const found = await harness.store.find(links?.[0]?.url.split('/').at(-1) ?? '', call);
   const values = new Map([[KeyName.parse(key), new SecretValue(value)]]);
   await harness.take({ request: found!.request, values }, call);

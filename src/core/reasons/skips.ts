@@ -17,6 +17,12 @@ const causes = {
   'policy-not-enforced': withParameters({ problem: z.string() }, ({ problem }) => problem),
   'secret-not-synced': { its: 'Secret has not synced the new version' },
   'database-not-updated': { its: 'database may still have the old password' },
+  /** `key` is absent if the requester may not read its path. */
+  'other-key-unapplied': withParameters(
+    { key: z.string().optional() },
+    ({ key = 'value of another key' }) =>
+      `it would also get the new ${key}, which the server doesn’t have yet`,
+  ),
   'login-refused': 'the new value was refused',
   'login-unconfirmed': 'the server wasn’t seen to accept the new value',
   'earlier-cluster-failed': withParameters(

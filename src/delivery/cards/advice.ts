@@ -10,7 +10,14 @@ import { clusterKind } from '../../ports/other-holders.ts';
 import { reconcilerOf } from '../../ports/workloads.ts';
 import { isSuccess } from '../../verdict/verdict.ts';
 import { isUnready } from '../inventory.ts';
-import { type ConsumerProgress, type DeliveryState, hasFailure, isUnfinished, isUpToDate } from '../state.ts';
+import {
+  type ConsumerProgress,
+  type DeliveryState,
+  hasFailure,
+  isHeldForOtherKey,
+  isUnfinished,
+  isUpToDate,
+} from '../state.ts';
 import { fixAtServer } from './login-advice.ts';
 import { blockingPodLines } from './pods.ts';
 import { partitionByAction } from './workloads.ts';
@@ -19,7 +26,8 @@ import { partitionByAction } from './workloads.ts';
 export function adviceLines(state: DeliveryState, target: string, isFrozen = false): readonly Text[] {
   const { restarted, reconciled } = partitionByAction(state.consumers);
   const notReady = restarted.some(isUnready);
-  const isLeftOutdated = (each: ConsumerProgress): boolean => each.by === 'nobody' && each.outdated === true;
+  const isLeftOutdated = (each: ConsumerProgress): boolean =>
+    each.by === 'nobody' && each.outdated === true && !isHeldForOtherKey(each);
   const skippedUser = state.databaseUsers.find(({ state: progress }) => progress === 'skipped');
   return [
     ...(notReady
@@ -166,7 +174,7 @@ function canFinishBySync(delivery: DeliveryState): boolean {
     databaseUsers.some(({ state }) => state === 'late' || state === 'failed') ||
     readers.some((each) => !isUpToDate(each) && (each.state !== 'skipped' || each.isHeldBack === true)) ||
     others.some(({ kind }) => kind === clusterKind) ||
-    consumers.some((each) => each.by !== 'nobody' && each.state !== 'ready')
+    consumers.some((each) => (each.by !== 'nobody' && each.state !== 'ready') || isHeldForOtherKey(each))
   );
 }
 

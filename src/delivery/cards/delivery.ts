@@ -4,7 +4,6 @@ import {
   type Action,
   type Card,
   type CardState,
-  formatMarkup,
   type Step,
   sentence,
   type Text,
@@ -27,17 +26,11 @@ import {
 import { cardStateOf, type Verdict, verdictOf } from '../../verdict/verdict.ts';
 import { deliveryInventory } from '../inventory.ts';
 import { isMountOnly } from '../other-holders.ts';
-import {
-  hasFailure,
-  isBroken,
-  isUnfinished,
-  type LeakedVersions,
-  settleMsOf,
-  type TargetedDelivery,
-} from '../state.ts';
+import { hasFailure, isBroken, isUnfinished, settleMsOf, type TargetedDelivery } from '../state.ts';
 import { visibilityFor, visibleState } from '../visible-state.ts';
 import { adviceLines, canSync, syncAction } from './advice.ts';
 import { clusterLines } from './clusters.ts';
+import { keptVersionActions, leakedVersionLines } from './kept-versions.ts';
 import { describeLockOut } from './lock-out.ts';
 import { enterAction } from './login-advice.ts';
 import { ownValueActions } from './overrides.ts';
@@ -125,8 +118,10 @@ export function deliveryCard<State extends TargetedDelivery>(
     return { ...wording.failure, steps: [], details: [...details, took] };
   const inventory = allHolders(fullState, wording);
   const conclusion = wording.failure ?? conclude({ state, inventory, error: status.fault }, wording);
+  const awaitsPerson = state.leakedVersions?.some(({ unproven, isRequested }) => unproven && !isRequested);
   return {
     ...conclusion,
+    ...(awaitsPerson && { actions: keptVersionActions([state.target], conclusion.actions) }),
     lines: [
       ...(conclusion.lines ?? []),
       ...(state.leakedVersions ?? []).flatMap(leakedVersionLines),
@@ -138,14 +133,6 @@ export function deliveryCard<State extends TargetedDelivery>(
     steps,
     details: [...details, scopeLine(inventory), took],
   };
-}
-
-function leakedVersionLines({ path, deleted = [], kept }: LeakedVersions): readonly Text[] {
-  const versions = `${plural(deleted.length, 'version', 'versions')} ${listInProse(deleted.map((each) => `v${each}`))}`;
-  return [
-    ...(deleted.length === 0 ? [] : [`Deleted the leaked ${versions} of ${path}.`]),
-    ...(kept === undefined ? [] : [formatMarkup(kept)]),
-  ];
 }
 
 function allHolders(state: TargetedDelivery, { unverified }: DeliveryWording): Inventory {

@@ -12,7 +12,7 @@ interface DatabasesState {
   readonly syncMs: number;
 }
 
-const noSecretSeen = 'none';
+export const noSecretSeen = 'none';
 
 /** How long an unreachable API server may delay the write. */
 const baselineTimeoutMs = 20_000;

@@ -69,6 +69,9 @@ export function describeSurprise(surprise: Surprise): string {
     return 'Does the Vault server need this value to start or unseal? Its own pods read it, and will get the new one.';
   if (surprise.code === 'drops-working-version')
     return 'This write makes Vault drop the last version that is known to work. To keep it, raise `max_versions` for the path first.';
+  if (surprise.code === 'other-key-unapplied')
+    return 'Another key has a new value that its server doesn’t have yet. A restart would lock the app out, so the app will keep all its old values until you finish that change.';
+  if (surprise.code === 'deletes-needed-version') return surprise.message;
   if (surprise.code === 'first-start-password')
     return `Does ${surprise.app} reset its admin password at every start? Only some charts make it do that. If not, it will keep the old password, and Vault will have one that doesn’t work.`;
   if (surprise.code === 'password-hash')
@@ -89,7 +92,11 @@ export function describeSurprise(surprise: Surprise): string {
 function warningLines(action: PlanAction, all: readonly PlanStep[]): readonly Text[] {
   const steps = all.filter((step) => step.action === action);
   const format = (text: string): Text => formatMarkup(text, storedMentions(text));
-  if (action === 'note' || steps.length === 0) return steps.map(({ message = '' }) => format(message));
+  if (action === 'note' || steps.length === 0)
+    // A surprise has already shown this note.
+    return steps.flatMap(({ reason, message = '' }) =>
+      reason === 'deletes-needed-version' ? [] : [format(message)],
+    );
   return [`${planActions[action].label}:`, ...steps.map((step) => format(`• ${describeStep(step)}`))];
 }
 

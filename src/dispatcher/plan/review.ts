@@ -57,10 +57,10 @@ function withReview(context: CommandContext, request: Request): CommandContext {
   return { ...context, reviewPlan, reviewWork, inView: (view) => withReview(context.inView(view), request) };
 }
 
-/** Scripts and agents can't answer a question, and only a new value can bring a surprise. */
+/** Scripts and agents can't answer a question, and only a new value or a deletion can bring a surprise. */
 function mayAsk({ command: { permission }, rawArgs, replyTo }: Request): boolean {
-  const writesValue = permission === 'rotate' || permission === 'set';
-  return writesValue && replyTo['surface'] === 'slack' && rawArgs['confirm'] !== true;
+  const changesValues = permission === 'rotate' || permission === 'set' || rawArgs['deleteLeaked'] === true;
+  return changesValues && replyTo['surface'] === 'slack' && rawArgs['confirm'] !== true;
 }
 
 function occasionToShow(

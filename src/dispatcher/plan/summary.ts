@@ -27,6 +27,8 @@ export type Surprise =
   | { readonly code: 'no-way-back' }
   | { readonly code: 'read-by-vault' }
   | { readonly code: 'drops-working-version' }
+  | { readonly code: 'other-key-unapplied' }
+  | { readonly code: 'deletes-needed-version'; readonly message: string }
   | { readonly code: 'first-start-password'; readonly app: string }
   | { readonly code: 'password-hash'; readonly key: string }
   | { readonly code: 'other-clusters'; readonly named: string; readonly others: readonly string[] }
@@ -37,8 +39,13 @@ const newValues: readonly PlanAction[] = ['write', 'rotate-role', 'switch-login'
 /** `named` is the cluster that the command was limited to. */
 export function findSurprises(steps: readonly PlanStep[], named: string | undefined): readonly Surprise[] {
   const isNew = steps.some(({ action }) => newValues.includes(action));
-  if (!isNew && !steps.some(({ action }) => action === 'restore')) return [];
-  const surprises: Surprise[] = ([noWayBack.reason, 'read-by-vault', 'drops-working-version'] as const)
+  if (!isNew && !steps.some(({ action }) => action === 'restore'))
+    return steps.flatMap(({ reason, message = '' }) =>
+      reason === 'deletes-needed-version' ? { code: reason, message } : [],
+    );
+  const surprises: Surprise[] = (
+    [noWayBack.reason, 'read-by-vault', 'drops-working-version', 'other-key-unapplied'] as const
+  )
     .filter((code) => steps.some(({ reason }) => reason === code))
     .map((code) => ({ code }));
   const ignored = steps.find(({ reason }) => reason === 'first-start-password');

@@ -22,8 +22,8 @@ import { unaccountedSecrets } from '../../delivery/unused-secrets.ts';
 import { secretsIn } from '../../permissions/visible-secrets.ts';
 import { isReconciled, type Workload } from '../../ports/workloads.ts';
 import { keyStateOf, setupOf } from '../../secrets/key-state/read.ts';
+import { readDeliveredVersion } from '../../secrets/metadata/delivered-keys.ts';
 import { noEntries } from '../../secrets/metadata/lists.ts';
-import { readVerifiedVersion } from '../../secrets/metadata/versions.ts';
 import { recipientsOfKeys } from '../../secrets/recipients.ts';
 import { despiteOutage } from '../../secrets/worker-job.ts';
 import { issuerEntriesAt, keysOfEntry } from './entries.ts';
@@ -106,7 +106,7 @@ async function findUnfinishedSiblings(context: CredentialContext): Promise<reado
       if (!isKnownError(error, 'vault-missing')) throw error;
       return { ...noEntries, currentVersion: 0, versions: [] };
     });
-    const verified = readVerifiedVersion(metadata) ?? 0;
+    const verified = readDeliveredVersion(metadata, secretKey);
     const { unrevoked } = keyStateOf(setupOf(context, path), metadata, secretKey);
     // The requester may have no permission to see that path.
     if (unrevoked.some((version) => version >= verified))

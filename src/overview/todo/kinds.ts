@@ -113,7 +113,7 @@ const rows = {
     label: 'leaked version readable',
     find: findLeakedVersionsToDelete,
     describe: (what, { version }) =>
-      `Delete the leaked versions of ${what}, up to v${version}: their values are replaced, but can still be read.`,
+      `Delete the leaked versions of ${what}, up to v${version}: their values are replaced, but can still be read. First make sure that the new ones work.`,
   },
   overdue: {
     label: 'overdue',

@@ -19,7 +19,7 @@ import { batchCard, restOfBatch, scheduleAlertCards } from './cards.ts';
 import { reportClustersAddedToBatch, requireLoadedClusters } from './clusters.ts';
 import { batchDeliveries } from './deliveries.ts';
 import { batchFacts } from './facts.ts';
-import { assertSafeToSchedule, findEarlierResult, planItem } from './item.ts';
+import { findEarlierResult, planItem, planScheduledItem } from './item.ts';
 import { explainFailure } from './manual-steps.ts';
 import { stepsOfBatch } from './plan-steps.ts';
 import {
@@ -148,10 +148,10 @@ async function planWave(context: StepContext<BatchState>, size: number): Promise
   const plan = async ({ item, index }: IndexedItem): Promise<RunningRotation | undefined> => {
     try {
       const earlier = await findEarlierResult(planning, item, batch);
-      if (earlier === undefined && isScheduled(batch)) await assertSafeToSchedule(planning, item);
+      const planner = isScheduled(batch) ? planScheduledItem : planItem;
       if (earlier === undefined)
         return {
-          ...(await planItem({ ...planning, settings: settingsFor(item, batch) }, item, batch)),
+          ...(await planner({ ...planning, settings: settingsFor(item, batch) }, item, batch)),
           item,
           index,
         };

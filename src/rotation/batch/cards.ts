@@ -16,6 +16,7 @@ import type { Actor } from '../../core/names/names.ts';
 import { count, listInProse, plural, quoteIfWord } from '../../core/text.ts';
 import { uniqueBy } from '../../core/unique-by.ts';
 import { describeFailing } from '../../delivery/cards/failures.ts';
+import { keptVersionActions } from '../../delivery/cards/kept-versions.ts';
 import { otherHolder } from '../../delivery/inventory.ts';
 import type { OperationStatus } from '../../engine/operation.ts';
 import { credentialWarnings } from '../../issuers/steps/cards.ts';
@@ -25,7 +26,7 @@ import { locationWarnings, unknownFormatWarning } from '../../secrets/location-c
 import { rollBackAction } from '../../secrets/write/cards.ts';
 import { describeHolder } from '../../verdict/inventory-cards.ts';
 import { cardStateOf, verdictOf } from '../../verdict/verdict.ts';
-import { explainItem } from '../kinds/batch-reasons.ts';
+import { explainItem, hasUnprovenVersions } from '../kinds/batch-reasons.ts';
 import { kindNamed } from '../kinds/kinds.ts';
 import { leakFollowUpActions, leakFollowUpLines } from '../leaks/follow-up.ts';
 import { batchInventory } from './inventory.ts';
@@ -278,7 +279,8 @@ function rotationTitle(state: BatchState, items: readonly ItemRotation[]): strin
  * leak, an item gets that state only once Vault's metadata shows that no old version is readable.
  */
 export function deletionLines({ isLeak, rotations }: BatchState): readonly string[] {
-  if (!isLeak || !rotations.some((each) => each.state === 'rotated' && !isRoleItem(each))) return [];
+  const done = rotations.filter((each) => each.state === 'rotated' && !isRoleItem(each));
+  if (!isLeak || done.length === 0 || done.some(hasUnprovenVersions)) return [];
   return [
     'The old versions of the replaced values were deleted from Vault. They can still be recovered until a Vault admin permanently destroys them.',
   ];
@@ -349,7 +351,10 @@ function finalCard(fullState: BatchState, state: BatchState, { fault }: Operatio
     ],
     ...(isLeak && { details: [...deletion, leakCoverage(state)] }),
     steps: itemSteps(rotations, []),
-    actions: [...(isFailing ? [...undo, ...resume] : [...resume, ...undo]), ...leakFollowUpActions(state)],
+    actions: keptVersionActions(
+      done.filter(hasUnprovenVersions).map(({ target }) => target),
+      [...(isFailing ? [...undo, ...resume] : [...resume, ...undo]), ...leakFollowUpActions(state)],
+    ),
   };
 }
 

@@ -4,12 +4,14 @@ import { findHealthProblem, type ObservedConsumer, observeConsumers } from '../.
 import { findOtherHolders } from '../../delivery/other-holders.ts';
 import type { PlanContext } from '../../delivery/plan/context.ts';
 import { recipientsOfCredentials } from '../../delivery/plan/recipients.ts';
+import { isHeldForOtherKey } from '../../delivery/state.ts';
 import { issuerEntriesAt, type WorkerPort } from '../../issuers/steps/entries.ts';
 import { plannedCredential } from '../../issuers/steps/state.ts';
 import { credentialsPath, type SecretMetadata, type StaticRole } from '../../ports/vault.ts';
 import { assertNoRefusal, RefusalError } from '../../refusals/refusal-error.ts';
 import { isActiveUserVerified, readActiveUser } from '../../secrets/active-user.ts';
 import { findDroppedWorkingVersion } from '../../secrets/key-state/assess.ts';
+import { findMissingProofs } from '../../secrets/key-state/proof.ts';
 import { keyStatesOf, setupOf } from '../../secrets/key-state/read.ts';
 import { isRotatedSince } from '../../secrets/metadata/dates.ts';
 import { readVerifiedVersion } from '../../secrets/metadata/versions.ts';
@@ -30,7 +32,7 @@ export function isWrittenSince({ versions, currentVersion }: SecretMetadata, sin
 /**
  * Whether each of these keys was replaced at or after `since`, and the newest version is verified everywhere. A new
  * version alone is not enough, because it may have changed another key. After a leak, older versions must also be
- * unreadable.
+ * unreadable, except those that only a person may delete.
  */
 export function isReplaced(
   ports: WorkerPort,
@@ -39,13 +41,21 @@ export function isReplaced(
   { since, isLeak }: { readonly since: string; readonly isLeak: boolean },
 ): boolean {
   const { versions, currentVersion } = metadata;
-  const isOldLive = versions.some(({ version, state }) => version !== currentVersion && state === 'live');
-  return (
+  const isDelivered =
     readVerifiedVersion(metadata) === currentVersion &&
     isWrittenSince(metadata, since) &&
-    keys.every((key) => isRotatedSince(metadata, key, since)) &&
+    keys.every((key) => isRotatedSince(metadata, key, since));
+  if (!isDelivered) return false;
+  const setup = setupOf(ports, path);
+  const states = keyStatesOf(setup, metadata);
+  const unproven = isLeak ? states.flatMap(({ key }) => findMissingProofs(setup, metadata, key)) : [];
+  const isOldLive = versions.some(
+    ({ version, state }) =>
+      version !== currentVersion && state === 'live' && unproven.every((each) => each.version !== version),
+  );
+  return (
     !(isLeak && isOldLive) &&
-    keyStatesOf(setupOf(ports, path), metadata)
+    states
       .filter(({ key }) => keys.includes(key))
       .every(
         ({ unrevoked, isUnconfirmed, leaks }) =>
@@ -116,8 +126,21 @@ async function requestFor(
   return { ...common, secret, keys: [], role: item.role, overlap };
 }
 
-/** Throws if the schedule's rotation could lose the last value that works. Nobody is there to see a warning. */
-export async function assertSafeToSchedule(context: PlanContext, item: BatchItem): Promise<void> {
+/** Like `planItem`, but also refuses what a command would only warn of, because nobody is there to see a warning. */
+export async function planScheduledItem(
+  context: PlanContext,
+  item: BatchItem,
+  options: BatchOptions,
+): Promise<PlannedRotation> {
+  const { target } = item;
+  await assertKeepsWorkingValue(context, item);
+  const planned = await planItem(context, item, options);
+  if (planned.state.consumers.some(isHeldForOtherKey))
+    throw new RefusalError({ code: 'restart-held', target }, `rotating ${target}`);
+  return planned;
+}
+
+async function assertKeepsWorkingValue(context: PlanContext, item: BatchItem): Promise<void> {
   if (isRoleItem(item)) return;
   const { target, path, properties } = item;
   const metadata = await context.vault.metadata(path, context.call);

@@ -14,6 +14,7 @@ import { singlePath } from '../../permissions/visible-secrets.ts';
 import type { MetadataPatch } from '../../ports/vault.ts';
 import { chooseKey } from '../../secrets/keys/nested.ts';
 import { deleteAndConfirm, describeKept, findRetention } from '../../secrets/leaks/delete-versions.ts';
+import { summariseUnproven } from '../../secrets/leaks/missing-proofs.ts';
 import type { Retention } from '../../secrets/leaks/version-retention.ts';
 import type { StoredEntries } from '../../secrets/metadata/lists.ts';
 import { locationsPatch, readLocations } from '../../secrets/metadata/locations.ts';
@@ -175,8 +176,18 @@ export async function finishVersionInBatch(
     loginChecks && { code: 'logins', text: describeLogins(loginChecks).join(' ') },
     ownValuesReason(context.state, requesterVisibility(context)),
     kept,
+    unprovenReason(retention),
     unsaved,
   );
+}
+
+function unprovenReason({ missingProofs = [] }: Partial<Retention> = {}): BatchReason | undefined {
+  const versions = new Set(missingProofs.map(({ version }) => version));
+  const unproven = summariseUnproven(
+    missingProofs,
+    [...versions].toSorted((a, b) => a - b),
+  );
+  return unproven && { code: 'versions-unproven', unproven };
 }
 
 function unsavedReason(error: VersionState['unrecorded']): BatchReason | undefined {

@@ -152,7 +152,7 @@ function checkRestartsAdmitted(
   return undefined;
 }
 
-function isUndo(source: VaultChange): boolean {
+export function isUndo(source: VaultChange): boolean {
   return (source.type === 'kv' && source.isRestore) || (source.type === 'user-pair' && source.isUndo);
 }
 

@@ -15,8 +15,8 @@ import { findProtections } from '../keys/protected.ts';
 import { checkNotParsed } from '../keys/template-uses.ts';
 import { isStricter, knownLocations, readLocations, type StoredLocation } from '../metadata/locations.ts';
 import { findKeyPair } from '../metadata/recipes.ts';
+import { hasDatabaseOnRecord } from '../metadata/seen-secrets.ts';
 import { readConfirmedClusters } from '../metadata/shared-databases.ts';
-import { hasDatabaseOnRecord } from '../metadata/versions.ts';
 import type { ChangeCheck, KvWrite, PlannedChange } from './change.ts';
 
 type KeyRotation = PlannedChange<KvWrite>;

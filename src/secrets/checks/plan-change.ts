@@ -8,7 +8,8 @@ import type { DeliveryState } from '../../delivery/state.ts';
 import { assertNoRefusal } from '../../refusals/refusal-error.ts';
 import { noteAmbiguousPaths } from '../keys/ambiguous-paths.ts';
 import type { ChangeCheck, KvWrite, PlannedChange } from './change.ts';
-import { deliveryChecks } from './delivery-checks.ts';
+import { deliveryChecks, isUndo } from './delivery-checks.ts';
+import { withRestartsHeld } from './held-restarts.ts';
 import { checkIssuerMayReplace, keyChecks } from './key-checks.ts';
 import { pathChecks } from './path-checks.ts';
 import { roleChecks } from './role-checks.ts';
@@ -35,16 +36,18 @@ export async function planChange(
   context: PlanContext,
   change: Omit<PlannedChange, 'delivery'>,
 ): Promise<DeliveryState> {
-  const { recipients, request } = change;
-  const [delivery, deniedRestarts] = await Promise.all([
+  const { recipients, request, source } = change;
+  const [preview, deniedRestarts] = await Promise.all([
     previewDelivery(context, recipients, request),
     change.deniedRestarts ?? findDeniedRestarts(context, recipients, request),
   ]);
+  const own = source.type === 'kv' ? [source] : [];
+  const delivery = isUndo(source) ? preview : await withRestartsHeld(context, preview, own);
   try {
     for (const check of checks)
       assertNoRefusal([await check({ ...change, delivery, deniedRestarts }, context)], request.activity);
   } catch (error) {
-    if (change.source.type === 'kv') noteAmbiguousPaths(context, change.source);
+    if (source.type === 'kv') noteAmbiguousPaths(context, source);
     throw error;
   }
   addWarnings(change, context);

@@ -32,7 +32,7 @@ export interface KeyFacts {
   readonly hasLeakedVersions: boolean;
   /** The newest readable version with the bot's last value, if someone else may have replaced that since. */
   readonly overwritten?: number | undefined;
-  /** The newest version that every workload was seen to have, or 0. */
+  /** The newest version whose value of this key every holder was seen to have, or 0. */
   readonly deliveredVersion: number;
   /** Whether the bot has written the key since that version. Undefined if the metadata doesn't say which keys it wrote. */
   readonly isWrittenSince: boolean | undefined;

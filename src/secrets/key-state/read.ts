@@ -6,16 +6,17 @@ import { loginChecksAt } from '../../login-checks/run/checks.ts';
 import type { SecretMetadata } from '../../ports/vault.ts';
 import { readChanges } from '../metadata/changes.ts';
 import { readCredentialRecords, wasRotatedAtIssuer } from '../metadata/credentials.ts';
-import type { Dated } from '../metadata/dates.ts';
+import { createdTimeOf, type Dated } from '../metadata/dates.ts';
+import { readDeliveredVersion } from '../metadata/delivered-keys.ts';
 import { readLocations } from '../metadata/locations.ts';
 import { checkOfIssuer, type LoginTest, readLoginTest } from '../metadata/login-tests.ts';
 import { readLastRestore } from '../metadata/restores.ts';
-import { findUnverifiedWrites } from '../metadata/unverified-writes.ts';
+import { findUndeliveredKeys } from '../metadata/unverified-writes.ts';
 import { keysWithEvidence } from '../metadata/values/evidence.ts';
 import { findLeakedVersions } from '../metadata/values/hazards.ts';
 import { valueLineageOf } from '../metadata/values/lineage.ts';
 import { hasOutsideWrites, readValueRecords, versionsThatWrote } from '../metadata/values/records.ts';
-import { readVerifiedVersion, readVersionRecords } from '../metadata/versions.ts';
+import { readVersionRecords } from '../metadata/versions.ts';
 import { assess, type KeyState } from './assess.ts';
 import type { KeyFacts } from './facts.ts';
 import { type KeyEvidence, type PathSetup, readKeyEvidence } from './read-evidence.ts';
@@ -41,7 +42,7 @@ export function keyStatesOf(setup: PathSetup, metadata: Dated): readonly KeyStat
   );
 }
 
-function readKeyFacts(
+export function readKeyFacts(
   setup: PathSetup,
   metadata: Dated,
   key: KeyName,
@@ -54,6 +55,7 @@ function readKeyFacts(
   const atIssuer = wasRotatedAtIssuer(metadata, key);
   const originOf = issuer === undefined ? lineage : valueLineageOf(metadata, key);
   const currentSince = originOf(currentVersion);
+  const deliveredVersion = readDeliveredVersion(metadata, key);
   return {
     key,
     hasCheck: check !== undefined,
@@ -68,8 +70,8 @@ function readKeyFacts(
     isFromOutside: isCarriedFromOutside(metadata, key, currentSince),
     hasLeakedVersions: findLeakedVersions(metadata).length > 0,
     overwritten: findOverwritten(setup, metadata, key),
-    deliveredVersion: readVerifiedVersion(metadata) ?? 0,
-    isWrittenSince: findUnverifiedWrites(metadata)?.keys.includes(key),
+    deliveredVersion,
+    isWrittenSince: findUndeliveredKeys(metadata)?.includes(key),
     values: readValues(metadata, known, key, allRecords),
     ...lastTestOf(metadata, check ? known : lastIssuerTest(setup, metadata, key)),
     credentials: readCredentialRecords(metadata, key),
@@ -149,4 +151,13 @@ export function mayDifferFrom(setup: PathSetup, metadata: Dated, key: KeyName, v
   );
   // Without a baseline, the app has the current value, as far as anything is known about the key.
   return wasEntered || (baseline ? lineage(baseline.last) !== lineage(version) : assess(facts).isFollowed);
+}
+
+/** The version since which the key has had its current value without a break. */
+export function firstVersionOfValue(metadata: Dated, key: KeyName): number {
+  const lineage = valueLineageOf(metadata, key);
+  let version = metadata.currentVersion;
+  while (createdTimeOf(metadata, version - 1) !== undefined && lineage(version - 1) === lineage(version))
+    version -= 1;
+  return version;
 }

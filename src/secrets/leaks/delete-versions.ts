@@ -22,6 +22,7 @@ import { finishedDeletionPatch } from '../metadata/leaked-versions.ts';
 import { updateHistory } from '../metadata/update.ts';
 import { findLeakedVersions } from '../metadata/values/hazards.ts';
 import { findOtherHoldersOfPath } from './holders.ts';
+import { findMissingProofsOfPath } from './missing-proofs.ts';
 import {
   decideRetention,
   type KeepReason,
@@ -67,8 +68,15 @@ export async function findRetention(
       })
       .slice(0, 1),
   );
+  const unneeded = deletable.filter((version) => !needed.some((each) => each.version === version));
+  const proofs = unneeded.length === 0 ? [] : await findMissingProofsOfPath(context, path, metadata, keys);
+  // The caller has just verified the values that it generated, even if it couldn't record that.
+  const missingProofs = proofs.filter(
+    ({ key, version }) => unneeded.includes(version) && !rotation.rotated.includes(key),
+  );
   return {
-    deletable: deletable.filter((version) => !needed.some((each) => each.version === version)),
+    deletable: unneeded.filter((version) => !missingProofs.some((each) => each.version === version)),
+    missingProofs,
     kept: [...kept, ...needed],
     open: states
       .filter(({ key, leaks }) => rotation.rotated.includes(key) && leaks.some(({ doubt }) => doubt))
@@ -106,7 +114,7 @@ function isNoneLeft(metadata: Dated): boolean {
 
 const maxConcurrentRequests = 8;
 
-async function listKeysByVersion(
+export async function listKeysByVersion(
   { vault, call }: PlanContext,
   path: VaultPath,
 ): Promise<ReadonlyMap<number, readonly KeyPath[]>> {

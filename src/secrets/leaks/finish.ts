@@ -3,7 +3,7 @@
 import { isRecoverable } from '../../core/async/interruption.ts';
 import { KeyName, VaultPath } from '../../core/names/names.ts';
 import { isVerifiedEverywhere } from '../../delivery/inventory.ts';
-import { type PlanContext, planContextOf } from '../../delivery/plan/context.ts';
+import { inspectionContextOf, type PlanContext } from '../../delivery/plan/context.ts';
 import { recheckDelivery } from '../../delivery/recheck-delivery.ts';
 import {
   type DeliveryState,
@@ -22,9 +22,10 @@ import { isDeletionConfirmed } from '../metadata/leaked-versions.ts';
 import { retractVerifiedVersion } from '../metadata/record-version.ts';
 import { findLeakedVersions } from '../metadata/values/hazards.ts';
 import { readVerifiedVersion } from '../metadata/versions.ts';
-import { deleteAndConfirm, describeKept, findRetention } from './delete-versions.ts';
+import { deleteAndConfirm, describeKept, findRetention, listKeysByVersion } from './delete-versions.ts';
+import { findMissingProofsOfPath, summariseUnproven } from './missing-proofs.ts';
 
-type Deletion = Pick<LeakedVersions, 'deleted' | 'kept'>;
+type Deletion = Pick<LeakedVersions, 'deleted' | 'kept' | 'unproven'>;
 
 interface PlannedPath {
   readonly path: VaultPath;
@@ -33,21 +34,34 @@ interface PlannedPath {
   readonly written?: readonly KeyName[];
 }
 
-/** Unless it `isRequested`, it only covers the leaks whose report asked for it, and that the command can finish. */
-export function planLeakedVersions(
-  ports: WorkerPort,
-  paths: readonly PlannedPath[],
-  isRequested = false,
-): Pick<DeliveryState, 'leakedVersions'> {
+type DeletionPlan = Pick<DeliveryState, 'leakedVersions'>;
+
+/** Plans the deletion that a leak's report promised, if this command leaves no leaked value in use. */
+export function planLeakedVersions(ports: WorkerPort, paths: readonly PlannedPath[]): DeletionPlan {
   const leakedVersions = paths.flatMap(({ path, metadata, written }) => {
-    if (!isRequested && !isDeletionConfirmed(metadata)) return [];
+    if (!isDeletionConfirmed(metadata)) return [];
     const newest = metadata.currentVersion + (written === undefined ? 0 : 1);
     const isLeftInPlace = keyStatesOf(setupOf(ports, path), metadata).some(
       ({ key, leaks }) => !written?.includes(key) && leaks.some(({ isReplaced }) => !isReplaced),
     );
-    if (findLeakedVersions(metadata, newest).length === 0 || (isLeftInPlace && !isRequested)) return [];
-    return { path, newest, ...(isRequested && { isRequested }) };
+    return findLeakedVersions(metadata, newest).length === 0 || isLeftInPlace ? [] : { path, newest };
   });
+  return leakedVersions.length === 0 ? {} : { leakedVersions };
+}
+
+/** Plans `sync --delete-leaked`, with what the requester gives up. */
+export async function planRequestedDeletion(
+  context: PlanContext,
+  paths: readonly PlannedPath[],
+): Promise<DeletionPlan> {
+  const leakedVersions: LeakedVersions[] = [];
+  for (const { path, metadata } of paths) {
+    const leaked = findLeakedVersions(metadata);
+    if (leaked.length === 0) continue;
+    const keys = await listKeysByVersion(context, path);
+    const unproven = summariseUnproven(await findMissingProofsOfPath(context, path, metadata, keys), leaked);
+    leakedVersions.push({ path, newest: metadata.currentVersion, isRequested: true, unproven });
+  }
   return leakedVersions.length === 0 ? {} : { leakedVersions };
 }
 
@@ -60,7 +74,9 @@ export async function finishLeaks(context: StepContext<TargetedDelivery>): Promi
       return { kept: `Couldn’t delete the leaked versions of ${planned.path}: ${error.problem}.` };
     });
     const deleted = result.deleted && [...(planned.deleted ?? []), ...result.deleted];
-    leakedVersions.push(deleted ? { ...planned, deleted, kept: result.kept } : { ...planned, ...result });
+    leakedVersions.push(
+      deleted ? { ...planned, kept: undefined, ...result, deleted } : { ...planned, ...result },
+    );
   }
   if (leakedVersions.length > 0) context.update({ leakedVersions });
 }
@@ -72,7 +88,7 @@ async function deleteIfVerified(
   const { vault, call, state } = context;
   // Only then does every workload have the newest value of every key, and not just of those that the command wrote.
   if (readVerifiedVersion(await vault.metadata(path, call)) !== newest) return {};
-  const planning = planContextOf(context, settingsOf(state));
+  const planning = inspectionContextOf(context, state);
   const restarted = state.consumers.filter((each) => each.state === 'ready').map(formatWorkload);
   const retention = await recheckDelivery(context, () =>
     findRetention(planning, { path, written: newest, rotated: [], verified: state.readers, restarted }),
@@ -83,7 +99,12 @@ async function deleteIfVerified(
   const metadata = await vault.metadata(path, call);
   if (!isRequested && !isDeletionConfirmed(metadata)) return {};
   const leaked = findLeakedVersions(metadata, newest);
-  const deletable = retention.deletable.filter((version) => leaked.includes(version));
+  const { missingProofs = [] } = retention;
+  const deletable = leaked.filter(
+    (version) =>
+      retention.deletable.includes(version) ||
+      (isRequested && missingProofs.some((each) => each.version === version)),
+  );
   const kept = [
     ...retention.kept.filter(({ version }) => leaked.includes(version)),
     ...(await deleteAndConfirm(planning, path, deletable)),
@@ -91,12 +112,7 @@ async function deleteIfVerified(
   const canSee = visibilityFor(state, { maySee: visibleNamespaces(context.permissions, context.actor) });
   return {
     deleted: deletable.filter((version) => kept.every((each) => each.version !== version)),
+    unproven: summariseUnproven(missingProofs, leaked),
     ...(kept.length > 0 && { kept: describeKept(`${vault.mount}/${path}`, kept, canSee) }),
   };
-}
-
-/** The search for other holders plans a delivery that never runs, so its limits don't matter. */
-function settingsOf({ syncMs, rolloutMs }: DeliveryState): PlanContext['settings'] {
-  const limits = { syncSeconds: syncMs / 1000, rolloutSeconds: rolloutMs / 1000 };
-  return { ...limits, settleSeconds: 0, watchSeconds: 0, pauseSeconds: 0, rotationsPerDay: 0 };
 }

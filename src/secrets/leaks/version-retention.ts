@@ -9,6 +9,7 @@ import type { KeyPath, SecretMetadata, SecretVersion } from '../../ports/vault.t
 import type { Holder } from '../../verdict/inventory.ts';
 import { verdictOf } from '../../verdict/verdict.ts';
 import type { KeepCause } from '../key-state/assess.ts';
+import type { MissingProof } from '../key-state/proof.ts';
 import type { StoredEntries } from '../metadata/lists.ts';
 import { readVersionRecords } from '../metadata/versions.ts';
 import { baseRestartMark, isBehind } from '../workload-values.ts';
@@ -49,6 +50,8 @@ export type KeepReason =
 export interface Retention {
   readonly deletable: readonly number[];
   readonly kept: readonly { readonly version: number; readonly reason: KeepReason }[];
+  /** Why the other versions that nothing is known to need are only deleted at a person's request. */
+  readonly missingProofs?: readonly MissingProof[];
   /** The rotated keys whose leaked values a server may still accept. */
   readonly open?: readonly KeyName[];
 }

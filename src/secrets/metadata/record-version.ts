@@ -9,6 +9,7 @@ import type { MetadataChange, MetadataPatch, SecretMetadata } from '../../ports/
 import { WriteProgress } from '../write/write-step.ts';
 import { changePatch, failedChangePatch, type VersionChange } from './changes.ts';
 import { writtenDatesPatch } from './dates.ts';
+import { deliveredKeysPatch, retractedKeysPatch } from './delivered-keys.ts';
 import { historyOf } from './history.ts';
 import { healthyVersionPatch, type PodsBefore, restorePatch } from './restores.ts';
 import { scheduledDatesPatch } from './rotation-policy.ts';
@@ -102,20 +103,28 @@ export async function recordAuthor(
   }
 }
 
-/** Records that a version was verified everywhere in this cluster. On failure, it returns the reason. */
+interface Verification {
+  /** The verified version before this one. */
+  readonly before?: number | undefined;
+  /** Set if only these keys were verified. */
+  readonly keys?: readonly KeyName[] | undefined;
+  readonly more?: readonly MetadataChange[];
+}
+
+/** Records that a version has reached every holder. On failure, it returns the reason. */
 export async function recordVerifiedVersion(
   context: Pick<StepContext<never>, 'vault' | 'within' | 'id' | 'clock' | 'call' | 'log'>,
   path: VaultPath,
   version: number,
-  {
-    before,
-    more = [],
-  }: { readonly before?: number | undefined; readonly more?: readonly MetadataChange[] } = {},
+  { before, keys, more = [] }: Verification = {},
 ): Promise<string | undefined> {
+  const mark: MetadataChange = keys
+    ? (metadata) => deliveredKeysPatch(metadata, version, keys)
+    : verifiedVersionPatch(version, before);
   const call = context.within(recordTimeoutMs);
   try {
     await retryWhileUnavailable(context.clock, call, () =>
-      updateHistory({ vault: context.vault, call }, path, verifiedVersionPatch(version, before), ...more),
+      updateHistory({ vault: context.vault, call }, path, mark, ...more),
     );
     return undefined;
   } catch (error) {
@@ -141,6 +150,7 @@ export async function retractVerifiedVersion(
   try {
     await updateHistory({ vault: context.vault, call }, path, (metadata) => ({
       ...retractedVersionPatch(metadata, version),
+      ...retractedKeysPatch(metadata, version),
       ...failedChangePatch(metadata, version),
     }));
   } catch (error) {

@@ -3,6 +3,8 @@
 import { KeyName } from '../../core/names/names.ts';
 import type { SecretMetadata } from '../../ports/vault.ts';
 import { readRotationTimes } from './dates.ts';
+import { readDeliveredVersion } from './delivered-keys.ts';
+import { valueLineageOf } from './values/lineage.ts';
 import { readVerifiedVersion, readVersionRecords } from './versions.ts';
 
 export interface UnverifiedWrites {
@@ -33,4 +35,17 @@ export function findUnverifiedWrites({
   const names = rotations.filter(([, at]) => !(at < since)).map(([name]) => name);
   const keys = KeyName.array().safeParse(names).data;
   return keys && { baseVersion, keys };
+}
+
+/** Like the keys of `findUnverifiedWrites`, without those whose last write has reached all their own holders. */
+export function findUndeliveredKeys(
+  metadata: Pick<SecretMetadata, 'currentVersion' | 'custom'>,
+): readonly KeyName[] | undefined {
+  const writes = findUnverifiedWrites(metadata);
+  return writes?.keys.filter((key) => {
+    const delivered = readDeliveredVersion(metadata, key);
+    if (delivered <= writes.baseVersion) return true;
+    const lineage = valueLineageOf(metadata, key);
+    return lineage(delivered) !== lineage(metadata.currentVersion);
+  });
 }

@@ -10,6 +10,7 @@ import type { ClusterName, VaultPath } from '../../core/names/names.ts';
 import type { Ports } from '../../engine/operation.ts';
 import { isFullyVisible } from '../../ports/cluster.ts';
 import type { MetadataPatch, SecretMetadata, Vault } from '../../ports/vault.ts';
+import { hasDeliveredKeys, withoutDeliveredKeys } from './delivered-keys.ts';
 import type { CustomMetadata } from './lists.ts';
 import { readSwitchRecord, switchRecordPatch } from './user-pairs.ts';
 import { readVerifiedVersion, withoutVerifiedVersion } from './versions.ts';
@@ -21,6 +22,9 @@ import { readVerifiedVersion, withoutVerifiedVersion } from './versions.ts';
 const versionKey = 'chatelaine-proven-clusters';
 
 const switchKey = 'chatelaine-login-clusters';
+
+/** Holds only the digest, which applies to every delivered key. */
+const keysKey = 'chatelaine-delivered-clusters';
 
 export interface VerifiedScope extends Pick<Ports, 'cluster' | 'secretSync'> {
   /** The clusters that use the mount. */
@@ -42,7 +46,8 @@ export function withVerifiedClusters(vault: Vault, scope: VerifiedScope): Vault 
     const stamps = stampsFor(metadata.custom, digest);
     const isCurrent = (key: string): boolean =>
       stamps[key] === undefined || metadata.custom[key] === stamps[key];
-    const checked = isCurrent(versionKey) ? metadata : withoutStaleMark(metadata, path, scope);
+    const marked = isCurrent(versionKey) ? metadata : withoutStaleMark(metadata, path, scope);
+    const checked = isCurrent(keysKey) ? marked : { ...marked, custom: withoutDeliveredKeys(marked.custom) };
     return isCurrent(switchKey) ? checked : { ...checked, custom: withUnverifiedSwitch(checked.custom) };
   }
   return {
@@ -64,6 +69,7 @@ function stampsFor(entries: MetadataPatch, digest: string): CustomMetadata {
   const login = readSwitchRecord({ custom });
   return {
     ...(version !== undefined && { [versionKey]: `v${version}|${digest}` }),
+    ...(hasDeliveredKeys({ custom }) && { [keysKey]: digest }),
     ...(login?.isProven === true && { [switchKey]: `${login.operation}|${digest}` }),
   };
 }

@@ -1,7 +1,5 @@
 /** Stores the history of a secret's versions in its custom_metadata. */
 
-import { createHash } from 'node:crypto';
-import type { DatabaseUserName } from '../../ports/databases.ts';
 import type { MetadataPatch, SecretMetadata } from '../../ports/vault.ts';
 import {
   type CustomMetadata,
@@ -113,41 +111,4 @@ export function verifiedVersionPatch(version: number, before?: number): Record<s
 export function retractedVersionPatch({ custom }: StoredEntries, version: number): MetadataPatch {
   if (readVerifiedVersion({ custom }) !== version) return {};
   return { [verifiedKey]: custom[previousVerifiedKey] ?? null, [previousVerifiedKey]: null };
-}
-
-/**
- * Lists, for each database user, the version that its Kubernetes Secret had before the last write to Vault. A later
- * sync compares this with the version that the operator reports, to tell whether the database has the new password.
- */
-const databasesKey = 'chatelaine-databases';
-
-/** Whether the bot has ever written a database user's password to this path. The record doesn't say to which key. */
-export function hasDatabaseOnRecord({ custom }: StoredEntries): boolean {
-  return readList(custom, databasesKey).length > 0;
-}
-
-/** The name of a database user's entry. It is a short hash, because custom_metadata has little room. */
-export function databaseUserKey({ kind, namespace, name, user }: DatabaseUserName): string {
-  const text = JSON.stringify([kind, namespace, name, user]);
-  return createHash('sha256').update(text).digest('hex').slice(0, 16);
-}
-
-/**
- * The recorded Secret versions, by `databaseUserKey`. Entries that were recorded for another KV version are ignored.
- */
-export function readSeenSecrets({ custom }: StoredEntries, version: number): ReadonlyMap<string, string> {
-  const prefix = `v${version}|`;
-  const entries = [...readEntries(custom, databasesKey)].filter(([, text]) => text.startsWith(prefix));
-  return new Map(entries.map(([key, text]) => [key, text.slice(prefix.length)]));
-}
-
-export function seenSecretsPatch(
-  { custom }: StoredEntries,
-  version: number,
-  users: readonly (DatabaseUserName & { readonly before?: string | undefined })[],
-): MetadataPatch {
-  const entries = users.flatMap((each): readonly [string, string][] =>
-    each.before === undefined ? [] : [[databaseUserKey(each), `v${version}|${each.before}`]],
-  );
-  return entries.length === 0 ? {} : entriesPatch(custom, databasesKey, new Map(entries));
 }

@@ -21,6 +21,7 @@ import type { SyncedSecret } from '../../ports/secret-sync.ts';
 import { reconcilerOf } from '../../ports/workloads.ts';
 import { assertNoRefusal } from '../../refusals/refusal-error.ts';
 import { type ActiveUser, readActiveUser } from '../active-user.ts';
+import { withRestartsHeld } from '../checks/held-restarts.ts';
 import { checkPasswordsSet } from '../checks/path-checks.ts';
 import { currentLocations } from '../current-locations.ts';
 import { unconfirmedKeys } from '../key-state/assess.ts';
@@ -28,8 +29,9 @@ import { keyStatesOf, setupOf } from '../key-state/read.ts';
 import { findUnverifiedAmbiguousPaths } from '../keys/ambiguous-paths.ts';
 import { findUnverifiedFirstStart } from '../keys/first-start.ts';
 import { findUnverifiedHashes } from '../keys/hashes.ts';
-import { planLeakedVersions } from '../leaks/finish.ts';
-import { databaseUserKey } from '../metadata/versions.ts';
+import { planLeakedVersions, planRequestedDeletion } from '../leaks/finish.ts';
+import { databaseUserKey } from '../metadata/seen-secrets.ts';
+import { findUndeliveredKeys } from '../metadata/unverified-writes.ts';
 import {
   hasRead,
   type NewestValue,
@@ -107,7 +109,7 @@ export async function planSync(
   const consumers = all.filter((each) => !current.has(each.reader) && needsRestart(each));
   const login = activeUser && unverifiedSwitch(activeUser);
   const databases = await planDatabases(context, secret, { versions, isRestartForced: mode === 'all' });
-  const delivery = await planDelivery(
+  const unheld = await planDelivery(
     context,
     {
       readers: secret.readers,
@@ -138,6 +140,8 @@ export async function planSync(
       newCredentialsFor: secret.name,
     },
   );
+  // `--restart` is the way to deliver a value that its server may have after all.
+  const delivery = mode === 'all' ? unheld : await withRestartsHeld(context, unheld, paths);
   const markOf = (name: string): string | undefined => {
     const found = consumers.find(({ workload }) => formatWorkload(workload) === name);
     if (found === undefined) return undefined;
@@ -155,13 +159,19 @@ export async function planSync(
     target: secret.name,
     ...delivery,
     ...planRepeatedLoginChecks(context, paths),
-    ...planLeakedVersions(context, paths, deleteLeaked),
+    ...(deleteLeaked ? await planRequestedDeletion(context, paths) : planLeakedVersions(context, paths)),
     databaseUsers: databases.users,
     consumers: delivery.consumers.map((each) => ({ ...each, mark: markOf(formatWorkload(each)) })),
     versions: paths.flatMap(({ path, metadata }) => {
       const confirms = unconfirmedKeys(keyStatesOf(setupOf(context, path), metadata));
       const version = metadata.currentVersion;
-      const planned = { path, version, ...findEnteredKeys(context, path, metadata) };
+      const undelivered = [...(findUndeliveredKeys(metadata) ?? [])];
+      const planned = {
+        path,
+        version,
+        ...(undelivered.length > 0 && { undelivered }),
+        ...findEnteredKeys(context, path, metadata),
+      };
       if (confirms.length > 0) return { ...planned, confirms };
       return versions.some((each) => each.path === path && !each.isProven) ? planned : [];
     }),

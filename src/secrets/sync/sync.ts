@@ -1,7 +1,8 @@
 /** The operation that finishes delivering the current values in Vault. */
 
+import { isRecoverable } from '../../core/async/interruption.ts';
 import { waitUntil } from '../../core/async/poll.ts';
-import { formatObjectName } from '../../core/names/names.ts';
+import { formatObjectName, type KeyName } from '../../core/names/names.ts';
 import { isFailure } from '../../core/reasons/pods.ts';
 import type { ResultEntry, ResultFacts } from '../../core/result/schema.ts';
 import { afterDelivery } from '../../delivery/after-delivery.ts';
@@ -10,7 +11,8 @@ import { deliveryFacts } from '../../delivery/facts.ts';
 import { isVerifiedEverywhere } from '../../delivery/inventory.ts';
 import { findHealthProblem, hasSettled, listPodsOf } from '../../delivery/observe-pods.ts';
 import { prepareClusters } from '../../delivery/pipeline.ts';
-import { formatWorkload, isUnfinished, touchedByDelivery } from '../../delivery/state.ts';
+import { inspectionContextOf } from '../../delivery/plan/context.ts';
+import { formatWorkload, isBroken, isUnfinished, touchedByDelivery } from '../../delivery/state.ts';
 import { takeOverFromReloader } from '../../delivery/steps/prepare.ts';
 import { restartConsumers } from '../../delivery/steps/restart.ts';
 import { defineOperation, type StepContext } from '../../engine/operation.ts';
@@ -19,6 +21,7 @@ import { finishLeaks } from '../leaks/finish.ts';
 import { recordVerifiedSwitch } from '../metadata/record-user-pair.ts';
 import { recordVerifiedVersion } from '../metadata/record-version.ts';
 import { testAtIssuer } from '../set/test-at-issuer.ts';
+import { findDeliveredKeys } from '../write/delivered-keys.ts';
 import { restartAndTest, syncAndTest } from '../write/steps.ts';
 import { syncCard } from './cards.ts';
 import { unhealthyWorkloads, unverifiedWorkloads } from './inventory.ts';
@@ -45,7 +48,8 @@ export const sync = defineOperation({
     { name: 'restart', run: (context) => restartAndTest(context, undefined, restartAfterReloader) },
     {
       name: 'prove',
-      run: async (context) => (isVerifiedEverywhere(context.state) ? recordVerified(context) : undefined),
+      run: async (context) =>
+        isVerifiedEverywhere(context.state) ? recordVerified(context) : recordKeys(context),
     },
   ],
 });
@@ -97,7 +101,8 @@ async function checkKeptWorkloads(context: StepContext<SyncState>): Promise<void
 async function recordVerified(context: StepContext<SyncState>): Promise<void> {
   await checkKeptWorkloads(context);
   const { versions, login, unknown } = context.state;
-  if (unknown.length > 0 || unhealthyWorkloads(context.state).length > 0) return;
+  if (unhealthyWorkloads(context.state).length > 0) return;
+  if (unknown.length > 0) return recordKeys(context);
   for (const { path, version, confirms } of versions)
     await recordVerifiedVersion(context, path, version, {
       more: confirms ? [confirmation(context, path, version, confirms)] : [],
@@ -105,6 +110,29 @@ async function recordVerified(context: StepContext<SyncState>): Promise<void> {
   if (login !== undefined)
     await recordVerifiedSwitch(context, { ...login, operation: login.operation ?? context.id });
   await finishLeaks(context);
+}
+
+/** A holder that stays open only holds back its own keys. */
+async function recordKeys(context: StepContext<SyncState>): Promise<void> {
+  const { state } = context;
+  if (isBroken(state)) return;
+  for (const { path, version, undelivered = [], confirms = [] } of state.versions) {
+    const planning = inspectionContextOf(context, state);
+    const keys = await findDeliveredKeys(planning, state, { path, keys: undelivered }, state.unknown).catch(
+      (error: unknown) => {
+        if (!isRecoverable(error, context.call)) throw error;
+        return [] as readonly KeyName[];
+      },
+    );
+    if (keys.length === 0) continue;
+    await checkKeptWorkloads(context);
+    if (unhealthyWorkloads(context.state).length > 0) return;
+    const confirmed = confirms.filter((key) => keys.includes(key));
+    await recordVerifiedVersion(context, path, version, {
+      keys,
+      more: [confirmation(context, path, version, confirmed)],
+    });
+  }
 }
 
 /** Checks the `sync` permission in every namespace that still has an ExternalSecret to sync. */

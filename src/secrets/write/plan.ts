@@ -38,6 +38,7 @@ import { actionWording, chooseKeys, keysNamedByReaders, keysUsedByTemplates } fr
 import { planLeakedVersions } from '../leaks/finish.ts';
 import { noEntries, type StoredEntries } from '../metadata/lists.ts';
 import { readLocations, secretKeysAmong } from '../metadata/locations.ts';
+import { hasOutsideWrites } from '../metadata/values/records.ts';
 import { readVerifiedVersion } from '../metadata/versions.ts';
 import { recipientsOfKeys } from '../recipients.ts';
 import type { VersionState } from './state.ts';
@@ -127,6 +128,9 @@ export async function planVersion(context: VersionContext, request: VersionReque
     destroysPrevious: destroysPrevious || undefined,
     ...(!isRestore && planForKeys(context, request, { metadata, keys, created })),
     lastProvenVersion: readVerifiedVersion(metadata),
+    ...(hasOutsideWrites(metadata, metadata.currentVersion - 1, metadata.currentVersion) && {
+      followsOutsideWrite: true as const,
+    }),
   };
   const planned = isRestore ? state : await withClientsHeld(context, state, action === 'set');
   return { state: planned, keys, existing, tree, metadata, databases };

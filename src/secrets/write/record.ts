@@ -1,7 +1,10 @@
 /** Records in a path's metadata who wrote a version, and that it was verified. */
 
 import { isInterruption } from '../../core/async/interruption.ts';
-import type { StepContext } from '../../engine/operation.ts';
+import { retryWhileUnavailable } from '../../core/async/retry.ts';
+import type { KeyName } from '../../core/names/names.ts';
+import { inspectionContextOf } from '../../delivery/plan/context.ts';
+import type { Context, StepContext } from '../../engine/operation.ts';
 import type { MetadataPatch } from '../../ports/vault.ts';
 import { keyStatesOf, setupOf } from '../key-state/read.ts';
 import { confirmation } from '../key-state/record.ts';
@@ -9,8 +12,10 @@ import type { VersionChange } from '../metadata/changes.ts';
 import type { StoredEntries } from '../metadata/lists.ts';
 import { describeRecordError, recordAuthor, recordVerifiedVersion } from '../metadata/record-version.ts';
 import { pausedByRestorePatch } from '../metadata/restores.ts';
-import { seenSecretsPatch } from '../metadata/versions.ts';
-import { leavesEarlierWriteUndelivered } from './earlier-writes.ts';
+import { seenSecretsPatch } from '../metadata/seen-secrets.ts';
+import { findUndeliveredKeys } from '../metadata/unverified-writes.ts';
+import { readVersionRecords } from '../metadata/versions.ts';
+import { findDeliveredKeys, wasDeliveredToo } from './delivered-keys.ts';
 import type { VersionState } from './state.ts';
 import { trackValues } from './track-values.ts';
 
@@ -51,26 +56,54 @@ export async function recordVersion(
   context.update(unrecorded === undefined ? { recorded: true } : { unrecorded });
 }
 
-export async function recordVerified(context: StepContext<VersionState>): Promise<void> {
-  const {
-    write: { version },
-    path,
-    lastProvenVersion,
-    confirms,
-  } = context.state;
+const timeoutMs = 20_000;
+
+/**
+ * Records the keys that have reached all their holders. The version itself only counts as verified once every key has,
+ * also those of earlier writes, because `status`, `sync` and earlier releases take it to mean that.
+ */
+export async function recordVerified(context: StepContext<VersionState>, isComplete = true): Promise<void> {
+  const { write, path, lastProvenVersion, confirms = [] } = context.state;
+  const { version } = write;
   if (version === undefined) return;
   let unrecorded: string | undefined;
   try {
-    // Don't record this version as verified if a key from an earlier write is still undelivered. `status` and `sync`
-    // take a verified version to mean that every workload has the newest value of every key.
-    if (await leavesEarlierWriteUndelivered(context)) return;
+    const call = context.within(timeoutMs);
+    const keys = await retryWhileUnavailable(context.clock, call, () =>
+      findKeysToRecord({ ...context, call }, context.state, isComplete),
+    );
+    if (keys?.length === 0) return;
+    const confirmed = confirms.filter((key) => keys?.includes(key) ?? true);
     unrecorded = await recordVerifiedVersion(context, path, version, {
       before: lastProvenVersion,
-      more: confirms ? [confirmation(context, path, version, confirms)] : [],
+      keys,
+      more: confirmed.length > 0 ? [confirmation(context, path, version, confirmed)] : [],
     });
   } catch (error) {
     if (isInterruption(error, context.call)) throw error;
     unrecorded = describeRecordError(error);
   }
   if (unrecorded !== undefined && context.state.unrecorded === undefined) context.update({ unrecorded });
+}
+
+/** Returns undefined if the whole version is verified. */
+async function findKeysToRecord(
+  context: Context,
+  state: VersionState,
+  isComplete: boolean,
+): Promise<readonly KeyName[] | undefined> {
+  const { path, before, lastProvenVersion, properties } = state;
+  const planning = inspectionContextOf(context, state);
+  const keys = properties.map(({ name }) => name);
+  if (!isComplete) return findDeliveredKeys(planning, state, { path, keys });
+  if (before === 0 || before === lastProvenVersion || state.followsOutsideWrite) return undefined;
+  const metadata = await context.vault.metadata(path, context.call);
+  if (!readVersionRecords(metadata).some(({ version }) => version === before)) return undefined;
+  // If the metadata doesn't show the keys, any of them may have changed.
+  const earlier = findUndeliveredKeys(metadata)?.filter((key) => !keys.includes(key)) ?? [undefined];
+  const isDelivered = await Promise.all(
+    earlier.map((key) => wasDeliveredToo(planning, state, { path, metadata }, key)),
+  );
+  if (isDelivered.every(Boolean)) return undefined;
+  return [...keys, ...earlier.flatMap((key, index) => (isDelivered[index] ? (key ?? []) : []))];
 }

@@ -92,6 +92,8 @@ async function verify(context: StepContext<VersionState>): Promise<void> {
   if (isVerifiedEverywhere(state)) await recordVerified(context).then(() => finishLeaks(context));
   else if (isBroken(state))
     await retractVerifiedVersion(context, { path: state.path, version: state.write.version });
+  // An open holder of a single key is that key's.
+  else if (state.properties.length > 1) await recordVerified(context, false);
 }
 
 export function writeOf({ state: { path, properties } }: StepContext<VersionState>): VaultWrite {

@@ -184,6 +184,7 @@ describe('a leaked token', () => {
     await harness.ask(`secret leaked ${target} --before 2030-01-01 --confirm`);
     await expectLeaked(harness, 'revoke');
     await harness.ask(`secret revoked ${target}`);
+    await harness.ask(`secret sync ${target}`);
     expect(await work(harness)).toEqual([]);
   });
 

@@ -13,7 +13,13 @@ test.each([
 ])('the last step records a verification only with evidence: %s', async (_case, progress, expected) => {
   // Without Vault, an attempt to record the version ends as a note in the state.
   const updates = [];
-  const state = { databaseUsers: [], consumers: [], write: { state: 'written', version: 2 }, ...progress };
+  const state = {
+    properties: [{ name: 'key' }],
+    databaseUsers: [],
+    consumers: [],
+    write: { state: 'written', version: 2 },
+    ...progress,
+  };
   const context = {
     state,
     call: { signal: new AbortController().signal },

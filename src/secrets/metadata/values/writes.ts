@@ -3,9 +3,10 @@
 import type { KeyName } from '../../../core/names/names.ts';
 import type { MetadataPatch } from '../../../ports/vault.ts';
 import { wasRotatedAtIssuer } from '../credentials.ts';
+import { readDeliveredVersion } from '../delivered-keys.ts';
 import { isDeletionConfirmed, isMarkedAsLeaked } from '../leaked-versions.ts';
 import type { StoredEntries } from '../lists.ts';
-import { readVerifiedVersion, readVersionRecords } from '../versions.ts';
+import { readVersionRecords } from '../versions.ts';
 import { readEvidence } from './evidence.ts';
 import {
   hasOutsideWrites,
@@ -48,7 +49,7 @@ export function writtenValuesPatch({ custom }: StoredEntries, write: ValueWrite)
     isDeletionConfirmed({ custom }) && mayBeBack(before, record);
   const isNeeded = (each: ValueRecord): boolean =>
     each.last >= version - keptForVersions ||
-    (each.replacedIn ?? version) > (readVerifiedVersion({ custom }) ?? 0) ||
+    (each.replacedIn ?? version) > readDeliveredVersion({ custom }, each.key) ||
     (each.leaked !== undefined && each.revoked === undefined && (hasEvidence(each) || isInDoubt(each))) ||
     awaitsRevocation({ custom }, each);
   return valueRecordsPatch({ custom }, records.filter(isNeeded));

@@ -1,0 +1,114 @@
+/** Holds back the restarts that would also deliver another key's value, which its server is known not to have. */
+
+import { isRecoverable } from '../../core/async/interruption.ts';
+import type { KeyName, VaultPath } from '../../core/names/names.ts';
+import { observeConsumers } from '../../delivery/observe-pods.ts';
+import type { PlanContext } from '../../delivery/plan/context.ts';
+import { skipRestart } from '../../delivery/plan/restart-decision.ts';
+import { type ConsumerProgress, type DeliveryState, formatWorkload } from '../../delivery/state.ts';
+import { pathsOf } from '../../permissions/visible-secrets.ts';
+import { firstVersionOfValue, keyStatesOf, setupOf } from '../key-state/read.ts';
+import type { Dated } from '../metadata/dates.ts';
+import { readDeliveredVersion } from '../metadata/delivered-keys.ts';
+import { hasDatabaseOnRecord } from '../metadata/seen-secrets.ts';
+import { findUnverifiedWrites } from '../metadata/unverified-writes.ts';
+import { newestVersion } from '../newest-value.ts';
+import { observeOperators } from '../pending-passwords.ts';
+import { recipientsOfKeys } from '../recipients.ts';
+import { isBehind } from '../workload-values.ts';
+
+/** A path that the delivery is for. It looks after `keys` itself, or after all keys if they are absent. */
+interface OwnPath {
+  readonly path: VaultPath;
+  readonly metadata: Dated;
+  readonly keys?: readonly KeyName[];
+}
+
+interface Hold {
+  readonly workload: string;
+  readonly path: VaultPath;
+  readonly key: KeyName;
+}
+
+/** A container that starts reads all its Secrets, so this covers every path of the workloads. Changes nothing. */
+export async function withRestartsHeld<State extends Pick<DeliveryState, 'consumers'>>(
+  context: PlanContext,
+  state: State,
+  own: readonly OwnPath[],
+): Promise<State> {
+  const restarted = state.consumers.filter(({ by }) => by === 'bot');
+  const found = await Promise.all(
+    pathsUsedBy(context, restarted).map((path) =>
+      findHolds(
+        context,
+        path,
+        own.find((each) => each.path === path),
+      ).catch((error: unknown) => {
+        // Only what is known holds a restart back, and the bot may have no access to another path.
+        if (!isRecoverable(error, context.call)) throw error;
+        return [];
+      }),
+    ),
+  );
+  const holds = new Map(found.flat().map((each) => [each.workload, each]));
+  if (holds.size === 0) return state;
+  const consumers = state.consumers.map((each): ConsumerProgress => {
+    const hold = each.by === 'bot' ? holds.get(formatWorkload(each)) : undefined;
+    if (hold === undefined) return each;
+    const isVisible = context.permissions.allows(context.actor, 'read', { ...each, path: hold.path });
+    const cause = { code: 'other-key-unapplied', key: isVisible ? hold.key : undefined } as const;
+    return { ...skipRestart(each, cause), by: 'nobody', outdated: true };
+  });
+  return { ...state, consumers };
+}
+
+function pathsUsedBy(
+  { secretSync, workloads }: PlanContext,
+  consumers: readonly ConsumerProgress[],
+): readonly VaultPath[] {
+  if (consumers.length === 0) return [];
+  const namespaces = new Set(consumers.map(({ namespace }) => namespace));
+  const names = new Set(consumers.map(formatWorkload));
+  const readers = secretSync
+    .externalSecrets()
+    .filter(
+      ({ namespace, targetSecret }) =>
+        namespaces.has(namespace) &&
+        workloads.workloadsUsing(namespace, targetSecret).some((each) => names.has(formatWorkload(each))),
+    );
+  return [...new Set(readers.flatMap(pathsOf))];
+}
+
+async function findHolds(
+  context: PlanContext,
+  path: VaultPath,
+  own: OwnPath | undefined,
+): Promise<readonly Hold[]> {
+  if (own !== undefined && own.keys === undefined) return [];
+  const metadata = own?.metadata ?? (await context.vault.metadata(path, context.call));
+  const refused = keyStatesOf(setupOf(context, path), metadata).flatMap(({ key, isRefused, isRecognised }) =>
+    isRefused && isRecognised ? key : [],
+  );
+  const passwords = hasDatabaseOnRecord(metadata) ? (findUnverifiedWrites(metadata)?.keys ?? []) : [];
+  const keys = [...new Set([...refused, ...passwords])].filter((key) => !own?.keys?.includes(key));
+  const holds = keys.map(async (key): Promise<readonly Hold[]> => {
+    const since = firstVersionOfValue(metadata, key);
+    if (readDeliveredVersion(metadata, key) >= since) return [];
+    const {
+      readers,
+      consumers,
+      possibleConsumers = [],
+    } = await recipientsOfKeys(context, { path, keys: [key] });
+    const isKnown =
+      refused.includes(key) ||
+      (await observeOperators(context, { path, metadata, keys: [key], readers })) === 'unapplied';
+    if (!isKnown) return [];
+    const value = newestVersion(path, { ...metadata, currentVersion: since });
+    // A restart does no further harm to pods that already have the value.
+    return (await observeConsumers(context, [...consumers, ...possibleConsumers]))
+      .filter((each) => each.workload.isUnaffected !== true)
+      .filter((each) => isBehind(each, value, 'no') || isBehind(each, value, 'unknown'))
+      .map(({ workload }) => ({ workload: formatWorkload(workload), path, key }));
+  });
+  return (await Promise.all(holds)).flat();
+}

@@ -1,0 +1,46 @@
+/** Asks the database operators whether they have applied the passwords of an earlier, unverified write. */
+
+import { within } from '../core/async/call.ts';
+import type { PlanContext } from '../delivery/plan/context.ts';
+import { findDatabaseUsage } from '../delivery/plan/database-usage.ts';
+import { noSecretSeen } from '../delivery/steps/await-databases.ts';
+import type { DatabaseUser, DatabaseUserName, ValueChange } from '../ports/databases.ts';
+import type { Dated } from './metadata/dates.ts';
+import { databaseUserKey, readSeenSecrets } from './metadata/seen-secrets.ts';
+
+type OperatorState = 'applied' | 'unapplied' | 'unknown';
+
+/** The operators have had their time since the write, so this only covers the requests. */
+const timeoutMs = 2_000;
+
+/** Keys that no operator sets count as applied, and so do those of the users in `applied`. Changes nothing. */
+export async function observeOperators(
+  context: PlanContext,
+  { metadata, ...change }: ValueChange & { readonly metadata: Dated },
+  applied: readonly DatabaseUserName[] = [],
+): Promise<OperatorState> {
+  const { users, unchecked } = await findDatabaseUsage(context, change, context.call);
+  const seen = readSeenSecrets(metadata);
+  const states = await Promise.all(
+    users
+      .filter((user) => !applied.map(databaseUserKey).includes(databaseUserKey(user)))
+      .map((user) => observeOperator(context, user, seen.get(databaseUserKey(user)))),
+  );
+  if (states.includes('unapplied')) return 'unapplied';
+  return states.includes('unknown') || unchecked.length > 0 ? 'unknown' : 'applied';
+}
+
+async function observeOperator(
+  { databases, call }: PlanContext,
+  user: DatabaseUser,
+  before: string | undefined,
+): Promise<OperatorState> {
+  if (before === undefined) return user.problem === undefined ? 'unknown' : 'unapplied';
+  const baseline = before === noSecretSeen ? undefined : before;
+  const outcome = await within(call, timeoutMs, 'asking the database operator', (bounded) =>
+    databases.awaitPassword(user, baseline, bounded),
+  );
+  if (outcome.state === 'set') return 'applied';
+  const isLate = outcome.state === 'late' && outcome.reason.code !== 'api-server-not-responding';
+  return isLate || outcome.state === 'failed' ? 'unapplied' : 'unknown';
+}

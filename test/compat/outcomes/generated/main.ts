@@ -68,9 +68,10 @@ const deadline = Date.now() + options.minutes * 60_000;
 const describe = (sequence: Sequence): string =>
   `${sequence.number}. ${historyOf({ sequence, step: sequence.steps.length })}`;
 
-const sample = generateSequences(options.seed)
-  .take(replay === undefined ? options.sequences : Math.max(...replay))
-  .filter(({ number }) => replay?.includes(number) ?? true);
+const sample = generateSequences(
+  options.seed,
+  replay === undefined ? options.sequences : Math.max(...replay),
+);
 if (options.list) {
   for (const sequence of sample) console.log(describe(sequence));
   process.exit(0);
@@ -102,7 +103,7 @@ async function compareUntilDeadline(): Promise<void> {
   while (Date.now() < deadline) {
     const sequence = sample.next().value;
     if (sequence === undefined) return;
-    await compare(sequence);
+    if (replay?.includes(sequence.number) ?? true) await compare(sequence);
   }
 }
 

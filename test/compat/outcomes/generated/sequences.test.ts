@@ -5,7 +5,7 @@ import { commandForms } from './commands.ts';
 import { generateSequences, type Sequence } from './sequences.ts';
 import { subjects, worldNames } from './subjects.ts';
 
-const sampleOf = (seed: string, size: number): Sequence[] => [...generateSequences(seed).take(size)];
+const sampleOf = (seed: string, size: number): Sequence[] => [...generateSequences(seed, size)];
 
 const start = sampleOf('1', 30);
 

@@ -16,8 +16,8 @@ type Choose = <T>(items: readonly T[]) => T;
 
 const candidatesPerSequence = 150;
 
-/** Never ends. Each sequence is the one among some random candidates that adds the most for its cost. */
-export function* generateSequences(seed: string): Generator<Sequence, never> {
+/** Each sequence is the one among some random candidates that adds the most for its cost. */
+export function* generateSequences(seed: string, size: number): Generator<Sequence, undefined> {
   const random = seededRandom(seed);
   const pick: Choose = (items) => items[Buffer.from(random(4)).readUInt32BE() % items.length] as never;
   const uses = new Map<string, number>();
@@ -25,7 +25,7 @@ export function* generateSequences(seed: string): Generator<Sequence, never> {
   const scoreOf = (sequence: Sequence): number =>
     [...featuresOf(sequence)].reduce((sum, [name, worth]) => sum + worth / 8 ** (uses.get(name) ?? 0), 0) /
     (sequence.steps.length + 2);
-  for (let number = 1; ; number += 1) {
+  for (let number = 1; number <= size; number += 1) {
     const candidates = Array.from({ length: candidatesPerSequence }, () => drawSequence(number, pick));
     const scores = candidates.map(scoreOf);
     const best = candidates[scores.indexOf(Math.max(...scores))] as Sequence;

@@ -5,7 +5,7 @@ export interface CommandForm {
   readonly name: string;
   /** How often people run it, compared with the others. */
   readonly weight: number;
-  /** `{secret}`, `{key}` and `{namespace}` are replaced. */
+  /** `{secret}`, `{key}`, `{namespace}` and `{login}` are replaced. */
   readonly lines: readonly string[];
   /** The forms that people usually run next. */
   readonly next?: readonly string[];
@@ -82,7 +82,7 @@ export const commandForms: readonly CommandForm[] = [
   {
     name: 'undo',
     weight: 2,
-    lines: ['secret undo {secret} --confirm', 'secret undo {secret}'],
+    lines: ['secret undo {secret} --confirm {login}', 'secret undo {secret} {login}'],
     next: ['todo', 'status', 'rotate'],
     isFollowUp: true,
   },

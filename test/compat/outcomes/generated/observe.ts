@@ -40,7 +40,13 @@ export async function observeSequence(
 
 async function observe(program: Program, world: World, line: string, input: string): Promise<Observation> {
   const before = stateOf(world);
-  const { exitCode, result } = await runForResult<{ error: { code: string } }>(program, world, line, input);
+  const env = { ...program.env, ...(line.includes('--own-login') && { VAULT_TOKEN: world.vault.rootToken }) };
+  const { exitCode, result } = await runForResult<{ error: { code: string } }>(
+    { ...program, env },
+    world,
+    line,
+    input,
+  );
   if (overloadCodes.includes(result.error?.code ?? '')) throw new Error(`${line}: ${result.error?.code}`);
   await settle(world);
   const after = stateOf(world);

@@ -1,4 +1,37 @@
 /* Why this checkout differs from earlier releases. Keep each pattern as narrow as its reason, or it hides the next break. */
 import type { Reason } from './explain.ts';
 
-export const reasons: readonly Reason[] = [];
+export const reasons: readonly Reason[] = [
+  {
+    kind: 'listed-exception',
+    changelog: 'Without `gitops.store`, a new secret',
+    why: 'A new secret gets the store of its neighbours.',
+    until: '0.3.0',
+    history: /secret new finance\/[^;]*$/,
+    changes: /secretStoreRef\.name: vault → finance$/,
+  },
+  {
+    kind: 'failed',
+    why: 'A deliberate override kept a change unverified, and a leak open.',
+    until: '0.4.0',
+    history: /secret \w+ shop\b[^;]*$/,
+    changes: anyOf(
+      /exitCode: [13] → 0/,
+      /result\.outcome: (?:partial|failed) → done/,
+      /result\.batch\.items\[\]\.state: unverified → verified/,
+      /result\.otherHolders\[\]\.state: unverifiable → unaffected/,
+      /result\.plan\.steps\[\]: (?:unverifiable → \(none\)|\(none\) → keep)/,
+    ),
+  },
+  {
+    kind: 'failed',
+    why: 'Because of a deliberate override, `leaked` never got to delete the leaked versions.',
+    until: '0.4.0',
+    history: /secret leaked shop\b[^;]*$/,
+    changes: /^deletions\[\]: \(none\) → deleted$/,
+  },
+];
+
+function anyOf(...patterns: readonly RegExp[]): RegExp {
+  return new RegExp(`^(?:${patterns.map(({ source }) => source).join('|')})$`);
+}

@@ -74,6 +74,8 @@ function drawSequence(number: number, pick: Choose): Sequence {
     line
       .replace('{secret}', subject.target)
       .replace('{namespace}', subject.target.replace(/\/.*/, ''))
+      // Without the worker, `undo` would wait for a person to copy the version.
+      .replace(' {login}', world === 'flux+worker' ? '' : ' --own-login')
       .replace(' {key}', key === undefined ? '' : ` ${key}`);
   return {
     number,

@@ -30,6 +30,14 @@ export const reasons: readonly Reason[] = [
     history: /secret leaked shop\b[^;]*$/,
     changes: /^deletions\[\]: \(none\) → deleted$/,
   },
+  {
+    kind: 'listed-exception',
+    changelog: 'A leaked version stays readable until its replacement is',
+    why: 'Running pods don’t prove an entered value, so `set` keeps the leaked versions.',
+    until: '0.4.0',
+    history: /secret leaked .*; secret set [^;]*$/,
+    changes: /^deletions\[\]: deleted → \(none\)$/,
+  },
 ];
 
 function anyOf(...patterns: readonly RegExp[]): RegExp {

@@ -47,6 +47,6 @@ test('every secret command has a form', () => {
   const missing = listCommands()
     .map(({ name }) => name)
     .filter((name) => name.startsWith('secret ') && !hasForm(name));
-  // `activity` has no JSON result, and `lease` needs a Slack user.
-  expect(missing).toEqual(['secret activity', 'secret lease']);
+  // `accept` needs an edited pull request, `activity` has no JSON result, and `lease` needs a Slack user.
+  expect(missing.toSorted()).toEqual(['secret accept', 'secret activity', 'secret lease']);
 });

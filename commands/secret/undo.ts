@@ -21,6 +21,7 @@ import { requestCancellation } from '../../src/engine/cancellation.ts';
 import type { PlannedWork } from '../../src/engine/operation.ts';
 import { start } from '../../src/engine/start.ts';
 import { credentialWarnings } from '../../src/issuers/steps/cards.ts';
+import { withPlannedVersions } from '../../src/issuers/steps/replaced.ts';
 import { plannedCredential } from '../../src/issuers/steps/state.ts';
 import { visibleNamespaces } from '../../src/permissions/permissions.ts';
 import { type Secret, singlePath } from '../../src/permissions/visible-secrets.ts';
@@ -221,12 +222,15 @@ async function planRestore(
   const expected = request.from ?? current;
   if (planned.before !== expected) throw changedSincePreviewError(planned, expected);
   const writer = request.ownLogin === true ? 'requester' : 'worker';
+  const restore = issuers && { path, restores, metadata: await context.vault.metadata(path, context.call) };
   return {
     ...planned,
     restores,
     effects,
     writer,
-    ...(issuers && { credentials: issuers.map((each) => plannedCredential(each)) }),
+    ...(restore && {
+      credentials: issuers.map((each) => withPlannedVersions(context, restore, plannedCredential(each))),
+    }),
   };
 }
 

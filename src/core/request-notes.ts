@@ -59,6 +59,7 @@ const wording = {
 
   // This names the problems, as sentences.
   'entry-not-applied': (problems) => problems.join(' '),
+  'value-lost': (losses) => `Before this command: ${losses.join('. ')}. The new value overwrites that copy.`,
 
   // These name nothing, because the word may be a value.
   'word-omitted': () =>

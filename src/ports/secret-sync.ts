@@ -200,6 +200,10 @@ export interface SyncedSecret extends ObjectName {
   /** The last few syncs that this process saw come much later than they were due. */
   readonly lateSyncs?: readonly LateSync[];
   readonly syncedResourceVersion?: string;
+  /** Set if it has synced, but its Secret was built from an earlier spec, or doesn't exist. */
+  readonly secretHolds?: 'earlier-spec' | 'nothing';
+  /** The values that are the whole of a key in its template. To save memory, this is only set while it is failing. */
+  readonly copiedInTemplate?: readonly { readonly from: string; readonly to: string }[];
   /**
    * The ClusterExternalSecret that owns this ExternalSecret. The owner overwrites the ExternalSecret's annotations,
    * so an annotation has to be set on the owner instead.

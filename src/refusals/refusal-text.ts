@@ -146,6 +146,10 @@ const texts: { readonly [Code in RefusalCode]: (parameters: RefusalParameters[Co
     problem: `\`${key}\` is marked as an encryption key, so a new value would make the app’s stored data unreadable`,
     next: `Follow the app’s own procedure for changing its encryption key. Then enter the new key for ${target} by running the \`set\` command with \`--replace-encryption-key\`.`,
   }),
+  'value-lost': ({ target, loss, mayEncrypt }) => ({
+    problem: `${loss}. A new value would overwrite it${mayEncrypt ? ', and it may be an encryption key, without which the app can’t read its stored data' : ''}`,
+    next: say`For a command that copies it back, run ${suggest('secret status', { target })}. If nothing needs the old value, run this command again with \`--confirm\`.`,
+  }),
   'not-secret': ({ target, key }) => ({
     problem: `\`${key}\` is marked as not a secret, so the app doesn’t expect a random value`,
     next: say`To change the value, run ${suggest('secret set', { target, properties: [key] })}. If it is a secret, correct its location with ${commandExample('secret policy', { target, properties: [key], location: 'LOCATION' })}.`,

@@ -65,6 +65,8 @@ export interface RefusalParameters {
   'value-refused': OfKey;
   'restart-held': OfSecret;
   'working-version-dropped': OfKey & { readonly version: number };
+  /** `loss` is a sentence without a full stop. */
+  'value-lost': OfSecret & { readonly loss: string; readonly mayEncrypt: boolean };
   'key-removed': OfSecret & { readonly keys: readonly KeyName[] };
   'no-first-value': OfReader & { readonly keys: readonly KeyName[] };
   'key-is-object': OfKey & { readonly action: WriteAction; readonly nested: readonly KeyName[] };

@@ -19,6 +19,7 @@ import { findSuspectedEncryptionKeys } from '../secrets/keys/encryption.ts';
 import { findVaultKey, mayRead } from '../secrets/keys/select.ts';
 import { suggestLocation } from '../secrets/keys/suggest-location.ts';
 import { encryptionKeyQuestion, locationQuestion } from '../secrets/location-cards.ts';
+import { LostValueError } from '../secrets/lost/guard.ts';
 import type { RotationLocation } from '../secrets/metadata/locations.ts';
 import type { VersionContext } from '../secrets/write/plan.ts';
 import { previewOrStartBatch } from './batch/start.ts';
@@ -37,12 +38,12 @@ export interface RotateArguments extends RecipeOptions {
   readonly rollback?: boolean;
   readonly location?: RotationLocation;
   readonly path?: VaultPath;
-  /** `before` and `confirm` apply only to batches. */
+  /** Applies only to batches. */
   readonly before?: string;
   readonly confirm?: boolean;
 }
 
-type SingleArguments = Omit<RotateArguments, 'confirm' | 'before'>;
+type SingleArguments = Omit<RotateArguments, 'before'>;
 
 interface RotateContext extends StagedContext, Pick<VersionContext, 'assertApproved'> {
   /** Set if the target has its own value in each cluster. Each stage is one of those secrets. */
@@ -59,7 +60,7 @@ export function isBatchTarget(target: string): boolean {
 export async function rotateTarget(context: RotateContext, args: RotateArguments): Promise<Answer> {
   if (args.rollback === true && context.worker === undefined) throw rollbackNeedsWorker(args.target);
   if (isBatchTarget(args.target)) return rotateAsBatch(context, args);
-  const { confirm: _confirm, before, ...forOne } = args;
+  const { before, ...forOne } = args;
   if (before !== undefined) throw beforeNeedsBatch(args.target);
   return context.stages === undefined
     ? rotateOne(context, forOne).catch((error: unknown) => retryWithVaultKeys(context, forOne, error))
@@ -87,7 +88,13 @@ function noteKeysOfOthers({ addNote }: RotateContext, secret: Secret, keys: read
 }
 
 /** Translates the flags. One that is missing here doesn't compile. */
-function rotationOptions({ target: _target, properties: _keys, restart, ...flags }: SingleArguments) {
+function rotationOptions({
+  target: _target,
+  properties: _keys,
+  confirm: _confirm,
+  restart,
+  ...flags
+}: SingleArguments) {
   const { kind, length, alphabet, reason, location, overlap, regenerate, rollback, path, ...unwired } = flags;
   const recipeOptions = withoutUndefined({ kind, length, alphabet });
   const options = { recipeOptions, reason, location, overlap, regenerate, rollback, path };
@@ -99,6 +106,7 @@ function rotateStages(
   stages: readonly Stage[],
   args: SingleArguments,
 ): Promise<Answer> {
+  const { confirm: _confirm, ...withoutConfirm } = args;
   const { properties: keys, path } = args;
   const request = { action: 'rotate' as const, properties: [...keys], ...rotationOptions(args) };
   return startStaged(context, stages, request, async (error, { view, target }) => {
@@ -111,7 +119,10 @@ function rotateStages(
       formatCommand: (values: RotateArguments) => context.formatCommand({ ...values, target: args.target }),
     };
     const secret = await findSecretToChange(inStage, { target, permission: 'rotate', keys, path });
-    return { card: await askLocation(inStage, secret, error, args), facts: () => errorFacts(error) };
+    return {
+      card: await askLocation(inStage, secret, error, withoutConfirm),
+      facts: () => errorFacts(error),
+    };
   });
 }
 
@@ -174,8 +185,10 @@ async function rotateOne(context: RotateContext, args: SingleArguments): Promise
   const secret = await findSecretToChange(context, { target, permission: 'rotate', keys, path });
   noteKeysOfOthers(context, secret, keys);
   try {
-    return await startRotation(context, { secret, keys, ...options });
+    return await startRotation(context, { secret, keys, ...options, overwritesLost: args.confirm });
   } catch (error) {
+    if (error instanceof LostValueError && context.actor.surface === 'slack')
+      return error.asQuestion(context.formatCommand({ ...args, confirm: true }));
     if (!isKnownError(error, 'location-unknown')) throw error;
     const flags = {
       ...recipeOptions,

@@ -50,3 +50,14 @@ test('a user who may only propose gets the Vault command instead', async () => {
   expect(shownText(await harness.ask('secret new media/plex claim', syncPerson))).toContain('bao kv put');
   expect(keys()).toEqual([]);
 });
+
+test('`secret new` asks before it overwrites the Secret of a path that was deleted', async () => {
+  const { harness, keys } = merged(withoutTemplate);
+  const secret = harness.cluster.externalSecret(objectName('media/plex'));
+  harness.cluster.add({ ...secret, syncedResourceVersion: '1-abc' });
+  const card = await harness.ask('secret new media/plex claim');
+  expect(shownText(card)).toContain('map_values(@base64d)');
+  expect(keys()).toEqual([]);
+  await harness.ask(card.actions.at(-1).command);
+  expect(keys()).toEqual(['claim']);
+});

@@ -137,6 +137,20 @@ export const commandCases: Readonly<Record<string, CommandCase>> = {
   'bao kv metadata patch -max-versions=500 ${}': { fill: [['kv/media/app']] },
   'bao kv metadata patch -max-versions=${} ${}': { fill: [['500', 'kv/media/app']] },
   'bao kv metadata patch -custom-metadata=${}=${} ${}': { fill: [['active', 'a', 'kv/media/app']] },
+  "kubectl get secret -n ${} ${} -o json | jq -e '${}' | bao kv ${} -cas=${} -mount=${} ${} -": {
+    fill: [
+      ['default', 'last-copy', '.data | map_values(@base64d)', 'put', '0', 'kv', 'media/lost'],
+      [
+        'default',
+        'last-copy',
+        '.data | {"other": (.["key"] // error("no key") | @base64d)}',
+        'patch',
+        '1',
+        'kv',
+        'media/lost',
+      ],
+    ],
+  },
   'bao kv get -mount=${} ${}': { fill: [['kv', 'media/app']] },
   'bao kv undelete -versions=${} ${}': { fill: [['1', 'kv/media/app']] },
   'bao kv rollback -mount=${} -version=${} ${}': { fill: [['kv', '1', 'media/app']] },

@@ -1,6 +1,7 @@
 /** `secret new`: opens a pull request that creates a secret, or adds keys to an existing one. */
 
 import { z } from 'zod';
+import { botCommand } from '../../../src/core/cards/bot-command.ts';
 import type { Answer } from '../../../src/core/cards/card.ts';
 import { isKnownError } from '../../../src/core/errors.ts';
 import { KeyName, ResourceName, VaultPath } from '../../../src/core/names/names.ts';
@@ -18,12 +19,16 @@ import { askForValues } from '../../../src/proposals/plan/bootstrap-values.ts';
 import { planEdit } from '../../../src/proposals/plan/edit.ts';
 import { type NewSecretRequest, planWithGuess } from '../../../src/proposals/plan/new.ts';
 import { withCardNotes } from '../../../src/proposals/plan/state.ts';
+import type { ProposeState } from '../../../src/proposals/proposal.ts';
 import { startProposal } from '../../../src/proposals/propose/propose.ts';
 import { generateAddedKeys } from '../../../src/proposals/revisions/added-keys.ts';
+import { existingKeyNames } from '../../../src/secrets/keys/existing.ts';
+import { guardLostValues, LostValueError } from '../../../src/secrets/lost/guard.ts';
 import { locationMeanings } from '../../../src/secrets/metadata/locations.ts';
 import { alphabets, valueKinds } from '../../../src/secrets/values/generate.ts';
 import {
   generatedLocations,
+  generatedSources,
   keyNamesOf,
   userProvidedNames,
   type ValueSourceKind,
@@ -198,6 +203,11 @@ const schema = z.object({
     }),
   mount: mountArgument(),
   reason: reasonArgument('Reason to show to the reviewer'),
+  confirm: z.boolean().optional().meta({
+    title: 'Confirm',
+    description: 'Generate a value even if Vault has lost the old one, and a Secret has its last copy',
+    isAskedLater: true,
+  }),
 });
 
 declare module '../../../src/core/cards/bot-command.ts' {
@@ -222,12 +232,13 @@ export const newSecret = defineCommand({
   ],
   permission: 'propose',
   writes: true,
-  needsPerson: ({ category, kind, typed, location }) =>
-    location !== undefined || (category === 'bootstrap' && (kind === 'typed' || typed !== undefined)),
+  needsPerson: ({ category, kind, typed, location, confirm }) =>
+    (location ?? confirm) !== undefined ||
+    (category === 'bootstrap' && (kind === 'typed' || typed !== undefined)),
   args: schema satisfies WiredTo<
     typeof schema,
     NewSecretRequest & ValueSourceOptions,
-    'properties' | 'dns' | 'location' | 'mount'
+    'properties' | 'dns' | 'location' | 'mount' | 'confirm'
   >,
   positional: ['target', 'properties'],
   moreOptions: ['category', 'length', 'alphabet', 'typed', 'path', 'directory', 'store'],
@@ -246,6 +257,7 @@ export const newSecret = defineCommand({
       database,
       location,
       reason,
+      confirm: _confirm,
       ...sourceOptions
     } = args;
     const target = targetOfChange(routed, args);
@@ -264,7 +276,7 @@ export const newSecret = defineCommand({
     const context = secret === undefined ? inMountOfStore(routed, args) : routed;
     const notes = unusedMountLines(args);
     try {
-      if (secret !== undefined) return await addToExisting(context, request, secret);
+      if (secret !== undefined) return await addToExisting(context, request, secret, args);
       // A bootstrap secret's values are encrypted into the pull request, so they are needed now. Other values are
       // entered after the merge.
       if (category === 'bootstrap' && userProvidedNames(request.sources).length > 0)
@@ -309,12 +321,32 @@ async function addToExisting(
   context: CommandContext,
   request: NewSecretRequest,
   secret: SyncedSecret,
+  args: z.infer<typeof schema>,
 ): Promise<Answer> {
   if (request.directory !== undefined) context.addNote?.('existing-file', '--directory');
   if (request.store !== undefined) context.addNote?.('existing-file', '--store');
   const card = await generateAddedKeys(context, request);
   if (card !== undefined) return { card };
   const state = await planAddition(context, request, secret);
+  const question = await askAboutLostValues(context, state, args);
+  if (question !== undefined) return question;
   const start = state.files.length === 0 ? startApply : startProposal;
   return { operationCard: await start(context, state) };
+}
+
+async function askAboutLostValues(
+  context: CommandContext,
+  { path, sources, progress: { target } }: ProposeState,
+  args: z.infer<typeof schema>,
+): Promise<Answer | undefined> {
+  if (path === undefined) return undefined;
+  const keys = keyNamesOf(generatedSources(sources));
+  const existing = await existingKeyNames(context.vault, path, context.call);
+  try {
+    await guardLostValues(context, { target, path, keys, existing }, args.confirm);
+    return undefined;
+  } catch (error) {
+    if (!(error instanceof LostValueError) || context.actor.surface !== 'slack') throw error;
+    return error.asQuestion(botCommand('secret new', { ...args, confirm: true }));
+  }
 }

@@ -82,10 +82,11 @@ export function awaitingValueCard({ name }: Secret, paths: readonly PathStatus[]
 }
 
 /** Names the missing keys, because External Secrets only reports that it couldn't read everything. */
-function missingLines(name: string, { where, missing }: PathStatus): readonly Text[] {
-  if (missing.length === 0) return [];
+function missingLines(name: string, { where, missing, lost }: PathStatus): readonly Text[] {
+  if (missing.length === 0 || lost?.isCertain) return lost?.lines ?? [];
   const them = plural(missing.length, 'it', 'them');
   return [
+    ...(lost?.lines ?? []),
     [
       `${name} needs ${listKeys(missing)}, which ${plural(missing.length, 'is', 'are')} missing from ${where}. To generate ${them}, run `,
       botCommand('secret rotate', { target: name, properties: missing }),
@@ -97,7 +98,7 @@ function missingLines(name: string, { where, missing }: PathStatus): readonly Te
 
 function missingActions(name: string, paths: readonly PathStatus[]): readonly Action[] {
   return paths
-    .filter(({ missing }) => missing.length > 0)
+    .filter(({ missing, lost }) => missing.length > 0 && lost?.isCertain !== true)
     .flatMap(({ missing }) => [
       {
         label: 'Generate a value',
@@ -141,6 +142,7 @@ function titleOf(
     const failing = notReady.includes(target) ? [name] : notReady.map(formatObjectName);
     return `External Secrets can’t sync ${nameOrCount(failing, 'ExternalSecret')}`;
   }
+  if (paths.some(({ lost }) => lost?.isCertain)) return `Vault has lost a value of ${name}`;
   if (!paths.every(({ known }) => known)) return `Can’t tell whether ${name} is up to date`;
   return describeOutcome(name, newest, verdict);
 }
@@ -197,9 +199,9 @@ function holderLines(inventory: StatusInventory, canSee: Visibility, canSync: bo
 
 function stateOf(
   verdict: Verdict,
-  { isExpiring, isBroken }: Readonly<Record<'isExpiring' | 'isBroken', boolean>>,
+  { isAtRisk, isBroken }: Readonly<Record<'isAtRisk' | 'isBroken', boolean>>,
 ): Card['state'] {
-  if (isExpiring && verdict.outcome !== 'failing') return 'warning';
+  if (isAtRisk && verdict.outcome !== 'failing') return 'warning';
   return cardStateOf(verdict, isBroken ? 'warning' : 'info');
 }
 
@@ -224,7 +226,10 @@ export function statusCard(
   );
   const isExpiring = paths.some(({ expiry }) => expiry?.isSoon === true);
   return {
-    state: stateOf(verdict, { isExpiring, isBroken }),
+    state: stateOf(verdict, {
+      isAtRisk: isExpiring || paths.some(({ lost }) => lost !== undefined),
+      isBroken,
+    }),
     title: failingTitle(name, verdict, canSee) ?? titleOf(secret, notReady, verdict, paths),
     lines: [
       // If keys are missing from Vault, show those instead of the sync failures, because they are the cause.

@@ -24,6 +24,8 @@ import { describePolicyStart } from '../../../src/rotation/schedule/policy-cards
 import type { ActiveUser } from '../../../src/secrets/active-user.ts';
 import { findLeaves, readKeyTree } from '../../../src/secrets/keys/nested.ts';
 import { keysNamedByReaders } from '../../../src/secrets/keys/select.ts';
+import { findLosses, lossOf } from '../../../src/secrets/lost/find.ts';
+import { describeLastCopy, recoveryLines } from '../../../src/secrets/lost/wording.ts';
 import { historyOf } from '../../../src/secrets/metadata/history.ts';
 import {
   locationLabels,
@@ -55,6 +57,8 @@ export interface PathStatus {
   /** The keys that the ExternalSecret reads from this path, but Vault doesn't have. */
   readonly missing: readonly KeyName[];
   readonly known: boolean;
+  /** Set if the Secret may have the last copy of a value. The lines say so, and how to get it back. */
+  readonly lost?: { readonly isCertain: boolean; readonly lines: readonly Text[] } | undefined;
   readonly facts: ResultEntry<'paths'> | ResultEntry<'roles'>;
 }
 
@@ -97,6 +101,7 @@ export async function readPath(
       ],
       newest: newestVersion(path, metadata),
       missing,
+      lost: await readLoss(context, secret, path, leaves),
       known: true,
       facts: {
         mount: vault.mount,
@@ -110,12 +115,14 @@ export async function readPath(
   } catch (error) {
     if (!isKnownError(error)) throw error;
     const facts = { mount: vault.mount, path, errorCode: error.code };
-    const nothing = { where, fields: [], details: [], facts };
+    const isGone = isKnownError(error, 'vault-missing', 'vault-deleted');
+    const lost = isGone ? await readLoss(context, secret, path, undefined) : undefined;
+    const nothing = { where, fields: [], details: [], facts, lost };
     if (error.code === 'vault-missing') {
       const missing = missingKeys(secret, path, []);
       return {
         ...nothing,
-        line: `${where} doesn’t exist in Vault yet.`,
+        line: `${where} doesn’t exist in Vault${lost === undefined ? ' yet' : ''}.`,
         missing,
         known: true,
         facts: { ...facts, missingKeys: missing },
@@ -127,6 +134,26 @@ export async function readPath(
       missing: [],
       known: false,
     };
+  }
+}
+
+/** Without Vault's history, the ExternalSecret alone decides. */
+async function readLoss(
+  context: CommandContext,
+  { target }: Secret,
+  path: VaultPath,
+  keys: readonly KeyName[] | undefined,
+): Promise<PathStatus['lost']> {
+  try {
+    const { losses, metadata } = await findLosses(context, [target], path, keys ?? []);
+    const [loss] = losses;
+    if (loss === undefined) return undefined;
+    const lines = [`${describeLastCopy(loss)}.`, ...recoveryLines(loss, context, metadata)];
+    return { isCertain: loss.isCertain, lines };
+  } catch (error) {
+    if (!isKnownError(error)) throw error;
+    const loss = lossOf(target, path, keys);
+    return loss && { isCertain: loss.isCertain, lines: [`${describeLastCopy(loss)}.`] };
   }
 }
 

@@ -28,6 +28,7 @@ import { viewOfRecord } from '../../proposals/views.ts';
 import type { ViewOptions } from '../../proposals/watch/options.ts';
 import { type ScheduledOutcome, startDueRotations } from '../../rotation/schedule/schedule.ts';
 import { findMissingKeys } from '../../secrets/keys/missing.ts';
+import { hasLostValue } from '../../secrets/lost/find.ts';
 import type { StartOptions } from '../connect/adapters.ts';
 import type { MountOptions } from './alerts.ts';
 import { NewEntryWatch } from './new-entries/watch.ts';
@@ -148,7 +149,8 @@ function alertOptions(
     metadataCache: metadataCacheOf({ vault, clock, records: parts.records, fleet, view, worker }),
     missingKeys: async (name, call) => {
       const secret = secretSync.externalSecret(name);
-      return secret && findMissingKeys(secret, vault, call);
+      if (secret === undefined) return undefined;
+      return (await hasLostValue({ vault, call }, secret)) ? 'lost' : findMissingKeys(secret, vault, call);
     },
     nightly: {
       hours: { ...alerts.autoRotation, zone: alerts.reminders.zone },

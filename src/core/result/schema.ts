@@ -202,6 +202,11 @@ const credentials = listOf('Credentials that an issuer manages', {
     .optional(),
   reason: text('Why the worker failed, such as `confirmation-required` or `issuer-unreachable`').optional(),
   deleteAt: text('When the disabled credential is due for deletion').optional(),
+  revokedVersions: z
+    .array(z.int())
+    .readonly()
+    .describe('Versions whose credentials were revoked. Only present if more than one was due')
+    .optional(),
   gapMs: integer(
     'Upper bound for the time from the password change until the workloads were ready',
   ).optional(),

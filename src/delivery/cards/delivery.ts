@@ -13,7 +13,12 @@ import { isPodReason } from '../../core/reasons/pods.ts';
 import { listInProse, plural } from '../../core/text.ts';
 import { describeDuration } from '../../core/time.ts';
 import type { OperationStatus } from '../../engine/operation.ts';
-import { describeLogins, describeRetestedLogins, loginSteps } from '../../login-checks/results/cards.ts';
+import {
+  describeLogins,
+  describeRetestedLogins,
+  loginSteps,
+  unrecordedLoginLines,
+} from '../../login-checks/results/cards.ts';
 import { unrevokedLogins } from '../../login-checks/results/holders.ts';
 import type { Inventory } from '../../verdict/inventory.ts';
 import {
@@ -125,6 +130,7 @@ export function deliveryCard<State extends TargetedDelivery>(
     lines: [
       ...(conclusion.lines ?? []),
       ...(state.leakedVersions ?? []).flatMap(leakedVersionLines),
+      ...unrecordedLoginLines(state),
       ...excusedRestartLines(state.consumers),
       ...unusedSecretLines(inventory, canSee),
       ...hiddenHolderLines(inventory, canSee),

@@ -76,6 +76,8 @@ function repairLine(incident: FailureIncident): Text {
   const { description, fix, members, beyond } = incident;
   const missing = missingKeysOf(incident);
   const [first] = members;
+  if (first !== undefined && incident.isLost === true)
+    return `Vault lacks a value that ${first.name} needs. It has synced before, so its Secret likely has the last copy. Don’t delete the Secret. Its status shows how to copy the value back.`;
   if (first !== undefined && missing.length > 0) {
     const names = listKeys(missing);
     return `Vault has no value for ${names}, which ${first.name} needs. Generate a value or enter an existing one.`;
@@ -101,7 +103,7 @@ function repairLine(incident: FailureIncident): Text {
 function repairActions(incident: FailureIncident): readonly Action[] {
   const [first, second] = incident.members;
   const missing = missingKeysOf(incident);
-  if (first === undefined) return [];
+  if (first === undefined || incident.isLost === true) return [];
   if (missing.length > 0) {
     const args = { target: first.name, properties: missing };
     return [

@@ -33,6 +33,8 @@ export const FailureIncident = z.strictObject({
   missing: shortText.optional(),
   /** Set instead if it extracts a path that doesn't exist, and nothing names the keys. */
   needsKeyNames: z.boolean().optional(),
+  /** Set instead if its Secret has the last copy of a value. */
+  isLost: z.boolean().optional(),
   /** Whether the Secrets of the failing ExternalSecrets are missing, too. */
   noSecret: z.boolean(),
   /**
@@ -65,6 +67,9 @@ export const initialFailureState: FailureState = { last: 0, incidents: [] };
 
 export const failureRecord = { role: 'incident-failures', schema: FailureState, empty: initialFailureState };
 
+/** The keys that Vault lacks, or `lost` if it once had them. */
+export type MissingValues = readonly string[] | 'lost';
+
 export interface FailureObservation {
   /** Milliseconds since 1970. */
   readonly at: number;
@@ -72,7 +77,7 @@ export interface FailureObservation {
   /** Failures that open no incident, because a first value hasn't been entered yet, or their store has an alert. */
   readonly expected?: readonly SyncFailure[];
   /** The keys that Vault lacks, by ExternalSecret. */
-  readonly missing?: ReadonlyMap<string, readonly string[]>;
+  readonly missing?: ReadonlyMap<string, MissingValues>;
   /**
    * Whether an incident about a sealed or unreachable Vault is open. Sync failures that Vault causes are then left to
    * that incident, which syncs them again after the unseal.
@@ -161,6 +166,7 @@ function updateOpen(
     lastNames: _lastNames,
     missing: _missing,
     needsKeyNames: _needsKeyNames,
+    isLost: _isLost,
     ...rest
   } = open;
   const next: FailureIncident =
@@ -291,8 +297,10 @@ export function missingKeysOf({ missing }: FailureIncident): readonly string[] {
 function missingOf(
   [first]: readonly Member[],
   missing: FailureObservation['missing'],
-): Pick<FailureIncident, 'missing' | 'needsKeyNames'> {
-  const names = missing?.get(first?.name ?? '')?.join(' ');
+): Pick<FailureIncident, 'missing' | 'needsKeyNames' | 'isLost'> {
+  const keys = missing?.get(first?.name ?? '');
+  if (keys === 'lost') return { isLost: true };
+  const names = keys?.join(' ');
   if (names === '') return { needsKeyNames: true };
   // Drop a list that is too long to store. Truncating it could cut a key's name short, and the alert would then offer
   // to set the wrong key.

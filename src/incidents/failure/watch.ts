@@ -18,7 +18,7 @@ import { timelineCard } from '../cards.ts';
 import { IncidentStore, reconcileStored } from '../incident-store.ts';
 import { duplicateFailureCard, failureCard, maxNamed } from './cards.ts';
 import { withQualifiedMembers, withUnreachableFailures } from './clusters.ts';
-import { FailureState, failureRecord, updateFailures } from './incidents.ts';
+import { FailureState, failureRecord, type MissingValues, updateFailures } from './incidents.ts';
 
 export interface WatchFailuresOptions {
   readonly cluster: Pick<Cluster, 'health'>;
@@ -42,7 +42,7 @@ export interface WatchFailuresOptions {
    */
   readonly awaitingValues?: (call: Call) => Promise<ReadonlySet<string>>;
   /** The keys that an ExternalSecret reads but Vault lacks. Empty if nothing names the keys of a missing path. */
-  readonly missingKeys?: (name: ObjectName, call: Call) => Promise<readonly string[] | undefined>;
+  readonly missingKeys?: (name: ObjectName, call: Call) => Promise<MissingValues | undefined>;
   readonly clock: Clock;
   readonly log: Log;
   readonly pollMs: number;
@@ -69,7 +69,7 @@ export class FailureWatch {
   readonly #options: WatchFailuresOptions;
   readonly #incidents: IncidentStore<FailureState>;
   /** Caches the missing keys by ExternalSecret and failure start time, so that Vault is queried only once. */
-  readonly #missing = new LRUCache<string, { readonly keys: readonly string[] | undefined }>({ max: 100 });
+  readonly #missing = new LRUCache<string, { readonly keys: MissingValues | undefined }>({ max: 100 });
   #problem: string | undefined;
   #failing: readonly SyncFailure[] | undefined;
 
@@ -197,9 +197,9 @@ export class FailureWatch {
   async #findMissing(
     failures: readonly SyncFailure[],
     call: Call,
-  ): Promise<ReadonlyMap<string, readonly string[]>> {
+  ): Promise<ReadonlyMap<string, MissingValues>> {
     const lacking = failures.filter(({ lacksValue }) => lacksValue === true).slice(0, maxNamed);
-    const found = new Map<string, readonly string[]>();
+    const found = new Map<string, MissingValues>();
     for (const failure of lacking) {
       const name = formatObjectName(failure);
       const key = `${name} ${failure.since}`;

@@ -14,8 +14,9 @@ import { parseKey, parsePath } from './names.ts';
 import { keysOverlap } from './pins.ts';
 import { readsResponse, withV2Property } from './stores/kv-v1.ts';
 import type { StoreSummary } from './stores/stores.ts';
-import { findUpdateBlocker, unsyncableReason, unverifiableReasons } from './sync/rules.ts';
+import { findUpdateBlocker, noNewValueReason, unsyncableReason, unverifiableReasons } from './sync/rules.ts';
 import { templateInputsOf } from './template/inputs.ts';
+import { namesCopiedIn } from './template/renames.ts';
 import { findUserPair } from './user-pair.ts';
 
 /**
@@ -226,6 +227,7 @@ function toSyncedSecret(summary: SecretSummary, reads: readonly SecretRead[], mo
     ...(summary.editedAt !== undefined && { editedAt: summary.editedAt }),
     ...(summary.lateSyncs && { lateSyncs: summary.lateSyncs }),
     syncedResourceVersion: summary.syncedResourceVersion,
+    ...lastCopyFields(summary),
     owner: summary.owner,
     unsyncable,
     updateBlocker: findUpdateBlocker(summary),
@@ -251,4 +253,16 @@ function templateFields({
 function templateKeysOf({ templateTexts }: SecretSummary): Pick<SyncedSecret, 'templateKeys'> {
   const keys = templateTexts?.keepsValues === false ? Object.keys(templateTexts.data) : [];
   return keys.length === 0 ? {} : { templateKeys: keys };
+}
+
+function lastCopyFields(summary: SecretSummary): Pick<SyncedSecret, 'secretHolds' | 'copiedInTemplate'> {
+  const { syncedResourceVersion, isCurrent, ready, templateTexts } = summary;
+  if (!syncedResourceVersion) return {};
+  const code = noNewValueReason(summary)?.code;
+  if (code === 'target-missing' || code === 'target-deleted') return { secretHolds: 'nothing' };
+  const copiedInTemplate = ready.status === 'True' ? [] : namesCopiedIn(templateTexts?.data ?? {});
+  return {
+    ...(!isCurrent && { secretHolds: 'earlier-spec' }),
+    ...(copiedInTemplate.length > 0 && { copiedInTemplate }),
+  };
 }

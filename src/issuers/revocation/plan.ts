@@ -52,7 +52,7 @@ export async function planRevocation(
     const isLeak = replaced.some((version) => historyOf(metadata).hasLeaked(version, entry.secretKey));
     return replaced.length === 0 || entry.method !== 'issue'
       ? []
-      : { ...plannedCredential(entry, isLeak), replaced };
+      : { ...plannedCredential(entry, isLeak), replaced, ...(replaced.length > 1 && { planned: replaced }) };
   });
   const keys = credentials.flatMap(keysOfEntry);
   if (keys.length === 0 || named.some((key) => !keys.includes(key))) {

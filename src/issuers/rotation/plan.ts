@@ -16,6 +16,7 @@ import { historyOf } from '../../secrets/metadata/history.ts';
 import { secretKeysAmong } from '../../secrets/metadata/locations.ts';
 import { planVersion, type VersionContext } from '../../secrets/write/plan.ts';
 import { issuerEntriesAt, keysOfEntry } from '../steps/entries.ts';
+import { withPlannedVersions } from '../steps/replaced.ts';
 import { plannedCredential } from '../steps/state.ts';
 import type { CredentialRotationState } from './state.ts';
 
@@ -63,7 +64,11 @@ export async function planCredentialRotation(
     ...plan.state,
     properties: generated ?? keys,
     rollback,
-    credentials: [method === 'replace' ? { ...credential, fallback } : credential],
+    credentials: [
+      method === 'replace'
+        ? { ...credential, fallback }
+        : withPlannedVersions(context, { path, metadata }, credential),
+    ],
     // Only a person can confirm `secret leaked`.
     isConfirmed: isLeak,
     ...(request.revokeFirst && { revokesFirst: true, ignoresRolloutOrder: true }),

@@ -3,6 +3,7 @@
 import { type BotCommand, botCommand } from '../../core/cards/bot-command.ts';
 import { type Action, type Card, type Step, sentence, type Text } from '../../core/cards/card.ts';
 import { withoutCluster } from '../../core/names/cluster-prefix.ts';
+import { listInProse, plural } from '../../core/text.ts';
 import { describeDuration } from '../../core/time.ts';
 import type { OperationStatus } from '../../engine/operation.ts';
 import { describeWorkerFailure } from '../../ports/worker.ts';
@@ -37,7 +38,11 @@ export function withCredentials(
   if (credentials.length === 0) return card;
   const steps = withSteps(card.steps ?? [], state, status);
   if (status.phase === 'working') {
-    const lines = [...((card.state === 'working' && card.lines) || []), ...credentialWarnings(state)];
+    const lines = [
+      ...((card.state === 'working' && card.lines) || []),
+      ...severalCredentialsWarnings(state),
+      ...credentialWarnings(state),
+    ];
     return { state: 'working', title: workingTitle, lines, steps };
   }
   if (write?.state === 'waiting') return withEnterActions(card, state);
@@ -70,6 +75,22 @@ export function credentialWarnings({
       : [];
   });
   return [...new Set(warnings)];
+}
+
+/** Names the credentials of a key, if more than one will be revoked. */
+export function severalCredentialsWarnings({
+  target,
+  credentials = [],
+}: Pick<CredentialState, 'target' | 'credentials'>): readonly string[] {
+  return credentials.flatMap(({ issuer, secretKey, planned, deleteAfterMs }) =>
+    planned === undefined
+      ? []
+      : `This ${deleteAfterMs === undefined ? 'deletes' : 'disables'} more than one credential at ${issuer}: those that ${secretKey} in ${target} has in ${listVersions(planned)}. Anything that still uses one of them will lose access, even through another path.`,
+  );
+}
+
+function listVersions(versions: readonly number[]): string {
+  return listInProse(versions.toSorted((a, b) => a - b).map((version) => `v${version}`));
 }
 
 function withResults(card: Card, state: State): Partial<Card> {
@@ -148,8 +169,18 @@ export function revokeAdvice({ reason }: CredentialProgress): string {
 
 /** Says how the work on a credential ended. */
 export function describeCredential(state: State, credential: CredentialProgress): string {
-  const { issuer, method, deleteAt, reason } = credential;
+  const { issuer, method, revoked = [], deleteAfterMs } = credential;
   if (method !== 'issue') return describePassword(credential);
+  const result = describeRevocation(state, credential);
+  if (revoked.length === 0) return result;
+  const named = `the ${plural(revoked.length, 'credential', 'credentials')} in ${listVersions(revoked)}`;
+  return credential.state === 'done'
+    ? `${result} That applies to ${named}.`
+    : `${deleteAfterMs === undefined ? 'Deleted' : 'Disabled'} ${named} at ${issuer}, but not every one. ${result}`;
+}
+
+function describeRevocation(state: State, credential: CredentialProgress): string {
+  const { issuer, deleteAt, reason } = credential;
   const what = `${nounOf(state)} at ${issuer}`;
   if (credential.state === 'waiting') return `The ${what} is still valid.`;
   if (reason === 'kept-disabled')

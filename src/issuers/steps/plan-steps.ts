@@ -4,7 +4,7 @@ import { noteSteps, type PlanAction, type PlanStep } from '../../core/plan.ts';
 import { stepsOfDelivery } from '../../delivery/plan-steps.ts';
 import type { PlanViewer } from '../../engine/operation.ts';
 import { changePresets } from '../../login-checks/presets/changes.ts';
-import { credentialWarnings } from './cards.ts';
+import { credentialWarnings, severalCredentialsWarnings } from './cards.ts';
 import { issuerEntriesAt, keysOfEntry } from './entries.ts';
 import { type CredentialProgress, type CredentialState, openCredentials, openPasswords } from './state.ts';
 
@@ -29,7 +29,11 @@ export function stepsWithCredentials(
     ...(revokesFirst
       ? [...revocations, ...delivery]
       : [...delivery, ...revocations.map((each) => ({ ...each, message }))]),
-    ...noteSteps(target, [...credentialWarnings(state), ...presetWarnings(state, viewer)]),
+    ...noteSteps(target, [
+      ...severalCredentialsWarnings(state),
+      ...credentialWarnings(state),
+      ...presetWarnings(state, viewer),
+    ]),
   ];
 }
 

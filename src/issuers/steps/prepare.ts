@@ -16,6 +16,7 @@ import { updateHistory } from '../../secrets/metadata/update.ts';
 import { despiteOutage, versionAfterJob } from '../../secrets/worker-job.ts';
 import { keysOfEntry } from './entries.ts';
 import { askIssuer, issuerError } from './jobs.ts';
+import { versionsToRevoke } from './replaced.ts';
 import {
   type CredentialContext,
   type CredentialProgress,
@@ -79,18 +80,15 @@ function replacedVersions(
 
 async function prepare(context: CredentialWriteContext, credential: CredentialProgress): Promise<void> {
   const { before, restores } = context.state;
-  const { method, secretKey, deleteAfterMs } = credential;
+  const { method, secretKey } = credential;
   if (method === 'apply') await checkDatabase(context, credential);
   else if (restores !== undefined) await enable(context, credential, restores);
   let replaced: readonly number[] = [];
   await annotatePath(context, (metadata) => {
     // The record of `before` then belongs to the operation that replaced that version.
     if (metadata.currentVersion !== before) throw issuerError(credential, 'conflict', 'Nothing was written.');
-    const earlier = readCredentialRecords(metadata, secretKey).flatMap(({ state, version }) =>
-      version < before && (state !== 'disabled' || deleteAfterMs === undefined) ? version : [],
-    );
     const added = replacedVersions(context, metadata, credential);
-    replaced = [...new Set([...earlier, ...added])];
+    replaced = versionsToRevoke(setupOf(context, context.state.path), metadata, credential);
     return {
       ...managedKeysPatch(metadata, credential),
       ...withoutReceiptPatch(metadata),

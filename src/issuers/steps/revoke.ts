@@ -50,7 +50,11 @@ async function revoke(
     if (await recordResult(context, { secretKey, version, deleteAt, mayBeCurrent }, result))
       results.push({ ...result, version });
   }
-  await saveCredential(context, credential, summarise(results, deleteAt));
+  const revoked = results.filter(isRevoked).map(({ version }) => version);
+  await saveCredential(context, credential, {
+    ...summarise(results, deleteAt),
+    ...(results.length > 1 && { revoked }),
+  });
 }
 
 type VersionResult = IssuerJobResult & { readonly version: number };

@@ -18,6 +18,10 @@ const CredentialProgress = z.strictObject({
   deleteAfterMs: z.number().optional(),
   /** The versions with the credentials that are replaced. Absent until that has been recorded in Vault. */
   replaced: z.array(z.int()).optional(),
+  /** The versions whose credentials the plan expects to revoke, if there are several. */
+  planned: z.array(z.int()).optional(),
+  /** The versions whose credentials were revoked, if several were due. */
+  revoked: z.array(z.int()).optional(),
   /** The version that the worker logs in with if the app refuses the newest one. By default, the one before it. */
   fallback: z.int().optional(),
   /** The progress of the revocation, or of setting the password. While it is `intended`, it may have happened. */
@@ -112,6 +116,7 @@ export function credentialFacts({
         state: resultOf(each),
         reason,
         deleteAt,
+        revokedVersions: each.revoked,
         gapMs,
         expires: expiries?.[0]?.date,
       };

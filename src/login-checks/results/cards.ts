@@ -111,3 +111,11 @@ export function missingCheckLines(reasons: readonly (Reason | undefined)[]): rea
     ? []
     : [[`To have ${reason.key} tested with a login, run `, { code: 'chatelaine init' }, '.']];
 }
+
+export function unrecordedLoginLines({ loginChecks = [] }: WithLoginChecks): readonly string[] {
+  const paths = new Set(loginChecks.flatMap(({ path, isMetadataFull }) => (isMetadataFull ? path : [])));
+  return [...paths].map(
+    (path) =>
+      `The results of the login checks don’t fit in the custom metadata of ${path}, so they weren’t saved, and can’t close a leak or a to-do item. Remove custom metadata that you no longer need, or split the secret into several paths.`,
+  );
+}

@@ -49,6 +49,8 @@ export const LoginCheckProgress = z.strictObject({
   error: z.string().optional(),
   /** Set if the server may get the value by a route that the bot can't follow, such as a mounted file. */
   mayBeLoading: z.literal(true).optional(),
+  /** Set if the path's metadata had no room for the result. */
+  isMetadataFull: z.literal(true).optional(),
   /** In milliseconds since 1970. */
   testedAt: z.number().optional(),
 });

@@ -232,7 +232,7 @@ export function holdBack(
   });
 }
 
-/** An error is only logged: the card has the result, and the daily test records the next one. */
+/** After most errors, the daily test records the next result. Full metadata stays full, so the card reports that. */
 async function record(context: Context): Promise<void> {
   const { clock, vault, worker, state } = context;
   for (const [path, all] of Map.groupBy(state.loginChecks ?? [], (each) => each.path)) {
@@ -244,6 +244,12 @@ async function record(context: Context): Promise<void> {
     } catch (error) {
       if (!isRecoverableOrFrozen(error, context.call)) throw error;
       context.log.warn({ operation: context.id, path, reason: error.problem }, 'login test not recorded');
+      if (error.code === 'limit-reached')
+        await forEachCheck(
+          context,
+          (each) => each.path === path,
+          async () => ({ isMetadataFull: true }),
+        );
     }
   }
 }

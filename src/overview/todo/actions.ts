@@ -101,6 +101,14 @@ const generateMissing: NextStep = {
         },
 };
 
+const recoverLost: NextStep = {
+  permission: 'read',
+  action: ({ target }) => ({
+    label: `Show how to recover ${target}`,
+    command: botCommand('secret status', { target }),
+  }),
+};
+
 const undoPassword: NextStep = {
   permission: 'rotate',
   action: ({ target, path, version }) => ({
@@ -111,6 +119,7 @@ const undoPassword: NextStep = {
 
 function nextStepOf(item: WorkItem): NextStep {
   const { kind, next, missingKeys } = item;
+  if (item.loss !== undefined) return recoverLost;
   if (missingKeys !== undefined) return generateMissing;
   if (kind === 'password-not-set' && next === 'inspect') return undoPassword;
   if (kind === 'revocation' && next === 'inspect') return nextSteps.revoke;

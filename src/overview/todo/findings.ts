@@ -94,10 +94,10 @@ export function findPaused({ policies }: Subject): readonly WorkFinding[] {
     .map((policy) => ({ key: policy.key, occurrence: policy.last, policy, next: 'resume' }));
 }
 
-export function findFailingSync({ failure, missingKeys }: Subject): readonly WorkFinding[] {
+export function findFailingSync({ failure, missingKeys, loss }: Subject): readonly WorkFinding[] {
   if (failure === undefined) return [];
   const { namespace, name, since } = failure;
-  return [{ occurrence: `${namespace}/${name} ${since}`, date: since, next: 'inspect', missingKeys }];
+  return [{ occurrence: `${namespace}/${name} ${since}`, date: since, next: 'inspect', missingKeys, loss }];
 }
 
 export function findUnreadableRecords({ facts }: Subject): readonly WorkFinding[] {

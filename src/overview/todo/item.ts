@@ -7,6 +7,7 @@ import type { StaticRole } from '../../ports/vault.ts';
 import type { KeyState } from '../../secrets/key-state/assess.ts';
 import type { KeyWork } from '../../secrets/key-state/open-work.ts';
 import type { LeakedObject } from '../../secrets/leaked-objects.ts';
+import type { Loss } from '../../secrets/lost/find.ts';
 import type { RotationPolicy } from '../../secrets/metadata/rotation-policy.ts';
 import type { RenewalLink } from '../../secrets/metadata/values/renewal-links.ts';
 import type { PathFacts } from '../catalog/path-facts.ts';
@@ -24,6 +25,8 @@ export interface Subject {
   readonly failure?: SyncFailure;
   /** The keys that a failing ExternalSecret lacks. Empty if it extracts a missing path, and nothing names them. */
   readonly missingKeys?: readonly string[] | undefined;
+  /** Set instead if its Secret has the last copy of a value. */
+  readonly loss?: Loss | undefined;
   /** Set if a static role has a leaked password. */
   readonly leakedAt?: string | undefined;
   /** The issuers that manage keys of the path. */
@@ -33,7 +36,7 @@ export interface Subject {
 /** What a kind of item has found. */
 export interface WorkFinding
   extends Pick<KeyWork, 'doubt' | 'isSetInApp' | 'isByHand'>,
-    Pick<Subject, 'missingKeys'> {
+    Pick<Subject, 'missingKeys' | 'loss'> {
   readonly key?: string | undefined;
   /** Set if `key` is the secret of a credential, and the finding also applies to its ID. */
   readonly idKey?: string | undefined;

@@ -8,6 +8,7 @@ import type { KeyWork } from '../../secrets/key-state/open-work.ts';
 import { keyStatesOf } from '../../secrets/key-state/read.ts';
 import type { PathSetup } from '../../secrets/key-state/read-evidence.ts';
 import { listMissingKeys } from '../../secrets/keys/missing.ts';
+import { isReadable, type Loss, likelyLossOf } from '../../secrets/lost/find.ts';
 import { type Dismissal, findDismissal } from '../../secrets/metadata/dismissals.ts';
 import { noEntries, type StoredEntries } from '../../secrets/metadata/lists.ts';
 import { readRenewalLink } from '../../secrets/metadata/values/renewal-links.ts';
@@ -63,11 +64,32 @@ export function findWork(
     ),
     ...failing.flatMap(({ secret, failure }) => {
       const path = pathsOf(secret).find((each) => factsByPath.has(each));
-      const missingKeys = failure.lacksValue && missingKeysAmong(secret, factsByPath, unread);
-      const subject = { path, readers: [secret], policies: [], keyWork: [], failure, missingKeys };
+      const loss = lossAmong(secret, factsByPath, unread);
+      const missingKeys = loss
+        ? undefined
+        : failure.lacksValue && missingKeysAmong(secret, factsByPath, unread);
+      const subject = { path, readers: [secret], policies: [], keyWork: [], failure, missingKeys, loss };
       return itemsOf(subject, now, path === undefined ? noEntries : factsByPath.get(path)?.metadata);
     }),
   ].toSorted(byUrgency);
+}
+
+function lossAmong(
+  secret: SyncedSecret,
+  factsByPath: ReadonlyMap<string, CatalogPath['facts']>,
+  unread: Entries['unread'],
+): Loss | undefined {
+  return pathsOf(secret)
+    .filter((path) => unread?.has(path) === false && factsByPath.get(path)?.keysProblem === undefined)
+    .map((path) => {
+      const facts = factsByPath.get(path);
+      return likelyLossOf(
+        secret,
+        path,
+        isReadable(facts?.metadata) ? facts?.keys.map(({ key }) => key) : undefined,
+      );
+    })
+    .find((loss) => loss !== undefined);
 }
 
 /** Undefined if the keys of a path are unknown, because generating a key that exists would replace its value. */

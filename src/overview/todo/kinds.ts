@@ -6,6 +6,7 @@ import { commandExample } from '../../core/cards/message.ts';
 import { describeExpiryDate } from '../../core/expiry-date.ts';
 import { listKeys } from '../../core/text.ts';
 import type { KeyWork } from '../../secrets/key-state/open-work.ts';
+import { describeLastCopy } from '../../secrets/lost/wording.ts';
 import {
   findFailingSync,
   findLeakedVersionsToDelete,
@@ -188,7 +189,8 @@ function describeExpiry(
 }
 
 /** An outage may have ended since External Secrets reported it. */
-export function describeFailedSync({ failure, missingKeys = [] }: LocatedFinding): string {
+export function describeFailedSync({ failure, missingKeys = [], loss }: LocatedFinding): string {
+  if (loss !== undefined) return `${describeLastCopy(loss)}. Its status shows how to copy it back`;
   if (missingKeys.length > 0) return `Vault has no value for ${listKeys(missingKeys)}`;
   return `${failure?.bySeal ? 'last reported error: ' : ''}${failure?.description}`;
 }

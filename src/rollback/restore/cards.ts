@@ -7,7 +7,11 @@ import { isUnready } from '../../delivery/inventory.ts';
 import { formatWorkload, isFailingConsumer } from '../../delivery/state.ts';
 import { visibilityFor, visibleState } from '../../delivery/visible-state.ts';
 import type { OperationStatus } from '../../engine/operation.ts';
-import { credentialWarnings, withCredentials } from '../../issuers/steps/cards.ts';
+import {
+  credentialWarnings,
+  severalCredentialsWarnings,
+  withCredentials,
+} from '../../issuers/steps/cards.ts';
 import { openCredentials } from '../../issuers/steps/state.ts';
 import { nameServer, refusedLogins } from '../../login-checks/results/holders.ts';
 import { versionCard } from '../../secrets/write/cards.ts';
@@ -36,6 +40,7 @@ export function restorePreviewCard(
         ({ issuer }) =>
           `The credential in v${restores} will be enabled at ${issuer}, and the current one revoked once the apps have switched.`,
       ),
+      ...severalCredentialsWarnings(state),
       ...credentialWarnings(state),
       ...warnings,
     ],

@@ -19,7 +19,7 @@ import { describeFailing } from '../../delivery/cards/failures.ts';
 import { keptVersionActions } from '../../delivery/cards/kept-versions.ts';
 import { otherHolder } from '../../delivery/inventory.ts';
 import type { OperationStatus } from '../../engine/operation.ts';
-import { credentialWarnings } from '../../issuers/steps/cards.ts';
+import { credentialWarnings, severalCredentialsWarnings } from '../../issuers/steps/cards.ts';
 import { openCredentials } from '../../issuers/steps/state.ts';
 import { describeRefusedLogins } from '../../login-checks/results/cards.ts';
 import { locationWarnings, unknownFormatWarning } from '../../secrets/location-cards.ts';
@@ -166,7 +166,8 @@ export function batchWarnings({ state, manual, unknownFormats }: BatchPlan): rea
 }
 
 export function issuerWarnings({ state: { isLeak, revokeFirst }, parts }: BatchPlan): readonly string[] {
-  const credentials = parts.flatMap(({ kind, state }) => kindNamed(kind)?.kvState?.(state).credentials ?? []);
+  const states = parts.flatMap(({ kind, state }) => kindNamed(kind)?.kvState?.(state) ?? []);
+  const credentials = states.flatMap((each) => each.credentials ?? []);
   const issuers = new Set(openCredentials({ credentials }, 'issue').map(({ issuer }) => issuer));
   const old = `The old credentials at ${listInProse([...issuers])}`;
   const when = revokeFirst
@@ -180,6 +181,7 @@ export function issuerWarnings({ state: { isLeak, revokeFirst }, parts }: BatchP
     : [];
   return [
     ...(issuers.size === 0 ? unused : [revocation]),
+    ...states.flatMap(severalCredentialsWarnings),
     ...credentialWarnings({ credentials, revokesFirst: revokeFirst }),
   ];
 }

@@ -48,6 +48,8 @@ const batchReasons = {
     { error: text },
     ({ error }) => `Couldn’t save the metadata, so the history and the rotation date may be wrong: ${error}.`,
   ),
+  'metadata-full':
+    'Some results don’t fit in the secret’s custom metadata in Vault, so they weren’t saved, and can’t close a leak. Remove custom metadata that you no longer need, or split the secret into several paths.',
   'leak-not-marked': withParameters(
     { error: text },
     ({ error }) => `Couldn’t mark the old versions as leaked in the metadata: ${error}.`,

@@ -50,6 +50,8 @@ export interface RotationRequest extends Pick<VersionRequest, 'finishesLeak'> {
   readonly regenerate?: boolean | undefined;
   /** Whether to roll back automatically if the new value breaks an app. By default, the configuration decides. */
   readonly rollback?: boolean | undefined;
+  /** Whether a person has agreed to overwrite the last copy of a value that Vault has lost. */
+  readonly overwritesLost?: boolean | undefined;
   /** Whether a person has reported the old value as leaked. */
   readonly isLeak?: boolean;
   /** Whether to revoke a leaked credential at its issuer before the apps have the new one. */

@@ -16,6 +16,7 @@ import { chooseKey } from '../../secrets/keys/nested.ts';
 import { deleteAndConfirm, describeKept, findRetention } from '../../secrets/leaks/delete-versions.ts';
 import { summariseUnproven } from '../../secrets/leaks/missing-proofs.ts';
 import type { Retention } from '../../secrets/leaks/version-retention.ts';
+import { guardLostValues } from '../../secrets/lost/guard.ts';
 import type { StoredEntries } from '../../secrets/metadata/lists.ts';
 import { locationsPatch, readLocations } from '../../secrets/metadata/locations.ts';
 import { recipesPatch } from '../../secrets/metadata/recipes.ts';
@@ -127,6 +128,7 @@ async function planKvRotation(context: VersionContext, request: RotationRequest)
     rollback: request.rollback,
   };
   checkRotatePermission({ ...context, state });
+  await guardLostValues(context, { ...plan, target: secret.name, path }, request.overwritesLost);
   return state;
 }
 
@@ -139,8 +141,8 @@ export async function finishVersionInBatch(
   isLeak: boolean,
   planning: PlanContext,
 ): Promise<BatchResult> {
-  const { path, properties: keys, readers, consumers, write, unrecorded, loginChecks } = context.state;
-  const unsaved = unsavedReason(unrecorded);
+  const { path, properties: keys, readers, consumers, write, loginChecks } = context.state;
+  const unsaved = unsavedReason(context.state);
   const notVerified = (result: BatchResult): BatchResult =>
     withReasons(result, isLeak ? { code: 'old-versions-readable' } : undefined, unsaved);
   const unverified = unverifiedResult(context, 'value');
@@ -190,8 +192,10 @@ function unprovenReason({ missingProofs = [] }: Partial<Retention> = {}): BatchR
   return unproven && { code: 'versions-unproven', unproven };
 }
 
-function unsavedReason(error: VersionState['unrecorded']): BatchReason | undefined {
-  return error ? { code: 'metadata-not-saved', error } : undefined;
+function unsavedReason({ unrecorded, untracked, loginChecks = [] }: VersionState): BatchReason | undefined {
+  if (unrecorded) return { code: 'metadata-not-saved', error: unrecorded };
+  const isFull = untracked === 'metadata-full' || loginChecks.some(({ isMetadataFull }) => isMetadataFull);
+  return isFull ? { code: 'metadata-full' } : undefined;
 }
 
 function isOnlyLoginOpen({

@@ -15,8 +15,7 @@ export function listMissingKeys(
   secret: SyncedSecret,
   keysAt: (path: VaultPath) => readonly KeyName[] | undefined,
 ): readonly KeyName[] | undefined {
-  const has = (path: VaultPath, key: KeyName): boolean =>
-    keysAt(path)?.some((each) => `${key}.`.startsWith(`${each}.`) || each.startsWith(`${key}.`)) === true;
+  const has = (path: VaultPath, key: KeyName): boolean => includesKey(keysAt(path) ?? [], key);
   const named = pathsOf(secret).map((path) =>
     secret.reads.flatMap(({ path: read, property }) =>
       read === path && property !== undefined && !has(path, property) ? property : [],
@@ -27,6 +26,11 @@ export function listMissingKeys(
   const missing = [...named, inputs].find(({ length }) => length > 0);
   if (missing !== undefined) return [...new Set(missing)];
   return extracted.some((path) => keysAt(path) === undefined) ? [] : undefined;
+}
+
+/** Whether one of the keys is this one, contains it, or is nested in it. */
+export function includesKey(keys: readonly KeyName[], key: KeyName): boolean {
+  return keys.some((each) => `${key}.`.startsWith(`${each}.`) || each.startsWith(`${key}.`));
 }
 
 /** Like `listMissingKeys`, but asks Vault. Vault errors propagate. */

@@ -20,6 +20,7 @@ import { findSecretToChange } from '../choose-path.ts';
 import { findSuspectedEncryptionKeys } from '../keys/encryption.ts';
 import { chooseKey, findLeaves, type SecretStructure } from '../keys/nested.ts';
 import { checkValueFitsUrls } from '../keys/template-uses.ts';
+import { reportOverwrittenLoss } from '../lost/guard.ts';
 import type { Dated } from '../metadata/dates.ts';
 import type { StoredEntries } from '../metadata/lists.ts';
 import { isConfirmedRotatable, readLocations, locations as validLocations } from '../metadata/locations.ts';
@@ -91,11 +92,13 @@ export async function planSet(context: SetContext, options: SetOptions): Promise
   // A restore also replaces the keys inside objects.
   const changed = options.isRestore ? [...new Set([...replaced, ...findLeaves(tree).names])] : replaced;
   const suspected = findSuspectedEncryptionKeys(context, path, changed);
+  const lost = options.isRestore ? undefined : await reportOverwrittenLoss(context, { path, keys, existing });
   return {
     ...state,
     properties: keys.map((name) => chooseKey(tree, name)),
     ...issuedValues(metadata, { keys, replaced, external: externalKeysOf(state) }, options),
     warnings: [
+      ...(lost === undefined ? [] : [`${lost.loss}. The value that you enter overwrites it.`]),
       ...encryptionWarnings(metadata, changed, suspected),
       ...locationWarnings(
         metadata,

@@ -282,3 +282,18 @@ test('an alert asks for the keys of a missing path that is extracted without a t
     opensForm: true,
   });
 });
+
+test('an alert about a lost value doesn’t offer to generate one', () => {
+  const seen = {
+    at: start + 2 * minute,
+    failures: [failure('media/jellyfin')],
+    missing: new Map([['media/jellyfin', 'lost' as const]]),
+    hasSealIncident: false,
+  };
+  const { lines, actions } = failureCard(
+    updateFailures(initialFailureState, seen, rules).incidents[0],
+    rules,
+  );
+  expect(lines[0]).toContain('its Secret likely has the last copy');
+  expect(actions.map(({ label }) => label)).toEqual(['Status']);
+});

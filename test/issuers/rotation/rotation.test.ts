@@ -689,6 +689,29 @@ describe('after a write outside the bot', () => {
     expect(issuers.keys).toEqual({ k7: 'disabled', k8: 'disabled', mine: 'disabled', k10: 'active' });
   });
 
+  test('the plans and the result name both keys', async () => {
+    const { run, issuers } = await afterWrite(() => ({ id: 'mine' }));
+    issuers.keys['mine'] = 'active';
+    const both = `more than one credential at garage: those that s3-key in ${path} has in v8 and v9`;
+    expect((await run(`${rotate} --dry-run`)).text).toContain(`disables ${both}`);
+    expect((await run('secret rotate media/*')).text).toContain(`disables ${both}`);
+    expect((await run(`secret undo ${path} --version 7`)).text).toContain(`disables ${both}`);
+    const { text, facts } = await run(rotate);
+    expect(text).toContain('That applies to the credentials in v8 and v9');
+    expect(facts?.credentials?.[0]?.revokedVersions).toEqual([8, 9]);
+  });
+
+  test('the result names the key that was disabled although the other one wasn’t', async () => {
+    const { run, issuers } = await afterWrite(() => ({ id: 'mine' }));
+    issuers.keys['mine'] = 'active';
+    let calls = 0;
+    Object.assign(issuers.on, {
+      disable: (work: () => object) =>
+        calls++ === 0 ? work() : { state: 'failed', reason: 'confirmation-required' },
+    });
+    expect((await run(rotate)).text).toContain('Disabled the credential in v8 at garage, but not every one');
+  });
+
   test.each([
     ['exact', []],
     ['minimum', [8]],

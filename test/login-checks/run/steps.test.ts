@@ -418,3 +418,14 @@ describe('a delivered value that someone else wrote', () => {
     expect(isKept(harness)).toBe(true);
   });
 });
+
+test.each([rotate, leaked])('%s says if the result of a login doesn’t fit in the metadata', async (line) => {
+  const { harness } = open('replaces');
+  // The results of other keys' checks fill the list.
+  const others = Array.from({ length: 12 }, (_, part) => [
+    `chatelaine-login-tests${part === 0 ? '' : `-${part + 1}`}`,
+    `other-${part}=${'x'.repeat(500)}`,
+  ]);
+  Object.assign(harness.vault.secrets.get(path)!.custom, Object.fromEntries(others));
+  expect(wordsOf(await harness.ask(line))).toMatch(/don’t fit in .*custom metadata.*can’t close a leak/);
+});

@@ -22,3 +22,15 @@ export function namesRenamedIn(
       return { from: intern(copyOf(name)), to: intern(key), ...(isDerived && { isDerived }) };
     });
 }
+
+const onlyValue = /^\{\{-? *(?:\.(\w+)|index \. "([\w.-]+)") *-?\}\}$/;
+
+/** Finds the entries that are nothing but one unchanged value, such as `TOKEN: "{{ .token }}"`. */
+export function namesCopiedIn(
+  data: Readonly<Record<string, string | undefined>>,
+): NonNullable<SyncedSecret['copiedInTemplate']> {
+  return Object.entries(data).flatMap(([to, text = '']) => {
+    const [, field, from = field] = onlyValue.exec(text) ?? [];
+    return from === undefined ? [] : { from, to };
+  });
+}

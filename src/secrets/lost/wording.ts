@@ -1,0 +1,47 @@
+/** Says that a Secret has the last copy of a value, and how to get it back. */
+
+import type { Text } from '../../core/cards/card.ts';
+import type { Focus } from '../../core/names/locate.ts';
+import { listKeys, plural } from '../../core/text.ts';
+import { type SecretMetadata, undeleteCommand } from '../../ports/vault.ts';
+import { copyBackCommand } from './copy-back.ts';
+import type { Loss } from './find.ts';
+
+/** `isHidden` is set if the reader of the message may not see the ExternalSecret. */
+export function describeLastCopy(
+  { reader, path, keys, isWholePath, isCertain }: Loss,
+  isHidden = false,
+): string {
+  const what = isWholePath ? `the values at ${path}` : listKeys(keys);
+  const secret = isHidden
+    ? 'a Secret in another namespace'
+    : `the Secret ${reader.namespace}/${reader.targetSecret}`;
+  return isCertain
+    ? `Vault has lost ${what}, and ${secret} has the last copy`
+    : `Vault may have lost ${what}, in which case ${secret} has the last copy`;
+}
+
+export function recoveryLines(
+  loss: Loss,
+  { vault: { mount }, view }: { readonly vault: { readonly mount: string }; readonly view: Focus },
+  metadata: SecretMetadata | undefined,
+): readonly Text[] {
+  const newest = metadata?.versions.find(({ version }) => version === metadata.currentVersion);
+  const undelete: readonly Text[] =
+    newest?.state === 'deleted'
+      ? [
+          [
+            `Version ${newest.version} was only deleted, so a Vault admin can restore it with `,
+            undeleteCommand(`${mount}/${loss.path}`, newest.version),
+          ],
+        ]
+      : [];
+  const command = copyBackCommand(loss, { mount, view }, metadata);
+  const them = loss.isWholePath ? 'them' : plural(loss.keys.length, 'it', 'them');
+  return [
+    ...undelete,
+    command === undefined
+      ? `Copy ${them} back into Vault by hand. The ExternalSecret renames, combines or converts its values, so check its spec first.`
+      : [`To copy ${them} back without printing ${them}, run `, command],
+  ];
+}

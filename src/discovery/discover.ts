@@ -74,8 +74,8 @@ export function findKeys(topology: Topology, terraformFiles: ReadonlyMap<string,
     keys.map((key) => ({ reader, namespace, key })),
   );
   const wholeReads = Map.groupBy(
-    topology.secrets.flatMap(({ namespace, unlistedPaths }) =>
-      unlistedPaths.map((place) => ({ namespace, ...place })),
+    topology.secrets.flatMap((each) =>
+      each.wholeReads.map((read) => ({ namespace: each.namespace, ...read })),
     ),
     ({ mount, path }) => `${mount}/${path}`,
   );
@@ -93,7 +93,9 @@ export function findKeys(topology: Topology, terraformFiles: ReadonlyMap<string,
       const paths = [...new Set(all.flatMap((each) => each.key.possiblePaths ?? each.key.path))];
       const namespaces = [
         ...all,
-        ...paths.flatMap((path) => wholeReads.get(`${key.mount}/${path}`) ?? []),
+        ...paths
+          .flatMap((path) => wholeReads.get(`${key.mount}/${path}`) ?? [])
+          .filter(({ under }) => !under || key.key.startsWith(`${under}.`)),
       ].map(({ namespace }) => namespace);
       const facts = {
         key,

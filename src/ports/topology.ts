@@ -44,9 +44,13 @@ export interface Setting {
   readonly file?: string | undefined;
 }
 
+/** A path, or a key that may be an object. Its reader gets all the keys in it, without naming them. */
+export interface WholeRead extends Pick<StoredKey, 'mount' | 'path'> {
+  readonly under: string | undefined;
+}
+
 export interface SecretContent {
-  /** The paths that it reads whole, and whose keys Vault didn't list. */
-  readonly unlistedPaths: readonly Pick<StoredKey, 'mount' | 'path'>[];
+  readonly wholeReads: readonly WholeRead[];
   readonly namespace: string;
   /** The ExternalSecret, as `NAMESPACE/NAME`. */
   readonly reader: string;

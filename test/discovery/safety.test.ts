@@ -8,6 +8,7 @@ import {
   container,
   databaseLogin,
   findingIn,
+  findingsIn,
   manifest,
   postgres,
   secret,
@@ -132,6 +133,11 @@ describe('a person has to confirm', () => {
       [secret('shop/shop', ['password'], {}, old), shop],
     ],
     [
+      'a key whose refresh interval is zero',
+      'unproven-reader',
+      [secret('shop/shop', ['password'], { refreshInterval: '0s' }), shop],
+    ],
+    [
       'a key that never syncs again',
       'unproven-reader',
       [secret('shop/shop', ['password'], { refreshPolicy: 'CreatedOnce' }), shop],
@@ -203,8 +209,25 @@ describe('a key that two namespaces share', () => {
     ],
     ['has no workload', [secret('shop/shop', ['password'])]],
     ['reads the whole path', [secret('shop/shop', [], { dataFrom: [{ extract: { key: 'shop/shop' } }] })]],
+    [
+      'reads the whole path as JSON',
+      [secret('shop/shop', [], { data: [{ secretKey: 'all', remoteRef: { key: 'shop/shop' } }] })],
+    ],
   ])('needs a confirmation if the owner %s', async (_, owner) => {
     expect((await findingIn([...server, ...owner])).check?.confirm).toEqual(['shared-key']);
+  });
+
+  test.each([
+    ['cache', ['shared-key']],
+    ['mail', []],
+  ])('cache.password, if the owner extracts the object %s, needs %j', async (property, confirm) => {
+    const data = [{ secretKey: 'password', remoteRef: { key: 'shop/shop', property: 'cache.password' } }];
+    const findings = await findingsIn([
+      secret('other/shop', [], { data }),
+      ...server.filter(({ kind }) => kind !== 'ExternalSecret'),
+      secret('shop/shop', [], { dataFrom: [{ extract: { key: 'shop/shop', property } }] }),
+    ]);
+    expect(findings.map(({ check }) => check?.confirm)).toEqual([confirm]);
   });
 
   test('has no default among the servers that they name', async () => {

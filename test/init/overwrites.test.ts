@@ -152,7 +152,9 @@ test('doesn’t override settings that may be in other values', async () => {
     [release]: (text) =>
       text.replace('  values:\n', '  valuesFrom: [{ kind: ConfigMap, name: more }]\n  values:\n'),
   });
-  expect((await runUnchanged(laptop, { alerts: 'C0PLATFORM' })).text).toContain('Unless they set alerts');
+  const { code, text } = await runUnchanged(laptop, { alerts: 'C0PLATFORM' });
+  expect(text).toContain('Unless they set alerts');
+  expect(code, text).toBe(0);
 });
 
 test('stops at a release that is a link', async () => {

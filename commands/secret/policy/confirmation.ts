@@ -1,6 +1,6 @@
 /** Decides which question `--confirm` answers. All three answers are stored as the same mark on a key. */
 
-import type { KeyName, VaultPath } from '../../../src/core/names/names.ts';
+import { KeyName, type VaultPath } from '../../../src/core/names/names.ts';
 import type { CommandContext } from '../../../src/dispatcher/command.ts';
 import type { SecretMetadata } from '../../../src/ports/vault.ts';
 import { findSuspectedEncryptionKeys } from '../../../src/secrets/keys/encryption.ts';
@@ -47,6 +47,13 @@ function planEncryptionQuestion(context: Context, { path, metadata, keys, locati
   return { asked: mayAsk ? [...new Set([...marked, ...open])] : [], isMarked, suspected };
 }
 
+function isInMarkedObject(metadata: SecretMetadata, key: KeyName): boolean {
+  const objects = [...key.matchAll(/\./g)].flatMap(
+    ({ index }) => KeyName.safeParse(key.slice(0, index)).data ?? [],
+  );
+  return [...readLocations(metadata, objects).values()].includes('encryption-key');
+}
+
 export function planConfirmation(context: Context, request: Request): Confirmation {
   const { path, metadata, keys, location, confirm } = request;
   const { asked, isMarked, suspected } = planEncryptionQuestion(context, request);
@@ -62,7 +69,9 @@ export function planConfirmation(context: Context, request: Request): Confirmati
   const isAboutResets = location === 'vault-only' && !isAboutEncryption && passwords.length === keys.length;
   const confirmed = [
     // A new location is enough to lift a key's own mark. A nested key may have its object's.
-    ...asked.filter((key) => !hasOwnQuestion(key) || suspected.includes(key) || key.includes('.')),
+    ...asked.filter(
+      (key) => !hasOwnQuestion(key) || suspected.includes(key) || isInMarkedObject(metadata, key),
+    ),
     ...(isAboutEncryption ? [] : hashes),
     ...(isAboutResets ? keys : []),
   ];

@@ -62,6 +62,7 @@ export async function resolveVariables(
   const values = await askValues(prompt, needed);
   const fill = <Value>(value: Value): Value => mapText(value, (text) => fillText(text, values));
   const filled = fill(written);
+  const spellings = new Map([...values].map(([name, value]) => [value, spellingOf(name, written)]));
   const unread = findUnreadSections(filled);
   // A variable in place of the worker's switch or lists decides which entries there are.
   const worker = isFlux ? installation.values['worker'] : undefined;
@@ -81,12 +82,12 @@ export async function resolveVariables(
   prompt.say(...describeSkipped(prompt, { unknown, unread, isVaultKnown }));
   return {
     unknown,
-    unfilled: variablesIn(filled),
+    unfilled: variablesIn(isFlux ? fill(installation.values) : undefined),
     isVaultKnown,
     isComplete: unread.length === 0,
     fill,
     hide: (value) =>
-      mapText(value, (text, key) => (['name', 'type'].includes(key) ? text : hideText(text, values))),
+      mapText(value, (text, key) => (['name', 'type'].includes(key) ? text : hideText(text, spellings))),
     complete: (configuration) =>
       completeConfiguration(
         Object.fromEntries(Object.entries(fill(configuration)).filter(([key]) => !unread.includes(key))),
@@ -149,9 +150,16 @@ function fillText(text: string, values: ReadonlyMap<string, string>): unknown {
   return filled !== text && /^(?:true|false|0|[1-9]\d{0,14})$/.test(filled) ? JSON.parse(filled) : filled;
 }
 
-function hideText(text: string, values: ReadonlyMap<string, string>): string {
-  if (values.size === 0) return text;
-  const names = new Map([...values].map(([name, value]) => [value, name]));
+/** Keeps a default such as `${NAME:=default}`. The variable may be unset, and would be empty without it. */
+function spellingOf(name: string, written: PlainMap): string {
+  const uses = [...JSON.stringify(written).matchAll(variable)];
+  const found = uses.find(([, each, operator = '']) => `\${${each}}` === name && /^:?[=-]/.test(operator));
+  return found?.[0] ?? name;
+}
+
+/** `names` has the variable for each value. */
+function hideText(text: string, names: ReadonlyMap<string, string>): string {
+  if (names.size === 0) return text;
   const patterns = [...names.keys()]
     .toSorted((one, other) => other.length - one.length)
     .map((value) => value.replace(/[$()*+.?[\\\]^{|}]/g, String.raw`\$&`));

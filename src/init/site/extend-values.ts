@@ -19,9 +19,6 @@ import type { SitePlan } from './site.ts';
 /** The sections with settings that refer to the admins. They are completed by the run that adds the admins. */
 const sectionsWithAdmins = ['alerts', 'recovery'];
 
-/** The sections that come from the user's answers, and not from the cluster. */
-const askedSections = ['groups', 'grants', 'git', 'alerts'];
-
 interface Addition {
   /** The keys of the map that gets the setting, under `config`. */
   readonly parent: readonly string[];
@@ -59,7 +56,7 @@ export function extendValues(
     if (installation.hasOtherValues) {
       // A setting in the release would override the same one in the values that `init` can't read.
       const step = `The release also takes values from elsewhere. Unless they set ${key}, add this in ${place}:`;
-      (askedSections.includes(key) ? blockers : notes).push([step, ...lines].join('\n'));
+      notes.push([step, ...lines].join('\n'));
     } else if (isBlockMap(map)) {
       text = applyEdits(text, [insertPair(text, map, lines, after)]);
       added.push([...parent, key].join('.'));

@@ -4,7 +4,13 @@ import { z } from 'zod';
 import { mapConcurrently } from '../../core/async/map-concurrently.ts';
 import type { KeyName } from '../../core/names/names.ts';
 import { upperSnakeCase } from '../../core/text.ts';
-import { type Parts, type SecretContent, type StoredKey, unknownText } from '../../ports/topology.ts';
+import {
+  type Parts,
+  type SecretContent,
+  type StoredKey,
+  unknownText,
+  type WholeRead,
+} from '../../ports/topology.ts';
 import { applyRenaming, type Renaming } from '../external-secrets/effects/rewrite.ts';
 import { objectOf, unchanged } from '../external-secrets/effects/traced-value.ts';
 import { parseSecret, type Reference, type SecretSummary } from '../external-secrets/external-secret.ts';
@@ -98,7 +104,7 @@ class SecretReader {
   readonly #keys = new Map<string, StoredKey>();
   readonly #inputs = new Map<string, Parts>();
   readonly #open: OpenSource[];
-  readonly #unlistedPaths: Place[] = [];
+  readonly #wholeReads: WholeRead[] = [];
 
   constructor({ summary, template }: SecretSpec, locate: Locate, lists: KeyLists, now: number) {
     this.#summary = summary;
@@ -111,9 +117,8 @@ class SecretReader {
     );
     for (const each of ordered) {
       const place = each.how === 'find' ? undefined : locate(each.store, summary.name.namespace, each.key);
-      const keys = place && lists.get(nameOf(place));
-      if (each.how === 'extract' && place && !keys) this.#unlistedPaths.push(place);
-      this.#add(each, place, keys);
+      if (place && each.how !== 'find') this.#wholeReads.push({ ...place, under: each.property });
+      this.#add(each, place, place && lists.get(nameOf(place)));
     }
     this.entries = this.#applyTemplate(template);
   }
@@ -128,7 +133,7 @@ class SecretReader {
       namespace,
       reader: `${namespace}/${name}`,
       keys: [...this.#keys.values()],
-      unlistedPaths: this.#unlistedPaths,
+      wholeReads: this.#wholeReads,
       settings,
     };
   }
@@ -203,8 +208,10 @@ const maxSyncAgeMs = 2 * 3_600_000;
  * ExternalSecret also stays Ready after it has lost access, until it next tries to sync, which may be never.
  */
 function provesAccess(summary: SecretSummary, { store }: Reference, now: number): boolean {
-  const { ready, isCurrent, refreshPolicy, refreshTime = '' } = summary;
-  const isRecent = refreshPolicy === 'Periodic' && now - Date.parse(refreshTime) <= maxSyncAgeMs;
+  const { ready, isCurrent, refreshPolicy, refreshInterval, refreshTime = '' } = summary;
+  // An interval of zero means a single sync.
+  const isPeriodic = refreshPolicy === 'Periodic' && /[1-9]/.test(refreshInterval);
+  const isRecent = isPeriodic && now - Date.parse(refreshTime) <= maxSyncAgeMs;
   return ready.status === 'True' && isCurrent && isRecent && store.kind === 'ClusterSecretStore';
 }
 

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { planConfirmation } from '../../../../commands/secret/policy/confirmation.ts';
 import { externalSecret, workload } from '../../../support/fake-cluster.ts';
 import { canary, openHarness } from '../../../support/harness.ts';
 import { wordsOf } from '../../../support/read-card.ts';
@@ -60,6 +61,23 @@ test('lifting a password’s mark as an encryption key says nothing about its fi
   await harness.ask(`secret policy ${app} ${password} --location encryption-key`);
   await confirm(password);
   expect(await rotate(password)).toBe('warning');
+});
+
+test.each([
+  ['its own', `grafana.${password}`, false],
+  ['its object’s', 'grafana', true],
+])('lifting %s mark from a nested password (%s) stores a confirmation: %s', (_, marked, isStored) => {
+  const { confirmed } = planConfirmation(
+    { secretSync: { readersOf: () => [] } },
+    {
+      path: app,
+      metadata: { custom: { 'chatelaine-encryption-keys': `${marked}=yes` } },
+      keys: [`grafana.${password}`],
+      location: 'vault-only',
+      confirm: true,
+    },
+  );
+  expect(confirmed.length > 0).toBe(isStored);
 });
 
 test('the question names every key that its answer would confirm', async () => {

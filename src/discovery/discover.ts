@@ -95,7 +95,7 @@ export function findKeys(topology: Topology, terraformFiles: ReadonlyMap<string,
         ...all,
         ...paths
           .flatMap((path) => wholeReads.get(`${key.mount}/${path}`) ?? [])
-          .filter(({ under }) => !under || key.key.startsWith(`${under}.`)),
+          .filter(({ under }) => !under || `${key.key}.`.startsWith(`${under}.`)),
       ].map(({ namespace }) => namespace);
       const facts = {
         key,

@@ -219,6 +219,8 @@ describe('a key that two namespaces share', () => {
 
   test.each([
     ['cache', ['shared-key']],
+    ['cache.password', ['shared-key']],
+    ['@this', ['shared-key']],
     ['mail', []],
   ])('cache.password, if the owner extracts the object %s, needs %j', async (property, confirm) => {
     const data = [{ secretKey: 'password', remoteRef: { key: 'shop/shop', property: 'cache.password' } }];

@@ -117,7 +117,8 @@ class SecretReader {
     );
     for (const each of ordered) {
       const place = each.how === 'find' ? undefined : locate(each.store, summary.name.namespace, each.key);
-      if (place && each.how !== 'find') this.#wholeReads.push({ ...place, under: each.property });
+      if (place && each.how !== 'find')
+        this.#wholeReads.push({ ...place, under: parseKey(each.property ?? '') });
       this.#add(each, place, place && lists.get(nameOf(place)));
     }
     this.entries = this.#applyTemplate(template);

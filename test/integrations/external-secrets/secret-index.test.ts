@@ -493,3 +493,19 @@ test.each([
   expect(reader?.unverifiable.map(({ code }) => code)).toEqual(doubts);
   expect(made.possibleReadersOf(path('sites/notes'))).toEqual([name('notes/app')]);
 });
+
+describe('what a Secret still holds', () => {
+  const spec = { ...data('media/app#token'), target: { template: { data: { API: '{{ .k0 }}' } } } };
+  const ready = (status: string, reason: string) => ({ conditions: [{ type: 'Ready', status, reason }] });
+
+  test.each([
+    ['a sync', {}, undefined, undefined],
+    ['a failure', { status: ready('False', 'SecretSyncedError') }, undefined, [{ from: 'k0', to: 'API' }]],
+    ['an edit', { metadata: { generation: 2 } }, 'earlier-spec', undefined],
+    ['its deletion', { status: ready('True', 'SecretDeleted') }, 'nothing', undefined],
+  ])('after %s', (_what, overrides, holds, copied) => {
+    const [reader] = index(secretSummary('media/app', { spec, ...overrides })).readersOf(path('media/app'));
+    expect(reader.secretHolds).toBe(holds);
+    expect(reader.copiedInTemplate).toEqual(copied);
+  });
+});

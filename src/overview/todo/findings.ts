@@ -1,7 +1,7 @@
 /** Finds the open work that Vault's metadata shows for one path. */
 
 import type { KeyState } from '../../secrets/key-state/assess.ts';
-import type { KeyWork } from '../../secrets/key-state/open-work.ts';
+import { type KeyWork, stepToReplace } from '../../secrets/key-state/open-work.ts';
 import { wasRotatedAtIssuer } from '../../secrets/metadata/credentials.ts';
 import { noEntries } from '../../secrets/metadata/lists.ts';
 import { modeOf } from '../../secrets/metadata/rotation-policy.ts';
@@ -56,7 +56,7 @@ export function findOverdueKeys(subject: Subject, now: number): readonly WorkFin
       occurrence: policy.due,
       date: policy.due,
       policy,
-      ...stepToReplace(subject, policy.key),
+      ...stepForRotatedKey(subject, policy.key),
     }));
   const dueKeys = found.flatMap(({ key, next, policy }) =>
     next === 'rotate' && modeOf(policy) !== 'reminder' && issuers.length === 0 ? (key ?? []) : [],
@@ -75,17 +75,22 @@ export function findUndoneKeys(subject: Subject): readonly WorkFinding[] {
     !keyWork.some(({ key, next }) => key === name && (next === 'rotate' || next === 'set'));
   return [...findUndoneRotations(facts.metadata)]
     .filter(([key]) => isOpen(key))
-    .map(([key, version]) => ({ key, version, occurrence: String(version), ...stepToReplace(subject, key) }));
+    .map(([key, version]) => ({
+      key,
+      version,
+      occurrence: String(version),
+      ...stepForRotatedKey(subject, key),
+    }));
 }
 
-function stepToReplace(
+function stepForRotatedKey(
   { facts, keys = [] }: Subject,
-  name: string | undefined,
+  name = '',
 ): Pick<WorkFinding, 'next' | 'isSetInApp'> {
   const location = facts?.keys.find(({ key }) => key === name)?.location;
-  const hasIssuer = wasRotatedAtIssuer(facts?.metadata ?? noEntries, name ?? '');
+  const atIssuer = wasRotatedAtIssuer(facts?.metadata ?? noEntries, name);
   const isSetInApp = keys.some((each) => each.key === name && each.isSetInApp);
-  return { next: isSetInApp || (location === 'external' && !hasIssuer) ? 'set' : 'rotate', isSetInApp };
+  return stepToReplace({ location, wasRotatedAtIssuer: atIssuer }, isSetInApp, true);
 }
 
 export function findPaused({ policies }: Subject): readonly WorkFinding[] {

@@ -3,13 +3,15 @@
 import { KeyName } from '../../core/names/names.ts';
 import type { SecretMetadata } from '../../ports/vault.ts';
 import {
-  findBaseline,
+  findLastConfirmed,
   inTestOrder,
   isReplacedValue,
   isTestable,
   type KeyFacts,
   type KnownValue,
+  mayBeOnServer,
   mayStillWork,
+  stateOf,
 } from './facts.ts';
 import {
   credentialsIn,
@@ -31,7 +33,7 @@ export interface KeyState extends Pick<KeyFacts, 'key' | 'isVendor' | 'test' | '
   readonly isRefused: boolean;
   /** Whether a sync should test the current value although the bot hasn't changed it. */
   readonly needsTest: boolean;
-  /** Whether anything but its pods is on record about its values. */
+  /** Whether the bot keeps a list of the values that the key's server may accept. */
   readonly isFollowed: boolean;
   /** The newest readable version with the last value that worked, if the current one isn't known to. */
   readonly lastWorking: number | undefined;
@@ -43,7 +45,7 @@ export interface KeyState extends Pick<KeyFacts, 'key' | 'isVendor' | 'test' | '
   readonly toTestAfterWrite: readonly number[];
   /** The versions with the replaced values that are kept, or stay on the to-do list, until they are seen refused. */
   readonly awaitingRefusal: readonly number[];
-  /** The versions with the values whose open work a person's word can close. */
+  /** The versions with the values that `mark-revoked` can mark. */
   readonly awaitingWord: readonly number[];
   /** Whether the value in use has leaked, and a person has to revoke it. */
   readonly needsRevoking: boolean;
@@ -62,28 +64,15 @@ export interface KeyState extends Pick<KeyFacts, 'key' | 'isVendor' | 'test' | '
   versionToTest(version: number): number | undefined;
 }
 
-/** The values of a key that have a part to play. The lists are newest first. */
-interface Roles {
-  readonly current: KnownValue | undefined;
-  readonly isCurrentAccepted: boolean;
-  readonly baseline: KnownValue | undefined;
-  readonly lastWorking: KnownValue | undefined;
-  /** The readable old value that is most likely to work. */
-  readonly working: KnownValue | undefined;
-  /** The replaced values that have leaked, and may still work. */
-  readonly leaked: readonly KnownValue[];
-  readonly unrevokedByHand: readonly KnownValue[];
-  readonly unrevoked: readonly number[];
-  readonly unapplied: number | undefined;
-  /** The version whose value the server probably has, if someone else's write gave it none. */
-  readonly overwritten: number | undefined;
-}
-
 export function assess(facts: KeyFacts): KeyState {
   const { key, isVendor, test, values, currentVersion, deliveredVersion, isWrittenSince } = facts;
-  const roles = findRoles(facts);
-  const { current, baseline, leaked, unrevoked, unapplied } = roles;
-  const isRefused = isCurrentRefused(facts);
+  const lastConfirmed = findLastConfirmed(facts);
+  const login = findCurrent(facts)?.login;
+  const awaitingWord = [
+    ...values.filter((each) => each.awaitsRevocation),
+    ...findWorkingLeaks(facts),
+    ...(lastConfirmed && !facts.hasCheck ? [lastConfirmed] : []),
+  ];
   return {
     key,
     isVendor,
@@ -91,68 +80,94 @@ export function assess(facts: KeyFacts): KeyState {
     refusals: facts.refusals,
     isDelivered: isWrittenSince === undefined ? deliveredVersion === currentVersion : !isWrittenSince,
     needsTest: needsTest(facts),
-    isUnconfirmed: baseline !== undefined,
-    isRefused,
-    isFollowed: values.some(({ standing }) => standing !== undefined),
-    lastWorking: roles.lastWorking?.readable,
-    fallback: findFallback(facts, roles),
-    ...planTests(facts, roles),
-    awaitingWord: [
-      ...new Set([
-        ...values.filter((each) => each.awaitsRevocation),
-        ...leaked,
-        ...(baseline && !facts.hasCheck ? [baseline] : []),
-      ]),
-    ].map(({ last }) => last),
+    isUnconfirmed: lastConfirmed !== undefined,
+    isRefused: isCurrentRefused(facts),
+    isFollowed: values.some((each) => each.login !== undefined),
+    lastWorking: findLastWorking(facts)?.readable,
+    fallback: findFallback(facts),
+    ...planTests(facts),
+    awaitingWord: [...new Set(awaitingWord)].map(({ last }) => last),
     needsRevoking: values.some((each) => !isReplacedValue(each) && each.awaitsRevocation),
-    isRecognised: isVendor || isRecognised(current),
+    isRecognised: isVendor || login === 'accepted' || login === 'refused',
     isSetInApp: isSetInApp(facts),
-    unrevoked,
-    unapplied,
+    unrevoked: findValidAtIssuer(facts),
+    unapplied: findUnapplied(facts),
     leaks: findOpenLeaks(facts),
     openWork: (now) => findKeyWork(facts, now),
     versionToTest: (version) => versionsToTest(facts, [values.find(({ last }) => last === version)])[0],
-    reasonToKeep: (version) => findReasonToKeep(facts, roles, version),
+    reasonToKeep: (version) => findReasonToKeep(facts, version),
   };
 }
 
-function findRoles(facts: KeyFacts): Roles {
-  const { values, currentVersion } = facts;
-  const current = values.find((each) => each.last === currentVersion && !isReplacedValue(each));
-  const isCurrentAccepted = current?.standing === 'accepted';
-  const baseline = findBaseline(facts);
-  const old = values.filter((each) => mayStillWork(facts, each)).toReversed();
-  const lastWorking = isCurrentAccepted ? undefined : (values.findLast(wasWorking) ?? baseline);
-  const previous = old.find((each) => isTestable(facts, each) && each.standing !== 'refused');
-  return {
-    current,
-    isCurrentAccepted,
-    baseline,
-    lastWorking,
-    working: lastWorking?.readable === undefined ? previous : lastWorking,
-    leaked: old.filter((each) => each.leaked !== undefined),
-    unrevokedByHand: values.filter((each) => isReplacedValue(each) && each.awaitsRevocation).toReversed(),
-    unrevoked: credentialsIn(facts, 'valid', 'unknown').map(({ version }) => version),
-    unapplied: credentialsIn(facts, 'unapplied')[0]?.version,
-    overwritten: isCurrentAccepted ? undefined : unlessRefused(facts),
-  };
+function findReasonToKeep(facts: KeyFacts, version: number): KeepCause | undefined {
+  const held = facts.values.filter(({ readable }) => readable === version);
+  const unapplied = findUnapplied(facts) ?? Number.POSITIVE_INFINITY;
+  if (findLastWorking(facts)?.readable === version || version >= unapplied) return 'last-working';
+  if (findValidAtIssuer(facts).includes(version)) return 'not-revoked';
+  if (facts.hasCheck && held.some((each) => stateOf(facts, each) === 'unrevoked')) return 'not-revoked';
+  // If the bot deleted the version, nothing would show any more that someone may have restored the leaked value.
+  if (held.some((each) => each.mayBeRestored || findWorkingLeaks(facts).includes(each))) return 'leak-open';
+  return mayBeWorking(facts, held, version) ? 'may-be-working' : undefined;
 }
 
-function unlessRefused({ overwritten, values }: KeyFacts): number | undefined {
-  const value = values.find(({ readable }) => readable === overwritten);
-  return value?.standing === 'refused' || value?.revoked !== undefined ? undefined : overwritten;
+function mayBeWorking(facts: KeyFacts, held: readonly KnownValue[], version: number): boolean {
+  if (version === findBeforeOutsideWrite(facts)) return true;
+  if (held.some((each) => each.isUncertain && mayBeOnServer(each))) return true;
+  return version < facts.currentSince && isNoneKnownToWork(facts);
 }
 
-function findFallback(facts: KeyFacts, { working, overwritten, unapplied }: Roles): number | undefined {
+function findCurrent({ values, currentVersion }: KeyFacts): KnownValue | undefined {
+  return values.find((each) => each.last === currentVersion && !isReplacedValue(each));
+}
+
+function isCurrentAccepted(facts: KeyFacts): boolean {
+  return findCurrent(facts)?.login === 'accepted';
+}
+
+function findLastWorking(facts: KeyFacts): KnownValue | undefined {
+  return isCurrentAccepted(facts)
+    ? undefined
+    : (facts.values.findLast(wasWorking) ?? findLastConfirmed(facts));
+}
+
+/** Returns the readable old value that the server is most likely to accept. */
+function findLikeliestToWork(facts: KeyFacts): KnownValue | undefined {
+  const lastWorking = findLastWorking(facts);
+  if (lastWorking?.readable !== undefined) return lastWorking;
+  return facts.values.findLast(
+    (each) => mayStillWork(facts, each) && isTestable(facts, each) && each.login !== 'refused',
+  );
+}
+
+/** Returns the replaced values that have leaked and may still work, newest first. */
+function findWorkingLeaks(facts: KeyFacts): readonly KnownValue[] {
+  return facts.values.filter((each) => each.leaked !== undefined && mayStillWork(facts, each)).toReversed();
+}
+
+function findValidAtIssuer(facts: KeyFacts): readonly number[] {
+  return credentialsIn(facts, 'valid', 'unknown').map(({ version }) => version);
+}
+
+function findUnapplied(facts: KeyFacts): number | undefined {
+  return credentialsIn(facts, 'unapplied')[0]?.version;
+}
+
+/** Someone else's write to Vault doesn't change the server, which may therefore still have the bot's last value. */
+function findBeforeOutsideWrite(facts: KeyFacts): number | undefined {
+  const value = facts.values.find(({ readable }) => readable === facts.beforeOutsideWrite);
+  const isRuledOut = isCurrentAccepted(facts) || value?.login === 'refused' || value?.revoked !== undefined;
+  return isRuledOut ? undefined : facts.beforeOutsideWrite;
+}
+
+function findFallback(facts: KeyFacts): number | undefined {
   const { values, currentVersion, previousVersion } = facts;
   const isPreviousRefused = values.some(
-    (each) => each.last === currentVersion - 1 && each.standing === 'refused',
+    (each) => each.last === currentVersion - 1 && each.login === 'refused',
   );
   // After an interrupted change, the app has the newest password or the one before it.
-  if (unapplied !== undefined && !isCurrentRefused(facts) && !isPreviousRefused) return undefined;
-  return (
-    overwritten ?? working?.readable ?? (previousVersion === currentVersion - 1 ? undefined : previousVersion)
-  );
+  if (findUnapplied(facts) !== undefined && !isCurrentRefused(facts) && !isPreviousRefused) return undefined;
+  const earlier = previousVersion === currentVersion - 1 ? undefined : previousVersion;
+  return findBeforeOutsideWrite(facts) ?? findLikeliestToWork(facts)?.readable ?? earlier;
 }
 
 /** An untested value needs a test if it is undelivered, is someone else's, or keeps a leaked version from being deleted. */
@@ -162,20 +177,23 @@ function needsTest(facts: KeyFacts): boolean {
   return deliveredVersion < currentSince || isFromOutside || hasLeakedVersions;
 }
 
-function planTests(
-  facts: KeyFacts,
-  { current, isCurrentAccepted, baseline, working, leaked, unrevokedByHand }: Roles,
-): Pick<KeyState, 'toTest' | 'toTestAfterWrite' | 'awaitingRefusal'> {
+function planTests(facts: KeyFacts): Pick<KeyState, 'toTest' | 'toTestAfterWrite' | 'awaitingRefusal'> {
+  const current = findCurrent(facts);
+  const lastConfirmed = findLastConfirmed(facts);
+  const working = findLikeliestToWork(facts);
+  const allLeaks = findWorkingLeaks(facts);
   // A dismissed leak would fail every delivery, so only the daily test tries it.
-  const leaks = inTestOrder(facts, leaked).filter(({ isDismissed }) => !isDismissed);
+  const leaks = inTestOrder(facts, allLeaks).filter(({ isDismissed }) => !isDismissed);
+  const unrevoked = facts.values.filter((each) => stateOf(facts, each) === 'unrevoked').toReversed();
+  const old = isCurrentAccepted(facts) ? leaks : [lastConfirmed, ...leaks];
   const afterWrite =
     isCurrentRefused(facts) && working !== undefined
       ? versionsToTest(facts, [working, ...leaks, current?.leaked ? current : undefined])
-      : [facts.currentVersion, ...versionsToTest(facts, isCurrentAccepted ? leaks : [baseline, ...leaks])];
+      : [facts.currentVersion, ...versionsToTest(facts, old)];
   return {
-    toTest: versionsToTest(facts, facts.isVendor ? [...leaks, baseline] : [baseline, ...leaks]),
+    toTest: versionsToTest(facts, facts.isVendor ? [...leaks, lastConfirmed] : [lastConfirmed, ...leaks]),
     toTestAfterWrite: facts.issuer === 'issue' ? [] : [...new Set(afterWrite)],
-    awaitingRefusal: versionsToTest(facts, [...leaks, ...unrevokedByHand, ...leaked]),
+    awaitingRefusal: versionsToTest(facts, [...leaks, ...unrevoked, ...allLeaks]),
   };
 }
 
@@ -187,45 +205,17 @@ function versionsToTest(facts: KeyFacts, values: readonly (KnownValue | undefine
   ];
 }
 
-function findReasonToKeep(facts: KeyFacts, roles: Roles, version: number): KeepCause | undefined {
-  const { unapplied = Number.POSITIVE_INFINITY } = roles;
-  const holds = (value: KnownValue | undefined): boolean => value?.readable === version;
-  if (holds(roles.lastWorking) || version >= unapplied) return 'last-working';
-  if (roles.unrevoked.includes(version) || (facts.hasCheck && roles.unrevokedByHand.some(holds)))
-    return 'not-revoked';
-  // Once the bot has deleted its version, nothing shows that a leaked value may be back.
-  const mayBeInUse = facts.values.filter((each) => each.mayBeRestored);
-  if ([...roles.leaked, ...mayBeInUse].some(holds)) return 'leak-open';
-  return mayBeWorking(facts, roles, version) ? 'may-be-working' : undefined;
-}
-
-function mayBeWorking(facts: KeyFacts, roles: Roles, version: number): boolean {
-  if (version === roles.overwritten) return true;
-  if (facts.values.some((each) => each.readable === version && mayBeUnreplaced(each))) return true;
-  return version < facts.currentSince && isNoneKnownToWork(facts, roles);
-}
-
-/** Whether the write that may have replaced a value is unconfirmed, and its author unknown. */
-function mayBeUnreplaced({ isBaseline, isUncertain, revoked }: KnownValue): boolean {
-  return isBaseline && isUncertain && revoked === undefined;
-}
-
-function isNoneKnownToWork(facts: KeyFacts, { current, isCurrentAccepted }: Roles): boolean {
+function isNoneKnownToWork(facts: KeyFacts): boolean {
   const { hasCheck, issuer, values } = facts;
+  if (isCurrentAccepted(facts)) return false;
   // An issuer that hasn't replaced a leaked value may have found that it doesn't work.
   const isInDoubt =
-    hasCheck || isCurrentRefused(facts) || (issuer !== undefined && current?.leaked !== undefined);
-  return (
-    isInDoubt && !isCurrentAccepted && !values.some((each) => wasWorking(each) && each.readable !== undefined)
-  );
-}
-
-function isRecognised(value: KnownValue | undefined): boolean {
-  return value?.standing === 'accepted' || value?.standing === 'refused';
+    hasCheck || isCurrentRefused(facts) || (issuer !== undefined && findCurrent(facts)?.leaked !== undefined);
+  return isInDoubt && !values.some((each) => wasWorking(each) && each.readable !== undefined);
 }
 
 function wasWorking(value: KnownValue): boolean {
-  return value.standing === 'accepted' && value.revoked === undefined;
+  return value.login === 'accepted' && value.revoked === undefined;
 }
 
 /** Finds the last working version of a key that Vault's `max_versions` would drop within the next `writes`. */

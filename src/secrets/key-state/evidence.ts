@@ -15,13 +15,13 @@ export interface LoginObservation {
 
 /**
  * Lists the values in the `replaced` versions, because the server may go on accepting them. The first one becomes the
- * baseline, unless an earlier write is still unconfirmed.
+ * last confirmed value, unless an earlier write is still unconfirmed.
  */
 export function afterWrite(evidence: Evidence, lineage: Lineage, replaced: readonly number[]): Evidence {
-  const hasBaseline = evidence.some(({ isBaseline }) => isBaseline);
+  const isUnconfirmed = evidence.some(({ isLastConfirmed }) => isLastConfirmed);
   return replaced.reduce<Evidence>(
     (all, version, index) =>
-      withValue(all, lineage, version, index === 0 && !hasBaseline ? { isBaseline: true } : {}),
+      withValue(all, lineage, version, index === 0 && !isUnconfirmed ? { isLastConfirmed: true } : {}),
     evidence,
   );
 }
@@ -34,16 +34,16 @@ export function afterLogin(
   isVendor: boolean,
 ): Evidence {
   const { version, answer, control } = observation;
-  if (answer === 'accepts-anything') return withValue(evidence, lineage, version, { standing: 'untested' });
+  if (answer === 'accepts-anything') return withValue(evidence, lineage, version, { login: 'untested' });
   if (answer === 'accepted') return afterAcceptance(evidence, lineage, observation);
   if (answer !== 'refused') return evidence;
   if (control?.answer === 'accepted') {
-    const all = withValue(evidence, lineage, control.version, { standing: 'accepted' });
-    return withValue(all, lineage, version, { standing: 'refused' });
+    const all = withValue(evidence, lineage, control.version, { login: 'accepted' });
+    return withValue(all, lineage, version, { login: 'refused' });
   }
-  const standing = findValue(evidence, lineage, version)?.standing;
-  const isRecognised = isVendor || standing === 'accepted' || standing === 'refused';
-  return withValue(evidence, lineage, version, { standing: isRecognised ? 'refused' : 'unrecognised' });
+  const login = findValue(evidence, lineage, version)?.login;
+  const isRecognised = isVendor || login === 'accepted' || login === 'refused';
+  return withValue(evidence, lineage, version, { login: isRecognised ? 'refused' : 'unrecognised' });
 }
 
 function afterAcceptance(
@@ -52,7 +52,7 @@ function afterAcceptance(
   { version, control, isConfirmed }: LoginObservation,
 ): Evidence {
   const all = control === undefined ? evidence : afterControl(evidence, lineage, control);
-  return withValue(isConfirmed ? confirmed(all, version) : all, lineage, version, { standing: 'accepted' });
+  return withValue(isConfirmed ? confirmed(all, version) : all, lineage, version, { login: 'accepted' });
 }
 
 /** A refusal counts only beside an accepted login, because a locked account refuses everything. */
@@ -61,16 +61,16 @@ function afterControl(
   lineage: Lineage,
   { version, answer }: NonNullable<LoginObservation['control']>,
 ): Evidence {
-  if (answer === 'accepted') return withValue(evidence, lineage, version, { standing: 'accepted' });
+  if (answer === 'accepted') return withValue(evidence, lineage, version, { login: 'accepted' });
   // The check can't send that value, or the version has none.
-  if (answer === 'no-value') return withValue(evidence, lineage, version, { standing: 'unrecognised' });
-  const isGone = answer === 'refused' && findValue(evidence, lineage, version)?.standing !== 'unrecognised';
+  if (answer === 'no-value') return withValue(evidence, lineage, version, { login: 'unrecognised' });
+  const isGone = answer === 'refused' && findValue(evidence, lineage, version)?.login !== 'unrecognised';
   return isGone ? evidence.filter((each) => lineage(each.version) !== lineage(version)) : evidence;
 }
 
 /** Ends the doubt about the writes up to and including `version`. */
 export function confirmed(evidence: Evidence, version: number): Evidence {
-  return evidence.map((each) => (each.version < version ? { ...each, isBaseline: false } : each));
+  return evidence.map((each) => (each.version < version ? { ...each, isLastConfirmed: false } : each));
 }
 
 export function findValue(evidence: Evidence, lineage: Lineage, version: number): ValueEvidence | undefined {
@@ -85,7 +85,7 @@ function withValue(
 ): Evidence {
   const known = findValue(evidence, lineage, version);
   const value = {
-    standing: 'untested',
+    login: 'untested',
     ...known,
     ...change,
     version: Math.max(version, known?.version ?? 0),

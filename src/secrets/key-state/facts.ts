@@ -3,8 +3,9 @@
 import { KeyName } from '../../core/names/names.ts';
 import type { IssuerEntry } from '../../ports/issuers.ts';
 import type { CredentialRecord } from '../metadata/credentials.ts';
+import type { StoredLocation } from '../metadata/locations.ts';
 import type { LoginTest } from '../metadata/login-tests.ts';
-import type { Standing } from '../metadata/values/evidence.ts';
+import type { LoginEvidence } from '../metadata/values/evidence.ts';
 import type { ValueRecord } from '../metadata/values/records.ts';
 
 /** The author of a revocation that a login check has seen. */
@@ -16,8 +17,7 @@ export interface KeyFacts {
   /** Whether a vendor issues its values, and accepts an old one until a person revokes it. */
   readonly isVendor: boolean;
   readonly issuer: IssuerEntry['method'] | undefined;
-  /** The command that gives the key a new value. */
-  readonly replacedBy: 'rotate' | 'set';
+  readonly location: StoredLocation | undefined;
   readonly wasRotatedAtIssuer: boolean;
   readonly currentVersion: number;
   /** The versions that the worker can read. */
@@ -31,7 +31,7 @@ export interface KeyFacts {
   /** Whether an older version with a leaked value of any key can still be read. */
   readonly hasLeakedVersions: boolean;
   /** The newest readable version with the bot's last value, if someone else may have replaced that since. */
-  readonly overwritten?: number | undefined;
+  readonly beforeOutsideWrite?: number | undefined;
   /** The newest version whose value of this key every holder was seen to have, or 0. */
   readonly deliveredVersion: number;
   /** Whether the bot has written the key since that version. Undefined if the metadata doesn't say which keys it wrote. */
@@ -50,9 +50,9 @@ export interface KnownValue
   extends Pick<ValueRecord, 'first' | 'last' | 'replacedIn' | 'leaked' | 'revoked' | 'expires' | 'revoke'> {
   /** The newest version from which the worker can read it. */
   readonly readable: number | undefined;
-  /** Absent once the value was seen to be gone, and for a key that only its pods vouch for. */
-  readonly standing: Standing | undefined;
-  readonly isBaseline: boolean;
+  /** Absent once the server was seen to have dropped the value, and for a key whose logins the bot doesn't follow. */
+  readonly login: LoginEvidence | undefined;
+  readonly isLastConfirmed: boolean;
   /** Whether a write by someone else may have replaced the value, or brought it back. */
   readonly isUncertain: boolean;
   /** Whether that write may have brought it back after it leaked, because its version could still be read. */
@@ -61,13 +61,25 @@ export interface KnownValue
   readonly isDismissed: boolean;
   /** Whether a person has to revoke it where it was issued. */
   readonly awaitsRevocation: boolean;
-  /** False if a report of a leak would only cover it without naming it. */
+  /** False if the value has no record of its own, and only counts as leaked because a later value has. */
   readonly hasRecord: boolean;
 }
 
 /** Identifies a to-do item about a value among those of its kind and key. */
 export function occurrenceOf({ first }: Pick<KnownValue, 'first'>, date: string | undefined): string {
   return `${first} ${date}`;
+}
+
+/** The states of a value. README.md has the table of what follows from each. */
+export type ValueState = 'current' | 'unrevoked' | 'may-be-restored' | 'may-work' | 'in-pods' | 'retired';
+
+/** A value is in the first state that applies. */
+export function stateOf(facts: KeyFacts, value: KnownValue): ValueState {
+  if (!isReplacedValue(value)) return 'current';
+  if (value.awaitsRevocation) return 'unrevoked';
+  if (value.mayBeRestored) return 'may-be-restored';
+  if (mayStillWork(facts, value)) return 'may-work';
+  return isOutOfUse(facts, value) ? 'retired' : 'in-pods';
 }
 
 export function isReplacedValue({ replacedIn }: KnownValue): boolean {
@@ -79,32 +91,37 @@ export function isOutOfUse({ deliveredVersion }: KeyFacts, { replacedIn }: Known
   return replacedIn !== undefined && deliveredVersion >= replacedIn;
 }
 
-/** The value that was in use before the key's unconfirmed writes, if there are any. A person's word ends the doubt. */
-export function findBaseline({ values }: KeyFacts): KnownValue | undefined {
-  return values.find((each) => each.isBaseline && isReplacedValue(each) && each.revoked === undefined);
+/** Whether the server had this value before writes that nothing has confirmed, and nobody has revoked it since. */
+export function mayBeOnServer({ isLastConfirmed, revoked }: KnownValue): boolean {
+  return isLastConfirmed && revoked === undefined;
+}
+
+/** Returns undefined unless the key has been replaced by a write that nothing has confirmed. */
+export function findLastConfirmed({ values }: KeyFacts): KnownValue | undefined {
+  return values.find((each) => mayBeOnServer(each) && isReplacedValue(each));
 }
 
 /** Whether a server may still accept a replaced value, whatever the pods show. */
 export function mayStillWork(facts: KeyFacts, value: KnownValue): boolean {
-  const { standing, revoked } = value;
-  if (!isReplacedValue(value) || standing === undefined || revoked !== undefined) return false;
+  const { login, revoked } = value;
+  if (!isReplacedValue(value) || login === undefined || revoked !== undefined) return false;
   // The issuer's own records say which of its old keys may still work.
   if (facts.issuer === 'issue') return false;
-  return facts.hasCheck || standing === 'accepted' || findBaseline(facts) !== undefined;
+  return facts.hasCheck || login === 'accepted' || findLastConfirmed(facts) !== undefined;
 }
 
 /** Whether the check's refusal of a value would show that it no longer works. */
 export function isTestable(
   { hasCheck }: Pick<KeyFacts, 'hasCheck'>,
-  { readable, standing }: Pick<KnownValue, 'readable' | 'standing'>,
+  { readable, login }: Pick<KnownValue, 'readable' | 'login'>,
 ): boolean {
-  return hasCheck && readable !== undefined && standing !== 'unrecognised';
+  return hasCheck && readable !== undefined && login !== 'unrecognised';
 }
 
-/** The baseline comes first, except at a vendor. Then come the values that were seen to work, and the newer ones. */
+/** The last confirmed value comes first, except at a vendor. Then come accepted values, then the rest, newest first. */
 export function inTestOrder(facts: KeyFacts, values: readonly KnownValue[]): readonly KnownValue[] {
-  const baseline = facts.isVendor ? undefined : findBaseline(facts);
+  const lastConfirmed = facts.isVendor ? undefined : findLastConfirmed(facts);
   const rankOf = (value: KnownValue): number =>
-    value === baseline ? 2 : Number(value.standing === 'accepted');
+    value === lastConfirmed ? 2 : Number(value.login === 'accepted');
   return values.toSorted((a, b) => rankOf(b) - rankOf(a) || b.last - a.last);
 }

@@ -5,15 +5,16 @@ import { KeyName } from '../../core/names/names.ts';
 import { dayMs } from '../../core/time.ts';
 import { type CredentialRecord, isDueForDeletion } from '../metadata/credentials.ts';
 import {
-  findBaseline,
+  findLastConfirmed,
   inTestOrder,
   isOutOfUse,
   isReplacedValue,
   isTestable,
   type KeyFacts,
   type KnownValue,
-  mayStillWork,
   occurrenceOf,
+  stateOf,
+  type ValueState,
 } from './facts.ts';
 
 /** The bot warns this many days before a value expires. */
@@ -63,7 +64,10 @@ export function findKeyWork(facts: KeyFacts, now: number): readonly KeyWork[] {
   ];
 }
 
-/** The older values that a report covers share one item. Unless one is seen to work, it waits for the reported ones. */
+/**
+ * Each reported value has an item. The key's older values have leaked with it, and share one more item. That one is hidden
+ * while a reported value needs more than its delivery, unless the server still accepts an older value.
+ */
 export function findOpenLeaks(facts: KeyFacts): readonly KeyWork[] {
   // A test stops at the first value that is still accepted, so the items have the order in which it tries them.
   const values = inTestOrder(facts, facts.values);
@@ -94,47 +98,53 @@ function eachValue(
   });
 }
 
-function findLeak(facts: KeyFacts, value: KnownValue): Finding | undefined {
-  const next = value.leaked === undefined ? undefined : stepAfterLeak(facts, value);
-  return next && { kind: 'leaked', date: value.leaked, ...next };
-}
+const stepsAfterLeak: Readonly<Record<ValueState, (facts: KeyFacts, value: KnownValue) => Step | undefined>> =
+  {
+    current: (facts, { awaitsRevocation }) =>
+      // A rotation at an issuer revokes the value that it replaces.
+      awaitsRevocation && facts.issuer === undefined && !facts.wasRotatedAtIssuer
+        ? { next: 'revoke' }
+        : stepToRenew(facts),
+    unrevoked: () => ({ next: 'revoke' }),
+    'may-be-restored': stepToRenew,
+    'may-work': (facts, value) =>
+      isCurrentRefused(facts)
+        ? { next: stepAfterRefusal(facts), doubt: 'replacement-refused' }
+        : stepToEnd(facts, value),
+    'in-pods': () => ({ next: 'sync' }),
+    retired: () => undefined,
+  };
 
-function stepAfterLeak(facts: KeyFacts, value: KnownValue): Step | undefined {
-  if (!isReplacedValue(value)) return stepForLeakInUse(facts, value);
-  if (value.awaitsRevocation) return { next: 'revoke' };
-  // Only another new value ends this doubt.
-  if (value.mayBeRestored) return stepToRenew(facts);
-  if (mayStillWork(facts, value))
-    return isCurrentRefused(facts)
-      ? { next: stepAfterRefusal(facts), doubt: 'replacement-refused' }
-      : stepToEnd(facts, value);
-  return isOutOfUse(facts, value) ? undefined : { next: 'sync' };
+function findLeak(facts: KeyFacts, value: KnownValue): Finding | undefined {
+  const step = value.leaked === undefined ? undefined : stepsAfterLeak[stateOf(facts, value)](facts, value);
+  return step && { kind: 'leaked', date: value.leaked, ...step };
 }
 
 function stepToRenew(facts: KeyFacts): Step {
-  return facts.issuer === undefined ? stepToReplace(facts) : { next: 'rotate' };
-}
-
-function stepForLeakInUse(facts: KeyFacts, value: KnownValue): Step {
-  // A rotation at the issuer revokes the value that it replaces.
-  if (facts.issuer !== undefined) return { next: 'rotate' };
-  return value.awaitsRevocation && !facts.wasRotatedAtIssuer ? { next: 'revoke' } : stepToReplace(facts);
+  return facts.issuer === undefined ? stepToReplace(facts, isSetInApp(facts)) : { next: 'rotate' };
 }
 
 /** Whether a server without an issuer has refused a value while it was the current one. It would refuse the next too. */
 export function isSetInApp({ issuer, isVendor, values }: KeyFacts): boolean {
-  return issuer === undefined && !isVendor && values.some(({ standing }) => standing === 'refused');
+  return issuer === undefined && !isVendor && values.some(({ login }) => login === 'refused');
 }
 
-function stepToReplace(facts: KeyFacts): Step {
-  return isSetInApp(facts) ? { next: 'set', isSetInApp: true } : { next: facts.replacedBy };
+/** Chooses the command that gives a key a new value. A policy or an earlier rotation shows that it `isRotatable`. */
+export function stepToReplace(
+  { location, wasRotatedAtIssuer }: Pick<KeyFacts, 'location' | 'wasRotatedAtIssuer'>,
+  isKeySetInApp: boolean,
+  isRotatable = location === 'vault-only',
+): Step {
+  if (isKeySetInApp) return { next: 'set', isSetInApp: true };
+  return { next: wasRotatedAtIssuer || (isRotatable && location !== 'external') ? 'rotate' : 'set' };
 }
 
 /** If no test can show that an old value is gone, only a person's word can. */
 function stepToEnd(facts: KeyFacts, value: KnownValue): Step {
   if (!isTestable(facts, value)) return { next: 'revoke', doubt: 'untestable' };
-  // Every working value was accepted before it was replaced.
-  const isSeenSince = value.standing === 'accepted' && (facts.test?.old === 'accepted' || !value.isBaseline);
+  // The last confirmed value was accepted while it was in use, so only a later test shows that it still is.
+  const isSeenSince =
+    value.login === 'accepted' && (facts.test?.old === 'accepted' || !value.isLastConfirmed);
   return { next: 'sync', doubt: isSeenSince ? 'still-accepted' : 'untested' };
 }
 
@@ -145,9 +155,10 @@ function findRevokedInUse(facts: KeyFacts, value: KnownValue): Finding | undefin
 }
 
 function findRevocation(facts: KeyFacts, value: KnownValue): Finding | undefined {
-  if (value.leaked !== undefined || !value.awaitsRevocation) return undefined;
+  if (value.leaked !== undefined || stateOf(facts, value) !== 'unrevoked') return undefined;
   if (value.isUncertain) return { kind: 'revocation', next: 'inspect' };
-  const isSafe = isOutOfUse(facts, value) && findBaseline(facts) === undefined && !isCurrentRefused(facts);
+  const isSafe =
+    isOutOfUse(facts, value) && findLastConfirmed(facts) === undefined && !isCurrentRefused(facts);
   return { kind: 'revocation', next: isSafe ? 'revoke' : 'sync' };
 }
 
@@ -158,7 +169,7 @@ function findExpiry(facts: KeyFacts, value: KnownValue, now: number): Finding | 
   const days = daysUntil(date, now);
   if (days > warningDays[0]) return undefined;
   const kind = days <= 0 ? 'expired' : 'expiring';
-  if (!isReplacedValue(value)) return { kind, date, ...stepToReplace(facts) };
+  if (!isReplacedValue(value)) return { kind, date, ...stepToReplace(facts, isSetInApp(facts)) };
   return revoke === 'no' || isOutOfUse(facts, value) ? undefined : { kind, date, next: 'sync' };
 }
 
@@ -166,7 +177,7 @@ export function isCurrentRefused({ test }: KeyFacts): boolean {
   return test?.answer === 'refused';
 }
 
-/** An issuer can replace a key that it has made. It doesn't start from one that doesn't work. */
+/** A rotation needs a working credential, so it only helps if the issuer still has the one before the refused key. */
 function stepAfterRefusal(facts: KeyFacts): KeyWork['next'] {
   const isIssued = credentialsIn(facts, 'valid', 'unknown').some(
     ({ version }) => version + 1 === facts.currentSince,
@@ -189,21 +200,23 @@ function findRefusedLogin(facts: KeyFacts): readonly KeyWork[] {
   ];
 }
 
-/** The path's own item only says that a write isn't verified. This one says what a sync alone wouldn't change. */
+/** Reports that the server may still have the old value. The path has a separate item for a write that isn't delivered. */
 function findUnconfirmedWrite(facts: KeyFacts): readonly KeyWork[] {
-  const baseline = findBaseline(facts);
-  if (baseline === undefined || isCurrentRefused(facts)) return [];
+  const lastConfirmed = findLastConfirmed(facts);
+  if (lastConfirmed === undefined || isCurrentRefused(facts)) return [];
   const step: Step = facts.hasCheck
-    ? { next: 'sync', doubt: isSeenToWork(facts, baseline) ? 'still-accepted' : 'untested' }
-    : stepToEnd(facts, baseline);
-  if (step.doubt === 'untested' && !isOutOfUse(facts, baseline)) return [];
-  return eachValue(facts, [baseline], () => ({ kind: 'undelivered', ...step }));
+    ? { next: 'sync', doubt: isSeenToWork(facts, lastConfirmed) ? 'still-accepted' : 'untested' }
+    : stepToEnd(facts, lastConfirmed);
+  if (step.doubt === 'untested' && !isOutOfUse(facts, lastConfirmed)) return [];
+  return eachValue(facts, [lastConfirmed], () => ({ kind: 'undelivered', ...step }));
 }
 
-/** A test tries the baseline first if it can. A vendor is expected to accept it. */
-function isSeenToWork(facts: KeyFacts, baseline: KnownValue): boolean {
+/** A test tries the last confirmed value first if it can. A vendor is expected to accept it. */
+function isSeenToWork(facts: KeyFacts, lastConfirmed: KnownValue): boolean {
   const { test, isVendor } = facts;
-  return test?.answer === 'accepted' && test.old === 'accepted' && !isVendor && isTestable(facts, baseline);
+  return (
+    test?.answer === 'accepted' && test.old === 'accepted' && !isVendor && isTestable(facts, lastConfirmed)
+  );
 }
 
 /** The records of the versions that were replaced, in one of these states. */

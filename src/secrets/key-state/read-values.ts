@@ -59,15 +59,16 @@ function valueWithRecord(
         ? isInVersion(record, version)
         : lineage(version) === lineage(record.last),
     ),
-    standing: found?.standing,
-    isBaseline: found?.isBaseline === true,
+    login: found?.login,
+    isLastConfirmed: found?.isLastConfirmed === true,
     isUncertain: stateOfValue(metadata, record) === 'uncertain' || mayBeBack(metadata, record),
     mayBeRestored:
       record.leaked !== undefined && mayBeBack(metadata, record, restorableUntil(metadata, record)),
     awaitsRevocation: awaitsRevocation(metadata, record),
     hasRecord: true,
   };
-  return found === undefined || !isSilent(value)
+  // The report of a later value's leak may still cover this one.
+  return found === undefined || !needsNoFollowUp(value)
     ? value
     : { ...value, leaked: valueWithoutRecord(metadata, known, found, records).leaked, hasRecord: false };
 }
@@ -79,8 +80,7 @@ function findLastReplacement(metadata: Dated, record: ValueRecord): number | und
   return copy === undefined ? record.replacedIn : copy.version + 1;
 }
 
-/** Whether the record of a replaced value asks for nothing, although a later report may cover that value. */
-function isSilent({ replacedIn, leaked, revoked, awaitsRevocation: isAwaited }: Value): boolean {
+function needsNoFollowUp({ replacedIn, leaked, revoked, awaitsRevocation: isAwaited }: Value): boolean {
   return replacedIn !== undefined && (leaked ?? revoked) === undefined && !isAwaited;
 }
 
@@ -100,7 +100,7 @@ export function findReadable({ versions }: Dated, holds: (version: number) => bo
 function valueWithoutRecord(
   metadata: Dated,
   { lineage, isVendor }: KeyEvidence,
-  { version, standing, isBaseline = false }: ValueEvidence,
+  { version, login, isLastConfirmed = false }: ValueEvidence,
   records: readonly ValueRecord[],
 ): Value {
   const first = lineage(version);
@@ -108,7 +108,7 @@ function valueWithoutRecord(
   const last = metadata.versions.findLast((each) => holds(each.version))?.version ?? version;
   const isCurrent = last === metadata.currentVersion;
   // A vendor never issued a token that it refused, but another server may have taken the value later.
-  const isExempt = isCurrent || (isVendor && standing === 'refused');
+  const isExempt = isCurrent || (isVendor && login === 'refused');
   const readable = findReadable(metadata, holds);
   const covering = records.filter((each) => coversInReport(metadata, each, last, first));
   return {
@@ -117,8 +117,8 @@ function valueWithoutRecord(
     replacedIn: isCurrent ? undefined : last + 1,
     leaked: isExempt ? undefined : covering.find(({ leaked }) => leaked)?.leaked,
     readable,
-    standing,
-    isBaseline,
+    login,
+    isLastConfirmed,
     isUncertain: false,
     mayBeRestored: false,
     awaitsRevocation: false,

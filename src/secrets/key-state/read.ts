@@ -18,7 +18,7 @@ import { valueLineageOf } from '../metadata/values/lineage.ts';
 import { hasOutsideWrites, readValueRecords, versionsThatWrote } from '../metadata/values/records.ts';
 import { readVersionRecords } from '../metadata/versions.ts';
 import { assess, type KeyState } from './assess.ts';
-import type { KeyFacts } from './facts.ts';
+import { type KeyFacts, mayBeOnServer } from './facts.ts';
 import { type KeyEvidence, type PathSetup, readKeyEvidence } from './read-evidence.ts';
 import { findReadable, readValues } from './read-values.ts';
 
@@ -52,7 +52,6 @@ export function readKeyFacts(
   const { check, isVendor, lineage } = known;
   const { currentVersion } = metadata;
   const issuer = setup.issuers?.find((each) => keysOfEntry(each).includes(key))?.method;
-  const atIssuer = wasRotatedAtIssuer(metadata, key);
   const originOf = issuer === undefined ? lineage : valueLineageOf(metadata, key);
   const currentSince = originOf(currentVersion);
   const deliveredVersion = readDeliveredVersion(metadata, key);
@@ -61,15 +60,15 @@ export function readKeyFacts(
     hasCheck: check !== undefined,
     isVendor,
     issuer,
-    replacedBy: atIssuer || readLocations(metadata, [key]).get(key) === 'vault-only' ? 'rotate' : 'set',
-    wasRotatedAtIssuer: atIssuer,
+    location: readLocations(metadata, [key]).get(key),
+    wasRotatedAtIssuer: wasRotatedAtIssuer(metadata, key),
     currentVersion,
     liveVersions: metadata.versions.filter(({ state }) => state === 'live').map(({ version }) => version),
     currentSince,
     previousVersion: findReadable(metadata, (version) => originOf(version) !== currentSince),
     isFromOutside: isCarriedFromOutside(metadata, key, currentSince),
     hasLeakedVersions: findLeakedVersions(metadata).length > 0,
-    overwritten: findOverwritten(setup, metadata, key),
+    beforeOutsideWrite: findVersionBeforeOutsideWrite(setup, metadata, key),
     deliveredVersion,
     isWrittenSince: findUndeliveredKeys(metadata)?.includes(key),
     values: readValues(metadata, known, key, allRecords),
@@ -88,13 +87,13 @@ export function findOverwrittenKey(
   key: KeyName,
 ): readonly number[] {
   if (!setup.issuers?.some(({ method, secretKey }) => method === 'issue' && secretKey === key)) return [];
-  const version = findOverwritten(setup, metadata, key);
+  const version = findVersionBeforeOutsideWrite(setup, metadata, key);
   const { currentVersion, maxVersions, maxVersionsIs } = metadata;
   const dropsUpTo = maxVersionsIs === 'exact' ? currentVersion + 1 - maxVersions : 0;
   return version !== undefined && version > dropsUpTo ? [version] : [];
 }
 
-function findOverwritten(
+function findVersionBeforeOutsideWrite(
   { loginChecks, issuers }: PathSetup,
   metadata: Dated,
   key: KeyName,
@@ -139,18 +138,18 @@ function isRestoredSince(metadata: Dated, { version }: LoginTest): boolean {
   return (readLastRestore(metadata)?.version ?? 0) > version;
 }
 
-/** Whether an app that ignores new values may still lack the key's value in `version`, because it has a different one. */
+/** Whether an app that only reads the key at its first start may have another value than the one in `version`. */
 export function mayDifferFrom(setup: PathSetup, metadata: Dated, key: KeyName, version: number): boolean {
   const lineage = valueLineageOf(metadata, key);
   if (lineage(version) === lineage(metadata.currentVersion)) return false;
   const facts = readKeyFacts(setup, metadata, key);
-  const baseline = facts.values.find(({ isBaseline, revoked }) => isBaseline && revoked === undefined);
+  const onServer = facts.values.find(mayBeOnServer);
   // Whoever entered a value may have set it in the app too.
   const wasEntered = [...readChanges(metadata)].some(
     ([each, { action, keys }]) => each > version && action === 'set' && keys.includes(key),
   );
-  // Without a baseline, the app has the current value, as far as anything is known about the key.
-  return wasEntered || (baseline ? lineage(baseline.last) !== lineage(version) : assess(facts).isFollowed);
+  // If every write is confirmed, the app has the current value.
+  return wasEntered || (onServer ? lineage(onServer.last) !== lineage(version) : assess(facts).isFollowed);
 }
 
 /** The version since which the key has had its current value without a break. */

@@ -73,7 +73,7 @@ function evidenceAfter(write: KeyWrite, known: KeyEvidence, metadata: Dated, key
   const { version, before, restores, keys, doubtful, tested, created } = write;
   const { isVendor, lineage } = known;
   // Without an entry, the key would look like one that an earlier release has replaced.
-  if (created.includes(key)) return [...known.evidence, { version, standing: 'untested' }];
+  if (created.includes(key)) return [...known.evidence, { version, login: 'untested' }];
   const answer = tested.find((each) => each.key === key)?.before;
   const all = withoutObsolete(
     metadata,
@@ -86,9 +86,9 @@ function evidenceAfter(write: KeyWrite, known: KeyEvidence, metadata: Dated, key
   const replaced = [before, ...uncertainVersions(metadata, key)];
   if (restores === undefined) return keys.includes(key) ? afterWrite(evidence, lineage, replaced) : evidence;
   if (lineage(restores) === lineage(before)) return evidence;
-  if (findValue(evidence, lineage, restores)?.isBaseline !== true)
+  if (findValue(evidence, lineage, restores)?.isLastConfirmed !== true)
     return afterWrite(evidence, lineage, replaced);
-  // The baseline is back. If the app may have the value that the restore takes back, that one becomes the baseline.
+  // The restore brings back the last confirmed value. If the app may have taken the newer one, it is unconfirmed too.
   return doubtful.includes(key)
     ? afterWrite(confirmed(evidence, version), lineage, replaced)
     : confirmed(afterWrite(evidence, lineage, replaced), version);
@@ -111,9 +111,7 @@ function withValueInPods(
   const isBehind =
     inPods !== undefined && lineage(inPods) !== lineage(before) && hasOutsideWrites(metadata, inPods, before);
   return isBehind && findValue(evidence, lineage, inPods) === undefined
-    ? [...evidence, { version: inPods, standing: 'untested' } as const].toSorted(
-        (a, b) => a.version - b.version,
-      )
+    ? [...evidence, { version: inPods, login: 'untested' } as const].toSorted((a, b) => a.version - b.version)
     : evidence;
 }
 
@@ -124,11 +122,11 @@ function withoutObsolete(metadata: Dated, key: KeyName, lineage: Lineage, eviden
     const holders = metadata.versions.filter(({ version }) => lineage(version) === lineage(value.version));
     // A person's word has ended the doubt, so the next write starts a new one.
     const isRevoked = records.some((each) => each.revoked && lineage(each.last) === lineage(value.version));
-    const isBaseline = value.isBaseline === true && !isRevoked;
+    const isLastConfirmed = value.isLastConfirmed === true && !isRevoked;
     const isLeaked =
       !isRevoked && records.some((each) => each.leaked && coversInReport(metadata, each, value.version));
-    const isNeeded = isBaseline || isLeaked || holders.some(({ state }) => state === 'live');
-    return isNeeded ? { ...value, isBaseline, version: holders.at(-1)?.version ?? value.version } : [];
+    const isNeeded = isLastConfirmed || isLeaked || holders.some(({ state }) => state === 'live');
+    return isNeeded ? { ...value, isLastConfirmed, version: holders.at(-1)?.version ?? value.version } : [];
   });
 }
 
@@ -143,7 +141,7 @@ export function confirmation(
     (key): MetadataChange =>
       (metadata) => {
         const { check, evidence } = readKeyEvidence(setupOf(ports, path), metadata, key);
-        const rest = evidence.filter((each) => each.version >= version || each.standing === 'accepted');
+        const rest = evidence.filter((each) => each.version >= version || each.login === 'accepted');
         return check === undefined ? evidencePatch(metadata, key, confirmed(rest, version)) : {};
       },
   );
@@ -189,7 +187,7 @@ export function recordIssuerTest(
 function testPatch(setup: PathSetup, metadata: SecretMetadata, given: TestedLogin): MetadataPatch {
   const known = readKeyEvidence(setup, metadata, given.check.key);
   const { isVendor, lineage, test: last } = known;
-  const tested = inViewOf(last, given);
+  const tested = discountUnprovenAcceptance(last, given);
   const { check, version, answer, at } = tested;
   const { key } = check;
   if (last !== undefined && last.version > version) return {};
@@ -225,9 +223,9 @@ function testPatch(setup: PathSetup, metadata: SecretMetadata, given: TestedLogi
 }
 
 /** A check that has accepted anything has to refuse a value before its acceptance counts again. */
-function inViewOf(last: LoginTest | undefined, tested: TestedLogin): TestedLogin {
-  const isEmpty = tested.isAlone && tested.answer === 'accepted' && last?.answer === 'accepts-anything';
-  return isEmpty ? { ...tested, answer: 'accepts-anything', isConfirmed: false } : tested;
+function discountUnprovenAcceptance(last: LoginTest | undefined, tested: TestedLogin): TestedLogin {
+  const isUnproven = tested.isAlone && tested.answer === 'accepted' && last?.answer === 'accepts-anything';
+  return isUnproven ? { ...tested, answer: 'accepts-anything', isConfirmed: false } : tested;
 }
 
 function observationsOf(tested: TestedLogin): readonly LoginObservation[] {

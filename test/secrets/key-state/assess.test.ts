@@ -8,7 +8,7 @@ const value = (version, more = {}) => ({
   first: version,
   last: version,
   readable: version,
-  isBaseline: false,
+  isLastConfirmed: false,
   isUncertain: false,
   awaitsRevocation: false,
   hasRecord: true,
@@ -23,7 +23,7 @@ const stateOf = (values, more = {}) =>
     key: 'password',
     hasCheck: true,
     isVendor: false,
-    replacedBy: 'rotate',
+    location: 'vault-only',
     wasRotatedAtIssuer: false,
     currentVersion: 3,
     liveVersions: [1, 2, 3, 4, 5, 6, 7, 8, 9],
@@ -49,29 +49,29 @@ function* combinations(choices) {
 }
 
 describe('with every combination of facts about a replaced value and the current one', () => {
-  const standings = [undefined, 'untested', 'accepted', 'refused', 'unrecognised'];
+  const logins = [undefined, 'untested', 'accepted', 'refused', 'unrecognised'];
   const both = [false, true];
   const all = [
     ...combinations({
-      standing: standings,
+      login: logins,
       leaked: [undefined, leaked],
       revoked: [undefined, '2027-02-02'],
       readable: [undefined, 2],
-      isBaseline: both,
+      isLastConfirmed: both,
       awaitsRevocation: both,
-      current: standings,
+      current: logins,
       deliveredVersion: [2, 3],
       hasCheck: both,
       isVendor: both,
       issuer: [undefined, 'replace', 'issue'],
     }),
   ]
-    .filter((each) => each.standing !== undefined || !each.isBaseline)
+    .filter((each) => each.login !== undefined || !each.isLastConfirmed)
     .filter((each) => each.revoked === undefined || !each.awaitsRevocation)
     .map((given) => {
       const { current, deliveredVersion, hasCheck, isVendor, issuer, ...replaced } = given;
       const answer = current === 'unrecognised' ? 'refused' : current;
-      const state = stateOf([old(2, replaced), value(3, { standing: current })], {
+      const state = stateOf([old(2, replaced), value(3, { login: current })], {
         deliveredVersion,
         hasCheck,
         isVendor,
@@ -86,10 +86,10 @@ describe('with every combination of facts about a replaced value and the current
     return concerned.find((each) => !holds(each.state, each));
   };
   const mayWork = (each) =>
-    each.standing !== undefined &&
+    each.login !== undefined &&
     each.revoked === undefined &&
     each.issuer !== 'issue' &&
-    (each.hasCheck || each.isBaseline || each.standing === 'accepted');
+    (each.hasCheck || each.isLastConfirmed || each.login === 'accepted');
 
   test('a leak is open exactly while the value may be in use, may work, or awaits its revocation', () => {
     const isOpen = (each) => each.deliveredVersion < 3 || mayWork(each) || each.awaitsRevocation;
@@ -122,7 +122,7 @@ describe('with every combination of facts about a replaced value and the current
   test('the last value that worked is kept exactly until the current one works', () => {
     expect(
       failing(
-        (each) => (each.standing === 'accepted' || each.isBaseline) && each.readable && !each.revoked,
+        (each) => (each.login === 'accepted' || each.isLastConfirmed) && each.readable && !each.revoked,
         (state, { current }) => (state.reasonToKeep(2) === 'last-working') === (current !== 'accepted'),
       ),
     ).toBeUndefined();
@@ -132,7 +132,7 @@ describe('with every combination of facts about a replaced value and the current
     expect(
       failing(
         (each) =>
-          !each.hasCheck || !each.readable || each.standing === 'unrecognised' || each.issuer === 'issue',
+          !each.hasCheck || !each.readable || each.login === 'unrecognised' || each.issuer === 'issue',
         (state) => ![...state.toTest, ...state.toTestAfterWrite, ...state.awaitingRefusal].includes(2),
       ),
     ).toBeUndefined();
@@ -141,7 +141,7 @@ describe('with every combination of facts about a replaced value and the current
   test('a value that is gone or revoked needs nothing', () => {
     expect(
       failing(
-        (each) => (each.revoked || !each.standing) && !each.awaitsRevocation && each.current === 'accepted',
+        (each) => (each.revoked || !each.login) && !each.awaitsRevocation && each.current === 'accepted',
         (state) => state.reasonToKeep(2) === undefined && !state.isUnconfirmed && state.toTest.length === 0,
       ),
     ).toBeUndefined();
@@ -153,7 +153,7 @@ describe('with every combination of facts about a replaced value and the current
         (each) => each.awaitsRevocation && !each.leaked,
         (state, each) =>
           (state.openWork(now).find(({ kind }) => kind === 'revocation')?.next === 'revoke') ===
-          (each.deliveredVersion === 3 && !each.isBaseline && !state.isRefused),
+          (each.deliveredVersion === 3 && !each.isLastConfirmed && !state.isRefused),
       ),
     ).toBeUndefined();
   });
@@ -184,31 +184,31 @@ test.each([
   ['one that can’t be back', [old(1, { leaked, isUncertain: true })], {}, []],
   [
     'one that was accepted before its replacement',
-    [old(2, { leaked, standing: 'accepted', isBaseline: true })],
+    [old(2, { leaked, login: 'accepted', isLastConfirmed: true })],
     {},
     ['leaked v2 sync untested', 'undelivered v2 sync untested'],
   ],
   [
     'one that was accepted since',
-    [old(2, { leaked, standing: 'accepted', isBaseline: true })],
+    [old(2, { leaked, login: 'accepted', isLastConfirmed: true })],
     tested('accepted', { old: 'accepted' }),
     ['leaked v2 sync still-accepted', 'undelivered v2 sync still-accepted'],
   ],
   [
     'one whose version was destroyed',
-    [old(2, { leaked, standing: 'accepted', readable: undefined })],
+    [old(2, { leaked, login: 'accepted', readable: undefined })],
     {},
     ['leaked v2 revoke untestable'],
   ],
   [
     'older values that a report covers',
-    [1, 2].map((each) => old(each, { leaked, standing: 'untested', hasRecord: false })),
+    [1, 2].map((each) => old(each, { leaked, login: 'untested', hasRecord: false })),
     {},
     ['leaked v2 sync untested'],
   ],
   [
     'an older value beside the reported one',
-    [old(1, { leaked, standing: 'untested', hasRecord: false }), value(3, { leaked })],
+    [old(1, { leaked, login: 'untested', hasRecord: false }), value(3, { leaked })],
     {},
     ['leaked v3 rotate'],
   ],
@@ -238,43 +238,43 @@ test.each([
   ['one that is replaced everywhere', [old(2, { expires: '2027-03-01' })], {}, []],
   [
     'a refused value',
-    [old(2, { standing: 'accepted', isBaseline: true })],
+    [old(2, { login: 'accepted', isLastConfirmed: true })],
     tested('refused'),
     ['login-refused v3 set'],
   ],
   [
     'an unconfirmed write',
-    [old(2, { standing: 'untested', isBaseline: true })],
+    [old(2, { login: 'untested', isLastConfirmed: true })],
     {},
     ['undelivered v2 sync untested'],
   ],
   [
     'one that no check can confirm',
-    [old(2, { standing: 'untested', isBaseline: true })],
+    [old(2, { login: 'untested', isLastConfirmed: true })],
     { hasCheck: false },
     ['undelivered v2 revoke untestable'],
   ],
   [
     'one that the path’s item covers',
-    [old(2, { standing: 'untested', isBaseline: true })],
+    [old(2, { login: 'untested', isLastConfirmed: true })],
     { deliveredVersion: 2 },
     [],
   ],
   [
     'a write whose old value still works',
-    [old(2, { standing: 'accepted', isBaseline: true })],
+    [old(2, { login: 'accepted', isLastConfirmed: true })],
     { deliveredVersion: 2, ...tested('accepted', { old: 'accepted' }) },
     ['undelivered v2 sync still-accepted'],
   ],
   [
     'a leak at a server that refused a rotation',
-    [old(2, { standing: 'refused' }), value(3, { leaked })],
+    [old(2, { login: 'refused' }), value(3, { leaked })],
     {},
     ['leaked v3 set'],
   ],
   [
     'a leak whose replacement is refused',
-    [old(2, { leaked, standing: 'accepted' })],
+    [old(2, { leaked, login: 'accepted' })],
     tested('refused'),
     ['leaked v2 set replacement-refused', 'login-refused v3 set'],
   ],
@@ -298,32 +298,32 @@ test.each([
   ],
   [
     'an older value beside a reported one that is in doubt',
-    [old(1, { leaked, standing: 'untested', hasRecord: false }), old(2, { leaked, standing: 'untested' })],
+    [old(1, { leaked, login: 'untested', hasRecord: false }), old(2, { leaked, login: 'untested' })],
     {},
     ['leaked v2 sync untested'],
   ],
   [
     'an older value that was seen to work',
-    [old(1, { leaked, standing: 'accepted', hasRecord: false }), value(3, { leaked })],
+    [old(1, { leaked, login: 'accepted', hasRecord: false }), value(3, { leaked })],
     {},
     ['leaked v1 sync still-accepted', 'leaked v3 rotate'],
   ],
   [
     'two leaks, of which the older is tested first',
-    [old(1, { leaked, standing: 'untested', isBaseline: true }), old(2, { leaked, standing: 'untested' })],
+    [old(1, { leaked, login: 'untested', isLastConfirmed: true }), old(2, { leaked, login: 'untested' })],
     { deliveredVersion: 1 },
     ['leaked v1 sync untested', 'leaked v2 sync untested'],
   ],
   [
     'an entered leak that may be back',
     [old(1, { leaked, mayBeRestored: true })],
-    { replacedBy: 'set' },
+    { location: 'shared' },
     ['leaked v1 set'],
   ],
   [
     'the same at an issuer',
     [old(1, { leaked, mayBeRestored: true })],
-    { replacedBy: 'set', issuer: 'issue' },
+    { location: 'shared', issuer: 'issue' },
     ['leaked v1 rotate'],
   ],
   [
@@ -346,25 +346,25 @@ test.each([
   ],
   [
     'a write whose old value wasn’t tried',
-    [old(2, { standing: 'accepted', isBaseline: true })],
+    [old(2, { login: 'accepted', isLastConfirmed: true })],
     tested('accepted'),
     ['undelivered v2 sync untested'],
   ],
   [
     'a vendor’s token, whose old one is expected to work',
-    [old(2, { standing: 'accepted', isBaseline: true })],
+    [old(2, { login: 'accepted', isLastConfirmed: true })],
     { isVendor: true, ...tested('accepted', { old: 'accepted' }) },
     ['undelivered v2 sync untested'],
   ],
   [
     'a write whose old value is gone, and whose new one a check can confirm',
-    [old(2, { standing: 'untested', isBaseline: true, readable: undefined })],
+    [old(2, { login: 'untested', isLastConfirmed: true, readable: undefined })],
     {},
     ['undelivered v2 sync untested'],
   ],
   [
     'a write whose old value is gone, while another one works',
-    [old(1, { standing: 'accepted', isBaseline: true, readable: undefined })],
+    [old(1, { login: 'accepted', isLastConfirmed: true, readable: undefined })],
     tested('accepted', { old: 'accepted' }),
     ['undelivered v1 sync untested'],
   ],
@@ -394,9 +394,9 @@ test.each([
 
 describe('after two mistyped values', () => {
   const values = [
-    old(1, { standing: 'accepted', isBaseline: true }),
-    old(2, { standing: 'refused' }),
-    value(3, { standing: 'refused' }),
+    old(1, { login: 'accepted', isLastConfirmed: true }),
+    old(2, { login: 'refused' }),
+    value(3, { login: 'refused' }),
   ];
 
   test('a change starts from the last working version', () => {
@@ -418,11 +418,11 @@ describe('after two mistyped values', () => {
 });
 
 test('a change starts from a value that the worker took back, in case the app applied it late', () => {
-  expect(stateOf([old(2, { standing: 'untested' }), value(3, { standing: 'accepted' })]).fallback).toBe(2);
+  expect(stateOf([old(2, { login: 'untested' }), value(3, { login: 'accepted' })]).fallback).toBe(2);
 });
 
 test('after an interrupted change, the worker chooses where to start, and every candidate is kept', () => {
-  const state = stateOf([old(1, { standing: 'accepted' })], {
+  const state = stateOf([old(1, { login: 'accepted' })], {
     credentials: [{ version: 1, state: 'unapplied' }],
   });
   expect([state.fallback, state.reasonToKeep(2)]).toEqual([undefined, 'last-working']);
@@ -441,12 +441,12 @@ test('the versions of unrevoked credentials and tokens are kept', () => {
 });
 
 test('the next write is tested against the value in use, then against the leaks that are known to work', () => {
-  const values = [old(1, { leaked, standing: 'accepted' }), old(2, { leaked, standing: 'untested' })];
-  expect(stateOf([...values, value(3, { standing: 'accepted' })]).toTestAfterWrite).toEqual([3, 1, 2]);
+  const values = [old(1, { leaked, login: 'accepted' }), old(2, { leaked, login: 'untested' })];
+  expect(stateOf([...values, value(3, { login: 'accepted' })]).toTestAfterWrite).toEqual([3, 1, 2]);
 });
 
 test('a write over an undelivered value is also tested against the one that the server had', () => {
-  expect(stateOf([old(2, { standing: 'accepted', isBaseline: true })]).toTestAfterWrite).toEqual([3, 2]);
+  expect(stateOf([old(2, { login: 'accepted', isLastConfirmed: true })]).toTestAfterWrite).toEqual([3, 2]);
 });
 
 test.each([
@@ -459,32 +459,32 @@ test.each([
 });
 
 test('it doesn’t start from a refused value, or from one that a person has revoked', () => {
-  expect(stateOf([old(2, { standing: 'refused' })]).fallback).toBeUndefined();
-  expect(stateOf([old(2, { standing: 'accepted', revoked: '2027-02-02' })]).lastWorking).toBeUndefined();
+  expect(stateOf([old(2, { login: 'refused' })]).fallback).toBeUndefined();
+  expect(stateOf([old(2, { login: 'accepted', revoked: '2027-02-02' })]).lastWorking).toBeUndefined();
 });
 
 test('only a person can confirm a write that no check covers', () => {
-  const values = [old(2, { standing: 'untested', isBaseline: true })];
+  const values = [old(2, { login: 'untested', isLastConfirmed: true })];
   expect([true, false].map((hasCheck) => stateOf(values, { hasCheck }).awaitingWord)).toEqual([[], [2]]);
 });
 
 test('a check has to show that it recognises a value, except at a vendor', () => {
-  const values = [value(3, { standing: 'unrecognised' })];
+  const values = [value(3, { login: 'unrecognised' })];
   expect([false, true].map((isVendor) => stateOf(values, { isVendor }).isRecognised)).toEqual([false, true]);
 });
 
 test('a vendor’s leaked token is tested first, and the daily test also waits for its other old ones', () => {
   const values = [
-    old(1, { standing: 'untested', leaked }),
-    old(2, { standing: 'untested', isBaseline: true, awaitsRevocation: true }),
+    old(1, { login: 'untested', leaked }),
+    old(2, { login: 'untested', isLastConfirmed: true, awaitsRevocation: true }),
   ];
   expect(stateOf(values, { isVendor: true })).toMatchObject({ toTest: [1, 2], awaitingRefusal: [1, 2] });
 });
 
 const revoked = '2027-02-02';
-const baseline = (version, more) => old(version, { standing: 'untested', isBaseline: true, ...more });
-const working = value(3, { standing: 'accepted' });
-const refused = value(3, { standing: 'refused' });
+const lastConfirmed = (version, more) => old(version, { login: 'untested', isLastConfirmed: true, ...more });
+const working = value(3, { login: 'accepted' });
+const refused = value(3, { login: 'refused' });
 
 test.each([
   ['needsTest', 'nobody has delivered the value', [], { deliveredVersion: 2 }, true],
@@ -497,13 +497,13 @@ test.each([
   ['isSetInApp', 'a vendor refused a token', [refused], { isVendor: true }, false],
   ['isSetInApp', 'an issuer can change it', [refused], { issuer: 'replace' }, false],
   ['isRecognised', 'the value was accepted', [working], {}, true],
-  ['isRecognised', 'its replacement is already on record', [old(3, { standing: 'accepted' })], {}, false],
+  ['isRecognised', 'its replacement is already on record', [old(3, { login: 'accepted' })], {}, false],
   ['isRecognised', 'it was refused beside another', [refused], {}, true],
-  ['isRecognised', 'someone else has written since', [value(2, { standing: 'accepted' })], {}, false],
+  ['isRecognised', 'someone else has written since', [value(2, { login: 'accepted' })], {}, false],
   [
     'isUnconfirmed',
-    'the baseline is back',
-    [value(3, { standing: 'accepted', isBaseline: true })],
+    'the last confirmed value is back',
+    [value(3, { login: 'accepted', isLastConfirmed: true })],
     {},
     false,
   ],
@@ -514,71 +514,77 @@ test.each([
   [
     'awaitingRefusal',
     'a leak is dismissed',
-    [old(2, { leaked, standing: 'accepted', isDismissed: true })],
+    [old(2, { leaked, login: 'accepted', isDismissed: true })],
     {},
     [2],
   ],
-  ['toTest', 'a leak is dismissed', [old(2, { leaked, standing: 'accepted', isDismissed: true })], {}, []],
+  ['toTest', 'a leak is dismissed', [old(2, { leaked, login: 'accepted', isDismissed: true })], {}, []],
   [
     'toTest',
-    'a leak is older than the baseline',
-    [old(1, { leaked, standing: 'untested' }), baseline(2)],
+    'a leak is older than the last confirmed value',
+    [old(1, { leaked, login: 'untested' }), lastConfirmed(2)],
     {},
     [2, 1],
   ],
   ['toTestAfterWrite', 'an issuer revokes the old key', [working], { issuer: 'issue' }, []],
   ['toTestAfterWrite', 'no value is known to work', [refused], tested('refused'), [3]],
-  ['toTestAfterWrite', 'the current value works', [baseline(2), working], {}, [3]],
+  ['toTestAfterWrite', 'the current value works', [lastConfirmed(2), working], {}, [3]],
   [
     'toTestAfterWrite',
     'it is untested',
-    [old(1, { leaked, standing: 'untested' }), baseline(2)],
+    [old(1, { leaked, login: 'untested' }), lastConfirmed(2)],
     {},
     [3, 2, 1],
   ],
   [
     'toTestAfterWrite',
     'it is refused, and has leaked',
-    [old(1, { leaked, standing: 'untested' }), baseline(2), { ...refused, leaked }],
+    [old(1, { leaked, login: 'untested' }), lastConfirmed(2), { ...refused, leaked }],
     tested('refused'),
     [2, 1, 3],
   ],
-  ['lastWorking', 'the value may have been overwritten', [value(2, { standing: 'accepted' })], {}, 2],
+  ['lastWorking', 'the value may have been overwritten', [value(2, { login: 'accepted' })], {}, 2],
   [
     'fallback',
     'an interrupted change’s value is refused',
-    [old(1, { standing: 'accepted' })],
+    [old(1, { login: 'accepted' })],
     { credentials: [{ version: 1, state: 'unapplied' }], ...tested('refused') },
     1,
   ],
-  ['fallback', 'someone else replaced the bot’s value', [baseline(1)], { overwritten: 2 }, 2],
-  ['fallback', 'their value works', [working], { overwritten: 2 }, undefined],
+  ['fallback', 'someone else replaced the bot’s value', [lastConfirmed(1)], { beforeOutsideWrite: 2 }, 2],
+  ['fallback', 'their value works', [working], { beforeOutsideWrite: 2 }, undefined],
   [
     'fallback',
     'the bot’s was refused',
-    [baseline(1), value(2, { standing: 'refused' })],
-    { overwritten: 2 },
+    [lastConfirmed(1), value(2, { login: 'refused' })],
+    { beforeOutsideWrite: 2 },
     1,
   ],
-  ['fallback', 'the bot’s was revoked', [baseline(1), value(2, { revoked })], { overwritten: 2 }, 1],
+  [
+    'fallback',
+    'the bot’s was revoked',
+    [lastConfirmed(1), value(2, { revoked })],
+    { beforeOutsideWrite: 2 },
+    1,
+  ],
   [
     'fallback',
     'the last value is gone',
-    [old(1, { standing: 'untested' }), old(2, { standing: 'untested', readable: undefined })],
+    [old(1, { login: 'untested' }), old(2, { login: 'untested', readable: undefined })],
     {},
     1,
   ],
   [
     'fallback',
     'an older value is the one that worked',
-    [baseline(1), old(2, { standing: 'untested' })],
+    [lastConfirmed(1), old(2, { login: 'untested' })],
     {},
     1,
   ],
   [
     'fallback',
     'the previous version is gone',
-    [baseline(1)],
+    [lastConfirmed(1)],
     { currentVersion: 4, currentSince: 4, liveVersions: [1, 2, 4] },
     1,
   ],
@@ -586,14 +592,14 @@ test.each([
   [
     'fallback',
     'a refused value follows an interrupted change',
-    [old(1, { standing: 'accepted' }), old(2, { standing: 'refused' })],
+    [old(1, { login: 'accepted' }), old(2, { login: 'refused' })],
     { credentials: [{ version: 1, state: 'unapplied' }] },
     1,
   ],
   [
     'fallback',
     'an older one was refused before that change',
-    [old(1, { standing: 'refused' }), baseline(2)],
+    [old(1, { login: 'refused' }), lastConfirmed(2)],
     { credentials: [{ version: 2, state: 'unapplied' }] },
     undefined,
   ],
@@ -602,7 +608,7 @@ test.each([
 });
 
 describe('version 2 is kept', () => {
-  const doubtful = { isBaseline: true, isUncertain: true };
+  const doubtful = { isLastConfirmed: true, isUncertain: true };
   const unchecked = { hasCheck: false };
 
   test.each([
@@ -612,12 +618,12 @@ describe('version 2 is kept', () => {
       {},
       'leak-open',
     ],
-    ['if someone else overwrote it', [], { ...unchecked, overwritten: 2 }, 'may-be-working'],
+    ['if someone else overwrote it', [], { ...unchecked, beforeOutsideWrite: 2 }, 'may-be-working'],
     ['if an unknown write may not have replaced it', [value(2, doubtful)], unchecked, 'may-be-working'],
     ['not if that is another version', [value(1, doubtful)], unchecked, undefined],
     ['not if it was revoked', [value(2, { ...doubtful, revoked })], unchecked, undefined],
     ['not if that write is confirmed', [value(2, { isUncertain: true })], unchecked, undefined],
-    ['not if the write is the bot’s', [baseline(2), working], {}, undefined],
+    ['not if the write is the bot’s', [lastConfirmed(2), working], {}, undefined],
     [
       'if an issuer hasn’t replaced a leak',
       [value(3, { leaked })],
@@ -638,13 +644,8 @@ describe('version 2 is kept', () => {
     ],
     ['not without a leak', [value(3)], { ...unchecked, issuer: 'issue' }, undefined],
     ['not without an issuer', [value(3, { leaked })], unchecked, undefined],
-    ['not if another version is known to work', [old(1, { standing: 'accepted' })], {}, undefined],
-    [
-      'if that version is gone',
-      [old(1, { standing: 'accepted', readable: undefined })],
-      {},
-      'may-be-working',
-    ],
+    ['not if another version is known to work', [old(1, { login: 'accepted' })], {}, undefined],
+    ['if that version is gone', [old(1, { login: 'accepted', readable: undefined })], {}, 'may-be-working'],
     ['not for a token that no check can test', [old(2, { awaitsRevocation: true })], unchecked, undefined],
   ])('%s', (_case, values, more, reason) => {
     expect(stateOf(values, more).reasonToKeep(2)).toBe(reason);
@@ -657,11 +658,11 @@ test('a person has to revoke an old credential whose version is gone', () => {
   expect([[2, 3], [3]].map(isByHand)).toEqual([undefined, true]);
 });
 
-test('a delivery has to confirm the keys with a baseline', () => {
-  expect(unconfirmedKeys([stateOf([baseline(2)]), stateOf([], { key: 'other' })])).toEqual(['password']);
+test('a delivery has to confirm the keys with a last confirmed value', () => {
+  expect(unconfirmedKeys([stateOf([lastConfirmed(2)]), stateOf([], { key: 'other' })])).toEqual(['password']);
 });
 
-test('a vendor’s leaks are tested newest first, whichever is the baseline', () => {
-  const values = [baseline(1, { leaked }), old(2, { leaked, standing: 'untested' })];
+test('a vendor’s leaks are tested newest first, whichever is the last confirmed value', () => {
+  const values = [lastConfirmed(1, { leaked }), old(2, { leaked, login: 'untested' })];
   expect(stateOf(values, { isVendor: true }).toTest).toEqual([2, 1]);
 });

@@ -5,9 +5,9 @@ import { afterLogin, afterWrite, confirmed } from '../../../src/secrets/key-stat
 const lineage = (version) => (version === 3 ? 2 : version);
 const show = (evidence) =>
   evidence
-    .map(({ version, standing, isBaseline }) => `v${version} ${standing}${isBaseline ? '!' : ''}`)
+    .map(({ version, login, isLastConfirmed }) => `v${version} ${login}${isLastConfirmed ? '!' : ''}`)
     .join(', ');
-const before = (standing) => [{ version: 1, standing, isBaseline: true }];
+const before = (login) => [{ version: 1, login, isLastConfirmed: true }];
 const login = (answer, old, more) => ({
   version: 2,
   answer,
@@ -30,28 +30,28 @@ test.each([
   ['accepted', { version: 1, answer: 'refused' }, 'v1 refused!'],
   ['refused', { version: 1, answer: 'refused' }, 'v1 refused!'],
   ['untested', login('accepted', 'unreachable'), 'v1 untested!, v2 accepted'],
-])('a value that was %s, after %j', (standing, observation, expected) => {
-  expect(show(afterLogin(before(standing), lineage, observation, false))).toBe(expected);
+])('a value that was %s, after %j', (login, observation, expected) => {
+  expect(show(afterLogin(before(login), lineage, observation, false))).toBe(expected);
 });
 
 test('a vendor’s refusal counts although the token was never accepted', () => {
   expect(show(afterLogin([], lineage, login('refused'), true))).toBe('v2 refused');
 });
 
-test('only the first of several unconfirmed writes sets the baseline', () => {
+test('only the first of several unconfirmed writes sets the last confirmed value', () => {
   expect(show(afterWrite(afterWrite([], lineage, [1]), lineage, [2]))).toBe('v1 untested!, v2 untested');
 });
 
 test('a write of another key carries the value’s evidence forward', () => {
-  expect(show(afterWrite([{ version: 2, standing: 'accepted' }], lineage, [3]))).toBe('v3 accepted!');
+  expect(show(afterWrite([{ version: 2, login: 'accepted' }], lineage, [3]))).toBe('v3 accepted!');
 });
 
-test('a write that may replace two values makes only the first one the baseline', () => {
+test('a write that may replace two values makes only the first one the last confirmed value', () => {
   expect(show(afterWrite([], lineage, [2, 1]))).toBe('v1 untested, v2 untested!');
 });
 
 test('a value keeps the number of its newest version', () => {
-  expect(show(afterWrite([{ version: 3, standing: 'accepted' }], lineage, [2]))).toBe('v3 accepted!');
+  expect(show(afterWrite([{ version: 3, login: 'accepted' }], lineage, [2]))).toBe('v3 accepted!');
 });
 
 test('a late confirmation doesn’t end the doubt about a newer write', () => {

@@ -8,7 +8,7 @@ import type { MetadataPatch } from '../../../ports/vault.ts';
 import { boundedListPatch } from '../bounded-lists.ts';
 import { readEntries, readList, type StoredEntries, splitEntry } from '../lists.ts';
 
-/** Each item has the form `token=3a!+4r`: each value's version and standing. */
+/** Each item has the form `token=3a!+4r`: each value's version and login result. */
 const list = { key: 'chatelaine-evidence', maxParts: 8 };
 
 const letters = { untested: 'u', accepted: 'a', refused: 'r', unrecognised: 'n' } as const;
@@ -17,14 +17,14 @@ const letters = { untested: 'u', accepted: 'a', refused: 'r', unrecognised: 'n' 
  * The result of the key's check for a value. An `unrecognised` one was refused while it was in use, and the check
  * never accepted it or another one in its place. It may work in a way that the check can't see.
  */
-export type Standing = keyof typeof letters;
+export type LoginEvidence = keyof typeof letters;
 
 export interface ValueEvidence {
   /** A version that holds the value. */
   readonly version: number;
-  readonly standing: Standing;
+  readonly login: LoginEvidence;
   /** Set on the value that was in use before the writes that nothing has confirmed yet. */
-  readonly isBaseline?: boolean;
+  readonly isLastConfirmed?: boolean;
 }
 
 /** A replaced value leaves the list once it was seen to be refused. */
@@ -39,9 +39,9 @@ export function readEvidence({ custom }: StoredEntries, key: KeyName): Evidence 
   const values = readEntries(custom, list.key).get(key);
   if (values === undefined) return undefined;
   return [...values.matchAll(/(\d{1,9})([a-z]?)(!?)/g)].map(([, version, letter, mark]): ValueEvidence => {
-    const standing =
-      (Object.keys(letters) as Standing[]).find((each) => letters[each] === letter) ?? 'untested';
-    return { version: Number(version), standing, isBaseline: mark !== '' };
+    const login =
+      (Object.keys(letters) as LoginEvidence[]).find((each) => letters[each] === letter) ?? 'untested';
+    return { version: Number(version), login, isLastConfirmed: mark !== '' };
   });
 }
 
@@ -49,7 +49,7 @@ export function readEvidence({ custom }: StoredEntries, key: KeyName): Evidence 
 export function evidencePatch({ custom }: StoredEntries, key: KeyName, evidence: Evidence): MetadataPatch {
   const others = readList(custom, list.key).filter((item) => splitEntry(item)[0] !== key);
   const values = evidence.map(
-    (each) => `${each.version}${letters[each.standing]}${each.isBaseline ? '!' : ''}`,
+    (each) => `${each.version}${letters[each.login]}${each.isLastConfirmed ? '!' : ''}`,
   );
   return boundedListPatch(
     custom,

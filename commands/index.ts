@@ -16,7 +16,7 @@ import { newSecret } from './secret/new/new.ts';
 import { policy } from './secret/policy/policy.ts';
 import { remove } from './secret/remove/remove.ts';
 import { revoke } from './secret/revoke.ts';
-import { revoked } from './secret/revoked.ts';
+import { revoked } from './secret/revoked/revoked.ts';
 import { rotate } from './secret/rotate.ts';
 import { set } from './secret/set.ts';
 import { status as secretStatus } from './secret/status/status.ts';

@@ -1,7 +1,7 @@
 /** Reads the to-do list for a command. */
 
 import type { Call } from '../core/async/call.ts';
-import type { Context } from '../engine/operation.ts';
+import type { Context, View } from '../engine/operation.ts';
 import type { RecordStore } from '../engine/records/records.ts';
 import { mountViews } from '../engine/views.ts';
 import type { FreezeScope } from '../permissions/freeze-scope.ts';
@@ -9,11 +9,13 @@ import type { Secret } from '../permissions/visible-secrets.ts';
 import type { ProposalServices } from '../proposals/services.ts';
 import { secretsAwaitingValues } from '../proposals/stored-proposals.ts';
 import { isObjectInScope } from '../rotation/leaks/scope.ts';
+import { leakedPathsOf } from '../secrets/leaks/leaked-paths.ts';
 import type { MetadataCache } from './catalog/metadata-cache.ts';
 import { markChecksInProgress } from './checks-in-progress.ts';
 import { mayWorkOn } from './todo/actions.ts';
 import type { WorkItem } from './todo/items.ts';
 import { readObjectWork } from './todo/leaked-objects.ts';
+import { readOrphanedWork } from './todo/orphaned-leaks.ts';
 import { readWork, type WorkList, type WorkSource } from './todo/read.ts';
 
 interface WorkContext extends Context {
@@ -49,22 +51,32 @@ interface VisibleObjectWork {
   readonly gaps: readonly string[];
 }
 
-/** Lists the leaked certificates, files and similar objects that the actor may see. */
+/** Lists the leaked certificates, files and removed secrets that the actor may see. */
 export async function readVisibleObjectWork(
   { records, fleet, actor }: Pick<WorkContext, 'records' | 'fleet' | 'actor'>,
   call: Call,
   scopes?: readonly FreezeScope[],
 ): Promise<VisibleObjectWork> {
-  const { items, gaps } = await readObjectWork(
+  const { items, gaps, paths } = await readObjectWork(
     records,
     (leak) => scopes?.some((scope) => isObjectInScope(leak, scope)) ?? true,
     call,
   );
-  const viewers = mountViews(fleet).map(({ permissions }) => ({ permissions, actor }));
-  return {
-    items: items
+  const views = mountViews(fleet);
+  const visibleIn = (some: readonly View[], all: readonly WorkItem[]): VisibleObjectWork['items'] => {
+    const viewers = some.map(({ permissions }) => ({ permissions, actor }));
+    return all
       .filter((item) => viewers.some((viewer) => mayWorkOn(viewer, item, 'read')))
-      .map((item) => ({ ...item, mayAct: viewers.some((viewer) => mayWorkOn(viewer, item)) })),
-    gaps,
+      .map((item) => ({ ...item, mayAct: viewers.some((viewer) => mayWorkOn(viewer, item)) }));
+  };
+  const orphaned = await Promise.all(
+    views.map(async (view) => {
+      const work = await readOrphanedWork(leakedPathsOf(view, records), paths, view.secretSync, call);
+      return { ...work, items: visibleIn([view], work.items) };
+    }),
+  );
+  return {
+    items: [...visibleIn(views, items), ...orphaned.flatMap((each) => each.items)],
+    gaps: [...gaps, ...orphaned.flatMap((each) => each.gaps)],
   };
 }

@@ -1,22 +1,35 @@
-/** Stores the leaks of values that have no KV metadata to hold them, such as database passwords and private keys. */
+/** Stores the leaks that KV metadata can't hold or can't lead to, such as those of private keys and removed secrets. */
 
 import { createHash } from 'node:crypto';
 import { z } from 'zod';
 import type { Call } from '../core/async/call.ts';
-import { StoredActor } from '../core/names/names.ts';
+import { KeyName, StoredActor, VaultMount, VaultPath } from '../core/names/names.ts';
 import type { RecordKind, RecordStore, Records } from '../engine/records/records.ts';
 import { type RejectedRecord, rejectedError } from '../engine/records/rejected.ts';
 import { isFromTerminal } from '../engine/records/signature.ts';
 import type { StaticRoleStatus } from '../ports/vault.ts';
 
-const LeakedObject = z.strictObject({
-  kind: z.enum(['static-role', 'dynamic-role', 'certificate', 'sops-file', 'manifest', 'other-store']),
+const StoredLeak = z.strictObject({
+  /** Release 0.4.0 can't read a `kv-path`, and says that its to-do list may be incomplete. */
+  kind: z.enum([
+    'static-role',
+    'dynamic-role',
+    'certificate',
+    'sops-file',
+    'manifest',
+    'other-store',
+    'kv-path',
+  ]),
   /** The Certificate, Secret or ExternalSecret, such as `media/web`. It names its cluster if there are several. */
   target: z.string().max(400),
   /** The name of a dynamic role, or the credentials path of a static role. */
   role: z.string().max(400).optional(),
-  /** The Vault of a static role. Absent for the main Vault. */
+  /** The Vault of a static role or a KV path. Absent for the main Vault. */
   vault: z.string().max(63).optional(),
+  /** These three are only set for a KV path. `keys` are those whose leaks were open when it was last read. */
+  mount: VaultMount.optional(),
+  path: VaultPath.optional(),
+  keys: z.array(KeyName).optional(),
   /** When Vault had last set a static role's password. Absent if Vault didn't say. */
   lastRotation: z.string().max(60).optional(),
   reportedAt: z.iso.datetime(),
@@ -25,20 +38,40 @@ const LeakedObject = z.strictObject({
   by: StoredActor,
 });
 
-export type LeakedObject = z.infer<typeof LeakedObject>;
+type StoredLeak = z.infer<typeof StoredLeak>;
+
+export interface LeakedObject extends StoredLeak {
+  readonly kind: Exclude<StoredLeak['kind'], 'kv-path'>;
+}
+
+export interface LeakedPathRecord extends StoredLeak {
+  readonly kind: 'kv-path';
+  readonly mount: VaultMount;
+  readonly path: VaultPath;
+  readonly keys: KeyName[];
+}
+
+function isObject(leak: StoredLeak): leak is LeakedObject {
+  return leak.kind !== 'kv-path';
+}
+
+function isPath(leak: StoredLeak | undefined): leak is LeakedPathRecord {
+  return leak?.kind === 'kv-path' && [leak.mount, leak.path, leak.keys].every((each) => each !== undefined);
+}
 
 export type LeakedObjectName = Pick<LeakedObject, 'kind' | 'target' | 'role' | 'vault'>;
 
-export const leakedObjects: RecordKind<LeakedObject> = {
+export const leakedObjects: RecordKind<StoredLeak> = {
   role: 'leak',
-  schema: LeakedObject,
+  schema: StoredLeak,
   id: idOf,
   terminalMaySign: ({ by }, signer) => isFromTerminal({ actor: by }, signer),
 };
 
-/** Several ExternalSecrets can read one static role, so its target doesn't identify it. */
-function idOf({ kind, target, role, vault }: LeakedObjectName): string {
-  const parts = [kind, kind === 'static-role' ? vault : target, role];
+/** Several ExternalSecrets can read one static role or path, so its target doesn't identify it. */
+function idOf({ kind, target, role, vault, mount, path }: Partial<StoredLeak>): string {
+  const parts =
+    kind === 'kv-path' ? [kind, vault, mount, path] : [kind, kind === 'static-role' ? vault : target, role];
   return createHash('sha256').update(JSON.stringify(parts)).digest('hex').slice(0, 32);
 }
 
@@ -57,6 +90,7 @@ export function isSameLeakedObject(one: LeakedObjectName, other: LeakedObjectNam
 
 interface LeakListing {
   readonly leaks: readonly LeakedObject[];
+  readonly paths: readonly LeakedPathRecord[];
   /** Set if a record can't be used, so that the list may be incomplete. */
   readonly problem?: string;
   readonly rejectedRecordOf: (name: LeakedObjectName) => RejectedRecord | undefined;
@@ -64,7 +98,7 @@ interface LeakListing {
 
 /** All methods throw API server errors and record-rejected. */
 export class LeakedObjects {
-  readonly #records: Records<LeakedObject>;
+  readonly #records: Records<StoredLeak>;
 
   constructor(records: RecordStore) {
     this.#records = records.of(leakedObjects);
@@ -73,8 +107,10 @@ export class LeakedObjects {
   async list(call: Call): Promise<LeakListing> {
     const { readable, rejected } = await this.#records.scan(call);
     const [first] = rejected;
+    const all = readable.map(({ record }) => record);
     return {
-      leaks: readable.map(({ record }) => record),
+      leaks: all.filter(isObject),
+      paths: all.filter(isPath),
       rejectedRecordOf: (name) =>
         rejected.find(({ lease }) => lease.name === `${leakedObjects.role}-${idOf(name)}`),
       ...(first && { problem: rejectedError(first).problem }),
@@ -88,6 +124,23 @@ export class LeakedObjects {
       const before = await this.#records.get(call, idOf(leak));
       if (before?.record !== undefined && before.record.lastRotation === leak.lastRotation) return;
       if ((await this.#records.save(before, leak, call)) !== undefined) return;
+    }
+  }
+
+  /** `change` returns its argument to keep the record, or undefined to remove it. It runs again after a conflict. */
+  async changePath(
+    name: Pick<LeakedPathRecord, 'kind' | 'vault' | 'mount' | 'path'>,
+    call: Call,
+    change: (before: LeakedPathRecord | undefined) => Promise<LeakedPathRecord | undefined>,
+  ): Promise<void> {
+    for (;;) {
+      call.signal.throwIfAborted();
+      const stored = await this.#records.get(call, idOf(name));
+      const before = isPath(stored?.record) ? stored.record : undefined;
+      const after = await change(before);
+      if (after === before) return;
+      if (after === undefined) return stored && this.#records.forget(stored, call);
+      if ((await this.#records.save(stored, after, call)) !== undefined) return;
     }
   }
 

@@ -372,7 +372,7 @@ const greenWithoutVerdict = [
   'commands/secret/dismiss.ts',
   'commands/secret/policy/own-value.ts',
   'commands/secret/leaked/close.ts',
-  'commands/secret/revoked.ts',
+  'commands/secret/revoked',
   'playground',
 ];
 

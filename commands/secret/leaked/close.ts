@@ -5,11 +5,10 @@ import type { Answer } from '../../../src/core/cards/card.ts';
 import { ChatelaineError } from '../../../src/core/errors.ts';
 import { count, listInProse } from '../../../src/core/text.ts';
 import type { CommandContext } from '../../../src/dispatcher/command.ts';
-import { frozenError } from '../../../src/freeze/frozen-error.ts';
-import { findBlockingFreeze } from '../../../src/freeze/state.ts';
 import { showAllWork } from '../../../src/overview/todo/cards.ts';
-import type { FreezeScope } from '../../../src/permissions/freeze-scope.ts';
-import { findLatestReport, findUnconfirmedLeaks, type ReportedLeak } from './reported.ts';
+import type { LeakScope } from '../../../src/rotation/leaks/keys.ts';
+import { assertNotFrozen } from './freeze.ts';
+import { findLatestReport, findUnconfirmedLeaks } from './reported.ts';
 
 const ways = {
   replaced: {
@@ -30,9 +29,8 @@ const ways = {
   },
 };
 
-interface CloseRequest {
+interface CloseRequest extends LeakScope {
   readonly way: keyof typeof ways;
-  readonly scopes: readonly FreezeScope[];
   readonly confirm?: boolean | undefined;
 }
 
@@ -40,10 +38,10 @@ const maxListed = 25;
 
 export async function closeLeaks(
   context: CommandContext,
-  { way, scopes, confirm }: CloseRequest,
+  { way, scopes, keys, confirm }: CloseRequest,
 ): Promise<Answer> {
   const { find, nothing, question, caution, label, done } = ways[way];
-  const leaks = await find(context, scopes);
+  const leaks = await find(context, { scopes, keys });
   if (leaks.length === 0)
     throw new ChatelaineError({
       code: 'bad-argument',
@@ -52,7 +50,10 @@ export async function closeLeaks(
       state: 'Nothing was changed.',
       next: 'The to-do list shows the open leaks.',
     });
-  await assertNotFrozen(context, leaks);
+  await assertNotFrozen(
+    context,
+    leaks.flatMap(({ touched }) => touched),
+  );
   const values = count(leaks.length, 'leaked secret');
   const lines = [
     ...leaks
@@ -62,7 +63,7 @@ export async function closeLeaks(
   ];
   const plan = leaks.map(({ step, reportedAt }) => ({ ...step, settings: { [way]: reportedAt } }));
   if (confirm !== true) {
-    const command = botCommand('secret leaked', { scopes, [way]: true, confirm: true });
+    const command = botCommand('secret leaked', { scopes, key: keys, [way]: true, confirm: true });
     const actions = [{ label, command, confirms: true } as const];
     return { card: { state: 'info', title: question(values), lines: [...lines, caution], actions }, plan };
   }
@@ -76,15 +77,4 @@ export async function closeLeaks(
       actions: [showAllWork],
     },
   };
-}
-
-/** Threat: during an investigation, the attacker hides the leak. */
-async function assertNotFrozen(context: CommandContext, leaks: readonly ReportedLeak[]): Promise<void> {
-  const frozen = await context.freezes.read();
-  const freeze = findBlockingFreeze(
-    frozen,
-    () => leaks.flatMap(({ touched }) => touched),
-    context.fleet.clusters,
-  );
-  if (freeze !== undefined) throw frozenError(freeze, context);
 }

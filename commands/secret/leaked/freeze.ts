@@ -4,10 +4,12 @@ import { isRecoverable } from '../../../src/core/async/interruption.ts';
 import { formatObjectName, namespaceOf, type ObjectName } from '../../../src/core/names/names.ts';
 import type { CommandContext } from '../../../src/dispatcher/command.ts';
 import type { View } from '../../../src/engine/operation.ts';
+import { frozenError } from '../../../src/freeze/frozen-error.ts';
 import { findBlockingFreeze } from '../../../src/freeze/state.ts';
 import { touchedInClusters } from '../../../src/freeze/touched-clusters.ts';
 import { credentialsPath } from '../../../src/ports/vault.ts';
 import { type BatchPlan, isRoleItem } from '../../../src/rotation/batch/state.ts';
+import type { LeakedPathRecord } from '../../../src/secrets/leaked-objects.ts';
 
 /** The names under which a KV path or a role's credentials can be frozen. */
 export function namesOfPath(view: View, path: string, readers: readonly ObjectName[]): readonly string[] {
@@ -19,6 +21,16 @@ export function namesOfPath(view: View, path: string, readers: readonly ObjectNa
 
 export function namesOfObject({ target }: { readonly target: string }): readonly string[] {
   return [namespaceOf(target), target];
+}
+
+export function namesOfOrphan(view: View, record: LeakedPathRecord): readonly string[] {
+  return [...namesOfPath(view, record.path, []), ...(touchedInClusters(namesOfObject(record), view) ?? [])];
+}
+
+/** Threat: during an investigation, the attacker hides the leak. */
+export async function assertNotFrozen(context: CommandContext, touched: readonly string[]): Promise<void> {
+  const freeze = findBlockingFreeze(await context.freezes.read(), () => touched, context.fleet.clusters);
+  if (freeze !== undefined) throw frozenError(freeze, context);
 }
 
 /** Only decides what the messages say, so it doesn't throw if the freezes can't be read. */

@@ -1,11 +1,13 @@
-/** `secret leaked`: replaces every value in a scope after a leak. */
+/** `secret leaked`: replaces the leaked values in a scope. */
 
 import { z } from 'zod';
+import { KeyName } from '../../../src/core/names/names.ts';
 import { reasonArgument } from '../../../src/dispatcher/arguments/schemas.ts';
 import { timeArgument } from '../../../src/dispatcher/arguments/time.ts';
 import { defineCommand, type WiredTo } from '../../../src/dispatcher/command.ts';
 import { FreezeScope } from '../../../src/permissions/freeze-scope.ts';
 import type { BatchRequest } from '../../../src/rotation/batch/plan.ts';
+import { separateKeys } from '../../../src/rotation/leaks/keys.ts';
 import { closeLeaks } from './close.ts';
 import { reportLeak } from './report.ts';
 
@@ -14,7 +16,13 @@ const schema = z.object({
     title: 'Scope',
     acceptsSeveral: true,
     description:
-      'What was exposed: one or more namespaces, secrets, Vault paths, workloads, patterns (such as media/*) or Slack users (such as @U024BE7LH)',
+      'What was exposed: one or more namespaces, secrets, Vault paths, workloads, patterns (such as media/*) or Slack users (such as @U024BE7LH). If only some keys leaked, name them after the secret',
+  }),
+  key: z.array(KeyName).max(50).optional().meta({
+    title: 'Key',
+    description:
+      'Only report this key, even if a namespace has the same name. Repeat the flag for several keys',
+    isAskedLater: true,
   }),
   location: z.enum(['vault-only']).optional().meta({
     title: 'Location',
@@ -68,20 +76,32 @@ export const leaked = defineCommand({
     'You can specify the affected secrets by namespace, name, Vault path, workload or pattern. If a Slack account was compromised, specify the Slack user. Chatelaine will select all the secrets that this user has permissions for.',
   ],
   guide: 'leaks.md',
-  examples: ['secret leaked media', 'secret leaked home/paperless --reason "key in a public repository"'],
+  examples: [
+    'secret leaked media',
+    'secret leaked home/paperless smtp-password',
+    'secret leaked home/paperless --reason "key in a public repository"',
+  ],
   permission: 'rotate',
   writes: true,
   spansMounts: true,
   // A leak is recorded even during a freeze. The batch checks for a freeze before it rotates each secret.
   allowedWhileFrozen: true,
   needsPerson: ({ location, confirm }) => location !== undefined || confirm !== undefined,
-  args: schema.refine(({ replaced, withdraw }) => !(replaced && withdraw), {
-    path: ['withdraw'],
-    message: 'can’t be combined with --replaced',
-  }) satisfies WiredTo<typeof schema, BatchRequest, 'replaced' | 'withdraw' | 'confirm'>,
+  args: schema
+    .refine(({ replaced, withdraw }) => !(replaced && withdraw), {
+      path: ['withdraw'],
+      message: 'can’t be combined with --replaced',
+    })
+    .refine(({ replaced, key = [] }) => !(replaced && key.length > 0), {
+      path: ['key'],
+      message: 'can’t be combined with --replaced',
+    }) satisfies WiredTo<typeof schema, BatchRequest, 'key' | 'replaced' | 'withdraw' | 'confirm'>,
   positional: ['scopes'],
-  handler(context, { replaced, withdraw, ...args }) {
-    if (replaced !== true && withdraw !== true) return reportLeak(context, args);
-    return closeLeaks(context, { ...args, way: withdraw === true ? 'withdraw' : 'replaced' });
+  async handler(context, { replaced, withdraw, key: keys, ...args }) {
+    if (replaced === true) return closeLeaks(context, { ...args, way: 'replaced' });
+    const request = { ...args, ...(await separateKeys(context, { scopes: args.scopes, keys })) };
+    return withdraw === true
+      ? closeLeaks(context, { ...request, way: 'withdraw' })
+      : reportLeak(context, request);
   },
 });

@@ -39,7 +39,7 @@ export function leakPreviewCard(plan: BatchPlan, { before, isFrozen, frozen }: C
     return {
       state: 'info',
       title: `Nothing to rotate in ${scope}`,
-      lines: ['There are no values that need to be rotated.'],
+      lines: ['There are no values that need to be rotated.', ...notSecretLines(state, before)],
     };
   const values = count(countValues(free), 'value');
   const label = free.length > 0 ? `Rotate ${values}` : 'Add the leak to the to-do list';
@@ -54,6 +54,7 @@ export function leakPreviewCard(plan: BatchPlan, { before, isFrozen, frozen }: C
       ),
       ...list('These are frozen, so their leak will only be recorded:', held.map(describeItem)),
       ...list(rotations.length === 0 ? 'What you must do:' : 'You must do the rest:', tasks),
+      ...(state.keys === undefined ? [] : ['No other key will be changed or recorded as leaked.']),
       ...(isFrozen ? [frozenLeakAdvice] : []),
       ...assumed,
       ...issuerWarnings(plan),
@@ -73,6 +74,12 @@ export function leakPreviewCard(plan: BatchPlan, { before, isFrozen, frozen }: C
       ...markVaultOnlyActions(plan, before),
     ],
   };
+}
+
+function notSecretLines({ keys }: BatchPlan['state'], before: string | undefined): readonly Text[] {
+  return keys === undefined || before !== undefined
+    ? []
+    : ['A key that is marked as not secret can’t be reported.'];
 }
 
 function deletionLines({ rotations, manualPaths = [] }: BatchPlan['state']): readonly Text[] {

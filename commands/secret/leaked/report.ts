@@ -7,7 +7,7 @@ import { start } from '../../../src/engine/start.ts';
 import { batchType } from '../../../src/rotation/batch/batch.ts';
 import type { BatchRequest } from '../../../src/rotation/batch/plan.ts';
 import { planTypedBatch } from '../../../src/rotation/batch/start.ts';
-import { forgetRotatedRoles, hasLeakToRecord, recordLeak } from '../../../src/rotation/leaks/record.ts';
+import { forgetClosedLeaks, hasLeakToRecord, recordLeak } from '../../../src/rotation/leaks/record.ts';
 import { isPartlyFrozen } from './freeze.ts';
 import { leakPreviewCard } from './preview.ts';
 
@@ -34,6 +34,6 @@ export async function reportLeak(
     ...recorded,
     wasFrozen: isFrozen || undefined,
   });
-  await forgetRotatedRoles(context, plan);
+  await forgetClosedLeaks(context, plan);
   return { operationCard };
 }

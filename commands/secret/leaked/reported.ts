@@ -9,16 +9,22 @@ import type { CommandContext } from '../../../src/dispatcher/command.ts';
 import type { RequestContext } from '../../../src/engine/operation.ts';
 import { mountViews } from '../../../src/engine/views.ts';
 import { nameLeakedObject } from '../../../src/overview/todo/leaked-objects.ts';
-import type { FreezeScope } from '../../../src/permissions/freeze-scope.ts';
 import { otherVaultName, shownVaultName } from '../../../src/ports/fleet.ts';
 import { credentialsPath } from '../../../src/ports/vault.ts';
 import { mountsToSearch } from '../../../src/rotation/batch/mounts.ts';
 import { selectSecrets, targetsByPath, targetsByRole } from '../../../src/rotation/batch/selection.ts';
+import { type LeakScope, resolveLeakedKeys } from '../../../src/rotation/leaks/keys.ts';
 import { isObjectInScope } from '../../../src/rotation/leaks/scope.ts';
+import { hasNamesake, nameKeyIn } from '../../../src/secrets/keys/sources.ts';
 import { isSameLeakedObject, type LeakedObject, LeakedObjects } from '../../../src/secrets/leaked-objects.ts';
+import { leakedPathsOf } from '../../../src/secrets/leaks/leaked-paths.ts';
 import { updateHistory } from '../../../src/secrets/metadata/update.ts';
-import { latestLeakReport, withdrawnLeakPatch } from '../../../src/secrets/metadata/values/leak-reports.ts';
-import { namesOfObject, namesOfPath } from './freeze.ts';
+import {
+  latestLeakReport,
+  reportedKeys,
+  withdrawnLeakPatch,
+} from '../../../src/secrets/metadata/values/leak-reports.ts';
+import { namesOfObject, namesOfOrphan, namesOfPath } from './freeze.ts';
 
 export interface ReportedLeak {
   readonly what: string;
@@ -32,11 +38,12 @@ export interface ReportedLeak {
 /** The leaks that close when a person confirms the replacement. */
 export async function findUnconfirmedLeaks(
   context: CommandContext,
-  scopes: readonly FreezeScope[],
+  { scopes, keys }: LeakScope,
 ): Promise<readonly ReportedLeak[]> {
   const { leaks } = await new LeakedObjects(context.records).list(context.call);
   return leaks
     .filter((leak) => leak.kind !== 'static-role' && scopes.some((scope) => isObjectInScope(leak, scope)))
+    .filter(({ role }) => isAmong(keys, role))
     .filter(({ target }) =>
       mountViews(context.fleet).some(({ permissions }) =>
         permissions.allows(context.actor, 'rotate', { namespace: namespaceOf(target) }),
@@ -48,10 +55,12 @@ export async function findUnconfirmedLeaks(
 /** Leaves out the earlier reports, so that withdrawing a mistake can't erase a real leak. */
 export async function findLatestReport(
   context: CommandContext,
-  scopes: readonly FreezeScope[],
+  scope: LeakScope,
 ): Promise<readonly ReportedLeak[]> {
-  const inMounts = mountsToSearch(context, scopes).contexts.map((each) => findInMount(context, each, scopes));
-  const all = (await Promise.all([findUnconfirmedLeaks(context, scopes), ...inMounts])).flat();
+  const inMounts = mountsToSearch(context, scope.scopes).contexts.map((each) =>
+    findInMount(context, each, scope),
+  );
+  const all = (await Promise.all([findUnconfirmedLeaks(context, scope), ...inMounts])).flat();
   const latest = all
     .map(({ reportedAt }) => reportedAt)
     .toSorted()
@@ -64,50 +73,81 @@ const maxConcurrentReads = 8;
 async function findInMount(
   context: CommandContext,
   mount: RequestContext,
-  scopes: readonly FreezeScope[],
+  { scopes, keys }: LeakScope,
 ): Promise<readonly ReportedLeak[]> {
   const { permissions, actor, fleet, view, call, secretSync } = mount;
   const selected = scopes.flatMap((scope) => selectSecrets(mount, scope));
-  const paths = [...targetsByPath(selected)].filter(([path, target]) =>
+  const { leaks, paths: records } = await new LeakedObjects(context.records).list(call);
+  const inScope = records.filter((each) => scopes.some((scope) => isObjectInScope(each, scope)));
+  const orphaned = await leakedPathsOf(mount, context.records).findOrphaned(inScope, secretSync, call);
+  const paths = [
+    ...[...targetsByPath(selected)].map(([path, target]) => ({
+      path,
+      target,
+      touched: namesOfPath(mount, path, secretSync.readersOf(path)),
+    })),
+    ...orphaned.map(({ record }) => ({
+      path: record.path,
+      target: record.target,
+      touched: namesOfOrphan(mount, record),
+    })),
+  ].filter(({ path, target }) =>
     permissions.allows(actor, 'rotate', { namespace: namespaceOf(target), path }),
   );
-  const inPaths = await mapConcurrently(paths, maxConcurrentReads, ([path, target]) =>
-    findInPath(mount, path, target),
+  const inPaths = await mapConcurrently(paths, maxConcurrentReads, (each) =>
+    findInPath({ ...mount, records: context.records }, each, keys),
   );
-  const { leaks } = await new LeakedObjects(context.records).list(call);
-  const ofRoles = targetsByRole(selected).flatMap(({ role, target }) => {
-    const path = credentialsPath(role);
-    const name = { kind: 'static-role', target, role: path, vault: otherVaultName(fleet, view) } as const;
-    const leak = leaks.find((each) => isSameLeakedObject(each, name));
-    return leak !== undefined && permissions.allows(actor, 'rotate', { namespace: namespaceOf(target), role })
-      ? objectLeak(context, leak, namesOfPath(mount, path, secretSync.readersOfRole(role)))
-      : [];
-  });
+  const ofRoles = targetsByRole(selected)
+    .filter(({ role }) => isAmong(keys, role.name))
+    .flatMap(({ role, target }) => {
+      const path = credentialsPath(role);
+      const name = { kind: 'static-role', target, role: path, vault: otherVaultName(fleet, view) } as const;
+      const leak = leaks.find((each) => isSameLeakedObject(each, name));
+      return leak !== undefined &&
+        permissions.allows(actor, 'rotate', { namespace: namespaceOf(target), role })
+        ? objectLeak(context, leak, namesOfPath(mount, path, secretSync.readersOfRole(role)))
+        : [];
+    });
   return [...inPaths.flat(), ...ofRoles];
 }
 
+function isAmong(keys: LeakScope['keys'], name: string | undefined): boolean {
+  return keys?.some((key) => key === name) ?? true;
+}
+
 async function findInPath(
-  mount: RequestContext,
-  path: VaultPath,
-  target: string,
+  mount: RequestContext & Pick<CommandContext, 'records'>,
+  {
+    path,
+    target,
+    touched,
+  }: { readonly path: VaultPath; readonly target: string } & Pick<ReportedLeak, 'touched'>,
+  keys: LeakScope['keys'],
 ): Promise<readonly ReportedLeak[]> {
-  const { vault, call, secretSync, fleet, view } = mount;
-  const report = await vault.metadata(path, call).then(latestLeakReport, (error: unknown) => {
+  const { vault, call, secretSync, fleet, view, records, actor, clock } = mount;
+  const current = await vault.metadata(path, call).catch((error: unknown) => {
     if (!isKnownError(error, 'vault-missing')) throw error;
     return undefined;
   });
+  if (current === undefined) return [];
+  const only = keys && resolveLeakedKeys(mount, path, keys, reportedKeys(current));
+  const report = latestLeakReport(current, only);
   if (report === undefined) return [];
+  const isUnclear = report.keys.some((key) => hasNamesake(secretSync.readersOf(path), path, key));
   return [
     {
-      what: `${listKeys(report.keys)} in ${target}`,
+      what: nameKeyIn(target, listKeys(report.keys), isUnclear ? path : undefined),
       reportedAt: report.at,
-      touched: namesOfPath(mount, path, secretSync.readersOf(path)),
+      touched,
       step: {
         action: 'save-metadata',
         name: `${vault.mount}/${path}`,
         vault: shownVaultName(fleet, view.vault),
       },
-      close: () => updateHistory(mount, path, (metadata) => withdrawnLeakPatch(metadata, report.at)),
+      async close() {
+        await updateHistory(mount, path, (metadata) => withdrawnLeakPatch(metadata, report.at, only));
+        await leakedPathsOf(mount, records).tidy([{ path, target, by: actor }], clock.now(), call);
+      },
     },
   ];
 }

@@ -14,6 +14,7 @@ import { proposeType, startProposal } from '../../../src/proposals/propose/propo
 import { mountArgument, targetOfChange, unusedMountLines, viewForChange } from '../choose-cluster.ts';
 import { previewCard } from './cards.ts';
 import { planRemovalByName } from './category.ts';
+import { findRemovedLeaks } from './leaks.ts';
 
 const schema = z.object({
   target: typedName(3).meta({ title: 'Name', description: 'Secret to remove, in the form namespace/name' }),
@@ -78,7 +79,9 @@ export const remove = defineCommand({
     const { category } = removal.state.progress;
     const isInVault = isStoredInVault(category);
     const isPathUsed = path === undefined || path === removal.state.path || (isInVault && keys.length > 0);
+    const leaks = isInVault ? await findRemovedLeaks(context, named) : undefined;
     const planned = withCardNotes(removal.state, [
+      ...(leaks?.notes ?? []),
       ...unusedMountLines({ target, mount, category }),
       ...unusedFlagLines(isInVault ? 'whole-secret' : 'not-in-vault', { path: !isPathUsed }),
     ]);
@@ -91,6 +94,7 @@ export const remove = defineCommand({
       };
     }
     const operationCard = await startProposal(context, planned);
+    await leaks?.keepListed();
     return { operationCard };
   },
 });

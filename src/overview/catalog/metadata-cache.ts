@@ -20,6 +20,7 @@ import {
   type Vault,
 } from '../../ports/vault.ts';
 import { hasLeakedPassword, isSameLeakedObject, LeakedObjects } from '../../secrets/leaked-objects.ts';
+import { LeakedPaths } from '../../secrets/leaks/leaked-paths.ts';
 import type { StoredEntries } from '../../secrets/metadata/lists.ts';
 import type { RotationPolicy } from '../../secrets/metadata/rotation-policy.ts';
 import { readVersionRecords } from '../../secrets/metadata/versions.ts';
@@ -81,7 +82,7 @@ export function overdueName(rotation: PathReaders): string {
 const maxLatest = 10;
 
 interface CacheOptions {
-  readonly vault: Pick<Vault, 'metadata' | 'versionKeys' | 'staticRole' | 'writeCount'>;
+  readonly vault: Pick<Vault, 'mount' | 'metadata' | 'versionKeys' | 'staticRole' | 'writeCount'>;
   readonly clock: Clock;
   readonly records: RecordStore;
   /** Undefined for the main Vault. */
@@ -115,6 +116,7 @@ export function metadataCacheOf(
 
 /** Read errors are counted in the result of each method. An aborted call throws. */
 export class MetadataCache {
+  readonly leakedPaths: LeakedPaths;
   readonly #rolePolicies: RolePolicies;
   readonly #leaks: LeakedObjects;
   readonly #vaultName: string | undefined;
@@ -125,6 +127,7 @@ export class MetadataCache {
 
   constructor({ vault, clock, records, vaultName, issuers, loginChecks }: CacheOptions) {
     this.#leaks = new LeakedObjects(records);
+    this.leakedPaths = new LeakedPaths({ vault, records, vaultName, issuers, loginChecks });
     this.#vaultName = vaultName;
     this.#configured = { issuers, loginChecks };
     this.#clock = clock;

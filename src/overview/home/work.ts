@@ -7,7 +7,7 @@ import { describeOutage } from '../../incidents/seal/wording.ts';
 import { secretsIn } from '../../permissions/visible-secrets.ts';
 import { markChecksInProgress } from '../checks-in-progress.ts';
 import { readVisibleObjectWork } from '../open-work.ts';
-import { mayWorkOn, nextAction } from '../todo/actions.ts';
+import { buttonsOf, mayWorkOn } from '../todo/actions.ts';
 import { findOpenWork, type WorkItem } from '../todo/items.ts';
 import { describeFailedSync, kindsOfWork } from '../todo/kinds.ts';
 import { failingAmong, joinWork } from '../todo/read.ts';
@@ -55,14 +55,16 @@ export async function readHomeWork(
   );
   const [lists, objects] = await Promise.all([reading, readVisibleObjectWork(viewer, call)]);
   const all = joinWork([...lists.map(({ items }) => items), objects.items]);
+  const shown = all.filter(
+    ({ kind, mayAct }) => kind !== 'sync-failing' && (mayAct || kindsOfWork[kind].isWarning),
+  );
+  const buttons = buttonsOf(shown);
   return {
-    tasks: all
-      .filter(({ kind, mayAct }) => kind !== 'sync-failing' && (mayAct || kindsOfWork[kind].isWarning))
-      .map((item) => ({
-        text: describeWork(item, now),
-        ...(item.mayAct && { action: nextAction(item), link: renewalLinks([item])[0] }),
-        isUrgent: kindsOfWork[item.kind].isWarning,
-      })),
+    tasks: shown.map((item) => ({
+      text: describeWork(item, now),
+      ...(item.mayAct && { action: buttons.get(item), link: renewalLinks([item])[0] }),
+      isUrgent: kindsOfWork[item.kind].isWarning,
+    })),
     failing: all.filter(({ kind }) => kind === 'sync-failing'),
     isComplete: objects.gaps.length === 0 && lists.every(({ isComplete }) => isComplete),
   };

@@ -12,6 +12,7 @@ import type { Cluster } from '../../ports/cluster.ts';
 import type { SecretSync } from '../../ports/secret-sync.ts';
 import type { ReplyTarget, Surface } from '../../ports/surface.ts';
 import type { WorkItem } from '../todo/items.ts';
+import { updateLeakedPaths } from '../todo/orphaned-leaks.ts';
 import { readAllWork, type WorkSource } from '../todo/read.ts';
 import { expiryWarningCard, reminderCard, withGaps } from './cards.ts';
 import { type WeeklySchedule, weeklySlot } from './slot.ts';
@@ -105,11 +106,13 @@ async function post(
   });
   // Vault is sealed or unreachable: try again later.
   if ((catalog.checked === 0 && catalog.unreadable > 0) || options.role() !== 'leader') return;
-  const reminders = options.records.of({ ...lastReminder, instance });
+  const { records, metadataCache, clock } = options;
+  await updateLeakedPaths({ records, leakedPaths: metadataCache.leakedPaths }, open, clock.now(), call);
+  const reminders = records.of({ ...lastReminder, instance });
   // The result is undefined if another bot pod claimed the slot first.
   const claimed = await reminders.change(last, slot, call);
   const { record: lastSlot = '' } = last;
-  const card = cardOf(open, options.clock.now(), lastSlot);
+  const card = cardOf(open, clock.now(), lastSlot);
   if (claimed === undefined || card === undefined) return;
   try {
     await options.surface.show(

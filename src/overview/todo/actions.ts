@@ -12,28 +12,29 @@ import { workSubject } from './wording.ts';
 
 interface NextStep {
   readonly permission: Permission;
-  action(item: WorkItem): Action;
+  /** `name` replaces the usual name of the item in the label. */
+  action(item: WorkItem, name?: string): Action;
 }
 
 const nextSteps: Readonly<Record<WorkItem['next'], NextStep>> = {
   revoke: {
     permission: 'set',
-    action: (item) => ({
-      label: `I revoked ${workSubject(item)}`,
+    action: (item, name) => ({
+      label: `I revoked ${name ?? workSubject(item)}`,
       command: botCommand('secret revoked', { ...argumentsOf(item), version: item.version }),
     }),
   },
   set: {
     permission: 'set',
-    action: (item) => ({
-      label: `Set ${workSubject(item)}`,
+    action: (item, name) => ({
+      label: `Set ${name ?? workSubject(item)}`,
       command: botCommand('secret set', argumentsOf(item)),
     }),
   },
   rotate: {
     permission: 'rotate',
-    action: (item) => ({
-      label: `Rotate ${item.target}`,
+    action: (item, name) => ({
+      label: `Rotate ${name ?? item.target}`,
       command: botCommand('secret rotate', {
         ...argumentsOf(item),
         ...(item.dueKeys && { properties: item.dueKeys }),
@@ -53,8 +54,8 @@ const nextSteps: Readonly<Record<WorkItem['next'], NextStep>> = {
   },
   resume: {
     permission: 'policy',
-    action: (item) => ({
-      label: `Resume ${workSubject(item)}`,
+    action: (item, name) => ({
+      label: `Resume ${name ?? workSubject(item)}`,
       command: botCommand('secret policy', {
         ...argumentsOf(item),
         every: `${item.policy?.days}d`,
@@ -80,8 +81,8 @@ const nextSteps: Readonly<Record<WorkItem['next'], NextStep>> = {
 
 const revokeAtIssuer: NextStep = {
   permission: 'rotate',
-  action: (item) => ({
-    label: `Revoke the old credential of ${item.target}`,
+  action: (item, name) => ({
+    label: `Revoke the old credential of ${name ?? item.target}`,
     command: botCommand('secret revoke', argumentsOf(item)),
   }),
 };
@@ -111,8 +112,8 @@ const recoverLost: NextStep = {
 
 const undoPassword: NextStep = {
   permission: 'rotate',
-  action: ({ target, path, version }) => ({
-    label: `Undo ${target}`,
+  action: ({ target, path, version }, name) => ({
+    label: `Undo ${name ?? target}`,
     command: botCommand('secret undo', { target, path, version }),
   }),
 };
@@ -133,9 +134,11 @@ function argumentsOf({
   path,
   role,
   readers,
+  isOrphaned,
 }: WorkItem): Pick<SuggestedArguments<'secret set'>, 'target' | 'properties' | 'path'> {
   const needsPath =
-    path !== undefined && role === undefined && readers.some((each) => pathsOf(each).length > 1);
+    isOrphaned ||
+    (path !== undefined && role === undefined && readers.some((each) => pathsOf(each).length > 1));
   // A user pair is rotated as a whole.
   if (role !== undefined && readers.some(({ userPair }) => userPair !== undefined)) return { target };
   return {
@@ -145,14 +148,30 @@ function argumentsOf({
   };
 }
 
-export function nextAction(item: WorkItem): Action {
-  return nextStepOf(item).action(item);
+/** Longer names for an item, to use if its button has the label of one that does something else. */
+const longerNames: readonly ((item: WorkItem) => string)[] = [
+  (item) => workSubject({ ...item, key: item.dueKeys?.join(', ') ?? item.key }),
+  (item) => `${item.version === undefined ? '' : `v${item.version} of `}${workSubject(item)}`,
+];
+
+/** Returns each item's button. Two buttons only have the same label if they run the same command. */
+export function buttonsOf(items: readonly WorkItem[]): ReadonlyMap<WorkItem, Action> {
+  const buttons = new Map(items.map((item) => [item, nextStepOf(item).action(item)]));
+  for (const nameOf of longerNames) {
+    const groups = [...Map.groupBy(buttons, ([, { label }]) => label).values()];
+    const unclear = groups.filter((same) => new Set(same.map(([, { command }]) => command.line)).size > 1);
+    for (const [item] of unclear.flat()) buttons.set(item, nextStepOf(item).action(item, nameOf(item)));
+  }
+  return buttons;
 }
 
 const maxActions = 3;
 
 export function nextActions(items: readonly WorkItem[]): readonly Action[] {
-  return uniqueBy(distinctProblems(items).slice(0, maxActions).map(nextAction), (each) => each.command.line);
+  return uniqueBy(
+    [...buttonsOf(distinctProblems(items).slice(0, maxActions)).values()],
+    (each) => each.command.line,
+  );
 }
 
 /** Opens the form that asks for the reason. */
@@ -170,9 +189,10 @@ export function mayWorkOn(
   item: WorkItem,
   permission = nextStepOf(item).permission,
 ): boolean {
-  const { path, role, readers, object } = item;
+  const { path, role, readers, object, target, isOrphaned } = item;
   if (object !== undefined)
     return permissions.allows(actor, permission, { namespace: namespaceOf(object.target) });
   const scope = role === undefined ? { path: path as VaultPath | undefined } : { role };
+  if (isOrphaned) return permissions.allows(actor, permission, { namespace: namespaceOf(target), ...scope });
   return readers.some(({ namespace }) => permissions.allows(actor, permission, { namespace, ...scope }));
 }

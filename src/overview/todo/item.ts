@@ -63,6 +63,10 @@ export interface LocatedFinding extends WorkFinding, Pick<Subject, 'path' | 'rol
   readonly target: string;
   /** Set if the leaked value is neither a KV key nor a static role's password. */
   readonly object?: LeakedObject;
+  /** Set if no ExternalSecret reads the path any more. `target` is one that did. */
+  readonly isOrphaned?: boolean;
+  /** Set if the key and the target alone don't say which value is meant. */
+  readonly showsPath?: boolean | undefined;
   readonly link?: RenewalLink | undefined;
   /** Set if another system also stores the key's value. */
   readonly isShared?: boolean | undefined;

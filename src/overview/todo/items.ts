@@ -9,6 +9,7 @@ import { keyStatesOf } from '../../secrets/key-state/read.ts';
 import type { PathSetup } from '../../secrets/key-state/read-evidence.ts';
 import { listMissingKeys } from '../../secrets/keys/missing.ts';
 import { isReadable, type Loss, likelyLossOf } from '../../secrets/lost/find.ts';
+import { hasNamesake } from '../../secrets/keys/sources.ts';
 import { type Dismissal, findDismissal } from '../../secrets/metadata/dismissals.ts';
 import { noEntries, type StoredEntries } from '../../secrets/metadata/lists.ts';
 import { readRenewalLink } from '../../secrets/metadata/values/renewal-links.ts';
@@ -51,14 +52,15 @@ export function findWork(
 ): readonly WorkItem[] {
   const checksByPath = Map.groupBy(loginChecks, ({ path }) => path);
   const factsByPath = new Map(failing.length === 0 ? [] : paths.map(({ path, facts }) => [path, facts]));
+  const ofPaths = paths.flatMap((each) => {
+    const setup = {
+      issuers: issuers.filter(({ path }) => path === each.path),
+      loginChecks: checksByPath.get(each.path),
+    };
+    return itemsOf(pathSubject(each, setup, now), now, each.facts.metadata);
+  });
   return [
-    ...paths.flatMap((each) => {
-      const setup = {
-        issuers: issuers.filter(({ path }) => path === each.path),
-        loginChecks: checksByPath.get(each.path),
-      };
-      return itemsOf(pathSubject(each, setup, now), now, each.facts.metadata);
-    }),
+    ...withPathsShown(ofPaths),
     ...roles.flatMap(({ path, role, readers, policy, leakedAt }) =>
       itemsOf({ path, role, readers, leakedAt, policies: policy ? [policy] : [], keyWork: [] }, now),
     ),
@@ -102,6 +104,19 @@ function missingKeysAmong(
     unread?.has(path) === false && factsByPath.get(path)?.keys.length !== 0;
   if (!pathsOf(secret).every(isKnown)) return undefined;
   return listMissingKeys(secret, (path) => factsByPath.get(path)?.keys.map(({ key }) => key));
+}
+
+/** Makes an item name its path if another path of its secret has the same key, or the same item. */
+function withPathsShown(items: readonly WorkItem[]): readonly WorkItem[] {
+  const nameOf = ({ target, key }: WorkItem): string => `${target} ${key}`;
+  const byName = Map.groupBy(items, nameOf);
+  return items.map((item) => {
+    const { readers, path, key } = item;
+    const isUnclear =
+      byName.get(nameOf(item))?.some((other) => other.path !== path) ||
+      (key !== undefined && hasNamesake(readers, path, key));
+    return isUnclear ? { ...item, showsPath: true } : item;
+  });
 }
 
 export function byUrgency(a: WorkItem, b: WorkItem): number {

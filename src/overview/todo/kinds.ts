@@ -161,9 +161,10 @@ function findLeakedPassword({ role, leakedAt: date }: Subject): readonly WorkFin
 
 function describeLeak(
   what: string,
-  { next, isReplaced, version, role, target, object, doubt }: LocatedFinding,
+  { next, isReplaced, version, role, target, object, doubt, isOrphaned }: LocatedFinding,
 ): Text {
   if (object !== undefined) return describeLeakedObject(object);
+  if (isOrphaned) return describeOrphanedLeak(what, version);
   if (role !== undefined)
     return `Rotate the database password for ${target} (role ${role.name}): it has leaked.`;
   if (doubt !== undefined) return `The leaked value of ${what} (v${version}) ${doubts[doubt]}`;
@@ -174,6 +175,11 @@ function describeLeak(
   return isReplaced
     ? `Revoke the leaked value of ${what} (v${version}) where it was issued. Replacing it didn’t invalidate it.`
     : `${what} has leaked. First revoke it where it was issued, then enter a new value.`;
+}
+
+function describeOrphanedLeak(what: string, version: number | undefined): string {
+  const which = version === undefined ? '' : ` (v${version})`;
+  return `Revoke the leaked value of ${what}${which}, or make sure that nothing accepts it. No ExternalSecret reads it any more, but it may still work.`;
 }
 
 function describeExpiry(

@@ -5,7 +5,12 @@ import { isRecoverable } from '../../core/async/interruption.ts';
 import { botCommand } from '../../core/cards/bot-command.ts';
 import type { Text } from '../../core/cards/card.ts';
 import type { RecordStore } from '../../engine/records/records.ts';
-import { type LeakedObject, type LeakedObjectName, LeakedObjects } from '../../secrets/leaked-objects.ts';
+import {
+  type LeakedObject,
+  type LeakedObjectName,
+  LeakedObjects,
+  type LeakedPathRecord,
+} from '../../secrets/leaked-objects.ts';
 import type { LocatedFinding } from './item.ts';
 
 type LeakItem = LocatedFinding & { readonly kind: 'leaked' };
@@ -14,20 +19,23 @@ export interface ObjectWork {
   readonly items: readonly LeakItem[];
   /** Says why the list may be incomplete. */
   readonly gaps: readonly string[];
+  /** The wanted records of KV paths, for `readOrphanedWork`. */
+  readonly paths: readonly LeakedPathRecord[];
 }
 
 /** A static role isn't among these. The catalog has its leak, and sees when Vault replaces the password. */
 export async function readObjectWork(
   records: RecordStore,
-  isWanted: (leak: LeakedObject) => boolean,
+  isWanted: (leak: LeakedObject | LeakedPathRecord) => boolean,
   call: Call,
 ): Promise<ObjectWork> {
-  const { leaks, problem } = await new LeakedObjects(records).list(call).catch((error: unknown) => {
+  const { leaks, paths, problem } = await new LeakedObjects(records).list(call).catch((error: unknown) => {
     if (!isRecoverable(error, call)) throw error;
-    return { leaks: [], problem: error.problem };
+    return { leaks: [], paths: [], problem: error.problem };
   });
   return {
     items: leaks.filter((leak) => leak.kind !== 'static-role' && isWanted(leak)).map(itemOf),
+    paths: paths.filter(isWanted),
     gaps: problem === undefined ? [] : [`Couldn’t check for leaked certificates and files: ${problem}.`],
   };
 }

@@ -11,6 +11,7 @@ import type { MetadataCache } from '../catalog/metadata-cache.ts';
 import type { Freshness } from '../catalog/read-cache.ts';
 import { byUrgency, type FailingSecret, findWork, type WorkItem } from './items.ts';
 import { readObjectWork } from './leaked-objects.ts';
+import { readOrphanedWork } from './orphaned-leaks.ts';
 
 export interface WorkSource {
   readonly metadataCache: MetadataCache;
@@ -57,9 +58,14 @@ export async function readAllWork(
 ): Promise<WorkList> {
   const [work, objects] = await Promise.all([
     readWork(source, source.secretSync.externalSecrets(), call, freshness),
-    source.instance === undefined ? readObjectWork(source.records, () => true, call) : undefined,
+    readObjectWork(source.records, () => true, call),
   ]);
-  return { ...work, open: joinWork([work.open, objects?.items ?? []]) };
+  const { metadataCache, secretSync, instance } = source;
+  const orphaned = await readOrphanedWork(metadataCache.leakedPaths, objects.paths, secretSync, call);
+  return {
+    ...work,
+    open: joinWork([work.open, orphaned.items, instance === undefined ? objects.items : []]),
+  };
 }
 
 export async function readUnexpectedFailures(

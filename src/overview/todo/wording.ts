@@ -3,6 +3,7 @@
 import { type Link, mentionActor, type Text } from '../../core/cards/card.ts';
 import { quoted } from '../../core/cards/message.ts';
 import type { ResultEntry } from '../../core/result/schema.ts';
+import { nameKeyIn } from '../../secrets/keys/sources.ts';
 import type { RenewalLink } from '../../secrets/metadata/values/renewal-links.ts';
 import type { WorkItem } from './items.ts';
 import { kindsOfWork } from './kinds.ts';
@@ -13,9 +14,12 @@ export function workLabel({ kind, isBeingChecked }: WorkItem): string {
 }
 
 /** `api-key in media/sonarr`. */
-export function workSubject({ key, idKey, target }: WorkItem): string {
-  if (key === undefined) return target;
-  return idKey === undefined ? `${key} in ${target}` : `the credential in ${target} (${idKey}, ${key})`;
+export function workSubject({ key, idKey, target, path, showsPath }: WorkItem): string {
+  const shown = showsPath ? path : undefined;
+  if (key === undefined) return shown === undefined ? target : `${shown} in ${target}`;
+  return idKey === undefined
+    ? nameKeyIn(target, key, shown)
+    : `${nameKeyIn(target, 'the credential', shown)} (${idKey}, ${key})`;
 }
 
 export function describeWork(item: WorkItem, now: number): Text {

@@ -13,7 +13,7 @@ import {
 } from '../../core/cards/card.ts';
 import { targetCommands } from '../../core/cards/commands.ts';
 import type { Actor } from '../../core/names/names.ts';
-import { count, listInProse, plural, quoteIfWord } from '../../core/text.ts';
+import { count, listInProse, listKeys, plural, quoteIfWord } from '../../core/text.ts';
 import { uniqueBy } from '../../core/unique-by.ts';
 import { describeFailing } from '../../delivery/cards/failures.ts';
 import { keptVersionActions } from '../../delivery/cards/kept-versions.ts';
@@ -64,7 +64,7 @@ export function itemLabel(rotation: ItemRotation): string {
 
 /** Builds the command that runs this batch again, with any extra flags. */
 function commandFor(
-  { scope, isLeak, location, reason, rollback, revokeFirst }: BatchState,
+  { scope, keys, isLeak, location, reason, rollback, revokeFirst }: BatchState,
   flags: Pick<SuggestedArguments<'secret leaked'>, 'before' | 'confirm'>,
 ): BotCommand {
   const scopes = scope.split(', ');
@@ -72,6 +72,7 @@ function commandFor(
   return isLeak
     ? botCommand('secret leaked', {
         scopes,
+        key: keys,
         location,
         before,
         confirm,
@@ -209,8 +210,9 @@ export function describeItem(rotation: ItemRotation): string {
     : `${listInProse(rotation.properties.map(quoteIfWord))} in ${target}`;
 }
 
-export function leakCoverage({ spansClusters }: BatchState): string {
-  return `Only ${spansClusters ? 'the configured clusters were' : 'this cluster was'} checked. You still need to review any Secrets that were created by hand or by Helm, and any Vault paths that no ExternalSecret uses. An old value was only tested if its key has a login check or an issuer. Sessions and tokens that were made with it may still work.`;
+export function leakCoverage({ spansClusters, keys }: BatchState): string {
+  const limit = keys === undefined ? '' : `The report covers ${listKeys(keys)}, and no other key. `;
+  return `${limit}Only ${spansClusters ? 'the configured clusters were' : 'this cluster was'} checked. You still need to review any Secrets that were created by hand or by Helm, and any Vault paths that no ExternalSecret uses. An old value was only tested if its key has a login check or an issuer. Sessions and tokens that were made with it may still work.`;
 }
 
 const maxListedLines = 8;

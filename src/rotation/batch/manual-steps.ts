@@ -63,7 +63,15 @@ export function stepsForFindQueries(all: readonly SelectedSecret[]): readonly Pl
 export function stepsForDroppedKeys(
   { secretSync, vault }: Pick<RequestContext, 'secretSync' | 'vault'>,
   { path, target }: PlannedPath,
-  { metadata, tree }: { readonly metadata: SecretMetadata; readonly tree: KeyTree },
+  {
+    metadata,
+    tree,
+    only,
+  }: {
+    readonly metadata: SecretMetadata;
+    readonly tree: KeyTree;
+    readonly only?: readonly KeyName[] | undefined;
+  },
 ): readonly PlannedManualStep[] {
   const existing = findLeaves(tree).names;
   const where = `${vault.mount}/${path}`;
@@ -72,7 +80,7 @@ export function stepsForDroppedKeys(
     if (reader.refreshTime === undefined) return [];
     const name = formatObjectName(reader);
     return [...new Set(keysNamedByReaders([reader], path, existing))]
-      .filter((key) => !hasKey(tree, key))
+      .filter((key) => !hasKey(tree, key) && (only?.includes(key) ?? true))
       .map(
         (key): PlannedManualStep => ({
           cause: 'missing',

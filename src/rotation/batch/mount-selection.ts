@@ -1,6 +1,6 @@
 /** Selects a batch's secrets, paths and roles in each Vault mount. */
 
-import type { VaultPath } from '../../core/names/names.ts';
+import type { KeyName, VaultPath } from '../../core/names/names.ts';
 import type { RequestContext } from '../../engine/operation.ts';
 import type { FreezeScope } from '../../permissions/freeze-scope.ts';
 import type { SyncedSecret } from '../../ports/secret-sync.ts';
@@ -22,6 +22,8 @@ export interface MountSelection {
   readonly matched: ReadonlySet<FreezeScope>;
   readonly paths: ReadonlyMap<VaultPath, string>;
   readonly roles: readonly PlannedRole[];
+  /** The selected keys of each path. Absent if all are selected. */
+  readonly keys?: ReadonlyMap<VaultPath, readonly KeyName[]>;
 }
 
 export function selectInMount(context: RequestContext, scopes: readonly FreezeScope[]): MountSelection {

@@ -2,7 +2,7 @@
 
 import pLimit from 'p-limit';
 import { ChatelaineError, isKnownError } from '../../core/errors.ts';
-import { type KeyName, namespaceOf } from '../../core/names/names.ts';
+import { KeyName, namespaceOf } from '../../core/names/names.ts';
 import type { Reason } from '../../core/reasons/reason.ts';
 import { count, quoteIfWord } from '../../core/text.ts';
 import { type OtherHolder, unverifiableHolder } from '../../delivery/state.ts';
@@ -17,10 +17,12 @@ import { changeInVault } from '../../refusals/refusal-text.ts';
 import { existingKeys } from '../../secrets/keys/existing.ts';
 import { findUnconfirmedHashes } from '../../secrets/keys/hashes.ts';
 import { findLeaves } from '../../secrets/keys/nested.ts';
+import { hasNamesake, nameKeyIn } from '../../secrets/keys/sources.ts';
 import type { LeakedObjectName } from '../../secrets/leaked-objects.ts';
 import { readLocations, type StoredLocation, secretKeysAmong } from '../../secrets/metadata/locations.ts';
 import { readRecipe } from '../../secrets/metadata/recipes.ts';
 import { findReplaceable } from '../kinds/kv-eligibility.ts';
+import { assertKeysFound, limitToKeys } from '../leaks/keys.ts';
 import { findUnmanagedValues, type UnmanagedValues } from '../leaks/scope.ts';
 import { passwordLabel } from './cards.ts';
 import {
@@ -67,6 +69,8 @@ import {
 export interface BatchRequest extends BatchOptions {
   readonly rollback?: boolean | undefined;
   readonly scopes: readonly FreezeScope[];
+  /** Limits a leak to the keys with these names. */
+  readonly keys?: readonly KeyName[] | undefined;
   /** Skips values that were replaced at or after this time (ISO 8601) and are verified everywhere. */
   readonly before?: string | undefined;
 }
@@ -95,6 +99,7 @@ export async function planBatch(context: RequestContext, request: BatchRequest):
   ];
   const state = {
     scope,
+    ...(request.keys && { keys: [...request.keys] }),
     isLeak,
     ...clusterFields(context),
     reason,
@@ -118,6 +123,7 @@ export async function planBatch(context: RequestContext, request: BatchRequest):
     parts,
     manual,
     ...leakedValues(plans, selections, unmanaged),
+    leakedKeys: request.keys && selections.flatMap(leakedKeysIn),
     unknownFormats: plans.flatMap((each) => each.unknownFormats ?? []),
   };
 }
@@ -165,6 +171,15 @@ function leakedRoleOf(context: RequestContext, planned: PlannedRole, plan: ItemP
   return mayReport && !isReplacedAlready ? { ...planned, ...viewField(context) } : undefined;
 }
 
+function leakedKeysIn({ context, paths, keys }: MountSelection): NonNullable<BatchPlan['leakedKeys']> {
+  return [...paths].map(([path, target]) => ({
+    path,
+    target,
+    ...viewField(context),
+    keys: keys?.get(path) ?? [],
+  }));
+}
+
 function leakedDynamicRolesIn({ context, selected }: MountSelection): readonly LeakedObjectName[] {
   return dynamicRolesOf(selected).filter(({ target }) =>
     context.permissions.allows(context.actor, 'rotate', { namespace: namespaceOf(target) }),
@@ -182,7 +197,7 @@ interface ScopeContents {
 /** Throws no-such-secret if a scope selects nothing. */
 async function findInScopes(
   context: RequestContext,
-  { scopes, isLeak }: BatchRequest,
+  { scopes, keys, isLeak }: BatchRequest,
 ): Promise<ScopeContents> {
   const { contexts, unreachable } = mountsToSearch(context, scopes);
   const unmanaged = isLeak ? await findUnmanagedValues(context, scopes) : undefined;
@@ -192,13 +207,22 @@ async function findInScopes(
   // A scope that matches nothing is an error only if the bot could search every cluster. Otherwise the match may be
   // in a cluster that it couldn't search.
   const empty = scopes.find((each) => !isMatched(each) && userOfScope(each) === undefined);
-  if (empty !== undefined && unreachable.length === 0) throw emptyScopeError(empty);
+  if (empty !== undefined && unreachable.length === 0) {
+    const mayBeKey = isLeak && empty !== scopes[0] && KeyName.safeParse(empty).success;
+    throw emptyScopeError(empty, mayBeKey ? scopes[0] : undefined);
+  }
   if (unmanaged === undefined) return { selections, others: [...unreachable] };
   const hidden = selections.reduce(
     (sum, each) => sum + countHiddenSecrets(each.context, scopes, each.selected),
     0,
   );
-  return { selections, others: [...unreachable, ...listOthers(unmanaged, hidden)], unmanaged };
+  if (keys === undefined)
+    return { selections, others: [...unreachable, ...listOthers(unmanaged, hidden)], unmanaged };
+  const limited = await Promise.all(selections.map((each) => limitToKeys(each, keys)));
+  assertKeysFound(limited, { scopes, keys });
+  // Certificates, files and other stores have no keys in Vault.
+  const none = { ...unmanaged, left: [], objects: [], others: [], hidden: 0 };
+  return { selections: limited, others: [...unreachable, ...listOthers(none, hidden)], unmanaged: none };
 }
 
 async function planItems(
@@ -206,7 +230,7 @@ async function planItems(
   request: BatchRequest,
 ): Promise<readonly ItemPlan[]> {
   const limit = pLimit(maxConcurrentPlans);
-  const plans = selections.flatMap(({ context, paths, roles }) => {
+  const plans = selections.flatMap(({ context, paths, roles, keys }) => {
     const withVault = (step: PlannedManualStep): PlannedManualStep => {
       const vault = vaultOfCommands(context, step.next);
       return vault === undefined ? step : { ...step, vault };
@@ -219,7 +243,7 @@ async function planItems(
     return [
       ...[...paths].map(([path, target]) =>
         limit(async () =>
-          (await planPath(context, request, { path, target })).map((plan) => ({
+          (await planPath(context, request, { path, target }, keys?.get(path))).map((plan) => ({
             ...inView(plan),
             source: { path, target, ...viewField(context) },
           })),
@@ -297,12 +321,14 @@ async function planPath(
   context: RequestContext,
   request: BatchRequest,
   { path, target }: PlannedPath,
+  only: readonly KeyName[] | undefined,
 ): Promise<readonly ItemPlan[]> {
   const { vault, call } = context;
   try {
     const [metadata, tree] = await Promise.all([vault.metadata(path, call), existingKeys(vault, path, call)]);
     const { names, unsupported } = findLeaves(tree);
-    const existing = secretKeysAmong(metadata, names);
+    const selected = names.filter((name) => only?.includes(name) ?? true);
+    const existing = secretKeysAmong(metadata, selected);
     const { isLeak } = request;
     const locations = readLocations(metadata, existing);
     const locationOf = (name: KeyName): StoredLocation | undefined => locations.get(name) ?? request.location;
@@ -320,7 +346,8 @@ async function planPath(
       existing
         .filter((name) => !keys.includes(name))
         .map(async (name): Promise<PlannedManualStep> => {
-          const what = `${quoteIfWord(name)} in ${target}`;
+          const isUnclear = hasNamesake(context.secretSync.readersOf(path), path, name);
+          const what = nameKeyIn(target, quoteIfWord(name), isUnclear ? path : undefined);
           const protection = hashes.includes(name)
             ? ({ code: 'password-hash', target, key: name } as const)
             : found.protections.get(name);
@@ -341,7 +368,7 @@ async function planPath(
           return { cause: refusal === undefined ? causeOfLocation(location) : 'refused', what, next };
         }),
     );
-    if (unsupported.length > 0) {
+    if (unsupported.length > 0 && only === undefined) {
       const next = `Chatelaine can’t change a key whose name has unsupported characters, or a nested key whose name contains a dot. ${changeInVault(target).text}`;
       left.push({
         cause: 'in-vault',
@@ -349,7 +376,7 @@ async function planPath(
         next,
       });
     }
-    if (isLeak) left.push(...stepsForDroppedKeys(context, { path, target }, { metadata, tree }));
+    if (isLeak) left.push(...stepsForDroppedKeys(context, { path, target }, { metadata, tree, only }));
     const groups = splitByIssuer(context, path, keys);
     const [first = { left: [] }, ...rest] = await Promise.all(
       groups.map((group) => planKeys(context, request, { path, target, properties: group }, metadata)),

@@ -33,7 +33,7 @@ export async function runRotation(
 ): Promise<BatchResult | 'repeat'> {
   const { isLeak, settings } = batch.state;
   const context = rotationContext(batch, rotation);
-  const unmarked = isLeak ? await markLeakedVersions(context, rotation) : undefined;
+  const unmarked = isLeak ? await markLeakedVersions(context, rotation, batch.state) : undefined;
   await runChild(rotation.kind.operation, context);
   const planning = planContextOf(context, settings);
   if (isLeak) await addLeakHolders(context, planning, rotation);
@@ -73,12 +73,13 @@ export function rotationContext(
 async function markLeakedVersions(
   { vault, call }: Context,
   planned: PlannedRotation,
+  { keys }: BatchState,
 ): Promise<BatchReason | undefined> {
   const rotation = kvStateOf(planned);
   if (rotation === undefined) return undefined;
   try {
     await updateHistory({ vault, call }, rotation.path, (metadata) =>
-      extendedMarkPatch(metadata, rotation.before),
+      extendedMarkPatch(metadata, rotation.before, keys && rotation.properties.map(({ name }) => name)),
     );
     return undefined;
   } catch (error) {

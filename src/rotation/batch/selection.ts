@@ -35,11 +35,12 @@ export function selectSecrets(context: RequestContext, scope: FreezeScope): read
   return selectAmong(context, context.secrets.all(), scope);
 }
 
-export function emptyScopeError(scope: FreezeScope): ChatelaineError {
+/** `keysIn` is the scope in which the word was also looked for as a key. */
+export function emptyScopeError(scope: FreezeScope, keysIn?: FreezeScope): ChatelaineError {
   return new ChatelaineError({
     code: 'no-such-secret',
     activity: `selecting the secrets in ${scope}`,
-    problem: `none of the secrets that you can access match ${quoteIfWord(scope)}`,
+    problem: `none of the secrets that you can access match ${quoteIfWord(scope)}${keysIn === undefined ? '' : `, and ${keysIn} has no key of that name in Vault`}`,
     state: 'Nothing was changed.',
     next: say`Specify a namespace, a secret, a Vault path or a pattern such as \`media/*\`. To see your secrets, run ${suggest('secret list')}.`,
   });

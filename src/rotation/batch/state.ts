@@ -111,8 +111,13 @@ export type StoredRotation = z.infer<typeof StoredRotation>;
 const StoredWave = z.array(z.strictObject({ index: z.int().min(0), rotation: StoredRotation })).min(1);
 
 export const BatchState = z.strictObject({
-  /** The scope as the user entered it, such as `media/*`. */
-  scope: z.string(),
+  /**
+   * The scope as the user entered it, such as `media/*`. A release without `keys` would offer to continue with the whole
+   * scope. It can't parse the state with the other name, so it leaves the batch to a newer bot pod.
+   */
+  scope: storedAs('scopeOfKeys', z.string(), { onlyWith: 'keys' }),
+  /** Set if only the keys with these names have leaked. */
+  keys: z.array(KeyName).optional(),
   /** Whether the old values have leaked. If so, they are deleted as soon as nothing needs them. */
   isLeak: z.boolean(),
   /** Set if the configuration lists several clusters. */
@@ -209,6 +214,8 @@ export interface BatchPlan {
   readonly leakedRoles: readonly LeakedRole[];
   /** The other leaked values that have no KV path. */
   readonly leakedObjects: readonly LeakedObjectName[];
+  /** Each path's leaked keys, if the report names keys. */
+  readonly leakedKeys?: readonly (LeakedPath & { readonly keys: readonly KeyName[] })[] | undefined;
   /** The values that would be rotated, but whose format isn't recorded, such as `token in media/sonarr`. */
   readonly unknownFormats: readonly string[];
 }

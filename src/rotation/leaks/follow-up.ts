@@ -29,7 +29,11 @@ function describeRecording({ unlisted, others = [] }: BatchState): string {
 
 export function leakFollowUpActions(state: BatchState): readonly Action[] {
   if (!isUnfinished(state)) return [];
-  const command = botCommand('secret leaked', { scopes: state.scope.split(', '), withdraw: true });
+  const command = botCommand('secret leaked', {
+    scopes: state.scope.split(', '),
+    key: state.keys,
+    withdraw: true,
+  });
   const canWithdraw = state.wasFrozen !== true && state.unlisted === undefined;
   return [showWorkIn(state), ...(canWithdraw ? [{ label: 'It didn’t leak', command }] : [])];
 }

@@ -4,6 +4,7 @@ import { isRecoverable, isRecoverableOrFrozen } from '../../core/async/interrupt
 import { mapConcurrently } from '../../core/async/map-concurrently.ts';
 import { isKnownError } from '../../core/errors.ts';
 import { type KeyName, namespaceOf } from '../../core/names/names.ts';
+import { uniqueBy } from '../../core/unique-by.ts';
 import type { Context } from '../../engine/operation.ts';
 import type { RecordStore } from '../../engine/records/records.ts';
 import { otherVaultName, type ViewName } from '../../ports/fleet.ts';
@@ -16,6 +17,7 @@ import {
   type LeakedObjectName,
   LeakedObjects,
 } from '../../secrets/leaked-objects.ts';
+import { leakedPathsOf } from '../../secrets/leaks/leaked-paths.ts';
 import { isRotatedSince } from '../../secrets/metadata/dates.ts';
 import { readLocations } from '../../secrets/metadata/locations.ts';
 import { updateHistory } from '../../secrets/metadata/update.ts';
@@ -52,8 +54,18 @@ export async function recordLeak(context: RecordContext, plan: BatchPlan): Promi
     if (Date.parse(lastRotation ?? '') > Date.parse(since)) return;
     await objects.add({ ...roleName(context, leaked), lastRotation, ...report }, call);
   };
+  const keysByPath = new Map(plan.leakedKeys?.map((each) => [idOfPath(each), each.keys]));
+  const recordAndTrack = async (leaked: LeakedPath): Promise<void> => {
+    const { path, target, view } = leaked;
+    const own = inView(context, view);
+    await recordPath(own, leaked, since, plan.leakedKeys && (keysByPath.get(idOfPath(leaked)) ?? []));
+    await leakedPathsOf(own, records).track({ path, target, by: actor }, context.clock.now(), call);
+  };
   const outcome = await recordAll(context, [
-    ...pathWrites(context, plan.state),
+    ...unrecordedPaths(plan.state).map((each) => ({
+      target: each.target,
+      write: () => recordAndTrack(each),
+    })),
     ...plan.leakedRoles.map((each) => ({ target: each.target, write: () => recordRole(each) })),
     ...plan.leakedObjects.map((each) => ({
       target: each.target,
@@ -65,11 +77,27 @@ export async function recordLeak(context: RecordContext, plan: BatchPlan): Promi
 
 /** Only does something for a batch that an earlier release has started. */
 export function recordLeakedPaths(context: Context, state: BatchState): Promise<Outcome> {
-  return recordAll(context, state.isRecorded ? [] : pathWrites(context, state));
+  const writes = (state.isRecorded ? [] : unrecordedPaths(state)).map((each) => ({
+    target: each.target,
+    write: () => recordPath(inView(context, each.view), each, state.since),
+  }));
+  return recordAll(context, writes);
 }
 
 /** Removes the records that the batch has made obsolete. One that stays is harmless, so a failure is ignored. */
-export async function forgetRotatedRoles(context: RecordContext, { leakedRoles }: BatchPlan): Promise<void> {
+export async function forgetClosedLeaks(context: RecordContext, plan: BatchPlan): Promise<void> {
+  const { actor: by, records, clock, call } = context;
+  const paths = plan.state.rotations.flatMap((each) => (isRoleItem(each) ? [] : each));
+  for (const same of Map.groupBy(uniqueBy(paths, idOfPath), ({ view }) => JSON.stringify(view)).values())
+    await leakedPathsOf(inView(context, same[0]?.view), records).tidy(
+      same.map(({ path, target }) => ({ path, target, by })),
+      clock.now(),
+      call,
+    );
+  await forgetRotatedRoles(context, plan);
+}
+
+async function forgetRotatedRoles(context: RecordContext, { leakedRoles }: BatchPlan): Promise<void> {
   if (leakedRoles.length === 0) return;
   const { call, records } = context;
   const objects = new LeakedObjects(records);
@@ -110,17 +138,18 @@ interface LeakWrite {
 }
 
 /** There are none once a rotation has begun, because its new values haven't leaked. */
-function pathWrites(
-  context: Context,
-  { isLeak, current, rotations, manualPaths = [], since }: BatchState,
-): readonly LeakWrite[] {
+function unrecordedPaths({
+  isLeak,
+  current,
+  rotations,
+  manualPaths = [],
+}: BatchState): readonly LeakedPath[] {
   if (!isLeak || current !== undefined || rotations.some(({ state }) => state !== 'waiting')) return [];
-  const all = [...manualPaths, ...rotations.flatMap((each) => (isRoleItem(each) ? [] : each))];
-  const unique = new Map(all.map((each) => [JSON.stringify([each.view, each.path]), each]));
-  return [...unique.values()].map((each) => ({
-    target: each.target,
-    write: () => recordPath({ ...inView(context, each.view), state: { since } }, each),
-  }));
+  return uniqueBy([...manualPaths, ...rotations.flatMap((each) => (isRoleItem(each) ? [] : each))], idOfPath);
+}
+
+function idOfPath({ view, path }: LeakedPath): string {
+  return JSON.stringify([view, path]);
 }
 
 const maxConcurrentWrites = 8;
@@ -137,22 +166,25 @@ async function recordAll({ call }: Context, writes: readonly LeakWrite[]): Promi
   return first === undefined ? {} : { unlisted: { ...first, count: failures.length } };
 }
 
+/** `only` is set if the report names keys. */
 async function recordPath(
-  {
-    vault,
-    call,
-    state: { since },
-    permissions,
-    actor,
-  }: Context & { readonly state: Pick<BatchState, 'since'> },
+  { vault, call, permissions, actor }: Context,
   { path, target }: LeakedPath,
+  since: string,
+  only?: readonly KeyName[],
 ): Promise<void> {
   permissions.require(actor, 'rotate', { namespace: namespaceOf(target), path });
   const { names } = findLeaves(await existingKeys(vault, path, call));
-  await updateHistory({ vault, call }, path, (metadata) => leakPatch(metadata, names, since));
+  const leaked = names.filter((name) => only?.includes(name) ?? true);
+  await updateHistory({ vault, call }, path, (metadata) => leakPatch(metadata, leaked, since, only));
 }
 
-function leakPatch(metadata: SecretMetadata, names: readonly KeyName[], since: string): MetadataPatch {
+function leakPatch(
+  metadata: SecretMetadata,
+  names: readonly KeyName[],
+  since: string,
+  only: readonly KeyName[] | undefined,
+): MetadataPatch {
   const locations = readLocations(metadata, names);
   // A batch that continues an earlier one must not mark the replacements as leaked.
   const recorded = readValueRecords(metadata).filter(
@@ -161,5 +193,5 @@ function leakPatch(metadata: SecretMetadata, names: readonly KeyName[], since: s
   const keys = names
     .filter((key) => locations.get(key) !== 'not-secret' && !recorded.some((each) => each.key === key))
     .filter((key) => !(isWrittenSince(metadata, since) && isRotatedSince(metadata, key, since)));
-  return keys.length === 0 ? {} : leakReportPatch(metadata, keys, since);
+  return keys.length === 0 ? {} : leakReportPatch(metadata, keys, since, only && keys);
 }

@@ -133,7 +133,10 @@ async function findInCluster(
 }
 
 /** Goes by the record alone, because the object may have been deleted since its leak was reported. */
-export function isObjectInScope({ target, scopes }: LeakedObject, scope: FreezeScope): boolean {
+export function isObjectInScope(
+  { target, scopes }: Pick<LeakedObject, 'target' | 'scopes'>,
+  scope: FreezeScope,
+): boolean {
   const { cluster, name } = locateName(noFocus, target);
   const pattern = patternOf(scope);
   const isNamed = pattern.test(name) || pattern.test(namespaceOf(name));

@@ -17,6 +17,20 @@ export function sourcesOf(reader: SyncedSecret, name: KeyName, keys: KeysByPath)
   return [...new Set(reads.map(({ path }) => path))];
 }
 
+/** Whether one of a path's readers also takes a key of this name from another path. */
+export function hasNamesake(
+  readers: readonly SyncedSecret[],
+  path: string | undefined,
+  key: string,
+): boolean {
+  return readers.some(({ reads }) => reads.some((read) => read.property === key && read.path !== path));
+}
+
+/** `token in apps/web`, or `token from vendors/mail in apps/web` if a path is given. */
+export function nameKeyIn(target: string, key: string, path?: string): string {
+  return path === undefined ? `${key} in ${target}` : `${key} from ${path} in ${target}`;
+}
+
 function mayHave(read: SecretRead, name: KeyName, keys: KeysByPath): boolean {
   const tree = keys.get(read.path);
   // Assume that the entry has the key if the path's current keys can't tell: they couldn't be listed, the entry pins

@@ -1,5 +1,5 @@
 /**
- * Records which versions have leaked as a whole. A later version that kept a leaked value isn't marked, so features ask
+ * Records which versions a report of a leak covers. A later version that kept a leaked value isn't marked, so features ask
  * `PathHistory` instead.
  */
 
@@ -23,21 +23,86 @@ const maxCopies = 20;
  */
 const movedKey = 'chatelaine-leaked-moved';
 
-export function leakedVersionsPatch({
-  custom,
-  currentVersion,
-}: StoredEntries & { readonly currentVersion: number }): MetadataPatch {
+/**
+ * Limits the mark to the keys that were reported: `v7:v3:token,api-key` means that the mark at v7 is about those keys,
+ * and about every key up to v3. Earlier releases ignore this entry, and so warn about every key. It has no effect once
+ * a report of the whole path has moved the mark.
+ */
+const keysKey = 'chatelaine-leaked-keys';
+
+/** Vault's limit for one entry. A mark whose keys don't fit is about every key. */
+const maxEntryLength = 512;
+
+interface MarkedKeys {
+  readonly allUpTo: number;
+  readonly keys: readonly string[];
+}
+
+/** `keys` is undefined if the whole path has leaked. */
+export function leakedVersionsPatch(
+  entries: StoredEntries & { readonly currentVersion: number },
+  keys?: readonly string[],
+): MetadataPatch {
+  const { custom, currentVersion } = entries;
   const mark = `v${currentVersion}`;
-  return { [leakedKey]: mark, [copiesKey]: null, [movedKey]: `${mark}:${custom[leakedKey] ?? ''}:delete` };
+  return {
+    [leakedKey]: mark,
+    [copiesKey]: null,
+    [movedKey]: `${mark}:${custom[leakedKey] ?? ''}:delete`,
+    ...(keys && addedKeysPatch(entries, currentVersion, keys)),
+  };
 }
 
 /** Makes the latest report cover the versions that were written before its rotation began. */
-export function extendedMarkPatch(entries: StoredEntries, newest: number): MetadataPatch {
-  if (findReportedVersion(entries).version >= newest) return {};
+export function extendedMarkPatch(
+  entries: StoredEntries,
+  newest: number,
+  keys?: readonly string[],
+): MetadataPatch {
+  const widened =
+    keys === undefined && entries.custom[keysKey] !== undefined ? { [keysKey]: null } : undefined;
+  if (findReportedVersion(entries).version >= newest) return widened ?? {};
   const earlier = readEarlierMark(entries);
   const moved =
     earlier === undefined ? null : `v${newest}:${earlier}${isDeletionConfirmed(entries) ? ':delete' : ''}`;
-  return { [leakedKey]: `v${newest}`, [copiesKey]: null, [movedKey]: moved };
+  const limit = keys === undefined ? widened : addedKeysPatch(entries, newest, keys);
+  return { [leakedKey]: `v${newest}`, [copiesKey]: null, [movedKey]: moved, ...limit };
+}
+
+function addedKeysPatch(entries: StoredEntries, mark: number, keys: readonly string[]): MetadataPatch {
+  const earlier = readMarkedKeys(entries);
+  const marks = readMarks(entries);
+  // A copy of a version that has leaked as a whole has leaked as a whole too.
+  const isExact = earlier !== undefined && (earlier.allUpTo === 0 || marks.length === 1);
+  const allUpTo = isExact ? earlier.allUpTo : Math.max(0, ...marks);
+  return markedKeysPatch(mark, { allUpTo, keys: [...new Set([...(earlier?.keys ?? []), ...keys])] });
+}
+
+function markedKeysPatch(mark: number, { allUpTo, keys }: MarkedKeys): MetadataPatch {
+  const text = `v${mark}:v${allUpTo}:${keys.join()}`;
+  return { [keysKey]: text.length > maxEntryLength ? null : text };
+}
+
+/** Undefined if the mark is about every key. */
+function readMarkedKeys(entries: StoredEntries): MarkedKeys | undefined {
+  const [, mark, allUpTo, keys = ''] =
+    /^v(\d{1,9}):v(\d{1,9}):(.*)$/.exec(entries.custom[keysKey] ?? '') ?? [];
+  if (mark === undefined || Number(mark) !== readMarks(entries)[0]) return undefined;
+  return { allUpTo: Number(allUpTo), keys: keys.split(',').filter(Boolean) };
+}
+
+/** The keys that were reported on their own. */
+export function readSinglyReportedKeys(entries: StoredEntries): readonly string[] {
+  return readMarkedKeys(entries)?.keys ?? [];
+}
+
+/** Whether a version is marked, and not just because single keys were reported. */
+export function isMarkedAsWhole(entries: StoredEntries, version: number): boolean {
+  if (!isMarkedAsLeaked(entries, version)) return false;
+  const limit = readMarkedKeys(entries);
+  if (limit === undefined) return true;
+  const isCopy = version > findReportedVersion(entries).version;
+  return isCopy ? limit.allUpTo > 0 : version <= limit.allUpTo;
 }
 
 /** The newest version that the latest report covered. */
@@ -49,16 +114,42 @@ export function findReportedVersion(entries: StoredEntries): {
   return { version, isOnlyReport: readEarlierMark(entries) === '' };
 }
 
-/** Moves the mark back to where it was. If that isn't known, the versions up to `fallback` stay marked. */
-export function withdrawnMarkPatch(entries: StoredEntries, fallback: number): MetadataPatch {
-  const earlier = readEarlierMark(entries) ?? (fallback > 0 ? `v${fallback}` : '');
-  const [, ...copies] = readMarks(entries);
+/**
+ * Moves the mark back to where it was. If that isn't known, the versions up to `fallback` stay marked. `cleared` are the
+ * keys that no longer have a leak.
+ */
+export function withdrawnMarkPatch(
+  entries: StoredEntries,
+  fallback: number,
+  cleared: readonly string[],
+): MetadataPatch {
+  const limit = withoutKeys(entries, cleared);
+  const markAt = (version: number): string => (version > 0 ? `v${version}` : '');
+  const [reported = 0, ...copies] = readMarks(entries);
+  const unknown = markAt(limit === undefined ? fallback : reported);
+  const earlier = limit?.keys.length === 0 ? markAt(limit.allUpTo) : (readEarlierMark(entries) ?? unknown);
   const names = earlier === '' ? [] : [earlier, ...copies.map((each) => `v${each}`)];
+  const rest =
+    limit?.keys.length && earlier !== ''
+      ? markedKeysPatch(Number(earlier.slice(1)), limit)
+      : { [keysKey]: null };
   return {
     [leakedKey]: names.at(-1) ?? null,
     [copiesKey]: names.length > 1 ? names.join() : null,
     [movedKey]: null,
+    ...(limit && rest),
   };
+}
+
+/** Leaves the mark where it is, because the report of another key needs it. */
+export function clearedKeysPatch(entries: StoredEntries, cleared: readonly string[]): MetadataPatch {
+  const limit = withoutKeys(entries, cleared);
+  return limit === undefined ? {} : markedKeysPatch(findReportedVersion(entries).version, limit);
+}
+
+function withoutKeys(entries: StoredEntries, cleared: readonly string[]): MarkedKeys | undefined {
+  const limit = readMarkedKeys(entries);
+  return limit && { ...limit, keys: limit.keys.filter((key) => !cleared.includes(key)) };
 }
 
 export function isDeletionConfirmed(entries: StoredEntries): boolean {

@@ -1,4 +1,6 @@
 import { expect, test } from 'vitest';
+import { FakeLeases } from '../../support/fake-leases.ts';
+import { recordsIn } from '../../support/records.ts';
 import { silentLog } from '../../../src/core/log.ts';
 import { WorkCount } from '../../../src/overview/todo/count.ts';
 
@@ -26,6 +28,7 @@ async function readsWithin(minutes: number, ready: boolean): Promise<number> {
     cluster: { health: () => ({ ready }) },
     secretSync: { externalSecrets: () => [], failures: async () => [] },
     metadataCache: { catalog },
+    records: recordsIn(new FakeLeases(), { clock }),
   } as never);
   await count.loop().run(stop.signal);
   return reads;

@@ -4,9 +4,10 @@ import { z } from 'zod';
 import { daysUntil } from '../../../core/expiry-date.ts';
 import { KeyName } from '../../../core/names/names.ts';
 import { type Dated, dateInVersion, versionWrittenAt } from '../dates.ts';
-import { isMarkedAsLeaked } from '../leaked-versions.ts';
+import { isMarkedAsLeaked, isMarkedAsWhole, readSinglyReportedKeys } from '../leaked-versions.ts';
 import { readLocations } from '../locations.ts';
 import { areChangesOnRecord, findRotatedAfter } from '../restores.ts';
+import { reportedKeys } from './leak-reports.ts';
 import {
   hasOutsideWrites,
   mayBeInVersion,
@@ -33,11 +34,22 @@ export interface RestoreHazards {
 
 export function hasLeaked(metadata: Dated, version: number, key?: KeyName): boolean {
   return (
-    isMarkedAsLeaked(metadata, version) ||
+    (key === undefined ? isMarkedAsLeaked(metadata, version) : isMarkedFor(metadata, version, key)) ||
     readValueRecords(metadata).some(
       (each) => each.leaked !== undefined && each.key === (key ?? each.key) && mayContain(version, each),
     )
   );
+}
+
+function isMarkedFor(metadata: Dated, version: number, key: KeyName): boolean {
+  return isMarkedAsWhole(metadata, version) || findMarkedKeys(metadata, version).includes(key);
+}
+
+/** A report of the whole path that finds the mark at the newest version only adds records, so those count too. */
+function findMarkedKeys(metadata: Dated, version: number): readonly KeyName[] {
+  if (!isMarkedAsLeaked(metadata, version)) return [];
+  const named = readSinglyReportedKeys(metadata).flatMap((key) => KeyName.safeParse(key).data ?? []);
+  return [...named, ...reportedKeys(metadata)];
 }
 
 /** The readable versions before `newest` that hold a leaked value, or to which someone else may have restored one. */
@@ -69,7 +81,7 @@ export function findHazards(
   const mayChange = (key: KeyName): boolean =>
     changed?.includes(key) ??
     (!areChangesOnRecord(metadata, version) || findRotatedAfter(metadata, version).includes(key));
-  const isMarked = isMarkedAsLeaked(metadata, version);
+  const isMarked = isMarkedAsWhole(metadata, version);
   const leakedKeys = isMarked
     ? []
     : [
@@ -77,7 +89,9 @@ export function findHazards(
         ...(changed ?? findRotatedAfter(metadata, version)).filter((key) =>
           hasOutlastedMark(metadata, key, version),
         ),
-        ...findRestoredOutside(metadata, version).filter(mayChange),
+        ...[...findMarkedKeys(metadata, version), ...findRestoredOutside(metadata, version)].filter(
+          mayChange,
+        ),
       ];
   return {
     isLeaked: isMarked || leakedKeys.length > 0,
@@ -120,10 +134,12 @@ export function mayBeRestoredIn(metadata: Dated, record: ValueRecord, version: n
  * until the bot has written it.
  */
 function hasOutlastedMark(metadata: Dated, key: KeyName, version: number): boolean {
-  if (!isMarkedAsLeaked(metadata, 1) || readLocations(metadata, [key]).get(key) === 'not-secret')
+  if (!isMarkedFor(metadata, 1, key) || readLocations(metadata, [key]).get(key) === 'not-secret')
     return false;
-  if (readValueRecords(metadata).some(({ leaked }) => leaked !== undefined)) return false;
+  // The report of another single key says nothing about this one.
+  const singly = readSinglyReportedKeys(metadata);
+  if (reportedKeys(metadata).some((each) => each === key || !singly.includes(each))) return false;
   const { last = '', by } = dateInVersion(metadata, key, version) ?? {};
   // A version that is no longer on record may be from before the report or after it.
-  return by === undefined || isMarkedAsLeaked(metadata, versionWrittenAt(metadata, last) ?? 1);
+  return by === undefined || isMarkedFor(metadata, versionWrittenAt(metadata, last) ?? 1, key);
 }

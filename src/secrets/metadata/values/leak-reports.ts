@@ -2,7 +2,12 @@
 
 import type { KeyName } from '../../../core/names/names.ts';
 import type { MetadataPatch } from '../../../ports/vault.ts';
-import { findReportedVersion, leakedVersionsPatch, withdrawnMarkPatch } from '../leaked-versions.ts';
+import {
+  clearedKeysPatch,
+  findReportedVersion,
+  leakedVersionsPatch,
+  withdrawnMarkPatch,
+} from '../leaked-versions.ts';
 import {
   isInVersion,
   readValueRecords,
@@ -12,8 +17,16 @@ import {
   withCurrentFacts,
 } from './records.ts';
 
-/** Marks the current values of these keys, and all existing versions. `at` identifies the report. */
-export function leakReportPatch(metadata: Versioned, keys: readonly KeyName[], at: string): MetadataPatch {
+/**
+ * Marks the current values of these keys, and all existing versions. `at` identifies the report. `only` is set if the
+ * report names keys instead of the whole path.
+ */
+export function leakReportPatch(
+  metadata: Versioned,
+  keys: readonly KeyName[],
+  at: string,
+  only?: readonly KeyName[],
+): MetadataPatch {
   const earlier = readValueRecords(metadata);
   const records = withCurrentFacts(metadata, keys, { leaked: at }).map((record) => {
     const old = earlier.find(({ key, first }) => key === record.key && first === record.first);
@@ -21,7 +34,7 @@ export function leakReportPatch(metadata: Versioned, keys: readonly KeyName[], a
       ? record
       : { ...record, firstLeaked: old.firstLeaked ?? old.leaked };
   });
-  return { ...valueRecordsPatch(metadata, records), ...leakedVersionsPatch(metadata) };
+  return { ...valueRecordsPatch(metadata, records), ...leakedVersionsPatch(metadata, only) };
 }
 
 export interface LeakReport {
@@ -29,8 +42,16 @@ export interface LeakReport {
   readonly keys: readonly KeyName[];
 }
 
-export function latestLeakReport(metadata: Versioned): LeakReport | undefined {
-  const records = readValueRecords(metadata);
+/** The keys with a value that was reported as leaked. */
+export function reportedKeys(metadata: Versioned): readonly KeyName[] {
+  return [
+    ...new Set(readValueRecords(metadata).flatMap(({ key, leaked }) => (leaked === undefined ? [] : key))),
+  ];
+}
+
+/** With `only`, the latest report of those keys. */
+export function latestLeakReport(metadata: Versioned, only?: readonly KeyName[]): LeakReport | undefined {
+  const records = readValueRecords(metadata).filter(({ key }) => only?.includes(key) ?? true);
   const at = records
     .flatMap(({ leaked }) => leaked ?? [])
     .toSorted()
@@ -40,16 +61,30 @@ export function latestLeakReport(metadata: Versioned): LeakReport | undefined {
   return keys.length === 0 ? undefined : { at, keys };
 }
 
-/** Withdraws the report made at `at`, if it is the latest one. Earlier reports stay in effect. */
-export function withdrawnLeakPatch(metadata: Versioned, at: string): MetadataPatch {
-  if (latestLeakReport(metadata)?.at !== at) return {};
+/** Withdraws the report made at `at`, if it is the latest one. Earlier reports stay in effect, and so do other keys'. */
+export function withdrawnLeakPatch(
+  metadata: Versioned,
+  at: string,
+  only?: readonly KeyName[],
+): MetadataPatch {
+  if (latestLeakReport(metadata, only)?.at !== at) return {};
   const records = readValueRecords(metadata);
-  const withdrawn = withdrawable(metadata, records, at);
+  const isNamed = ({ key }: ValueRecord): boolean => only?.includes(key) ?? true;
+  const withdrawn = withdrawable(metadata, records.filter(isNamed), at);
   const rest = records.map((each) =>
     withdrawn.includes(each) ? { ...each, leaked: each.firstLeaked, firstLeaked: undefined } : each,
   );
   const olderValuesUpTo = Math.max(...withdrawn.map(({ first, earlier }) => earlier[0]?.first ?? first)) - 1;
-  return { ...valueRecordsPatch(metadata, rest), ...withdrawnMarkPatch(metadata, olderValuesUpTo) };
+  const cleared = withdrawn
+    .map(({ key }) => key)
+    .filter((name) => !rest.some(({ key, leaked }) => key === name && leaked !== undefined));
+  const isMarkNeeded = records.some((each) => !isNamed(each) && (each.leaked ?? '') >= at);
+  return {
+    ...valueRecordsPatch(metadata, rest),
+    ...(isMarkNeeded
+      ? clearedKeysPatch(metadata, cleared)
+      : withdrawnMarkPatch(metadata, olderValuesUpTo, cleared)),
+  };
 }
 
 /** A restored older value gets the date of the latest report, although an earlier report may cover it too. */

@@ -1,0 +1,64 @@
+/** Warns that removing a secret doesn't close its leaks, and keeps them on the to-do list. */
+
+import { isRecoverable } from '../../../src/core/async/interruption.ts';
+import { commandExample } from '../../../src/core/cards/message.ts';
+import { formatFullName } from '../../../src/core/names/locate.ts';
+import type { KeyName, VaultPath } from '../../../src/core/names/names.ts';
+import { count, listKeys } from '../../../src/core/text.ts';
+import type { CommandContext } from '../../../src/dispatcher/command.ts';
+import { pathsOf } from '../../../src/permissions/visible-secrets.ts';
+import { parseTarget } from '../../../src/proposals/plan/parse-target.ts';
+import { leakedPathsOf } from '../../../src/secrets/leaks/leaked-paths.ts';
+
+interface RemovedLeaks {
+  /** Only for the card, because a pull request may be public. */
+  readonly notes: readonly string[];
+  /** A report usually has its record already, unless an earlier release made it. */
+  keepListed(): Promise<void>;
+}
+
+/** A note has room for this many characters of key names. */
+const maxKeysLength = 200;
+
+/** `keys` is empty if the whole secret is removed. */
+export async function findRemovedLeaks(
+  context: CommandContext,
+  { target, keys }: { readonly target: string; readonly keys: readonly KeyName[] },
+): Promise<RemovedLeaks> {
+  const { cluster, secretSync, permissions, records, actor, view, clock, call } = context;
+  const secret = cluster.health().ready ? secretSync.externalSecret(parseTarget(target, view)) : undefined;
+  const none = { notes: [], keepListed: async () => {} };
+  if (secret === undefined) return none;
+  const leakedPaths = leakedPathsOf(context, records);
+  const leaks: { readonly path: VaultPath; readonly key: KeyName }[] = [];
+  try {
+    for (const path of pathsOf(secret))
+      leaks.push(...(await leakedPaths.openLeaks(path, call)).map(({ key }) => ({ path, key })));
+  } catch (error) {
+    if (!isRecoverable(error, call)) throw error;
+    return {
+      ...none,
+      notes: ['Couldn’t check Vault for open leaks. Removing a leaked value doesn’t revoke it.'],
+    };
+  }
+  const shown = leaks
+    .filter(({ key }) => keys.length === 0 || keys.includes(key))
+    .filter(({ path }) => permissions.allows(actor, 'read', { namespace: secret.namespace, path }));
+  return {
+    notes: shown.length === 0 ? [] : [describeLeaks([...new Set(shown.map(({ key }) => key))])],
+    async keepListed() {
+      const name = formatFullName(view, secret);
+      const paths = [...new Set(leaks.map(({ path }) => path))];
+      await leakedPaths.tidy(
+        paths.map((path) => ({ path, target: name, by: actor })),
+        clock.now(),
+        call,
+      );
+    },
+  };
+}
+
+function describeLeaks(keys: readonly KeyName[]): string {
+  const names = listKeys(keys).length > maxKeysLength ? count(keys.length, 'key') : listKeys(keys);
+  return `Removing a leaked value doesn’t revoke it. The leak of ${names} stays on the to-do list until someone revokes it and runs ${commandExample('secret revoked')}.`;
+}

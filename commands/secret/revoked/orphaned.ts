@@ -1,0 +1,112 @@
+/** Finds the leak of a secret that was removed, and closes it if Vault no longer has its path either. */
+
+import type { Answer } from '../../../src/core/cards/card.ts';
+import { ChatelaineError, isKnownError } from '../../../src/core/errors.ts';
+import { isNameOf } from '../../../src/core/names/locate.ts';
+import { type KeyName, lowerCase, namespaceOf, type VaultPath } from '../../../src/core/names/names.ts';
+import { listKeys } from '../../../src/core/text.ts';
+import type { CommandContext } from '../../../src/dispatcher/command.ts';
+import { showAllWork } from '../../../src/overview/todo/cards.ts';
+import { viewOfMount } from '../../../src/ports/fleet.ts';
+import { LeakedObjects, type LeakedPathRecord } from '../../../src/secrets/leaked-objects.ts';
+import { leakedPathsOf, type OrphanedPath } from '../../../src/secrets/leaks/leaked-paths.ts';
+import { assertNotFrozen, namesOfOrphan } from '../leaked/freeze.ts';
+
+export interface RevocationRequest {
+  readonly target: string;
+  readonly keys: readonly KeyName[];
+  readonly path: VaultPath | undefined;
+  readonly withdraw: boolean;
+}
+
+export interface RemovedSecret extends OrphanedPath {
+  /** The request's context in the path's mount. */
+  readonly context: CommandContext;
+}
+
+/** Undefined if the user can see no such leak. Throws not-permitted, ambiguous-secret, and if it is frozen. */
+export async function findRemovedSecret(
+  context: CommandContext,
+  request: RevocationRequest,
+): Promise<RemovedSecret | undefined> {
+  const all = await listRemoved(context, request).catch((error: unknown) => {
+    if (!isKnownError(error)) throw error;
+    return [];
+  });
+  const withKeys = all.filter(
+    ({ leaks }) => leaks.length > 0 && request.keys.every((name) => leaks.some(({ key }) => key === name)),
+  );
+  const [found, ...others] = withKeys.length > 0 && !request.withdraw ? withKeys : all;
+  if (found === undefined) return undefined;
+  if (others.length > 0) throw severalPaths(request.target, [found, ...others]);
+  const { target, path } = found.record;
+  found.context.permissions.require(context.actor, 'set', { namespace: namespaceOf(target), path });
+  await assertNotFrozen(context, namesOfOrphan(found.context, found.record));
+  return found;
+}
+
+async function listRemoved(
+  context: CommandContext,
+  request: RevocationRequest,
+): Promise<readonly RemovedSecret[]> {
+  const { fleet, records, actor, call } = context;
+  const { paths } = await new LeakedObjects(records).list(call);
+  const inMounts = fleet.mounts.map(async (mount) => {
+    const own = context.inView(viewOfMount(mount));
+    const named = paths
+      .filter((each) => isNamed(each, request))
+      .filter(({ target, path }) =>
+        own.permissions.allows(actor, 'read', { namespace: namespaceOf(target), path }),
+      );
+    const found = await leakedPathsOf(own, records).findOrphaned(named, own.secretSync, call);
+    return found.map((each) => ({ ...each, context: own }));
+  });
+  return (await Promise.all(inMounts)).flat();
+}
+
+function isNamed(record: LeakedPathRecord, { target, path = record.path }: RevocationRequest): boolean {
+  const others = [record.target.split('/')[1], lowerCase(`${record.mount}/${record.path}`)];
+  return path === record.path && (isNameOf(target, record.target) || others.includes(target));
+}
+
+function severalPaths(target: string, all: readonly RemovedSecret[]): ChatelaineError {
+  const choices = all.map(({ record }) => `\`${record.target} --path ${record.path}\``);
+  return new ChatelaineError({
+    code: 'ambiguous-secret',
+    activity: `recording a revocation for ${target}`,
+    problem: 'that secret is gone, and several of its paths have leaked',
+    state: 'Nothing was changed.',
+    next: `Choose one with ${choices.join(' or ')}.`,
+  });
+}
+
+/** Without metadata, the revocation can't be stored, so it can't be withdrawn either. */
+export async function closeDestroyedPath(
+  { context, record }: RemovedSecret,
+  { keys: named, withdraw }: RevocationRequest,
+): Promise<Answer> {
+  const { actor, records, clock, call } = context;
+  const { target, path, mount } = record;
+  const keys = named.length === 0 && record.keys.length === 1 ? record.keys : named;
+  if (withdraw || keys.length === 0 || !keys.every((key) => record.keys.includes(key)))
+    throw new ChatelaineError({
+      code: 'bad-argument',
+      activity: `recording a revocation for ${target}`,
+      problem: `${mount}/${path} no longer exists, so only these leaks are on record: ${listKeys(record.keys) || 'none'}`,
+      state: 'Nothing was changed.',
+      next: 'Specify the keys that you revoked.',
+    });
+  context.reviewPlan([
+    { action: 'save-record', name: `${mount}/${path}`, settings: { revoked: listKeys(keys) } },
+  ]);
+  await leakedPathsOf(context, records).track({ path, target, by: actor, revoked: keys }, clock.now(), call);
+  return {
+    card: {
+      state: 'success',
+      title: ['Recorded that ', { person: actor }, ` revoked ${listKeys(keys)} in ${mount}/${path}`],
+      lines: ['Chatelaine can’t verify this with the issuer.'],
+      actions: [showAllWork],
+    },
+    facts: () => ({ secret: target }),
+  };
+}

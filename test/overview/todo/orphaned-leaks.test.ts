@@ -10,6 +10,7 @@ import { openGitHarness } from '../../support/git-harness.ts';
 import {
   admin,
   canary,
+  grant,
   type Harness,
   mediaPerson,
   openHarness,
@@ -91,10 +92,7 @@ describe('a leak whose ExternalSecret was deleted', () => {
 
   test('is hidden from other teams, and needs the permission and no freeze to be closed', async () => {
     const harness = openHarness({
-      grants: [
-        { key: 'grants[3]', to: ['kim'], actors: new Set([mediaPerson.id]), may: new Set(['set']), namespaces: ['media'], paths: ['media/**'] },
-        { key: 'grants[4]', to: ['kim'], actors: new Set([mediaPerson.id]), may: new Set(['read']), namespaces: ['home'], paths: ['home/**'] },
-      ],
+      grants: [grant(3, mediaPerson.id, ['set'], ['media'], ['media/**']), grant(4, mediaPerson.id, ['read'], ['home'], ['home/**'])],
     });
     await onlyReport(harness, 'home/sonarr');
     harness.cluster.external.delete('home/sonarr');
@@ -142,5 +140,5 @@ test('remove says that the leak stays, but not in the pull request', async () =>
   expect(leakRecords(harness)).toEqual([]);
   expect(shownText(await harness.ask(preview.actions![0]!.command))).toContain('doesn’t revoke it');
   expect(leakRecords(harness)).toHaveLength(1);
-  expect(JSON.stringify(harness.gitHost.pulls)).not.toContain('leak');
+  expect(harness.gitHost.texts.join()).not.toContain('leak');
 });

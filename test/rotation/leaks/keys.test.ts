@@ -39,7 +39,7 @@ async function onlyReport(harness: Harness, words: string) {
 const history = async ({ vault }: Harness) => historyOf(await vault.metadata(path));
 
 const changed = ({ vault }: Harness) =>
-  Object.entries(vault.secrets.get(path)!.values).flatMap(([key, value]) => (value === canary ? [] : key));
+  [...vault.secrets.get(path)!.versions.at(-1)!].flatMap(([key, value]) => (value === canary ? [] : key));
 
 describe('the words after a secret', () => {
   test('name the only key to rotate, and its old versions are deleted', async () => {
@@ -159,7 +159,7 @@ describe('a withdrawal', () => {
     ['SESSION', 'API_KEY'],
   ])('of %s leaves the report of %s', async (first, second) => {
     const harness = openShop();
-    const before = harness.vault.secrets.get(path)!.custom;
+    const before = { ...harness.vault.secrets.get(path)!.custom };
     await onlyReport(harness, 'apps/shop API_KEY');
     await onlyReport(harness, 'apps/shop SESSION');
     await harness.ask(`secret leaked apps/shop ${first} --withdraw --confirm`);

@@ -1,5 +1,6 @@
 /** Reads the to-do list for a command. */
 
+import { findOrphanedRoles } from '../rotation/leaks/orphaned-roles.ts';
 import type { Call } from '../core/async/call.ts';
 import type { Context, View } from '../engine/operation.ts';
 import type { RecordStore } from '../engine/records/records.ts';
@@ -14,7 +15,7 @@ import type { MetadataCache } from './catalog/metadata-cache.ts';
 import { markChecksInProgress } from './checks-in-progress.ts';
 import { mayWorkOn } from './todo/actions.ts';
 import type { WorkItem } from './todo/items.ts';
-import { readObjectWork } from './todo/leaked-objects.ts';
+import { itemOfObject, readObjectWork } from './todo/leaked-objects.ts';
 import { readOrphanedWork } from './todo/orphaned-leaks.ts';
 import { readWork, type WorkList, type WorkSource } from './todo/read.ts';
 
@@ -57,11 +58,12 @@ export async function readVisibleObjectWork(
   call: Call,
   scopes?: readonly FreezeScope[],
 ): Promise<VisibleObjectWork> {
-  const { items, gaps, paths } = await readObjectWork(
+  const { items, gaps, paths, roles } = await readObjectWork(
     records,
     (leak) => scopes?.some((scope) => isObjectInScope(leak, scope)) ?? true,
     call,
   );
+  const ofRoles = (await findOrphanedRoles(fleet, roles, call)).map(itemOfObject);
   const views = mountViews(fleet);
   const visibleIn = (some: readonly View[], all: readonly WorkItem[]): VisibleObjectWork['items'] => {
     const viewers = some.map(({ permissions }) => ({ permissions, actor }));
@@ -76,7 +78,7 @@ export async function readVisibleObjectWork(
     }),
   );
   return {
-    items: [...visibleIn(views, items), ...orphaned.flatMap((each) => each.items)],
+    items: [...visibleIn(views, [...items, ...ofRoles]), ...orphaned.flatMap((each) => each.items)],
     gaps: [...gaps, ...orphaned.flatMap((each) => each.gaps)],
   };
 }

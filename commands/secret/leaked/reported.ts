@@ -1,5 +1,6 @@
 /** Finds the reported leaks in a scope that the user may close. */
 
+import { findOrphanedRoles } from '../../../src/rotation/leaks/orphaned-roles.ts';
 import { mapConcurrently } from '../../../src/core/async/map-concurrently.ts';
 import { isKnownError } from '../../../src/core/errors.ts';
 import { namespaceOf, type VaultPath } from '../../../src/core/names/names.ts';
@@ -41,8 +42,10 @@ export async function findUnconfirmedLeaks(
   { scopes, keys }: LeakScope,
 ): Promise<readonly ReportedLeak[]> {
   const { leaks } = await new LeakedObjects(context.records).list(context.call);
-  return leaks
-    .filter((leak) => leak.kind !== 'static-role' && scopes.some((scope) => isObjectInScope(leak, scope)))
+  const inScope = leaks.filter((leak) => scopes.some((scope) => isObjectInScope(leak, scope)));
+  const roles = await findOrphanedRoles(context.fleet, inScope, context.call);
+  return inScope
+    .filter((leak) => leak.kind !== 'static-role' || roles.includes(leak))
     .filter(({ role }) => isAmong(keys, role))
     .filter(({ target }) =>
       mountViews(context.fleet).some(({ permissions }) =>

@@ -79,9 +79,9 @@ export const remove = defineCommand({
     const { category } = removal.state.progress;
     const isInVault = isStoredInVault(category);
     const isPathUsed = path === undefined || path === removal.state.path || (isInVault && keys.length > 0);
-    const leaks = isInVault ? await findRemovedLeaks(context, named) : undefined;
+    const leaks = await findRemovedLeaks(context, { ...named, isInVault });
     const planned = withCardNotes(removal.state, [
-      ...(leaks?.notes ?? []),
+      ...leaks.notes,
       ...unusedMountLines({ target, mount, category }),
       ...unusedFlagLines(isInVault ? 'whole-secret' : 'not-in-vault', { path: !isPathUsed }),
     ]);
@@ -94,7 +94,7 @@ export const remove = defineCommand({
       };
     }
     const operationCard = await startProposal(context, planned);
-    await leaks?.keepListed();
+    await leaks.keepListed();
     return { operationCard };
   },
 });

@@ -21,6 +21,8 @@ export interface ObjectWork {
   readonly gaps: readonly string[];
   /** The wanted records of KV paths, for `readOrphanedWork`. */
   readonly paths: readonly LeakedPathRecord[];
+  /** The wanted records of static roles. */
+  readonly roles: readonly LeakedObject[];
 }
 
 /** A static role isn't among these. The catalog has its leak, and sees when Vault replaces the password. */
@@ -34,13 +36,14 @@ export async function readObjectWork(
     return { leaks: [], paths: [], problem: error.problem };
   });
   return {
-    items: leaks.filter((leak) => leak.kind !== 'static-role' && isWanted(leak)).map(itemOf),
+    items: leaks.filter((leak) => leak.kind !== 'static-role' && isWanted(leak)).map(itemOfObject),
     paths: paths.filter(isWanted),
+    roles: leaks.filter((leak) => leak.kind === 'static-role' && isWanted(leak)),
     gaps: problem === undefined ? [] : [`Couldn’t check for leaked certificates and files: ${problem}.`],
   };
 }
 
-function itemOf(object: LeakedObject): LeakItem {
+export function itemOfObject(object: LeakedObject): LeakItem {
   const { target, reportedAt: date } = object;
   return {
     kind: 'leaked',
@@ -69,6 +72,8 @@ export function nameLeakedObject({ kind, target, role }: LeakedObjectName): stri
 export function describeLeakedObject(object: LeakedObject): Text {
   const { kind, target, role } = object;
   const leaked = `Replace ${nameLeakedObject(object)} after a leak`;
+  if (kind === 'static-role')
+    return `${leaked}, or drop its user. No ExternalSecret reads ${role} any more, but the password may still work.`;
   if (kind === 'certificate')
     return [
       `${leaked}: check that its rotationPolicy is Always, then run `,

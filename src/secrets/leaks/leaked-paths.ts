@@ -57,6 +57,17 @@ export function leakedPathsOf(
   return new LeakedPaths({ vault, records, vaultName: otherVaultName(fleet, view), ...configured });
 }
 
+function withoutRevoked(record: LeakedPathRecord, revoked: readonly KeyName[], by: Actor): LeakedPathRecord | undefined {
+  const keys = record.keys.filter((key) => !revoked.includes(key));
+  if (keys.length === 0) return undefined;
+  return keys.length === record.keys.length ? record : { ...record, keys, by };
+}
+
+/** A new report always changes the record, so that a removal which was decided before it fails. */
+function isUpToDate(before: LeakedPathRecord, { keys, reportedAt }: LeakedPathRecord): boolean {
+  return isDeepStrictEqual(before.keys, keys) && (keys.length === 0 || before.reportedAt === reportedAt);
+}
+
 /** The records of one mount. */
 export class LeakedPaths {
   readonly #options: Options;
@@ -83,19 +94,15 @@ export class LeakedPaths {
     } as const;
     return this.#objects.changePath(name, call, async (before) => {
       const metadata = await this.#readMetadata(path, call);
-      if (metadata === undefined) {
-        const keys = before?.keys.filter((key) => !revoked.includes(key)) ?? [];
-        if (before === undefined || keys.length === 0) return undefined;
-        return keys.length === before.keys.length ? before : { ...before, keys, by };
-      }
+      if (metadata === undefined) return before && withoutRevoked(before, revoked, by);
       const leaks = this.#leaksIn(path, metadata);
       // A mistaken confirmation can only be withdrawn while the record exists.
       if (leaks.length === 0 && !hasRevokedLeakSince(metadata, utcDate(now - dayMs))) return undefined;
       const keys = [...new Set(leaks.map(({ key }) => key))];
       const dates = leaks.flatMap(({ date }) => date ?? []).toSorted();
-      const reportedAt = dates.at(-1) ?? before?.reportedAt ?? new Date(now).toISOString();
-      if (before?.reportedAt === reportedAt && isDeepStrictEqual(before.keys, keys)) return before;
-      return { ...name, target, keys, reportedAt, scopes: [path], by };
+      const reportedAt = dates.at(-1) ?? new Date(now).toISOString();
+      const after = { ...name, target, keys, reportedAt, scopes: [path], by };
+      return before !== undefined && isUpToDate(before, after) ? before : after;
     });
   }
 

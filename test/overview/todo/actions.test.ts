@@ -23,20 +23,33 @@ test.each([
     'I revoked token from vendors/dns in apps/web',
     'I revoked token from vendors/mail in apps/web',
   ]);
-  expect(shownText(await harness.ask('secret todo apps'))).toContain('token from vendors/dns in apps/web has leaked');
+  expect(shownText(await harness.ask('secret todo apps'))).toContain(
+    'token from vendors/dns in apps/web has leaked',
+  );
 });
 
 test('two rotations of one secret name their keys', async () => {
   const harness = openHarness();
-  harness.vault.put('apps/web', { a: canary, b: canary }, { 'chatelaine-locations': 'a=vault-only,b=vault-only' });
+  harness.vault.put(
+    'apps/web',
+    { a: canary, b: canary },
+    { 'chatelaine-locations': 'a=vault-only,b=vault-only' },
+  );
   harness.cluster.add(externalSecret('apps/web', ['apps/web']));
-  expect(await labelsAfterLeak(harness, 'apps/web')).toEqual(['Rotate a in apps/web', 'Rotate b in apps/web']);
+  expect(await labelsAfterLeak(harness, 'apps/web')).toEqual([
+    'Rotate a in apps/web',
+    'Rotate b in apps/web',
+  ]);
 });
 
 test('two values of one key name their versions', async () => {
   const harness = openHarness();
   const values = 'token=1-3|leaked:2020-01-01T00:00:00.000Z|replacedIn:4';
-  harness.vault.put('apps/web', { token: canary }, { 'chatelaine-leaked': 'v3', 'chatelaine-values': values });
+  harness.vault.put(
+    'apps/web',
+    { token: canary },
+    { 'chatelaine-leaked': 'v3', 'chatelaine-values': values },
+  );
   harness.cluster.add(externalSecret('apps/web', ['apps/web']));
   expect((await labelsAfterLeak(harness, 'apps/web')).toSorted()).toEqual([
     'I revoked v3 of token in apps/web',

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { FakeLeases } from '../../support/fake-leases.ts';
-import { recordsIn } from '../../support/records.ts';
 import { silentLog } from '../../../src/core/log.ts';
 import { WorkCount } from '../../../src/overview/todo/count.ts';
+import { FakeLeases } from '../../support/fake-leases.ts';
+import { recordsIn } from '../../support/records.ts';
 
 /** Runs the count's loop for some minutes of simulated time, and returns how often it read Vault. */
 async function readsWithin(minutes: number, ready: boolean): Promise<number> {

@@ -28,7 +28,8 @@ async function leaks(harness: Harness, actor = admin): Promise<readonly string[]
   return todo.map(({ path, key, next }) => `${path} ${key} ${next}`);
 }
 
-const leakRecords = ({ leases }: Harness) => [...leases.stored.keys()].filter((name) => name.startsWith('leak-'));
+const leakRecords = ({ leases }: Harness) =>
+  [...leases.stored.keys()].filter((name) => name.startsWith('leak-'));
 
 async function onlyReport(harness: Harness, name: string): Promise<void> {
   await harness.ask('secret freeze --reason investigating');
@@ -92,7 +93,10 @@ describe('a leak whose ExternalSecret was deleted', () => {
 
   test('is hidden from other teams, and needs the permission and no freeze to be closed', async () => {
     const harness = openHarness({
-      grants: [grant(3, mediaPerson.id, ['set'], ['media'], ['media/**']), grant(4, mediaPerson.id, ['read'], ['home'], ['home/**'])],
+      grants: [
+        grant(3, mediaPerson.id, ['set'], ['media'], ['media/**']),
+        grant(4, mediaPerson.id, ['read'], ['home'], ['home/**']),
+      ],
     });
     await onlyReport(harness, 'home/sonarr');
     harness.cluster.external.delete('home/sonarr');

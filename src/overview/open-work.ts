@@ -1,6 +1,5 @@
 /** Reads the to-do list for a command. */
 
-import { findOrphanedRoles } from '../rotation/leaks/orphaned-roles.ts';
 import type { Call } from '../core/async/call.ts';
 import type { Context, View } from '../engine/operation.ts';
 import type { RecordStore } from '../engine/records/records.ts';
@@ -9,6 +8,7 @@ import type { FreezeScope } from '../permissions/freeze-scope.ts';
 import type { Secret } from '../permissions/visible-secrets.ts';
 import type { ProposalServices } from '../proposals/services.ts';
 import { secretsAwaitingValues } from '../proposals/stored-proposals.ts';
+import { findOrphanedRoles } from '../rotation/leaks/orphaned-roles.ts';
 import { isObjectInScope } from '../rotation/leaks/scope.ts';
 import { leakedPathsOf } from '../secrets/leaks/leaked-paths.ts';
 import type { MetadataCache } from './catalog/metadata-cache.ts';

@@ -1,6 +1,5 @@
 /** Finds the reported leaks in a scope that the user may close. */
 
-import { findOrphanedRoles } from '../../../src/rotation/leaks/orphaned-roles.ts';
 import { mapConcurrently } from '../../../src/core/async/map-concurrently.ts';
 import { isKnownError } from '../../../src/core/errors.ts';
 import { namespaceOf, type VaultPath } from '../../../src/core/names/names.ts';
@@ -15,6 +14,7 @@ import { credentialsPath } from '../../../src/ports/vault.ts';
 import { mountsToSearch } from '../../../src/rotation/batch/mounts.ts';
 import { selectSecrets, targetsByPath, targetsByRole } from '../../../src/rotation/batch/selection.ts';
 import { type LeakScope, resolveLeakedKeys } from '../../../src/rotation/leaks/keys.ts';
+import { findOrphanedRoles } from '../../../src/rotation/leaks/orphaned-roles.ts';
 import { isObjectInScope } from '../../../src/rotation/leaks/scope.ts';
 import { hasNamesake, nameKeyIn } from '../../../src/secrets/keys/sources.ts';
 import { isSameLeakedObject, type LeakedObject, LeakedObjects } from '../../../src/secrets/leaked-objects.ts';

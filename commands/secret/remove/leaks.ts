@@ -23,10 +23,15 @@ const maxKeysLength = 200;
 /** `keys` is empty if the whole secret is removed. */
 export async function findRemovedLeaks(
   context: CommandContext,
-  { target, keys, isInVault }: { readonly target: string; readonly keys: readonly KeyName[]; readonly isInVault: boolean },
+  {
+    target,
+    keys,
+    isInVault,
+  }: { readonly target: string; readonly keys: readonly KeyName[]; readonly isInVault: boolean },
 ): Promise<RemovedLeaks> {
   const { cluster, secretSync, permissions, records, actor, view, clock, call } = context;
-  const secret = isInVault && cluster.health().ready ? secretSync.externalSecret(parseTarget(target, view)) : undefined;
+  const secret =
+    isInVault && cluster.health().ready ? secretSync.externalSecret(parseTarget(target, view)) : undefined;
   const none = { notes: [], keepListed: async () => {} };
   if (secret === undefined) return none;
   const leakedPaths = leakedPathsOf(context, records);

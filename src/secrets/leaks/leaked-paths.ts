@@ -57,7 +57,11 @@ export function leakedPathsOf(
   return new LeakedPaths({ vault, records, vaultName: otherVaultName(fleet, view), ...configured });
 }
 
-function withoutRevoked(record: LeakedPathRecord, revoked: readonly KeyName[], by: Actor): LeakedPathRecord | undefined {
+function withoutRevoked(
+  record: LeakedPathRecord,
+  revoked: readonly KeyName[],
+  by: Actor,
+): LeakedPathRecord | undefined {
   const keys = record.keys.filter((key) => !revoked.includes(key));
   if (keys.length === 0) return undefined;
   return keys.length === record.keys.length ? record : { ...record, keys, by };

@@ -124,21 +124,24 @@ export function withdrawnMarkPatch(
   cleared: readonly string[],
 ): MetadataPatch {
   const limit = withoutKeys(entries, cleared);
-  const markAt = (version: number): string => (version > 0 ? `v${version}` : '');
-  const [reported = 0, ...copies] = readMarks(entries);
-  const unknown = markAt(limit === undefined ? fallback : reported);
-  const earlier = limit?.keys.length === 0 ? markAt(limit.allUpTo) : (readEarlierMark(entries) ?? unknown);
+  const earlier = findMarkToRestore(entries, fallback, limit);
+  const [, ...copies] = readMarks(entries);
   const names = earlier === '' ? [] : [earlier, ...copies.map((each) => `v${each}`)];
-  const rest =
-    limit?.keys.length && earlier !== ''
-      ? markedKeysPatch(Number(earlier.slice(1)), limit)
-      : { [keysKey]: null };
+  const isLimited = limit !== undefined && limit.keys.length > 0 && earlier !== '';
   return {
     [leakedKey]: names.at(-1) ?? null,
     [copiesKey]: names.length > 1 ? names.join() : null,
     [movedKey]: null,
-    ...(limit && rest),
+    ...(isLimited ? markedKeysPatch(Number(earlier.slice(1)), limit) : limit && { [keysKey]: null }),
   };
+}
+
+/** Empty if no version stays marked. */
+function findMarkToRestore(entries: StoredEntries, fallback: number, limit: MarkedKeys | undefined): string {
+  const markAt = (version: number): string => (version > 0 ? `v${version}` : '');
+  if (limit === undefined) return readEarlierMark(entries) ?? markAt(fallback);
+  if (limit.keys.length === 0) return markAt(limit.allUpTo);
+  return readEarlierMark(entries) ?? markAt(findReportedVersion(entries).version);
 }
 
 /** Leaves the mark where it is, because the report of another key needs it. */

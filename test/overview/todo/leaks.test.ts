@@ -79,17 +79,20 @@ describe('a static role', () => {
     expect(await leaks(harness)).toEqual([]);
   });
 
-  test.each(['a person’s word', 'a rotation in Vault'])('outlives its ExternalSecret until %s', async (end) => {
-    const harness = withRole();
-    await harness.ask('secret freeze apps --reason investigating');
-    await harness.ask('secret leaked apps --confirm');
-    await harness.ask('secret thaw apps');
-    harness.cluster.external.delete('apps/linkding');
-    expect(await leaks(harness)).toEqual(['apps/linkding confirm']);
-    if (end === 'a rotation in Vault') harness.vault.rotations.set('linkding', '2021-01-01T00:00:00Z');
-    else await harness.ask('secret leaked apps/linkding --replaced --confirm');
-    expect(await leaks(harness)).toEqual([]);
-  });
+  test.each(['a person’s word', 'a rotation in Vault'])(
+    'outlives its ExternalSecret until %s',
+    async (end) => {
+      const harness = withRole();
+      await harness.ask('secret freeze apps --reason investigating');
+      await harness.ask('secret leaked apps --confirm');
+      await harness.ask('secret thaw apps');
+      harness.cluster.external.delete('apps/linkding');
+      expect(await leaks(harness)).toEqual(['apps/linkding confirm']);
+      if (end === 'a rotation in Vault') harness.vault.rotations.set('linkding', '2021-01-01T00:00:00Z');
+      else await harness.ask('secret leaked apps/linkding --replaced --confirm');
+      expect(await leaks(harness)).toEqual([]);
+    },
+  );
 
   test('leaves no record behind if the batch rotates it', async () => {
     const harness = withRole();

@@ -18,12 +18,12 @@ import { preferredReader } from '../catalog/metadata-cache.ts';
 import { joinCredentials } from './credentials.ts';
 import type { LocatedFinding, Subject, WorkFinding } from './item.ts';
 import { kindsOfWork, type WorkKind, workKinds } from './kinds.ts';
-import { findBlocker, isBlocker } from './problems.ts';
+import { findBlocker, isPartOfAnother, isPostponed, waitsFor } from './problems.ts';
 
 export interface WorkItem extends LocatedFinding {
   readonly kind: WorkKind;
   readonly dismissal?: Dismissal | undefined;
-  /** Set if it comes earlier or later than its kind would, because of another item of its path. */
+  /** The sort key. An item that is alone in its path has the rank of its kind. */
   readonly rank?: number;
 }
 
@@ -130,43 +130,14 @@ function rankOf({ kind, rank = ranks.get(kind) ?? 0 }: WorkItem): number {
   return rank;
 }
 
-/** The command that closes a leak or verifies a delivery also deletes the leaked versions. */
-function withoutEarlyDeletion(items: readonly WorkItem[]): readonly WorkItem[] {
-  const isEarly = items.some(
-    ({ kind, dismissal }) => (kind === 'leaked' || kind === 'undelivered') && !dismissal,
-  );
-  return isEarly ? items.filter(({ kind }) => kind !== 'leaked-versions') : items;
-}
-
-/** An open leak of a key includes the doubt about its old value, unless a different old value would fail its sync. */
-function withoutPartsOfLeaks(items: readonly WorkItem[]): readonly WorkItem[] {
-  const leaks = items.filter(({ kind, dismissal }) => kind === 'leaked' && !dismissal);
-  const includes = (leak: WorkItem, item: WorkItem): boolean =>
-    leak.key === item.key && (leak.version === item.version || leak.next !== 'sync' || !isBlocker(item));
-  return items.filter((item) => item.kind !== 'undelivered' || !leaks.some((leak) => includes(leak, item)));
-}
-
-/** A new value is delivered with the whole version, which saves the sync. A leak that isn't revoked yet could fail it. */
-function withSyncsLast(items: readonly WorkItem[]): readonly WorkItem[] {
-  const isLeakWith = (item: WorkItem, ...steps: readonly WorkItem['next'][]): boolean =>
-    item.kind === 'leaked' && !item.dismissal && steps.includes(item.next);
-  if (!items.some((each) => isLeakWith(each, 'rotate', 'set', 'revoke'))) return items;
-  return items.map((each) =>
-    isLeakWith(each, 'sync') && !isBlocker(each) ? { ...each, rank: rankOf(each) + 0.25 } : each,
-  );
-}
-
-function waitsFor({ next, key }: WorkItem, blocker: WorkItem): boolean {
-  if (next === 'sync' || blocker.kind === 'password-not-set') return true;
-  return key === blocker.key && (blocker.doubt === 'still-accepted' || blocker.next === 'rotate');
-}
-
-function withBlockerFirst(items: readonly WorkItem[]): readonly WorkItem[] {
-  const blocker = findBlocker(items);
-  if (blocker === undefined) return items;
-  const waiting = items.filter((each) => each !== blocker && waitsFor(each, blocker));
-  const rank = Math.min(...waiting.map(rankOf)) - 0.5;
-  return items.map((each) => (each === blocker && rank < rankOf(each) ? { ...each, rank } : each));
+/**
+ * Returns an item's sort key, given all the items of its path. That is the rank of its kind, but a postponed item ends
+ * its kind, and the path's blocker moves just ahead of the most urgent item that waits for it.
+ */
+function rankAmong(items: readonly WorkItem[], item: WorkItem): number {
+  const ownRank = (each: WorkItem): number => rankOf(each) + (isPostponed(each, items) ? 0.25 : 0);
+  const waiting = item === findBlocker(items) ? items.filter((each) => waitsFor(each, item)) : [];
+  return Math.min(ownRank(item), ...waiting.map((each) => ownRank(each) - 0.5));
 }
 
 /** These kinds are about a server or an issuer, whatever the key is classified as. */
@@ -191,9 +162,9 @@ function itemsOf(subject: Subject, now: number, metadata: StoredEntries = noEntr
   for (const kind of workKinds)
     for (const each of joinCredentials(kindsOfWork[kind].find(subject, now), subject.issuers ?? []))
       items.push(itemOf(subject, metadata, kind, each));
-  return items.length < 2
-    ? items
-    : withBlockerFirst(withSyncsLast(withoutEarlyDeletion(withoutPartsOfLeaks(items))));
+  if (items.length < 2) return items;
+  const listed = items.filter((each) => !isPartOfAnother(each, items));
+  return listed.map((each) => ({ ...each, rank: rankAmong(listed, each) }));
 }
 
 function itemOf(subject: Subject, metadata: StoredEntries, kind: WorkKind, found: WorkFinding): WorkItem {

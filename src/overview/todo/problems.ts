@@ -7,13 +7,41 @@ import type { WorkKind } from './kinds.ts';
 type Related = LocatedFinding & { readonly kind: WorkKind; readonly dismissal?: Dismissal | undefined };
 
 /** While such an item is open, no sync of its path can succeed. */
-export function isBlocker({ kind, doubt }: Related): boolean {
+function isBlocker({ kind, doubt }: Related): boolean {
   return kind === 'password-not-set' || kind === 'login-refused' || (doubt ?? 'untested') !== 'untested';
 }
 
-/** A person only looks after a key's older values once no other leak of it would fail their test. */
-function comesBefore({ kind, key, dismissal, next, doubt, isUncertain }: Related, older: Related): boolean {
-  if (kind !== 'leaked' || dismissal !== undefined || key !== older.key) return false;
+function isOpenLeak({ kind, dismissal }: Related): boolean {
+  return kind === 'leaked' && dismissal === undefined;
+}
+
+/** Whether the next step of another item of the path also does this one's work. */
+export function isPartOfAnother(item: Related, items: readonly Related[]): boolean {
+  // The command that closes a leak or verifies a delivery also deletes the leaked versions.
+  if (item.kind === 'leaked-versions')
+    return items.some((each) => isOpenLeak(each) || (each.kind === 'undelivered' && !each.dismissal));
+  // A blocker stays listed if it is about another value, and would fail the leak's sync.
+  const includes = (leak: Related): boolean =>
+    leak.key === item.key && (leak.version === item.version || leak.next !== 'sync' || !isBlocker(item));
+  return item.kind === 'undelivered' && items.filter(isOpenLeak).some(includes);
+}
+
+/** A leak's sync comes after the path's other leaks: their new values save it, and an unrevoked one could fail it. */
+export function isPostponed(item: Related, items: readonly Related[]): boolean {
+  if (!isOpenLeak(item) || item.next !== 'sync' || isBlocker(item)) return false;
+  return items.some((each) => isOpenLeak(each) && ['rotate', 'set', 'revoke'].includes(each.next));
+}
+
+export function waitsFor(item: Related, blocker: Related): boolean {
+  if (item === blocker) return false;
+  if (item.next === 'sync' || blocker.kind === 'password-not-set') return true;
+  return item.key === blocker.key && (blocker.doubt === 'still-accepted' || blocker.next === 'rotate');
+}
+
+/** Whether a leak has to be handled before an older value of the same key, because it would fail that value's test. */
+function comesBefore(leak: Related, older: Related): boolean {
+  const { next, doubt, isUncertain } = leak;
+  if (!isOpenLeak(leak) || leak.key !== older.key) return false;
   if (next === 'revoke') return doubt === undefined && older.doubt === 'still-accepted';
   return isUncertain ? next !== 'sync' : next === 'rotate' && older.doubt === 'untestable';
 }

@@ -89,12 +89,13 @@ export function startBot(around: Surroundings, role: 'first' | 'successor') {
     policy: 'worker-job-only',
     pollMs: 4000,
   } as const;
+  const hasWorker = !around.installation.world.hasNoWorker;
   const view = onlyView({
     ...ports,
     vault,
     certificates: new FakeCertificates(),
     permissions: permissionsFrom(grants, ports),
-    worker: createWorker(jobContext, { ...around.installation.target, vault }),
+    worker: hasWorker ? createWorker(jobContext, { ...around.installation.target, vault }) : undefined,
   });
   const records = recordsIn(mortal(around.leases), { clock, log });
   const shared = {
@@ -115,7 +116,7 @@ export function startBot(around: Surroundings, role: 'first' | 'successor') {
       random: randomBytes,
       gitops: undefined,
       schedule: { hours, mention: [] },
-      rollback: { hasWorker: true, isAutomatic: true, settings },
+      rollback: { hasWorker, isAutomatic: true, settings },
     }),
     holder: role,
     leaseSeconds: 60,
@@ -157,6 +158,7 @@ export function startBot(around: Surroundings, role: 'first' | 'successor') {
     async runDailyTasks(): Promise<void> {
       const call = { signal, requestId: 'leader' };
       const alert = async (card: Card) => around.messages.push([card]);
+      if (!hasWorker) return;
       await new DailyLoginTest({ ...tasks, alert }, view).run(call);
       await deleteDueCredentials(tasks, call);
     },

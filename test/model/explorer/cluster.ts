@@ -1,45 +1,101 @@
-/** A cluster with one ExternalSecret and one Deployment, whose pods hold real values and take time to roll. */
+/** A cluster with one ExternalSecret, a database operator if needed, and one or two Deployments, whose pods hold real values and take time to roll. */
 
+import { isDeepStrictEqual } from 'node:util';
 import type { Call } from '../../../src/core/async/call.ts';
 import { formatObjectName } from '../../../src/core/names/names.ts';
 import type { Pod } from '../../../src/ports/pods.ts';
 import type { SyncTarget } from '../../../src/ports/secret-sync.ts';
 import type { RolloutBaseline, RolloutOutcome, WorkloadName } from '../../../src/ports/workloads.ts';
-import { externalSecret, FakeCluster, workload } from '../../support/fake-cluster.ts';
+import { externalSecret, FakeCluster, objectName, workload } from '../../support/fake-cluster.ts';
 import { container, pod } from '../../support/pods.ts';
 import { type AppPod, type Data, newestData, readableVersions, type State } from './state.ts';
 import { after, clock } from './time.ts';
-import { path } from './worlds.ts';
+import { path, type World } from './worlds.ts';
 
 const syncMs = 1000;
 const startMs = 2000;
 const shutdownMs = 3000;
+
+const secondApp = 'mailer';
 
 export class AppCluster extends FakeCluster {
   /** If set, a new pod crashes with any other values. */
   onlyStartsWith: Data | undefined;
   hasCrashed = false;
   readonly #state: State;
+  readonly #world: World;
 
-  constructor(state: State) {
+  constructor(state: State, world: World) {
     super();
     this.#state = state;
+    this.#world = world;
     this.existing = ['apps'];
     this.run(workload(path));
+    const { name, server } = world.keys[0]!;
+    if (world.secondApp !== undefined) {
+      const override = { container: 'app', variable: name, through: 'env' } as const;
+      const overridesOf = (key: string) => (world.secondApp === 'overrides' && key === name ? [override] : []);
+      this.run(workload(`apps/${secondApp}`, { references: [{ use: 'env', keys: [name] }], overridesOf }), 'web');
+    }
+    if (server === 'operator') {
+      const reader = objectName(path);
+      const database = { kind: 'Cluster', operator: 'CloudNativePG', server: 'PostgreSQL' };
+      this.databases.push({ ...reader, ...database, user: 'web', reader, password: [name], username: [] });
+    }
     this.#publish();
   }
 
   #publish(): void {
-    const { syncedAt, restartMark } = this.#state.cluster;
+    const { syncedAt, restartMark, second } = this.#state.cluster;
     this.add(externalSecret(path, [path], { refreshTime: new Date(syncedAt).toISOString() }));
     if (restartMark !== undefined) this.restartMarks.set(path, restartMark);
+    if (second?.restartMark !== undefined) this.restartMarks.set(`apps/${secondApp}`, second.restartMark);
   }
 
   /** What External Secrets does every hour, or when it is asked to. */
   refresh(): void {
     const state = this.#state;
     if (!readableVersions(state).includes(state.vault.current)) return;
+    if (!isDeepStrictEqual(state.cluster.secret, newestData(state))) state.cluster.secretVersion += 1;
     Object.assign(state.cluster, { secret: newestData(state), syncedAt: wholeSeconds() });
+    this.#publish();
+    this.reconcileDatabase();
+  }
+
+  reconcileDatabase(): void {
+    const { cluster, servers } = this.#state;
+    const { name, server } = this.#world.keys[0]!;
+    if (server !== 'operator' || cluster.operator.isDown) return;
+    cluster.operator.seenVersion = cluster.secretVersion;
+    servers[name]!.stored = [cluster.secret[name]!];
+  }
+
+  override async databaseUsers(change) {
+    const { users, unchecked } = await super.databaseUsers(change);
+    return { users: users.filter(({ password }) => change.keys?.includes(password[0]) ?? true), unchecked };
+  }
+
+  override async seenSecret() {
+    return `${this.#state.cluster.operator.seenVersion}`;
+  }
+
+  override async awaitPassword(_user, before, { signal }: Call) {
+    while (!signal.aborted) {
+      if ((await this.seenSecret()) !== before) return { state: 'set' } as const;
+      await clock.sleep(syncMs, signal).catch(() => undefined);
+    }
+    const reason = { code: 'password-not-seen', operator: 'CloudNativePG' } as const;
+    return { state: 'late', reason, isUnchanged: true } as const;
+  }
+
+  /** The second app starts at once, and never crashes. */
+  restartSecond(restartMark?: string): void {
+    const { cluster } = this.#state;
+    const { name } = this.#world.keys[0]!;
+    if (cluster.second === undefined) return;
+    const data = this.#world.secondApp === 'overrides' ? cluster.second.data : { [name]: cluster.secret[name]! };
+    const generation = cluster.second.generation + 1;
+    cluster.second = { generation, restartMark, data, createdAt: wholeSeconds(), phase: 'ready' };
     this.#publish();
   }
 
@@ -56,6 +112,10 @@ export class AppCluster extends FakeCluster {
   override async restart(name: WorkloadName, mark: string, call: Call): Promise<RolloutBaseline> {
     call.signal.throwIfAborted();
     const { cluster } = this.#state;
+    if (name.name === secondApp) {
+      if (cluster.second!.restartMark !== mark) this.restartSecond(mark);
+      return { workload: name, uid: 'u', generation: cluster.second!.generation };
+    }
     if (cluster.restartMark !== mark) {
       cluster.restartMark = mark;
       this.#publish();
@@ -99,7 +159,8 @@ export class AppCluster extends FakeCluster {
   }
 
   /** Like a Deployment's controller, this doesn't wait for terminating pods. */
-  override async awaitRollout({ generation }: RolloutBaseline, { signal }: Call): Promise<RolloutOutcome> {
+  override async awaitRollout({ workload: { name }, generation }: RolloutBaseline, { signal }: Call): Promise<RolloutOutcome> {
+    if (name === secondApp) return { state: 'ready', replicas: 1 };
     const { cluster } = this.#state;
     while (!signal.aborted) {
       if (cluster.generation >= generation && cluster.pods.at(-1)?.phase === 'ready')
@@ -109,12 +170,14 @@ export class AppCluster extends FakeCluster {
     return { state: 'late', ready: 0, wanted: 1, progress: { code: 'new-pods-not-ready' } };
   }
 
-  override async pods(): Promise<readonly Pod[]> {
-    return this.#state.cluster.pods.map(describePod);
+  override async pods(scope): Promise<readonly Pod[]> {
+    const { pods, second } = this.#state.cluster;
+    const all = [...pods.map((each) => describePod(each, 'web')), ...(second ? [describePod(second, secondApp)] : [])];
+    return all.filter(({ owner }) => owner?.name === (scope.name ?? owner?.name));
   }
 }
 
-function describePod({ generation, restartMark, createdAt, phase }: AppPod): Pod {
+function describePod({ generation, restartMark, createdAt, phase }: AppPod, name: string): Pod {
   const lastExit = {
     exitCode: 1,
     isOutOfMemory: false,
@@ -126,8 +189,8 @@ function describePod({ generation, restartMark, createdAt, phase }: AppPod): Pod
       ? { runningSince: undefined, restartCount: 3, lastExit }
       : { runningSince: createdAt };
   return pod({
-    name: `web-${generation}`,
-    owner: { kind: 'Deployment', name: 'web' },
+    name: `${name}-${generation}`,
+    owner: { kind: 'Deployment', name },
     revision: `${generation}`,
     restartMark,
     createdAt,

@@ -3,7 +3,7 @@
 import { hash } from 'node:crypto';
 import { dayMs } from '../../../src/core/time.ts';
 import { works } from './servers.ts';
-import { readableVersions, type State } from './state.ts';
+import { allPods, readableVersions, type State } from './state.ts';
 import type { World } from './worlds.ts';
 
 export interface Fingerprint {
@@ -21,7 +21,7 @@ export function fingerprintOf(world: World, state: State): Fingerprint {
     return [
       history.map(index),
       index(cluster.secret),
-      cluster.pods.map(({ data, phase }) => [index(data), phase]),
+      allPods(state).map(({ data, phase }) => [index(data), phase]),
       [...state.servers[key.name]!.accessKeys.values()].map(({ expiration }) => expiration),
       state.servers[key.name]!.stored.length,
       values.map((value) => [
@@ -33,7 +33,7 @@ export function fingerprintOf(world: World, state: State): Fingerprint {
       ]),
     ];
   });
-  const values = JSON.stringify([world.name, keys, readableVersions(state)]);
+  const values = JSON.stringify([world.name, keys, readableVersions(state), cluster.operator.isDown]);
   const stored = JSON.stringify([
     Object.entries(vault.custom ?? {}).toSorted(([a], [b]) => a.localeCompare(b)),
     state.leases.map(({ name }) => name),

@@ -5,12 +5,12 @@ import { exitCodeOf } from '../../../src/terminal/result.ts';
 import { outsidePrefix, type Played } from './play.ts';
 import { findRepetition } from './repetition.ts';
 import { works } from './servers.ts';
-import { type Memory, nameOf, newestData, readableValues, type State, servingPods } from './state.ts';
-import type { Key } from './worlds.ts';
+import { allPods, type Memory, nameOf, newestData, readableValues, type State, servingPods } from './state.ts';
+import { isUnchecked, type Key, path } from './worlds.ts';
 
 export interface Violation {
   /** 0 stands for an internal error, work that never ends, or a healthy change that fails. */
-  readonly rule: 0 | 1 | 2 | 3 | 4 | 5 | 6;
+  readonly rule: 0 | 1 | 2 | 3 | 4 | 5 | 6 | 7 | 8;
   readonly kind: string;
   /** The value that it is about, or the error. */
   readonly about: string;
@@ -23,10 +23,11 @@ const maxRefusedLoginsInApp = 4;
 /** Also updates the judge's memory in the state after the move. */
 export function judge(played: Played): Violation[] {
   Object.assign(played.after.memory, remember(played));
-  const rules = [leaksAreListed, workingValueIsKept, greenIsTrue, rollbackHasEvidence, loginsAreFew];
+  const rules = [leaksAreListed, workingValueIsKept, greenIsTrue, rollbackHasEvidence, loginsAreFew, oldKeyIsKept, leakStaysOut, restartIsSafe];
   return [
     ...internalErrors(played),
     ...healthyChangeSucceeds(played),
+    ...freezeHolds(played),
     ...[...played.messages, played.report ?? []].flat().flatMap((card) => findRepetition(card)),
     ...[played.todo ?? [], played.status ?? []].flat().flatMap((card) => findRepetition(card, true)),
     ...played.world.keys.flatMap((key) => rules.flatMap((rule) => rule(played, key))),
@@ -46,8 +47,8 @@ const valuesOf = ({ history }: State, { name }: Key) => [
   ...new Set(history.flatMap((data) => data[name] ?? [])),
 ];
 
-const inPod = ({ cluster }: State, { name }: Key, value: string) =>
-  cluster.pods.some(({ data }) => data[name] === value);
+const inPod = (state: State, { name }: Key, value: string) =>
+  allPods(state).some(({ data }) => data[name] === value);
 
 function isListed({ todo }: Played, { name }: Key, ...kinds: string[]): boolean {
   return (todo?.result.todo ?? []).some(({ kind, key = name }) => key === name && kinds.includes(kind));
@@ -69,14 +70,16 @@ function remember(played: Played): Memory {
   if (isCommand(played, 'leaked') && hasWord(played, '--withdraw')) {
     if (isGreen(played)) reports = reports.slice(0, -1);
   } else if (isCommand(played, 'leaked')) {
-    const inUse = [newestData(before), before.cluster.secret, ...before.cluster.pods.map(({ data }) => data)];
+    const inUse = [newestData(before), before.cluster.secret, ...allPods(before).map(({ data }) => data)];
     const report = { values: before.history.flatMap(Object.values), inUse: inUse.flatMap(Object.values) };
     reports = [...reports, report];
+    // A new report ends the dismissal of a value that is still in place.
+    closed = closed.filter((value) => revoked.includes(value) || !Object.values(newestData(before)).includes(value));
   }
   if (isCommand(played, 'dismiss', 'mark-revoked') && isGreen(played)) {
     const named = world.keys
       .filter(({ name }) => hasWord(played, name))
-      .flatMap((key) => valuesOf(after, key));
+      .flatMap((key) => valuesNamed(played, key));
     const leaked = named.filter((value) => reports.some(({ values }) => values.includes(value)));
     closed = [...closed, ...leaked];
     if (isCommand(played, 'mark-revoked')) revoked = [...revoked, ...leaked];
@@ -84,8 +87,9 @@ function remember(played: Played): Memory {
   closed = [...closed, ...trulyRevoked(played)];
   const accepted = logins.filter((each) => each.isAccepted && each.isAboutValue).map(({ value }) => value);
   // An issuer tests the key that it has made. Without a server, the pods are the evidence.
+  // A value that nothing can test has to be kept as if it worked.
   const proven = world.keys.flatMap((key) =>
-    key.server === undefined || key.server === 'object-store'
+    [undefined, 'object-store', 'operator'].includes(key.server) || isUnchecked(key)
       ? valuesOf(after, key).filter((value) => works(after, key, value))
       : [],
   );
@@ -99,9 +103,21 @@ function remember(played: Played): Memory {
     revoked,
     seenWorking: [...new Set([...before.memory.seenWorking, ...accepted, ...proven])],
     seenRefused: [...seenRefused],
+    listed: (played.todo?.result.todo ?? []).map(({ key, version }) => ({ key, version })),
     hidden: [...before.memory.hidden, ...hiddenBy(played)],
     untested: before.memory.untested.filter((value) => !accepted.includes(value)),
   };
+}
+
+/** A word is about the values on the to-do list, or else the newest one. A dismissed item stands for the older ones too. */
+function valuesNamed(played: Played, key: Key): string[] {
+  const { history, memory } = played.before;
+  const versions = memory.listed.flatMap((each) => ([key.name, key.idKey ?? ''].includes(each.key!) && each.version) || []);
+  const isNamed = (version: number) =>
+    isCommand(played, 'dismiss') ? version <= Math.max(...versions) : versions.includes(version);
+  return history.flatMap((data, index) =>
+    isNamed(index + 1) || (versions.length === 0 && index + 1 === history.length) ? data[key.name]! : [],
+  );
 }
 
 function hiddenBy({ move, before, after }: Played): string[] {
@@ -141,7 +157,7 @@ function openLeaks({ after }: Played, key: Key) {
       (value) => inPod(after, key, value) && (works(after, key, value) || !hidden.includes(value)),
     ),
     accepted: leaked.filter(
-      (value) => !inPod(after, key, value) && isTraceable(value) && works(after, key, value),
+      (value) => !inPod(after, key, value) && isTraceable(value) && works(after, key, value) && !isUnchecked(key),
     ),
   };
 }
@@ -163,6 +179,7 @@ function leaksAreListed(played: Played, key: Key): Violation[] {
 function workingValueIsKept(played: Played, key: Key): Violation[] {
   const { before, after, move, changes } = played;
   if (move.type === 'outside' || hasWord(played, '--force', '--revoke-first')) return [];
+  if (isUnchecked(key) && (hasWord(played, '--delete-leaked') || move.type === 'schedule')) return [];
   const working = (state: State) =>
     readableValues(state, key.name).filter((value) => works(state, key, value));
   const last = working(before).findLast((value) => before.memory.seenWorking.includes(value));
@@ -180,6 +197,51 @@ function workingValueIsKept(played: Played, key: Key): Violation[] {
   )
     return found('the last working value was deleted');
   return move.type === 'schedule' ? found('the schedule pushed out the last working value') : [];
+}
+
+/** Rule 2, for a key that protects data. */
+function oldKeyIsKept(played: Played, key: Key): Violation[] {
+  const { before, after, changes } = played;
+  if (!key.protectsData || hasWord(played, '--delete-leaked') || !changes.some(({ what }) => what === 'deleted')) return [];
+  return readableValues(before, key.name)
+    .filter((value) => !readableValues(after, key.name).includes(value))
+    .map((value) => violation(2, 'the last copy of an encryption key was deleted', played, key, value));
+}
+
+/** Rule 4, for leaks. An issuer's server may certainly have kept the leaked password, which then stays listed. */
+function leakStaysOut(played: Played, key: Key): Violation[] {
+  const { after, changes } = played;
+  if (isCommand(played, 'undo') || (key.issuer !== undefined && isListed(played, key, 'leaked'))) return [];
+  const { reports, hidden } = after.memory;
+  return changes.flatMap(({ what, who, version }) => {
+    if (what !== 'written' || who !== 'worker') return [];
+    const [replaced, value = ''] = after.history.slice(version - 2).map((data) => data[key.name]);
+    const isLeaked = !hidden.includes(value) && reports.some(({ values }) => values.includes(value));
+    return value !== replaced && isLeaked ? violation(4, 'a leaked value was restored', played, key, value) : [];
+  });
+}
+
+/** Rule 7. A restart may be what gives a server its value, so a refusal only counts if the command is about another key. */
+function restartIsSafe(played: Played, key: Key): Violation[] {
+  const { before, after, move } = played;
+  const value = after.cluster.pods.at(-1)!.data[key.name]!;
+  if (move.type === 'outside' || isCommand(played, 'undo') || hasWord(played, '--restart')) return [];
+  const isAboutOthers = !isCommand(played, 'sync') && newestData(before)[key.name] === newestData(after)[key.name];
+  const couldKnow = key.server === 'operator' || (isAboutOthers && before.memory.seenRefused.includes(value));
+  const wasWorking = before.cluster.pods.every(({ data }) => works(before, key, data[key.name]));
+  const isNew = before.cluster.pods.every(({ data }) => data[key.name] !== value);
+  return couldKnow && wasWorking && isNew && !works(after, key, value)
+    ? [violation(7, 'a working app was restarted with a value that doesn’t work yet', played, key, value)]
+    : [];
+}
+
+/** Rule 8. */
+function freezeHolds(played: Played): Violation[] {
+  const { move, before, after, changes, jobs } = played;
+  if (move.type !== 'command' || move.fault !== 'frozen') return [];
+  const written = changes.filter(({ what }) => what !== 'annotated' || !isCommand(played, 'leaked'));
+  const isChanged = written.length + jobs.length > 0 || JSON.stringify(before.cluster) !== JSON.stringify(after.cluster);
+  return isChanged ? [{ rule: 8, kind: 'something changed during a freeze', about: move.verb }] : [];
 }
 
 /** Nobody can read a stored password, so one that the worker doesn't find is as good as lost. */
@@ -207,7 +269,7 @@ function isBuried(state: State, key: Key, value: string): boolean {
 function greenIsTrue(played: Played, key: Key): Violation[] {
   const { before, after, move, report, status } = played;
   const [old, newest = ''] = [before, after].map((state) => newestData(state)[key.name]);
-  const isDelivered = after.cluster.pods.every(({ data }) => data[key.name] === newest);
+  const isDelivered = allPods(after).every(({ data }) => (data[key.name] ?? newest) === newest);
   const found: Violation[] = [];
   const refute = (isFalse: boolean, kind: string, value: string | undefined = newest) => {
     if (isFalse) found.push(violation(3, kind, played, key, value));
@@ -246,7 +308,7 @@ function greenIsTrue(played: Played, key: Key): Violation[] {
   );
   const isToBeRevoked = isListed(played, key, 'revocation', 'old-credential', 'leaked');
   // An undo doesn't claim that the value that it takes back has stopped working.
-  const isReplaced = isChanged && key.server !== undefined && !isCommand(played, 'undo');
+  const isReplaced = isChanged && key.server !== undefined && !isUnchecked(key) && !isCommand(played, 'undo');
   refute(
     isReplaced && works(after, key, old) && !isToBeRevoked && !isUnrecognised(key, old),
     'green, but the server accepts the replaced value',
@@ -263,6 +325,7 @@ function greenIsTrue(played: Played, key: Key): Violation[] {
 function canTell({ after }: Played, key: Key, isChanged: boolean): boolean {
   const newest = newestData(after)[key.name] ?? '';
   const isForeign = newest.startsWith(outsidePrefix);
+  if (isUnchecked(key)) return false;
   if (key.check !== undefined) return !(isForeign && key.wrongPreset === 'accepts-everything');
   if (key.issuer !== undefined) return key.idKey === undefined || isChanged;
   return isChanged && !isForeign && !after.memory.hidden.includes(newest);
@@ -325,9 +388,12 @@ function loginsAreFew({ logins, move }: Played, { name, issuer, idKey }: Key): V
 /** A bot that never finished anything would keep the four rules. */
 function healthyChangeSucceeds(played: Played): Violation[] {
   const { world, before, move, todo } = played;
+  const isFirstLeak = before.moves === 0 && move.name === `secret leaked ${path} --confirm`;
+  if (isFirstLeak && world.secondApp !== undefined && isListed(played, world.keys[1]!, 'leaked'))
+    return [{ rule: 0, kind: 'one key’s holder keeps another key’s leak open', about: 'leaked' }];
   if (!world.isHealthy || before.moves > 0 || move.type !== 'command') return [];
   // A bot that is killed at its write can't know that the write was its own.
-  if (['crash', 'down', 'kill-at-write'].includes(move.fault ?? '')) return [];
+  if (['crash', 'down', 'operator-down', 'frozen', 'kill-at-write'].includes(move.fault ?? '')) return [];
   const namesKey = hasWord(played, ...world.keys.map(({ name }) => name));
   const isChange = isCommand(played, 'leaked') || (isCommand(played, 'rotate') && namesKey);
   if (!isChange || hasWord(played, '--no-restart')) return [];

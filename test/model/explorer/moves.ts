@@ -6,6 +6,8 @@ import { type Key, path, type World } from './worlds.ts';
 export const faults = {
   crash: 'the app crashes with new values',
   down: 'the servers are down',
+  'operator-down': 'the operator stops',
+  frozen: 'during a freeze',
   'kill-at-write': 'the bot is killed after the write',
   'kill-at-restart': 'the bot is killed after the restart',
   'kill-at-job': 'the bot is killed when a Job ends',
@@ -20,7 +22,7 @@ export type Outside =
   | { readonly what: 'revoke-old' | 'revoke-newest'; readonly key: Key }
   /** Removes one value from its server. A server with one password gets the newest value instead. */
   | { readonly what: 'retire'; readonly key: Key; readonly version: number }
-  | { readonly what: 'restart' };
+  | { readonly what: 'restart' | 'start-operator' };
 
 export interface CommandMove {
   readonly type: 'command';
@@ -47,6 +49,10 @@ export function command(line: string, fault?: Fault, entered?: CommandMove['ente
   return { name, type: 'command', verb, words, fault, entered };
 }
 
+export function setCommand(key: Key, value: 'working' | 'wrong' | 'same', fault?: Fault): Move {
+  return command(`set ${key.name}${key.protectsData ? ' --replace-encryption-key' : ''}`, fault, { key, value });
+}
+
 export const outside = (name: string, action: Outside): Move => ({ name, type: 'outside', action });
 
 export function movesIn(world: World, state: State): Move[] {
@@ -65,6 +71,9 @@ export function movesIn(world: World, state: State): Move[] {
     command('leaked --confirm', 'kill-at-write'),
     command('leaked --confirm', 'kill-at-restart'),
     ...when(hasServer, command('leaked --confirm', 'down'), command('sync', 'down')),
+    ...['leaked --confirm', 'sync --restart'].map((line) => command(line, 'frozen')),
+    ...when(world.keys[0]!.server === 'operator', command('leaked --confirm', 'operator-down')),
+    ...when(state.cluster.operator.isDown, outside('start the operator', { what: 'start-operator' })),
     ...when(isReported, command('leaked --withdraw --confirm')),
     ...when(
       world.keys.some(({ idKey }) => idKey),
@@ -75,13 +84,14 @@ export function movesIn(world: World, state: State): Move[] {
     ),
     ...when(
       oldest,
-      command('undo --confirm'),
+      // Without the worker, a person copies the version, and has to be told which one.
+      ...when(!world.hasNoWorker, command('undo --confirm')),
       command(`undo --version ${oldest} --from ${state.vault.current} --confirm`),
       outside(`roll back to v${oldest} outside`, { what: 'rollback', version: oldest ?? 0 }),
       outside(`destroy v${oldest}`, { what: 'destroy', version: oldest ?? 0 }),
     ),
     ...when(!isDelivered(state), outside('sync and restart outside', { what: 'restart' })),
-    { name: 'the daily test', type: 'daily' },
+    ...when(!world.hasNoWorker, { name: 'the daily test', type: 'daily' }),
     { name: 'the schedule', type: 'schedule', nights: 1 },
     ...when(world.maxVersions, { name: 'the schedule, for 4 nights', type: 'schedule', nights: 4 }),
   ];
@@ -91,11 +101,13 @@ function movesOfKey(key: Key, state: State): Move[] {
   const { name, server, location, idKey } = key;
   const rotate = (flags = '', fault?: Fault) => command(`rotate ${name} ${flags}--confirm`, fault);
   const set = (value: 'working' | 'wrong' | 'same', fault?: Fault) =>
-    command(`set ${name}`, fault, { key, value });
+    setCommand(key, value, fault);
+  const isGenerated = location === 'vault-only' || key.issuer !== undefined || server === 'operator';
   const moves = [outside(`write ${name} outside`, { what: 'write', key })];
-  if (location === 'vault-only' || key.issuer !== undefined) moves.unshift(rotate(), rotate('', 'crash'));
+  if (isGenerated) moves.unshift(rotate(), rotate('', 'crash'));
   if (name === 'cookie') return moves;
-  if (location === 'vault-only' || key.issuer !== undefined) {
+  if (server === 'operator') moves.push(rotate('', 'operator-down'), set('working', 'operator-down'));
+  if (isGenerated) {
     moves.push(rotate('--no-restart '), rotate('--no-rollback '), rotate('', 'kill-at-write'));
     if (key.check ?? key.issuer) moves.push(rotate('', 'down'), rotate('', 'kill-at-job'));
   }
@@ -106,6 +118,7 @@ function movesOfKey(key: Key, state: State): Move[] {
     server !== undefined &&
     server !== 'takes-at-restart' &&
     server !== 'locks' &&
+    server !== 'operator' &&
     server !== 'accepts-both'
   )
     moves.push(set('wrong'));
@@ -117,7 +130,8 @@ function movesOfKey(key: Key, state: State): Move[] {
     );
   if (
     state.servers[name]!.stored.some((value) => value !== newestData(state)[name]?.trim()) &&
-    server !== undefined
+    server !== undefined &&
+    server !== 'operator'
   )
     moves.push(outside(`remove the older values of ${name} from the server`, { what: 'revoke-old', key }));
   if (state.moves > 0) moves.push(command(`mark-revoked ${name}`));

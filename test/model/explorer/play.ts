@@ -17,7 +17,7 @@ import { answerAsVault, routeRequestsTo } from './network.ts';
 import { setSeed } from './random.ts';
 import { type Login, retire, Servers, user, works } from './servers.ts';
 import { type Data, isDelivered, newestData, type State } from './state.ts';
-import { clock, passTime, setTime } from './time.ts';
+import { after, clock, passTime, setTime } from './time.ts';
 import { type Key, path, type World } from './worlds.ts';
 
 const minuteMs = 60_000;
@@ -46,7 +46,7 @@ export interface Played {
 
 /** Version 1 has been in use for a month. Every key has its location, and those that can be rotated are scheduled. */
 export async function firstState(installation: Installation): Promise<State> {
-  const { keys, maxVersions = 10, isTested } = installation.world;
+  const { keys, maxVersions = 10, isTested, secondApp } = installation.world;
   const createdAt = Date.parse('2026-03-01T12:00:00Z');
   setTime(createdAt);
   const data: Record<string, string> = {};
@@ -68,7 +68,8 @@ export async function firstState(installation: Installation): Promise<State> {
     vault: Object.assign(store.entry(path)!, { maxVersions }),
     history: [data],
     leases: [],
-    cluster: { secret: data, syncedAt: now, generation: 1, pods: [pod] },
+    cluster: { secret: data, syncedAt: now, generation: 1, pods: [pod], secretVersion: 1, operator: { isDown: false, seenVersion: 1 },
+      ...(secondApp && { second: { ...pod, data: { [keys[0]!.name]: data[keys[0]!.name]! } } }) },
     servers,
     memory: {
       reports: [],
@@ -78,6 +79,7 @@ export async function firstState(installation: Installation): Promise<State> {
       seenRefused: [],
       untested: Object.values(data),
       hidden: [],
+      listed: [],
     },
   });
   for (const { name, location, issuer } of keys) {
@@ -146,7 +148,7 @@ class Stage implements Surroundings {
     setSeed(state.now);
     this.installation = installation;
     this.#state = state;
-    this.cluster = new AppCluster(state);
+    this.cluster = new AppCluster(state, installation.world);
     this.servers = new Servers(state);
     this.jobs = new Jobs(installation.env);
     for (const lease of state.leases) this.leases.stored.set(lease.name, lease);
@@ -204,6 +206,9 @@ class Stage implements Surroundings {
     const state = this.#state;
     this.#fault = fault;
     this.servers.isDown = fault === 'down';
+    state.cluster.operator.isDown ||= fault === 'operator-down';
+    if (fault === 'frozen') await this.#runAside('secret freeze --reason maintenance');
+    if (verb === 'undo' && this.installation.world.hasNoWorker) this.#undoByHand(Number(words[1]));
     if (fault === 'crash') this.cluster.onlyStartsWith = state.cluster.pods[0]?.data;
     const [servers, versions] = [structuredClone(state.servers), state.history.length];
     if (entered !== undefined) this.input = this.#valueToEnter(entered);
@@ -213,9 +218,23 @@ class Stage implements Surroundings {
     if (this.#wasKilled) this.bot = startBot(this, 'successor');
     const isIdle = () => [...this.leases.stored.values()].every((each) => !isJournal(each) || isClosed(each));
     if (!(await passTime(30 * minuteMs, isIdle))) this.errors.push('an operation never ended');
+    if (fault === 'frozen') await this.#runAside('secret thaw');
     // If the bot doesn't take a value, the person changes the server back.
     if (entered !== undefined && state.history.length === versions) Object.assign(state.servers, servers);
     return this.#wasKilled ? undefined : report;
+  }
+
+  async #runAside(line: string): Promise<void> {
+    const report = await this.finish(this.bot.run(line, `${line}-${this.#state.moves}`));
+    if (report?.result.error !== undefined) this.errors.push(`${line}: ${report.result.error.code}`);
+  }
+
+  /** A person runs the command that the bot shows, unless it has refused the undo. */
+  #undoByHand(version: number): void {
+    after(10_000, () => {
+      const isWaiting = [...this.leases.stored.values()].some((each) => isJournal(each) && !isClosed(each));
+      if (isWaiting) this.#actOutside({ what: 'rollback', version });
+    });
   }
 
   #valueToEnter({ key, value }: NonNullable<CommandMove['entered']>): string {
@@ -238,7 +257,7 @@ class Stage implements Surroundings {
       return addKey(server.accessKeys, { name: user }, { id, secret: text }).secret;
     }
     if (behaviour === 'vendor') server.stored.push(text);
-    else if (behaviour !== 'accepts-both') server.stored = [text];
+    else if (behaviour !== 'accepts-both' && behaviour !== 'operator') server.stored = [text];
     return text;
   }
 
@@ -257,8 +276,12 @@ class Stage implements Surroundings {
         return this.vault.store.mark(path, [action.version], 'destroyed', 'somebody');
       case 'retire':
         return retire(state, action.key, state.history[action.version - 1]![action.key.name]!);
+      case 'start-operator':
+        state.cluster.operator.isDown = false;
+        return this.cluster.reconcileDatabase();
       case 'restart':
         this.cluster.refresh();
+        this.cluster.restartSecond();
         return this.cluster.rollOut(this.cluster.workloads[0]!.workload);
       default: {
         if (action.key.server === 'keeps-first') return retire(state, action.key, '');

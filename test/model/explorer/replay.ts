@@ -7,7 +7,7 @@ import { judge, type Violation } from './judge.ts';
 import { movesIn } from './moves.ts';
 import { firstState, type Played, play } from './play.ts';
 import { works } from './servers.ts';
-import { nameOf, readableVersions } from './state.ts';
+import { allPods, nameOf, readableVersions } from './state.ts';
 import { followTheList, userMove } from './user.ts';
 import type { World } from './worlds.ts';
 
@@ -79,7 +79,7 @@ function describe({ world, move, after, report, messages, jobs, logins, todo }: 
     ),
     ...section(
       'Pods',
-      after.cluster.pods.map(({ data, phase }) => `${names(data)} (${phase})`),
+      allPods(after).map(({ data, phase }) => `${names(data)} (${phase})`),
     ),
     ...section('The servers accept', [...new Set(accepted)]),
     ...section(

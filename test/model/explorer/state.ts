@@ -1,6 +1,5 @@
 /** Everything that outlasts a move, as plain data, so that the search can copy a state instead of replaying it. */
 
-import { isDeepStrictEqual } from 'node:util';
 import type { Keys } from '../../../playground/issuers/garage.ts';
 import type { KvEntry } from '../../../playground/vault/kv-store.ts';
 import type { Lease } from '../../../src/ports/leases.ts';
@@ -22,6 +21,11 @@ export interface ClusterState {
   generation: number;
   restartMark?: string;
   pods: AppPod[];
+  /** The only pod of the second app. It has one key. */
+  second?: AppPod;
+  /** Counts the changes to the Secret. */
+  secretVersion: number;
+  readonly operator: { isDown: boolean; seenVersion: number };
 }
 
 export interface ServerState {
@@ -52,6 +56,8 @@ export interface Memory {
   hidden: string[];
   /** Values that a server refused at their latest login. */
   seenRefused: string[];
+  /** The to-do list's items, which say what a person's word is about. */
+  listed: { readonly key?: string; readonly version?: number }[];
 }
 
 export interface State {
@@ -81,7 +87,12 @@ export function readableValues(state: State, key: string): string[] {
 }
 
 export function isDelivered(state: State): boolean {
-  return state.cluster.pods.every(({ data }) => isDeepStrictEqual(data, newestData(state)));
+  const newest = newestData(state);
+  return allPods(state).every(({ data }) => Object.entries(data).every(([key, value]) => newest[key] === value));
+}
+
+export function allPods({ cluster: { pods, second } }: State): AppPod[] {
+  return second === undefined ? pods : [...pods, second];
 }
 
 /** The pods that serve requests. */

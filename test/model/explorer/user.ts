@@ -3,11 +3,11 @@
 import type { Action } from '../../../src/core/cards/card.ts';
 import { type Installation, install } from './installation.ts';
 import { judge, type Violation } from './judge.ts';
-import { command, faults, type Move, outside } from './moves.ts';
+import { command, faults, type Move, outside, setCommand } from './moves.ts';
 import { type Played, play } from './play.ts';
 import { works } from './servers.ts';
 import { isDelivered, nameOf, newestData, readableValues, type State } from './state.ts';
-import type { Behaviour, Key, World } from './worlds.ts';
+import { type Behaviour, isUnchecked, type Key, type World } from './worlds.ts';
 
 export const userMove = 'follow the to-do list';
 
@@ -36,15 +36,23 @@ function withoutFaults(world: World): Installation {
     ...(server && { server: repaired[server] ?? server }),
   }));
   if (!installations.has(world))
-    installations.set(world, install({ ...world, keys }, { rotationsPerDay: 20 }));
+    installations.set(world, install({ ...world, keys, secondApp: world.secondApp && 'reads' }, { rotationsPerDay: 20 }));
   return installations.get(world)!;
 }
 
-/** A crashing pod starts. Vault's limit on versions also limits the changes in a day. */
-function recovered(start: State): State {
+/** A crashing pod starts, and so does the operator. Removing an override restarts its app.
+ * Vault's limit on versions also limits the changes in a day. */
+function recovered(start: State, { keys: [first], secondApp }: World): State {
   const state = structuredClone(start);
   const newest = state.cluster.pods.at(-1)!;
   if (newest.phase === 'crashing') state.cluster.pods = [{ ...newest, phase: 'ready' }];
+  const { cluster } = state;
+  const value = cluster.secret[first!.name]!;
+  if (cluster.operator.isDown) {
+    Object.assign(cluster.operator, { isDown: false, seenVersion: cluster.secretVersion });
+    state.servers[first!.name]!.stored = [value];
+  }
+  if (secondApp === 'overrides') cluster.second = { ...cluster.second!, data: { [first!.name]: value }, createdAt: state.now };
   state.vault.maxVersions = 30;
   return state;
 }
@@ -58,7 +66,7 @@ export async function followTheList(
 ): Promise<{ readonly steps: number; readonly violations: readonly Violation[] }> {
   const installation = withoutFaults(faulty.world);
   const { world } = installation;
-  let played = await play(installation, recovered(start), command('history'));
+  let played = await play(installation, recovered(start, faulty.world), command('history'));
   const violations: Violation[] = [];
   const taken: string[] = [];
   let pressed: string | undefined;
@@ -105,6 +113,7 @@ function movesFor(
     verb === 'set' ? { key: key!, value: 'working' } : undefined,
   );
   if (key === undefined) return [button];
+  if (verb === 'set' && key.protectsData) return [setCommand(key, 'working')];
   const isByHand = (verb === 'revoked' || doubt === 'still-accepted') && version !== undefined;
   // Whoever sets out to remove the old value notices if they have entered it again.
   const isSame =
@@ -140,7 +149,7 @@ function findDisorder(state: State, key: Key, isLeakHidden: boolean): Violation[
     { rule: 5, kind, about: nameOf(state, key.name, value) },
   ];
   if (leaked !== undefined && !isLeakHidden) return found('a leaked value is still readable', leaked);
-  return works(state, key, newest) && isDelivered(state)
+  return (works(state, key, newest) || isUnchecked(key)) && isDelivered(state)
     ? []
     : found('the newest value doesn’t work', newest);
 }

@@ -1,4 +1,4 @@
-/** The worlds to explore. Each is one Vault path, one app that reads all its keys, and the servers that accept them. */
+/** The worlds to explore. Each is one Vault path, one app that reads all its keys, and the servers that accept them. About half have no worker. */
 
 export const path = 'apps/web';
 
@@ -15,6 +15,8 @@ export type Behaviour =
   | 'applies-late'
   /** Like `keeps-first`, but it goes down after a change, before it has answered. */
   | 'loses-response'
+  /** A database whose operator gives it the password in the Secret, unless that operator is down. */
+  | 'operator'
   /** Has a list of client secrets. */
   | 'keeps-several'
   /** Like `keeps-several`, but fails to delete one. */
@@ -30,7 +32,9 @@ export interface Key {
   readonly name: string;
   /** Absent if only the pods use the value. */
   readonly server?: Behaviour;
-  readonly location?: 'vault-only' | 'shared' | 'external';
+  readonly location?: 'vault-only' | 'shared' | 'external' | 'encryption-key';
+  /** Set if backups need every value that the key has had in use. */
+  readonly protectsData?: true;
   /** The type of its login check. */
   readonly check?: 'http' | 'grafana' | 'github';
   readonly issuer?: 'grafana' | 'pocket-id-oidc' | 'garage';
@@ -46,6 +50,9 @@ export interface Key {
 export interface World {
   readonly name: string;
   readonly keys: readonly Key[];
+  readonly hasNoWorker?: true;
+  /** Another Deployment uses the first key. One that `overrides` its variable keeps the first value. */
+  readonly secondApp?: 'reads' | 'overrides';
   /** Vault's `max_versions`. Default: 10. */
   readonly maxVersions?: number;
   /** Set if the daily test has run before the first move. */
@@ -74,7 +81,39 @@ const accessKey: Key = { name: 'secret', idKey: 'id', server: 'object-store', is
 
 const withCookie = (name: string, key: Key): World => ({ name, keys: [key, cookie] });
 
+/** Only a login could show which value the key's server has, and the bot has no way to try one. */
+export function isUnchecked({ name, server, check, issuer }: Key): boolean {
+  return server !== undefined && server !== 'operator' && name !== firstStart.name && !(check ?? issuer);
+}
+
+const firstStart: Key = { name: 'GF_SECURITY_ADMIN_PASSWORD', server: 'keeps-first', location: 'vault-only' };
+
+/** The keys of an ordinary installation. */
+const ordinary: Readonly<Record<string, Key>> = {
+  generated: { name: 'password', location: 'vault-only' },
+  password: { name: 'password', server: 'keeps-first', location: 'shared' },
+  token: { name: 'token', server: 'vendor', location: 'external' },
+  database: { name: 'password', server: 'operator', location: 'shared' },
+  'backup-key': { name: 'password', server: 'keeps-first', location: 'encryption-key', protectsData: true },
+};
+
+const withoutWorker = (name: string, key: Key): World => ({ ...withCookie(`plain-${name}`, key), hasNoWorker: true });
+
+const plainWorlds: readonly World[] = [
+  ...Object.entries(ordinary).flatMap(([name, key]): World[] => [
+    { ...withoutWorker(name, key), ...((name === 'generated' || name === 'database') && { isHealthy: true }) },
+    { ...withoutWorker(`${name}-two-apps`, key), secondApp: 'reads' },
+    { ...withoutWorker(`${name}-overridden`, key), secondApp: 'overrides' },
+  ]),
+  withoutWorker('first-start', firstStart),
+  withoutWorker('suspected-key', { name: 'ENCRYPTION_KEY', server: 'keeps-first', location: 'shared', protectsData: true }),
+  { ...withoutWorker('short-history', ordinary['password']!), maxVersions: 4 },
+];
+
 export const worlds: readonly World[] = [
+  ...plainWorlds,
+  withCookie('unchecked-password', ordinary['password']!),
+  { ...withCookie('database', ordinary['database']!), isHealthy: true },
   { ...withCookie('pods-only', { name: 'password', location: 'vault-only' }), isHealthy: true },
   { ...withCookie('takes-at-restart', checked('takes-at-restart')), isHealthy: true },
   withCookie('keeps-first', checked('keeps-first')),
@@ -86,11 +125,7 @@ export const worlds: readonly World[] = [
   withCookie('locks', checked('locks', { check: 'grafana' })),
   withCookie('check-refuses-all', checked('accepts-both', { wrongPreset: 'refuses-everything' })),
   withCookie('check-accepts-all', checked('keeps-first', { wrongPreset: 'accepts-everything' })),
-  withCookie('first-start-name', {
-    name: 'GF_SECURITY_ADMIN_PASSWORD',
-    server: 'keeps-first',
-    location: 'vault-only',
-  }),
+  withCookie('first-start-name', firstStart),
   withCookie('vendor', token),
   { ...withCookie('app', inApp('keeps-first')), isHealthy: true },
   withCookie('app-applies-late', inApp('applies-late')),

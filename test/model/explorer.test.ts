@@ -5,10 +5,11 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { worlds } from './explorer/worlds.ts';
 
-/** Each group is one process. Together they have a vendor, both kinds of issuer, and checks that work or don't. */
+/** Each group is one process. Together they have a vendor, both kinds of issuer, checks that work or don't, and no worker. */
 const twoMoves = [
   ['short-history', 'accepts-both', 'vendor', 'app-loses-response'],
   ['access-key-refused', 'external-client-secret', 'check-accepts-all', 'shared'],
+  ['plain-password', 'plain-database', 'plain-backup-key'],
 ];
 
 const oneMove = worlds.map(({ name }) => name).filter((name) => !twoMoves.flat().includes(name));
@@ -119,6 +120,9 @@ test('from any first move, following the to-do list puts everything in order', {
     'vendor',
     'app-loses-response',
     'three-keys',
+    'plain-token-overridden',
+    'plain-database',
+    'plain-suspected-key',
   ];
   const { hasPassed, output } = await explore(
     '--worlds',

@@ -3,7 +3,6 @@
 import type { KeyName } from '../../core/names/names.ts';
 import { readChanges } from '../metadata/changes.ts';
 import type { Dated } from '../metadata/dates.ts';
-import { findReportedVersion } from '../metadata/leaked-versions.ts';
 import { readLocations } from '../metadata/locations.ts';
 import { valueLineageOf } from '../metadata/values/lineage.ts';
 import { hasOutsideWrites } from '../metadata/values/records.ts';
@@ -56,7 +55,7 @@ export function findMissingProofs(
 /** Returns the changes since the last one that is proven. Both lists are newest first. */
 function findUnproven(
   metadata: Dated,
-  { key, hasCheck, test, issuer, deliveredVersion }: KeyFacts,
+  { key, hasCheck, test, issuer, deliveredVersion, values }: KeyFacts,
   changes: readonly number[],
   { isSetInDatabase = false }: UseInCluster,
 ): readonly number[] {
@@ -65,7 +64,7 @@ function findUnproven(
   const location = readLocations(metadata, [key]).get(key);
   const isOnlyInVault = location === 'vault-only';
   const actions = readChanges(metadata);
-  const reported = findReportedVersion(metadata).version;
+  const revokedIn = values.findLast(({ revoked }) => revoked !== undefined)?.last ?? 0;
   const isProven = (version: number): boolean => {
     const isGenerated = actions.get(version)?.action === 'rotate';
     const isApplied = isSetInDatabase && location !== 'external';
@@ -75,8 +74,9 @@ function findUnproven(
   };
   const needsProof = (version: number): boolean => {
     if (actions.get(version)?.restores !== undefined) return !isOnlyInVault;
-    // Someone else's write may have changed any key. The values that were in place at the report count as working.
-    return !hasOutsideWrites(metadata, version - 1, version) || (version > reported && !isOnlyInVault);
+    // Someone else's write may have changed any key. A person's word is about the value before the bot's
+    // own change, however many such versions led to it.
+    return !hasOutsideWrites(metadata, version - 1, version) || (version > revokedIn && !isOnlyInVault);
   };
   const proven = changes.find(isProven) ?? 0;
   return changes.filter((version) => version > proven && needsProof(version));

@@ -99,15 +99,11 @@ test('running pods prove a generated value that is only in Vault', async () => {
   expect([7, 8].map(isReadable)).toEqual([false, false]);
 });
 
-test('a value that someone else wrote after the report keeps the version before it', async () => {
-  const { harness, leak, set, isReadable } = open({ cookie: 'shared', smtp: 'shared' });
-  await leak();
-  await set('smtp');
+test('someone else’s write needs proof too', async () => {
+  const { harness, leak, isReadable } = open({ cookie: 'vault-only', smtp: 'shared' });
   harness.vault.overwrite(path, { cookie: canary, smtp: 'typo' });
-  await harness.ask(`secret policy ${path} cookie --location vault-only`);
-  await harness.ask(`secret rotate ${path} cookie`);
-  await harness.ask(`secret sync ${path}`);
-  expect(isReadable(8)).toBe(true);
+  await leak();
+  expect([7, 8].map(isReadable)).toEqual([true, false]);
 });
 
 describe.each([

@@ -78,7 +78,7 @@ describe.concurrent('following the suggestions', () => {
     const { result } = await run(preview.suggestions[0]!);
     const { todo } = (await run('secret todo media --kind leaked')).result;
     expect(todo).toHaveLength(result.batch!.manualCount);
-    expect(await followTheList('media')).toHaveLength(4);
+    expect(await followTheList('media')).toHaveLength(5);
     const paths = ['media/jellyfin', 'media/plex', 'media/tautulli', 'prowlarr', 'radarr', 'sonarr'];
     const rows = rowsOf('secrets').filter(({ id }) => paths.includes(id));
     expect(rows.map(({ detail }) => detail?.match(/v\d+/g)?.length)).toEqual(paths.map(() => 1));

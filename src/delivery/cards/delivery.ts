@@ -35,7 +35,7 @@ import { hasFailure, isBroken, isUnfinished, settleMsOf, type TargetedDelivery }
 import { visibilityFor, visibleState } from '../visible-state.ts';
 import { adviceLines, canSync, syncAction } from './advice.ts';
 import { clusterLines } from './clusters.ts';
-import { keptVersionActions, leakedVersionLines } from './kept-versions.ts';
+import { leakedVersionLines, withKeptVersionActions } from './kept-versions.ts';
 import { describeLockOut } from './lock-out.ts';
 import { enterAction } from './login-advice.ts';
 import { ownValueActions } from './overrides.ts';
@@ -123,10 +123,9 @@ export function deliveryCard<State extends TargetedDelivery>(
     return { ...wording.failure, steps: [], details: [...details, took] };
   const inventory = allHolders(fullState, wording);
   const conclusion = wording.failure ?? conclude({ state, inventory, error: status.fault }, wording);
-  const awaitsPerson = state.leakedVersions?.some(({ unproven, isRequested }) => unproven && !isRequested);
   return {
     ...conclusion,
-    ...(awaitsPerson && { actions: keptVersionActions([state.target], conclusion.actions) }),
+    ...withKeptVersionActions(state, conclusion.actions),
     lines: [
       ...(conclusion.lines ?? []),
       ...(state.leakedVersions ?? []).flatMap(leakedVersionLines),

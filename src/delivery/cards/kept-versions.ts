@@ -3,7 +3,7 @@
 import { botCommand } from '../../core/cards/bot-command.ts';
 import { type Action, formatMarkup, type Text } from '../../core/cards/card.ts';
 import { listInProse, listKeys, plural } from '../../core/text.ts';
-import type { LeakedVersions, UnprovenVersions } from '../state.ts';
+import type { LeakedVersions, TargetedDelivery, UnprovenVersions } from '../state.ts';
 
 export function leakedVersionLines({
   path,
@@ -39,6 +39,15 @@ export function describeLoss({ code, keys }: UnprovenVersions): string {
   return code === 'protects-data'
     ? `Backups and stored data may still need the old ${listKeys(keys)}. Keep a copy if they do. ${undo}`
     : `Nothing has tested the new ${listKeys(keys)}. ${undo}`;
+}
+
+/** Adds nothing unless a version waits for a person's decision. */
+export function withKeptVersionActions(
+  { target, leakedVersions = [] }: TargetedDelivery,
+  others: readonly Action[] | undefined,
+): { readonly actions?: readonly Action[] } {
+  const isWaiting = leakedVersions.some(({ unproven, isRequested }) => unproven && !isRequested);
+  return isWaiting ? { actions: keptVersionActions([target], others) } : {};
 }
 
 const maxPreviews = 3;

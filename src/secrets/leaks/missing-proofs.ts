@@ -27,7 +27,12 @@ export async function findMissingProofsOfPath(
     findMissingProofs(setup, metadata, key, {
       isSetInDatabase: isSet,
       isSuspectedEncryptionKey: suspected.includes(key) && !isConfirmedRotatable(metadata, key),
-    }).filter(({ version }) => namesIn(version).includes(key));
+    }).filter(
+      // A key that was removed has no new value to test.
+      ({ version, code }) =>
+        namesIn(version).includes(key) &&
+        (code === 'protects-data' || namesIn(metadata.currentVersion).includes(key)),
+    );
   const open = names.filter((key) => find(key).length > 0);
   if (open.length === 0) return [];
   const change = { readers: context.secretSync.readersOf(path), path, keys: open };

@@ -256,7 +256,11 @@ async function planDatabases(
     versions
       .filter(({ isProven }) => !isProven)
       .map(async ({ path, seenBefore, unverified }) => {
-        const usage = await findDatabaseUsage(context, { readers, path, keys: unverified?.keys }, context.call);
+        const usage = await findDatabaseUsage(
+          context,
+          { readers, path, keys: unverified?.keys },
+          context.call,
+        );
         const users = planDatabaseUsers(usage, isRestartForced).map((each) => {
           const before = seenBefore.get(databaseUserKey(each));
           return { ...each, ...(before === undefined ? { mayBeSet: true } : { before }) };

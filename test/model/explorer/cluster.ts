@@ -34,8 +34,12 @@ export class AppCluster extends FakeCluster {
     const { name, server } = world.keys[0]!;
     if (world.secondApp !== undefined) {
       const override = { container: 'app', variable: name, through: 'env' } as const;
-      const overridesOf = (key: string) => (world.secondApp === 'overrides' && key === name ? [override] : []);
-      this.run(workload(`apps/${secondApp}`, { references: [{ use: 'env', keys: [name] }], overridesOf }), 'web');
+      const overridesOf = (key: string) =>
+        world.secondApp === 'overrides' && key === name ? [override] : [];
+      this.run(
+        workload(`apps/${secondApp}`, { references: [{ use: 'env', keys: [name] }], overridesOf }),
+        'web',
+      );
     }
     if (server === 'operator') {
       const reader = objectName(path);
@@ -93,7 +97,8 @@ export class AppCluster extends FakeCluster {
     const { cluster } = this.#state;
     const { name } = this.#world.keys[0]!;
     if (cluster.second === undefined) return;
-    const data = this.#world.secondApp === 'overrides' ? cluster.second.data : { [name]: cluster.secret[name]! };
+    const data =
+      this.#world.secondApp === 'overrides' ? cluster.second.data : { [name]: cluster.secret[name]! };
     const generation = cluster.second.generation + 1;
     cluster.second = { generation, restartMark, data, createdAt: wholeSeconds(), phase: 'ready' };
     this.#publish();
@@ -159,7 +164,10 @@ export class AppCluster extends FakeCluster {
   }
 
   /** Like a Deployment's controller, this doesn't wait for terminating pods. */
-  override async awaitRollout({ workload: { name }, generation }: RolloutBaseline, { signal }: Call): Promise<RolloutOutcome> {
+  override async awaitRollout(
+    { workload: { name }, generation }: RolloutBaseline,
+    { signal }: Call,
+  ): Promise<RolloutOutcome> {
     if (name === secondApp) return { state: 'ready', replicas: 1 };
     const { cluster } = this.#state;
     while (!signal.aborted) {
@@ -172,7 +180,10 @@ export class AppCluster extends FakeCluster {
 
   override async pods(scope): Promise<readonly Pod[]> {
     const { pods, second } = this.#state.cluster;
-    const all = [...pods.map((each) => describePod(each, 'web')), ...(second ? [describePod(second, secondApp)] : [])];
+    const all = [
+      ...pods.map((each) => describePod(each, 'web')),
+      ...(second ? [describePod(second, secondApp)] : []),
+    ];
     return all.filter(({ owner }) => owner?.name === (scope.name ?? owner?.name));
   }
 }

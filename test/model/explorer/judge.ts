@@ -5,7 +5,15 @@ import { exitCodeOf } from '../../../src/terminal/result.ts';
 import { outsidePrefix, type Played } from './play.ts';
 import { findRepetition } from './repetition.ts';
 import { works } from './servers.ts';
-import { allPods, type Memory, nameOf, newestData, readableValues, type State, servingPods } from './state.ts';
+import {
+  allPods,
+  type Memory,
+  nameOf,
+  newestData,
+  readableValues,
+  type State,
+  servingPods,
+} from './state.ts';
 import { isUnchecked, type Key, path } from './worlds.ts';
 
 export interface Violation {
@@ -23,7 +31,16 @@ const maxRefusedLoginsInApp = 4;
 /** Also updates the judge's memory in the state after the move. */
 export function judge(played: Played): Violation[] {
   Object.assign(played.after.memory, remember(played));
-  const rules = [leaksAreListed, workingValueIsKept, greenIsTrue, rollbackHasEvidence, loginsAreFew, oldKeyIsKept, leakStaysOut, restartIsSafe];
+  const rules = [
+    leaksAreListed,
+    workingValueIsKept,
+    greenIsTrue,
+    rollbackHasEvidence,
+    loginsAreFew,
+    oldKeyIsKept,
+    leakStaysOut,
+    restartIsSafe,
+  ];
   return [
     ...internalErrors(played),
     ...healthyChangeSucceeds(played),
@@ -74,7 +91,9 @@ function remember(played: Played): Memory {
     const report = { values: before.history.flatMap(Object.values), inUse: inUse.flatMap(Object.values) };
     reports = [...reports, report];
     // A new report ends the dismissal of a value that is still in place.
-    closed = closed.filter((value) => revoked.includes(value) || !Object.values(newestData(before)).includes(value));
+    closed = closed.filter(
+      (value) => revoked.includes(value) || !Object.values(newestData(before)).includes(value),
+    );
   }
   if (isCommand(played, 'dismiss', 'mark-revoked') && isGreen(played)) {
     const named = world.keys
@@ -112,7 +131,9 @@ function remember(played: Played): Memory {
 /** A word is about the values on the to-do list, or else the newest one. A dismissed item stands for the older ones too. */
 function valuesNamed(played: Played, key: Key): string[] {
   const { history, memory } = played.before;
-  const versions = memory.listed.flatMap((each) => ([key.name, key.idKey ?? ''].includes(each.key!) && each.version) || []);
+  const versions = memory.listed.flatMap(
+    (each) => ([key.name, key.idKey ?? ''].includes(each.key!) && each.version) || [],
+  );
   const isNamed = (version: number) =>
     isCommand(played, 'dismiss') ? version <= Math.max(...versions) : versions.includes(version);
   return history.flatMap((data, index) =>
@@ -157,7 +178,8 @@ function openLeaks({ after }: Played, key: Key) {
       (value) => inPod(after, key, value) && (works(after, key, value) || !hidden.includes(value)),
     ),
     accepted: leaked.filter(
-      (value) => !inPod(after, key, value) && isTraceable(value) && works(after, key, value) && !isUnchecked(key),
+      (value) =>
+        !inPod(after, key, value) && isTraceable(value) && works(after, key, value) && !isUnchecked(key),
     ),
   };
 }
@@ -202,7 +224,12 @@ function workingValueIsKept(played: Played, key: Key): Violation[] {
 /** Rule 2, for a key that protects data. */
 function oldKeyIsKept(played: Played, key: Key): Violation[] {
   const { before, after, changes } = played;
-  if (!key.protectsData || hasWord(played, '--delete-leaked') || !changes.some(({ what }) => what === 'deleted')) return [];
+  if (
+    !key.protectsData ||
+    hasWord(played, '--delete-leaked') ||
+    !changes.some(({ what }) => what === 'deleted')
+  )
+    return [];
   return readableValues(before, key.name)
     .filter((value) => !readableValues(after, key.name).includes(value))
     .map((value) => violation(2, 'the last copy of an encryption key was deleted', played, key, value));
@@ -217,7 +244,9 @@ function leakStaysOut(played: Played, key: Key): Violation[] {
     if (what !== 'written' || who !== 'worker') return [];
     const [replaced, value = ''] = after.history.slice(version - 2).map((data) => data[key.name]);
     const isLeaked = !hidden.includes(value) && reports.some(({ values }) => values.includes(value));
-    return value !== replaced && isLeaked ? violation(4, 'a leaked value was restored', played, key, value) : [];
+    return value !== replaced && isLeaked
+      ? violation(4, 'a leaked value was restored', played, key, value)
+      : [];
   });
 }
 
@@ -226,7 +255,8 @@ function restartIsSafe(played: Played, key: Key): Violation[] {
   const { before, after, move } = played;
   const value = after.cluster.pods.at(-1)!.data[key.name]!;
   if (move.type === 'outside' || isCommand(played, 'undo') || hasWord(played, '--restart')) return [];
-  const isAboutOthers = !isCommand(played, 'sync') && newestData(before)[key.name] === newestData(after)[key.name];
+  const isAboutOthers =
+    !isCommand(played, 'sync') && newestData(before)[key.name] === newestData(after)[key.name];
   const couldKnow = key.server === 'operator' || (isAboutOthers && before.memory.seenRefused.includes(value));
   const wasWorking = before.cluster.pods.every(({ data }) => works(before, key, data[key.name]));
   const isNew = before.cluster.pods.every(({ data }) => data[key.name] !== value);
@@ -240,7 +270,8 @@ function freezeHolds(played: Played): Violation[] {
   const { move, before, after, changes, jobs } = played;
   if (move.type !== 'command' || move.fault !== 'frozen') return [];
   const written = changes.filter(({ what }) => what !== 'annotated' || !isCommand(played, 'leaked'));
-  const isChanged = written.length + jobs.length > 0 || JSON.stringify(before.cluster) !== JSON.stringify(after.cluster);
+  const isChanged =
+    written.length + jobs.length > 0 || JSON.stringify(before.cluster) !== JSON.stringify(after.cluster);
   return isChanged ? [{ rule: 8, kind: 'something changed during a freeze', about: move.verb }] : [];
 }
 

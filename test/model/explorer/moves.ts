@@ -50,7 +50,10 @@ export function command(line: string, fault?: Fault, entered?: CommandMove['ente
 }
 
 export function setCommand(key: Key, value: 'working' | 'wrong' | 'same', fault?: Fault): Move {
-  return command(`set ${key.name}${key.protectsData ? ' --replace-encryption-key' : ''}`, fault, { key, value });
+  return command(`set ${key.name}${key.protectsData ? ' --replace-encryption-key' : ''}`, fault, {
+    key,
+    value,
+  });
 }
 
 export const outside = (name: string, action: Outside): Move => ({ name, type: 'outside', action });
@@ -100,8 +103,7 @@ export function movesIn(world: World, state: State): Move[] {
 function movesOfKey(key: Key, state: State): Move[] {
   const { name, server, location, idKey } = key;
   const rotate = (flags = '', fault?: Fault) => command(`rotate ${name} ${flags}--confirm`, fault);
-  const set = (value: 'working' | 'wrong' | 'same', fault?: Fault) =>
-    setCommand(key, value, fault);
+  const set = (value: 'working' | 'wrong' | 'same', fault?: Fault) => setCommand(key, value, fault);
   const isGenerated = location === 'vault-only' || key.issuer !== undefined || server === 'operator';
   const moves = [outside(`write ${name} outside`, { what: 'write', key })];
   if (isGenerated) moves.unshift(rotate(), rotate('', 'crash'));

@@ -68,8 +68,15 @@ export async function firstState(installation: Installation): Promise<State> {
     vault: Object.assign(store.entry(path)!, { maxVersions }),
     history: [data],
     leases: [],
-    cluster: { secret: data, syncedAt: now, generation: 1, pods: [pod], secretVersion: 1, operator: { isDown: false, seenVersion: 1 },
-      ...(secondApp && { second: { ...pod, data: { [keys[0]!.name]: data[keys[0]!.name]! } } }) },
+    cluster: {
+      secret: data,
+      syncedAt: now,
+      generation: 1,
+      pods: [pod],
+      secretVersion: 1,
+      operator: { isDown: false, seenVersion: 1 },
+      ...(secondApp && { second: { ...pod, data: { [keys[0]!.name]: data[keys[0]!.name]! } } }),
+    },
     servers,
     memory: {
       reports: [],

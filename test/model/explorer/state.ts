@@ -88,7 +88,9 @@ export function readableValues(state: State, key: string): string[] {
 
 export function isDelivered(state: State): boolean {
   const newest = newestData(state);
-  return allPods(state).every(({ data }) => Object.entries(data).every(([key, value]) => newest[key] === value));
+  return allPods(state).every(({ data }) =>
+    Object.entries(data).every(([key, value]) => newest[key] === value),
+  );
 }
 
 export function allPods({ cluster: { pods, second } }: State): AppPod[] {

@@ -36,7 +36,10 @@ function withoutFaults(world: World): Installation {
     ...(server && { server: repaired[server] ?? server }),
   }));
   if (!installations.has(world))
-    installations.set(world, install({ ...world, keys, secondApp: world.secondApp && 'reads' }, { rotationsPerDay: 20 }));
+    installations.set(
+      world,
+      install({ ...world, keys, secondApp: world.secondApp && 'reads' }, { rotationsPerDay: 20 }),
+    );
   return installations.get(world)!;
 }
 
@@ -52,7 +55,8 @@ function recovered(start: State, { keys: [first], secondApp }: World): State {
     Object.assign(cluster.operator, { isDown: false, seenVersion: cluster.secretVersion });
     state.servers[first!.name]!.stored = [value];
   }
-  if (secondApp === 'overrides') cluster.second = { ...cluster.second!, data: { [first!.name]: value }, createdAt: state.now };
+  if (secondApp === 'overrides')
+    cluster.second = { ...cluster.second!, data: { [first!.name]: value }, createdAt: state.now };
   state.vault.maxVersions = 30;
   return state;
 }

@@ -97,16 +97,27 @@ const ordinary: Readonly<Record<string, Key>> = {
   'backup-key': { name: 'password', server: 'keeps-first', location: 'encryption-key', protectsData: true },
 };
 
-const withoutWorker = (name: string, key: Key): World => ({ ...withCookie(`plain-${name}`, key), hasNoWorker: true });
+const withoutWorker = (name: string, key: Key): World => ({
+  ...withCookie(`plain-${name}`, key),
+  hasNoWorker: true,
+});
 
 const plainWorlds: readonly World[] = [
   ...Object.entries(ordinary).flatMap(([name, key]): World[] => [
-    { ...withoutWorker(name, key), ...((name === 'generated' || name === 'database') && { isHealthy: true }) },
+    {
+      ...withoutWorker(name, key),
+      ...((name === 'generated' || name === 'database') && { isHealthy: true }),
+    },
     { ...withoutWorker(`${name}-two-apps`, key), secondApp: 'reads' },
     { ...withoutWorker(`${name}-overridden`, key), secondApp: 'overrides' },
   ]),
   withoutWorker('first-start', firstStart),
-  withoutWorker('suspected-key', { name: 'ENCRYPTION_KEY', server: 'keeps-first', location: 'shared', protectsData: true }),
+  withoutWorker('suspected-key', {
+    name: 'ENCRYPTION_KEY',
+    server: 'keeps-first',
+    location: 'shared',
+    protectsData: true,
+  }),
   { ...withoutWorker('short-history', ordinary['password']!), maxVersions: 4 },
 ];
 

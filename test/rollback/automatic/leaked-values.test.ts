@@ -70,6 +70,7 @@ describe('an automatic rollback', () => {
   test('restores a clean value next to a leaked one that is in use anyway', async () => {
     const { harness, ask } = open();
     await ask(`secret leaked ${path} --confirm`);
+    await ask(`secret sync ${path} --delete-leaked`);
     harness.vault.overwrite(path, { 'api-key': canary, password: canary });
     rejectNewValues(harness, path, 'api-key');
     expect(await ask(`secret rotate ${path} api-key`)).toContain('Undid the rotation of api-key');

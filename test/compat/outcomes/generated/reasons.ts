@@ -33,9 +33,9 @@ export const reasons: readonly Reason[] = [
   {
     kind: 'listed-exception',
     changelog: 'A leaked version stays readable until its replacement is',
-    why: 'Running pods don’t prove an entered value, so `set` keeps the leaked versions.',
+    why: 'Running pods don’t prove an entered value, or one that someone else wrote, so its old versions stay.',
     until: '0.4.0',
-    history: /secret leaked .*; secret set [^;]*$/,
+    history: /secret leaked /,
     changes: /^deletions\[\]: deleted → \(none\)$/,
   },
 ];

@@ -111,17 +111,18 @@ export async function initialise(options: InitOptions): Promise<boolean> {
     known: variables.complete({ ...existing }),
     offerWorker: () => askWorker(options, facts, chosen, variables),
   });
-  const { answers, worker, tokens, additions, storage, isRunning, secret } = collected;
-  const { configuration, known } = configure(
+  const { answers, worker, tokens, storage, isRunning, secret } = collected;
+  const { configuration, known, skipped } = await configure(
     { ...facts, ...answers, workerLists: worker.lists },
     chosen,
     variables,
   );
+  const additions = skipped.includes('git') ? undefined : collected.additions;
   const plan = await withRequirements(context, site, site.plan({ chart, configuration, secret }));
   const unverified = await verifyPlan(context, site, plan);
   prompt.say(...describeOmissions(plan, known, survey));
   if (!(await confirmAndWrite(prompt, checkout, plan.changes))) return false;
-  const notStored = await storeTokens(options, site, collected);
+  const notStored = await storeTokens(options, site, { ...collected, additions });
   return reportOutcome(prompt, {
     plan,
     chart,
@@ -137,12 +138,26 @@ export async function initialise(options: InitOptions): Promise<boolean> {
   });
 }
 
+/** The sections that are filled in from the cluster or the clone. The others only have Slack IDs that the user enters. */
+const discoveredSections = new Set(['vault', 'git', 'gitops', 'recovery']);
+
 /** Returns the settings to write, and the configuration that the bot will run with, if `init` can tell. */
-function configure(facts: Facts, chosen: ChosenSite, variables: Variables) {
+async function configure(facts: Facts, chosen: ChosenSite, variables: Variables) {
+  const { existing } = facts;
   const { worker, ...sections } = buildConfiguration(facts);
-  const configuration = { ...(worker !== undefined && { worker }), ...variables.hide(sections) };
-  const complete = variables.complete(withExisting(configuration, facts.existing));
-  return { configuration, known: isReadable(chosen) && variables.isVaultKnown ? complete : undefined };
+  const configuration: Record<string, unknown> = { ...(worker !== undefined && { worker }) };
+  const skipped: string[] = [];
+  for (const [name, section] of Object.entries(sections)) {
+    const isAdded = existing !== undefined && !(name in existing) && discoveredSections.has(name);
+    const hidden = isAdded
+      ? await variables.hideOrSkip(section, `the ${name} section`)
+      : variables.hide(section);
+    if (hidden === undefined) skipped.push(name);
+    else configuration[name] = hidden;
+  }
+  const complete = variables.complete(withExisting(configuration, existing));
+  const isKnown = isReadable(chosen) && variables.isVaultKnown && !skipped.includes('vault');
+  return { configuration, skipped, known: isKnown ? complete : undefined };
 }
 
 function describeOmissions(
@@ -422,8 +437,13 @@ async function storeTokens(
       await ports.secrets.create({ ...secret, values: tokens, namespaceLabels }, call);
       prompt.say(`✓ Created the Secret ${name} in the cluster.`);
     } else if (storage.kind === 'existing' && additions !== undefined) {
-      await ports.secrets.extend({ ...secret, values: additions }, call);
-      prompt.say(`✓ Set ${added} in the Secret ${name}.`);
+      const kept = await ports.secrets.extend({ ...secret, values: additions }, call);
+      const set = [...additions.keys()].filter((key) => !kept.includes(key));
+      if (set.length > 0) prompt.say(`✓ Set ${set.join(', ')} in the Secret ${name}.`);
+      if (kept.length > 0)
+        prompt.say(
+          `▲ Kept the existing ${kept.join(', ')} in the Secret ${name}, so the value that you entered wasn’t stored. To replace it, run \`kubectl edit secret ${secret.name} -n ${secret.namespace}\`.`,
+        );
     }
     return [];
   } catch (error) {

@@ -294,6 +294,8 @@ export interface SecretOwner extends ObjectName {
   readonly secret?: ResourceName;
   /** Set if it reads a value from outside the bot's mount and static roles, or from a path that the bot can't name. */
   readonly hasOtherSources?: true;
+  /** The Secret keys that its template may fill with text of its own, instead of a value that is read. Absent if there are none. */
+  readonly textKeys?: readonly string[] | 'any';
 }
 
 export interface SecretRead {

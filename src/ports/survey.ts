@@ -143,8 +143,8 @@ export interface SecretCreator {
   probe(secret: PlainObjectName, call: Call): Promise<'free' | 'exists' | 'denied' | 'unknown'>;
   /** Also creates the namespace if it is missing. Throws kubernetes-conflict if the Secret exists. */
   create(secret: SecretToCreate, call: Call): Promise<void>;
-  /** Sets these keys in the existing Secret, and keeps its other keys. */
-  extend(secret: Omit<SecretToCreate, 'namespaceLabels'>, call: Call): Promise<void>;
+  /** Adds the keys that the existing Secret lacks. Returns those that it already has, which keep their values. */
+  extend(secret: Omit<SecretToCreate, 'namespaceLabels'>, call: Call): Promise<readonly KeyName[]>;
 }
 
 export interface SecretToCreate extends PlainObjectName {

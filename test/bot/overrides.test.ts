@@ -44,12 +44,20 @@ const literal = (...names: string[]) => ({
 const onlyToken = { env: [{ name: 'token', valueFrom: { secretKeyRef: { name: 'shared', key: 'token' } } }] };
 const template = (text: string) => ({ target: { template: { data: { [key]: text } } } });
 
+const inOtherMount = (target: object) => ({
+  target: { ...target, secretStoreRef: { kind: 'ClusterSecretStore', name: 'team' } },
+  two: { ...from('shared'), env: [{ name: key, valueFrom: { secretKeyRef: { name: 'own', key } } }] },
+});
+
 /** By default, `one` gets the shared key, and `two` overrides it from another path. */
 const setups = {
   deliberate: {},
   exposed: {},
   templated: { target: template(`{{ .${key} }}`) },
   'template-text': { target: template('copy') },
+  mount: inOtherMount(template(`{{ .${key} }}`)),
+  'mount-text': inOtherMount(template('copy')),
+  'mount-unknown': inOtherMount({ target: { template: { templateFrom: [{ literal: `${key}: copy` }] } } }),
   'same-path': { own: 'shared#token' },
   'no-recipient': { one: from('shared', 'own') },
   'other-key': { one: onlyToken },
@@ -76,9 +84,15 @@ beforeAll(async () => {
   const custom = { 'chatelaine-locations': `${key}=vault-only,token=vault-only` };
   const keys = { [key]: 'hex', token: 'hex' } as const;
   const paths = Object.keys(setups).flatMap((each) => [`${each}/shared`, `${each}/own`]);
+  const secrets = paths.map((path) => ({ path, keys, version: 1, custom }));
+  const seeded = seedHomelab().objects;
+  const team = structuredClone(seeded.find(({ kind }) => kind === 'ClusterSecretStore')) as any;
+  team.metadata.name = 'team';
+  team.spec.provider.vault.path = 'team';
   world = await startBotWorld({
-    seed: { objects: [...seedHomelab().objects, ...objects] },
-    vaultSeed: [...homelab, ...paths.map((path) => ({ path, keys, version: 1, custom }))],
+    seed: { objects: [...seeded, team, ...objects] },
+    vaultSeed: [...homelab, ...secrets],
+    otherMounts: { team: secrets },
     clock: fastClock(5),
     limits: { syncSeconds: 60, rolloutSeconds: 60, pauseSeconds: 0 },
     configuration: {
@@ -102,7 +116,7 @@ const confirmation = `--workload deployment/two --variable ${key} --own-value`;
 const versionsOf = (namespace: string) =>
   world.vault.versions(`${namespace}/shared`).map(({ state }) => state);
 
-test.each(['deliberate', 'templated'])(
+test.each(['deliberate', 'templated', 'mount'])(
   'an override from another path succeeds, and is mentioned: %s',
   async (namespace) => {
     const card = await run('rotate', namespace, key);
@@ -113,6 +127,8 @@ test.each(['deliberate', 'templated'])(
 
 test.each([
   ['template-text', key],
+  ['mount-text', key],
+  ['mount-unknown', key],
   ['same-path', key],
   ['no-recipient', key],
   ['other-key', `${key} token`],

@@ -74,6 +74,30 @@ describe('without SOPS', () => {
     expect(storedTokens()).toHaveProperty('git-token');
   });
 
+  test('a Git token that other values may refer to isn’t replaced', async () => {
+    const { laptop, run } = await withoutSops();
+    await run({ gitToken: undefined });
+    const { apiVersion, kind, metadata, data } = world.kubernetes.object(
+      'Secret',
+      'keys',
+      'chatelaine-tokens',
+    );
+    const { namespace, name } = metadata;
+    world.kubernetes.put({
+      apiVersion,
+      kind,
+      metadata: { namespace, name },
+      data: { ...data, 'git-token': btoa('mine') },
+    });
+    const valuesFrom = '  valuesFrom: [{ kind: ConfigMap, name: more }]\n$&';
+    await laptop.write(release, (await laptop.files()).get(release).replace('  values:\n', valuesFrom));
+    expect(await run()).toMatchObject({
+      code: 0,
+      text: expect.stringContaining('Kept the existing git-token'),
+    });
+    expect(storedTokens()['git-token']).toBe('mine');
+  });
+
   test.each([
     ['--yes alone', { createSecret: undefined, administrators: 'U0123' }, 'provide the tokens'],
     ['declining the files', { write: false }, 'Nothing was written.'],
@@ -137,7 +161,9 @@ describe('without SOPS', () => {
         return 'yes';
       },
     });
-    expect(text).toContain('someone else created the Secret in the meantime, so init didn’t overwrite it');
+    expect(text).toContain(
+      'someone else created or changed the Secret in the meantime, so init didn’t overwrite it',
+    );
     expect([code, storedTokens()]).toEqual([1, { own: 'kept' }]);
   });
 

@@ -182,12 +182,29 @@ test('keeps an edit that is made while the question is open', async () => {
   );
 });
 
-test.each([
-  ['a tab', withTab, /line \d+.*tab/],
-  ['another name', renamed, /installs the bot as keeper/],
-])('init vault doesn’t use the defaults for a release with %s', async (_, edit, message) => {
-  const laptop = await open({ [release]: edit });
-  expect((await laptop.init({}, { words: ['vault', '--yes'] })).text).toMatch(message);
+test('init vault doesn’t use the defaults for a release with a tab', async () => {
+  const laptop = await open({ [release]: withTab });
+  expect((await laptop.init({}, { words: ['vault', '--yes'] })).text).toMatch(/line \d+.*tab/);
+});
+
+test('init vault warns of a renamed release, and adds the defaults without replacing a role', async () => {
+  const laptop = await open({ [release]: renamed });
+  const options = {
+    words: ['vault'],
+    env: { VAULT_ADDR: world.vault.url, VAULT_TOKEN: world.vault.rootToken },
+  };
+  const role = `${world.vault.url}/v1/auth/kubernetes/role/chatelaine`;
+  const headers = { 'x-vault-token': world.vault.rootToken };
+  const body = JSON.stringify({
+    bound_service_account_names: 'keeper-chatelaine',
+    bound_service_account_namespaces: 'chatelaine',
+  });
+  await fetch(role, { method: 'POST', headers, body });
+  const { code, text } = await laptop.init({ 'Apply the changes': 'yes' }, options);
+  expect(code, text).toBe(0);
+  expect(text).toContain('installs the bot as keeper');
+  expect(text).toContain('✓ audit header');
+  expect(await (await fetch(role, { headers })).text()).toContain('keeper-chatelaine');
 });
 
 const application = `apiVersion: argoproj.io/v1alpha1

@@ -65,14 +65,14 @@ export async function planLocation(
   if (location === undefined) return {};
   permissions.require(actor, 'policy', { namespace, path });
   const confirmation = planConfirmation(context, change);
-  const { asked: names, isMarked, confirmed } = confirmation;
+  const { asked: names, isMarked, confirmed, notEncryptionKeys } = confirmation;
   if (names.length > 0 && confirm !== true)
     return { question: encryptionKeyQuestion({ target, names, isMarked, confirmCommand }) };
   const changes = new Map(keys.map((name) => [name, location]));
   const shared = await findSharedDatabases(context, change);
   const withdrawn = location === 'vault-only' ? [] : keys;
   const located: MetadataChange = (newest) => ({
-    ...locationsPatch(newest, changes, confirmed),
+    ...locationsPatch(newest, changes, confirmed, notEncryptionKeys),
     ...sharedDatabasesPatch(newest, shared ?? new Map(), withdrawn),
   });
   return { located, shared, confirmation };

@@ -1,6 +1,6 @@
-/** Decides which question `--confirm` answers. All three answers are stored as the same mark on a key. */
+/** Decides which question `--confirm` answers. */
 
-import { KeyName, type VaultPath } from '../../../src/core/names/names.ts';
+import type { KeyName, VaultPath } from '../../../src/core/names/names.ts';
 import type { CommandContext } from '../../../src/dispatcher/command.ts';
 import type { SecretMetadata } from '../../../src/ports/vault.ts';
 import { findSuspectedEncryptionKeys } from '../../../src/secrets/keys/encryption.ts';
@@ -8,6 +8,7 @@ import { findHashKeys } from '../../../src/secrets/keys/hashes.ts';
 import { findFirstStartKeys } from '../../../src/secrets/keys/names-in-use.ts';
 import {
   isConfirmedRotatable,
+  isFullyConfirmed,
   type Location,
   readLocations,
 } from '../../../src/secrets/metadata/locations.ts';
@@ -26,8 +27,10 @@ export interface Confirmation {
   /** The keys about which the user is asked whether they encrypt stored data. */
   readonly asked: readonly KeyName[];
   readonly isMarked: boolean;
-  /** The keys that get the mark. */
+  /** The keys that have no open question left. */
   readonly confirmed: readonly KeyName[];
+  /** The passwords and hashes for which only the question about encryption is answered. */
+  readonly notEncryptionKeys: readonly KeyName[];
   /** The admin passwords that now count as reset by their app at every start. */
   readonly resets: ReturnType<typeof findFirstStartKeys>;
   /** The keys whose own question is still open, because `--confirm` may have been meant for another one. */
@@ -47,40 +50,35 @@ function planEncryptionQuestion(context: Context, { path, metadata, keys, locati
   return { asked: mayAsk ? [...new Set([...marked, ...open])] : [], isMarked, suspected };
 }
 
-function isInMarkedObject(metadata: SecretMetadata, key: KeyName): boolean {
-  const objects = [...key.matchAll(/\./g)].flatMap(
-    ({ index }) => KeyName.safeParse(key.slice(0, index)).data ?? [],
-  );
-  return [...readLocations(metadata, objects).values()].includes('encryption-key');
-}
-
 export function planConfirmation(context: Context, request: Request): Confirmation {
   const { path, metadata, keys, location, confirm } = request;
   const { asked, isMarked, suspected } = planEncryptionQuestion(context, request);
-  const isOpen = (key: KeyName): boolean => !isConfirmedRotatable(metadata, key);
   const answered = confirm === true ? keys : [];
   const passwords = findFirstStartKeys(context, path, answered);
   const hashes = findHashKeys(context, path, answered);
-  const hasOwnQuestion = (key: KeyName): boolean =>
-    hashes.includes(key) || passwords.some((each) => each.key === key);
-  // A key that is already confirmed counts too, so that repeating a command doesn't answer the next question.
+  const isPassword = (key: KeyName): boolean => passwords.some((each) => each.key === key);
+  const hasOwnQuestion = (key: KeyName): boolean => hashes.includes(key) || isPassword(key);
+  // Any other key counts even once it is confirmed, so that repeating a command doesn't answer the next question.
   const isAboutEncryption =
-    isMarked || suspected.length > 0 || keys.some((key) => !isOpen(key) && !hasOwnQuestion(key));
+    isMarked ||
+    keys.some((key) =>
+      hasOwnQuestion(key)
+        ? suspected.includes(key) && !isConfirmedRotatable(metadata, key)
+        : suspected.includes(key) || isConfirmedRotatable(metadata, key),
+    );
   const isAboutResets = location === 'vault-only' && !isAboutEncryption && passwords.length === keys.length;
   const confirmed = [
-    // A new location is enough to lift a key's own mark. A nested key may have its object's.
-    ...asked.filter(
-      (key) => !hasOwnQuestion(key) || suspected.includes(key) || isInMarkedObject(metadata, key),
-    ),
-    ...(isAboutEncryption ? [] : hashes),
+    ...asked.filter((key) => !hasOwnQuestion(key)),
+    ...(isAboutEncryption ? [] : hashes.filter((key) => !isPassword(key))),
     ...(isAboutResets ? keys : []),
   ];
   const isUnanswered = (key: KeyName): boolean =>
-    location === 'vault-only' && isOpen(key) && !confirmed.includes(key);
+    location === 'vault-only' && !isFullyConfirmed(metadata, key) && !confirmed.includes(key);
   return {
     asked,
     isMarked,
     confirmed,
+    notEncryptionKeys: asked.filter(hasOwnQuestion),
     resets: location === 'vault-only' ? passwords.filter(({ key }) => confirmed.includes(key)) : [],
     unanswered: {
       passwords: passwords.filter(({ key }) => isUnanswered(key)),

@@ -2,9 +2,10 @@
  * Creates or extends the bot's own Secret with the user's kubeconfig, for `chatelaine init`.
  *
  * This is the only file in the Kubernetes client that opens secret values, and only `init` may import it. It can't
- * read or replace a Secret. The API server's response repeats the values, so it is discarded.
+ * read or replace a value. The API server's response repeats the values, so only the names of its keys are used.
  */
 
+import { z } from 'zod';
 import type { Call } from '../../core/async/call.ts';
 import { isRecoverable } from '../../core/async/interruption.ts';
 import { ChatelaineError, isKnownError } from '../../core/errors.ts';
@@ -12,6 +13,14 @@ import type { Namespace, PlainObjectName } from '../../core/names/names.ts';
 import type { SecretCreator, SecretToCreate } from '../../ports/survey.ts';
 import type { Send } from './request.ts';
 import { pathOf } from './resources.ts';
+
+const Outline = z.object({
+  metadata: z.object({ resourceVersion: z.string() }),
+  data: z
+    .record(z.string(), z.unknown())
+    .nullish()
+    .transform((data) => Object.keys(data ?? {})),
+});
 
 export function openSecretCreator(send: Send): SecretCreator {
   return {
@@ -51,12 +60,21 @@ export function openSecretCreator(send: Send): SecretCreator {
         path: `${pathOf(where)}/secrets/${name}`,
         query: { fieldManager: 'chatelaine' },
         contentType: 'application/merge-patch+json',
-        body: { data: encode(values) },
         activity: `updating the Secret ${name}`,
       } as const;
-      await send(request, call).catch((error: unknown) => {
+      try {
+        // An empty patch shows which keys exist, and needs no other permission.
+        const query = { ...request.query, dryRun: 'All' };
+        const { metadata, data } = Outline.parse(
+          await send({ ...request, query, body: {}, isReadOnly: true }, call),
+        );
+        const added = new Map([...values].filter(([key]) => !data.includes(key)));
+        // The resource version makes the patch fail if someone has added a key since.
+        if (added.size > 0) await send({ ...request, body: { metadata, data: encode(added) } }, call);
+        return [...values.keys()].filter((key) => !added.has(key));
+      } catch (error) {
         throw isRecoverable(error, call) ? rewordForUser(error) : error;
-      });
+      }
     },
   };
 }
@@ -100,7 +118,8 @@ function creation(isDryRun: true | undefined) {
 }
 
 const reasons: Readonly<Record<string, string>> = {
-  'kubernetes-conflict': 'someone else created the Secret in the meantime, so init didn’t overwrite it',
+  'kubernetes-conflict':
+    'someone else created or changed the Secret in the meantime, so init didn’t overwrite it',
   'kubernetes-denied': 'this kubeconfig doesn’t have permission',
 };
 

@@ -10,15 +10,18 @@ import type { Installation } from '../site/installations.ts';
 export interface Variables {
   /** The variables that `init` needs, and has no value for. */
   readonly unknown: readonly string[];
-  /** All the variables without a value. */
-  readonly unfilled: readonly string[];
   /** Whether the settings that decide the Vault policies and the worker's entries are known. */
   readonly isVaultKnown: boolean;
   /** False if `complete` leaves out a section, because it isn't valid without a variable's value. */
   readonly isComplete: boolean;
   fill<Value>(value: Value): Value;
-  /** Puts the variables back in new settings, so that their values stay out of Git. */
+  /** Puts the variables whose values are known back in new settings. */
   hide<Value>(value: Value): Value;
+  /**
+   * Like `hide`, for a setting that `init` has discovered. It first asks for the remaining values. If the setting may
+   * still contain one, it says that it skips `what`, and returns undefined.
+   */
+  hideOrSkip<Value>(value: Value, what: string): Promise<Value | undefined>;
   /** Returns the configuration that the bot will run with. Throws config-invalid. */
   complete(configuration: PlainMap): Configuration;
 }
@@ -59,10 +62,9 @@ export async function resolveVariables(
   const isFlux = installation?.deployer === 'Flux';
   const written = isFlux ? (installation.configuration ?? installation.fromOtherValues ?? {}) : {};
   const needed = variablesIn([...vaultSections, ...findUnreadSections(written)].map((each) => written[each]));
-  const values = await askValues(prompt, needed);
+  const values = new Map(await askValues(prompt, needed));
   const fill = <Value>(value: Value): Value => mapText(value, (text) => fillText(text, values));
   const filled = fill(written);
-  const spellings = new Map([...values].map(([name, value]) => [value, spellingOf(name, written)]));
   const unread = findUnreadSections(filled);
   // A variable in place of the worker's switch or lists decides which entries there are.
   const worker = isFlux ? installation.values['worker'] : undefined;
@@ -82,12 +84,10 @@ export async function resolveVariables(
   prompt.say(...describeSkipped(prompt, { unknown, unread, isVaultKnown }));
   return {
     unknown,
-    unfilled: variablesIn(isFlux ? fill(installation.values) : undefined),
     isVaultKnown,
     isComplete: unread.length === 0,
     fill,
-    hide: (value) =>
-      mapText(value, (text, key) => (['name', 'type'].includes(key) ? text : hideText(text, spellings))),
+    ...hiding(prompt, isFlux ? installation.values : {}, { values, asked: needed }),
     complete: (configuration) =>
       completeConfiguration(
         Object.fromEntries(Object.entries(fill(configuration)).filter(([key]) => !unread.includes(key))),
@@ -95,12 +95,56 @@ export async function resolveVariables(
   };
 }
 
+/** `written` has all the chart values. Later answers are added to `values`. */
+function hiding(
+  prompt: Prompt,
+  written: PlainMap,
+  { values, asked }: { readonly values: Map<string, string>; readonly asked: readonly string[] },
+): Pick<Variables, 'hide' | 'hideOrSkip'> {
+  // These two sections only have Slack IDs, which `init` doesn't discover.
+  const config = isRecord(written['config']) && { ...written['config'], groups: null, alerts: null };
+  const names = variablesIn({ ...written, ...(config && { config }) });
+  const unasked = names.filter((name) => !asked.includes(name));
+  const hide = <Value>(value: Value): Value => {
+    const spellings = new Map([...values].map(([name, text]) => [text, spellingOf(name, written)]));
+    return mapText(value, (text, key) => (['name', 'type'].includes(key) ? text : hideText(text, spellings)));
+  };
+  return {
+    hide,
+    async hideOrSkip(value, what) {
+      for (const [name, text] of await askValues(prompt, unasked.splice(0))) values.set(name, text);
+      const hidden = hide(value);
+      const exposed = names.filter((name) => mayContain(hidden, values.get(name)));
+      if (exposed.length === 0) return hidden;
+      const next = prompt.hasPerson
+        ? 'Add it yourself'
+        : 'Add it yourself, or run init in a terminal, without --yes';
+      prompt.say(`▲ Skipped ${what}, because it may contain the value of ${listInProse(exposed)}. ${next}.`);
+      return undefined;
+    },
+  };
+}
+
+/** Also finds other spellings, such as `example-org` for `Example.org`. A short value only counts as a whole word. */
+function mayContain(setting: unknown, value: string | undefined): boolean {
+  if (value === undefined) return true;
+  const wordsOf = (text: string): string =>
+    ` ${text
+      .toLowerCase()
+      .replace(/[^\p{L}\p{N}]+/gu, ' ')
+      .trim()} `;
+  const texts: string[] = [];
+  mapText(setting, (text, key) => key === 'type' || texts.push(wordsOf(text.replace(variable, ' '))));
+  const words = wordsOf(value);
+  return texts.some((text) => text.includes(words.trim().length < 6 ? words : words.trim()));
+}
+
 async function askValues(prompt: Prompt, names: readonly string[]): Promise<ReadonlyMap<string, string>> {
   const values = new Map<string, string>();
   for (const name of prompt.hasPerson ? names : []) {
     const value = await prompt.ask<string>({
       ask: `What is the value of the Flux variable ${name}?`,
-      hint: 'It is only used to read your settings, and isn’t written to any file. Press Enter to skip.',
+      hint: 'It is only used to read your settings and to keep it out of new ones, and isn’t written to any file. Press Enter to skip.',
       default: '',
       read: (answer) => ({ answer }),
     });

@@ -18,6 +18,8 @@ export interface VaultSettings {
 }
 
 export interface VaultSetupTarget {
+  /** Set if these are the defaults in place of an installation's own settings, so they must not replace a policy or role. */
+  readonly keepsExisting?: true;
   readonly mount: string;
   readonly otherMounts?: readonly string[];
   /** The mount path of the Kubernetes auth method. */

@@ -9,6 +9,7 @@ import type { VaultSection } from '../../config/schema/vault.ts';
 import { quoted } from '../../core/cards/message.ts';
 import { ChatelaineError } from '../../core/errors.ts';
 import { Namespace } from '../../core/names/names.ts';
+import { oneLine } from '../../core/sanitize.ts';
 import type { Checkout } from '../checkout.ts';
 import { resolveVariables } from '../flux/variables.ts';
 import type { Prompt } from '../interview/prompt.ts';
@@ -36,7 +37,9 @@ export async function findVaultTarget(
 ): Promise<ConfiguredVault> {
   const found = findInstallations(files);
   // The default policies would replace those of an installation that can't be read.
-  if (found.length === 0) refuseHiddenInstallation(files, findReleases(files)[0]);
+  if (found.length === 0) refuseHiddenInstallation(files);
+  const [renamed] = found.length === 0 ? findReleases(files) : [];
+  if (renamed !== undefined) prompt.say(...describeRenamed(renamed));
   const installation =
     found.length > 1
       ? await askLocation(prompt, found, ({ deployer, path, namespace }) => [
@@ -46,7 +49,16 @@ export async function findVaultTarget(
       : found[0];
   refuseUnreadValues(files, installation);
   const configuration = await readVaultSettings(prompt, installation);
-  return vaultTargetOf(configuration, installation?.namespace ?? Namespace.parse(releaseName), name);
+  const target = vaultTargetOf(configuration, installation?.namespace ?? Namespace.parse(releaseName), name);
+  return renamed === undefined ? target : { ...target, keepsExisting: true };
+}
+
+function describeRenamed({ path, otherName = '' }: Installation): readonly string[] {
+  return [
+    `▲ ${path} installs the bot as ${oneLine(otherName, 100)}, and init only reads a release named ${releaseName}.`,
+    '  The settings below are the defaults. Adapt the role’s ServiceAccount and namespace, and the policy’s mount, to your release.',
+    '',
+  ];
 }
 
 async function readVaultSettings(

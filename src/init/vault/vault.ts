@@ -76,6 +76,8 @@ path "${mount}/delete/*" {
 }`;
 }
 
+const headersPath = 'sys/config/auditing/request-headers';
+
 const headers = ['X-Chatelaine-Actor', 'X-Chatelaine-Request'];
 
 /** Returns the policy in manifests/vault/chatelaine-restore.hcl for the given mounts. */
@@ -249,7 +251,7 @@ function headerSettings(): readonly RequiredSetting[] {
   return headers.map((name) => ({
     what: `audit header ${name}: logged in plaintext, to trace each request to its requester`,
     command: shell`bao write sys/config/auditing/request-headers/${name} hmac=false`,
-    path: `sys/config/auditing/request-headers/${name}`,
+    path: `${headersPath}/${name}`,
     body: { hmac: false },
     differences: (found: Readonly<Record<string, unknown>>) => {
       const [setting] = Object.entries(found).filter(([key]) => key.toLowerCase() === name.toLowerCase());
@@ -326,7 +328,9 @@ export async function setUpVault(options: VaultSetupOptions): Promise<boolean> {
     );
     return false;
   }
-  if (missing.length === 0) say('', '✓ Vault is already set up for Chatelaine.');
+  if (missing.length === 0 && target.keepsExisting)
+    say('', '▲ Nothing was changed in Vault. Check the policy and the role yourself.');
+  else if (missing.length === 0) say('', '✓ Vault is already set up for Chatelaine.');
   return true;
 }
 
@@ -370,17 +374,22 @@ async function confirmAndApply(
 async function reportDifferences(
   all: readonly RequiredSetting[],
   settings: VaultSettings,
-  { prompt, call }: VaultSetupOptions,
+  { prompt, target, call }: VaultSetupOptions,
 ): Promise<readonly RequiredSetting[]> {
   const missing: RequiredSetting[] = [];
   for (const setting of all) {
-    const found = await settings.read(setting.path, call).catch((error: unknown) => {
-      // Treat an unreadable setting as missing: the user may still have permission to write it.
-      if (isKnownError(error, 'vault-denied')) return undefined;
+    const read = await settings.read(setting.path, call).catch((error: unknown) => {
+      if (isKnownError(error, 'vault-denied')) return 'denied' as const;
       throw error;
     });
+    // Treat an unreadable setting as missing: the user may still have permission to write it.
+    const found = read === 'denied' ? undefined : read;
     const differences = found === undefined ? [] : setting.differences(found);
     const isCorrect = found !== undefined && differences.length === 0;
+    if (target.keepsExisting && read !== undefined && !isCorrect && !setting.path.startsWith(headersPath)) {
+      prompt.say(`  ▲ Keeping ${setting.path} as it is, because your release may depend on it.`);
+      continue;
+    }
     prompt.say(
       `  ${isCorrect ? '✓' : found === undefined ? '+' : '~'} ${setting.what}`,
       ...differences.map((each) => `      ${each}`),

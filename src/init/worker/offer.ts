@@ -72,17 +72,37 @@ export async function offerWorker(offer: WorkerOffer): Promise<WorkerChoice> {
   const { completed, confirmed } = await completeEntries({ prompt, isClusterPartial }, open);
   const entries = buildEntries(completed, { existing, isConfirmed: (proposal) => confirmed.has(proposal) });
   prompt.say(...describeLeftOut(entries.leftOut, prompt.hasPerson));
-  if (isEnabled && entries.checks.length + entries.issuers.length === 0) return unchanged;
-  const unchecked = new Set(
-    entries.leftOut.flatMap(({ entry, finding }) => (entry === 'check' ? finding : [])),
+  const checks = await hideEntries(
+    variables,
+    entries.checks,
+    ({ key, path }) => `the check for ${key} in ${path}`,
   );
-  const checked = completed.filter((each) => each.check !== undefined && !unchecked.has(each));
-  if (variables.unfilled.length > 0 && entries.checks.length + entries.issuers.length > 0)
-    prompt.say(
-      `▲ The new entries have their addresses written out. Before you commit, check them for the value of ${listInProse(variables.unfilled)}.`,
-    );
-  const added = { checks: variables.hide(entries.checks), issuers: variables.hide(entries.issuers) };
-  return { lists: withEntries(current, added), added: entries.issuers, checked, findings };
+  const issuers = await hideEntries(variables, entries.issuers, ({ name }) => `the issuer ${name}`);
+  if (isEnabled && checks.size + issuers.size === 0) return unchanged;
+  const checked = completed.filter(
+    (each) =>
+      each.check !== undefined &&
+      [...checks.keys()].some(
+        ({ mount = existing.mount, path, key }) =>
+          mount === each.mount && path === each.path && key === each.key,
+      ),
+  );
+  const lists = withEntries(current, { checks: [...checks.values()], issuers: [...issuers.values()] });
+  return { lists, added: [...issuers.keys()], checked, findings };
+}
+
+/** Maps each entry that can go into Git to the form in which it is written. */
+async function hideEntries<Entry>(
+  variables: Variables,
+  entries: readonly Entry[],
+  describe: (entry: Entry) => string,
+): Promise<ReadonlyMap<Entry, Entry>> {
+  const written = new Map<Entry, Entry>();
+  for (const entry of entries) {
+    const hidden = await variables.hideOrSkip(entry, describe(entry));
+    if (hidden !== undefined) written.set(entry, hidden);
+  }
+  return written;
 }
 
 async function findKeys({ prompt, discover, vault, call }: WorkerOffer): Promise<Omit<Discovered, 'unseen'>> {

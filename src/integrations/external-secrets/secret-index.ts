@@ -48,6 +48,7 @@ import {
   type VaultIdentity,
 } from './stores/stores.ts';
 import { withLateSyncs } from './sync/history.ts';
+import { findTextKeys } from './template/renames.ts';
 
 interface KnownGenerator extends Pick<Generator, 'name' | 'isAsApplied'> {
   readonly server: string;
@@ -324,6 +325,7 @@ export class SecretIndex {
           ? summary.targetSecret
           : undefined,
         ...(this.#hasOtherSources(summary) && { hasOtherSources: true as const }),
+        ...textKeysOf(summary),
       }));
   }
 
@@ -564,4 +566,9 @@ function byName(a: ObjectName, b: ObjectName): number {
 function compare(a: string, b: string): number {
   if (a === b) return 0;
   return a < b ? -1 : 1;
+}
+
+function textKeysOf({ templateTexts, renamedInTemplate }: SecretSummary): Pick<SecretOwner, 'textKeys'> {
+  const textKeys = templateTexts === undefined ? [] : findTextKeys(templateTexts, renamedInTemplate);
+  return textKeys === 'any' || textKeys.length > 0 ? { textKeys } : {};
 }

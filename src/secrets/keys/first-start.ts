@@ -9,7 +9,7 @@ import type { SecretMetadata } from '../../ports/vault.ts';
 import { unconfirmedKeys } from '../key-state/assess.ts';
 import { keyStatesOf, setupOf } from '../key-state/read.ts';
 import type { StoredEntries } from '../metadata/lists.ts';
-import { isConfirmedRotatable, readLocations } from '../metadata/locations.ts';
+import { isFullyConfirmed, readLocations } from '../metadata/locations.ts';
 import { findUnverifiedWrites } from '../metadata/unverified-writes.ts';
 import { findFirstStartKeys } from './names-in-use.ts';
 
@@ -36,7 +36,7 @@ export function findFirstStartHolders(
   const open = keys.filter(
     (key) =>
       !covered.includes(key) &&
-      !isConfirmedRotatable(metadata, key) &&
+      !isFullyConfirmed(metadata, key) &&
       !['shared', 'external'].includes(locations.get(key) ?? ''),
   );
   return findFirstStartKeys(context, path, open).map(({ app, type, key }) =>

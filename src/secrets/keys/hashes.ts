@@ -5,7 +5,7 @@ import { type OtherHolder, unverifiableHolder } from '../../delivery/state.ts';
 import type { Ports } from '../../engine/operation.ts';
 import type { SecretMetadata } from '../../ports/vault.ts';
 import type { StoredEntries } from '../metadata/lists.ts';
-import { isConfirmedRotatable } from '../metadata/locations.ts';
+import { isFullyConfirmed } from '../metadata/locations.ts';
 import { readRecipe } from '../metadata/recipes.ts';
 import { findUnverifiedWrites } from '../metadata/unverified-writes.ts';
 import { findNamesInUse } from './names-in-use.ts';
@@ -45,7 +45,7 @@ export function findUnconfirmedHashes(
   ports: Pick<Ports, 'secretSync' | 'workloads'>,
   { path, keys, metadata }: Omit<Rotation, 'target'>,
 ): readonly KeyName[] {
-  return findHashKeys(ports, path, keys).filter((key) => !isConfirmedRotatable(metadata, key));
+  return findHashKeys(ports, path, keys).filter((key) => !isFullyConfirmed(metadata, key));
 }
 
 /** The app stays ready although nobody can log in, so its pods can't verify such a key. */

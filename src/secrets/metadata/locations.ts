@@ -68,6 +68,12 @@ const legacyList: LocationList = {
 /** `NAME=yes` for an encryption key, `NAME=no` if someone has confirmed that a suspected one is safe to rotate. */
 const encryptionKeysKey = 'chatelaine-encryption-keys';
 
+/**
+ * The admin passwords and hashes that someone has confirmed only as not being encryption keys. For these, `NAME=no`
+ * would also say that the app accepts any new value. Older releases ignore this list, and keep the key protected.
+ */
+const notEncryptionKeysKey = 'chatelaine-not-encryption-keys';
+
 const byRestriction: readonly StoredLocation[] = [
   ...rotationLocations,
   'not-secret',
@@ -154,17 +160,29 @@ function parseItem(item: string): { readonly name: string | undefined; readonly 
 
 /** Whether someone has confirmed that no stored data depends on this key. */
 export function isConfirmedRotatable({ custom }: StoredEntries, name: KeyName): boolean {
+  if (isFullyConfirmed({ custom }, name)) return true;
+  // An older release may have marked the key since.
+  return (
+    readList(custom, notEncryptionKeysKey).includes(name) &&
+    !readList(custom, encryptionKeysKey).includes(`${name}=yes`)
+  );
+}
+
+/** Whether the confirmation also says that the app resets this admin password, or that any value will do for this hash. */
+export function isFullyConfirmed({ custom }: StoredEntries, name: KeyName): boolean {
   return readList(custom, encryptionKeysKey).includes(`${name}=no`);
 }
 
 /**
  * Sets these locations in every list that could contradict them, and leaves all other entries as they are.
- * `confirmed`: keys that someone has confirmed are not encryption keys.
+ * `confirmed`: keys that are now fully confirmed. `notEncryptionKeys`: keys that are only confirmed as not being
+ * encryption keys.
  */
 export function locationsPatch(
   { custom }: StoredEntries,
   changes: ReadonlyMap<KeyName, Location>,
   confirmed: readonly KeyName[] = [],
+  notEncryptionKeys: readonly KeyName[] = [],
 ): MetadataPatch {
   const replace = (key: string, textOf: (name: KeyName, location: Location) => readonly string[]) => {
     const kept = readList(custom, key).filter((item) => !changes.has(parseItem(item).name as KeyName));
@@ -184,8 +202,15 @@ export function locationsPatch(
     ),
     ...replace(encryptionKeysKey, (name, location) => {
       if (location === 'encryption-key') return ['yes'];
-      return confirmed.includes(name) || isConfirmedRotatable({ custom }, name) ? ['no'] : [];
+      return confirmed.includes(name) || isFullyConfirmed({ custom }, name) ? ['no'] : [];
     }),
+    ...listPatch(
+      custom,
+      notEncryptionKeysKey,
+      [...new Set([...readList(custom, notEncryptionKeysKey), ...notEncryptionKeys])].filter(
+        (name) => changes.get(name as KeyName) !== 'encryption-key' && !confirmed.includes(name as KeyName),
+      ),
+    ),
   };
 }
 

@@ -76,6 +76,8 @@ function isFromOtherPath({ secretSync }: Context, { reader, by }: OverriddenKey,
   return (
     owners.length > 0 &&
     owners.every((owner) => {
+      // A template can also contain the old value as text.
+      if (owner.textKeys === 'any' || owner.textKeys?.includes(by.key)) return false;
       const source = secretSync.externalSecret(owner);
       if (source !== undefined) return fillsFromOtherPath(source, by.key, path);
       return secretSync
@@ -85,12 +87,7 @@ function isFromOtherPath({ secretSync }: Context, { reader, by }: OverriddenKey,
   );
 }
 
-function fillsFromOtherPath(source: SyncedSecret, key: string, path: VaultPath): boolean {
-  const { reads, isPlain, templateKeys, template, renamedInTemplate = [] } = source;
-  // A template can also contain the old value as text.
-  const isFromValue =
-    renamedInTemplate.some(({ to }) => to === key) || template?.takes.includes(key) === true;
-  if (templateKeys?.includes(key) && !isFromValue) return false;
+function fillsFromOtherPath({ reads, isPlain }: SyncedSecret, key: string, path: VaultPath): boolean {
   const named = isPlain ? reads.filter(({ secretKey }) => secretKey === key) : [];
   const possible = named.length > 0 ? named : reads;
   return possible.length > 0 && possible.every((each) => each.path !== path);

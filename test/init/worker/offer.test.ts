@@ -196,7 +196,22 @@ describe('Flux variables', () => {
     expect((await release()).slice(0, edited.length)).toBe(edited);
   });
 
-  test('variables in other sections don’t hold up the checks', async () => {
+  test('--yes leaves out new entries that may contain a value', async () => {
+    const { world, laptop, release, checked, env } = await openWith((text) =>
+      text.replace('  values:\n', () => `  values:\n    podAnnotations:\n      site: ${domain}\n`),
+    );
+    const { code, text } = await laptop.answer(
+      { worker: true, gitToken: { env: 'GIT' } },
+      { env: { ...env, GIT: world.gitHost.botToken } },
+    );
+    expect(code, text).toBe(0);
+    expect(text).toContain('Skipped the check for password in shop/web');
+    expect(text).toContain('Skipped the git section');
+    expect(await checked()).toEqual([]);
+    expect(parse(await release()).spec.values.config.git).toBeUndefined();
+  });
+
+  test('variables for Slack IDs don’t hold up the checks', async () => {
     const { laptop, release, checked, env } = await openWith((text) =>
       text
         .replace('C0PLATFORM', variable('CHANNEL'))

@@ -3,6 +3,7 @@
 import { copyOf, intern } from '../../../clients/kubernetes/fields.ts';
 import { templateActions } from '../../../core/text.ts';
 import type { SyncedSecret } from '../../../ports/secret-sync.ts';
+import type { TemplateTexts } from './keys.ts';
 import { maxNameLength, maxReferences, namesInAction, type SecretTemplate } from './template.ts';
 import { insertsValue } from './value-uses.ts';
 
@@ -21,6 +22,18 @@ export function namesRenamedIn(
       if (name === key && !isDerived) return [];
       return { from: intern(copyOf(name)), to: intern(key), ...(isDerived && { isDerived }) };
     });
+}
+
+/** Returns the keys that aren't known to be filled from a value, or `any` if the bot can't see every template. */
+export function findTextKeys(
+  { data, maps, loaded = [] }: TemplateTexts,
+  renamed: SyncedSecret['renamedInTemplate'] = [],
+): readonly string[] | 'any' {
+  if (maps.length > 0 || loaded.includes(null)) return 'any';
+  const isFromValue = (key: string): boolean =>
+    renamed.some(({ to }) => to === key) ||
+    templateActions(data[key] ?? '').some((action) => namesInAction(action).includes(key));
+  return [...Object.keys(data).filter((key) => !isFromValue(key)), ...loaded.filter((key) => key !== null)];
 }
 
 const onlyValue = /^\{\{-? *(?:\.(\w+)|index \. "([\w.-]+)") *-?\}\}$/;

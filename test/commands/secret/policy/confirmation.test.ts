@@ -1,5 +1,12 @@
 import { expect, test } from 'vitest';
 import { planConfirmation } from '../../../../commands/secret/policy/confirmation.ts';
+import { findFirstStartHolders } from '../../../../src/secrets/keys/first-start.ts';
+import { withPatch } from '../../../../src/secrets/metadata/lists.ts';
+import {
+  isConfirmedRotatable,
+  locationsPatch,
+  readLocations,
+} from '../../../../src/secrets/metadata/locations.ts';
 import { externalSecret, workload } from '../../../support/fake-cluster.ts';
 import { canary, openHarness } from '../../../support/harness.ts';
 import { wordsOf } from '../../../support/read-card.ts';
@@ -63,21 +70,48 @@ test('lifting a password’s mark as an encryption key says nothing about its fi
   expect(await rotate(password)).toBe('warning');
 });
 
+const nested = `grafana.${password}`;
+
 test.each([
-  ['its own', `grafana.${password}`, false],
-  ['its object’s', 'grafana', true],
-])('lifting %s mark from a nested password (%s) stores a confirmation: %s', (_, marked, isStored) => {
-  const { confirmed } = planConfirmation(
-    { secretSync: { readersOf: () => [] } },
-    {
-      path: app,
-      metadata: { custom: { 'chatelaine-encryption-keys': `${marked}=yes` } },
-      keys: [`grafana.${password}`],
-      location: 'vault-only',
-      confirm: true,
-    },
-  );
-  expect(confirmed.length > 0).toBe(isStored);
+  ['its own', nested],
+  ['its object’s', 'grafana'],
+])('lifting %s mark from a nested password leaves its first start open', (_, marked) => {
+  const context = { secretSync: { readersOf: () => [] } };
+  const request = { path: app, keys: [nested], location: 'vault-only', confirm: true };
+  const answer = (metadata) => {
+    const { confirmed, notEncryptionKeys } = planConfirmation(context, { ...request, metadata });
+    const patch = locationsPatch(metadata, new Map([[nested, 'vault-only']]), confirmed, notEncryptionKeys);
+    return { custom: withPatch(metadata.custom, patch) };
+  };
+  const doubts = (metadata) => findFirstStartHolders(context, { ...request, target: app, metadata });
+  const lifted = answer({ custom: { 'chatelaine-encryption-keys': `${marked}=yes` } });
+  expect(readLocations(lifted, [nested]).get(nested)).toBe('vault-only');
+  expect(doubts(lifted)).toHaveLength(1);
+  // Release 0.4.0 would take this entry to mean that the app resets the password.
+  expect(lifted.custom['chatelaine-encryption-keys'] ?? '').not.toContain('=no');
+  expect(doubts(answer(lifted))).toEqual([]);
+});
+
+test('a password that may be an encryption key needs an answer to each question', async () => {
+  const harness = openHarness();
+  harness.vault.put(app, { [encryptionKey]: canary });
+  const reader = externalSecret(app, [`${app}#${encryptionKey}`]);
+  harness.cluster.add({ ...reader, reads: reader.reads.map((each) => ({ ...each, secretKey: password })) });
+  harness.cluster.run(workload(app));
+  const confirm = () => harness.ask(`secret policy ${app} ${encryptionKey} --location vault-only --confirm`);
+  const rotate = async () => (await harness.ask(`secret rotate ${app} ${encryptionKey}`)).state;
+  expect(wordsOf(await confirm())).toContain('your confirmation doesn’t cover that');
+  expect(await rotate()).toBe('warning');
+  expect(wordsOf(await confirm())).toContain('resets its admin password');
+  expect(await rotate()).toBe('success');
+});
+
+test('a mark that an older release adds withdraws the confirmation', () => {
+  const custom = {
+    'chatelaine-not-encryption-keys': password,
+    'chatelaine-encryption-keys': `${password}=yes`,
+  };
+  expect(isConfirmedRotatable({ custom }, password)).toBe(false);
 });
 
 test('the question names every key that its answer would confirm', async () => {

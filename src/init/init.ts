@@ -438,12 +438,7 @@ async function storeTokens(
       prompt.say(`✓ Created the Secret ${name} in the cluster.`);
     } else if (storage.kind === 'existing' && additions !== undefined) {
       const kept = await ports.secrets.extend({ ...secret, values: additions }, call);
-      const set = [...additions.keys()].filter((key) => !kept.includes(key));
-      if (set.length > 0) prompt.say(`✓ Set ${set.join(', ')} in the Secret ${name}.`);
-      if (kept.length > 0)
-        prompt.say(
-          `▲ Kept the existing ${kept.join(', ')} in the Secret ${name}, so the value that you entered wasn’t stored. To replace it, run \`kubectl edit secret ${secret.name} -n ${secret.namespace}\`.`,
-        );
+      prompt.say(...describeAdditions(name, [...additions.keys()], kept));
     }
     return [];
   } catch (error) {
@@ -452,4 +447,16 @@ async function storeTokens(
       ? [`Couldn’t create the Secret ${name}: ${error.problem}. ${error.next}`]
       : [`Couldn’t set ${added} in the Secret ${name}: ${error.problem}. Add it yourself before you deploy.`];
   }
+}
+
+function describeAdditions(
+  secret: string,
+  entered: readonly KeyName[],
+  kept: readonly KeyName[],
+): readonly string[] {
+  return entered.map((key) =>
+    kept.includes(key)
+      ? `▲ Kept the existing ${key} in the Secret ${secret}, and didn’t store the one that you entered. To replace it, edit the Secret yourself.`
+      : `✓ Set ${key} in the Secret ${secret}.`,
+  );
 }

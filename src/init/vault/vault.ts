@@ -371,6 +371,19 @@ async function confirmAndApply(
   return true;
 }
 
+function mayReplace({ keepsExisting }: VaultSetupTarget, { path }: RequiredSetting): boolean {
+  return keepsExisting !== true || path.startsWith(headersPath);
+}
+
+/** `differences` is undefined if the setting is missing. */
+function describeSetting(
+  { what }: RequiredSetting,
+  differences: readonly string[] | undefined,
+): readonly string[] {
+  if (differences === undefined) return [`  + ${what}`];
+  return [`  ${differences.length === 0 ? '✓' : '~'} ${what}`, ...differences.map((each) => `      ${each}`)];
+}
+
 async function reportDifferences(
   all: readonly RequiredSetting[],
   settings: VaultSettings,
@@ -386,14 +399,11 @@ async function reportDifferences(
     const found = read === 'denied' ? undefined : read;
     const differences = found === undefined ? [] : setting.differences(found);
     const isCorrect = found !== undefined && differences.length === 0;
-    if (target.keepsExisting && read !== undefined && !isCorrect && !setting.path.startsWith(headersPath)) {
+    if (read !== undefined && !isCorrect && !mayReplace(target, setting)) {
       prompt.say(`  ▲ Keeping ${setting.path} as it is, because your release may depend on it.`);
       continue;
     }
-    prompt.say(
-      `  ${isCorrect ? '✓' : found === undefined ? '+' : '~'} ${setting.what}`,
-      ...differences.map((each) => `      ${each}`),
-    );
+    prompt.say(...describeSetting(setting, found && differences));
     if (!isCorrect) missing.push(setting);
   }
   return missing;

@@ -22,6 +22,7 @@ test.each([
   ['context.vault.annotate(path, patch, call)', 1],
   ["context.addIssue({ code: 'custom' })", 0],
   ['awaitsRevocation(metadata, record)', 1],
+  ['mayBeRestoredIn(metadata, record, 2)', 1],
   ['readLocations(metadata, keys)', 0],
 ])('%s breaks %i rules', (code, expected) => {
   expect(problemsOf(sourceOf('src/rotation/a.ts', code))).toHaveLength(expected);

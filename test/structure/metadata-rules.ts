@@ -39,7 +39,7 @@ export const writesThroughUpdateHistory: Rule = ({ path, code }) =>
 
 /** The readers of the facts from which the state of a key follows. */
 const factReaders =
-  /\b(?:readEvidence|keysWithEvidence|readLoginTest|valueLineageOf|unrevokedCredentials|mayBeBack|stateOfValue|awaitsRevocation)\(/g;
+  /\b(?:readEvidence|keysWithEvidence|readLoginTest|valueLineageOf|unrevokedCredentials|mayBeBack|mayBeRestoredIn|findRestoredOutside|restorableUntil|findMarkedKeys|isMarkedFor|stateOfValue|awaitsRevocation)\(/g;
 
 /** Features ask `keyStateOf`, so that none grows its own rule. */
 export const asksForTheStateOfAKey: Rule = ({ path, code }) =>

@@ -5,7 +5,7 @@ import type { KeyName } from '../../core/names/names.ts';
 import { excuseOf } from '../../core/reasons/pods.ts';
 import { type ConsumerProgress, isFailingConsumer } from '../../delivery/state.ts';
 import type { KeyPath, SecretMetadata } from '../../ports/vault.ts';
-import { historyOf } from '../../secrets/metadata/history.ts';
+import { findHazards } from '../../secrets/key-state/restore.ts';
 
 /** Each reason completes "Chatelaine didn't roll back automatically, because …". */
 const obstacles = {
@@ -63,7 +63,7 @@ export function findObstacleInVault(
 ): Obstacle | undefined {
   const { currentVersion, versions } = metadata;
   if (currentVersion !== version) return 'superseded';
-  const { isLeaked, dead } = historyOf(metadata).hazardsOf(restores, now, keys);
+  const { isLeaked, dead } = findHazards(metadata, restores, now, keys);
   if (isLeaked) return 'leaked';
   if (dead[0] !== undefined) return dead[0].cause;
   const isKept = versions.some((each) => each.version === restores && each.state === 'live');

@@ -7,10 +7,9 @@ import { KeyName } from '../../core/names/names.ts';
 import { listKeys, plural } from '../../core/text.ts';
 import type { OperationStatus } from '../../engine/operation.ts';
 import type { SecretMetadata } from '../../ports/vault.ts';
-import { historyOf } from '../../secrets/metadata/history.ts';
+import { DeadValue, findHazards } from '../../secrets/key-state/restore.ts';
 import { areChangesOnRecord, findRotatedAfter } from '../../secrets/metadata/restores.ts';
 import { findScheduled } from '../../secrets/metadata/rotation-policy.ts';
-import { DeadValue } from '../../secrets/metadata/values/hazards.ts';
 import type { VersionState } from '../../secrets/write/state.ts';
 
 export const RestoreEffects = z.strictObject({
@@ -46,7 +45,7 @@ export function findEffects(
   { keys, removed = [], changed }: RestoredKeys,
   now: number,
 ): RestoreEffects {
-  const { isLeaked, leakedKeys, dead } = historyOf(metadata).hazardsOf(restores, now, changed);
+  const { isLeaked, leakedKeys, dead } = findHazards(metadata, restores, now, changed);
   const reverted = findRotatedAfter(metadata, restores, keys);
   return {
     reverted: reverted.filter((name) => !removed.includes(name)),

@@ -5,7 +5,7 @@ import { type Dated, dateOfKey } from './dates.ts';
 import { readLocations, type StoredLocation } from './locations.ts';
 import { findLastHealthyVersion } from './restores.ts';
 import { type RotationPolicy, readRotationPolicies } from './rotation-policy.ts';
-import { findHazards, hasLeaked, type RestoreHazards } from './values/hazards.ts';
+import { hasLeaked } from './values/hazards.ts';
 import { currentRecordOf } from './values/records.ts';
 import { readRenewalLink } from './values/renewal-links.ts';
 
@@ -30,11 +30,6 @@ export interface PathHistory {
   policies(keys: readonly KeyName[]): readonly RotationPolicy[];
   /** Whether the value that a key has in a version may have been reported as leaked. Without a key, any value. */
   hasLeaked(version: number, key?: KeyName): boolean;
-  /**
-   * The leaked, revoked and expired values that restoring a version would bring back. Give `changed` if it is known
-   * which keys have changed since.
-   */
-  hazardsOf(version: number, now: number, changed?: readonly KeyName[]): RestoreHazards;
   /** The newest earlier version on which the workloads are known to have worked. */
   lastHealthy(): number | undefined;
 }
@@ -45,7 +40,6 @@ export function historyOf(metadata: Dated): PathHistory {
     value: (key) => readValue(metadata, key),
     policies: (keys) => readRotationPolicies(metadata, keys),
     hasLeaked: (version, key) => hasLeaked(metadata, version, key),
-    hazardsOf: (version, now, changed) => findHazards(metadata, version, now, changed),
     lastHealthy: () => findLastHealthyVersion(metadata),
   };
 }

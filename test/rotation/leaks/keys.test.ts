@@ -2,6 +2,7 @@
 
 import { describe, expect, test } from 'vitest';
 import type { KeyName, RoleName, VaultMount, VaultPath } from '../../../src/core/names/names.ts';
+import { findHazards } from '../../../src/secrets/key-state/restore.ts';
 import { historyOf } from '../../../src/secrets/metadata/history.ts';
 import { externalSecret, workload } from '../../support/fake-cluster.ts';
 import { canary, type Harness, openHarness, shownText } from '../../support/harness.ts';
@@ -126,7 +127,7 @@ describe('the mark on the versions', () => {
     const harness = openShop();
     await onlyReport(harness, 'apps/shop --key home');
     await harness.ask('secret rotate apps/shop SESSION');
-    expect((await history(harness)).hazardsOf(2, Date.now()).isLeaked).toBe(false);
+    expect(findHazards(await harness.vault.metadata(path), 2, Date.now()).isLeaked).toBe(false);
     expect((await history(harness)).hasLeaked(2, 'SESSION' as KeyName)).toBe(false);
   });
 
@@ -134,7 +135,7 @@ describe('the mark on the versions', () => {
     const harness = openShop();
     await harness.ask('secret rotate apps/shop API_KEY');
     await onlyReport(harness, 'apps/shop API_KEY');
-    expect((await history(harness)).hazardsOf(2, Date.now()).leakedKeys).toEqual(['API_KEY']);
+    expect(findHazards(await harness.vault.metadata(path), 2, Date.now()).leakedKeys).toEqual(['API_KEY']);
   });
 
   test('keeps covering every key up to an earlier report of the whole path', async () => {

@@ -171,6 +171,15 @@ describe('a withdrawal', () => {
     expect(harness.vault.secrets.get(path)!.custom).toEqual(before);
   });
 
+  test('of one key from a report of the whole path leaves the old versions marked', async () => {
+    const harness = openShop();
+    await harness.ask('secret rotate apps/shop SESSION');
+    await onlyReport(harness, 'apps/shop');
+    await harness.ask('secret leaked apps/shop API_KEY --withdraw --confirm');
+    expect(await leaks(harness)).toEqual(['apps/shop SESSION', 'apps/shop home']);
+    expect((await history(harness)).hasLeaked(1, 'SESSION' as KeyName)).toBe(true);
+  });
+
   test('with the button of an earlier report leaves a later one', async () => {
     const harness = openShop();
     const { actions = [] } = await harness.ask('secret leaked apps/shop --key home --confirm');

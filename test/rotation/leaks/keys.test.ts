@@ -50,8 +50,9 @@ describe('the words after a secret', () => {
     expect((await harness.ask(preview.actions![0]!.command)).state).toBe('success');
     expect(changed(harness)).toEqual(['API_KEY']);
     expect(await leaks(harness)).toEqual([]);
+    // Someone else wrote v2, so v1 may have the vendor key's last working value.
     const { versions } = await harness.vault.metadata(path);
-    expect(versions.filter(({ state }) => state === 'live').map(({ version }) => version)).toEqual([3]);
+    expect(versions.filter(({ state }) => state === 'live').map(({ version }) => version)).toEqual([1, 3]);
   });
 
   test.each([

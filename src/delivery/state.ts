@@ -291,9 +291,12 @@ export function isFailingConsumer(consumer: ConsumerProgress): consumer is Faili
   return consumer.state === 'failed' && isFailure(consumer.reason);
 }
 
-/** Whether a restart is held back because it would deliver another key too early. */
-export function isHeldForOtherKey({ reason }: ConsumerProgress): boolean {
-  const isSkipped = reason?.code === 'restart-skipped' || reason?.code === 'reconcile-skipped';
+/** Whether a restart or a sync is held back because it would deliver another key too early. */
+export function isHeldForOtherKey({ reason }: ConsumerProgress | ReaderProgress): boolean {
+  const isSkipped =
+    reason?.code === 'restart-skipped' ||
+    reason?.code === 'reconcile-skipped' ||
+    reason?.code === 'sync-skipped';
   return isSkipped && reason.cause.code === 'other-key-unapplied';
 }
 

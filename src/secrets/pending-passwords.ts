@@ -6,7 +6,7 @@ import { findDatabaseUsage } from '../delivery/plan/database-usage.ts';
 import { noSecretSeen } from '../delivery/steps/await-databases.ts';
 import type { DatabaseUser, DatabaseUserName, ValueChange } from '../ports/databases.ts';
 import type { Dated } from './metadata/dates.ts';
-import { databaseUserKey, readSeenSecrets } from './metadata/seen-secrets.ts';
+import { databaseUserKey, readAllSeenSecrets } from './metadata/seen-secrets.ts';
 
 type OperatorState = 'applied' | 'unapplied' | 'unknown';
 
@@ -20,7 +20,7 @@ export async function observeOperators(
   applied: readonly DatabaseUserName[] = [],
 ): Promise<OperatorState> {
   const { users, unchecked } = await findDatabaseUsage(context, change, context.call);
-  const seen = readSeenSecrets(metadata);
+  const seen = readAllSeenSecrets(metadata);
   const states = await Promise.all(
     users
       .filter((user) => !applied.map(databaseUserKey).includes(databaseUserKey(user)))
@@ -28,6 +28,16 @@ export async function observeOperators(
   );
   if (states.includes('unapplied')) return 'unapplied';
   return states.includes('unknown') || unchecked.length > 0 ? 'unknown' : 'applied';
+}
+
+/** Returns what the operator had seen before the bot last wrote the password, if it has seen nothing since. */
+export async function findUnchangedBaseline(
+  { databases, call }: PlanContext,
+  user: DatabaseUserName,
+  metadata: Dated,
+): Promise<string | undefined> {
+  const before = readAllSeenSecrets(metadata).get(databaseUserKey(user));
+  return before !== undefined && before === (await databases.seenSecret(user, call)) ? before : undefined;
 }
 
 async function observeOperator(

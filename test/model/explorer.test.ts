@@ -15,6 +15,13 @@ const twoMoves = [
 const oneMove = worlds.map(({ name }) => name).filter((name) => !twoMoves.flat().includes(name));
 
 const longer = [
+  [
+    'plain-database: secret leaked apps/web --confirm (the operator stops)',
+    'write cookie outside',
+    'secret rotate apps/web cookie --confirm',
+    'secret sync apps/web',
+  ],
+  ['plain-database: secret rotate apps/web password --confirm (the operator stops)', 'the schedule'],
   ['access-key: write secret outside', 'secret leaked apps/web --confirm'],
   [
     'app: secret set apps/web password (wrong value)',

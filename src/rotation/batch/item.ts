@@ -135,7 +135,7 @@ export async function planScheduledItem(
   const { target } = item;
   await assertKeepsWorkingValue(context, item);
   const planned = await planItem(context, item, options);
-  if (planned.state.consumers.some(isHeldForOtherKey))
+  if ([...planned.state.readers, ...planned.state.consumers].some(isHeldForOtherKey))
     throw new RefusalError({ code: 'restart-held', target }, `rotating ${target}`);
   return planned;
 }

@@ -1,17 +1,25 @@
 /** Holds back the restarts that would also deliver another key's value, which its server is known not to have. */
 
 import { isRecoverable } from '../../core/async/interruption.ts';
-import type { KeyName, VaultPath } from '../../core/names/names.ts';
+import { formatObjectName, type KeyName, type VaultPath } from '../../core/names/names.ts';
+import { withClause } from '../../core/reasons/reason.ts';
+import type { SkipCause } from '../../core/reasons/skips.ts';
 import { observeConsumers } from '../../delivery/observe-pods.ts';
 import type { PlanContext } from '../../delivery/plan/context.ts';
 import { skipRestart } from '../../delivery/plan/restart-decision.ts';
-import { type ConsumerProgress, type DeliveryState, formatWorkload } from '../../delivery/state.ts';
+import {
+  type ConsumerProgress,
+  type DeliveryState,
+  formatWorkload,
+  isUnfinished,
+  type ReaderProgress,
+} from '../../delivery/state.ts';
 import { pathsOf } from '../../permissions/visible-secrets.ts';
 import { firstVersionOfValue, keyStatesOf, setupOf } from '../key-state/read.ts';
 import type { Dated } from '../metadata/dates.ts';
 import { readDeliveredVersion } from '../metadata/delivered-keys.ts';
 import { hasDatabaseOnRecord } from '../metadata/seen-secrets.ts';
-import { findUnverifiedWrites } from '../metadata/unverified-writes.ts';
+import { findPendingKeys } from '../metadata/unverified-writes.ts';
 import { newestVersion } from '../newest-value.ts';
 import { observeOperators } from '../pending-passwords.ts';
 import { recipientsOfKeys } from '../recipients.ts';
@@ -31,12 +39,12 @@ interface Hold {
 }
 
 /** A container that starts reads all its Secrets, so this covers every path of the workloads. Changes nothing. */
-export async function withRestartsHeld<State extends Pick<DeliveryState, 'consumers'>>(
+export async function withRestartsHeld<State extends Pick<DeliveryState, 'readers' | 'consumers'>>(
   context: PlanContext,
   state: State,
   own: readonly OwnPath[],
 ): Promise<State> {
-  const restarted = state.consumers.filter(({ by }) => by === 'bot');
+  const restarted = state.consumers.filter(({ by }) => by === 'bot' || by === 'reloader');
   const found = await Promise.all(
     pathsUsedBy(context, restarted).map((path) =>
       findHolds(
@@ -52,14 +60,30 @@ export async function withRestartsHeld<State extends Pick<DeliveryState, 'consum
   );
   const holds = new Map(found.flat().map((each) => [each.workload, each]));
   if (holds.size === 0) return state;
+  const causeFor = (consumer: ConsumerProgress, by: ConsumerProgress['by']): SkipCause | undefined => {
+    const hold = consumer.by === by ? holds.get(formatWorkload(consumer)) : undefined;
+    if (hold === undefined) return undefined;
+    const isVisible = context.permissions.allows(context.actor, 'read', {
+      namespace: consumer.namespace,
+      path: hold.path,
+    });
+    return { code: 'other-key-unapplied', key: isVisible ? hold.key : undefined };
+  };
   const consumers = state.consumers.map((each): ConsumerProgress => {
-    const hold = each.by === 'bot' ? holds.get(formatWorkload(each)) : undefined;
-    if (hold === undefined) return each;
-    const isVisible = context.permissions.allows(context.actor, 'read', { ...each, path: hold.path });
-    const cause = { code: 'other-key-unapplied', key: isVisible ? hold.key : undefined } as const;
-    return { ...skipRestart(each, cause), by: 'nobody', outdated: true };
+    const cause = causeFor(each, 'bot');
+    return cause === undefined ? each : { ...skipRestart(each, cause), by: 'nobody', outdated: true };
   });
-  return { ...state, consumers };
+  // Reloader restarts a workload as soon as its Secret changes, so the sync has to wait instead.
+  const readers = state.readers.map((reader): ReaderProgress => {
+    const [cause] = state.consumers
+      .filter((each) => each.readers.includes(formatObjectName(reader)))
+      .flatMap((each) => causeFor(each, 'reloader') ?? []);
+    const refreshInterval = context.secretSync.externalSecret(reader)?.refreshInterval;
+    return cause === undefined || !isUnfinished(reader)
+      ? reader
+      : { ...reader, state: 'skipped', ...withClause({ code: 'sync-skipped', cause, refreshInterval }) };
+  });
+  return { ...state, readers, consumers };
 }
 
 function pathsUsedBy(
@@ -89,7 +113,7 @@ async function findHolds(
   const refused = keyStatesOf(setupOf(context, path), metadata).flatMap(({ key, isRefused, isRecognised }) =>
     isRefused && isRecognised ? key : [],
   );
-  const passwords = hasDatabaseOnRecord(metadata) ? (findUnverifiedWrites(metadata)?.keys ?? []) : [];
+  const passwords = hasDatabaseOnRecord(metadata) ? findPendingKeys(metadata) : [];
   const keys = [...new Set([...refused, ...passwords])].filter((key) => !own?.keys?.includes(key));
   const holds = keys.map(async (key): Promise<readonly Hold[]> => {
     const since = firstVersionOfValue(metadata, key);

@@ -65,8 +65,13 @@ function findUnproven(
   const isOnlyInVault = location === 'vault-only';
   const actions = readChanges(metadata);
   const revokedIn = values.findLast(({ revoked }) => revoked !== undefined)?.last ?? 0;
+  // A write whose response was lost may have changed any key, but the bot only generated those that it names.
+  const isWrittenIn = (version: number): boolean => {
+    const { keys = [], keyCount } = actions.get(version) ?? {};
+    return keys.length !== keyCount || keys.some((each) => key === each || key.startsWith(`${each}.`));
+  };
   const isProven = (version: number): boolean => {
-    const isGenerated = actions.get(version)?.action === 'rotate';
+    const isGenerated = actions.get(version)?.action === 'rotate' && isWrittenIn(version);
     const isApplied = isSetInDatabase && location !== 'external';
     return (
       version <= deliveredVersion && (isApplied || (isGenerated && (isOnlyInVault || issuer !== undefined)))
@@ -76,7 +81,8 @@ function findUnproven(
     if (actions.get(version)?.restores !== undefined) return !isOnlyInVault;
     // Someone else's write may have changed any key. A person's word is about the value before the bot's
     // own change, however many such versions led to it.
-    return !hasOutsideWrites(metadata, version - 1, version) || (version > revokedIn && !isOnlyInVault);
+    const isOwn = !hasOutsideWrites(metadata, version - 1, version) && isWrittenIn(version);
+    return isOwn || (version > revokedIn && !isOnlyInVault);
   };
   const proven = changes.find(isProven) ?? 0;
   return changes.filter((version) => version > proven && needsProof(version));

@@ -3,9 +3,10 @@
 import type { Text } from '../../core/cards/card.ts';
 import type { Focus } from '../../core/names/locate.ts';
 import { listKeys, plural } from '../../core/text.ts';
+import type { SecretSync } from '../../ports/secret-sync.ts';
 import { type SecretMetadata, undeleteCommand } from '../../ports/vault.ts';
 import { copyBackCommand } from './copy-back.ts';
-import type { Loss } from './find.ts';
+import { isReadable, type Loss, lossOf } from './find.ts';
 
 /** `isHidden` is set if the reader of the message may not see the ExternalSecret. */
 export function describeLastCopy(
@@ -23,7 +24,15 @@ export function describeLastCopy(
 
 export function recoveryLines(
   loss: Loss,
-  { vault: { mount }, view }: { readonly vault: { readonly mount: string }; readonly view: Focus },
+  {
+    vault: { mount },
+    view,
+    secretSync,
+  }: {
+    readonly secretSync: Pick<SecretSync, 'readersOf'>;
+    readonly vault: { readonly mount: string };
+    readonly view: Focus;
+  },
   metadata: SecretMetadata | undefined,
 ): readonly Text[] {
   const newest = metadata?.versions.find(({ version }) => version === metadata.currentVersion);
@@ -36,6 +45,14 @@ export function recoveryLines(
           ],
         ]
       : [];
+  const isReadWhole = secretSync
+    .readersOf(loss.path)
+    .some((each) => lossOf(each, loss.path, undefined)?.isWholePath);
+  if (!isReadable(metadata) && isReadWhole && !(loss.isWholePath && loss.reader.isPlain))
+    return [
+      ...undelete,
+      'Copy every key of this path back into Vault by hand, in one write. An ExternalSecret reads the whole path, and would drop any key that you leave out.',
+    ];
   const command = copyBackCommand(loss, { mount, view }, metadata);
   const them = loss.isWholePath ? 'them' : plural(loss.keys.length, 'it', 'them');
   return [

@@ -28,12 +28,19 @@ export function databaseUserKey({ kind, namespace, name, user }: DatabaseUserNam
 export function readSeenSecrets(
   metadata: Pick<Dated, 'custom' | 'currentVersion'>,
 ): ReadonlyMap<string, string> {
-  return new Map(
-    [...entriesInEffect(metadata)].map(([key, text]) => [key, text.slice(text.indexOf('|') + 1)]),
-  );
+  return withoutVersions(entriesInEffect(metadata));
 }
 
-/** Must be stored together with the author of `version`. Keeps the entries of other users whose writes are unverified. */
+/** Also covers the bot's writes that someone else's has followed, so it says nothing about that person's password. */
+export function readAllSeenSecrets({ custom }: StoredEntries): ReadonlyMap<string, string> {
+  return withoutVersions(readEntries(custom, databasesKey));
+}
+
+function withoutVersions(entries: ReadonlyMap<string, string>): ReadonlyMap<string, string> {
+  return new Map([...entries].map(([key, text]) => [key, text.slice(text.indexOf('|') + 1)]));
+}
+
+/** Must be stored together with the author of `version`. Keeps the entries of other users. */
 export function seenSecretsPatch(
   { custom }: StoredEntries,
   version: number,
@@ -43,7 +50,8 @@ export function seenSecretsPatch(
     each.before === undefined ? [] : [[databaseUserKey(each), `v${version}|${each.before}`]],
   );
   if (entries.length === 0) return {};
-  const earlier = entriesInEffect({ custom, currentVersion: version - 1 });
+  const verified = readVerifiedVersion({ custom }) ?? 0;
+  const earlier = [...readEntries(custom, databasesKey)].filter(([, text]) => versionOf(text) > verified);
   return entriesPatch(custom, databasesKey, new Map([...earlier, ...entries]));
 }
 
@@ -57,8 +65,12 @@ function entriesInEffect({
   let base = currentVersion;
   while (own.has(base) && base !== verified) base -= 1;
   const entries = [...readEntries(custom, databasesKey)].filter(([, text]) => {
-    const version = Number(/^v(\d{1,9})\|/.exec(text)?.[1]);
+    const version = versionOf(text);
     return base < version && version <= currentVersion;
   });
   return new Map(entries);
+}
+
+function versionOf(text: string): number {
+  return Number(/^v(\d{1,9})\|/.exec(text)?.[1]);
 }

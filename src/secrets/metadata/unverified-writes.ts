@@ -5,6 +5,7 @@ import type { SecretMetadata } from '../../ports/vault.ts';
 import { readRotationTimes } from './dates.ts';
 import { readDeliveredVersion } from './delivered-keys.ts';
 import { valueLineageOf } from './values/lineage.ts';
+import { versionsThatWrote } from './values/records.ts';
 import { readVerifiedVersion, readVersionRecords } from './versions.ts';
 
 export interface UnverifiedWrites {
@@ -48,4 +49,14 @@ export function findUndeliveredKeys(
     const lineage = valueLineageOf(metadata, key);
     return lineage(delivered) !== lineage(metadata.currentVersion);
   });
+}
+
+/** Adds the undelivered keys from before someone else's write, which may well have left them as they were. */
+export function findPendingKeys(
+  metadata: Pick<SecretMetadata, 'currentVersion' | 'custom'>,
+): readonly KeyName[] {
+  const earlier = [...readRotationTimes(metadata).keys()]
+    .flatMap((name) => KeyName.safeParse(name).data ?? [])
+    .filter((key) => (versionsThatWrote(metadata, key).at(-1) ?? 0) > readDeliveredVersion(metadata, key));
+  return [...new Set([...(findUndeliveredKeys(metadata) ?? []), ...earlier])];
 }

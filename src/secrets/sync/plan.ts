@@ -2,6 +2,7 @@
 
 import { isRecoverable } from '../../core/async/interruption.ts';
 import { isOutsideRequest } from '../../core/names/locate.ts';
+import type { VaultPath } from '../../core/names/names.ts';
 import { expectsPods, type ObservedConsumer, observeConsumers } from '../../delivery/observe-pods.ts';
 import type { PlanContext } from '../../delivery/plan/context.ts';
 import {
@@ -30,8 +31,9 @@ import { findUnverifiedAmbiguousPaths } from '../keys/ambiguous-paths.ts';
 import { findUnverifiedFirstStart } from '../keys/first-start.ts';
 import { findUnverifiedHashes } from '../keys/hashes.ts';
 import { planLeakedVersions, planRequestedDeletion } from '../leaks/finish.ts';
+import type { Dated } from '../metadata/dates.ts';
 import { databaseUserKey } from '../metadata/seen-secrets.ts';
-import { findUndeliveredKeys } from '../metadata/unverified-writes.ts';
+import { findPendingKeys, findUndeliveredKeys } from '../metadata/unverified-writes.ts';
 import {
   hasRead,
   type NewestValue,
@@ -39,6 +41,7 @@ import {
   newestPassword,
   newestVersion,
 } from '../newest-value.ts';
+import { findUnchangedBaseline } from '../pending-passwords.ts';
 import { findEnteredKeys } from '../set/test-at-issuer.ts';
 import { predictVersionEffects } from '../version-effects.ts';
 import { baseRestartMark, isBehind, isRestartedByHand } from '../workload-values.ts';
@@ -108,7 +111,11 @@ export async function planSync(
   const current = new Set(secret.readers.filter(isCurrentElsewhere));
   const consumers = all.filter((each) => !current.has(each.reader) && needsRestart(each));
   const login = activeUser && unverifiedSwitch(activeUser);
-  const databases = await planDatabases(context, secret, { versions, isRestartForced: mode === 'all' });
+  const databases = await planDatabases(context, secret, {
+    versions,
+    paths,
+    isRestartForced: mode === 'all',
+  });
   const unheld = await planDelivery(
     context,
     {
@@ -247,8 +254,13 @@ async function planDatabases(
   { readers }: Secret,
   {
     versions,
+    paths,
     isRestartForced,
-  }: { readonly versions: readonly NewestVersion[]; readonly isRestartForced: boolean },
+  }: {
+    readonly versions: readonly NewestVersion[];
+    readonly paths: readonly { readonly path: VaultPath; readonly metadata: Dated }[];
+    readonly isRestartForced: boolean;
+  },
 ): Promise<
   Pick<DatabaseUsage, 'unchecked'> & { readonly users: DatabaseUserProgress[]; readonly hasPassword: boolean }
 > {
@@ -256,15 +268,22 @@ async function planDatabases(
     versions
       .filter(({ isProven }) => !isProven)
       .map(async ({ path, seenBefore, unverified }) => {
+        const { metadata } = paths.find((each) => each.path === path) ?? {};
+        const pending = metadata === undefined ? [] : findPendingKeys(metadata);
         const usage = await findDatabaseUsage(
           context,
-          { readers, path, keys: unverified?.keys },
+          { readers, path, keys: unverified && [...unverified.keys, ...pending] },
           context.call,
         );
-        const users = planDatabaseUsers(usage, isRestartForced).map((each) => {
-          const before = seenBefore.get(databaseUserKey(each));
+        const planned = planDatabaseUsers(usage, isRestartForced).map(async (each) => {
+          const before =
+            seenBefore.get(databaseUserKey(each)) ??
+            (isRestartForced || metadata === undefined
+              ? undefined
+              : await findUnchangedBaseline(context, each, metadata));
           return { ...each, ...(before === undefined ? { mayBeSet: true } : { before }) };
         });
+        const users = await Promise.all(planned);
         return {
           users,
           unchecked: usage.unchecked,

@@ -8,7 +8,10 @@ import type { Recipients } from '../../delivery/plan/recipients.ts';
 import { keepsPreviousValue } from '../../delivery/plan/restart-decision.ts';
 import { type DeliveryState, formatWorkload, type OtherHolder } from '../../delivery/state.ts';
 import { isSuccess } from '../../verdict/verdict.ts';
+import { findAmbiguousPaths } from '../keys/ambiguous-paths.ts';
+import { findUnconfirmedHashes } from '../keys/hashes.ts';
 import type { Dated } from '../metadata/dates.ts';
+import { readRecipe } from '../metadata/recipes.ts';
 import { observeOperators } from '../pending-passwords.ts';
 import { recipientsOfKeys } from '../recipients.ts';
 
@@ -75,6 +78,13 @@ export async function wasDeliveredToo(
       ({ workload }) => !keepsPreviousValue(workload) || restarted.has(formatWorkload(workload)),
     );
   if (!isReached) return false;
+  const written = { path, metadata, keys: keys ?? [] };
+  const generated = written.keys.filter((each) => readRecipe(metadata, each) !== undefined);
+  const doubts = [
+    ...findAmbiguousPaths(context, written),
+    ...findUnconfirmedHashes(context, { ...written, keys: generated }),
+  ];
+  if (doubts.length > 0) return false;
   const [others, operators] = await Promise.all([
     findOthers(context, recipients),
     observeOperators(

@@ -38,6 +38,7 @@ import { actionWording, chooseKeys, keysNamedByReaders, keysUsedByTemplates } fr
 import { planLeakedVersions } from '../leaks/finish.ts';
 import { noEntries, type StoredEntries } from '../metadata/lists.ts';
 import { readLocations, secretKeysAmong } from '../metadata/locations.ts';
+import { findPendingKeys } from '../metadata/unverified-writes.ts';
 import { hasOutsideWrites } from '../metadata/values/records.ts';
 import { readVerifiedVersion } from '../metadata/versions.ts';
 import { recipientsOfKeys } from '../recipients.ts';
@@ -128,9 +129,7 @@ export async function planVersion(context: VersionContext, request: VersionReque
     destroysPrevious: destroysPrevious || undefined,
     ...(!isRestore && planForKeys(context, request, { metadata, keys, created })),
     lastProvenVersion: readVerifiedVersion(metadata),
-    ...(hasOutsideWrites(metadata, metadata.currentVersion - 1, metadata.currentVersion) && {
-      followsOutsideWrite: true as const,
-    }),
+    ...(hasNoEarlierWrite(metadata) && { hasNoEarlierWrite: true as const }),
   };
   const planned = isRestore ? state : await withClientsHeld(context, state, action === 'set');
   return { state: planned, keys, existing, tree, metadata, databases };
@@ -188,6 +187,13 @@ function planForKeys(
     ...(loginChecksAt(context, path, created).length > 0 && { created }),
     ...(finishesLeak === true && planLeakedVersions(context, [{ path, metadata, written: keys }])),
   };
+}
+
+function hasNoEarlierWrite(metadata: PathMetadata): boolean {
+  const { currentVersion } = metadata;
+  return (
+    hasOutsideWrites(metadata, currentVersion - 1, currentVersion) && findPendingKeys(metadata).length === 0
+  );
 }
 
 /** Vault applies the larger of the path's and the mount's limits. */

@@ -13,7 +13,7 @@ import type { StoredEntries } from '../metadata/lists.ts';
 import { describeRecordError, recordAuthor, recordVerifiedVersion } from '../metadata/record-version.ts';
 import { pausedByRestorePatch } from '../metadata/restores.ts';
 import { seenSecretsPatch } from '../metadata/seen-secrets.ts';
-import { findUndeliveredKeys } from '../metadata/unverified-writes.ts';
+import { findPendingKeys, findUndeliveredKeys } from '../metadata/unverified-writes.ts';
 import { readVersionRecords } from '../metadata/versions.ts';
 import { findDeliveredKeys, wasDeliveredToo } from './delivered-keys.ts';
 import type { VersionState } from './state.ts';
@@ -96,11 +96,12 @@ async function findKeysToRecord(
   const planning = inspectionContextOf(context, state);
   const keys = properties.map(({ name }) => name);
   if (!isComplete) return findDeliveredKeys(planning, state, { path, keys });
-  if (before === 0 || before === lastProvenVersion || state.followsOutsideWrite) return undefined;
+  if (before === 0 || before === lastProvenVersion || state.hasNoEarlierWrite) return undefined;
   const metadata = await context.vault.metadata(path, context.call);
-  if (!readVersionRecords(metadata).some(({ version }) => version === before)) return undefined;
-  // If the metadata doesn't show the keys, any of them may have changed.
-  const earlier = findUndeliveredKeys(metadata)?.filter((key) => !keys.includes(key)) ?? [undefined];
+  const isOwn = readVersionRecords(metadata).some(({ version }) => version === before);
+  // If the metadata doesn't show the keys of the bot's earlier write, it may have changed any of them.
+  const isUnknown = isOwn && findUndeliveredKeys(metadata) === undefined;
+  const earlier = isUnknown ? [undefined] : findPendingKeys(metadata).filter((key) => !keys.includes(key));
   const isDelivered = await Promise.all(
     earlier.map((key) => wasDeliveredToo(planning, state, { path, metadata }, key)),
   );

@@ -31,7 +31,7 @@ export interface VersionState extends DeliveryState, Pick<ValueWrite, 'issued' |
   readonly restores?: number | undefined;
   readonly write: WriteProgress;
   readonly lastProvenVersion?: number | undefined;
-  readonly followsOutsideWrite?: true | undefined;
+  readonly hasNoEarlierWrite?: true | undefined;
   readonly destroysPrevious?: boolean | undefined;
   readonly dropsWorking?: DroppedVersion | undefined;
   readonly confirms?: KeyName[] | undefined;
@@ -57,8 +57,8 @@ export const versionFields = {
   ...deliveryFields,
   /** The last verified version when the operation was planned. */
   lastProvenVersion: z.int().optional(),
-  /** Set if the bot didn't write the version before, so that no earlier write of its own is left to verify. */
-  followsOutsideWrite: z.literal(true).optional(),
+  /** Set if someone else wrote the version before, and no earlier write of the bot is left to verify. */
+  hasNoEarlierWrite: z.literal(true).optional(),
   /** Set if Vault keeps only one version of the path, so that there is no way back. */
   destroysPrevious: z.boolean().optional(),
   /** Set if the write makes Vault drop the last version in which a key is known to work. */

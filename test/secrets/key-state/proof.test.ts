@@ -9,7 +9,7 @@ import { wordsOf } from '../../support/read-card.ts';
 const path = 'media/shop';
 
 /** The path starts at v7. */
-function open(locations) {
+function open(locations: Record<string, string | undefined>) {
   const harness = openHarness({ page: true, settings: { rotationsPerDay: 50 } });
   onTestFinished(() => harness.operations.close());
   const known = Object.entries(locations).flatMap(([key, location]) =>

@@ -3,6 +3,7 @@ import { renderShellCommand } from '../../../src/core/cards/shell-command.ts';
 import { namesCopiedIn } from '../../../src/integrations/external-secrets/template/renames.ts';
 import { copyBackCommand } from '../../../src/secrets/lost/copy-back.ts';
 import { lossOf } from '../../../src/secrets/lost/find.ts';
+import { recoveryLines } from '../../../src/secrets/lost/wording.ts';
 import { externalSecret, reads } from '../../support/fake-cluster.ts';
 
 const token = reads('media/app#token');
@@ -36,4 +37,19 @@ test('names the cluster, and the CLI of the server', () => {
   expect(commandFor({ isPlain: true }, { focus: 'staging' })).toMatch(
     /^kubectl --context staging .* vault kv put/,
   );
+});
+
+test('gives no partial copy of a path that another ExternalSecret reads whole', () => {
+  const synced = { syncedResourceVersion: '1-a', isPlain: true };
+  const [one, whole] = ['media/app#token', 'media/app'].map((read) =>
+    externalSecret('media/app', [read], synced),
+  );
+  const linesWith = (...readers) =>
+    recoveryLines(
+      lossOf(one, token.path, undefined),
+      { vault: { mount: 'kv' }, view: {}, secretSync: { readersOf: () => readers } },
+      undefined,
+    );
+  expect(JSON.stringify(linesWith(one))).toContain('jq');
+  expect(linesWith(one, whole)).toEqual([expect.stringContaining('in one write')]);
 });

@@ -54,16 +54,29 @@ test('a holder that can’t be traced to a key counts for all of them', async ()
   expect((await leaks()).toSorted()).toEqual(['cookie', 'token']);
 });
 
-test('another key’s rotation doesn’t restart an app with a value that its server has refused', async () => {
-  const { harness, logins } = openWithLogins('ignores', { page: true, isRollbackAutomatic: false });
-  onTestFinished(() => harness.operations.close());
-  logins.checks = logins.checks.map((each) => ({ ...each, isExternal: true }));
-  harness.vault.put('media/extra', { cookie: canary }, { 'chatelaine-locations': 'cookie=vault-only' });
-  harness.cluster.add(externalSecret('media/extra', ['media/extra#cookie']));
-  harness.cluster.run(workload('media/jellyfin'), 'extra');
-  await enterValue(harness, 'typo');
-  const card = await harness.ask('secret rotate media/extra cookie --confirm');
-  expect(card.state).toBe('warning');
-  expect(wordsOf(card)).toContain('it would also get the new api-key');
-  expect(harness.cluster.generations.has('media/jellyfin')).toBe(false);
+test('rotating another key doesn’t verify a generated hash', async () => {
+  const { harness, custom } = open();
+  const keys = { cookie: canary, PASSWORD_HASH: canary };
+  harness.vault.put(path, keys, { 'chatelaine-locations': 'cookie=vault-only,PASSWORD_HASH=vault-only' });
+  harness.cluster.add(externalSecret(path, [path]));
+  expect((await harness.ask(`secret rotate ${path} PASSWORD_HASH --confirm`)).state).toBe('warning');
+  expect((await harness.ask(`secret rotate ${path} cookie`)).state).toBe('success');
+  expect(custom()['chatelaine-proven']).toBeUndefined();
 });
+
+test.each(['bot', 'reloader'])(
+  'another key’s rotation doesn’t let %s restart an app with a value that its server has refused',
+  async (who) => {
+    const { harness, logins } = openWithLogins('ignores', { page: true, isRollbackAutomatic: false });
+    onTestFinished(() => harness.operations.close());
+    logins.checks = logins.checks.map((each) => ({ ...each, isExternal: true }));
+    harness.vault.put('media/extra', { cookie: canary }, { 'chatelaine-locations': 'cookie=vault-only' });
+    harness.cluster.add(externalSecret('media/extra', ['media/extra#cookie']));
+    harness.cluster.run(workload('media/jellyfin', { restartedBy: { who } }), 'extra');
+    await enterValue(harness, 'typo');
+    const card = await harness.ask('secret rotate media/extra cookie --confirm');
+    expect(card.state).toBe('warning');
+    expect(wordsOf(card)).toContain('it would also get the new api-key');
+    expect(harness.cluster.generations.has('media/jellyfin')).toBe(false);
+  },
+);

@@ -3,6 +3,7 @@
 import { KeyName } from '../../core/names/names.ts';
 import type { SecretMetadata } from '../../ports/vault.ts';
 import {
+  credentialsIn,
   findLastConfirmed,
   inTestOrder,
   isReplacedValue,
@@ -13,14 +14,7 @@ import {
   mayStillWork,
   stateOf,
 } from './facts.ts';
-import {
-  credentialsIn,
-  findKeyWork,
-  findOpenLeaks,
-  isCurrentRefused,
-  isSetInApp,
-  type KeyWork,
-} from './open-work.ts';
+import { findKeyWork, findOpenLeaks, isCurrentRefused, isSetInApp, type KeyWork } from './open-work.ts';
 
 /** Why a version must stay readable. */
 export type KeepCause = 'last-working' | 'may-be-working' | 'leak-open' | 'not-revoked';
@@ -65,7 +59,7 @@ export interface KeyState extends Pick<KeyFacts, 'key' | 'isVendor' | 'test' | '
 }
 
 export function assess(facts: KeyFacts): KeyState {
-  const { key, isVendor, test, values, currentVersion, deliveredVersion, isWrittenSince } = facts;
+  const { key, isVendor, test, refusals, values, currentVersion, deliveredVersion, isWrittenSince } = facts;
   const lastConfirmed = findLastConfirmed(facts);
   const login = findCurrent(facts)?.login;
   const awaitingWord = [
@@ -77,7 +71,7 @@ export function assess(facts: KeyFacts): KeyState {
     key,
     isVendor,
     test,
-    refusals: facts.refusals,
+    refusals,
     isDelivered: isWrittenSince === undefined ? deliveredVersion === currentVersion : !isWrittenSince,
     needsTest: needsTest(facts),
     isUnconfirmed: lastConfirmed !== undefined,
@@ -90,7 +84,7 @@ export function assess(facts: KeyFacts): KeyState {
     needsRevoking: values.some((each) => !isReplacedValue(each) && each.awaitsRevocation),
     isRecognised: isVendor || login === 'accepted' || login === 'refused',
     isSetInApp: isSetInApp(facts),
-    unrevoked: findValidAtIssuer(facts),
+    unrevoked: credentialsIn(facts, 'valid', 'unknown').map(({ version }) => version),
     unapplied: findUnapplied(facts),
     leaks: findOpenLeaks(facts),
     openWork: (now) => findKeyWork(facts, now),
@@ -103,7 +97,7 @@ function findReasonToKeep(facts: KeyFacts, version: number): KeepCause | undefin
   const held = facts.values.filter(({ readable }) => readable === version);
   const unapplied = findUnapplied(facts) ?? Number.POSITIVE_INFINITY;
   if (findLastWorking(facts)?.readable === version || version >= unapplied) return 'last-working';
-  if (findValidAtIssuer(facts).includes(version)) return 'not-revoked';
+  if (credentialsIn(facts, 'valid', 'unknown').some((each) => each.version === version)) return 'not-revoked';
   if (facts.hasCheck && held.some((each) => stateOf(facts, each) === 'unrevoked')) return 'not-revoked';
   // If the bot deleted the version, nothing would show any more that someone may have restored the leaked value.
   if (held.some((each) => each.mayBeRestored || findWorkingLeaks(facts).includes(each))) return 'leak-open';
@@ -113,7 +107,7 @@ function findReasonToKeep(facts: KeyFacts, version: number): KeepCause | undefin
 function mayBeWorking(facts: KeyFacts, held: readonly KnownValue[], version: number): boolean {
   if (version === findBeforeOutsideWrite(facts)) return true;
   if (held.some((each) => each.isUncertain && mayBeOnServer(each))) return true;
-  return version < facts.currentSince && isNoneKnownToWork(facts);
+  return version < facts.currentSince && !isCurrentAccepted(facts) && isNoOldValueKnownToWork(facts);
 }
 
 function findCurrent({ values, currentVersion }: KeyFacts): KnownValue | undefined {
@@ -125,9 +119,8 @@ function isCurrentAccepted(facts: KeyFacts): boolean {
 }
 
 function findLastWorking(facts: KeyFacts): KnownValue | undefined {
-  return isCurrentAccepted(facts)
-    ? undefined
-    : (facts.values.findLast(wasWorking) ?? findLastConfirmed(facts));
+  if (isCurrentAccepted(facts)) return undefined;
+  return facts.values.findLast(wasWorking) ?? findLastConfirmed(facts);
 }
 
 /** Returns the readable old value that the server is most likely to accept. */
@@ -144,10 +137,6 @@ function findWorkingLeaks(facts: KeyFacts): readonly KnownValue[] {
   return facts.values.filter((each) => each.leaked !== undefined && mayStillWork(facts, each)).toReversed();
 }
 
-function findValidAtIssuer(facts: KeyFacts): readonly number[] {
-  return credentialsIn(facts, 'valid', 'unknown').map(({ version }) => version);
-}
-
 function findUnapplied(facts: KeyFacts): number | undefined {
   return credentialsIn(facts, 'unapplied')[0]?.version;
 }
@@ -162,7 +151,7 @@ function findBeforeOutsideWrite(facts: KeyFacts): number | undefined {
 function findFallback(facts: KeyFacts): number | undefined {
   const { values, currentVersion, previousVersion } = facts;
   const isPreviousRefused = values.some(
-    (each) => each.last === currentVersion - 1 && each.login === 'refused',
+    ({ last, login }) => last === currentVersion - 1 && login === 'refused',
   );
   // After an interrupted change, the app has the newest password or the one before it.
   if (findUnapplied(facts) !== undefined && !isCurrentRefused(facts) && !isPreviousRefused) return undefined;
@@ -200,14 +189,12 @@ function planTests(facts: KeyFacts): Pick<KeyState, 'toTest' | 'toTestAfterWrite
 function versionsToTest(facts: KeyFacts, values: readonly (KnownValue | undefined)[]): readonly number[] {
   // The worker revokes an issuer's old key only after the test, so it would still be accepted.
   if (facts.issuer === 'issue') return [];
-  return [
-    ...new Set(values.flatMap((each) => (each && isTestable(facts, each) ? (each.readable ?? []) : []))),
-  ];
+  const versions = values.flatMap((each) => (each && isTestable(facts, each) ? (each.readable ?? []) : []));
+  return [...new Set(versions)];
 }
 
-function isNoneKnownToWork(facts: KeyFacts): boolean {
+function isNoOldValueKnownToWork(facts: KeyFacts): boolean {
   const { hasCheck, issuer, values } = facts;
-  if (isCurrentAccepted(facts)) return false;
   // An issuer that hasn't replaced a leaked value may have found that it doesn't work.
   const isInDoubt =
     hasCheck || isCurrentRefused(facts) || (issuer !== undefined && findCurrent(facts)?.leaked !== undefined);

@@ -125,3 +125,11 @@ export function inTestOrder(facts: KeyFacts, values: readonly KnownValue[]): rea
     value === lastConfirmed ? 2 : Number(value.login === 'accepted');
   return values.toSorted((a, b) => rankOf(b) - rankOf(a) || b.last - a.last);
 }
+
+/** The records of the versions that were replaced, in one of these states. */
+export function credentialsIn(
+  { credentials, currentVersion }: KeyFacts,
+  ...states: readonly CredentialRecord['state'][]
+): readonly CredentialRecord[] {
+  return credentials.filter(({ state, version }) => states.includes(state) && version < currentVersion);
+}

@@ -5,6 +5,7 @@ import { KeyName } from '../../core/names/names.ts';
 import { dayMs } from '../../core/time.ts';
 import { type CredentialRecord, isDueForDeletion } from '../metadata/credentials.ts';
 import {
+  credentialsIn,
   findLastConfirmed,
   inTestOrder,
   isOutOfUse,
@@ -50,7 +51,7 @@ export interface KeyWork {
 
 type Finding = Pick<KeyWork, 'kind' | 'next' | 'date' | 'doubt' | 'isSetInApp'>;
 
-type Step = Omit<Finding, 'kind' | 'date'>;
+export type Step = Omit<Finding, 'kind' | 'date'>;
 
 export function findKeyWork(facts: KeyFacts, now: number): readonly KeyWork[] {
   return [
@@ -72,11 +73,7 @@ export function findOpenLeaks(facts: KeyFacts): readonly KeyWork[] {
   // A test stops at the first value that is still accepted, so the items have the order in which it tries them.
   const values = inTestOrder(facts, facts.values);
   const among = (hasRecord: boolean): readonly KeyWork[] =>
-    eachValue(
-      facts,
-      values.filter((each) => each.hasRecord === hasRecord),
-      (value) => findLeak(facts, value),
-    );
+    eachValue(facts, values, (value) => (value.hasRecord === hasRecord ? findLeak(facts, value) : undefined));
   const reported = among(true);
   const isWaiting = reported.some(({ next, doubt }) => next !== 'sync' || doubt !== undefined);
   const older = among(false).find(({ doubt }) => !isWaiting || doubt === 'still-accepted');
@@ -98,22 +95,21 @@ function eachValue(
   });
 }
 
-const stepsAfterLeak: Readonly<Record<ValueState, (facts: KeyFacts, value: KnownValue) => Step | undefined>> =
-  {
-    current: (facts, { awaitsRevocation }) =>
-      // A rotation at an issuer revokes the value that it replaces.
-      awaitsRevocation && facts.issuer === undefined && !facts.wasRotatedAtIssuer
-        ? { next: 'revoke' }
-        : stepToRenew(facts),
-    unrevoked: () => ({ next: 'revoke' }),
-    'may-be-restored': stepToRenew,
-    'may-work': (facts, value) =>
-      isCurrentRefused(facts)
-        ? { next: stepAfterRefusal(facts), doubt: 'replacement-refused' }
-        : stepToEnd(facts, value),
-    'in-pods': () => ({ next: 'sync' }),
-    retired: () => undefined,
-  };
+const stepsAfterLeak: Record<ValueState, (facts: KeyFacts, value: KnownValue) => Step | undefined> = {
+  current: (facts, { awaitsRevocation }) =>
+    // A rotation at an issuer revokes the value that it replaces.
+    awaitsRevocation && facts.issuer === undefined && !facts.wasRotatedAtIssuer
+      ? { next: 'revoke' }
+      : stepToRenew(facts),
+  unrevoked: () => ({ next: 'revoke' }),
+  'may-be-restored': stepToRenew,
+  'may-work': (facts, value) =>
+    isCurrentRefused(facts)
+      ? { next: stepAfterRefusal(facts), doubt: 'replacement-refused' }
+      : stepToEnd(facts, value),
+  'in-pods': () => ({ next: 'sync' }),
+  retired: () => undefined,
+};
 
 function findLeak(facts: KeyFacts, value: KnownValue): Finding | undefined {
   const step = value.leaked === undefined ? undefined : stepsAfterLeak[stateOf(facts, value)](facts, value);
@@ -217,14 +213,6 @@ function isSeenToWork(facts: KeyFacts, lastConfirmed: KnownValue): boolean {
   return (
     test?.answer === 'accepted' && test.old === 'accepted' && !isVendor && isTestable(facts, lastConfirmed)
   );
-}
-
-/** The records of the versions that were replaced, in one of these states. */
-export function credentialsIn(
-  { credentials, currentVersion }: KeyFacts,
-  ...states: readonly CredentialRecord['state'][]
-): readonly CredentialRecord[] {
-  return credentials.filter(({ state, version }) => states.includes(state) && version < currentVersion);
 }
 
 function findIssuerWork(facts: KeyFacts, now: number): readonly KeyWork[] {

@@ -9,7 +9,7 @@ import { credentialsPath, type SecretMetadata, type StaticRole } from '../ports/
 import { type ActiveUser, isActiveUserVerified } from './active-user.ts';
 import type { Dated } from './metadata/dates.ts';
 import { readSeenSecrets } from './metadata/seen-secrets.ts';
-import { findUnverifiedWrites } from './metadata/unverified-writes.ts';
+import { findPendingKeys, findUnverifiedWrites } from './metadata/unverified-writes.ts';
 import { readVerifiedVersion, readVersionRecords } from './metadata/versions.ts';
 
 /** The newest value of a KV path or a database role, with what is known about its delivery. */
@@ -48,6 +48,8 @@ export interface NewestVersion extends NewestValue {
   readonly version: number;
   /** For each database user, the version that its Secret had before this KV version was written. */
   readonly seenBefore: ReadonlyMap<string, string>;
+  /** The keys whose last write by the bot hasn't reached all their holders. Others may have changed too. */
+  readonly pendingKeys?: readonly KeyName[];
   /** The keys that the bot has written since an earlier version, without verifying them. Absent if unknown. */
   readonly unverified?: { readonly base: NewestVersion; readonly keys: readonly KeyName[] };
 }
@@ -55,7 +57,7 @@ export interface NewestVersion extends NewestValue {
 type VersionMetadata = Dated & Partial<Pick<SecretMetadata, 'updatedTime' | 'partlyVerified'>>;
 
 export function newestVersion(path: VaultPath, metadata: VersionMetadata): NewestVersion {
-  const newest = describeVersion(path, metadata);
+  const newest = { ...describeVersion(path, metadata), pendingKeys: findPendingKeys(metadata) };
   const writes = findUnverifiedWrites(metadata);
   if (writes === undefined) return newest;
   const base = describeVersion(path, { ...metadata, currentVersion: writes.baseVersion });

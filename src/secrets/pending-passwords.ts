@@ -45,7 +45,8 @@ async function observeOperator(
   user: DatabaseUser,
   before: string | undefined,
 ): Promise<OperatorState> {
-  if (before === undefined) return user.problem === undefined ? 'unknown' : 'unapplied';
+  // Without a baseline, the bot hasn't written this password.
+  if (before === undefined) return user.problem === undefined ? 'applied' : 'unapplied';
   const baseline = before === noSecretSeen ? undefined : before;
   const outcome = await within(call, timeoutMs, 'asking the database operator', (bounded) =>
     databases.awaitPassword(user, baseline, bounded),

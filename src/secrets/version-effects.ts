@@ -7,6 +7,7 @@ import { isRecoverable } from '../core/async/interruption.ts';
 import { formatObjectName, type KeyName } from '../core/names/names.ts';
 import type { SyncDoubt } from '../core/reasons/external-secrets.ts';
 import type { Reason } from '../core/reasons/reason.ts';
+import { uniqueHolders } from '../delivery/other-holders.ts';
 import type { PlanContext } from '../delivery/plan/context.ts';
 import type { Recipients } from '../delivery/plan/recipients.ts';
 import { formatWorkload, type OtherHolder, unverifiableHolder } from '../delivery/state.ts';
@@ -43,12 +44,18 @@ async function predictOne(
   context: PlanContext,
   version: NewestVersion,
 ): Promise<{ readonly version: NewestVersion } & Pick<Recipients, 'others' | 'doubtAbout'>> {
-  const { path, unverified } = version;
+  const { path, unverified, pendingKeys = [] } = version;
   try {
     const keys = await changedKeys(context, version);
     const recipients = await recipientsOfKeys(context, { path, keys });
     const partial = keys && unverified && partialChange(unverified.base, recipients);
-    return { version: { ...version, partial }, others: recipients.others, doubtAbout: recipients.doubtAbout };
+    // An override is only reported for a key that is known to have changed.
+    const pending: Pick<Recipients, 'others'> =
+      keys === undefined && pendingKeys.length > 0
+        ? await recipientsOfKeys(context, { path, keys: pendingKeys })
+        : {};
+    const others = uniqueHolders([...(recipients.others ?? []), ...(pending.others ?? [])]);
+    return { version: { ...version, partial }, others, doubtAbout: recipients.doubtAbout };
   } catch (error) {
     if (!isRecoverable(error, context.call)) throw error;
     const reason: Reason = { code: 'keys-unlisted', error: error.problem };

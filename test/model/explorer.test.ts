@@ -15,6 +15,7 @@ const twoMoves = [
 const oneMove = worlds.map(({ name }) => name).filter((name) => !twoMoves.flat().includes(name));
 
 const longer = [
+  ['plain-generated-overridden: secret leaked apps/web --confirm', 'destroy v1', 'secret sync apps/web'],
   [
     'plain-database: secret leaked apps/web --confirm (the operator stops)',
     'write cookie outside',
@@ -37,6 +38,7 @@ const longer = [
 
 /** Each leads to a state whose way out needs a rule of its own. */
 const hardStates = [
+  'database: secret rotate apps/web cookie --confirm (the app crashes with new values)',
   'three-keys: secret leaked apps/web --confirm (the servers are down); secret rotate apps/web password --no-restart --confirm; destroy v1',
   'three-keys: secret leaked apps/web --confirm (the app crashes with new values); roll back to v1 outside; secret rotate apps/web password --confirm (the bot is killed after the write); secret rotate apps/web cookie --confirm (the app crashes with new values)',
   'external-client-secret: secret leaked apps/web --confirm (the servers are down); secret rotate apps/web password --no-restart --confirm; secret leaked apps/web --confirm; secret set apps/web salt (working value); secret set apps/web password (same value); secret set apps/web password (wrong value)',

@@ -2,6 +2,7 @@
 
 import { KeyName } from '../../core/names/names.ts';
 import type { SecretMetadata } from '../../ports/vault.ts';
+import { readChanges } from './changes.ts';
 import { readRotationTimes } from './dates.ts';
 import { readDeliveredVersion } from './delivered-keys.ts';
 import { valueLineageOf } from './values/lineage.ts';
@@ -58,5 +59,9 @@ export function findPendingKeys(
   const earlier = [...readRotationTimes(metadata).keys()]
     .flatMap((name) => KeyName.safeParse(name).data ?? [])
     .filter((key) => (versionsThatWrote(metadata, key).at(-1) ?? 0) > readDeliveredVersion(metadata, key));
-  return [...new Set([...(findUndeliveredKeys(metadata) ?? []), ...earlier])];
+  // Only this list has the keys of a write whose response was lost. A restore names every key, changed or not.
+  const requested = [...readChanges(metadata)].flatMap(([version, { keys, restores }]) =>
+    keys.filter((key) => restores === undefined && version > readDeliveredVersion(metadata, key)),
+  );
+  return [...new Set([...(findUndeliveredKeys(metadata) ?? []), ...earlier, ...requested])];
 }

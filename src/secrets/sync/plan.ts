@@ -33,7 +33,7 @@ import { findUnverifiedHashes } from '../keys/hashes.ts';
 import { planLeakedVersions, planRequestedDeletion } from '../leaks/finish.ts';
 import type { Dated } from '../metadata/dates.ts';
 import { databaseUserKey } from '../metadata/seen-secrets.ts';
-import { findPendingKeys, findUndeliveredKeys } from '../metadata/unverified-writes.ts';
+import { findUndeliveredKeys } from '../metadata/unverified-writes.ts';
 import {
   hasRead,
   type NewestValue,
@@ -267,12 +267,11 @@ async function planDatabases(
   const found = await Promise.all(
     versions
       .filter(({ isProven }) => !isProven)
-      .map(async ({ path, seenBefore, unverified }) => {
+      .map(async ({ path, seenBefore, unverified, pendingKeys = [] }) => {
         const { metadata } = paths.find((each) => each.path === path) ?? {};
-        const pending = metadata === undefined ? [] : findPendingKeys(metadata);
         const usage = await findDatabaseUsage(
           context,
-          { readers, path, keys: unverified && [...unverified.keys, ...pending] },
+          { readers, path, keys: unverified && [...unverified.keys, ...pendingKeys] },
           context.call,
         );
         const planned = planDatabaseUsers(usage, isRestartForced).map(async (each) => {

@@ -300,7 +300,9 @@ function isBuried(state: State, key: Key, value: string): boolean {
 function greenIsTrue(played: Played, key: Key): Violation[] {
   const { before, after, move, report, status } = played;
   const [old, newest = ''] = [before, after].map((state) => newestData(state)[key.name]);
-  const isDelivered = allPods(after).every(({ data }) => (data[key.name] ?? newest) === newest);
+  // Vault doesn't say which keys someone else has changed, so the bot can't tell that the second app lacks one.
+  const pods = isFromOutside(after, key) ? after.cluster.pods : allPods(after);
+  const isDelivered = pods.every(({ data }) => (data[key.name] ?? newest) === newest);
   const found: Violation[] = [];
   const refute = (isFalse: boolean, kind: string, value: string | undefined = newest) => {
     if (isFalse) found.push(violation(3, kind, played, key, value));
@@ -352,10 +354,14 @@ function greenIsTrue(played: Played, key: Key): Violation[] {
   return found;
 }
 
+function isFromOutside(state: State, { name }: Key): boolean {
+  return newestData(state)[name]!.startsWith(outsidePrefix);
+}
+
 /** Without a working check, nothing shows what someone else has done to a value. */
 function canTell({ after }: Played, key: Key, isChanged: boolean): boolean {
   const newest = newestData(after)[key.name] ?? '';
-  const isForeign = newest.startsWith(outsidePrefix);
+  const isForeign = isFromOutside(after, key);
   if (isUnchecked(key)) return false;
   if (key.check !== undefined) return !(isForeign && key.wrongPreset === 'accepts-everything');
   if (key.issuer !== undefined) return key.idKey === undefined || isChanged;

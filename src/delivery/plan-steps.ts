@@ -39,7 +39,9 @@ export function stepsOfDelivery(delivery: TargetedDelivery, viewer: PlanViewer):
     ...others.map((each) => otherHolderStep(each, objectOf(each))),
     ...(delivery.leakedVersions ?? []).flatMap(({ path, isRequested, unproven }): readonly PlanStep[] => {
       const object = inVault(`${viewer.vault.mount}/${path}`, viewer);
-      const message = `only once the new version is verified everywhere${isRequested ? '' : ', and only if their replacements are proven to work'}`;
+      const message = isRequested
+        ? 'the leaked ones, if every workload has the current version'
+        : 'only once the new version is verified everywhere, and only if their replacements are proven to work';
       const step: PlanStep = { action: 'delete-versions', ...object, message };
       return unproven === undefined
         ? [step]

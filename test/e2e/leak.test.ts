@@ -15,7 +15,7 @@ afterAll(() => browser?.close());
 
 const patience = { timeout: 90_000 };
 
-const maxSteps = 8;
+const maxSteps = 10;
 
 /** The newest version of each path in `media` when the playground starts. */
 const leaked = {
@@ -65,7 +65,7 @@ function readableVersions(page: Page, path: string): Promise<readonly number[]> 
   });
 }
 
-it('leads from a leak to an empty list in at most eight steps, on a phone', async (context) => {
+it('leads from a leak to an empty list in at most ten steps, on a phone', async (context) => {
   if (browser === undefined) return context.skip(noChromium);
   const playground = await startPlayground();
   onTestFinished(() => playground.close());
@@ -76,9 +76,9 @@ it('leads from a leak to an empty list in at most eight steps, on a phone', asyn
   };
   // A step is a command or one of the bot's buttons, with the manual task and the one-time page that it needs.
   let steps = 1;
-  const press = async (name: RegExp): Promise<void> => {
+  const press = async (name: RegExp, within = messages(page)): Promise<void> => {
     steps += 1;
-    const button = messages(page).getByRole('button', { name }).last();
+    const button = within.getByRole('button', { name }).last();
     await button.waitFor(patience);
     await button.click(patience);
   };
@@ -99,13 +99,21 @@ it('leads from a leak to an empty list in at most eight steps, on a phone', asyn
   await doOutside(page, 'Change in the database');
   await press(/^Set SONARR_DB_PASSWORD/);
   await enterValue(page, 'SONARR_DB_PASSWORD');
+  // Running pods don't prove an entered password, so a person has to delete the leaked versions.
+  const result = messages(page).filter({ hasText: '✅ Set SONARR_DB_PASSWORD' });
+  await result.getByText('Nothing has tested the new').waitFor(patience);
+  expect(await isReplaced('sonarr')).toBe(false);
+  await press(/^Delete the leaked versions of media\/sonarr…/, result);
+  await messages(page).getByText('Undo will no longer work').waitFor(patience);
+  await press(/^Run this plan/);
   await finished('sonarr');
   await doOutside(page, 'Remove the pin');
   await press(/^Rotate media\/tautulli/);
   await finished('media/tautulli');
-  await press(/^Show the to-do list/);
+  // Only the leak's own button limits the list to `media`.
+  await press(/^Show the to-do list/, messages(page).filter({ hasText: 'The leak is recorded' }));
 
-  await messages(page).getByText('No open items').waitFor();
+  await messages(page).getByText('No open items').waitFor(patience);
   expect(steps).toBeLessThanOrEqual(maxSteps);
   for (const path of Object.keys(leaked) as (keyof typeof leaked)[])
     expect(await isReplaced(path), path).toBe(true);

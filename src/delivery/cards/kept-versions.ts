@@ -5,6 +5,8 @@ import { type Action, formatMarkup, type Text } from '../../core/cards/card.ts';
 import { listInProse, listKeys, plural } from '../../core/text.ts';
 import type { LeakedVersions, TargetedDelivery, UnprovenVersions } from '../state.ts';
 
+const listVersions = (versions: readonly number[]): string => listInProse(versions.map((each) => `v${each}`));
+
 export function leakedVersionLines({
   path,
   deleted = [],
@@ -12,7 +14,7 @@ export function leakedVersionLines({
   unproven,
   isRequested,
 }: LeakedVersions): readonly Text[] {
-  const versions = `${plural(deleted.length, 'version', 'versions')} ${listInProse(deleted.map((each) => `v${each}`))}`;
+  const versions = `${plural(deleted.length, 'version', 'versions')} ${listVersions(deleted)}`;
   const isKeyDeleted = isRequested && deleted.length > 0 && unproven?.code === 'protects-data';
   return [
     ...(deleted.length === 0 ? [] : [`Deleted the leaked ${versions} of ${path}.`]),
@@ -21,21 +23,28 @@ export function leakedVersionLines({
           `Backups and stored data may still need the old ${listKeys(unproven.keys)}. A Vault admin can undelete it until it is destroyed.`,
         ]
       : []),
-    ...(unproven === undefined || isRequested ? [] : [describeUnproven(unproven)]),
+    ...(unproven === undefined || isRequested
+      ? []
+      : [`${describeUnproven(unproven)} ${adviseOnDeletion(unproven)}`]),
     ...(kept === undefined ? [] : [formatMarkup(kept)]),
   ];
 }
 
 export function describeUnproven({ code, keys, versions }: UnprovenVersions): string {
-  const kept = `${listInProse(versions.map((each) => `v${each}`))} ${plural(versions.length, 'stays', 'stay')} readable`;
+  const kept = `${listVersions(versions)} ${plural(versions.length, 'stays', 'stay')} readable`;
   return code === 'protects-data'
     ? `Backups and stored data may need the old ${listKeys(keys)}, so the leaked ${kept}.`
     : `Nothing has tested the new ${listKeys(keys)}, so the leaked ${kept} in case you need to undo.`;
 }
 
+function adviseOnDeletion({ code, versions }: UnprovenVersions): string {
+  const condition = code === 'protects-data' ? 'nothing needs the old value' : 'you have seen the app work';
+  return `Delete ${plural(versions.length, 'it', 'them')} once ${condition}.`;
+}
+
 /** What a person gives up by deleting those versions. */
-export function describeLoss({ code, keys }: UnprovenVersions): string {
-  const undo = 'Undo will no longer work once the leaked versions are deleted.';
+export function describeLoss({ code, keys, versions }: UnprovenVersions): string {
+  const undo = `Undo will no longer work once the leaked ${listVersions(versions)} ${plural(versions.length, 'is', 'are')} deleted.`;
   return code === 'protects-data'
     ? `Backups and stored data may still need the old ${listKeys(keys)}. Keep a copy if they do. ${undo}`
     : `Nothing has tested the new ${listKeys(keys)}. ${undo}`;
@@ -64,6 +73,6 @@ export function keptVersionActions(
   const first =
     others.length > 0 || targets.length === 0
       ? others
-      : [{ label: 'To-do list', command: botCommand('secret todo') }];
+      : [{ label: 'Show the to-do list', command: botCommand('secret todo') }];
   return [...first, ...previews];
 }

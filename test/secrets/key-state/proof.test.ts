@@ -39,6 +39,7 @@ describe('an entered value without a check', () => {
     const card = await set('password');
     expect(card.state).toBe('success');
     expect(wordsOf(card)).toContain('Nothing has tested the new password');
+    expect(wordsOf(card)).toContain('once you have seen the app work');
     expect(isReadable(7)).toBe(true);
     expect(await todo()).toEqual(['leaked-versions delete']);
   });
@@ -49,7 +50,7 @@ describe('an entered value without a check', () => {
     const { actions } = await set('password');
     expect(actions[0].command.name).toBe('secret todo');
     const preview = await harness.ask(actions.at(-1).command);
-    expect(wordsOf(preview)).toContain('Undo will no longer work');
+    expect(wordsOf(preview)).toMatch(/Undo will no longer work once the leaked .*v7 (is|are) deleted/);
     expect(isReadable(7)).toBe(true);
     expect((await harness.ask(preview.actions[0].command)).state).toBe('success');
     expect(isReadable(7)).toBe(false);

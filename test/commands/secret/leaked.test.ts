@@ -211,10 +211,10 @@ describe('secret leaked', () => {
   });
 
   describe('when the newest version lacks a key', () => {
-    function withDroppedKey(): Harness {
+    function withDroppedKey(key = 'enc-key'): Harness {
       const harness = withWorkloads(openHarness(), 'apps/web');
       const custom = { 'chatelaine-locations': 'api-key=vault-only' };
-      harness.vault.put('apps/web', { 'api-key': canary, 'enc-key': canary }, custom, 1);
+      harness.vault.put('apps/web', { 'api-key': canary, [key]: canary }, custom, 1);
       harness.vault.overwrite('apps/web', { 'api-key': canary });
       harness.cluster.add(externalSecret('apps/web', ['apps/web#api-key']));
       return harness;
@@ -234,17 +234,20 @@ describe('secret leaked', () => {
       expect(versionsOf(harness, 'apps/web')).toEqual(['live', 'deleted', 'live']);
     });
 
-    test('deletes the old version if nothing reads that key', async () => {
-      const harness = withDroppedKey();
+    test.each([
+      ['old-token', 'deleted'],
+      ['enc-key', 'live'],
+    ])('and nothing reads %s, its last version is %s', async (key, state) => {
+      const harness = withDroppedKey(key);
       expect((await harness.ask('secret leaked apps --confirm')).state).toBe('success');
-      expect(versionsOf(harness, 'apps/web')).toEqual(['deleted', 'deleted', 'live']);
+      expect(versionsOf(harness, 'apps/web')).toEqual([state, 'deleted', 'live']);
     });
 
     test('sees a reader that appears while the keys are being listed', async () => {
-      const harness = withDroppedKey();
+      const harness = withDroppedKey('old-token');
       const versionKeys = harness.vault.versionKeys.bind(harness.vault);
       harness.vault.versionKeys = (path, version) => {
-        harness.cluster.add(externalSecret('apps/archive', ['apps/web#enc-key']));
+        harness.cluster.add(externalSecret('apps/archive', ['apps/web#old-token']));
         return versionKeys(path, version);
       };
       expect((await harness.ask('secret leaked apps --confirm')).state).not.toBe('success');

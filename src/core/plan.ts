@@ -82,7 +82,7 @@ export const PlanStep = z.strictObject({
   cluster: optional('Cluster of the object, if several are configured'),
   vault: optional('Vault that has the path, if several are configured'),
   keys: z.array(PlanKey).readonly().describe('Keys that the step applies to').optional(),
-  version: z.int().describe('KV version that would be written').optional(),
+  version: z.int().describe('The version that would be written, or the one that a deletion keeps').optional(),
   restoredVersion: z.int().describe('KV version that would be copied').optional(),
   secret: optional('Name of the Kubernetes Secret that would change'),
   user: optional('Database user'),

@@ -37,19 +37,27 @@ export function stepsOfDelivery(delivery: TargetedDelivery, viewer: PlanViewer):
     ...findVaultServers(consumers, viewer).map((each) => vaultServerNote(objectOf(each))),
     ...loginPlanSteps(loginChecks.filter(({ testsFirst }) => !testsFirst)),
     ...others.map((each) => otherHolderStep(each, objectOf(each))),
-    ...(delivery.leakedVersions ?? []).flatMap(({ path, isRequested, unproven }): readonly PlanStep[] => {
-      const object = inVault(`${viewer.vault.mount}/${path}`, viewer);
-      const message = isRequested
-        ? 'the leaked ones, if every workload has the current version'
-        : 'only once the new version is verified everywhere, and only if their replacements are proven to work';
-      const step: PlanStep = { action: 'delete-versions', ...object, message };
-      return unproven === undefined
-        ? [step]
-        : [
-            step,
-            { action: 'note', ...object, reason: 'deletes-needed-version', message: describeLoss(unproven) },
-          ];
-    }),
+    ...(delivery.leakedVersions ?? []).flatMap(
+      ({ path, newest, isRequested, unproven }): readonly PlanStep[] => {
+        const object = inVault(`${viewer.vault.mount}/${path}`, viewer);
+        const message = isRequested
+          ? 'the leaked ones, if every workload has the current version'
+          : 'only once the new version is verified everywhere, and only if their replacements are proven to work';
+        const step: PlanStep = { action: 'delete-versions', ...object, message };
+        return unproven === undefined
+          ? [step]
+          : [
+              // The version is part of the plan's ID, so an old preview can't confirm the loss of a newer value.
+              { ...step, version: newest },
+              {
+                action: 'note',
+                ...object,
+                reason: 'deletes-needed-version',
+                message: describeLoss(unproven),
+              },
+            ];
+      },
+    ),
   ];
 }
 

@@ -101,7 +101,7 @@ it('leads from a leak to an empty list in at most ten steps, on a phone', async 
   await enterValue(page, 'SONARR_DB_PASSWORD');
   // Running pods don't prove an entered password, so a person has to delete the leaked versions.
   const result = messages(page).filter({ hasText: '✅ Set SONARR_DB_PASSWORD' });
-  await result.getByText('Nothing has tested the new').waitFor(patience);
+  await result.getByText('Nothing has tested the current').waitFor(patience);
   expect(await isReplaced('sonarr')).toBe(false);
   await press(/^Delete the leaked versions of media\/sonarr…/, result);
   await messages(page).getByText('Undo will no longer work').waitFor(patience);

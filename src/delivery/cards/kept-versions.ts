@@ -34,7 +34,7 @@ export function describeUnproven({ code, keys, versions }: UnprovenVersions): st
   const kept = `${listVersions(versions)} ${plural(versions.length, 'stays', 'stay')} readable`;
   return code === 'protects-data'
     ? `Backups and stored data may need the old ${listKeys(keys)}, so the leaked ${kept}.`
-    : `Nothing has tested the new ${listKeys(keys)}, so the leaked ${kept} in case you need to undo.`;
+    : `Nothing has tested the current ${listKeys(keys)}, so the leaked ${kept} in case you need to undo.`;
 }
 
 function adviseOnDeletion({ code, versions }: UnprovenVersions): string {
@@ -47,7 +47,7 @@ export function describeLoss({ code, keys, versions }: UnprovenVersions): string
   const undo = `Undo will no longer work once the leaked ${listVersions(versions)} ${plural(versions.length, 'is', 'are')} deleted.`;
   return code === 'protects-data'
     ? `Backups and stored data may still need the old ${listKeys(keys)}. Keep a copy if they do. ${undo}`
-    : `Nothing has tested the new ${listKeys(keys)}. ${undo}`;
+    : `Nothing has tested the current ${listKeys(keys)}. ${undo}`;
 }
 
 /** Adds nothing unless a version waits for a person's decision. */

@@ -112,7 +112,7 @@ function detailsOf(step: PlanStep): readonly Detail[] {
   const { vault, version, restoredVersion, secret, user, restartedBy, settings = {} } = step;
   return [
     vault && `Vault ${vault}`,
-    version && `as v${version}`,
+    version && `${step.action === 'delete-versions' ? 'before' : 'as'} v${version}`,
     restoredVersion && `a copy of v${restoredVersion}`,
     secret && `Secret ${secret}`,
     user && `user ${user}`,

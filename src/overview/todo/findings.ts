@@ -1,7 +1,7 @@
 /** Finds the open work that Vault's metadata shows for one path. */
 
 import type { KeyState } from '../../secrets/key-state/assess.ts';
-import { type KeyWork, type Step, stepToReplace } from '../../secrets/key-state/open-work.ts';
+import { type KeyStep, type KeyWork, stepToReplace } from '../../secrets/key-state/open-work.ts';
 import { wasRotatedAtIssuer } from '../../secrets/metadata/credentials.ts';
 import { noEntries } from '../../secrets/metadata/lists.ts';
 import { modeOf } from '../../secrets/metadata/rotation-policy.ts';
@@ -83,7 +83,7 @@ export function findUndoneKeys(subject: Subject): readonly WorkFinding[] {
     }));
 }
 
-function stepForRotatedKey({ facts, keys = [] }: Subject, name = ''): Step {
+function stepForRotatedKey({ facts, keys = [] }: Subject, name = ''): KeyStep {
   const location = facts?.keys.find(({ key }) => key === name)?.location;
   const atIssuer = wasRotatedAtIssuer(facts?.metadata ?? noEntries, name);
   const isSetInApp = keys.some((each) => each.key === name && each.isSetInApp);

@@ -51,7 +51,7 @@ export interface KeyWork {
 
 type Finding = Pick<KeyWork, 'kind' | 'next' | 'date' | 'doubt' | 'isSetInApp'>;
 
-export type Step = Omit<Finding, 'kind' | 'date'>;
+export type KeyStep = Omit<Finding, 'kind' | 'date'>;
 
 export function findKeyWork(facts: KeyFacts, now: number): readonly KeyWork[] {
   return [
@@ -95,7 +95,7 @@ function eachValue(
   });
 }
 
-const stepsAfterLeak: Record<ValueState, (facts: KeyFacts, value: KnownValue) => Step | undefined> = {
+const stepsAfterLeak: Record<ValueState, (facts: KeyFacts, value: KnownValue) => KeyStep | undefined> = {
   current: (facts, { awaitsRevocation }) =>
     // A rotation at an issuer revokes the value that it replaces.
     awaitsRevocation && facts.issuer === undefined && !facts.wasRotatedAtIssuer
@@ -116,7 +116,7 @@ function findLeak(facts: KeyFacts, value: KnownValue): Finding | undefined {
   return step && { kind: 'leaked', date: value.leaked, ...step };
 }
 
-function stepToRenew(facts: KeyFacts): Step {
+function stepToRenew(facts: KeyFacts): KeyStep {
   return facts.issuer === undefined ? stepToReplace(facts, isSetInApp(facts)) : { next: 'rotate' };
 }
 
@@ -130,13 +130,13 @@ export function stepToReplace(
   { location, wasRotatedAtIssuer }: Pick<KeyFacts, 'location' | 'wasRotatedAtIssuer'>,
   isKeySetInApp: boolean,
   isRotatable = location === 'vault-only',
-): Step {
+): KeyStep {
   if (isKeySetInApp) return { next: 'set', isSetInApp: true };
   return { next: wasRotatedAtIssuer || (isRotatable && location !== 'external') ? 'rotate' : 'set' };
 }
 
 /** If no test can show that an old value is gone, only a person's word can. */
-function stepToEnd(facts: KeyFacts, value: KnownValue): Step {
+function stepToEnd(facts: KeyFacts, value: KnownValue): KeyStep {
   if (!isTestable(facts, value)) return { next: 'revoke', doubt: 'untestable' };
   // The last confirmed value was accepted while it was in use, so only a later test shows that it still is.
   const isSeenSince =
@@ -200,7 +200,7 @@ function findRefusedLogin(facts: KeyFacts): readonly KeyWork[] {
 function findUnconfirmedWrite(facts: KeyFacts): readonly KeyWork[] {
   const lastConfirmed = findLastConfirmed(facts);
   if (lastConfirmed === undefined || isCurrentRefused(facts)) return [];
-  const step: Step = facts.hasCheck
+  const step: KeyStep = facts.hasCheck
     ? { next: 'sync', doubt: isSeenToWork(facts, lastConfirmed) ? 'still-accepted' : 'untested' }
     : stepToEnd(facts, lastConfirmed);
   if (step.doubt === 'untested' && !isOutOfUse(facts, lastConfirmed)) return [];

@@ -5,7 +5,7 @@ import { retryWhileUnavailable } from '../../core/async/retry.ts';
 import type { KeyName } from '../../core/names/names.ts';
 import { inspectionContextOf } from '../../delivery/plan/context.ts';
 import type { Context, StepContext } from '../../engine/operation.ts';
-import type { MetadataPatch } from '../../ports/vault.ts';
+import type { MetadataChange, MetadataPatch } from '../../ports/vault.ts';
 import { keyStatesOf, setupOf } from '../key-state/read.ts';
 import { confirmation } from '../key-state/record.ts';
 import type { VersionChange } from '../metadata/changes.ts';
@@ -63,7 +63,7 @@ const timeoutMs = 20_000;
  * also those of earlier writes, because `status`, `sync` and earlier releases take it to mean that.
  */
 export async function recordVerified(context: StepContext<VersionState>, isComplete = true): Promise<void> {
-  const { write, path, lastProvenVersion, confirms = [] } = context.state;
+  const { write, path, lastProvenVersion } = context.state;
   const { version } = write;
   if (version === undefined) return;
   let unrecorded: string | undefined;
@@ -73,17 +73,27 @@ export async function recordVerified(context: StepContext<VersionState>, isCompl
       findKeysToRecord({ ...context, call }, context.state, isComplete),
     );
     if (keys?.length === 0) return;
-    const confirmed = confirms.filter((key) => keys?.includes(key) ?? true);
     unrecorded = await recordVerifiedVersion(context, path, version, {
       before: lastProvenVersion,
       keys,
-      more: confirmed.length > 0 ? [confirmation(context, path, version, confirmed)] : [],
+      more: confirmations(context, version, keys),
     });
   } catch (error) {
     if (isInterruption(error, context.call)) throw error;
     unrecorded = describeRecordError(error);
   }
   if (unrecorded !== undefined && context.state.unrecorded === undefined) context.update({ unrecorded });
+}
+
+/** Returns no change if there is nothing to confirm, which saves a read. */
+function confirmations(
+  context: StepContext<VersionState>,
+  version: number,
+  verified: readonly KeyName[] | undefined,
+): readonly MetadataChange[] {
+  const { path, confirms = [] } = context.state;
+  const keys = confirms.filter((key) => verified?.includes(key) ?? true);
+  return keys.length === 0 ? [] : [confirmation(context, path, version, keys)];
 }
 
 /** Returns undefined if the whole version is verified. */

@@ -38,7 +38,7 @@ describe('an entered value without a check', () => {
     await harness.ask(`secret policy ${path} password --location ${location}`);
     const card = await set('password');
     expect(card.state).toBe('success');
-    expect(wordsOf(card)).toContain('Nothing has tested the new password');
+    expect(wordsOf(card)).toContain('Nothing has tested the current password');
     expect(wordsOf(card)).toContain('once you have seen the app work');
     expect(isReadable(7)).toBe(true);
     expect(await todo()).toEqual(['leaked-versions delete']);
@@ -54,6 +54,16 @@ describe('an entered value without a check', () => {
     expect(isReadable(7)).toBe(true);
     expect((await harness.ask(preview.actions[0].command)).state).toBe('success');
     expect(isReadable(7)).toBe(false);
+  });
+
+  test('isn’t deleted by a preview from before a later change', async () => {
+    const { harness, leak, set, isReadable } = open({ password: 'shared' });
+    await leak();
+    await set('password');
+    const preview = await harness.ask(`secret sync ${path} --delete-leaked --dry-run`);
+    await set('password');
+    await harness.ask(preview.actions[0].command);
+    expect(isReadable(7)).toBe(true);
   });
 
   test('isn’t proven by a sync, or by a second entered value', async () => {
@@ -88,7 +98,7 @@ describe('an entered value without a check', () => {
   test('keeps its last working version through the leak of a generated key', async () => {
     const { leak, set, isReadable } = open({ cookie: 'vault-only', password: 'shared' });
     await set('password');
-    expect(wordsOf(await leak())).toContain('Nothing has tested the new password');
+    expect(wordsOf(await leak())).toContain('Nothing has tested the current password');
     expect([7, 8].map(isReadable)).toEqual([true, false]);
   });
 });

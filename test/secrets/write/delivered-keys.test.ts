@@ -40,7 +40,7 @@ test('a sync closes the leak of the key that it delivers', async () => {
   const { harness, leaks } = open(paused);
   harness.cluster.rollout = { state: 'late', ready: 0, wanted: 1, progress: { code: 'new-pods-not-ready' } };
   await harness.ask(`secret leaked ${path} --confirm`);
-  expect((await leaks()).toSorted()).toEqual(['cookie', 'token']);
+  expect(new Set(await leaks())).toEqual(new Set(['cookie', 'token']));
   harness.cluster.rollout = { state: 'ready', replicas: 1 };
   await harness.ask(`secret sync ${path} --restart`);
   expect(await leaks()).toEqual(['token']);
@@ -51,7 +51,7 @@ test('a holder that can’t be traced to a key counts for all of them', async ()
   const reason = { code: 'store-missing', storeKind: 'SecretStore' };
   harness.cluster.unverifiable = [{ kind: 'Secret', namespace: 'home', name: 'copy', reason }];
   await harness.ask(`secret leaked ${path} --confirm`);
-  expect((await leaks()).toSorted()).toEqual(['cookie', 'token']);
+  expect(new Set(await leaks())).toEqual(new Set(['cookie', 'token']));
 });
 
 test('rotating another key doesn’t verify a generated hash', async () => {

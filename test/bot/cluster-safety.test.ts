@@ -199,7 +199,12 @@ test.each([
 ])(
   'a batch that was planned for %s of three clusters is not verified in the added ones',
   async (_, before) => {
-    const world = await start({ clusters: 3 });
+    // The rollout must stay in progress until the bot has restarted, however long that takes.
+    const world = await start({
+      clusters: 3,
+      timing: { progressDeadlineMs: 600_000 },
+      limits: { rolloutSeconds: 600 },
+    });
     const grants = [{ to: ['*'], may: ['read', 'rotate', 'sync'], namespaces: ['*'] }];
     const everywhere = grants.map((grant) => ({ ...grant, clusters: ['*'] }));
     const planned = before(world);

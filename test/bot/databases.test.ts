@@ -190,6 +190,8 @@ test('is not rotated if CloudNativePG wouldn’t notice, and the reply shows the
     spec: { ...secret?.spec, target: { ...target, template } },
   });
   const version = world.vault.read('home/paperless')?.version;
+  const dryRun = async () => (await ask(world, '/secret rotate home/paperless db-password --dry-run')).state;
+  await expect.poll(dryRun).toBe('failure');
   const card = await ask(world, '/secret rotate home/paperless db-password');
   expect(card.text).toContain('PostgreSQL would keep the old db-password');
   expect(card.text).toContain('add cnpg.io/reload: "true" to spec.target.template.metadata.labels');

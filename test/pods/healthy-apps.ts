@@ -28,9 +28,7 @@ export function healthyApps(): void {
       const { address, rootToken } = bot.cluster.vault;
       const typo = { options: { cas: 1 }, data: { TOKEN: 'a-mistyped-value' } };
       await vaultCall(address, rootToken)('PATCH', `kv/data/${app.id}`, typo);
-      await expect
-        .poll(chat.transcript, { timeout: 300_000 })
-        .toContain('Nothing has tested the current TOKEN');
+      await expect.poll(chat.transcript, { timeout: 300_000 }).toContain('the leaked v1 stays readable');
       expect(await app.runningValues()).toEqual([typo.data.TOKEN]);
       expect(await app.valueInVault(1)).toBe(app.initialValue);
     },

@@ -131,7 +131,7 @@ describe('Vault', () => {
     await vaultAsRoot('DELETE', 'kv/metadata/media/gone');
     await expectCard(
       world,
-      '/secret rotate media/gone',
+      '/secret rotate media/gone --confirm',
       'success',
       'Version 1 is live in media/gone. Restarted the workload.',
     );

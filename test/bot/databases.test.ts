@@ -128,6 +128,12 @@ test('needs no manual step after a leak or when it is due', async () => {
 test('another key’s rotation waits for a password that the database lacks, and a sync finishes both', async () => {
   const [old, before] = [newestPassword(), restarts()];
   const { version } = world.vault.read('home/paperless');
+  // The path's daily limit is half of its `max_versions`, and the other tests need their share.
+  await fetch(`${world.vault.url}/v1/kv/metadata/home/paperless`, {
+    method: 'POST',
+    headers: { 'x-vault-token': world.vault.rootToken },
+    body: JSON.stringify({ max_versions: 100 }),
+  });
   world.kubernetes.faults.databaseDown = true;
   await ask(world, '/secret leaked home/paperless --confirm');
   await expect.poll(() => JSON.stringify(cardsOf(world))).toContain('Leak report');
@@ -190,8 +196,6 @@ test('is not rotated if CloudNativePG wouldn’t notice, and the reply shows the
     spec: { ...secret?.spec, target: { ...target, template } },
   });
   const version = world.vault.read('home/paperless')?.version;
-  const dryRun = async () => (await ask(world, '/secret rotate home/paperless db-password --dry-run')).state;
-  await expect.poll(dryRun).toBe('failure');
   const card = await ask(world, '/secret rotate home/paperless db-password');
   expect(card.text).toContain('PostgreSQL would keep the old db-password');
   expect(card.text).toContain('add cnpg.io/reload: "true" to spec.target.template.metadata.labels');

@@ -19,7 +19,5 @@ test('a sync says what to check, and the status names the missing key', async ()
   expect(state).not.toBe('success');
   expect(text).toContain('for an unknown reason');
   expect(text).toContain('/vault status');
-  expect((await ask(world, '/secret status media/jellyfin')).text).toContain(
-    '/secret set media/jellyfin api-key',
-  );
+  expect((await ask(world, '/secret status media/jellyfin')).text).toContain('Vault has lost api-key');
 });

@@ -44,7 +44,11 @@ describe.each(releases)('release $name', (release) => {
 // Records may gain fields, because it ignores those. Older releases don't have to read new records.
 describe('the newest release can read', () => {
   test.each(Object.entries(newestRelease().read('stored/record-schemas')))('%s records', (role, schema) => {
-    const records = leases.filter((lease) => roleOf(lease) === role && hasRecord(lease)).map(recordOf);
+    const records = leases
+      .filter((lease) => roleOf(lease) === role && hasRecord(lease))
+      .map(recordOf)
+      // 0.4.0 reports this kind of leak as unreadable and leaves it alone. It reads the same leak from Vault.
+      .filter(({ kind }) => !(newestRelease().name === 'eeadc3e7' && role === 'leak' && kind === 'kv-path'));
     const open = withUnknownFields(schema);
     expect(sortedSet(records.flatMap((record) => violations(open, record)))).toEqual([]);
   });

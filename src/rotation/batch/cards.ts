@@ -26,7 +26,7 @@ import { locationWarnings, unknownFormatWarning } from '../../secrets/location-c
 import { rollBackAction } from '../../secrets/write/cards.ts';
 import { describeHolder } from '../../verdict/inventory-cards.ts';
 import { cardStateOf, verdictOf } from '../../verdict/verdict.ts';
-import { explainItem, hasUnprovenVersions } from '../kinds/batch-reasons.ts';
+import { explainItem } from '../kinds/batch-reasons.ts';
 import { kindNamed } from '../kinds/kinds.ts';
 import { leakFollowUpActions, leakFollowUpLines } from '../leaks/follow-up.ts';
 import { batchInventory } from './inventory.ts';
@@ -284,7 +284,7 @@ function rotationTitle(state: BatchState, items: readonly ItemRotation[]): strin
  */
 export function deletionLines({ isLeak, rotations }: BatchState): readonly string[] {
   const done = rotations.filter((each) => each.state === 'rotated' && !isRoleItem(each));
-  if (!isLeak || done.length === 0 || done.some(hasUnprovenVersions)) return [];
+  if (!isLeak || done.length === 0 || done.some((each) => each.hasUnprovenVersions)) return [];
   return [
     'The old versions of the replaced values were deleted from Vault. They can still be recovered until a Vault admin permanently destroys them.',
   ];
@@ -356,7 +356,7 @@ function finalCard(fullState: BatchState, state: BatchState, { fault }: Operatio
     ...(isLeak && { details: [...deletion, leakCoverage(state)] }),
     steps: itemSteps(rotations, []),
     actions: keptVersionActions(
-      done.filter(hasUnprovenVersions).map(({ target }) => target),
+      done.filter((each) => each.hasUnprovenVersions).map(({ target }) => target),
       [...(isFailing ? [...undo, ...resume] : [...resume, ...undo]), ...leakFollowUpActions(state)],
     ),
   };

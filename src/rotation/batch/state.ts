@@ -36,6 +36,7 @@ const progress = {
   version: z.int().optional(),
   at: z.iso.datetime().optional(),
   isLoginOpen: z.literal(true).optional(),
+  hasUnprovenVersions: z.literal(true).optional(),
   /** The Vault mount that the item is in. Absent if it is the mount in which the whole batch runs. */
   view: ViewName.optional(),
 };

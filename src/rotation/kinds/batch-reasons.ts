@@ -7,11 +7,10 @@ import { KeyName } from '../../core/names/names.ts';
 import { clauseOf } from '../../core/reasons/phrase.ts';
 import { phraseIn, type ReasonIn, schemaOfReasons, withParameters } from '../../core/reasons/table.ts';
 import { listKeys } from '../../core/text.ts';
-import { describeUnproven } from '../../delivery/cards/kept-versions.ts';
 import { fixAtServer } from '../../delivery/cards/login-advice.ts';
 import { findProblem } from '../../delivery/cards/problems.ts';
 import { deliveryInventory } from '../../delivery/inventory.ts';
-import { type TargetedDelivery, UnprovenVersions } from '../../delivery/state.ts';
+import type { TargetedDelivery } from '../../delivery/state.ts';
 import { visibleState } from '../../delivery/visible-state.ts';
 import { describeCredential, repairCommand, revokeAction, revokeAdvice } from '../../issuers/steps/cards.ts';
 import { type CredentialState, openCredentials, openPasswords } from '../../issuers/steps/state.ts';
@@ -33,9 +32,6 @@ const batchReasons = {
   'own-values': explained,
   refused: explained,
   'versions-kept': explained,
-  'versions-unproven': withParameters({ unproven: UnprovenVersions }, ({ unproven }) =>
-    describeUnproven(unproven),
-  ),
   'failed-later': explained,
   'rolled-back': 'Not rotated, because the new value broke an app.',
   'response-lost': 'Vault’s response was lost, so Chatelaine can’t confirm that it wrote the new version.',
@@ -69,11 +65,6 @@ interface ItemReasons {
   readonly reasons?: BatchReason[] | undefined;
   /** The words, which is all that the previous release reads and writes. */
   readonly why?: string | undefined;
-}
-
-/** Whether the item is done, apart from the versions that only a person may delete. */
-export function hasUnprovenVersions({ reasons = [] }: ItemReasons): boolean {
-  return reasons.some(({ code }) => code === 'versions-unproven');
 }
 
 export function storedReasons(reasons: BatchReason[]): ItemReasons {

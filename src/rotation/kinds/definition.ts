@@ -124,6 +124,8 @@ export interface BatchResult {
   readonly at?: string;
   /** Set if the value was delivered, and only its login is in doubt. */
   readonly isLoginOpen?: true;
+  /** Set if leaked versions are left that only a person may delete. */
+  readonly hasUnprovenVersions?: true;
 }
 
 export function withReasons(result: BatchResult, ...more: readonly (BatchReason | undefined)[]): BatchResult {

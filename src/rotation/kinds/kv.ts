@@ -2,6 +2,7 @@
 
 import { randomBytes } from 'node:crypto';
 import { namespaceOf, VaultPath } from '../../core/names/names.ts';
+import { describeUnproven } from '../../delivery/cards/kept-versions.ts';
 import { timeToVerifyMs } from '../../delivery/inventory.ts';
 import type { PlanContext } from '../../delivery/plan/context.ts';
 import { stepsOfDelivery } from '../../delivery/plan-steps.ts';
@@ -174,6 +175,7 @@ export async function finishVersionInBatch(
       version: write.version,
       at,
       ...isOnlyLoginOpen(retention),
+      ...hasUnprovenVersions(retention),
     },
     loginChecks && { code: 'logins', text: describeLogins(loginChecks).join(' ') },
     ownValuesReason(context.state, requesterVisibility(context)),
@@ -189,7 +191,13 @@ function unprovenReason({ missingProofs = [] }: Partial<Retention> = {}): BatchR
     missingProofs,
     [...versions].toSorted((a, b) => a - b),
   );
-  return unproven && { code: 'versions-unproven', unproven };
+  return unproven && { code: 'versions-kept', text: describeUnproven(unproven) };
+}
+
+function hasUnprovenVersions({
+  missingProofs = [],
+}: Partial<Retention> = {}): Pick<BatchResult, 'hasUnprovenVersions'> {
+  return missingProofs.length > 0 ? { hasUnprovenVersions: true } : {};
 }
 
 function unsavedReason({ unrecorded, untracked, loginChecks = [] }: VersionState): BatchReason | undefined {

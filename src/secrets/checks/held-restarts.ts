@@ -110,8 +110,8 @@ async function findHolds(
 ): Promise<readonly Hold[]> {
   if (own !== undefined && own.keys === undefined) return [];
   const metadata = own?.metadata ?? (await context.vault.metadata(path, context.call));
-  const refused = keyStatesOf(setupOf(context, path), metadata).flatMap(({ key, isRefused, isRecognised }) =>
-    isRefused && isRecognised ? key : [],
+  const refused = keyStatesOf(setupOf(context, path), metadata).flatMap(({ key, isRefused }) =>
+    isRefused ? key : [],
   );
   const passwords = hasDatabaseOnRecord(metadata) ? findPendingKeys(metadata) : [];
   const keys = [...new Set([...refused, ...passwords])].filter((key) => !own?.keys?.includes(key));

@@ -21,6 +21,9 @@ const sampleValues: Readonly<Record<string, readonly string[]>> = {
   from: ['2'],
   expires: ['2099-01-01', '90d', 'never'],
   renewUrl: ['https://example.org/tokens', 'none'],
+  pullRequest: ['42'],
+  commit: ['0123456789abcdef0123456789abcdef01234567'],
+  workload: ['deployment/web'],
   set: ['kv/media/app/user=not-secret'],
 };
 
@@ -76,8 +79,17 @@ function lineWith(command: CommandSyntax, chosen: Readonly<Record<string, string
 /** Arguments that a command needs although its schema calls them optional. */
 function dependentArguments(
   command: string,
-  { category, sharedDatabase, reopen }: Readonly<Record<string, string | undefined>>,
+  {
+    category,
+    sharedDatabase,
+    reopen,
+    ownValue,
+    workload,
+    variable,
+  }: Readonly<Record<string, string | undefined>>,
 ): Readonly<Record<string, string>> {
+  if (command === 'secret policy' && (ownValue ?? workload ?? variable) !== undefined)
+    return { ownValue: 'yes', workload: 'deployment/web', variable: 'word' };
   if (command === 'secret policy')
     return { properties: 'one', every: '30d', ...(sharedDatabase && { location: 'vault-only' }) };
   if (command === 'secret dismiss') return reopen === 'yes' ? {} : { reason: 'word' };

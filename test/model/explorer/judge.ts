@@ -241,7 +241,9 @@ function leakStaysOut(played: Played, key: Key): Violation[] {
   if (isCommand(played, 'undo') || (key.issuer !== undefined && isListed(played, key, 'leaked'))) return [];
   const { reports, hidden } = after.memory;
   return changes.flatMap(({ what, who, version }) => {
-    if (what !== 'written' || who !== 'worker') return [];
+    // Before it changes a password in an app, the worker copies the one that works to the version before the new one.
+    const isCopy = key.issuer !== undefined && version < after.vault.current;
+    if (what !== 'written' || who !== 'worker' || isCopy) return [];
     const [replaced, value = ''] = after.history.slice(version - 2).map((data) => data[key.name]);
     const isLeaked = !hidden.includes(value) && reports.some(({ values }) => values.includes(value));
     return value !== replaced && isLeaked

@@ -110,6 +110,7 @@ describe.each([
     });
     expect(await say('todo')).toMatch(/Revoke the leaked value.*expires in/s);
     await say('revoked media/jellyfin');
+    expect(await say('sync media/jellyfin')).toContain('Deleted the leaked version v1');
     expect(await say('dismiss media/jellyfin --reason später,\u00a0閉鎖')).toContain('Dismissed 1 item');
     expect(await say('todo')).toContain('No open items');
   });

@@ -81,6 +81,7 @@ export interface GitHost {
   /**
    * The files that a pull request adds, changes or removes, also after its merge. A renamed file is listed under both
    * names. Names that aren't a valid `RepoPath` are left out, and a list of a thousand files may be incomplete.
+   * Throws forge-conflict while the host would still list the files of an earlier push.
    */
   changedFiles(number: number, call: Call): Promise<readonly RepoPath[]>;
   /**

@@ -42,10 +42,10 @@ export interface Dialect {
   readonly anyAuthorQuery: (branch: BranchName) => string;
   readonly branchName: (pull: Pull) => string;
   /**
-   * Returns the head commit of a pull request at the time of its merge, even if the branch has since moved or been
-   * deleted.
+   * Returns the commit whose files the host lists for a pull request. After the merge, that is the head commit at the
+   * time of the merge, even if the branch has since moved or been deleted.
    */
-  readonly mergedHead: (pull: Pull, call: Call) => Promise<CommitId>;
+  readonly recordedHead: (pull: Pull, call: Call) => Promise<CommitId>;
   /**
    * Returns the reviews, with `commit` removed from each approval whose reviewer may have seen different changes than
    * that commit contains.

@@ -189,7 +189,7 @@ export function createProposals(host: HostClient, dialect: Dialect, context: Pro
       const pull = await getPull(number, call);
       const proposal = requireProposal(pull);
       if (proposal.state !== 'merged') return proposal;
-      return { ...proposal, head: await dialect.mergedHead(pull, call) };
+      return { ...proposal, head: await dialect.recordedHead(pull, call) };
     },
     async closeProposal(number, call) {
       const current = await getPull(number, call);
@@ -208,6 +208,13 @@ export function createProposals(host: HostClient, dialect: Dialect, context: Pro
         // GitHub includes the diff, which could contain a secret that someone committed in plaintext.
         skipCache: true,
       };
+      const pull = await getPull(number, call);
+      if (pull.state === 'open' && (await dialect.recordedHead(pull, call)) !== pull.head.sha)
+        throw gitHostError(host.describe(request), {
+          code: 'forge-conflict',
+          problem: 'the Git host hasn’t processed the latest push yet',
+          next: 'Try again in a few seconds.',
+        });
       const all = await listPages(host, ChangedFile, { request, size: dialect.pageSize }, call);
       const names = all.flatMap((each) => [each.filename, each.previous_filename]);
       return [...new Set(names.flatMap((name) => RepoPath.safeParse(name).data ?? []))];

@@ -256,6 +256,32 @@ test('reports a pull request that is merged during a Gitea request as merged, no
   expect(await gitHost.proposal(1, call)).toMatchObject({ state: 'merged', mergeCommit: commit });
 });
 
+test('lists no files while Gitea still has those of the previous push', async () => {
+  const pull = {
+    number: 1,
+    html_url: 'https://git.example.org/owner/cluster/pulls/1',
+    title: 'Add a secret',
+    state: 'open',
+    created_at: '2026-11-24T02:00:00Z',
+    updated_at: '2026-11-24T02:00:00Z',
+    head: { ref: 'chatelaine/x', sha: commit },
+    base: { ref: 'main' },
+  };
+  let sha = 'b'.repeat(40);
+  const { gitHost } = await world(
+    ({ url }) => {
+      if (url.includes('/git/refs'))
+        return { status: 200, body: { ref: 'refs/pull/1/head', object: { sha } } };
+      if (!url.includes('/files')) return { status: 200, body: pull };
+      return { status: 200, body: url.includes('page=1') ? [{ filename: 'a.yaml' }] : [] };
+    },
+    { host: 'gitea' },
+  );
+  await expect(gitHost.changedFiles(1, call)).rejects.toMatchObject({ code: 'forge-conflict' });
+  sha = commit;
+  expect(await gitHost.changedFiles(1, call)).toEqual(['a.yaml']);
+});
+
 test('a token of over 500 characters is sent unchanged', async () => {
   const long = `ghs_1_${'a'.repeat(600)}.b.c`;
   const { gitHost, asked } = await world(() => ref, { auth: { kind: 'token', read: () => long } });

@@ -74,15 +74,15 @@ export function giteaDialect(host: HostClient): Dialect {
     // After the branch is deleted, `ref` becomes the pull request's own ref, but `label` keeps the branch name.
     branchName: (pull) => pull.head.label ?? pull.head.ref,
     /**
-     * Reads the merged commit from `refs/pull/N/head`, which doesn't move after the merge. Threat: on Gitea, the pull
-     * request's `head.sha` keeps following the branch after the merge. Someone could merge an unapproved commit and
-     * then reset the branch to the approved one.
+     * Reads `refs/pull/N/head`, which follows a push after a delay, and doesn't move after the merge. Threat: on Gitea,
+     * the pull request's `head.sha` keeps following the branch after the merge. Someone could merge an unapproved commit
+     * and then reset the branch to the approved one.
      */
-    async mergedHead({ number }, call) {
+    async recordedHead({ number }, call) {
       const ref = `refs/pull/${number}/head`;
       const request = {
         path: `/git/${ref}`,
-        activity: `looking up the merged commit of pull request ${number}`,
+        activity: `looking up the head commit of pull request ${number}`,
       };
       const found = await host.read(z.union([PullRef, z.array(PullRef)]), request, call);
       const exact = [found].flat().find((each) => each.ref === ref);

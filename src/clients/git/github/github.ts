@@ -86,7 +86,7 @@ export function githubDialect(host: HostClient, { signsCommits, ...identity }: I
     branchQuery: (branch) => headQuery(host, branch),
     anyAuthorQuery: (branch) => headQuery(host, branch),
     branchName: (pull) => pull.head.ref,
-    mergedHead: async (pull) => pull.head.sha,
+    recordedHead: async (pull) => pull.head.sha,
     confirmApprovals: createApprovalCheck(host),
     pushes: (pull, call) => readGithubPushes(host, pull.head.ref, call),
     probes,

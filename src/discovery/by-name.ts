@@ -1,6 +1,6 @@
 /** Judges a key by its names alone, which is all that the running bot knows. */
 
-import { findFirstStartApp } from '../core/names/first-start-passwords.ts';
+import { findFirstStartApp } from '../products/first-start.ts';
 import type { Location } from '../secrets/metadata/locations.ts';
 import type { KeyClass } from './finding.ts';
 import { typeInName } from './logins/client.ts';

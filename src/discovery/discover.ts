@@ -1,10 +1,8 @@
 /** Finds out what the bot could do for each key of a cluster. */
 
 import type { Call } from '../core/async/call.ts';
-import { looksLikeEncryptionKey } from '../core/encryption-key-names.ts';
 import type { KeyName, VaultPath } from '../core/names/names.ts';
 import { uniqueBy } from '../core/unique-by.ts';
-import { withoutTag } from '../login-checks/presets/servers.ts';
 import type { VaultStore } from '../ports/survey.ts';
 import {
   type App,
@@ -14,6 +12,8 @@ import {
   type Topology,
   wholeKeyOf,
 } from '../ports/topology.ts';
+import { withoutTag } from '../products/products.ts';
+import { looksLikeEncryptionKey } from '../products/refused-names.ts';
 import { suggestFromNames, suggestFromPath } from '../secrets/keys/suggest-location.ts';
 import type { Location } from '../secrets/metadata/locations.ts';
 import { asIdentifier } from './address.ts';

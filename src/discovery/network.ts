@@ -1,7 +1,8 @@
 /** Finds the server behind an address, and the address of a server. */
 
-import { findServerKind, type ServerKind } from '../login-checks/presets/servers.ts';
 import type { App, AppContainer, AppService, Topology } from '../ports/topology.ts';
+import { type ServerKind } from '../products/product.ts';
+import { findServerKind } from '../products/products.ts';
 import { isHostName } from './address.ts';
 
 export interface Server {

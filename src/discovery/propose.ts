@@ -2,7 +2,6 @@
 
 import { changePresets, isAppType } from '../login-checks/presets/changes.ts';
 import type { LoginType } from '../login-checks/presets/presets.ts';
-import { garageAdminPort } from '../login-checks/presets/servers.ts';
 import type { IssuerType } from '../ports/issuer-types.ts';
 import type { StoredKey } from '../ports/topology.ts';
 import { type EntryProposal, type OpenField, tlsModes } from './finding.ts';
@@ -82,6 +81,8 @@ function primaryOf({ type, server, endpoint, url }: FoundLogin, network: Network
   const found = urlOf(type, primary);
   return { url: replicaName.test(primary?.host.split('.')[0] ?? '') ? asGuess(found) : found };
 }
+
+const garageAdminPort = 3903;
 
 function keyIssuer(
   { path }: StoredKey,

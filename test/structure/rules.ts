@@ -6,7 +6,15 @@ import type { Source } from './read-source.ts';
 /** Returns one line for each violation in a file. */
 export type Rule = (source: Source) => readonly string[];
 
-const foundation = ['src/core', 'src/ports', 'src/permissions', 'src/engine', 'src/verdict', 'src/refusals'];
+const foundation = [
+  'src/products',
+  'src/core',
+  'src/ports',
+  'src/permissions',
+  'src/engine',
+  'src/verdict',
+  'src/refusals',
+];
 
 const features = [
   'delivery',
@@ -41,11 +49,12 @@ const reading = [...writing, 'src/overview/catalog', 'src/overview/todo', 'src/o
 /** A rotation at an issuer is one of the kinds of rotation. */
 const rotating = [...reading, 'src/certificates', 'src/rotation', 'src/issuers/rotation'];
 
-const integration = ['src/core', 'src/ports', 'src/clients/kubernetes'];
+const integration = ['src/core', 'src/products', 'src/ports', 'src/clients/kubernetes'];
 
 /** These directories do no I/O, and share one vocabulary. */
 const domainFolders = [
   'src/core',
+  'src/products',
   'src/ports',
   'src/permissions',
   'src/engine',
@@ -61,6 +70,7 @@ const domainFolders = [
 const mayImport: Readonly<Record<string, readonly string[]>> = {
   'src/core': [],
   'src/login-checks/presets': ['src/core'],
+  'src/products': ['src/core', 'src/login-checks/presets'],
   'src/ports': ['src/core', 'src/login-checks/presets'],
   'src/verdict': ['src/core', 'src/ports'],
   'src/refusals': ['src/core', 'src/ports', 'src/verdict'],
@@ -76,7 +86,6 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     ...integration,
     'src/integrations/external-secrets',
     'src/integrations/other-holders/list-holders.ts',
-    'src/integrations/workloads/database-images.ts',
     'src/integrations/workloads/workload-index.ts',
   ],
   'src/integrations/external-secrets': [...integration, 'src/integrations/flux/ownership.ts'],
@@ -115,7 +124,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   'src/access': foundation,
   'src/recovery': foundation,
   'src/incidents': foundation,
-  'src/discovery': ['src/core', 'src/ports', 'src/login-checks/presets', 'src/secrets'],
+  'src/discovery': ['src/core', 'src/products', 'src/ports', 'src/login-checks/presets', 'src/secrets'],
   'src/proposals': [...writing, 'src/freeze'],
   'src/dispatcher': [...foundation, ...features],
   commands: [...foundation, ...features, 'src/dispatcher'],
@@ -137,6 +146,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     'src/core',
     'src/ports',
     'src/permissions',
+    'src/products',
     'src/discovery',
     'src/proposals/conventions',
     'src/proposals/manifests',

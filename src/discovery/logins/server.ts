@@ -1,7 +1,7 @@
 /** Recognises a password that a server itself is given. */
 
-import type { ServerLogin } from '../../login-checks/presets/servers.ts';
 import { literalOf, type Setting, wholeKeyOf } from '../../ports/topology.ts';
+import type { ServerLogin } from '../../products/product.ts';
 import { asIdentifier, parseAddress } from '../address.ts';
 import { type NamedSetting, toWords } from '../neighbours.ts';
 import type { Network, Server } from '../network.ts';

@@ -4,7 +4,7 @@ import type { Call } from '../../core/async/call.ts';
 import type { PasswordsSetAtStart, ValueChange } from '../../ports/databases.ts';
 import type { SyncedSecret } from '../../ports/secret-sync.ts';
 import type { Workload } from '../../ports/workloads.ts';
-import { isInitialPasswordName } from '../workloads/database-images.ts';
+import { isInitialPasswordName } from '../../products/database-variables.ts';
 import type { DatabasesContext } from './objects.ts';
 import { readSecretContent, vaultKeysIn } from './secret-content.ts';
 import { listDeclaringObjects } from './users.ts';

@@ -7,6 +7,7 @@ import { listPages } from '../../clients/kubernetes/list.ts';
 import type { Call } from '../../core/async/call.ts';
 import { isRecoverable } from '../../core/async/interruption.ts';
 import type { SecretUser, ServerAddress } from '../../ports/workloads.ts';
+import { isNamedLikeDatabase } from '../../products/products.ts';
 import { PodSpec, secretReferencesOf } from './pod-spec.ts';
 
 const Labels = z.record(z.string(), z.string()).nullish();
@@ -29,8 +30,6 @@ const Exposure = z.object({
 const WithTemplate = z.object({
   spec: z.object({ template: z.object({ metadata: z.object({ labels: Labels }), spec: z.unknown() }) }),
 });
-
-const databaseImage = /postgres|postgis|pgvect|timescale|mariadb|mysql|percona|redis|valkey|dragonfly|keydb/;
 
 /** Implements `Workloads.mayReachServer`. */
 export async function mayReachServer(
@@ -79,7 +78,7 @@ async function mayBeOrConfigure(
     ports
       .flatMap((each) => Object.values(each))
       .some((each) => each === (port ?? databasePort) || each === databasePort) ||
-    pod.containers.some(({ image }) => databaseImage.test(image))
+    pod.containers.some(({ image }) => isNamedLikeDatabase(image))
   );
 }
 

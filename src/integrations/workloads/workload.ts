@@ -4,8 +4,6 @@ import { z } from 'zod';
 import { restartAnnotation } from '../../clients/kubernetes/api.ts';
 import { boundedText, intern, listOf, truncateText } from '../../clients/kubernetes/fields.ts';
 import { parseManifest } from '../../clients/kubernetes/parse-manifest.ts';
-import { looksLikeEncryptionKey } from '../../core/encryption-key-names.ts';
-import { findFirstStartApp } from '../../core/names/first-start-passwords.ts';
 import { Namespace, type ObjectName, ResourceName } from '../../core/names/names.ts';
 import type { Reason } from '../../core/reasons/reason.ts';
 import { oneLine } from '../../core/sanitize.ts';
@@ -16,11 +14,13 @@ import {
   type WorkloadKind,
   type WorkloadName,
 } from '../../ports/workloads.ts';
+import { findFirstStartApp } from '../../products/first-start.ts';
+import { looksLikeEncryptionKey } from '../../products/refused-names.ts';
 import { type FluxConsumer, type FluxProgress, readFluxConsumer } from '../flux/secret-consumers.ts';
 import { resetsRestartAnnotation } from './applied-template.ts';
 import { type ArgoRollout, argoRevision, readArgoRollout } from './argo-rollouts/rollout.ts';
-import { isInitialPasswordValue, type OwnPassword, ownPasswordsOf } from './database-images.ts';
 import { type Environment, environmentsOf } from './overrides.ts';
+import { isInitialPasswordValue, type OwnPassword, ownPasswordsOf } from './own-passwords.ts';
 import { type NamedReference, PodSpec, secretReferencesOf } from './pod-spec.ts';
 import { isPausedByReloader, type ReloaderSettings, reloaderSettings } from './reloader.ts';
 import { type SecretKey, type SecretVariable, secretVariablesOf } from './variables.ts';
@@ -205,7 +205,7 @@ function renamedKeysOf(pod: PodSpec): Pick<WorkloadSummary, 'encryptionKeys' | '
       )
       .slice(0, maxRenamedKeys);
   const encryptionKeys = where((name, image) => looksLikeEncryptionKey(name, [image]));
-  const firstStartVariables = where((name) => findFirstStartApp([name]) !== undefined);
+  const firstStartVariables = where((name, image) => findFirstStartApp([name], [image]) !== undefined);
   return {
     ...(encryptionKeys.length > 0 && { encryptionKeys }),
     ...(firstStartVariables.length > 0 && { firstStartVariables }),

@@ -1,8 +1,8 @@
 /** Recognises keys that probably protect stored data, by their names and by the images of their workloads. */
 
-import { looksLikeEncryptionKey } from '../../core/encryption-key-names.ts';
 import type { KeyName, VaultPath } from '../../core/names/names.ts';
 import type { Ports } from '../../engine/operation.ts';
+import { looksLikeEncryptionKey } from '../../products/refused-names.ts';
 import { findNamesInUse } from './names-in-use.ts';
 
 /** Returns the keys that look like encryption keys, judging by their names in Vault, in Secrets and in pods. */

@@ -1,9 +1,9 @@
 /** Finds the names under which apps see a key, and what they reveal about it. */
 
-import { type FirstStartApp, findFirstStartApp } from '../../core/names/first-start-passwords.ts';
 import type { KeyName, VaultPath } from '../../core/names/names.ts';
 import type { Ports } from '../../engine/operation.ts';
 import type { Workload } from '../../ports/workloads.ts';
+import { type FirstStartApp, findFirstStartApp } from '../../products/first-start.ts';
 
 export interface KeyInUse {
   readonly key: KeyName;

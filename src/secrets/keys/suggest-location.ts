@@ -1,9 +1,9 @@
 /** Suggests a key's location from its name and its use. */
 
-import { looksLikeEncryptionKey } from '../../core/encryption-key-names.ts';
 import type { KeyName, VaultPath } from '../../core/names/names.ts';
 import { upperSnakeCase } from '../../core/text.ts';
 import type { Ports } from '../../engine/operation.ts';
+import { looksLikeEncryptionKey } from '../../products/refused-names.ts';
 import type { Location } from '../metadata/locations.ts';
 import { findSuspectedEncryptionKeys } from './encryption.ts';
 

@@ -1,7 +1,6 @@
 /** Decides whether a workload overrides a key on purpose, or may have a copy of the old value. */
 
 import { isKnownError } from '../../core/errors.ts';
-import { findFirstStartApp } from '../../core/names/first-start-passwords.ts';
 import { formatFullName } from '../../core/names/locate.ts';
 import { formatObjectName, type VaultPath } from '../../core/names/names.ts';
 import { withSentence } from '../../core/reasons/reason.ts';
@@ -9,9 +8,10 @@ import { upperSnakeCase } from '../../core/text.ts';
 import { narrowToKeys, type SecretChange } from '../../delivery/plan/affected-workloads.ts';
 import type { PlanContext } from '../../delivery/plan/context.ts';
 import { formatWorkload, type OtherHolder, unverifiableHolder } from '../../delivery/state.ts';
-import { findServerKind } from '../../login-checks/presets/servers.ts';
 import type { SyncedSecret } from '../../ports/secret-sync.ts';
 import { runsPods, type Workload } from '../../ports/workloads.ts';
+import { findFirstStartApp } from '../../products/first-start.ts';
+import { findServerKind } from '../../products/products.ts';
 import { noEntries } from '../metadata/lists.ts';
 import { isOwnValue } from '../metadata/own-values.ts';
 import { findOverriddenKeys, type OverriddenKey, toOwnValue } from './find.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { looksLikeEncryptionKey } from '../../src/core/encryption-key-names.ts';
+import { looksLikeEncryptionKey } from '../../src/products/refused-names.ts';
 
 test.each([
   'N8N_ENCRYPTION_KEY',

@@ -1,7 +1,8 @@
 /** Recognizes the passwords that a database server reads when it starts. */
 
-import { upperSnakeCase } from '../../core/text.ts';
 import type { WorkloadKind } from '../../ports/workloads.ts';
+import { allServerVariables, uniqueServerVariables } from '../../products/database-variables.ts';
+import { findProductByImage } from '../../products/products.ts';
 import type { PodSpec } from './pod-spec.ts';
 import {
   type Container,
@@ -17,47 +18,18 @@ export interface OwnPassword extends SecretKey {
   readonly taken: 'start' | 'once';
 }
 
-function readOnce(names: string): readonly (readonly [string, OwnPassword['taken']])[] {
-  return names.split(/\s+/).map((name) => [name, 'once']);
-}
-
-/**
- * Password variables that only database servers have, so they identify a server whatever its image is called. The
- * Dragonfly operator sets `DFLY_requirepass`.
- */
-const ownVariables = new Map<string, OwnPassword['taken']>([
-  ['DFLY_requirepass', 'start'],
-  ['DFLY_PASSWORD', 'start'],
-  ...readOnce(`MARIADB_ROOT_PASSWORD MYSQL_ROOT_PASSWORD POSTGRES_POSTGRES_PASSWORD POSTGRESQL_POSTGRES_PASSWORD
-    MONGO_INITDB_ROOT_PASSWORD MONGODB_ROOT_PASSWORD DOCKER_INFLUXDB_INIT_PASSWORD DOCKER_INFLUXDB_INIT_ADMIN_TOKEN
-    RABBITMQ_DEFAULT_PASS MSSQL_SA_PASSWORD OPENSEARCH_INITIAL_ADMIN_PASSWORD`),
-]);
-
-/**
- * The variables that hold a server's own password in a database container. Clients also use names like
- * `POSTGRES_PASSWORD` for their login, so in any other container the bot looks only for `ownVariables`.
- */
-const serverVariables = new Map<string, OwnPassword['taken']>([
-  ...ownVariables,
-  ...readOnce(`POSTGRES_PASSWORD POSTGRESQL_PASSWORD POSTGRES_REPLICATION_PASSWORD POSTGRESQL_REPLICATION_PASSWORD
-    MARIADB_PASSWORD MARIADB_REPLICATION_PASSWORD MYSQL_PASSWORD MYSQL_REPLICATION_PASSWORD MONGODB_PASSWORD
-    MONGODB_EXTRA_PASSWORDS INFLUXDB_ADMIN_PASSWORD INFLUXDB_ADMIN_USER_PASSWORD INFLUXDB_USER_PASSWORD
-    RABBITMQ_PASSWORD CASSANDRA_PASSWORD NEO4J_AUTH SA_PASSWORD`),
-  // A server ignores a new name for its first user or database, too.
-  ...readOnce(`POSTGRES_USER POSTGRES_DB POSTGRESQL_USERNAME POSTGRESQL_DATABASE MARIADB_USER MARIADB_DATABASE
-    MYSQL_USER MYSQL_DATABASE MONGO_INITDB_ROOT_USERNAME RABBITMQ_DEFAULT_USER`),
-]);
-
-/** Matches the official database images, and images that are built on them. */
-const serverImage =
-  /(?:^|\/)(?:dragonfly|mariadb(?:-galera)?|mysql(?:-server)?|percona(?:-server)?|postgres|postgresql(?:-repmgr)?|postgis|pgvector|pgvecto-rs|pgautoupgrade|vchord-postgres|timescaledb(?:-ha)?|mongo|mongodb|influxdb|rabbitmq|cassandra|neo4j|mssql\/server)(?:[:@]|$)/;
-
 const dataDirectory = /^\/(?:var\/lib|bitnami)\/(?:postgresql|mysql|mariadb|mongodb)(?:\/|$)/;
+
+/** A server that has only unique variables, which it reads once, is recognised by those alone. */
+function runsDatabase(image: string): boolean {
+  const { database } = findProductByImage(image) ?? {};
+  return database !== undefined && (database.common !== undefined || database.taken === 'start');
+}
 
 /** A server with an image of its own still has a data directory. */
 function isServer({ image, env, volumeMounts }: Container): boolean {
   return (
-    serverImage.test(image) ||
+    runsDatabase(image) ||
     env.some(({ name }) => name === 'PGDATA') ||
     volumeMounts.some(({ mountPath }) => dataDirectory.test(mountPath))
   );
@@ -76,12 +48,12 @@ export function ownPasswordsOf(
 }
 
 function passwordsOf(container: Container, pod: PodSpec): readonly OwnPassword[] {
-  const variables = isServer(container) ? serverVariables : ownVariables;
+  const variables = isServer(container) ? allServerVariables : uniqueServerVariables;
   const named = secretVariablesOf(container, pod).flatMap(({ name, secret, key }) => {
     const taken = variables.get(name);
     return taken === undefined ? [] : { secret, key, taken };
   });
-  if (variables === ownVariables) return named;
+  if (variables === uniqueServerVariables) return named;
   const copied = [...variables].flatMap(([name, taken]) =>
     sourcesInEnvFrom(name, container).map((source) => ({ ...source, taken })),
   );
@@ -106,11 +78,6 @@ function mountedPasswords({ volumeMounts, image }: Container, pod: PodSpec): rea
         .filter((key) => !items?.length || items.some((item) => item.key === key))
         .map((key) => ({ secret, key, taken: 'once' as const })),
     );
-}
-
-/** Whether a key's name alone shows that it initializes a database, whichever object passes it to the server. */
-export function isInitialPasswordName(key: string): boolean {
-  return ownVariables.get(upperSnakeCase(key)) === 'once';
 }
 
 /** Whether a Helm value is the password of the chart's database, or of a database that the chart includes. */

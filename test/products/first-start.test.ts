@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { findFirstStartApp } from '../../src/core/names/first-start-passwords.ts';
+import { findFirstStartApp } from '../../src/products/first-start.ts';
 
 test.each([
   ['GF_SECURITY_ADMIN_PASSWORD', 'busybox', 'Grafana'],

@@ -18,7 +18,7 @@ import { findOrphanedRoles } from '../../../src/rotation/leaks/orphaned-roles.ts
 import { isObjectInScope } from '../../../src/rotation/leaks/scope.ts';
 import { hasNamesake, nameKeyIn } from '../../../src/secrets/keys/sources.ts';
 import { isSameLeakedObject, type LeakedObject, LeakedObjects } from '../../../src/secrets/leaked-objects.ts';
-import { leakedPathsOf } from '../../../src/secrets/leaks/leaked-paths.ts';
+import { hasLostMetadata, leakedPathsOf } from '../../../src/secrets/leaks/leaked-paths.ts';
 import { updateHistory } from '../../../src/secrets/metadata/update.ts';
 import {
   latestLeakReport,
@@ -89,11 +89,13 @@ async function findInMount(
       target,
       touched: namesOfPath(mount, path, secretSync.readersOf(path)),
     })),
-    ...orphaned.map(({ record }) => ({
-      path: record.path,
-      target: record.target,
-      touched: namesOfOrphan(mount, record),
-    })),
+    ...orphaned
+      .filter((each) => !hasLostMetadata(each))
+      .map(({ record }) => ({
+        path: record.path,
+        target: record.target,
+        touched: namesOfOrphan(mount, record),
+      })),
   ].filter(({ path, target }) =>
     permissions.allows(actor, 'rotate', { namespace: namespaceOf(target), path }),
   );

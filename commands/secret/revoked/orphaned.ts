@@ -92,7 +92,7 @@ export async function closeDestroyedPath(
     throw new ChatelaineError({
       code: 'bad-argument',
       activity: `recording a revocation for ${target}`,
-      problem: `${mount}/${path} no longer exists, so only these leaks are on record: ${listKeys(record.keys) || 'none'}`,
+      problem: `${mount}/${path} was deleted, so only these leaks are on record: ${listKeys(record.keys) || 'none'}`,
       state: 'Nothing was changed.',
       next: 'Specify the keys that you revoked.',
     });

@@ -31,7 +31,7 @@ import { findSecretToChange } from '../../../src/secrets/choose-path.ts';
 import { keyStatesOf, setupOf } from '../../../src/secrets/key-state/read.ts';
 import { findUnrevokedLeaks } from '../../../src/secrets/key-state/unrevoked-leaks.ts';
 import { hasNamesake, nameKeyIn } from '../../../src/secrets/keys/sources.ts';
-import { leakedPathsOf } from '../../../src/secrets/leaks/leaked-paths.ts';
+import { hasLostMetadata, leakedPathsOf } from '../../../src/secrets/leaks/leaked-paths.ts';
 import { previewHistory, updateHistory } from '../../../src/secrets/metadata/update.ts';
 import {
   isInVersion,
@@ -94,20 +94,23 @@ export const revoked = defineCommand({
     const found = await findSubject(context, request);
     const choice = { keys, version, withdraw };
     if (!('record' in found)) return recordWord(context, existingSubject(context, found), choice);
-    const isDestroyed = found.metadata === undefined && found.problem === undefined;
-    return isDestroyed
+    return hasLostMetadata(found)
       ? closeDestroyedPath(found, request)
       : recordWord(found.context, removedSubject(found), choice);
   },
 });
 
-/** Looks among the leaks of removed secrets only if no existing secret fits. */
+/** Looks among the leaks of removed secrets only if no existing secret fits, or its path has lost its metadata. */
 async function findSubject(
   context: CommandContext,
   request: RevocationRequest,
 ): Promise<Secret | RemovedSecret> {
   try {
-    return await findSecretToChange(context, { ...request, permission: 'set' });
+    const secret = await findSecretToChange(context, { ...request, permission: 'set' });
+    const path = singlePath(secret, context.vault.mount);
+    const lost = request.withdraw ? undefined : await findRemovedSecret(context, { ...request, path });
+    const isOnRecord = request.keys.every((key) => lost?.record.keys.includes(key));
+    return lost !== undefined && hasLostMetadata(lost) && isOnRecord ? lost : secret;
   } catch (error) {
     if (!isKnownError(error, 'no-such-secret', 'no-such-property', 'bad-argument')) throw error;
     const removed = await findRemovedSecret(context, request);

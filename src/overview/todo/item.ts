@@ -63,7 +63,7 @@ export interface LocatedFinding extends WorkFinding, Pick<Subject, 'path' | 'rol
   readonly target: string;
   /** Set if the leaked value is neither a KV key nor a static role's password. */
   readonly object?: LeakedObject;
-  /** Set if no ExternalSecret reads the path any more. `target` is one that did. */
+  /** Set if no ExternalSecret reads the path any more, or its metadata is gone. `target` is one that read it. */
   readonly isOrphaned?: boolean;
   /** Set if the key and the target alone don't say which value is meant. */
   readonly showsPath?: boolean | undefined;

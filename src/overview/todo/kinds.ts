@@ -178,8 +178,11 @@ function describeLeak(
 }
 
 function describeOrphanedLeak(what: string, version: number | undefined): string {
-  const which = version === undefined ? '' : ` (v${version})`;
-  return `Revoke the leaked value of ${what}${which}, or make sure that nothing accepts it. No ExternalSecret reads it any more, but it may still work.`;
+  const [which, gone] =
+    version === undefined
+      ? ['', 'Its ExternalSecret or its path was deleted']
+      : [` (v${version})`, 'No ExternalSecret reads it any more'];
+  return `Revoke the leaked value of ${what}${which}, or make sure that nothing accepts it. ${gone}, but it may still work.`;
 }
 
 function describeExpiry(

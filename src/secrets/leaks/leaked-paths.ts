@@ -1,6 +1,7 @@
 /**
  * Keeps a record of each KV path with an open leak, so that the leak can be found once no ExternalSecret names the
- * path. The path's metadata decides whether the leak is open. The record only stands in if that metadata is gone.
+ * path. The path's metadata decides whether the leak is open. The record only stands in if that metadata is gone, even
+ * if someone has written the path again, because they may have copied the leaked values back.
  */
 
 import { isDeepStrictEqual } from 'node:util';
@@ -21,6 +22,7 @@ import type { KeyWork } from '../key-state/open-work.ts';
 import type { PathSetup } from '../key-state/read-evidence.ts';
 import { findUnrevokedLeaks, hasRevokedLeakSince } from '../key-state/unrevoked-leaks.ts';
 import { LeakedObjects, type LeakedPathRecord } from '../leaked-objects.ts';
+import { createdTimeOf } from '../metadata/dates.ts';
 
 interface Options extends PathSetup {
   readonly vault: Pick<Vault, 'metadata' | 'mount'>;
@@ -29,13 +31,17 @@ interface Options extends PathSetup {
   readonly vaultName?: string | undefined;
 }
 
-/** A path with a record that no ExternalSecret reads. */
+/** A path with a record that no ExternalSecret reads, or whose metadata is gone. */
 export interface OrphanedPath {
   readonly record: LeakedPathRecord;
-  /** Undefined if Vault no longer has the path, or if there is a `problem`. */
+  /** Undefined if it is gone, or if there is a `problem`. */
   readonly metadata?: SecretMetadata | undefined;
   readonly problem?: string;
   readonly leaks: readonly (Pick<KeyWork, 'key' | 'date'> & Partial<Pick<KeyWork, 'version'>>)[];
+}
+
+export function hasLostMetadata({ metadata, problem }: OrphanedPath): boolean {
+  return metadata === undefined && problem === undefined;
 }
 
 interface TrackedPath {
@@ -43,7 +49,7 @@ interface TrackedPath {
   /** The ExternalSecret that reads it. */
   readonly target: string;
   readonly by: Actor;
-  /** The keys that a person has revoked. They only count if Vault no longer has the path. */
+  /** The keys that a person has revoked. They only count if the metadata is gone. */
   readonly revoked?: readonly KeyName[];
 }
 
@@ -65,6 +71,10 @@ function withoutRevoked(
   const keys = record.keys.filter((key) => !revoked.includes(key));
   if (keys.length === 0) return undefined;
   return keys.length === record.keys.length ? record : { ...record, keys, by };
+}
+
+function isRecreated({ createdAt }: LeakedPathRecord, metadata: SecretMetadata): boolean {
+  return (createdTimeOf(metadata, 1) ?? createdAt) !== createdAt;
 }
 
 /** A new report always changes the record, so that a removal which was decided before it fails. */
@@ -100,13 +110,17 @@ export class LeakedPaths {
       const metadata = await this.#readMetadata(path, call);
       if (metadata === undefined) return before && withoutRevoked(before, revoked, by);
       const leaks = this.#leaksIn(path, metadata);
+      const keys = [...new Set(leaks.map(({ key }) => key))];
+      const isEarlier = before !== undefined && isRecreated(before, metadata);
+      const earlier = isEarlier ? withoutRevoked(before, [...revoked, ...keys], by) : undefined;
+      if (earlier !== undefined) return earlier;
       // A mistaken confirmation can only be withdrawn while the record exists.
       if (leaks.length === 0 && !hasRevokedLeakSince(metadata, utcDate(now - dayMs))) return undefined;
-      const keys = [...new Set(leaks.map(({ key }) => key))];
       const dates = leaks.flatMap(({ date }) => date ?? []).toSorted();
       const reportedAt = dates.at(-1) ?? new Date(now).toISOString();
-      const after = { ...name, target, keys, reportedAt, scopes: [path], by };
-      return before !== undefined && isUpToDate(before, after) ? before : after;
+      const createdAt = createdTimeOf(metadata, 1);
+      const after = { ...name, target, keys, createdAt, reportedAt, scopes: [path], by };
+      return before !== undefined && !isEarlier && isUpToDate(before, after) ? before : after;
     });
   }
 
@@ -133,8 +147,8 @@ export class LeakedPaths {
   ): Promise<readonly OrphanedPath[]> {
     const own = this.among(all);
     const inUse = new Set(own.length === 0 ? [] : secretSync.externalSecrets().flatMap(pathsOf));
-    const orphaned = own.filter(({ path }) => !inUse.has(path));
-    return mapConcurrently(orphaned, maxConcurrentReads, (record) => this.#readOrphaned(record, call));
+    const found = await mapConcurrently(own, maxConcurrentReads, (each) => this.#readOrphaned(each, call));
+    return found.filter((each) => !inUse.has(each.record.path) || hasLostMetadata(each));
   }
 
   async #readOrphaned(record: LeakedPathRecord, call: Call): Promise<OrphanedPath> {
@@ -142,7 +156,8 @@ export class LeakedPaths {
     const recorded = keys.map((key) => ({ key, date }));
     try {
       const metadata = await this.#readMetadata(path, call);
-      return { record, metadata, leaks: metadata === undefined ? recorded : this.#leaksIn(path, metadata) };
+      if (metadata === undefined || isRecreated(record, metadata)) return { record, leaks: recorded };
+      return { record, metadata, leaks: this.#leaksIn(path, metadata) };
     } catch (error) {
       if (!isRecoverable(error, call)) throw error;
       return { record, problem: error.problem, leaks: recorded };

@@ -110,6 +110,17 @@ describe('a leak whose ExternalSecret was deleted', () => {
   });
 });
 
+test('a leak outlives a path that is still read, even if someone copies its value back', async () => {
+  const harness = await orphaned();
+  harness.cluster.add(externalSecret('home/sonarr', ['home/sonarr#token']));
+  harness.vault.store.remove('home/sonarr', 'somebody');
+  expect(await leaks(harness)).toEqual(open);
+  harness.vault.store.write('home/sonarr', { data: { token: canary }, cas: 0, who: 'somebody' });
+  expect(await leaks(harness)).toEqual(open);
+  expect((await confirmRevocation(harness)).state).toBe('success');
+  expect(leakRecords(harness)).toEqual([]);
+});
+
 test('a leak that its own batch closes leaves no record', async () => {
   const harness = openHarness();
   await harness.ask('secret leaked media/jellyfin --confirm');

@@ -1,6 +1,6 @@
 /** Holds back the restarts that would also deliver another key's value, which its server is known not to have. */
 
-import { isRecoverable } from '../../core/async/interruption.ts';
+import { isKnownError } from '../../core/errors.ts';
 import { formatObjectName, type KeyName, type VaultPath } from '../../core/names/names.ts';
 import { withClause } from '../../core/reasons/reason.ts';
 import type { SkipCause } from '../../core/reasons/skips.ts';
@@ -52,8 +52,8 @@ export async function withRestartsHeld<State extends Pick<DeliveryState, 'reader
         path,
         own.find((each) => each.path === path),
       ).catch((error: unknown) => {
-        // Only what is known holds a restart back, and the bot may have no access to another path.
-        if (!isRecoverable(error, context.call)) throw error;
+        // The bot has no unfinished write in a path that is gone, or to which it has no access.
+        if (!isKnownError(error, 'vault-missing', 'vault-deleted', 'vault-denied')) throw error;
         return [];
       }),
     ),

@@ -3,6 +3,7 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { externalSecret, workload } from '../../support/fake-cluster.ts';
 import { enterValue, openWithLogins } from '../../support/fake-logins.ts';
+import { fault } from '../../support/fake-vault.ts';
 import { canary, openHarness } from '../../support/harness.ts';
 import { wordsOf } from '../../support/read-card.ts';
 
@@ -80,3 +81,16 @@ test.each(['bot', 'reloader'])(
     expect(harness.cluster.generations.has('media/jellyfin')).toBe(false);
   },
 );
+
+test.each([
+  ['vault-unreachable', 'failure', []],
+  ['vault-denied', 'success', [path]],
+])('if another path of the app is %s, a rotation ends as a %s', async (code, state, restarted) => {
+  const { harness } = open();
+  harness.cluster.add(externalSecret('media/extra', ['media/extra#password']));
+  harness.cluster.run(workload(path), 'extra');
+  const metadata = harness.vault.metadata.bind(harness.vault);
+  harness.vault.metadata = (each) => (each === 'media/extra' ? Promise.reject(fault(code)) : metadata(each));
+  expect((await harness.ask(`secret rotate ${path} cookie`)).state).toBe(state);
+  expect(harness.cluster.restarted).toEqual(restarted);
+});

@@ -222,6 +222,8 @@ const LeakedVersions = z.strictObject({
   deleted: z.array(z.int()).optional(),
   /** Why some are still readable. */
   kept: z.string().optional(),
+  /** Set if a requested deletion waits for a workload that may still run with an old version. */
+  needsRestart: z.literal(true).optional(),
   /** They are deleted only if `isRequested`. */
   unproven: UnprovenVersions.optional(),
 });

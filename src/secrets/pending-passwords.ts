@@ -1,12 +1,16 @@
 /** Asks the database operators whether they have applied the passwords of an earlier, unverified write. */
 
 import { within } from '../core/async/call.ts';
+import { formatObjectName, type VaultPath } from '../core/names/names.ts';
 import type { PlanContext } from '../delivery/plan/context.ts';
 import { findDatabaseUsage } from '../delivery/plan/database-usage.ts';
+import { roundingMs } from '../delivery/plan/refresh-delay.ts';
+import type { DatabaseUserProgress } from '../delivery/state.ts';
 import { noSecretSeen } from '../delivery/steps/await-databases.ts';
 import type { DatabaseUser, DatabaseUserName, ValueChange } from '../ports/databases.ts';
-import type { Dated } from './metadata/dates.ts';
+import { createdTimeOf, type Dated } from './metadata/dates.ts';
 import { databaseUserKey, readAllSeenSecrets } from './metadata/seen-secrets.ts';
+import { readVerifiedVersion } from './metadata/versions.ts';
 
 type OperatorState = 'applied' | 'unapplied' | 'unknown';
 
@@ -38,6 +42,31 @@ export async function findUnchangedBaseline(
 ): Promise<string | undefined> {
   const before = readAllSeenSecrets(metadata).get(databaseUserKey(user));
   return before !== undefined && before === (await databases.seenSecret(user, call)) ? before : undefined;
+}
+
+/**
+ * Restoring a verified version doesn't change a Secret that has yet to sync a later one. Its operator has nothing to
+ * notice, so whatever that has seen counts.
+ */
+export function withRestoredBaselines(
+  { secretSync }: PlanContext,
+  users: DatabaseUserProgress[],
+  {
+    path,
+    metadata,
+    restores,
+  }: { readonly path: VaultPath; readonly metadata: Dated; readonly restores: number },
+): DatabaseUserProgress[] {
+  if (restores !== (readVerifiedVersion(metadata) ?? 1)) return users;
+  const timeOf = (version: number): number => Date.parse(createdTimeOf(metadata, version) ?? '');
+  const unchanged = secretSync
+    .readersOf(path)
+    .filter(({ refreshTime = '' }) => {
+      const syncedAt = Date.parse(refreshTime);
+      return syncedAt >= timeOf(restores) && syncedAt + roundingMs < timeOf(restores + 1);
+    })
+    .map(formatObjectName);
+  return users.map((each) => (unchanged.includes(each.reader) ? { ...each, before: noSecretSeen } : each));
 }
 
 async function observeOperator(

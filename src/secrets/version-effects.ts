@@ -50,10 +50,9 @@ async function predictOne(
     const recipients = await recipientsOfKeys(context, { path, keys });
     const partial = keys && unverified && partialChange(unverified.base, recipients);
     // An override is only reported for a key that is known to have changed.
+    const earlier = pendingKeys.filter((key) => !keys?.includes(key));
     const pending: Pick<Recipients, 'others'> =
-      keys === undefined && pendingKeys.length > 0
-        ? await recipientsOfKeys(context, { path, keys: pendingKeys })
-        : {};
+      earlier.length > 0 ? await recipientsOfKeys(context, { path, keys: earlier }) : {};
     const others = uniqueHolders([...(recipients.others ?? []), ...(pending.others ?? [])]);
     return { version: { ...version, partial }, others, doubtAbout: recipients.doubtAbout };
   } catch (error) {

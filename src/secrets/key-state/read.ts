@@ -11,7 +11,7 @@ import { readDeliveredVersion } from '../metadata/delivered-keys.ts';
 import { readLocations } from '../metadata/locations.ts';
 import { checkOfIssuer, type LoginTest, readLoginTest } from '../metadata/login-tests.ts';
 import { readLastRestore } from '../metadata/restores.ts';
-import { findUndeliveredKeys } from '../metadata/unverified-writes.ts';
+import { findPendingKeys, findUnverifiedWrites } from '../metadata/unverified-writes.ts';
 import { keysWithEvidence } from '../metadata/values/evidence.ts';
 import { findLeakedVersions } from '../metadata/values/hazards.ts';
 import { valueLineageOf } from '../metadata/values/lineage.ts';
@@ -70,7 +70,7 @@ export function readKeyFacts(
     hasLeakedVersions: findLeakedVersions(metadata).length > 0,
     beforeOutsideWrite: findVersionBeforeOutsideWrite(setup, metadata, key),
     deliveredVersion,
-    isWrittenSince: findUndeliveredKeys(metadata)?.includes(key),
+    isWrittenSince: findUnverifiedWrites(metadata) && findPendingKeys(metadata).includes(key),
     values: readValues(metadata, known, key, allRecords),
     ...lastTestOf(metadata, check ? known : lastIssuerTest(setup, metadata, key)),
     credentials: readCredentialRecords(metadata, key),

@@ -25,7 +25,7 @@ import { readVerifiedVersion } from '../metadata/versions.ts';
 import { deleteAndConfirm, describeKept, findRetention, listKeysByVersion } from './delete-versions.ts';
 import { findMissingProofsOfPath, summariseUnproven } from './missing-proofs.ts';
 
-type Deletion = Pick<LeakedVersions, 'deleted' | 'kept' | 'unproven'>;
+type Deletion = Pick<LeakedVersions, 'deleted' | 'kept' | 'needsRestart' | 'unproven'>;
 
 interface PlannedPath {
   readonly path: VaultPath;
@@ -75,7 +75,9 @@ export async function finishLeaks(context: StepContext<TargetedDelivery>): Promi
     });
     const deleted = result.deleted && [...(planned.deleted ?? []), ...result.deleted];
     leakedVersions.push(
-      deleted ? { ...planned, kept: undefined, ...result, deleted } : { ...planned, ...result },
+      deleted
+        ? { ...planned, kept: undefined, needsRestart: undefined, ...result, deleted }
+        : { ...planned, ...result },
     );
   }
   if (leakedVersions.length > 0) context.update({ leakedVersions });
@@ -113,6 +115,7 @@ async function deleteIfVerified(
   return {
     deleted: deletable.filter((version) => kept.every((each) => each.version !== version)),
     unproven: summariseUnproven(missingProofs, leaked),
+    ...(isRequested && kept.some(({ reason }) => reason.code === 'not-restarted') && { needsRestart: true }),
     ...(kept.length > 0 && { kept: describeKept(`${vault.mount}/${path}`, kept, canSee) }),
   };
 }

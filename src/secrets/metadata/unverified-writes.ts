@@ -39,29 +39,20 @@ export function findUnverifiedWrites({
   return keys && { baseVersion, keys };
 }
 
-/** Like the keys of `findUnverifiedWrites`, without those whose last write has reached all their own holders. */
-export function findUndeliveredKeys(
-  metadata: Pick<SecretMetadata, 'currentVersion' | 'custom'>,
-): readonly KeyName[] | undefined {
-  const writes = findUnverifiedWrites(metadata);
-  return writes?.keys.filter((key) => {
-    const delivered = readDeliveredVersion(metadata, key);
-    if (delivered <= writes.baseVersion) return true;
-    const lineage = valueLineageOf(metadata, key);
-    return lineage(delivered) !== lineage(metadata.currentVersion);
-  });
-}
-
-/** Adds the undelivered keys from before someone else's write, which may well have left them as they were. */
+/** The keys whose last write by the bot hasn't reached all their holders, even if someone else has written since. */
 export function findPendingKeys(
   metadata: Pick<SecretMetadata, 'currentVersion' | 'custom'>,
 ): readonly KeyName[] {
-  const earlier = [...readRotationTimes(metadata).keys()]
-    .flatMap((name) => KeyName.safeParse(name).data ?? [])
-    .filter((key) => (versionsThatWrote(metadata, key).at(-1) ?? 0) > readDeliveredVersion(metadata, key));
-  // Only this list has the keys of a write whose response was lost. A restore names every key, changed or not.
-  const requested = [...readChanges(metadata)].flatMap(([version, { keys, restores }]) =>
-    keys.filter((key) => restores === undefined && version > readDeliveredVersion(metadata, key)),
-  );
-  return [...new Set([...(findUndeliveredKeys(metadata) ?? []), ...earlier, ...requested])];
+  const { baseVersion = 0, keys: unverified = [] } = findUnverifiedWrites(metadata) ?? {};
+  const dated = [...readRotationTimes(metadata).keys()].flatMap((name) => KeyName.safeParse(name).data ?? []);
+  // Only the changes name the keys of a write whose response was lost. A restore names every key, changed or not.
+  const changes = [...readChanges(metadata)].filter(([, { restores }]) => restores === undefined);
+  return [...new Set([...dated, ...changes.flatMap(([, { keys }]) => keys)])].filter((key) => {
+    const delivered = readDeliveredVersion(metadata, key);
+    if ((versionsThatWrote(metadata, key).at(-1) ?? 0) > delivered) return true;
+    if (changes.some(([version, { keys }]) => version > delivered && keys.includes(key))) return true;
+    if (!unverified.includes(key)) return false;
+    const lineage = valueLineageOf(metadata, key);
+    return delivered <= baseVersion || lineage(delivered) !== lineage(metadata.currentVersion);
+  });
 }

@@ -70,9 +70,16 @@ function noExternalSecret({ target }: SyncState): DeliveryWording['unverified'] 
 function keptVersions({ target, leakedVersions = [] }: SyncState): DeliveryWording['unverified'] {
   const open = leakedVersions.filter(({ isRequested, deleted, kept }) => isRequested && (kept ?? !deleted));
   if (open.length === 0) return undefined;
+  const command = botCommand('secret sync', { target, restart: true, deleteLeaked: true });
   return {
     holders: open.map(({ path }) => ({ type: 'other', name: path, state: 'unverifiable' })),
-    conclusion: { state: 'warning', title: `Synced ${target}, but a leaked version is still readable` },
+    conclusion: {
+      state: 'warning',
+      title: `Synced ${target}, but a leaked version is still readable`,
+      ...(open.some(({ needsRestart }) => needsRestart) && {
+        actions: [{ label: 'Restart, then delete', command }],
+      }),
+    },
   };
 }
 

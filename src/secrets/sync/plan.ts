@@ -33,7 +33,7 @@ import { findUnverifiedHashes } from '../keys/hashes.ts';
 import { planLeakedVersions, planRequestedDeletion } from '../leaks/finish.ts';
 import type { Dated } from '../metadata/dates.ts';
 import { databaseUserKey } from '../metadata/seen-secrets.ts';
-import { findUndeliveredKeys } from '../metadata/unverified-writes.ts';
+import { findPendingKeys } from '../metadata/unverified-writes.ts';
 import {
   hasRead,
   type NewestValue,
@@ -172,7 +172,7 @@ export async function planSync(
     versions: paths.flatMap(({ path, metadata }) => {
       const confirms = unconfirmedKeys(keyStatesOf(setupOf(context, path), metadata));
       const version = metadata.currentVersion;
-      const undelivered = [...(findUndeliveredKeys(metadata) ?? [])];
+      const undelivered = [...findPendingKeys(metadata)];
       const planned = {
         path,
         version,

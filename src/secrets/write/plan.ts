@@ -41,6 +41,7 @@ import { readLocations, secretKeysAmong } from '../metadata/locations.ts';
 import { findPendingKeys } from '../metadata/unverified-writes.ts';
 import { hasOutsideWrites } from '../metadata/values/records.ts';
 import { readVerifiedVersion } from '../metadata/versions.ts';
+import { withRestoredBaselines } from '../pending-passwords.ts';
 import { recipientsOfKeys } from '../recipients.ts';
 import type { VersionState } from './state.ts';
 
@@ -83,7 +84,7 @@ export interface VersionPlan {
  */
 export async function planVersion(context: VersionContext, request: VersionRequest): Promise<VersionPlan> {
   const { vault } = context;
-  const { secret, path, mode, action, location, hasFormat, regenerate } = request;
+  const { secret, path, mode, action, location, hasFormat, regenerate, restores } = request;
   const target = secret.name;
   const activity = `${actionWording[action].activity} ${target}`;
   const { metadata, tree, existing, keys, created, affected } = await planKeys(context, request, activity);
@@ -125,6 +126,9 @@ export async function planVersion(context: VersionContext, request: VersionReque
     before: metadata.currentVersion,
     write: { state: 'waiting' as const },
     ...delivery,
+    ...(restores !== undefined && {
+      databaseUsers: withRestoredBaselines(context, delivery.databaseUsers, { path, metadata, restores }),
+    }),
     ...planLoginChecks(context, { ...facts, action, isRestore, destroysPrevious }),
     destroysPrevious: destroysPrevious || undefined,
     ...(!isRestore && planForKeys(context, request, { metadata, keys, created })),

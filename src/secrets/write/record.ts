@@ -13,7 +13,7 @@ import type { StoredEntries } from '../metadata/lists.ts';
 import { describeRecordError, recordAuthor, recordVerifiedVersion } from '../metadata/record-version.ts';
 import { pausedByRestorePatch } from '../metadata/restores.ts';
 import { seenSecretsPatch } from '../metadata/seen-secrets.ts';
-import { findPendingKeys, findUndeliveredKeys } from '../metadata/unverified-writes.ts';
+import { findPendingKeys, findUnverifiedWrites } from '../metadata/unverified-writes.ts';
 import { readVersionRecords } from '../metadata/versions.ts';
 import { findDeliveredKeys, wasDeliveredToo } from './delivered-keys.ts';
 import type { VersionState } from './state.ts';
@@ -110,7 +110,7 @@ async function findKeysToRecord(
   const metadata = await context.vault.metadata(path, context.call);
   const isOwn = readVersionRecords(metadata).some(({ version }) => version === before);
   // If the metadata doesn't show the keys of the bot's earlier write, it may have changed any of them.
-  const isUnknown = isOwn && findUndeliveredKeys(metadata) === undefined;
+  const isUnknown = isOwn && findUnverifiedWrites(metadata) === undefined;
   const earlier = isUnknown ? [undefined] : findPendingKeys(metadata).filter((key) => !keys.includes(key));
   const isDelivered = await Promise.all(
     earlier.map((key) => wasDeliveredToo(planning, state, { path, metadata }, key)),

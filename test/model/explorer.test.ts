@@ -23,6 +23,15 @@ const longer = [
     'secret sync apps/web',
   ],
   ['plain-database: secret rotate apps/web password --confirm (the operator stops)', 'the schedule'],
+  [
+    'plain-database: secret leaked apps/web --confirm (the operator stops)',
+    'sync and restart outside',
+    'secret rotate apps/web cookie --confirm',
+  ],
+  [
+    'plain-generated-overridden: secret rotate apps/web password --confirm (the bot is killed after the write)',
+    'secret rotate apps/web cookie --confirm',
+  ],
   ['access-key: write secret outside', 'secret leaked apps/web --confirm'],
   [
     'app: secret set apps/web password (wrong value)',
@@ -38,6 +47,8 @@ const longer = [
 
 /** Each leads to a state whose way out needs a rule of its own. */
 const hardStates = [
+  'plain-database: write password outside; secret undo apps/web --version 1 --from 2 --confirm',
+  'plain-token-overridden: secret leaked apps/web --confirm (the bot is killed after the write); secret dismiss apps/web token --kind leaked --reason harmless',
   'database: secret rotate apps/web cookie --confirm (the app crashes with new values)',
   'three-keys: secret leaked apps/web --confirm (the servers are down); secret rotate apps/web password --no-restart --confirm; destroy v1',
   'three-keys: secret leaked apps/web --confirm (the app crashes with new values); roll back to v1 outside; secret rotate apps/web password --confirm (the bot is killed after the write); secret rotate apps/web cookie --confirm (the app crashes with new values)',

@@ -46,12 +46,27 @@ export class AppCluster extends FakeCluster {
       const database = { kind: 'Cluster', operator: 'CloudNativePG', server: 'PostgreSQL' };
       this.databases.push({ ...reader, ...database, user: 'web', reader, password: [name], username: [] });
     }
-    this.#publish();
+    this.publish();
   }
 
-  #publish(): void {
+  publish(): void {
     const { syncedAt, restartMark, second } = this.#state.cluster;
-    this.add(externalSecret(path, [path], { refreshTime: new Date(syncedAt).toISOString() }));
+    const failing = {
+      status: 'False',
+      reason: 'SecretSyncedError',
+      message: 'could not get secret data',
+    } as const;
+    this.add(
+      externalSecret(path, [path], {
+        refreshTime: new Date(syncedAt).toISOString(),
+        syncedResourceVersion: '1-first',
+        ...(this.#state.path === 'deleted' && {
+          ready: failing,
+          templateInputs: this.#world.keys.map(({ name }) => name),
+        }),
+      }),
+    );
+    if (this.#state.isUnread) this.external.clear();
     if (restartMark !== undefined) this.restartMarks.set(path, restartMark);
     if (second?.restartMark !== undefined) this.restartMarks.set(`apps/${secondApp}`, second.restartMark);
   }
@@ -59,10 +74,10 @@ export class AppCluster extends FakeCluster {
   /** What External Secrets does every hour, or when it is asked to. */
   refresh(): void {
     const state = this.#state;
-    if (!readableVersions(state).includes(state.vault.current)) return;
+    if (state.isUnread || !readableVersions(state).includes(state.vault.current)) return;
     if (!isDeepStrictEqual(state.cluster.secret, newestData(state))) state.cluster.secretVersion += 1;
     Object.assign(state.cluster, { secret: newestData(state), syncedAt: wholeSeconds() });
-    this.#publish();
+    this.publish();
     this.reconcileDatabase();
   }
 
@@ -101,7 +116,7 @@ export class AppCluster extends FakeCluster {
       this.#world.secondApp === 'overrides' ? cluster.second.data : { [name]: cluster.secret[name]! };
     const generation = cluster.second.generation + 1;
     cluster.second = { generation, restartMark, data, createdAt: wholeSeconds(), phase: 'ready' };
-    this.#publish();
+    this.publish();
   }
 
   override async forceSync(target: SyncTarget, mark: string) {
@@ -123,7 +138,7 @@ export class AppCluster extends FakeCluster {
     }
     if (cluster.restartMark !== mark) {
       cluster.restartMark = mark;
-      this.#publish();
+      this.publish();
       this.rollOut(name);
     }
     return { workload: name, uid: 'u', generation: cluster.generation };

@@ -33,7 +33,14 @@ export function fingerprintOf(world: World, state: State): Fingerprint {
       ]),
     ];
   });
-  const values = JSON.stringify([world.name, keys, readableVersions(state), cluster.operator.isDown]);
+  const values = JSON.stringify([
+    world.name,
+    keys,
+    readableVersions(state),
+    cluster.operator.isDown,
+    state.isUnread,
+    state.path,
+  ]);
   const stored = JSON.stringify([
     Object.entries(vault.custom ?? {}).toSorted(([a], [b]) => a.localeCompare(b)),
     state.leases.map(({ name }) => name),

@@ -1,6 +1,6 @@
 /** The moves that are possible in a state. A move's name is how it is printed and replayed. */
 
-import { isDelivered, newestData, readableVersions, type State } from './state.ts';
+import { isDelivered, isGone, newestData, readableVersions, type State } from './state.ts';
 import { type Key, path, type World } from './worlds.ts';
 
 export const faults = {
@@ -22,7 +22,9 @@ export type Outside =
   | { readonly what: 'revoke-old' | 'revoke-newest'; readonly key: Key }
   /** Removes one value from its server. A server with one password gets the newest value instead. */
   | { readonly what: 'retire'; readonly key: Key; readonly version: number }
-  | { readonly what: 'restart' | 'start-operator' };
+  | { readonly what: 'restart' | 'start-operator' }
+  /** `remove` is what a merged `secret remove` does: it also deletes every version. The explorer has no Git host. */
+  | { readonly what: 'remove' | 'delete-reader' | 'delete-path' };
 
 export interface CommandMove {
   readonly type: 'command';
@@ -58,12 +60,29 @@ export function setCommand(key: Key, value: 'working' | 'wrong' | 'same', fault?
 
 export const outside = (name: string, action: Outside): Move => ({ name, type: 'outside', action });
 
+const when = (condition: unknown, ...moves: Move[]) => (condition ? moves : []);
+
+const schedule: Move = { name: 'the schedule', type: 'schedule', nights: 1 };
+
+const deletePath = outside('remove the path from Vault', { what: 'delete-path' });
+
+/** A new path starts again at version 1, so it ends a sequence. */
+function movesOnceGone({ keys }: World, state: State): Move[] {
+  if (state.path === 'recreated') return [];
+  return [
+    ...keys.flatMap(({ name }) => [command(`rotate ${name}`), command(`mark-revoked ${name}`)]),
+    ...['leaked --confirm', 'rotate --confirm', 'sync'].map((line) => command(line)),
+    schedule,
+    ...when(state.path === undefined, deletePath),
+  ];
+}
+
 export function movesIn(world: World, state: State): Move[] {
+  if (isGone(state)) return movesOnceGone(world, state);
   const older = readableVersions(state).filter((version) => version < state.vault.current);
   const [oldest] = older;
   const hasServer = world.keys.some(({ check, issuer }) => check ?? issuer);
   const isReported = state.memory.reports.length > 0;
-  const when = (condition: unknown, ...moves: Move[]) => (condition ? moves : []);
   return [
     command('leaked --confirm'),
     ...world.keys.flatMap((key) => movesOfKey(key, state)),
@@ -95,7 +114,13 @@ export function movesIn(world: World, state: State): Move[] {
     ),
     ...when(!isDelivered(state), outside('sync and restart outside', { what: 'restart' })),
     ...when(!world.hasNoWorker, { name: 'the daily test', type: 'daily' }),
-    { name: 'the schedule', type: 'schedule', nights: 1 },
+    deletePath,
+    ...when(
+      isReported,
+      outside('remove the secret', { what: 'remove' }),
+      outside('remove the ExternalSecret', { what: 'delete-reader' }),
+    ),
+    schedule,
     ...when(world.maxVersions, { name: 'the schedule, for 4 nights', type: 'schedule', nights: 4 }),
   ];
 }

@@ -16,7 +16,7 @@ import type { CommandMove, Fault, Move, Outside } from './moves.ts';
 import { answerAsVault, routeRequestsTo } from './network.ts';
 import { setSeed } from './random.ts';
 import { type Login, retire, Servers, user, works } from './servers.ts';
-import { type Data, isDelivered, newestData, type State } from './state.ts';
+import { type Data, isDelivered, isGone, newestData, readableVersions, type State } from './state.ts';
 import { after, clock, passTime, setTime } from './time.ts';
 import { type Key, path, type World } from './worlds.ts';
 
@@ -37,6 +37,7 @@ export interface Played {
   readonly changes: readonly KvChange[];
   readonly jobs: readonly WorkerJob[];
   readonly logins: readonly Login[];
+  readonly cutOff: Servers['cutOff'];
   readonly hasCrashed: boolean;
   readonly errors: readonly string[];
   readonly todo: Report | undefined;
@@ -111,9 +112,10 @@ export async function play(installation: Installation, before: State, move: Move
   await passTime(minuteMs);
   const messages = stage.messages.flatMap((each) => each.at(-1) ?? []);
   const todo = await stage.finish(stage.bot.run('secret todo', 'todo'));
-  const status = isDelivered(state)
-    ? undefined
-    : await stage.finish(stage.bot.run(`secret status ${path}`, 'status'));
+  const status =
+    isDelivered(state) || isGone(state)
+      ? undefined
+      : await stage.finish(stage.bot.run(`secret status ${path}`, 'status'));
   return {
     world: installation.world,
     move,
@@ -125,6 +127,7 @@ export async function play(installation: Installation, before: State, move: Move
     changes: stage.changes,
     jobs: [...stage.jobs.all.values()],
     logins: stage.servers.logins,
+    cutOff: stage.servers.cutOff,
     hasCrashed: stage.cluster.hasCrashed,
     errors: stage.errors,
     todo,
@@ -161,12 +164,15 @@ class Stage implements Surroundings {
     for (const lease of state.leases) this.leases.stored.set(lease.name, lease);
     const { store } = this.vault;
     store.config.maxVersions = 0;
-    store.annotate(path, 'setup', true, (entry) => Object.assign(entry, state.vault));
-    state.vault = store.entry(path)!;
+    if (state.path === undefined) {
+      store.annotate(path, 'setup', true, (entry) => Object.assign(entry, state.vault));
+      state.vault = store.entry(path)!;
+    }
     store.onChange((change) => {
       this.changes.push(change);
       if (change.what !== 'written') return;
-      state.history.push(store.read(path)?.data as Data);
+      if (state.path !== undefined) state.path = 'recreated';
+      else state.history.push(store.read(path)?.data as Data);
       this.#killIf('kill-at-write');
     });
     this.cluster.onRollOut = () => this.#killIf('kill-at-restart');
@@ -283,6 +289,16 @@ class Stage implements Surroundings {
         return this.vault.store.mark(path, [action.version], 'destroyed', 'somebody');
       case 'retire':
         return retire(state, action.key, state.history[action.version - 1]![action.key.name]!);
+      case 'delete-path':
+        state.path = 'deleted';
+        this.vault.store.remove(path, 'somebody');
+        return this.cluster.publish();
+      case 'remove':
+      case 'delete-reader':
+        state.isUnread = true;
+        if (action.what === 'remove')
+          this.vault.store.mark(path, readableVersions(state), 'deleted', 'somebody');
+        return this.cluster.publish();
       case 'start-operator':
         state.cluster.operator.isDown = false;
         return this.cluster.reconcileDatabase();

@@ -55,6 +55,8 @@ export function retire(state: State, { name, server }: Key, value: string): void
 /** The servers during one move. Outages and lockouts end with it. */
 export class Servers {
   readonly logins: Login[] = [];
+  /** The values that were revoked while a pod was serving with them. */
+  readonly cutOff: { readonly key: string; readonly value: string }[] = [];
   isDown = false;
   readonly #state: State;
   readonly #podsBefore: readonly State['history'][number][];
@@ -65,6 +67,15 @@ export class Servers {
   }
 
   answer(key: Key, request: Request): Reply {
+    const inUse = servingPods(this.#state).map(({ data }) => data[key.name]!);
+    const working = inUse.filter((value) => works(this.#state, key, value));
+    const reply = this.#answer(key, request);
+    for (const value of working)
+      if (!works(this.#state, key, value)) this.cutOff.push({ key: key.name, value });
+    return reply;
+  }
+
+  #answer(key: Key, request: Request): Reply {
     if (this.isDown) return { status: 503 };
     const { pathname, searchParams } = new URL(request.url);
     const { method, headers, body = '' } = request;

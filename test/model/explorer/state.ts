@@ -71,13 +71,22 @@ export interface State {
   /** By the name of the key. */
   readonly servers: Record<string, ServerState>;
   readonly memory: Memory;
+  /** Set once the ExternalSecret is deleted. The pods keep running. */
+  isUnread?: true;
+  /** Set once Vault has lost the path with its metadata, and once it has a new one with that name. */
+  path?: 'deleted' | 'recreated';
 }
 
 export function newestData({ history }: State): Data {
   return history.at(-1) ?? {};
 }
 
-export function readableVersions({ vault }: State): number[] {
+export function isGone({ isUnread, path }: State): boolean {
+  return isUnread === true || path !== undefined;
+}
+
+export function readableVersions({ vault, path }: State): number[] {
+  if (path !== undefined) return [];
   const live = [...vault.versions.values()].filter((each) => !each.destroyed && each.deletedAt === undefined);
   return live.map(({ version }) => version);
 }

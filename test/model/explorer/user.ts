@@ -68,6 +68,8 @@ export async function followTheList(
   moves: readonly string[],
   show: (played: Played) => void = () => undefined,
 ): Promise<{ readonly steps: number; readonly violations: readonly Violation[] }> {
+  // The user would copy the values back, which starts a new history.
+  if (start.path !== undefined && !start.isUnread) return { steps: 0, violations: [] };
   const installation = withoutFaults(faulty.world);
   const { world } = installation;
   let played = await play(installation, recovered(start, faulty.world), command('history'));

@@ -10,7 +10,7 @@ import { createWebhookReceiver } from './clients/git/webhooks.ts';
 import { waitUntil } from './core/async/poll.ts';
 import { ChatelaineError, describeUnknown } from './core/errors.ts';
 import type { TerminalSigner } from './engine/records/signature.ts';
-import { clusterAvailability } from './incidents/cluster/watch.ts';
+import { clusterAvailability } from './incidents/cluster/observe.ts';
 import type { Cluster } from './ports/cluster.ts';
 import type { OperationSurface } from './ports/surface.ts';
 import type { ProposalServices } from './proposals/services.ts';

@@ -2,10 +2,10 @@
 
 import type { Role } from '../../engine/leader-election.ts';
 import type { Loop } from '../../engine/loops.ts';
-import type { FailureWatch } from '../../incidents/failure/watch.ts';
+import type { FailureWatch } from '../../incidents/failure/observe.ts';
 import type { LinkProblem } from '../../incidents/link/incidents.ts';
 import type { ObservedReplica } from '../../incidents/seal/state.ts';
-import type { SealWatch } from '../../incidents/seal/watch.ts';
+import type { SealWatch } from '../../incidents/seal/observe.ts';
 import type { SnapshotWatch } from '../../incidents/snapshot/watch.ts';
 import type { WorkReadings } from '../../overview/todo/count.ts';
 import type { ProposalWatch } from '../../proposals/watch/watch.ts';

@@ -16,8 +16,8 @@ import {
   type SyncProblem,
   storeGroupOf,
 } from '../../ports/sync-health.ts';
-import type { FailureWatch } from '../failure/watch.ts';
-import type { SealWatch } from '../seal/watch.ts';
+import type { FailureWatch } from '../failure/observe.ts';
+import type { SealWatch } from '../seal/observe.ts';
 import type { BrokenLink, LinkIncident, LinkObservation, LinkVerdict } from './incidents.ts';
 
 export interface SyncMount {

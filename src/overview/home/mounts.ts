@@ -9,7 +9,7 @@ import { uniqueBy } from '../../core/unique-by.ts';
 import type { HealthLimits } from '../../delivery/observe-pods.ts';
 import type { View } from '../../engine/operation.ts';
 import { mountViews } from '../../engine/views.ts';
-import { unavailableClusters } from '../../incidents/cluster/watch.ts';
+import { unavailableClusters } from '../../incidents/cluster/observe.ts';
 import { expiryLine } from '../../incidents/link/cards.ts';
 import { aboutVault } from '../../incidents/named-vault.ts';
 import { describeImpact, describeOutage, describeProblem } from '../../incidents/seal/wording.ts';

@@ -18,8 +18,10 @@ export interface LeaderTask {
   /** Shown to users, for example "sending rotation reminders". */
   readonly name: string;
   readonly everyMs: number;
-  /** The timeout of each run. */
-  readonly timeoutMs: number;
+  /** If set, `everyMs` counts from the start of a run, instead of from its end. */
+  readonly isFixedRate?: boolean;
+  /** The timeout of each run. Undefined if each of its requests has its own. */
+  readonly timeoutMs: number | undefined;
   readonly isLeader: () => boolean;
   readonly work: (call: Call) => Promise<void>;
   /** Called while this pod isn't the leader, to drop state that the new leader makes outdated. */
@@ -29,12 +31,13 @@ export interface LeaderTask {
 /** Runs a task periodically while this pod is the leader. A failed run is retried at the next interval. */
 export function everyWhileLeading(
   { clock, log }: { readonly clock: Clock; readonly log: Log },
-  { name, everyMs, timeoutMs, isLeader, work, forget }: LeaderTask,
+  { name, everyMs, isFixedRate, timeoutMs, isLeader, work, forget }: LeaderTask,
 ): Loop {
   let isFailing = false;
   async function runOnce(signal: AbortSignal): Promise<void> {
     try {
-      await within({ signal, requestId: 'leader' }, timeoutMs, name, work);
+      const call = { signal, requestId: 'leader' };
+      await (timeoutMs === undefined ? work(call) : within(call, timeoutMs, name, work));
       isFailing = false;
     } catch (error) {
       if (signal.aborted) return;
@@ -48,9 +51,11 @@ export function everyWhileLeading(
     name,
     async run(signal) {
       while (!signal.aborted) {
+        const began = clock.monotonic();
         if (isLeader()) await runOnce(signal);
         else forget?.();
-        await clock.sleep(everyMs, signal).catch(() => undefined);
+        const leftMs = isFixedRate ? everyMs - (clock.monotonic() - began) : everyMs;
+        await clock.sleep(Math.max(leftMs, everyMs / 10), signal).catch(() => undefined);
       }
     },
   };

@@ -16,8 +16,8 @@ import { IncidentPublisher, type PublishOptions } from './publisher.ts';
 export interface IncidentStoreOptions<S extends Incidents> extends PublishOptions<S> {
   /** `empty` is the initial state. */
   readonly record: RecordKind<S> & { readonly empty: S };
-  /** Merges the states of two pods that both published incidents without knowing of each other. */
-  readonly reconcile: (mine: S, stored: S, role: 'leader' | 'follower') => Reconciled<S>;
+  /** Merges the states of two pods that both published incidents without knowing of each other. Default: the stored one wins. */
+  readonly reconcile?: (mine: S, stored: S, role: 'leader' | 'follower') => Reconciled<S>;
   /** Converts the state to the form in which it is stored, and back. Default: it is stored as it is. */
   readonly storedForm?: { readonly write: (state: S) => S; readonly read: (stored: S) => S };
   readonly records: RecordStore;
@@ -238,7 +238,7 @@ export class IncidentStore<S extends Incidents> {
    * ones. A pod that was publishing keeps its own, and merges the two if another pod has written since.
    */
   async #reconcile(role: 'leader' | 'follower', signal: AbortSignal): Promise<void> {
-    const { record, reconcile } = this.#options;
+    const { record, reconcile = reconcileStored } = this.#options;
     const { stored, isForeign } = await this.#load(signal);
     const isOurs = this.#reconciledAs !== 'follower' && !isForeign;
     this.#paused = isOurs && role === 'follower';
@@ -303,7 +303,7 @@ export class IncidentStore<S extends Incidents> {
  * The exception is a stored incident without a message, for which this pod's version is kept. That happens if this
  * pod saved the incident, missed the response, and posted the message in the meantime.
  */
-export function reconcileStored<S extends Incidents>(mine: S, stored: S): Reconciled<S> {
+function reconcileStored<S extends Incidents>(mine: S, stored: S): Reconciled<S> {
   const incidents = stored.incidents.map((each) => {
     const ours = mine.incidents.find(({ number, since }) => number === each.number && since === each.since);
     return each.messageRef === undefined && ours?.messageRef !== undefined ? ours : each;

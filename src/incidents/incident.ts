@@ -57,6 +57,13 @@ export interface Incidents {
   readonly incidents: readonly PublishableIncident[];
 }
 
+export interface IncidentRules {
+  /** How long a problem must last before it is reported. */
+  readonly graceMs: number;
+  /** How long it must be gone before its incident ends. */
+  readonly stableMs: number;
+}
+
 /**
  * The most thread replies per incident within `entryWindowMs`. Further changes get no reply, and only increase the
  * number of changes shown in the alert.

@@ -7,6 +7,7 @@ import type { Clock } from '../core/clock.ts';
 import { isKnownError } from '../core/errors.ts';
 import type { RecordKind } from '../engine/records/records.ts';
 import type { CardChange, MessageRef, ReplyTarget, ThreadedSurface } from '../ports/surface.ts';
+import { timelineCard } from './cards.ts';
 import {
   type Entry,
   type Incidents,
@@ -27,8 +28,8 @@ export interface PublishOptions<S extends Incidents> {
 export interface IncidentCards<S extends Incidents> {
   /** The incident's message. `at` is in milliseconds since 1970. */
   incident(state: S, incident: S['incidents'][number], at: number): Card;
-  /** An entry in its thread. `at` is in milliseconds since 1970. */
-  entry(entry: Entry, state: S, at: number): Card;
+  /** An entry in its thread. Default: `timelineCard`. */
+  readonly entry?: (entry: Entry, state: S, at: number) => Card;
   /** Replaces a message when another message covers the same incident. */
   duplicate(incident: S['incidents'][number]): Card;
 }
@@ -86,7 +87,8 @@ export class IncidentPublisher<S extends Incidents> {
     for (let next = this.#find(number); next?.messageRef !== undefined; next = this.#find(number)) {
       const [entry] = next.entries;
       if (entry === undefined) break;
-      const card = this.#options.cards.entry(entry, this.#state.get(), this.#options.clock.now());
+      const { cards, clock } = this.#options;
+      const card = cards.entry?.(entry, this.#state.get(), clock.now()) ?? timelineCard(entry, clock.now());
       const name = `${this.#nameOf(next)} ${entry.at} ${entry.title}`;
       await this.#reply(next.messageRef, card, name, signal);
       this.#state.update((state) => removePublishedEntry(state, number));

@@ -36,6 +36,8 @@ export interface WatchWorld {
   /** What the checks of Vault's requests and certificate find. */
   fault?: VaultFault | undefined;
   certificate?: ExpiringCertificate | undefined;
+  /** How old an earlier result could be, for each check of Vault's requests. */
+  readonly faultMaxAges: (number | undefined)[];
   slackDown: boolean;
   /** Slack waits for this before it accepts a new message. */
   slackGate: Promise<void>;
@@ -106,6 +108,7 @@ export async function startWatchWorld(options: WatchWorldOptions = {}): Promise<
     leases,
     messages,
     cluster,
+    faultMaxAges: [],
     slackDown: false,
     slackGate: Promise.resolve(),
     slackAsked: 0,
@@ -131,7 +134,10 @@ export async function startWatchWorld(options: WatchWorldOptions = {}): Promise<
           optionsOf: () => ({
             vault: {
               replicas: (call) => (watched ?? adapter.vault).replicas(call),
-              fault: async () => world.fault,
+              async fault(_call, maxAgeMs) {
+                world.faultMaxAges.push(maxAgeMs);
+                return world.fault;
+              },
               expiringCertificate: () => world.certificate,
             },
             cluster,

@@ -1,117 +1,157 @@
 /** Creates the watchers that post to the alerts channel: one set for each Vault and each mount. */
 
 import { createHash } from 'node:crypto';
-import type { ClusterName } from '../../core/names/names.ts';
-import { dayMs } from '../../core/time.ts';
-import type { Role } from '../../engine/leader-election.ts';
-import type { RecordStore } from '../../engine/records/records.ts';
 import { type AnnounceOptions, announceFreezes } from '../../freeze/announce.ts';
 import type { FreezeStatus } from '../../freeze/state.ts';
-import { ClusterWatch, unavailableClusters } from '../../incidents/cluster/observe.ts';
-import { FailureWatch, type WatchFailuresOptions } from '../../incidents/failure/observe.ts';
-import { observeCertificates } from '../../incidents/link/certificates.ts';
-import { type SyncMount, SyncObserver } from '../../incidents/link/sync.ts';
-import { LinkWatch } from '../../incidents/link/observe.ts';
+import { unavailableClusters } from '../../incidents/cluster/observe.ts';
+import type { Chain } from '../../incidents/decide.ts';
+import { clusterOfFailure } from '../../incidents/failure/clusters.ts';
+import type { FailureSources } from '../../incidents/failure/observe.ts';
+import { unresolvedLinks } from '../../incidents/link/incidents.ts';
+import type { SyncSources } from '../../incidents/link/observe.ts';
+import {
+  type MonitoredSnapshots,
+  type MonitoredVault,
+  monitorCertificates,
+  monitorClusters,
+  monitorFailures,
+  monitorSeals,
+  monitorSnapshots,
+  monitorSync,
+  type SharedMonitorOptions,
+  symptomsOf,
+} from '../../incidents/monitors.ts';
 import { firstMounts } from '../../incidents/named-vault.ts';
 import { resyncPortOf } from '../../incidents/resync/mounts.ts';
-import { SealWatch, type WatchSealsOptions } from '../../incidents/seal/observe.ts';
-import { SnapshotWatch, type WatchSnapshotsOptions } from '../../incidents/snapshot/watch.ts';
+import { ResyncLoop, type ResyncOptions } from '../../incidents/resync/resync.ts';
 import { type ReminderOptions, remindOfOpenWork } from '../../overview/reminder/reminder.ts';
 import { WorkCount, workReadings } from '../../overview/todo/count.ts';
 import { type FleetLayout, type FleetMount, otherVaultName, shownVaultName } from '../../ports/fleet.ts';
-import type { Vault } from '../../ports/vault.ts';
 import { runScheduledRotations, type ScheduledRotationOptions } from '../../rotation/schedule/schedule.ts';
 import { type Readings, unlessQuiet, type Watcher } from './watcher.ts';
 
 /** The options that differ between mounts. */
 export interface MountOptions
-  extends Pick<WatchSealsOptions, 'cluster'>,
+  extends Pick<MonitoredVault, 'vault' | 'cluster'>,
     Pick<ReminderOptions, 'metadataCache'>,
-    Pick<WatchFailuresOptions, 'missingKeys' | 'reportsFailure'> {
-  readonly vault: WatchSealsOptions['vault'] & Pick<Vault, 'expiringCertificate'>;
-  readonly secretSync: WatchSealsOptions['secretSync'] &
-    WatchFailuresOptions['secretSync'] &
-    SyncMount['secretSync'];
+    Pick<FailureSources, 'missingKeys' | 'reportsFailure'> {
+  readonly secretSync: ResyncOptions['secretSync'] & FailureSources['secretSync'] & SyncSources['secretSync'];
   /** The settings for scheduled rotation. Absent if no hours are configured for it. */
   readonly nightly?: Pick<ScheduledRotationOptions, 'hours' | 'rotate'>;
 }
 
 export interface AlertOptions
-  extends Omit<WatchSealsOptions, keyof MountOptions>,
+  extends Omit<SharedMonitorOptions, 'rules' | 'chain'>,
+    Pick<MonitoredVault, 'mention'>,
+    Pick<ResyncOptions, 'resyncTimings'>,
     Pick<ReminderOptions, 'weekly'>,
-    Pick<WatchFailuresOptions, 'awaitingValues'>,
+    Pick<FailureSources, 'awaitingValues'>,
     Pick<AnnounceOptions, 'freezes'> {
-  readonly records: RecordStore;
-  readonly role: () => Role;
-  readonly isQuiet: () => boolean;
+  /** How long a problem must be gone before its incident ends. */
+  readonly stableMs: number;
   /** How long an ExternalSecret must fail, or a cluster be unavailable, before it is reported. */
   readonly failingMs: number;
   /** Whether to count the open work continuously for metrics, and not only for the weekly reminder. */
   readonly countsWork?: boolean;
   /** Absent if the configuration names no CronJob for snapshots. */
-  readonly snapshots?: Pick<WatchSnapshotsOptions, 'snapshots' | 'rules' | 'pollMs'>;
+  readonly snapshots?: MonitoredSnapshots;
   readonly fleet: FleetLayout;
   optionsOf(mount: FleetMount): MountOptions;
 }
 
 interface WatchedMount extends AlertOptions, MountOptions {
+  readonly id: string;
   readonly vaultName: string;
-  /**
-   * An ID that keeps the records of this mount's watchers apart from those of other mounts. Undefined for the main
-   * mount.
-   */
-  readonly instance?: string | undefined;
-  readonly home?: ClusterName | undefined;
-  readonly skipsRoles?: boolean;
+  /** Keeps the records of this mount's watchers apart from those of other mounts. Undefined for the main mount. */
+  readonly instance: string | undefined;
+  readonly skipsRoles: boolean;
 }
 
 export function watchAlerts(options: AlertOptions): Watcher {
-  const { fleet, role } = options;
+  const { role } = options;
   const mounts = watchedMounts(options);
-  const seals = new Map(
-    [...Map.groupBy(mounts, ({ vaultName }) => vaultName)].map(([name, own]) => [name, sealWatchOf(own)]),
+  const monitors = createMonitors(options, mounts);
+  const { seals, sync, failures, certificates, snapshots, clusters } = monitors;
+  const observed = [...seals, ...failures];
+  const all = [...observed.map(({ monitor }) => monitor), sync, certificates, snapshots, clusters].filter(
+    (each) => each !== undefined,
   );
-  const { failures, sync } = syncWatchesOf(options, mounts, seals);
-  const certificates = certificateWatchOf(options, mounts, seals);
-  const snapshots = snapshotWatches(options);
   const counts = options.countsWork === true ? mounts.map((mount) => new WorkCount(mount)) : [];
   const [nightly, ...laterNightly] = mounts.flatMap((each) =>
     each.nightly ? [{ ...each, ...each.nightly }] : [],
   );
-  const incidents = [
-    ...seals.values(),
-    ...failures,
-    sync,
-    certificates,
-    ...snapshots,
-    ...clusterWatches(options, mounts),
-  ];
   return {
     loops: () => [
-      ...incidents.flatMap((each) => each.loops()),
+      ...all.flatMap((each) => each.loops()),
+      ...seals.map(({ resync }) => resync.loop()),
       ...mounts.map((mount) => remindOfOpenWork({ ...mount, role: unlessQuiet(role, options.isQuiet) })),
       ...(nightly === undefined ? [] : [runScheduledRotations(nightly, ...laterNightly)]),
       announceFreezes(options),
       ...counts.map((each) => each.loop()),
     ],
-    problems: () => incidents.flatMap((each) => each.problems()),
+    problems: () => [
+      // An observer's problem is outdated once another pod monitors.
+      ...observed.flatMap(({ monitor, observer }) => (monitor.isRunning() ? (observer.problem ?? []) : [])),
+      ...all.flatMap(({ store }) => store.problems()),
+    ],
     readings: () => ({
-      ...seals.get(fleet.main.vault)?.readings(),
-      ...snapshots[0]?.readings(),
-      failing: sumOfKnown(failures.map((each) => each.readings().failing)),
-      vaultFaults: new Map([...seals].map(([name, watch]) => [name, watch.faultCause()])),
-      brokenLinks: sync
-        .unresolved()
-        ?.concat(certificates.unresolved() ?? [])
-        .filter(({ unprovenSince }) => unprovenSince === undefined)
-        .map(({ link }) => link.problem.code),
+      ...vaultReadings(options.fleet, monitors),
+      ...syncReadings(options.fleet, monitors),
       ...workReadings(counts),
       freezes: role() === 'leader' ? countFreezes(options.freezes.known) : undefined,
-      ...fleetReadings({ ...fleet, clusters: visibleClusters(fleet, mounts) }, seals, failures),
     }),
     async flush(signal) {
-      await Promise.all(incidents.map((each) => each.flush(signal)));
+      await Promise.all(all.map(({ store }) => store.flush(signal)));
     },
+  };
+}
+
+type Monitors = ReturnType<typeof createMonitors>;
+
+function createMonitors(options: AlertOptions, mounts: readonly WatchedMount[]) {
+  const { fleet, failingMs: graceMs, stableMs } = options;
+  const shared = { ...options, home: fleet.home, rules: { graceMs, stableMs }, chain };
+  const sync = monitorSync(shared, mounts);
+  const failures = mounts.map((mount) => ({ ...monitorFailures(shared, mount, mounts), mount }));
+  const seals = [...Map.groupBy(failures, ({ mount }) => mount.vaultName)].map(([name, own]) => {
+    const vault = {
+      ...(own[0]?.mount as WatchedMount),
+      name,
+      secretSync: resyncPortOf(own.map(({ mount }) => mount.secretSync)),
+      instance: otherVaultName(fleet, { vault: name }),
+      shownName: shownVaultName(fleet, name),
+    };
+    const { monitor, observer } = monitorSeals(shared, vault, () => symptomsOf(name, sync, own));
+    return { vault, monitor, observer, resync: new ResyncLoop(vault, monitor.store) };
+  });
+  function chain(): Chain {
+    const known = seals.filter(({ monitor }) => monitor.store.isLeader() && monitor.seen !== undefined);
+    return {
+      vaults: new Map(
+        known.map(({ vault, monitor, observer }) => [
+          vault.name,
+          { state: monitor.store.state, isFailing: observer.evidence.isFailing() },
+        ]),
+      ),
+      sync: sync.store.state,
+      mounts: new Map(
+        failures.map(({ mount, monitor, observer }) => [
+          mount.id,
+          { state: monitor.store.state, failing: observer.failing },
+        ]),
+      ),
+    };
+  }
+  const [vaults, views] = [seals.map(({ vault }) => vault), mounts.map(({ cluster }) => cluster)];
+  return {
+    seals,
+    sync,
+    failures,
+    certificates: monitorCertificates(shared, vaults),
+    snapshots:
+      options.snapshots &&
+      monitorSnapshots(shared, options.snapshots, shownVaultName(fleet, fleet.main.vault)),
+    clusters: fleet.clusters.length === 0 ? undefined : monitorClusters(shared, fleet.clusters, views),
   };
 }
 
@@ -122,124 +162,55 @@ function watchedMounts(options: AlertOptions): readonly WatchedMount[] {
     // that aren't allowed there.
     const hash = createHash('sha256').update(mount.mount).digest('hex').slice(0, 8);
     const isMain = mount.vault === fleet.main.vault && mount.mount === fleet.main.mount;
+    const id = `${mount.vault}-${hash}`;
     return {
       ...options,
       ...options.optionsOf(mount),
+      id,
       vaultName: mount.vault,
       home: fleet.home,
       skipsRoles: !firstMounts(fleet).includes(mount),
-      instance: isMain ? undefined : `${mount.vault}-${hash}`,
+      instance: isMain ? undefined : id,
     };
   });
 }
 
-/** `mounts` has all the mounts of one Vault. */
-function sealWatchOf(mounts: readonly WatchedMount[]): SealWatch {
-  const [first] = mounts as readonly [WatchedMount];
-  const { fleet, vaultName: name } = first;
-  return new SealWatch({
-    ...first,
-    secretSync: resyncPortOf(mounts.map(({ secretSync }) => secretSync)),
-    instance: otherVaultName(fleet, { vault: name }),
-    shownName: shownVaultName(fleet, name),
-  });
-}
-
-/** The two kinds of watch know of each other, so that a store and its ExternalSecrets get one alert. */
-function syncWatchesOf(
-  options: AlertOptions,
-  mounts: readonly WatchedMount[],
-  seals: ReadonlyMap<string, SealWatch>,
-): { readonly failures: readonly FailureWatch[]; readonly sync: LinkWatch } {
-  const graceMs = options.failingMs;
-  const watched = mounts.map((mount) => {
-    const vault = seals.get(mount.vaultName) as SealWatch;
-    const failures: FailureWatch = new FailureWatch({
-      ...mount,
-      graceMs,
-      hasSealIncident: () => vault.explainsFailures(),
-      doubtVault: () => vault.doubt(),
-      storeAlerts: () => observer.explains(sync.unresolved() ?? []),
-    });
-    return { cluster: mount.cluster, secretSync: mount.secretSync, vault, failures };
-  });
-  const observer: SyncObserver = new SyncObserver(watched, options.clock);
-  const sync: LinkWatch = new LinkWatch({
-    ...options,
-    subject: 'External Secrets',
-    graceMs,
-    observe: (open, call) => observer.observe(open, call),
-  });
-  return { failures: watched.map(({ failures }) => failures), sync };
-}
-
-function certificateWatchOf(
-  options: AlertOptions,
-  mounts: readonly WatchedMount[],
-  seals: ReadonlyMap<string, SealWatch>,
-): LinkWatch {
-  const vaults = mounts.filter(({ skipsRoles }) => !skipsRoles);
-  return new LinkWatch({
-    ...options,
-    subject: 'Vault certificate',
-    instance: 'certificates',
-    graceMs: options.failingMs,
-    // The certificate still works, so the alert can wait for the end of quiet hours, unless it expires before then.
-    mustWait: () =>
-      options.isQuiet() &&
-      !vaults.some(
-        ({ vault }) => Date.parse(vault.expiringCertificate()?.expiresAt ?? '') - options.clock.now() < dayMs,
-      ),
-    observe: async () =>
-      observeCertificates(
-        vaults.map(({ vaultName: name, vault }) => ({
-          name,
-          shownName: shownVaultName(options.fleet, name),
-          vault,
-          isReachable: seals.get(name)?.outage() !== 'everything',
-          hasSeenAll:
-            seals
-              .get(name)
-              ?.readings()
-              .replicas?.every(({ state }) => state !== 'unreachable') === true,
-        })),
-      ),
-  });
-}
-
-function snapshotWatches(options: AlertOptions): readonly SnapshotWatch[] {
-  const { snapshots, fleet } = options;
-  if (snapshots === undefined) return [];
-  const shownName = shownVaultName(fleet, fleet.main.vault);
-  return [new SnapshotWatch({ ...options, ...snapshots, home: fleet.home, shownName })];
-}
-
-function clusterWatches(options: AlertOptions, mounts: readonly WatchedMount[]): readonly ClusterWatch[] {
-  const clusters = options.fleet.clusters;
-  if (clusters.length === 0) return [];
-  const views = mounts.map(({ cluster }) => cluster);
-  return [new ClusterWatch({ ...options, clusters, views, graceMs: options.failingMs })];
-}
-
-function visibleClusters({ clusters }: FleetLayout, mounts: readonly WatchedMount[]): readonly ClusterName[] {
-  const unavailable = unavailableClusters(mounts.map(({ cluster }) => cluster));
-  return clusters.filter((cluster) => !unavailable.has(cluster));
-}
-
-function fleetReadings(
-  { clusters, main }: FleetLayout,
-  seals: ReadonlyMap<string, SealWatch>,
-  failures: readonly FailureWatch[],
-): Readings {
+function vaultReadings({ main }: FleetLayout, { seals, snapshots }: Monitors): Readings {
+  const states = seals.map(({ vault, monitor }) => ({
+    name: vault.name,
+    state: monitor.seen && monitor.store.state,
+  }));
   return {
+    replicas: states.find(({ name }) => name === main.vault)?.state?.replicas,
     otherVaults: new Map(
-      [...seals]
-        .filter(([name]) => name !== main.vault)
-        .map(([name, watch]) => [name, watch.readings().replicas]),
+      states.filter(({ name }) => name !== main.vault).map(({ name, state }) => [name, state?.replicas]),
     ),
+    vaultFaults: new Map(states.map(({ name, state }) => [name, state && (state.fault?.cause ?? 'none')])),
+    ...(snapshots?.isRunning() && {
+      snapshotsMissing: snapshots.store.state.incidents.some(({ endedAt }) => endedAt === undefined),
+      lastSnapshot: snapshots.seen?.lastGood,
+    }),
+  };
+}
+
+function syncReadings({ clusters }: FleetLayout, { sync, certificates, failures }: Monitors): Readings {
+  const failing = failures.map(({ monitor, observer }) =>
+    monitor.isRunning() ? observer.failing : undefined,
+  );
+  const failingIn = (cluster: string): number | undefined =>
+    sumOfKnown(failing.map((all) => all?.filter((each) => clusterOfFailure(each) === cluster).length));
+  const unavailable = unavailableClusters(failures.map(({ mount }) => mount.cluster));
+  const links = [sync, certificates].flatMap((each) =>
+    each.isRunning() ? unresolvedLinks(each.store.state) : [],
+  );
+  return {
+    failing: sumOfKnown(failing.map((all) => all?.length)),
     failingByCluster: new Map(
-      clusters.map((cluster) => [cluster, sumOfKnown(failures.map((each) => each.failingIn(cluster)))]),
+      clusters.filter((name) => !unavailable.has(name)).map((name) => [name, failingIn(name)]),
     ),
+    brokenLinks: sync.isRunning()
+      ? links.filter(({ unprovenSince }) => unprovenSince === undefined).map(({ link }) => link.problem.code)
+      : undefined,
   };
 }
 

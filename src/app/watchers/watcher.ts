@@ -2,30 +2,29 @@
 
 import type { Role } from '../../engine/leader-election.ts';
 import type { Loop } from '../../engine/loops.ts';
-import type { FailureWatch } from '../../incidents/failure/observe.ts';
 import type { LinkProblem } from '../../incidents/link/incidents.ts';
 import type { ObservedReplica } from '../../incidents/seal/state.ts';
-import type { SealWatch } from '../../incidents/seal/observe.ts';
-import type { SnapshotWatch } from '../../incidents/snapshot/watch.ts';
 import type { WorkReadings } from '../../overview/todo/count.ts';
+import type { VaultFault } from '../../ports/vault.ts';
 import type { ProposalWatch } from '../../proposals/watch/watch.ts';
 
-/**
- * The values that the watchers have measured, for the metrics. Only the leader pod has them. `replicas` are the nodes
- * of the main Vault.
- */
-export type Readings = ReturnType<SealWatch['readings']> &
-  ReturnType<FailureWatch['readings']> &
-  ReturnType<SnapshotWatch['readings']> &
-  WorkReadings &
+/** The values that the watchers have measured, for the metrics. Only the leader pod has them. */
+export type Readings = WorkReadings &
   ReturnType<ProposalWatch['readings']> & {
+    /** The nodes of the main Vault. */
+    readonly replicas?: readonly ObservedReplica[];
+    /** The number of failing ExternalSecrets, whether or not they were reported. */
+    readonly failing?: number;
+    readonly snapshotsMissing?: boolean;
+    /** When the last successful snapshot finished. */
+    readonly lastSnapshot?: string;
     /**
      * The number of active freezes. It is 1 while the record of freezes is unreadable, because the bot then treats
      * everything as frozen.
      */
     readonly freezes?: number;
     /** By the name of the Vault. */
-    readonly vaultFaults?: ReadonlyMap<string, ReturnType<SealWatch['faultCause']>>;
+    readonly vaultFaults?: ReadonlyMap<string, VaultFault['cause'] | 'none' | undefined>;
     /** The problem of each incident that is still seen, about External Secrets, a store or a certificate. */
     readonly brokenLinks?: readonly LinkProblem['code'][];
     /**

@@ -4,6 +4,7 @@ import { z } from 'zod';
 import {
   addRateLimitedEntry,
   earliest,
+  type IncidentRules,
   incidentFields,
   isoTime,
   newIncident,
@@ -51,18 +52,11 @@ export interface ClusterObservation {
   readonly outages: ReadonlyMap<string, ClusterOutage>;
 }
 
-export interface ClusterRules {
-  /** How long an outage must last before it is reported. */
-  readonly graceMs: number;
-  /** How long a cluster must be reachable before its incident ends. */
-  readonly stableMs: number;
-}
-
 /** Returns the state after a check. An outage that returns before its incident has ended belongs to that incident. */
 export function updateClusters(
   before: ClusterState,
   seen: ClusterObservation,
-  rules: ClusterRules,
+  rules: IncidentRules,
 ): ClusterState {
   const hasIncident = (name: string): boolean =>
     before.incidents.some(({ cluster, endedAt }) => cluster === name && endedAt === undefined);
@@ -83,7 +77,7 @@ export function updateClusters(
 function updateOpen(
   open: ClusterIncident,
   seen: ClusterObservation,
-  { stableMs }: ClusterRules,
+  { stableMs }: IncidentRules,
 ): ClusterIncident {
   const at = isoTime(seen.at);
   const { calmSince, ...rest } = open;

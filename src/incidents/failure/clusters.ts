@@ -1,9 +1,13 @@
 /** Keeps incidents about failing ExternalSecrets accurate when clusters are added or become unavailable. */
 
-import { locateName, noFocus, qualifiedName } from '../../core/names/locate.ts';
+import { locate, locateName, noFocus, qualifiedName } from '../../core/names/locate.ts';
 import type { ClusterName, QualifiedNamespace, ResourceName } from '../../core/names/names.ts';
 import type { SyncFailure } from '../../ports/secret-sync.ts';
 import { type FailureObservation, type FailureState, hasOtherCause } from './incidents.ts';
+
+export function clusterOfFailure(failure: SyncFailure): ClusterName | undefined {
+  return locate(noFocus, failure).cluster;
+}
 
 /**
  * Prefixes each stored ExternalSecret name that has no cluster with the bot's own cluster (`home`). Such names were

@@ -9,6 +9,7 @@ import {
   addRateLimitedEntry,
   type Entry,
   earliest,
+  type IncidentRules,
   incidentFields,
   isoTime,
   joinNames,
@@ -85,18 +86,11 @@ export interface FailureObservation {
   readonly hasSealIncident: boolean;
 }
 
-export interface FailureRules {
-  /** How long an ExternalSecret must fail before it is reported. */
-  readonly graceMs: number;
-  /** The incident ends once none of its ExternalSecrets has failed for this long. */
-  readonly stableMs: number;
-}
-
 /** Returns the state after a check. There is one incident per cause, whose members change over time. */
 export function updateFailures(
   before: FailureState,
   seen: FailureObservation,
-  rules: FailureRules,
+  rules: IncidentRules,
 ): FailureState {
   const groups = Map.groupBy(
     seen.failures.filter((failure) => isReportable(failure, before, seen, rules)),
@@ -127,7 +121,7 @@ function isReportable(
   failure: SyncFailure,
   { incidents }: FailureState,
   { at, hasSealIncident }: FailureObservation,
-  { graceMs }: FailureRules,
+  { graceMs }: IncidentRules,
 ): boolean {
   const { since, bySeal, group } = failure;
   if (hasSealIncident && bySeal) return false;
@@ -156,7 +150,7 @@ function updateOpen(
   open: FailureIncident,
   failures: readonly SyncFailure[],
   seen: FailureObservation,
-  { stableMs }: FailureRules,
+  { stableMs }: IncidentRules,
 ): FailureIncident {
   const members = membersOf(failures, seen.at);
   const unrecovered = unrecoveredMembers(open, seen);

@@ -1,24 +1,25 @@
-/** Observes whether the TLS certificate of each Vault expires soon. */
+/** Judges whether the TLS certificate of each Vault expires soon. */
 
-import type { Vault } from '../../ports/vault.ts';
+import type { ExpiringCertificate, Replica } from '../../ports/vault.ts';
 import type { BrokenLink, LinkObservation } from './incidents.ts';
 
-export interface WatchedCertificate {
+export interface ObservedCertificate {
   readonly name: string;
   /** The Vault's name in alerts. Undefined if there is only one. */
   readonly shownName: string | undefined;
-  readonly vault: Pick<Vault, 'expiringCertificate'>;
-  /** Whether the bot has a connection to this Vault, and so has seen its current certificate. */
-  readonly isReachable: boolean;
-  /** Whether that is true of every node. */
-  readonly hasSeenAll: boolean;
+  readonly expiring: ExpiringCertificate | undefined;
 }
 
-export function observeCertificates(vaults: readonly WatchedCertificate[]): LinkObservation {
+interface JudgedCertificate extends ObservedCertificate {
+  /** Whether the bot has a connection to this Vault, and so has seen its current certificate. */
+  readonly isReachable: boolean;
+  readonly replicas: readonly Pick<Replica, 'state'>[];
+}
+
+export function judgeCertificates(vaults: readonly JudgedCertificate[]): LinkObservation {
   return {
-    broken: vaults.flatMap(({ name, shownName, vault, isReachable }): readonly BrokenLink[] => {
-      const expiring = isReachable ? vault.expiringCertificate() : undefined;
-      if (expiring === undefined) return [];
+    broken: vaults.flatMap(({ name, shownName, expiring, isReachable }): readonly BrokenLink[] => {
+      if (expiring === undefined || !isReachable) return [];
       const problem = {
         code: 'certificate-expiring' as const,
         ...expiring,
@@ -29,7 +30,8 @@ export function observeCertificates(vaults: readonly WatchedCertificate[]): Link
     judge({ link }) {
       const watched = vaults.find(({ name }) => name === link.part);
       if (watched === undefined) return 'removed';
-      return watched.isReachable && watched.hasSeenAll ? 'working' : 'unknown';
+      const hasSeenAll = watched.replicas.every(({ state }) => state !== 'unreachable');
+      return watched.isReachable && hasSeenAll ? 'working' : 'unknown';
     },
   };
 }

@@ -8,6 +8,7 @@ import { SyncProblem } from '../../ports/sync-health.ts';
 import {
   addRateLimitedEntry,
   earliest,
+  type IncidentRules,
   incidentFields,
   isoTime,
   newIncident,
@@ -79,10 +80,7 @@ export interface LinkObservation {
   judge(incident: LinkIncident): LinkVerdict;
 }
 
-export interface LinkRules {
-  /** How long a link must be broken before it is reported. */
-  readonly graceMs: number;
-  readonly stableMs: number;
+export interface LinkRules extends IncidentRules {
   /** The title of a thread reply. */
   readonly describe: (link: BrokenLink, state: 'broken' | 'working') => string;
 }
@@ -90,14 +88,33 @@ export interface LinkRules {
 export interface TimedObservation extends LinkObservation {
   /** Milliseconds since 1970. */
   readonly at: number;
-  /** Since when each part in `broken` has been so. */
-  readonly since: ReadonlyMap<string, number>;
+  readonly sightings: Sightings;
+}
+
+/** When each part was first and last seen to be broken. Kept only in memory. */
+export type Sightings = ReadonlyMap<string, { readonly since: number; readonly last: number }>;
+
+/** A pod in a crash loop is available for a moment each time, so a short gap doesn't restart the wait. */
+export function addSightings(
+  before: Sightings | undefined,
+  { broken, at }: Pick<TimedObservation, 'broken' | 'at'>,
+  { graceMs }: IncidentRules,
+): Sightings {
+  const next = new Map([...(before ?? [])].filter(([, { last }]) => at - last <= graceMs / 2));
+  for (const { part } of broken)
+    next.set(part, { since: Math.min(before?.get(part)?.since ?? at, at), last: at });
+  return next;
+}
+
+/** Returns the incidents that have no all-clear yet. */
+export function unresolvedLinks({ incidents }: LinkIncidents): readonly LinkIncident[] {
+  return incidents.filter(({ calmSince, endedAt }) => !calmSince && !endedAt);
 }
 
 /** Returns the state after a check. A problem that returns before its incident has ended belongs to that incident. */
 export function updateLinks(before: LinkIncidents, seen: TimedObservation, rules: LinkRules): LinkIncidents {
   const open = new Set(before.incidents.filter(({ endedAt }) => !endedAt).map(({ link }) => link.part));
-  const sinceOf = ({ part }: BrokenLink): number => seen.since.get(part) ?? seen.at;
+  const sinceOf = ({ part }: BrokenLink): number => seen.sightings.get(part)?.since ?? seen.at;
   const opened = seen.broken
     .filter((link) => !open.has(link.part) && seen.at - sinceOf(link) >= rules.graceMs)
     .slice(0, maxLinkIncidents - before.incidents.length)

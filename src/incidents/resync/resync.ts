@@ -8,6 +8,7 @@ import type { Clock } from '../../core/clock.ts';
 import type { Log } from '../../core/log.ts';
 import { formatObjectName } from '../../core/names/names.ts';
 import { describeReason } from '../../core/reasons/reason.ts';
+import type { Loop } from '../../engine/loops.ts';
 import type { Cluster } from '../../ports/cluster.ts';
 import {
   describeGenerated,
@@ -66,7 +67,11 @@ export class ResyncLoop {
     this.#incidents = incidents;
   }
 
-  async run(signal: AbortSignal): Promise<void> {
+  loop(): Loop {
+    return { name: 'resyncing after an unseal', run: (signal) => this.#run(signal) };
+  }
+
+  async #run(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       const seen = this.#incidents.state;
       const task = this.#nextTask();

@@ -110,3 +110,31 @@ test('one refresh doesn’t clear an alert while others are still late', async (
   world.cluster.isBehind = false;
   await expect.poll(alerts).toContain('controller is working again');
 });
+
+test('a seal is reported while every look at the cluster hangs', async () => {
+  const hanging = new Set<string>();
+  const released = Promise.withResolvers<undefined>();
+  const hang = (name: string) => async () => {
+    hanging.add(name);
+    await released.promise;
+    return [];
+  };
+  Object.assign(world.cluster, { testWebhook: hang('webhook'), failures: hang('failures') });
+  try {
+    await expect.poll(() => hanging.size).toBe(2);
+    world.vault.seal('vault-1');
+    await expect.poll(alerts).toContain('vault-1 is sealed');
+  } finally {
+    released.resolve(undefined);
+  }
+});
+
+test('a new problem in the cluster makes the bot test Vault again', async () => {
+  await expect.poll(() => world.faultMaxAges.at(-1)).toBe(Number.POSITIVE_INFINITY);
+  for (const problem of [{ failed: [failure] }, { outages: [storeOutage] }]) {
+    world.faultMaxAges.length = 0;
+    Object.assign(world.cluster, problem);
+    await expect.poll(() => world.faultMaxAges).toContain(0);
+    await expect.poll(() => world.faultMaxAges.at(-1)).toBe(Number.POSITIVE_INFINITY);
+  }
+});

@@ -3,8 +3,8 @@ import { waitFor } from '../../../playground/wait-for.ts';
 import { type Card, plainText } from '../../../src/core/cards/card.ts';
 import { type Clock, systemClock } from '../../../src/core/clock.ts';
 import { silentLog } from '../../../src/core/log.ts';
+import { monitorSnapshots } from '../../../src/incidents/monitors.ts';
 import { readRecentIncidents } from '../../../src/incidents/recent-incidents.ts';
-import { SnapshotWatch } from '../../../src/incidents/snapshot/watch.ts';
 import type { SnapshotStatus } from '../../../src/ports/snapshots.ts';
 import type { ThreadedSurface } from '../../../src/ports/surface.ts';
 import { FakeLeases } from '../../support/fake-leases.ts';
@@ -74,7 +74,7 @@ class World {
   }
 
   /** Starts a bot pod, which replaces the previous one. */
-  watch(role: 'leader' | 'follower' = 'leader'): SnapshotWatch {
+  watch(role: 'leader' | 'follower' = 'leader') {
     this.stop();
     this.#stop = new AbortController();
     const clock: Clock = {
@@ -85,19 +85,19 @@ class World {
         return systemClock.sleep(Math.min(ms, 2), signal);
       },
     };
-    const watch = new SnapshotWatch({
-      snapshots: this.snapshots,
+    const options = {
       records: recordsIn(this.leases, { clock }),
       surface: this.surface,
       place: { surface: 'test' },
       role: () => role,
       clock,
       log: silentLog,
-      rules: { maxAgeMs: 13 * hour, graceMs: hour / 12 },
-      pollMs: 60_000,
-    });
+      chain: () => undefined,
+    };
+    const rules = { maxAgeMs: 13 * hour, graceMs: hour / 12 };
+    const watch = monitorSnapshots(options, { snapshots: this.snapshots, rules, pollMs: 60_000 });
     for (const loop of watch.loops()) loop.run(this.#stop.signal).catch(() => undefined);
-    return watch;
+    return watch.store;
   }
 
   stop(): void {

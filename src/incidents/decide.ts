@@ -1,0 +1,178 @@
+/**
+ * Turns observations into the incidents that should be open. It does no I/O.
+ *
+ * A value travels along a chain: Vault, External Secrets, a store, an ExternalSecret. A broken link also fails those
+ * after it, so only the first gets an alert.
+ */
+
+import { locateName, noFocus } from '../core/names/locate.ts';
+import type { ClusterName } from '../core/names/names.ts';
+import type { SnapshotStatus } from '../ports/snapshots.ts';
+import { type SyncProblem, storeGroupOf } from '../ports/sync-health.ts';
+import { type ClusterObservation, type ClusterState, updateClusters } from './cluster/incidents.ts';
+import { clusterOfFailure, withQualifiedMembers, withUnreachableFailures } from './failure/clusters.ts';
+import { type FailureState, updateFailures } from './failure/incidents.ts';
+import type { ObservedFailures } from './failure/observe.ts';
+import type { IncidentRules } from './incident.ts';
+import { describeLink } from './link/cards.ts';
+import { judgeCertificates, type ObservedCertificate } from './link/certificates.ts';
+import {
+  addSightings,
+  type LinkIncidents,
+  type LinkObservation,
+  type Sightings,
+  unresolvedLinks,
+  updateLinks,
+} from './link/incidents.ts';
+import { incidentPartOf, type ObservedSync } from './link/observe.ts';
+import { judgeSync } from './link/sync.ts';
+import { type Observation, updateSeals } from './seal/incidents.ts';
+import { findOpenIncident, type SealState } from './seal/state.ts';
+import { type SnapshotRules, type SnapshotState, updateSnapshots } from './snapshot/incidents.ts';
+
+/** For each kind of incident: what is stored, what its observer returns, and its time limits. */
+export interface Kinds {
+  seals: { state: SealState; seen: Observation; rules: IncidentRules };
+  sync: { state: LinkIncidents; seen: readonly ObservedSync[]; rules: IncidentRules };
+  failures: { state: FailureState; seen: ObservedFailures; rules: IncidentRules };
+  certificates: { state: LinkIncidents; seen: readonly ObservedCertificate[]; rules: IncidentRules };
+  clusters: { state: ClusterState; seen: ClusterObservation; rules: IncidentRules };
+  snapshots: { state: SnapshotState; seen: SnapshotStatus; rules: SnapshotRules };
+}
+
+export type IncidentKind = keyof Kinds;
+
+/** The latest that is known about each link. */
+export interface Chain {
+  /** By the Vault's name. A Vault is absent until this pod has polled it as the leader. */
+  readonly vaults: ReadonlyMap<string, { readonly state: SealState; readonly isFailing: boolean }>;
+  readonly sync: LinkIncidents;
+  /** By the mount's ID. `failing` is undefined while it is unknown. */
+  readonly mounts: ReadonlyMap<
+    string,
+    { readonly state: FailureState; readonly failing: ObservedFailures['failures'] | undefined }
+  >;
+}
+
+interface Decision<K extends IncidentKind> {
+  readonly state: Kinds[K]['state'];
+  readonly sightings?: Sightings | undefined;
+}
+
+/** A new observation, with the previous decision. `at` is in milliseconds since 1970. */
+interface Check<K extends IncidentKind> extends Decision<K> {
+  readonly seen: Kinds[K]['seen'];
+  readonly rules: Kinds[K]['rules'];
+  readonly at: number;
+}
+
+const decisions: { readonly [K in IncidentKind]: (check: Check<K>, chain: Chain) => Decision<K> } = {
+  // Vault is the first link, so nothing holds its alert back.
+  seals: ({ state, seen, rules }) => ({ state: updateSeals(state, seen, rules) }),
+  sync: decideSync,
+  failures: decideFailures,
+  // The other kinds are no part of the chain.
+  certificates: decideCertificates,
+  clusters: ({ state, seen, rules }) => ({ state: updateClusters(state, seen, rules) }),
+  snapshots: ({ state, seen, rules, at }) => ({ state: updateSnapshots(state, seen, { now: at, rules }) }),
+};
+
+/** Only the kind that was just observed changes, because an old observation shows neither a problem nor its end. */
+export function decideIncidents<K extends IncidentKind>(kind: K, check: Check<K>, chain: Chain): Decision<K> {
+  return decisions[kind](check, chain);
+}
+
+/**
+ * What is, or may be, broken in Vault: only its `login`, or `everything`. Undefined once Vault works and the resync has
+ * ended, even if a node is still down.
+ */
+function vaultOutage({ vaults }: Chain, name: string): 'login' | 'everything' | undefined {
+  const vault = vaults.get(name);
+  if (vault === undefined) return 'everything';
+  const { fault } = vault.state;
+  if (fault === undefined)
+    return vault.isFailing || isDownOrResyncing(vault.state) ? 'everything' : undefined;
+  // The bot's own token and its rate limit say nothing about External Secrets.
+  if (fault.cause === 'token-refused' || fault.cause === 'rate-limited') return undefined;
+  return fault.cause === 'login-refused' ? 'login' : 'everything';
+}
+
+function isDownOrResyncing(state: SealState): boolean {
+  const { severity, resync } = findOpenIncident(state) ?? {};
+  const isResyncing = resync !== undefined && resync.endedAt === undefined;
+  return severity === 'emergency' || state.leaderlessSince !== undefined || isResyncing;
+}
+
+function decideSync(check: Check<'sync'>, chain: Chain): Decision<'sync'> {
+  const open = new Set(unresolvedLinks(check.state).map(({ link }) => link.part));
+  const mounts = check.seen.map((mount) => {
+    const outage = vaultOutage(chain, mount.vault);
+    const { state, failing } = chain.mounts.get(mount.id) ?? {};
+    const hasOtherAlert = (problem: SyncProblem): boolean => {
+      // A Vault that hangs holds up the refreshes, and one that is down fails the stores.
+      if (problem.code !== 'store-not-ready') return problem.code === 'overdue' && outage === 'everything';
+      if (outage === 'everything' || (outage === 'login' && problem.login.method === 'kubernetes'))
+        return true;
+      // If a store's ExternalSecrets were reported first, their alert stays the only one.
+      return (
+        !open.has(incidentPartOf(problem)) && isReported(state, storeGroupOf(problem.store), problem.cluster)
+      );
+    };
+    return { ...mount, failing, hasOtherAlert, isVaultDown: outage === 'everything' };
+  });
+  return decideLinks(check, judgeSync(mounts, check.at));
+}
+
+function decideFailures({ state, seen, rules, at }: Check<'failures'>, chain: Chain): Decision<'failures'> {
+  const vault = chain.vaults.get(seen.vault);
+  const hasSealIncident =
+    vaultOutage(chain, seen.vault) !== undefined || (vault && findOpenIncident(vault.state)) !== undefined;
+  // A store that has, or is about to get, an alert covers those of its failures that weren't reported first.
+  const stores = new Set(
+    [...unresolvedLinks(chain.sync).map(({ link }) => link.problem), ...seen.syncProblems].flatMap((each) =>
+      each.code === 'store-not-ready' ? `${each.cluster} ${storeGroupOf(each.store)}` : [],
+    ),
+  );
+  const { own = [], covered = [] } = Object.groupBy(seen.failures, (each) => {
+    const cluster = clusterOfFailure(each);
+    return stores.has(`${cluster} ${each.group}`) && !isReported(state, each.group, cluster)
+      ? 'covered'
+      : 'own';
+  });
+  const expected = [...seen.expected, ...covered];
+  const found = { at, failures: own, expected, missing: seen.missing, hasSealIncident };
+  const before = withQualifiedMembers(state, seen.home);
+  return { state: updateFailures(before, withUnreachableFailures(found, before, seen.unreachable), rules) };
+}
+
+/** Whether an open incident reports failures for this reason in this cluster. */
+function isReported(
+  state: FailureState | undefined,
+  group: string,
+  cluster: ClusterName | undefined,
+): boolean {
+  return (state?.incidents ?? []).some(
+    (each) =>
+      each.group === group &&
+      each.calmSince === undefined &&
+      each.members.some(({ name }) => locateName(noFocus, name).cluster === cluster),
+  );
+}
+
+function decideCertificates(check: Check<'certificates'>, chain: Chain): Decision<'certificates'> {
+  const vaults = check.seen.map((each) => ({
+    ...each,
+    isReachable: vaultOutage(chain, each.name) !== 'everything',
+    replicas: chain.vaults.get(each.name)?.state.replicas ?? [],
+  }));
+  return decideLinks(check, judgeCertificates(vaults));
+}
+
+function decideLinks(check: Omit<Check<'sync'>, 'seen'>, links: LinkObservation) {
+  const { state, rules, at } = check;
+  const sightings = addSightings(check.sightings, { ...links, at }, rules);
+  return {
+    sightings,
+    state: updateLinks(state, { ...links, at, sightings }, { ...rules, describe: describeLink }),
+  };
+}

@@ -32,6 +32,11 @@ const longer = [
     'plain-generated-overridden: secret rotate apps/web password --confirm (the bot is killed after the write)',
     'secret rotate apps/web cookie --confirm',
   ],
+  [
+    'plain-token: secret leaked apps/web --confirm',
+    'secret dismiss apps/web token --kind leaked --reason harmless',
+    'secret leaked apps/web --confirm',
+  ],
   ['access-key: write secret outside', 'secret leaked apps/web --confirm'],
   [
     'app: secret set apps/web password (wrong value)',

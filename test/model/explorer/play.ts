@@ -87,6 +87,7 @@ export async function firstState(installation: Installation): Promise<State> {
       seenRefused: [],
       untested: Object.values(data),
       hidden: [],
+      rolledBack: [],
       listed: [],
     },
   });
@@ -304,8 +305,11 @@ class Stage implements Surroundings {
         return this.cluster.reconcileDatabase();
       case 'restart':
         this.cluster.refresh();
-        this.cluster.restartSecond();
-        return this.cluster.rollOut(this.cluster.workloads[0]!.workload);
+        after(5000, () => {
+          this.cluster.restartSecond();
+          this.cluster.rollOut(this.cluster.workloads[0]!.workload);
+        });
+        return;
       default: {
         if (action.key.server === 'keeps-first') return retire(state, action.key, '');
         const server = state.servers[action.key.name]!;

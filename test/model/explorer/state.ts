@@ -54,6 +54,8 @@ export interface Memory {
   untested: string[];
   /** Values that a person has entered a second time, or removed from their server, without telling the bot. */
   hidden: string[];
+  /** The versions that someone copied from an older one, without the bot. */
+  rolledBack: number[];
   /** Values that a server refused at their latest login. */
   seenRefused: string[];
   /** The to-do list's items, which say what a person's word is about. */

@@ -31,9 +31,9 @@ export function debounceReplicas(before: PollHistory, replicas: readonly Replica
   const unconfirmed: string[] = [];
   for (const replica of replicas) {
     const { name } = replica;
-    const isSilent = replica.state === 'unreachable';
-    const last = isSilent ? before.lastAnswers[name] : replica;
-    missedPolls[name] = isSilent ? (before.missedPolls[name] ?? 0) + 1 : 0;
+    const isMissed = replica.state === 'unreachable';
+    const last = isMissed ? before.lastAnswers[name] : replica;
+    missedPolls[name] = isMissed ? (before.missedPolls[name] ?? 0) + 1 : 0;
     if (last !== undefined) lastAnswers[name] = last;
     const current = missedPolls[name] >= missedPollsUntilUnreachable ? replica : last;
     if (current === undefined) unconfirmed.push(name);

@@ -49,7 +49,8 @@ export async function awaitPassword(
   const { clock, pollMs } = context;
   const operator = operators[user.kind];
   let last: PasswordOutcome = { state: 'late', reason: { code: 'api-server-not-responding' } };
-  if (operator.isSilent === true) await clock.sleep(silentOperatorWaitMs, call.signal).catch(() => undefined);
+  if (operator.reportsOnlyErrors === true)
+    await clock.sleep(silentOperatorWaitMs, call.signal).catch(() => undefined);
   const intervalMs = (pauses: number): number => backoff({ initialMs: firstPauseMs, maxMs: pollMs }, pauses);
   let failingSince: number | undefined;
   const outcome = await pollUntilDeadline({ clock, call }, { intervalMs }, async () => {
@@ -73,13 +74,13 @@ function silentOutcome(operator: string, problem: Reason | undefined): PasswordO
 
 /** Returns `late` until the outcome is known. */
 function outcomeOf(
-  { operator, server, isSilent }: DatabaseOperator,
+  { operator, server, reportsOnlyErrors }: DatabaseOperator,
   before: readonly string[],
   progress: Progress | undefined,
 ): PasswordOutcome {
   if (progress === undefined) return { state: 'gone' };
   const { seen, set, problem } = progress;
-  if (isSilent === true) return silentOutcome(operator, problem);
+  if (reportsOnlyErrors === true) return silentOutcome(operator, problem);
   if (seen === undefined || before.includes(seen)) {
     const reason = problem ?? { code: 'password-not-seen', operator };
     return {

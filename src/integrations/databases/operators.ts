@@ -17,7 +17,7 @@ export interface DatabaseOperator {
   /** The operator only notices changes to Secrets that have this label. */
   readonly label: string;
   /** Set if the status never says which password the database has, only whether something is wrong. */
-  readonly isSilent?: true;
+  readonly reportsOnlyErrors?: true;
   /** Returns the users that the object declares. Throws a ZodError if the object can't be parsed. */
   read(object: unknown): readonly DeclaredUser[];
 }
@@ -176,7 +176,7 @@ export const mariadb = {
     operator: 'mariadb-operator',
     server: 'MariaDB',
     label: 'k8s.mariadb.com/watch',
-    isSilent: true,
+    reportsOnlyErrors: true,
     read(object) {
       const { metadata, spec, status } = MariaDbUser.parse(object);
       const { passwordSecretKeyRef: ref, passwordHashSecretKeyRef: hash, passwordPlugin: plugin } = spec;
@@ -215,7 +215,7 @@ export const rabbitmq = {
     operator: 'messaging-topology-operator',
     server: 'RabbitMQ',
     label: 'rabbitmq.com/topology-operator',
-    isSilent: true,
+    reportsOnlyErrors: true,
     read(object) {
       const { metadata, spec, status } = RabbitMqUser.parse(object);
       const secret = spec.importCredentialsSecret?.name;

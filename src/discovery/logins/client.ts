@@ -189,6 +189,10 @@ function withClientTls(reached: Reached, { address: { scheme = '' }, near }: Con
   return { ...reached, url: { suggestion, candidates: reached.url?.candidates } };
 }
 
+function redisScheme(hasTls: boolean): string {
+  return hasTls ? 'rediss' : 'redis';
+}
+
 function clientUrl(
   { address: { scheme, path }, near }: Connection,
   type: LoginType,
@@ -198,7 +202,7 @@ function clientUrl(
   if (schemeOf(type) === 'http')
     return scheme ? urlOf(scheme, endpoint, path) : asGuess(urlOf('http', endpoint));
   const hasTls = scheme?.endsWith('ss') === true || isSwitchedOn(near.find(suffixes.tls));
-  const url = urlOf(isDatabase(type) ? type : `redis${'s'.repeat(Number(hasTls))}`, endpoint);
+  const url = urlOf(isDatabase(type) ? type : redisScheme(hasTls), endpoint);
   const isPortHidden = endpoint.port === undefined && near.find(suffixes.port) !== undefined;
   return isPortHidden ? asGuess(url) : url;
 }

@@ -14,6 +14,11 @@ export interface PollOptions {
   readonly intervalMs: number | ((pauses: number) => number);
 }
 
+/** Pauses like the clock, but ends the pause early if something changes. Never rejects. */
+interface Waiter {
+  next(milliseconds: number, signal: AbortSignal): Promise<void>;
+}
+
 /** Returns undefined to be called again. Any other value, `false` included, is the result. */
 export type Check<T> = () => Promise<T | undefined> | T | undefined;
 
@@ -56,13 +61,14 @@ export async function waitUntil(
  */
 export async function pollUntilDeadline<T>(
   { clock, call: { signal } }: PollContext,
-  options: PollOptions,
+  options: PollOptions & { readonly waiter?: Waiter },
   check: Check<T>,
 ): Promise<T | undefined> {
   for (let pauses = 0; !signal.aborted; pauses += 1) {
     const result = await check();
     if (result !== undefined) return result;
-    await clock.sleep(intervalAfter(pauses, options), signal).catch(() => undefined);
+    const ms = intervalAfter(pauses, options);
+    await (options.waiter?.next(ms, signal) ?? clock.sleep(ms, signal).catch(() => undefined));
   }
   if (!isTimeout(signal)) throw signal.reason as Error;
   return undefined;

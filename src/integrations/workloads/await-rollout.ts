@@ -2,7 +2,7 @@
 
 import { ChangeWaiter, ignoreUnreachable } from '../../clients/kubernetes/changes.ts';
 import type { Call } from '../../core/async/call.ts';
-import { isTimeout } from '../../core/async/interruption.ts';
+import { pollUntilDeadline } from '../../core/async/poll.ts';
 import {
   isReconciled,
   type RolloutBaseline,
@@ -67,17 +67,13 @@ class RolloutWatch {
   }
 
   async run(waiter: ChangeWaiter): Promise<RolloutOutcome> {
-    const { signal } = this.#call;
-    while (!signal.aborted) {
+    const { clock, fallbackPollMs } = this.#context;
+    const intervalMs = (): number => this.#lastReadAt + fallbackPollMs - clock.monotonic();
+    const outcome = await pollUntilDeadline({ clock, call: this.#call }, { intervalMs, waiter }, () => {
       this.#updateFromCache();
-      const outcome = this.#evaluate() ?? (await this.#readIfDue());
-      if (outcome !== undefined) return outcome;
-      await waiter.next(
-        this.#lastReadAt + this.#context.fallbackPollMs - this.#context.clock.monotonic(),
-        signal,
-      );
-    }
-    if (!isTimeout(signal)) throw signal.reason;
+      return this.#evaluate() ?? this.#readIfDue();
+    });
+    if (outcome !== undefined) return outcome;
     if (isReconciled(this.#baseline.workload.kind)) return lateReconciliation(this.#workload?.flux);
     const generation = this.#hasSameTemplate() ? Number.POSITIVE_INFINITY : this.#baseline.generation;
     return timedOutRollout(this.#workload?.rollout, generation);

@@ -3,7 +3,7 @@
 import { annotatedAt } from '../../../clients/kubernetes/annotate.ts';
 import { ChangeWaiter, ignoreUnreachable } from '../../../clients/kubernetes/changes.ts';
 import type { Call } from '../../../core/async/call.ts';
-import { isTimeout } from '../../../core/async/interruption.ts';
+import { pollUntilDeadline } from '../../../core/async/poll.ts';
 import { formatObjectName } from '../../../core/names/names.ts';
 import type { SyncOutcome, SyncTicket } from '../../../ports/secret-sync.ts';
 import { parseSecret, type SecretSummary } from '../external-secret.ts';
@@ -40,13 +40,12 @@ class SyncWatch {
   }
 
   async run(waiter: ChangeWaiter): Promise<SyncOutcome> {
-    while (!this.#call.signal.aborted) {
-      const outcome = this.#checkCache() ?? (await this.#checkServer());
-      if (outcome !== undefined) return outcome;
-      await waiter.next(this.#msUntilRead(), this.#call.signal);
-    }
-    if (!isTimeout(this.#call.signal)) throw this.#call.signal.reason;
-    return this.#failure ?? timedOutSync(this.#latest, this.#context.index.stores());
+    const outcome = await pollUntilDeadline(
+      { clock: this.#context.clock, call: this.#call },
+      { intervalMs: () => this.#msUntilRead(), waiter },
+      () => this.#checkCache() ?? this.#checkServer(),
+    );
+    return outcome ?? this.#failure ?? timedOutSync(this.#latest, this.#context.index.stores());
   }
 
   /**

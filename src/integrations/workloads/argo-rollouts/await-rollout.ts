@@ -2,7 +2,7 @@
 
 import { type ChangeWaiter, ignoreUnreachable } from '../../../clients/kubernetes/changes.ts';
 import type { Call } from '../../../core/async/call.ts';
-import { isTimeout } from '../../../core/async/interruption.ts';
+import { pollUntilDeadline } from '../../../core/async/poll.ts';
 import type { RolloutBaseline, RolloutOutcome } from '../../../ports/workloads.ts';
 import type { RolloutContext } from '../context.ts';
 import { fetchWorkload } from '../fetch-workload.ts';
@@ -16,15 +16,13 @@ export async function awaitArgoRollout(
   waiter: ChangeWaiter,
   call: Call,
 ): Promise<RolloutOutcome> {
-  let outcome = timedOutRollout(undefined, 0);
-  while (!call.signal.aborted) {
+  let outcome: RolloutOutcome = timedOutRollout(undefined, 0);
+  const pauses = { intervalMs: context.fallbackPollMs, waiter };
+  await pollUntilDeadline({ clock: context.clock, call }, pauses, async () => {
     const observed = await observe(context, baseline, call).catch(ignoreUnreachable);
-    if (observed === 'gone') return { state: 'gone' };
-    outcome = observed ?? outcome;
-    if (outcome.state !== 'late') return outcome;
-    await waiter.next(context.fallbackPollMs, call.signal);
-  }
-  if (!isTimeout(call.signal)) throw call.signal.reason;
+    outcome = observed === 'gone' ? { state: 'gone' } : (observed ?? outcome);
+    return outcome.state === 'late' ? undefined : outcome;
+  });
   return outcome;
 }
 

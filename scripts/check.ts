@@ -6,8 +6,7 @@
 import { spawn } from 'node:child_process';
 
 const checks: Record<string, readonly string[]> = {
-  // Type-check only the source, not the tests. That takes a separate project file, because tsconfig.json has to
-  // include the tests for the type-aware lint rules.
+  // Tests aren't type-checked. test/tsconfig.json only gives their types to editors and to the linter.
   types: ['tsc', '--project', 'tsconfig.source.json'],
   lint: ['oxlint'],
   format: ['biome', 'ci', '.', '--colors=off'],

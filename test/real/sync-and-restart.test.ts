@@ -1,11 +1,20 @@
-import { beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { syncedResourceVersion } from '../../src/integrations/external-secrets/sync/synced-version.ts';
+import { fillAndConnect } from '../contract/cluster/fill.ts';
+import { namespace, runClusterContract } from '../contract/cluster/run-contract.ts';
 import type { Answer, Api } from '../servers/api.ts';
 import { bot } from '../servers/cluster.ts';
 import { startKubelet } from '../servers/kubelet.ts';
 import { until } from '../servers/until.ts';
 import { externalSecret, parent, paths, prepareWorld } from './kubernetes-world.ts';
-import { policyInForce, useCluster, type VaultCall, vaultAsBot, vaultCall } from './support.ts';
+import {
+  policyInForce,
+  useCluster,
+  type VaultCall,
+  vaultAsBot,
+  vaultCall,
+  writeBotFiles,
+} from './support.ts';
 
 const cluster = useCluster(({ adminApi }) => prepareWorld(adminApi));
 let asBot: Api;
@@ -138,5 +147,19 @@ describe('a restart by the bot, on the real servers', () => {
     } finally {
       await stop();
     }
+  });
+});
+
+describe('the contract of the in-memory cluster', () => {
+  const opened = new AsyncDisposableStack();
+  afterAll(() => opened.disposeAsync());
+
+  runClusterContract('the adapter on the real servers', async (contents) => {
+    const { adminApi: api, vault, url } = cluster();
+    opened.defer(startKubelet(api, [namespace]));
+    const { kubernetesToken: tokenFile, ca: caFile } = await writeBotFiles(cluster());
+    const access = { how: 'server', server: url, tokenFile, caFile } as const;
+    const servers = { api, vault: vaultCall(vault.address, vault.rootToken), access };
+    return opened.adopt(await fillAndConnect(servers, contents), (adapter) => adapter.close());
   });
 });

@@ -1,5 +1,6 @@
 /** `secret rotate`: replaces values, database credentials or a certificate. */
 
+import { rereadsArgument } from '../../src/dispatcher/plan/mounts.ts';
 import { z } from 'zod';
 import type { BotCommand } from '../../src/core/cards/bot-command.ts';
 import type { Answer } from '../../src/core/cards/card.ts';
@@ -41,6 +42,7 @@ const args = z.object({
     description:
       'Restart every workload that uses the secret. With --no-restart, nothing is restarted. By default, a workload is restarted only if it can’t pick up the new value while running',
   }),
+  rereads: rereadsArgument(),
   overlap: z.boolean().optional().meta({
     title: 'Two database users',
     description:
@@ -103,9 +105,10 @@ export const rotate = defineCommand({
   ],
   permission: 'rotate',
   writes: true,
-  needsPerson: ({ location, confirm, regenerate }) =>
-    location !== undefined || confirm !== undefined || regenerate === true,
-  args: args satisfies WiredTo<typeof args, RotateArguments>,
+  needsPerson: ({ location, confirm, rereads, regenerate }) =>
+    (location ?? confirm ?? rereads) !== undefined || regenerate === true,
+  asksAboutMounts: () => true,
+  args: args satisfies WiredTo<typeof args, RotateArguments, 'rereads'>,
   acceptsCertificates: true,
   positional: ['target', 'properties'],
   moreOptions: ['kind', 'length', 'alphabet', 'restart'],
@@ -113,7 +116,7 @@ export const rotate = defineCommand({
   // Skip the dispatcher's permission check for one mount, because planning checks the permission for each secret.
   spansMounts: true,
   viewFor: (fleet, { target }) => (isBatchTarget(target) ? defaultView(fleet) : undefined),
-  handler: (context, values): Promise<Answer> =>
+  handler: (context, { rereads: _answer, ...values }): Promise<Answer> =>
     rotateTarget({ ...context, assertApproved: createFirstValueCheck(context), formatCommand }, values),
 });
 

@@ -1,5 +1,6 @@
 /** `secret set`: lets a user enter a value. */
 
+import { rereadsArgument } from '../../src/dispatcher/plan/mounts.ts';
 import { z } from 'zod';
 import type { Call } from '../../src/core/async/call.ts';
 import { type Answer, plainText } from '../../src/core/cards/card.ts';
@@ -44,6 +45,7 @@ const schema = z.object({
     description:
       'Restart every workload that uses the secret. With --no-restart, nothing is restarted. By default, a workload is restarted only if it can’t pick up the new value while running',
   }),
+  rereads: rereadsArgument(),
   reason: reasonArgument(),
   regenerate: regenerateArgument(),
   replaceEncryptionKey: z.boolean().optional().meta({
@@ -84,6 +86,7 @@ export const set = defineCommand({
   permission: 'set',
   writes: true,
   needsPerson: () => true,
+  asksAboutMounts: () => true,
   args: schema,
   positional: ['target', 'properties'],
   async handler(

@@ -1,5 +1,6 @@
 /** `secret undo`: rolls back to an earlier version or database login. */
 
+import { rereadsArgument } from '../../src/dispatcher/plan/mounts.ts';
 import { z } from 'zod';
 import type { Answer } from '../../src/core/cards/card.ts';
 import { say, suggest } from '../../src/core/cards/message.ts';
@@ -52,6 +53,7 @@ const schema = z.object({
   reason: reasonArgument(),
   regenerate: regenerateArgument(),
   path: pathArgument(),
+  rereads: rereadsArgument(),
   confirm: z.boolean().optional().meta({
     title: 'Confirm',
     description: 'Start without a preview. To revert more than one version, also specify --from',
@@ -99,9 +101,10 @@ export const undo: Command = defineCommand({
   permission: 'set',
   writes: true,
   needsPerson: () => true,
-  args: schema satisfies WiredTo<typeof schema, UndoRequest, 'cancel'>,
+  asksAboutMounts: () => true,
+  args: schema satisfies WiredTo<typeof schema, UndoRequest, 'cancel' | 'rereads'>,
   positional: ['target'],
-  handler: (context, { cancel, ...request }) =>
+  handler: (context, { cancel, rereads: _answer, ...request }) =>
     cancel === undefined ? startUndo(context, request) : cancelUndo(context, request, cancel),
 });
 

@@ -1,5 +1,7 @@
 /** Defines a plan: the list of what a command would do, which a dry run shows and a confirmation refers to. */
 
+import type { Focus } from './names/locate.ts';
+import type { ObjectName, VaultMount, VaultPath } from './names/names.ts';
 import { z } from 'zod';
 import { ChatelaineError } from './errors.ts';
 
@@ -96,7 +98,15 @@ export const PlanStep = z.strictObject({
 export type PlanStep = z.infer<typeof PlanStep> & {
   /** Set if the requester may not see the object. Such a step is only counted. */
   readonly isHidden?: boolean;
+  readonly question?: MountQuestion;
 };
+
+/** Asks whether a workload rereads the file in which it mounts a path's value. */
+export interface MountQuestion {
+  readonly view: Focus & { readonly vault: string; readonly mount: VaultMount };
+  readonly path: VaultPath;
+  readonly workload: ObjectName & { readonly kind: string };
+}
 
 /** An operation with its initial state. */
 export interface PlannedOperation {

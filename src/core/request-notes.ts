@@ -35,6 +35,9 @@ const wording = {
   'two-users': noEffect('--overlap uses the Vault database secrets engine instead of CloudNativePG'),
   'always-overlaps': noEffect('this secret always alternates between two database users'),
   'database-role': noEffect('this password belongs to a Vault database role'),
+  'no-open-mount': noEffect(
+    'the plan has no open question about a mounted file. To change an earlier answer, set the secret’s policy',
+  ),
   'no-interval': noEffect('it only applies together with --every'),
 
   // These name keys.

@@ -1,6 +1,7 @@
 /** Lists what a planned delivery would do with each object that has the value. */
 
-import { formatObjectName, ResourceName } from '../core/names/names.ts';
+import { isAssumedToReread } from '../core/reasons/workloads.ts';
+import { formatObjectName, ResourceName, type VaultPath } from '../core/names/names.ts';
 import type { PlanStep } from '../core/plan.ts';
 import { describeReason, type Reason, reasonOf } from '../core/reasons/reason.ts';
 import { describeSkipCause } from '../core/reasons/skips.ts';
@@ -9,11 +10,11 @@ import type { PlanViewer, View } from '../engine/operation.ts';
 import { inVault, type NamedObject, type StepObject, stepObject } from '../engine/plan-steps.ts';
 import { loginPlanSteps } from '../login-checks/results/facts.ts';
 import { visibleNamespaces } from '../permissions/permissions.ts';
-import { isReconciled } from '../ports/workloads.ts';
+import { isReconciled, type WorkloadName } from '../ports/workloads.ts';
 import { isVisible } from '../verdict/inventory.ts';
 import { describeLoss } from './cards/kept-versions.ts';
 import { consumerState, otherHolder } from './inventory.ts';
-import { skipIfSecretIsStale } from './plan/restart-decision.ts';
+import { isStuckServer, skipIfSecretIsStale, skipIfServerIsStale } from './plan/restart-decision.ts';
 import {
   type ConsumerProgress,
   type DatabaseUserProgress,
@@ -25,15 +26,24 @@ import {
 } from './state.ts';
 import { visibilityFor } from './visible-state.ts';
 
-export function stepsOfDelivery(delivery: TargetedDelivery, viewer: PlanViewer): readonly PlanStep[] {
-  const { readers, databaseUsers, consumers, loginChecks = [], others = [] } = delivery;
+/** `path` is where an answer about a mounted file can be saved. */
+export function stepsOfDelivery(delivery: TargetedDelivery & { readonly path?: VaultPath | undefined }, viewer: PlanViewer): readonly PlanStep[] {
+  const { readers, databaseUsers, consumers, loginChecks = [], others = [], path } = delivery;
+  const isServerStuck = consumers.some(isStuckServer);
   const objectOf = objectNamer(delivery, viewer);
   const updated = new Set(readers.filter(({ state }) => state !== 'skipped').map(formatObjectName));
   return [
     ...loginPlanSteps(loginChecks.filter(({ testsFirst }) => testsFirst)),
     ...readers.flatMap((each) => readerSteps(each, objectOf({ ...each, kind: 'ExternalSecret' }), viewer)),
     ...databaseUsers.map((each) => databaseStep(each, objectOf(each))),
-    ...consumers.flatMap((each) => consumerSteps(each, updated, objectOf(each))),
+    ...consumers.flatMap((each) =>
+      consumerSteps(skipIfServerIsStale(each, isServerStuck), updated, objectOf(each)).map((step) =>
+        step.action === 'keep' && isAssumedToReread(each.reason) && path !== undefined
+          ? assumedMountStep(each, path, viewer, objectOf(each))
+          : step,
+      ),
+    ),
+    ...(isServerStuck ? [stuckServerNote(delivery.target)] : []),
     ...findVaultServers(consumers, viewer).map((each) => vaultServerNote(objectOf(each))),
     ...loginPlanSteps(loginChecks.filter(({ testsFirst }) => !testsFirst)),
     ...others.map((each) => otherHolderStep(each, objectOf(each))),
@@ -102,6 +112,23 @@ function vaultServerNote(object: StepObject): PlanStep {
   return { action: 'note', ...object, reason: 'read-by-vault', message };
 }
 
+function stuckServerNote(name: string): PlanStep {
+  const message =
+    'The server only reads this value when it starts, and Chatelaine can’t restart it. Until you do, it will refuse every client that has the new value.';
+  return { action: 'note', name, reason: 'server-not-restarted', message };
+}
+
+/** The step for a workload that isn't restarted, although nobody has said that it rereads its mounted file. */
+export function assumedMountStep(
+  { kind, namespace, name }: WorkloadName,
+  path: VaultPath,
+  { view }: Pick<View, 'view'>,
+  object: StepObject,
+): PlanStep {
+  const question = { view, path, workload: { kind, namespace, name } };
+  return { action: 'keep', ...object, ...explain({ code: 'file-updates', isAssumed: true }), question };
+}
+
 function databaseStep(user: DatabaseUserProgress, object: StepObject): PlanStep {
   const action = isUnfinished(user) ? 'set-password' : 'unverifiable';
   return { action, ...object, user: user.user, ...explain(reasonOf(user)) };
@@ -125,11 +152,16 @@ function consumerStep(consumer: ConsumerProgress, object: StepObject): PlanStep 
   const { by, kind, reason } = consumer;
   const step = { ...object, ...explain(reasonOf(consumer)) };
   if (by !== 'nobody' && isUnfinished(consumer))
-    return { action: isReconciled(kind) ? 'reconcile' : 'restart', ...step, restartedBy: by };
+    return { action: isReconciled(kind) ? 'reconcile' : 'restart', ...step, restartedBy: by, ...serverMessage(consumer, step) };
   const state = consumerState(consumer);
   if (by !== 'nobody' || state === 'stale' || reason?.code === 'secret-unchanged')
     return { action: 'skip', ...step };
   return { action: state === 'no-restart-needed' ? 'keep' : 'unverifiable', ...step };
+}
+
+function serverMessage({ isServer }: ConsumerProgress, { message }: Pick<PlanStep, 'message'>): Pick<PlanStep, 'message'> {
+  const first = 'first, because it is the server, and only reads the value when it starts';
+  return isServer ? { message: message === undefined ? first : `${first}; ${message}` } : {};
 }
 
 export function otherHolderStep(other: OtherHolder, object: StepObject): PlanStep {

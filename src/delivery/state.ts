@@ -72,6 +72,10 @@ export const ConsumerProgress = z.strictObject({
   reason: StoredReason,
   /** The operator's resource that owns the workload. */
   controller: z.string().optional(),
+  /** Set if it requires the value of its clients, and reads it when it starts. The others restart after it. */
+  isServer: z.literal(true).optional(),
+  /** Set if it is only restarted once the servers have the new value. */
+  needsServer: z.literal(true).optional(),
   before: PodBaseline.optional(),
   newPods: NewPods.optional(),
   /** The latest restart of a container that isn't blamed on the new value. */

@@ -120,6 +120,7 @@ const reads: PortMethods = {
     'tryRestart',
     'pods',
     'mayReachServer',
+    'isServerAt',
     'watchRollout',
     'awaitRollout',
   ],

@@ -36,6 +36,8 @@ export interface Workloads {
    * the Secret in an init container. Returns true if the bot can't tell.
    */
   mayReachServer(server: ServerAddress, users: readonly SecretUser[], call: Call): Promise<boolean>;
+  /** Whether the address leads to this workload. Returns false if the bot can't tell. */
+  isServerAt(server: ServerAddress, workload: WorkloadName, call: Call): Promise<boolean>;
   /**
    * Starts a rolling restart by annotating the pod template or setting an Argo Rollout's `restartAt`, or asks Flux to
    * reconcile a Kustomization. `mark` identifies this request, so repeating the call with the same `mark` starts no
@@ -191,10 +193,29 @@ export interface Workload extends WorkloadName {
   readonly firstStartVariables?: readonly { readonly name: string; readonly key: string }[];
   /** The Secret's keys from which it reads its own passwords, as a database server. */
   readonly serverKeys?: readonly string[];
+  /**
+   * Whether it is a well-known server that takes one of the Secret's keys as its own password at every start. Undefined
+   * stands for any key.
+   */
+  readonly isServerFor?: (keys: readonly string[] | undefined) => boolean;
+  /** When its program reads the value. Absent if nobody knows. */
+  readonly reading?: Reading;
   /** Lists what may hide a key of the Secret from a container. Absent if no variable has several sources. */
   readonly overridesOf?: (key: string) => readonly Override[];
   /** Set if it runs a Vault or OpenBao server. */
   readonly isVaultServer?: true | undefined;
+}
+
+/**
+ * - as-server: it reads the value at every start and never again, and requires it of its clients.
+ * - at-start: it reads a mounted file only when it starts.
+ * - continuously: it rereads a mounted file.
+ */
+export type Reading = 'as-server' | 'at-start' | 'continuously';
+
+/** Whether a running pod keeps the old value, even though the kubelet updates its mounted file. */
+export function ignoresFileUpdates({ reading, uses }: Pick<Workload, 'reading' | 'uses'>): boolean {
+  return uses.includes('volume') && (reading === 'as-server' || reading === 'at-start');
 }
 
 /** A later source for a variable that would get a Secret's key. */

@@ -81,6 +81,11 @@ const texts: { readonly [Code in RefusalCode]: (parameters: RefusalParameters[Co
     state: 'Nothing was changed.',
     next: say`The schedule skips this path until that change is finished. To see the next step, run ${suggest('secret status', { target })}.`,
   }),
+  'server-not-restartable': ({ target }) => ({
+    problem: 'its server only reads the value when it starts, and Chatelaine can’t restart that server',
+    state: 'Nothing was changed.',
+    next: say`The schedule skips this path until that is possible. To see why it isn’t, run ${suggest('secret uses', { target })}.`,
+  }),
   'working-version-dropped': ({ target, key, version }) => ({
     problem: `a new version could make Vault discard v${version}, the last one in which ${key} is known to work`,
     state: 'Nothing was changed.',

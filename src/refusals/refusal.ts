@@ -64,6 +64,7 @@ export interface RefusalParameters {
   // The key.
   'value-refused': OfKey;
   'restart-held': OfSecret;
+  'server-not-restartable': OfSecret;
   'working-version-dropped': OfKey & { readonly version: number };
   /** `loss` is a sentence without a full stop. */
   'value-lost': OfSecret & { readonly loss: string; readonly mayEncrypt: boolean };

@@ -1,5 +1,6 @@
 /** Finds everything that new values for some keys of a path reach, or should reach and don't. */
 
+import { findReading } from './reading/reading.ts';
 import type { KeyName } from '../core/names/names.ts';
 import type { PlanContext } from '../delivery/plan/context.ts';
 import { possibleChanges, predictRecipients, type Recipients } from '../delivery/plan/recipients.ts';
@@ -16,7 +17,19 @@ export async function recipientsOfKeys(
   isWholePath = write.keys === undefined,
 ): Promise<Recipients> {
   const { secretSync, vault, call } = context;
-  const { changes, ...recipients } = await predictRecipients(context, write);
+  const { changes, ...predicted } = await predictRecipients(context, write);
+  const { consumers, possibleConsumers = [] } = predicted;
+  const secretKeys = new Map(changes.map((each) => [each.reader, each.keys]));
+  const complete = await findReading(
+    context,
+    { path: write.path, keys: write.keys, secretKeysOf: (reader) => secretKeys.get(reader) },
+    [...consumers, ...possibleConsumers],
+  );
+  const recipients = {
+    ...predicted,
+    consumers: consumers.map(complete),
+    possibleConsumers: possibleConsumers.map(complete),
+  };
   if (isWholePath) return recipients;
   const { path, keys = [] } = write;
   const changesOf = async (key: KeyName) =>

@@ -1,12 +1,13 @@
 /** Decides whether a workload has the newest value, from when the containers that read it started. */
 
+import { mayRereadFile } from './reading/reading.ts';
 import { isWorkloadDoubt } from '../core/reasons/workloads.ts';
 import type { ObservedConsumer } from '../delivery/observe-pods.ts';
 import { roundingMs } from '../delivery/plan/refresh-delay.ts';
 import { keepsPreviousValue } from '../delivery/plan/restart-decision.ts';
 import type { Consumer } from '../permissions/visible-secrets.ts';
 import type { Pod } from '../ports/pods.ts';
-import { isReconciled, readsAnyKey, reconcilerOf, type Workload } from '../ports/workloads.ts';
+import { ignoresFileUpdates, isReconciled, readsAnyKey, reconcilerOf, type Workload } from '../ports/workloads.ts';
 import { type ReadsValue, valueReadAt } from '../verdict/pod-values.ts';
 import { hasRead, inSecretSince, type NewestValue, wasVerified } from './newest-value.ts';
 
@@ -33,6 +34,15 @@ export function mayHaveReloaded(consumer: ObservedConsumer, newest: NewestValue)
 /** The restart annotation, without the `~TIME` suffix that is added for another restart with the same value. */
 export function baseRestartMark({ restartMark }: Pick<Pod, 'restartMark'>): string | undefined {
   return restartMark?.split('~', 1)[0];
+}
+
+/** Whether the workload would lack the newest version if it didn't reread its mounted file. */
+export function reliesOnRereading(consumer: ObservedConsumer, newest: NewestValue): boolean {
+  const { workload } = consumer;
+  if (!mayRereadFile(workload) || !newest.isReadBy(consumer.reader)) return false;
+  const isUnchanged = newest.partial !== undefined && newest.partial.affectedUses(consumer) === undefined;
+  const once = { ...consumer, workload: { ...workload, reading: 'at-start' as const } };
+  return hasVersion(once, (isUnchanged && newest.partial?.base) || newest) !== 'yes';
 }
 
 /** Whether only a person can restart the workload, as with Dragonfly. */
@@ -117,7 +127,7 @@ function selectReferences({ workload, reader }: Consumer, { isOtherLogin }: Newe
     : undefined;
   return (reference) =>
     reference.secret === reader.targetSecret &&
-    (reference.readAt !== 'always' || isOtherLogin === true) &&
+    (reference.readAt !== 'always' || isOtherLogin === true || ignoresFileUpdates(workload)) &&
     readsAnyKey(reference, keys);
 }
 

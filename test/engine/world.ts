@@ -197,6 +197,7 @@ export class Replica {
       explainUnusedSecrets: async () => [],
       tryRestart: async () => undefined,
       mayReachServer: async () => true,
+      isServerAt: async () => false,
       stores: () => [],
       failures: () => this.#call('failures', () => []),
       reconnect: async () => undefined,

@@ -261,6 +261,13 @@ export class FakeCluster implements Cluster, SecretSync, Workloads, Databases {
     return !this.hasOnlyClients;
   }
 
+  /** The name of the workload that each host leads to. */
+  serversByHost: Readonly<Record<string, string>> = {};
+
+  async isServerAt({ host }, { name }: WorkloadName) {
+    return this.serversByHost[host] === name;
+  }
+
   async tryRestart() {
     return undefined;
   }

@@ -376,7 +376,7 @@ function seededCluster(): FakeCluster {
     }),
   );
   cluster.run(workload('media/jellyfin'));
-  cluster.run(workload('home/homarr', { uses: ['volume'] }));
+  cluster.run(workload('home/homarr', { uses: ['volume'], reading: 'continuously' }));
   return cluster;
 }
 

@@ -1,5 +1,6 @@
 /** Sets one rotation interval for all the keys and roles that a pattern selects. */
 
+import { assumedMountSteps } from './mounts.ts';
 import { mapConcurrently } from '../../../src/core/async/map-concurrently.ts';
 import type { Answer } from '../../../src/core/cards/card.ts';
 import type { KeyName } from '../../../src/core/names/names.ts';
@@ -37,11 +38,15 @@ export async function changeManySecrets(context: CommandContext, request: Policy
   );
   const plan = { request, keys: planned.flat(), gaps: scope.gaps, days };
   const changes = plan.keys.filter(isChange);
-  const steps = changes.map((each) => stepOf(each, every));
+  const byItem = Map.groupBy(changes, ({ item }) => item);
+  const assumed = await mapConcurrently([...byItem], 8, async ([item, own]) => {
+    const keys = own.filter(({ decision }) => decision === 'automatic').map(({ row }) => row.key);
+    return 'role' in item ? [] : assumedMountSteps(item.context, { ...item, keys });
+  });
+  const steps = [...changes.map((each) => stepOf(each, every)), ...assumed.flat()];
   if (request.confirm !== true || changes.length === 0)
     return { card: previewCard(plan, context.clock.now()), plan: steps };
   context.reviewPlan(steps);
-  const byItem = Map.groupBy(changes, ({ item }) => item);
   const failures = await tryEach([...byItem.keys()], (item) => saveItem(item, byItem.get(item) ?? [], days));
   const problems = [...failureLines('Couldn’t save the policy for', failures), ...scope.gaps];
   const { state, outcome } = stateOfChanges(byItem.size - failures.size, problems);

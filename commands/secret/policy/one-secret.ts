@@ -1,5 +1,7 @@
 /** Changes the policy of one secret, in a single write. */
 
+import { readRotationPolicies } from '../../../src/secrets/metadata/rotation-policy.ts';
+import { assumedMountSteps } from './mounts.ts';
 import { botCommand } from '../../../src/core/cards/bot-command.ts';
 import type { Answer, Card, Text } from '../../../src/core/cards/card.ts';
 import type { VaultPath } from '../../../src/core/names/names.ts';
@@ -86,6 +88,10 @@ export async function changeOneSecret(context: CommandContext, request: PolicyRe
     'shared-database': sharedDatabase,
     independent,
   });
+  const automatic = readRotationPolicies(changed).flatMap(({ key, autoBy }) => (autoBy && key) || []);
+  const scheduled = findLeaves(tree).names.filter(
+    (key) => auto === true && automatic.includes(key) && (keys.length === 0 || keys.includes(key)),
+  );
   context.reviewPlan([
     {
       action: 'save-metadata',
@@ -93,6 +99,7 @@ export async function changeOneSecret(context: CommandContext, request: PolicyRe
       keys: keys.map((name) => ({ name })),
       settings,
     },
+    ...(await assumedMountSteps(context, { target: secret.name, path, keys: scheduled })),
   ]);
   await updateHistory(context, path, ...changes);
   const { outcome, ...card } = describeChange(

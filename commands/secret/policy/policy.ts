@@ -1,5 +1,8 @@
 /** `secret policy`: sets the rotation policy of a secret. */
 
+import { planFlags } from '../../../src/dispatcher/plan/flags.ts';
+import { rereadsArgument } from '../../../src/dispatcher/plan/mounts.ts';
+import { changeMountAnswer, type RereadsRequest } from './mounts.ts';
 import { z } from 'zod';
 import type { Answer } from '../../../src/core/cards/card.ts';
 import { commandExample } from '../../../src/core/cards/message.ts';
@@ -36,8 +39,15 @@ function formatInterval(milliseconds: number): Parsed<{ readonly text: string }>
     : { problem: `must be a whole number of days from 1 to ${maxDays}, or never` };
 }
 
-function isAboutOwnValue(values: Partial<Record<'ownValue' | 'workload' | 'variable', unknown>>): boolean {
-  return (values.ownValue ?? values.workload ?? values.variable) !== undefined;
+type Flags = Partial<Record<'ownValue' | 'workload' | 'variable' | 'rereads' | 'auto', unknown>>;
+
+function isAboutOwnValue(values: Flags): boolean {
+  return !isAboutMounts(values) && (values.ownValue ?? values.workload ?? values.variable) !== undefined;
+}
+
+/** With `--auto`, the flag only answers the question in that command's plan. */
+function isAboutMounts({ rereads, auto }: Flags): boolean {
+  return rereads !== undefined && auto !== true;
 }
 
 const args = z
@@ -89,9 +99,12 @@ const args = z
         'Confirm that a workload overrides a variable with a value of its own, and not with a copy of this secret. Requires --workload and --variable. To withdraw the confirmation, use --no-own-value',
       isAskedLater: true,
     }),
+    rereads: rereadsArgument(
+      'Record that the apps that mount the secret reread the file, so that they need no restart. With --no-rereads, they are restarted after every change. Use --workload to answer for only one',
+    ),
     workload: typedName(1).optional().meta({
       title: 'Workload',
-      description: 'Workload for --own-value, in the secret’s namespace, such as deployment/web',
+      description: 'Workload for --own-value or --rereads, such as deployment/web',
       isAskedLater: true,
     }),
     variable: z.string().min(1).max(253).optional().meta({
@@ -120,7 +133,16 @@ const args = z
     if (isBatchTarget(target)) report('ownValue', 'can’t be used with several secrets');
   })
   .superRefine((values, context) => {
-    if (isAboutOwnValue(values)) return;
+    if (!isAboutMounts(values)) return;
+    const report = (key: string, message: string): void =>
+      context.addIssue({ code: 'custom', path: [key], message });
+    const { target, rereads: _rereads, workload: _workload, properties: _keys, path: _path, ...others } = values;
+    for (const key of Object.keys(planSettings(others)))
+      if (!(key in planFlags)) report(key, 'can’t be used with --rereads');
+    if (isBatchTarget(target)) report('rereads', 'can’t be used with several secrets');
+  })
+  .superRefine((values, context) => {
+    if (isAboutOwnValue(values) || isAboutMounts(values)) return;
     const { target, location, every, properties, expires, renewUrl, independent, path } = values;
     const report = (key: string, message: string): void =>
       context.addIssue({ code: 'custom', path: [key], message });
@@ -157,15 +179,17 @@ export const policy = defineCommand({
     'secret policy media/* --every 90d',
     'secret policy network/external-dns api-token --expires 90d',
     'secret policy shop/mail --workload deployment/web --variable SMTP_PASSWORD --own-value',
+    'secret policy home/home-assistant --no-rereads',
   ],
   permission: 'policy',
   writes: false,
   allowedWhileFrozen: false,
-  needsPerson: ({ target, location, auto, renewUrl, independent, ownValue, confirm }) =>
-    (location ?? auto ?? renewUrl ?? independent ?? ownValue) !== undefined ||
+  needsPerson: ({ target, location, auto, renewUrl, independent, ownValue, rereads, confirm }) =>
+    (location ?? auto ?? renewUrl ?? independent ?? ownValue ?? rereads) !== undefined ||
     (confirm === true && isBatchTarget(secretTargets().catch('').parse(target))),
+  asksAboutMounts: ({ auto }) => auto === true,
   implies: impliedKey,
-  args: args satisfies WiredTo<typeof args, PolicyRequest & OwnValueRequest, 'properties'>,
+  args: args satisfies WiredTo<typeof args, PolicyRequest & OwnValueRequest & RereadsRequest, 'properties'>,
   positional: ['target', 'properties'],
   keywordFlags: ['every'],
   // The permission is checked for each path and role.
@@ -185,8 +209,10 @@ export const policy = defineCommand({
   },
 });
 
-async function changePolicy(context: CommandContext, values: z.infer<typeof args>): Promise<Answer> {
+async function changePolicy(context: CommandContext, { rereads, ...values }: z.infer<typeof args>): Promise<Answer> {
   const { ownValue, workload, variable } = values;
+  if (rereads !== undefined && values.auto !== true)
+    return changeMountAnswer(context, { ...values, keys: values.properties, rereads });
   if (ownValue !== undefined && workload !== undefined && variable !== undefined)
     return changeOwnValue(context, { ...values, keys: values.properties, ownValue, workload, variable });
   const change = isBatchTarget(values.target) ? changeManySecrets : changeOneSecret;

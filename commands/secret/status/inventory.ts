@@ -2,6 +2,7 @@
  * Works out, for `secret status`, which ExternalSecrets, workloads and databases have the newest version of a secret.
  */
 
+import { withReading } from '../../../src/secrets/reading/reading.ts';
 import { isRecoverable } from '../../../src/core/async/interruption.ts';
 import { formatObjectName } from '../../../src/core/names/names.ts';
 import { isFailure } from '../../../src/core/reasons/pods.ts';
@@ -52,7 +53,9 @@ export async function takeInventory(
   const values = paths.flatMap((each) => each.newest ?? []);
   const [{ versions, others, doubtAbout }, observed] = await Promise.all([
     predictVersionEffects(context, values.filter(isVersion)),
-    observeConsumers(context, context.secrets.consumersOf(secret.readers)),
+    withReading(context, values.filter(isVersion), context.secrets.consumersOf(secret.readers)).then((consumers) =>
+      observeConsumers(context, consumers),
+    ),
   ]);
   const newest = [...versions, ...values.filter((each) => !isVersion(each))];
   const unusable = paths.filter(({ known, missing }) => !known || missing.length > 0);

@@ -17,6 +17,8 @@ const causes = {
   'policy-not-enforced': withParameters({ problem: z.string() }, ({ problem }) => problem),
   'secret-not-synced': { its: 'Secret has not synced the new version' },
   'database-not-updated': { its: 'database may still have the old password' },
+  'server-not-restarted': { its: 'server may still have the old value' },
+  'restart-would-revert': 'Argo CD’s self-heal would revert the restart',
   /** `key` is absent if the requester may not read its path. */
   'other-key-unapplied': withParameters(
     { key: z.string().optional() },

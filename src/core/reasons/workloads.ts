@@ -21,7 +21,12 @@ export const workloadReasons = {
     it: 'has a Reloader annotation, so Reloader starts an extra Job as soon as the Secret changes',
   },
   'reads-at-pod-start': { verb: 'reads the value when a pod starts' },
-  'file-updates': { verb: 'doesn’t need a restart, because its mounted file updates within a few minutes' },
+  /** `isAssumed` is set if nobody knows whether the app rereads the file. */
+  'file-updates': withParameters({ isAssumed: z.literal(true).optional() }, ({ isAssumed }) => ({
+    verb: isAssumed
+      ? 'isn’t restarted, on the assumption that it rereads its mounted file'
+      : 'doesn’t need a restart, because its mounted file updates within a few minutes',
+  })),
   'keys-unchanged': { verb: 'doesn’t use the keys that changed' },
   'kept-old-value': {
     verb: 'doesn’t need a restart, because its pods never got the value that was undone',
@@ -67,4 +72,11 @@ export const workloadReasons = {
 /** Whether the reason means that the workload may have either value. */
 export function isWorkloadDoubt(reason: { readonly code: string } | undefined): boolean {
   return reason !== undefined && (reason.code in workloadDoubts || reason.code === 'pods-unreadable');
+}
+
+/** Whether a workload is left running only on the assumption that it rereads its mounted file. */
+export function isAssumedToReread(
+  reason: { readonly code: string; readonly isAssumed?: true | undefined } | undefined,
+): boolean {
+  return reason?.code === 'file-updates' && reason.isAssumed === true;
 }

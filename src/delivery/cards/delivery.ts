@@ -1,5 +1,6 @@
 /** The card of an operation that delivers a value. Each operation supplies only its wording. */
 
+import { assumptionLines } from './assumptions.ts';
 import {
   type Action,
   type Card,
@@ -128,6 +129,7 @@ export function deliveryCard<State extends TargetedDelivery>(
     ...withKeptVersionActions(state, conclusion.actions),
     lines: [
       ...(conclusion.lines ?? []),
+      ...assumptionLines(state),
       ...(state.leakedVersions ?? []).flatMap(leakedVersionLines),
       ...unrecordedLoginLines(state),
       ...excusedRestartLines(state.consumers),
@@ -223,7 +225,8 @@ function concludeSuccess(
       isMountOnly(each) ||
       each.reason?.code === 'run-by-reloader',
   );
-  const unconfirmed = wording.omitsUpToDateWorkloads ? [] : unconfirmedLines(inventory);
+  const isExplained = wording.omitsUpToDateWorkloads ?? assumptionLines(state).length > 0;
+  const unconfirmed = isExplained ? [] : unconfirmedLines(inventory);
   const logins = (wording.isNewValue ? describeLogins : describeRetestedLogins)(state.loginChecks);
   return {
     ...complete,

@@ -57,6 +57,7 @@ export async function previewDelivery(
   {
     mode,
     isOtherLogin,
+    isUndo,
     isPassword = false,
     locksOutOldPods,
     isAccepted,
@@ -99,6 +100,7 @@ export async function previewDelivery(
     consumers: planConsumers(consumers, {
       mode,
       isOtherLogin,
+      isUndo,
       allowed: (namespace) => mayRestart(permissions, actor, namespace),
       policyStatusOf,
     }),

@@ -8,6 +8,7 @@ import type { StepContext } from '../../engine/operation.ts';
 import type { Permissions } from '../../permissions/permissions.ts';
 import type { Consumer } from '../../permissions/visible-secrets.ts';
 import {
+  ignoresFileUpdates,
   isFixedAtStart,
   isReconciled,
   secretUses,
@@ -34,6 +35,8 @@ export interface RestartRules {
    * Threat: an app reads its login from the file only at startup, and is locked out when that login is revoked.
    */
   readonly isOtherLogin?: boolean;
+  /** Whether an earlier value comes back, which a server that can't be restarted may still have. */
+  readonly isUndo?: boolean | undefined;
 }
 
 export interface ConsumerRules extends RestartRules {
@@ -44,11 +47,11 @@ export interface ConsumerRules extends RestartRules {
 
 /**
  * Decides for each workload whether it is restarted, and by whom. A workload that uses several of the Secrets is
- * listed once.
+ * listed once. Servers come first.
  */
 export function planConsumers(consumers: readonly Consumer[], rules: ConsumerRules): ConsumerProgress[] {
   const byWorkload = Map.groupBy(consumers, ({ workload }) => formatWorkload(workload));
-  return [...byWorkload.values()].map((group) => ({
+  const planned = [...byWorkload.values()].map((group): ConsumerProgress => ({
     ...group
       .map(({ workload }) => planConsumer(workload, rules))
       .reduce((chosen, plan) => (precedenceOf(plan) > precedenceOf(chosen) ? plan : chosen)),
@@ -56,7 +59,14 @@ export function planConsumers(consumers: readonly Consumer[], rules: ConsumerRul
     ...(group[0]?.workload.controller && { controller: group[0].workload.controller }),
     readers: [...new Set(group.map(({ reader }) => formatObjectName(reader)))],
     secrets: [...new Set(group.map(({ reader }) => reader.targetSecret))],
+    ...(group.some(({ workload }) => workload.reading === 'as-server') && { isServer: true }),
   }));
+  const servers = planned.filter(({ isServer }) => isServer);
+  const mayHold = servers.length > 0 && rules.mode === 'needed' && rules.isUndo !== true;
+  const clients = planned
+    .filter(({ isServer }) => !isServer)
+    .map((each): ConsumerProgress => (mayHold && each.by === 'bot' ? { ...each, needsServer: true } : each));
+  return [...servers, ...clients];
 }
 
 /**
@@ -114,7 +124,7 @@ function reasonNotToRestart(
 ): Reason | undefined {
   if (mode === 'none') return skippedBecause(workload, { code: 'no-restart-flag' });
   if (mode === 'needed' && isOtherLogin !== true && !needsRestart(workload))
-    return { code: workload.uses.includes('volume') ? 'file-updates' : 'reads-at-pod-start' };
+    return reasonToKeepRunning(workload);
   if (!allowed(workload.namespace))
     return skippedBecause(workload, { code: 'not-permitted', namespace: workload.namespace });
   if (!isGuarded(workload.kind)) return { code: 'reads-on-next-run' };
@@ -124,13 +134,19 @@ function reasonNotToRestart(
     : skippedBecause(workload, { code: 'policy-not-enforced', problem });
 }
 
+function reasonToKeepRunning({ uses, reading }: Workload): Reason {
+  if (!uses.includes('volume')) return { code: 'reads-at-pod-start' };
+  return { code: 'file-updates', ...(reading === undefined && { isAssumed: true }) };
+}
+
 /**
  * Whether the workload gets a new value only through a restart or a reconcile. Environment variables and subPath
  * mounts never change in a running pod, and an init container doesn't run again. Kustomizations and HelmReleases that use a Secret count as workloads too, and
  * keep the old value until Flux reconciles them.
  */
-function needsRestart({ kind, uses, references }: Workload): boolean {
-  return isReconciled(kind) || (references ?? uses.map((use) => ({ use }))).some(isFixedAtStart);
+function needsRestart(workload: Workload): boolean {
+  const { kind, uses, references = uses.map((use) => ({ use })) } = workload;
+  return isReconciled(kind) || references.some(isFixedAtStart) || ignoresFileUpdates(workload);
 }
 
 /**
@@ -199,4 +215,16 @@ export function skipIfLockedOut(
 ): ConsumerProgress {
   if (consumer.by !== 'bot' || !isUnfinished(consumer) || canLogIn(state)) return consumer;
   return skipRestart(consumer, { code: 'database-not-updated' });
+}
+
+/** Whether it is a server that needs a restart, and that the bot can't restart although the user didn't forbid it. */
+export function isStuckServer({ isServer, by, outdated, reason }: ConsumerProgress): boolean {
+  const isWanted = reason?.code === 'restart-skipped' && reason.cause.code === 'no-restart-flag';
+  return isServer === true && by === 'nobody' && outdated === true && !isWanted;
+}
+
+/** Skips a client's restart if its server keeps the old value, because the new pods couldn't log in. */
+export function skipIfServerIsStale(client: ConsumerProgress, isStale: boolean): ConsumerProgress {
+  const isHeld = isStale && client.needsServer === true && client.state === 'waiting';
+  return isHeld ? skipRestart(client, { code: 'server-not-restarted' }) : client;
 }

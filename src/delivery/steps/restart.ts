@@ -14,11 +14,12 @@ import { isPaused } from '../../core/reasons/rollouts.ts';
 import type { StepContext } from '../../engine/operation.ts';
 import { type RolloutBaseline, type RolloutOutcome, runsPods } from '../../ports/workloads.ts';
 import { outageWarning } from '../cards/pods.ts';
-import { skipIfForbidden, skipIfLockedOut, skipIfSecretIsStale } from '../plan/restart-decision.ts';
+import { skipIfForbidden, skipIfLockedOut, skipIfSecretIsStale, skipIfServerIsStale } from '../plan/restart-decision.ts';
 import { WaitCancellation } from '../pods/cancellation.ts';
 import { withReason } from '../pods/evidence.ts';
 import { PodFollower, type PodResult } from '../pods/follow.ts';
 import { Peers } from '../pods/peers.ts';
+import { ServerRestarts } from '../pods/servers.ts';
 import {
   type ConsumerProgress,
   type DeliveryState,
@@ -48,7 +49,7 @@ type Verification = () => Promise<ConsumerProgress>;
 
 /**
  * Restarts each workload once its Secrets and databases have the new value, and waits until its new pods have settled
- * or failed. Workloads that Reloader restarts are only watched unless Reloader doesn't react, and Flux objects are
+ * or failed. Servers restart before their clients. Workloads that Reloader restarts are only watched unless Reloader doesn't react, and Flux objects are
  * reconciled instead. Safe to repeat: the restart annotation gets the same value each time (by default the operation
  * ID), so no second rollout starts. A cancellation for `waitSubject` ends the wait.
  */
@@ -70,10 +71,11 @@ export async function restartConsumers(
       since,
     ),
   );
+  const servers = new ServerRestarts(consumers);
   for (const each of consumers) {
     // After a takeover, it isn't known when a finished workload switched.
     if (each.state === 'ready') peers.report(formatWorkload(each), { phase: 'switched', at: since });
-    else if (isUnfinished(each)) peers.report(formatWorkload(each), { phase: 'starting' });
+    else if (isUnfinished(each) && !servers.mustWait(each)) peers.report(formatWorkload(each), { phase: 'starting' });
   }
   await settleAll(
     consumers.map(async (consumer, index) => {
@@ -82,8 +84,15 @@ export async function restartConsumers(
       const show = (next: ConsumerProgress): void => {
         if (isDeepStrictEqual(next, consumers[index])) return;
         consumers[index] = next;
+        servers.report(next);
         context.update({ consumers: [...consumers] });
       };
+      if (servers.mustWait(consumer)) {
+        const outcome = await servers.outcome();
+        const next = skipIfServerIsStale(consumer, outcome === 'stale');
+        if (outcome === 'interrupted' || !isUnfinished(next)) return show(next);
+        peers.report(name, { phase: 'starting' });
+      }
       try {
         const verify = await limit(() => {
           show({ ...consumer, state: 'working' });
@@ -94,6 +103,7 @@ export async function restartConsumers(
         show(result);
       } catch (error) {
         peers.report(name, undefined);
+        servers.interrupt(consumer);
         if (isKnownError(error, 'frozen')) show(consumer);
         throw error;
       }

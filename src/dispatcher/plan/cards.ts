@@ -1,9 +1,9 @@
 /** The card that shows a plan, as the result of a dry run or as a question. */
 
 import type { BotCommand } from '../../core/cards/bot-command.ts';
-import { type Card, formatMarkup, storedMentions, type Text } from '../../core/cards/card.ts';
+import { type Action, type Card, formatMarkup, storedMentions, type Text } from '../../core/cards/card.ts';
 import { noWayBack, type PlanAction, type PlanKey, type PlanStep, planActions } from '../../core/plan.ts';
-import { count, listInProse, plural, quoteIfWord } from '../../core/text.ts';
+import { count, listInProse, nameOrCount, plural, quoteIfWord } from '../../core/text.ts';
 import type { ShownPlan, Surprise } from './summary.ts';
 
 const headings = {
@@ -29,6 +29,8 @@ interface PlanCardOptions {
   readonly surprises: readonly Surprise[];
   /** Runs exactly this plan. Absent if there is nothing to run. */
   readonly command: BotCommand | undefined;
+  /** The buttons that answer a question about mounted files. */
+  readonly answers?: readonly Action[];
 }
 
 /** These go into the card's lines, so that a long list of changes can't push them out of a Slack message. */
@@ -36,9 +38,9 @@ const warnings: readonly PlanAction[] = ['note', 'skip', 'unverifiable', 'manual
 
 export function planCard(
   { steps, hiddenSteps }: ShownPlan,
-  { occasion, surprises, command }: PlanCardOptions,
+  { occasion, surprises, command, answers = [] }: PlanCardOptions,
 ): Card {
-  const { state, title, label } = headings[occasion];
+  const { state, title, label } = headingFor(occasion, surprises);
   const changes = steps.filter(({ action }) => !warnings.includes(action));
   const isEmpty = changes.length + hiddenSteps === 0;
   // An empty plan may only mean that the bot couldn't read something.
@@ -59,11 +61,28 @@ export function planCard(
       ...warnings.flatMap((action) => warningLines(action, steps)),
     ],
     fields: changes.map((step) => ({ label: planActions[step.action].label, value: describeStep(step) })),
-    actions: command === undefined ? [] : [{ label, command, confirms: true }],
+    actions: command === undefined ? [] : [...answers, { label, command, confirms: true }],
   };
 }
 
+function headingFor(
+  occasion: PlanOccasion,
+  [only, another]: readonly Surprise[],
+): Pick<Card, 'state' | 'title'> & { readonly label: string } {
+  if (occasion !== 'surprising' || only?.code !== 'mounted-file' || another !== undefined) return headings[occasion];
+  const names = nameOrCount(only.workloads, 'workload');
+  const title = plural(
+    only.workloads.length,
+    `Does ${names} reread its mounted file?`,
+    `Do ${names} reread their mounted files?`,
+  );
+  return { state: 'info', title, label: 'Continue without a restart' };
+}
+
 export function describeSurprise(surprise: Surprise): string {
+  if ('message' in surprise) return surprise.message;
+  if (surprise.code === 'mounted-file')
+    return `${nameOrCount(surprise.workloads, 'workload')} ${plural(surprise.workloads.length, 'mounts', 'mount')} the value as a file. An app that reads the file only when it starts keeps the old value until it is restarted. If you aren’t sure, a restart is the safe choice.`;
   if (surprise.code === 'no-way-back') return `${noWayBack.message}.`;
   if (surprise.code === 'read-by-vault')
     return 'Does the Vault server need this value to start or unseal? Its own pods read it, and will get the new one.';
@@ -71,7 +90,6 @@ export function describeSurprise(surprise: Surprise): string {
     return 'This write makes Vault drop the last version that is known to work. To keep it, raise `max_versions` for the path first.';
   if (surprise.code === 'other-key-unapplied')
     return 'Another key has a new value that its server doesn’t have yet. A restart would lock the app out, so the app will keep all its old values until you finish that change.';
-  if (surprise.code === 'deletes-needed-version') return surprise.message;
   if (surprise.code === 'first-start-password')
     return `Does ${surprise.app} reset its admin password at every start? Only some charts make it do that. If not, it will keep the old password, and Vault will have one that doesn’t work.`;
   if (surprise.code === 'password-hash')
@@ -95,7 +113,7 @@ function warningLines(action: PlanAction, all: readonly PlanStep[]): readonly Te
   if (action === 'note' || steps.length === 0)
     // A surprise has already shown this note.
     return steps.flatMap(({ reason, message = '' }) =>
-      reason === 'deletes-needed-version' ? [] : [format(message)],
+      reason === 'deletes-needed-version' || reason === 'server-not-restarted' ? [] : [format(message)],
     );
   return [`${planActions[action].label}:`, ...steps.map((step) => format(`• ${describeStep(step)}`))];
 }

@@ -1,5 +1,8 @@
 /** Stops a command between its plan and its first change, if the requester has to see the plan first. */
 
+import type { FileValue } from '../../secrets/set/from-file.ts';
+import { ChatelaineError } from '../../core/errors.ts';
+import { noteUnusedFlags } from '../../core/unused-flags.ts';
 import { type BotCommand, type CommandLine, commandFromLine } from '../../core/cards/bot-command.ts';
 import type { Action, Answer, Card } from '../../core/cards/card.ts';
 import { mapBotCommands, mapTexts } from '../../core/cards/commands.ts';
@@ -12,7 +15,8 @@ import { describeSurprise, type PlanOccasion, planCard } from './cards.ts';
 import { isDryRun, unknownPlan } from './flags.ts';
 import { readOnlyContext } from './read-only.ts';
 import { assertWorkNotFrozen, stepsOfWork } from './steps.ts';
-import { findSurprises, planId, shownPlan } from './summary.ts';
+import { answerActions, saveAnswers } from './mounts.ts';
+import { findSurprises, planId, questionsIn, shownPlan } from './summary.ts';
 
 /** Ends a handler early. It isn't a `ChatelaineError`, so no handler catches it. */
 class PlanShown extends Error {
@@ -24,17 +28,83 @@ class PlanShown extends Error {
   }
 }
 
+/** Ends a handler that only runs to find its plan. */
+class PlanFound extends Error {
+  readonly steps: readonly PlanStep[];
+
+  constructor(steps: readonly PlanStep[]) {
+    super('the plan is only inspected');
+    this.steps = steps;
+  }
+}
+
 type Request = Pick<DispatchRequest, 'command' | 'rawArgs' | 'replyTo'>;
 
 /** Runs a command's handler. A dry run takes the same path as a real run, up to the first change. */
-export async function runReviewed(routed: CommandContext, request: Request, args: unknown): Promise<Answer> {
+export async function runReviewed(given: CommandContext, typed: Request, args: unknown): Promise<Answer> {
+  if (isReadOnly(typed.command)) return typed.command.run(given, args);
+  const routed = withInputKept(given);
+  const request = await takeAnswer(routed, typed, args);
   const { command, rawArgs } = request;
-  if (isReadOnly(command)) return command.run(routed, args);
   const context = withReview(isDryRun(rawArgs) ? readOnlyContext(routed) : routed, request);
   try {
     return await completePreview(context, request, await command.run(context, args));
   } catch (error) {
     if (error instanceof PlanShown) return error.answer;
+    throw error;
+  }
+}
+
+/** The handler may run twice, but standard input can only be read once. */
+function withInputKept(context: CommandContext): CommandContext {
+  const { valueFiles } = context;
+  if (valueFiles === undefined) return context;
+  let value: Promise<FileValue> | undefined;
+  return { ...context, valueFiles: { ...valueFiles, read: (file, call) => (value ??= valueFiles.read(file, call)) } };
+}
+
+/** Saves `--rereads` for the workloads that the plan asks about. Returns the request that is left to run. */
+async function takeAnswer(context: CommandContext, request: Request, args: unknown): Promise<Request> {
+  const { rereads, ...rawArgs } = request.rawArgs;
+  if (typeof rereads !== 'boolean' || !request.command.asksAboutMounts?.(rawArgs)) return request;
+  if (isDryRun(rawArgs)) throw answerInDryRun();
+  const steps = await findPlan(readOnlyContext(context), request.command, args);
+  const questions = questionsIn(steps);
+  const { plan = planId(steps), ...unbound } = rawArgs;
+  noteUnusedFlags(context, 'no-open-mount', { [rereads ? 'rereads' : 'no-rereads']: questions.length === 0 });
+  if (questions.length === 0 || plan !== planId(steps)) return { ...request, rawArgs };
+  await saveAnswers(context, questions, rereads);
+  // The answer changes the plan.
+  return { ...request, rawArgs: unbound };
+}
+
+function answerInDryRun(): ChatelaineError {
+  return new ChatelaineError({
+    code: 'bad-argument',
+    activity: 'planning a dry run',
+    problem: 'a dry run can’t save an answer about a mounted file',
+    state: 'Nothing was changed.',
+    next: 'Remove `--rereads` or `--no-rereads`, or save the answer in the secret’s policy first.',
+  });
+}
+
+/** Returns no steps if the command ends with a question of its own. */
+async function findPlan(context: CommandContext, command: Command, args: unknown): Promise<readonly PlanStep[]> {
+  const stopAtPlan = (inView: CommandContext): CommandContext => ({
+    ...inView,
+    reviewPlan(steps) {
+      throw new PlanFound(steps);
+    },
+    async reviewWork(work) {
+      throw new PlanFound(await stepsOfWork(inView, work));
+    },
+    inView: (view) => stopAtPlan(inView.inView(view)),
+  });
+  try {
+    const { plan, planned } = await command.run(stopAtPlan(context), args);
+    return plan ?? (planned === undefined ? [] : await stepsOfWork(context, planned));
+  } catch (error) {
+    if (error instanceof PlanFound) return error.steps;
     throw error;
   }
 }
@@ -45,7 +115,8 @@ function withReview(context: CommandContext, request: Request): CommandContext {
     const occasion = occasionToShow(context, request, steps);
     if (occasion === undefined) return;
     const { dryRun: _dryRun, plan: _plan, ...rest } = rawArgs;
-    throw new PlanShown(planAnswer(context, steps, occasion, typedCommand(command, rest)));
+    const answers = occasion === 'dry-run' ? [] : answerActions(context, request, steps);
+    throw new PlanShown(planAnswer(context, steps, occasion, { command: typedCommand(command, rest), answers }));
   };
   const reviewWork = async (work: PlannedWork): Promise<void> => {
     if (!isDryRun(rawArgs) && rawArgs['plan'] === undefined && !mayAsk(request)) return;
@@ -57,10 +128,11 @@ function withReview(context: CommandContext, request: Request): CommandContext {
   return { ...context, reviewPlan, reviewWork, inView: (view) => withReview(context.inView(view), request) };
 }
 
-/** Scripts and agents can't answer a question, and only a new value or a deletion can bring a surprise. */
-function mayAsk({ command: { permission }, rawArgs, replyTo }: Request): boolean {
+/** Scripts and agents can't answer a question, and only a new value, a schedule or a deletion can bring a surprise. */
+function mayAsk({ command: { permission, asksAboutMounts }, rawArgs, replyTo }: Request): boolean {
   const changesValues = permission === 'rotate' || permission === 'set' || rawArgs['deleteLeaked'] === true;
-  return changesValues && replyTo['surface'] === 'slack' && rawArgs['confirm'] !== true;
+  const maySurprise = changesValues || asksAboutMounts?.(rawArgs) === true;
+  return maySurprise && replyTo['surface'] === 'slack' && rawArgs['confirm'] !== true;
 }
 
 function occasionToShow(
@@ -79,12 +151,12 @@ function planAnswer(
   { view }: CommandContext,
   steps: readonly PlanStep[],
   occasion: PlanOccasion,
-  confirmation: BotCommand | undefined,
+  { command: confirmation, answers }: { readonly command: BotCommand | undefined; readonly answers?: readonly Action[] },
 ): Answer {
   const plan = shownPlan(steps);
   const command = confirmation?.with({ plan: plan.id });
   return {
-    card: planCard(plan, { occasion, command, surprises: findSurprises(steps, view.only) }),
+    card: planCard(plan, { occasion, command, answers, surprises: findSurprises(steps, view.only) }),
     facts: () => ({ plan }),
     ...(occasion === 'dry-run' && { outcome: 'planned' }),
   };
@@ -93,9 +165,10 @@ function planAnswer(
 /** Ties the confirmation button of a command's own preview to its plan. A dry run shows the whole plan instead. */
 async function completePreview(
   context: CommandContext,
-  { rawArgs }: Request,
+  request: Request,
   answer: Answer,
 ): Promise<Answer> {
+  const { rawArgs } = request;
   const { card, planned } = answer;
   if (card === undefined) return answer;
   const { actions = [] } = card;
@@ -103,8 +176,9 @@ async function completePreview(
   if (confirmation === undefined && !isDryRun(rawArgs)) return answer;
   const steps = answer.plan ?? (planned && (await stepsOfWork(context, planned)));
   if (steps === undefined) return answer;
-  if (isDryRun(rawArgs)) return planAnswer(context, steps, 'dry-run', confirmation?.command);
-  return withPlanId({ ...answer, card }, steps, context);
+  if (isDryRun(rawArgs)) return planAnswer(context, steps, 'dry-run', { command: confirmation?.command });
+  const withAnswers = { ...card, actions: [...actions, ...answerActions(context, request, steps)] };
+  return withPlanId({ ...answer, card: withAnswers }, steps, context);
 }
 
 function withPlanId(

@@ -1,14 +1,18 @@
 /** Reduces a list of steps to the plan that the requester sees, with its ID and its surprises. */
 
+import { formatObjectName } from '../../core/names/names.ts';
 import { createHash } from 'node:crypto';
-import { noWayBack, type PlanAction, type PlanStep } from '../../core/plan.ts';
+import { type MountQuestion, noWayBack, type PlanAction, type PlanStep } from '../../core/plan.ts';
 import type { ResultFacts } from '../../core/result/schema.ts';
 import { uniqueBy } from '../../core/unique-by.ts';
 
 export type ShownPlan = NonNullable<ResultFacts['plan']>;
 
 export function shownPlan(all: readonly PlanStep[]): ShownPlan {
-  const steps = uniqueBy(all, (step) => JSON.stringify(step));
+  const steps = uniqueBy(
+    all.map(({ question: _question, ...step }) => step),
+    (step) => JSON.stringify(step),
+  );
   const visible = steps.flatMap(({ isHidden, ...step }) => (isHidden === true ? [] : step));
   return { id: planId(steps), steps: visible, hiddenSteps: steps.length - visible.length };
 }
@@ -17,9 +21,14 @@ export function shownPlan(all: readonly PlanStep[]): ShownPlan {
 export function planId(steps: readonly PlanStep[]): string {
   const identities = steps
     .filter(({ action }) => action !== 'note' && action !== 'manual')
-    .map(({ message: _message, isHidden: _isHidden, ...step }) => JSON.stringify(step));
+    .map(({ message: _message, isHidden: _isHidden, question: _question, ...step }) => JSON.stringify(step));
   const text = [...new Set(identities)].toSorted().join('\n');
   return createHash('sha256').update(text).digest('hex').slice(0, 12);
+}
+
+/** Nobody is asked about a workload that they may not see. */
+export function questionsIn(steps: readonly PlanStep[]): readonly MountQuestion[] {
+  return steps.flatMap(({ question, isHidden }) => (isHidden === true ? [] : (question ?? [])));
 }
 
 /** A consequence that someone who typed the command is unlikely to expect. */
@@ -28,7 +37,8 @@ export type Surprise =
   | { readonly code: 'read-by-vault' }
   | { readonly code: 'drops-working-version' }
   | { readonly code: 'other-key-unapplied' }
-  | { readonly code: 'deletes-needed-version'; readonly message: string }
+  | { readonly code: 'deletes-needed-version' | 'server-not-restarted'; readonly message: string }
+  | { readonly code: 'mounted-file'; readonly workloads: readonly string[] }
   | { readonly code: 'first-start-password'; readonly app: string }
   | { readonly code: 'password-hash'; readonly key: string }
   | { readonly code: 'other-clusters'; readonly named: string; readonly others: readonly string[] }
@@ -38,6 +48,16 @@ const newValues: readonly PlanAction[] = ['write', 'rotate-role', 'switch-login'
 
 /** `named` is the cluster that the command was limited to. */
 export function findSurprises(steps: readonly PlanStep[], named: string | undefined): readonly Surprise[] {
+  const names = questionsIn(steps).map(({ workload }) => `${workload.kind} ${formatObjectName(workload)}`);
+  const stuck = steps.find(({ action, reason }) => action === 'note' && reason === 'server-not-restarted');
+  return [
+    ...(names.length === 0 ? [] : [{ code: 'mounted-file', workloads: [...new Set(names)] } as const]),
+    ...(stuck === undefined ? [] : [{ code: 'server-not-restarted', message: stuck.message ?? '' } as const]),
+    ...findSideEffects(steps, named),
+  ];
+}
+
+function findSideEffects(steps: readonly PlanStep[], named: string | undefined): readonly Surprise[] {
   const isNew = steps.some(({ action }) => newValues.includes(action));
   if (!isNew && !steps.some(({ action }) => action === 'restore'))
     return steps.flatMap(({ reason, message = '' }) =>

@@ -6,7 +6,7 @@ import { listOf } from '../../clients/kubernetes/fields.ts';
 import { listPages } from '../../clients/kubernetes/list.ts';
 import type { Call } from '../../core/async/call.ts';
 import { isRecoverable } from '../../core/async/interruption.ts';
-import type { SecretUser, ServerAddress } from '../../ports/workloads.ts';
+import type { SecretUser, ServerAddress, WorkloadName } from '../../ports/workloads.ts';
 import { isNamedLikeDatabase } from '../../products/products.ts';
 import { PodSpec, secretReferencesOf } from './pod-spec.ts';
 
@@ -51,35 +51,75 @@ export async function mayReachServer(
   }
 }
 
+/** Implements `Workloads.isServerAt`. */
+export async function isServerAt(
+  api: KubernetesApi,
+  { host, port, databasePort }: ServerAddress,
+  workload: WorkloadName,
+  call: Call,
+): Promise<boolean> {
+  try {
+    const { services, ports } = await readExposure(api, workload, call);
+    const named = services.filter((each) => isAddressOf(host, each, workload));
+    const wanted = port ?? databasePort;
+    if (named.length > 0) return wanted === undefined || named.some((each) => hasPort(each, wanted));
+    // Any other name or address may lead to it through a load balancer, but another Service's name doesn't.
+    return databasePort !== undefined && !/\.svc(?:\.|$)/.test(host) && ports.includes(databasePort);
+  } catch (error) {
+    if (!(error instanceof z.ZodError) && !isRecoverable(error, call)) throw error;
+    return false;
+  }
+}
+
 async function mayBeOrConfigure(
   api: KubernetesApi,
   { host, port, databasePort }: ServerAddress,
-  { kind, namespace, name, secrets }: SecretUser,
+  user: SecretUser,
   call: Call,
 ): Promise<boolean> {
-  const [workload, services] = await Promise.all([
+  const { pod, services, ports } = await readExposure(api, user, call);
+  // An init container, such as postgres-init, may set the value at the server.
+  const atStart = secretReferencesOf({ ...pod, containers: [], imagePullSecrets: [] });
+  if (atStart.some(({ secret, isUnmounted }) => !isUnmounted && user.secrets.includes(secret))) return true;
+  if (services.some((each) => each.spec.clusterIP === host)) return true;
+  if (databasePort === undefined) return false;
+  return (
+    services.some((each) => isAddressOf(host, each, user)) ||
+    ports.some((each) => each === (port ?? databasePort) || each === databasePort) ||
+    pod.containers.some(({ image }) => isNamedLikeDatabase(image))
+  );
+}
+
+/** Returns a workload's pod spec, the Services that select it, and every port that these or its containers name. */
+async function readExposure(
+  api: KubernetesApi,
+  { kind, namespace, name }: WorkloadName,
+  call: Call,
+): Promise<{
+  readonly pod: PodSpec;
+  readonly services: readonly Service[];
+  readonly ports: readonly z.infer<typeof Port>[];
+}> {
+  const [workload, all] = await Promise.all([
     api.get({ kind, namespace, name }, `reading ${kind} ${namespace}/${name}`, call),
     listServices(api, namespace, call),
   ]);
   const { metadata, spec } = WithTemplate.parse(workload).spec.template;
-  const pod = PodSpec.parse(spec);
-  // An init container, such as postgres-init, may set the value at the server.
-  const atStart = secretReferencesOf({ ...pod, containers: [], imagePullSecrets: [] });
-  if (atStart.some(({ secret, isUnmounted }) => !isUnmounted && secrets.includes(secret))) return true;
-  const own = services.filter(({ spec: { selector } }) => selects(selector, metadata.labels));
-  if (own.some((each) => each.spec.clusterIP === host)) return true;
-  if (databasePort === undefined) return false;
+  const services = all.filter(({ spec: { selector } }) => selects(selector, metadata.labels));
   const ports = [
-    ...own.flatMap((each) => each.spec.ports),
+    ...services.flatMap((each) => each.spec.ports),
     ...Exposure.parse(spec).containers.flatMap((each) => each.ports),
   ];
-  return (
-    own.some((each) => `.${host}.`.includes(`.${each.metadata.name}.${namespace}.`)) ||
-    ports
-      .flatMap((each) => Object.values(each))
-      .some((each) => each === (port ?? databasePort) || each === databasePort) ||
-    pod.containers.some(({ image }) => isNamedLikeDatabase(image))
-  );
+  return { pod: PodSpec.parse(spec), services, ports: ports.flatMap((each) => Object.values(each)) };
+}
+
+function isAddressOf(host: string, { metadata, spec }: Service, { namespace }: WorkloadName): boolean {
+  return spec.clusterIP === host || `.${host}.`.includes(`.${metadata.name}.${namespace}.`);
+}
+
+/** The address of a headless Service leads straight to a pod, so the target port counts too. */
+function hasPort({ spec }: Service, wanted: number): boolean {
+  return spec.ports.some(({ port, targetPort }) => port === wanted || targetPort === wanted);
 }
 
 function selects(selector: Service['spec']['selector'], labels: z.infer<typeof Labels>): boolean {

@@ -16,6 +16,7 @@ import {
 } from '../../ports/workloads.ts';
 import { isArgoRestartComplete } from './argo-rollouts/outcome.ts';
 import { findOverrides } from './overrides.ts';
+import { readingOfSecret } from './programs.ts';
 import { isRestartedByReloader } from './reloader.ts';
 import { evaluateRollout } from './rollout-outcome.ts';
 import { operatorPartOf } from './sync-operator.ts';
@@ -196,6 +197,7 @@ export class WorkloadIndex {
       ...encryptionKeysIn(summary, secret),
       ...firstStartVariablesIn(summary, secret),
       ...serverKeysIn(summary, secret),
+      ...readingOfSecret(summary, secret),
       ...overridesIn(summary, secret),
       isVaultServer: summary.isVaultServer,
     };

@@ -27,6 +27,8 @@ export function withTemplateOf(
     ownPasswords,
     encryptionKeys,
     firstStartVariables: deployment.firstStartVariables,
+    servedKeys: deployment.servedKeys,
+    rereadSecrets: deployment.rereadSecrets,
     environments: deployment.environments,
     reloader,
   };

@@ -22,13 +22,14 @@ import { type ArgoRollout, argoRevision, readArgoRollout } from './argo-rollouts
 import { type Environment, environmentsOf } from './overrides.ts';
 import { isInitialPasswordValue, type OwnPassword, ownPasswordsOf } from './own-passwords.ts';
 import { type NamedReference, PodSpec, secretReferencesOf } from './pod-spec.ts';
+import { type ProgramFacts, programFactsOf } from './programs.ts';
 import { isPausedByReloader, type ReloaderSettings, reloaderSettings } from './reloader.ts';
 import { type SecretKey, type SecretVariable, secretVariablesOf } from './variables.ts';
 import { type AgentReads, agentReadsOf } from './vault-agent.ts';
 import { isVaultServer } from './vault-server.ts';
 
 /** The cached part of a workload. */
-export interface WorkloadSummary {
+export interface WorkloadSummary extends ProgramFacts {
   readonly workload: WorkloadName;
   readonly uid: string;
   readonly resourceVersion: string;
@@ -187,6 +188,7 @@ function summarisePods(kind: WorkloadKind, object: unknown): WorkloadSummary {
     ...(isRestartReset(kind, manifest) && { isRestartReset: true }),
     images: [...pod.containers, ...pod.initContainers].map(({ image }) => intern(image)),
     ...ownPasswordsOf(kind, pod),
+    ...programFactsOf(pod),
     ...renamedKeysOf(pod),
     ...environmentsOf(pod),
     ...(isVaultServer(kind, pod) && { isVaultServer: true }),

@@ -5,7 +5,7 @@ import { awaitRollout, watchRollout } from './await-rollout.ts';
 import type { RolloutContext } from './context.ts';
 import { listPods } from './list-pods.ts';
 import { restart, tryRestart } from './restart.ts';
-import { mayReachServer } from './server.ts';
+import { isServerAt, mayReachServer } from './server.ts';
 
 export interface WorkloadsOptions extends RolloutContext {
   /** Throws cache-not-ready until the index has every workload. */
@@ -21,6 +21,7 @@ export function createWorkloads(options: WorkloadsOptions): Workloads {
     },
     ...options.holderSearch,
     pods: (scope, call) => listPods(options, scope, call),
+    isServerAt: (server, workload, call) => isServerAt(options.api, server, workload, call),
     mayReachServer: (server, users, call) => mayReachServer(options.api, server, users, call),
     restart: (workload, mark, call) => restart(options, workload, mark, call),
     tryRestart: (workload, call) => tryRestart(options, workload, call),

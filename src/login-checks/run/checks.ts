@@ -1,5 +1,6 @@
 /** Finds the configured login checks of a path. */
 
+import type { ServerAddress } from '../../ports/workloads.ts';
 import type { Ports } from '../../engine/operation.ts';
 import type { LoginCheck } from '../../ports/login-checks.ts';
 
@@ -18,4 +19,17 @@ export function loginChecksAt(
 
 export function serverOf({ url }: LoginCheck): string {
   return URL.parse(url)?.host || url;
+}
+
+const databasePorts: Readonly<Record<string, number>> = {
+  postgresql: 5432,
+  mariadb: 3306,
+  redis: 6379,
+  valkey: 6379,
+};
+
+export function addressOf({ url, type }: LoginCheck): ServerAddress | undefined {
+  const parsed = URL.parse(url);
+  if (parsed === null) return undefined;
+  return { host: parsed.hostname, port: Number(parsed.port) || undefined, databasePort: databasePorts[type] };
 }

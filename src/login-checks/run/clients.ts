@@ -3,16 +3,9 @@
 import type { PlanContext } from '../../delivery/plan/context.ts';
 import type { DeliveryState } from '../../delivery/state.ts';
 import { issuerEntriesAt, type WorkerPort } from '../../issuers/steps/entries.ts';
-import { runsPods, type Workloads } from '../../ports/workloads.ts';
+import { runsPods, type ServerAddress } from '../../ports/workloads.ts';
 import { LoginCheckProgress } from '../results/state.ts';
-import { loginChecksAt } from './checks.ts';
-
-const databasePorts: Readonly<Record<string, number>> = {
-  postgresql: 5432,
-  mariadb: 3306,
-  redis: 6379,
-  valkey: 6379,
-};
+import { addressOf, loginChecksAt } from './checks.ts';
 
 /** Leaves a check as it is if the bot can't tell, or if something that it doesn't restart itself reads the key. */
 export async function withClientsHeld<State extends DeliveryState>(
@@ -46,11 +39,9 @@ export async function withClientsHeld<State extends DeliveryState>(
 function findServer(
   ports: WorkerPort,
   { path, key, isExternal, control }: LoginCheckProgress,
-): Parameters<Workloads['mayReachServer']>[0] | undefined {
+): ServerAddress | undefined {
   const check = loginChecksAt(ports, path).find((each) => each.key === key);
   const isSetElsewhere = isExternal || issuerEntriesAt(ports, path, [key]).length > 0;
   if (check === undefined || isSetElsewhere || typeof control !== 'number') return undefined;
-  const url = URL.parse(check.url);
-  if (url === null) return undefined;
-  return { host: url.hostname, port: Number(url.port) || undefined, databasePort: databasePorts[check.type] };
+  return addressOf(check);
 }

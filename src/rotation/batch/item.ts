@@ -1,5 +1,6 @@
 /** Turns one item of a batch into a rotation, unless its value was already replaced. */
 
+import { isStuckServer } from '../../delivery/plan/restart-decision.ts';
 import { findHealthProblem, type ObservedConsumer, observeConsumers } from '../../delivery/observe-pods.ts';
 import { findOtherHolders } from '../../delivery/other-holders.ts';
 import type { PlanContext } from '../../delivery/plan/context.ts';
@@ -137,6 +138,8 @@ export async function planScheduledItem(
   const planned = await planItem(context, item, options);
   if ([...planned.state.readers, ...planned.state.consumers].some(isHeldForOtherKey))
     throw new RefusalError({ code: 'restart-held', target }, `rotating ${target}`);
+  if (planned.state.consumers.some(isStuckServer))
+    throw new RefusalError({ code: 'server-not-restartable', target }, `rotating ${target}`);
   return planned;
 }
 

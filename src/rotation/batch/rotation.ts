@@ -15,8 +15,8 @@ import { extendedMarkPatch } from '../../secrets/metadata/leaked-versions.ts';
 import { updateHistory } from '../../secrets/metadata/update.ts';
 import { isVisible } from '../../verdict/inventory.ts';
 import { unusedSecretLines } from '../../verdict/inventory-cards.ts';
-import type { BatchReason } from '../kinds/batch-reasons.ts';
-import { type BatchResult, withReasons } from '../kinds/definition.ts';
+import { assumptionReason, type BatchReason } from '../kinds/batch-reasons.ts';
+import { type BatchResult, requesterVisibility, withReasons } from '../kinds/definition.ts';
 import {
   kvStateOf,
   type PlannedRotation,
@@ -38,7 +38,9 @@ export async function runRotation(
   const planning = planContextOf(context, settings);
   if (isLeak) await addLeakHolders(context, planning, rotation);
   const result = await rotation.kind.finishInBatch(context, isLeak, planning);
-  return result === 'repeat' ? result : withReasons(result, unusedSecretReason(context), unmarked);
+  if (result === 'repeat') return result;
+  const assumption = assumptionReason(context.state, requesterVisibility(context));
+  return withReasons(result, assumption, unusedSecretReason(context), unmarked);
 }
 
 function unusedSecretReason({

@@ -1,5 +1,6 @@
 /** The reasons that explain how an item of a batch ended, and their wording. */
 
+import { assumptionLines } from '../../delivery/cards/assumptions.ts';
 import { z } from 'zod';
 import { plainText, type Text } from '../../core/cards/card.ts';
 import { commandExample } from '../../core/cards/message.ts';
@@ -30,6 +31,7 @@ const batchReasons = {
   logins: explained,
   'secrets-unused': explained,
   'own-values': explained,
+  'rereading-assumed': explained,
   refused: explained,
   'versions-kept': explained,
   'failed-later': explained,
@@ -93,6 +95,11 @@ export function ownValuesReason(delivery: TargetedDelivery, canSee: Visibility):
     ({ reason }) => reason?.code === 'own-value',
   );
   return own.length === 0 ? undefined : { code: 'own-values', text: reasonsOf(own).join(' ') };
+}
+
+export function assumptionReason(delivery: TargetedDelivery, canSee: Visibility): BatchReason | undefined {
+  const [line] = assumptionLines(visibleState(delivery, canSee));
+  return line && { code: 'rereading-assumed', text: markCode(line) };
 }
 
 export function describeCredentials(state: CredentialState): string {

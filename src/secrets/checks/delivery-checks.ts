@@ -157,7 +157,7 @@ export function isUndo(source: VaultChange): boolean {
 }
 
 /** Returns undefined if the Applications can't be read, because the pods will still show what happened. */
-async function findSelfHealer(
+export async function findSelfHealer(
   { deployer, view, call }: PlanContext,
   workload: WorkloadName,
 ): Promise<string | undefined> {

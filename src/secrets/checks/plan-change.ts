@@ -1,5 +1,6 @@
 /** Runs every check on a change to a value, whichever command, batch or schedule asked for it. */
 
+import { withBlockedServersSkipped } from './blocked-servers.ts';
 import type { PlanContext } from '../../delivery/plan/context.ts';
 import { findDeniedRestarts } from '../../delivery/plan/denied-restarts.ts';
 import { previewDelivery } from '../../delivery/plan/plan.ts';
@@ -42,7 +43,8 @@ export async function planChange(
     change.deniedRestarts ?? findDeniedRestarts(context, recipients, request),
   ]);
   const own = source.type === 'kv' ? [source] : [];
-  const delivery = isUndo(source) ? preview : await withRestartsHeld(context, preview, own);
+  const possible = await withBlockedServersSkipped(context, { ...change, delivery: preview, deniedRestarts });
+  const delivery = isUndo(source) ? possible : await withRestartsHeld(context, possible, own);
   try {
     for (const check of checks)
       assertNoRefusal([await check({ ...change, delivery, deniedRestarts }, context)], request.activity);

@@ -1,5 +1,6 @@
 /** The cards of `/secret sync`. */
 
+import { assumptionLines } from '../../delivery/cards/assumptions.ts';
 import { botCommand } from '../../core/cards/bot-command.ts';
 import { type Card, formatMarkup, sentence } from '../../core/cards/card.ts';
 import { adviceLine } from '../../core/cards/error-card.ts';
@@ -36,7 +37,7 @@ export function syncCard(fullState: SyncState, status: OperationStatus): Card {
     omitsUpToDateWorkloads: true,
     complete: () => ({
       title: `${state.target} is up to date`,
-      lines: [`${describeSynced(state)}${describeRestarts(state) || ' No workload needed a restart.'}`],
+      lines: [`${describeSynced(state)}${describeRestarts(state) || describeNoRestart(state)}`],
     }),
   }));
 }
@@ -58,6 +59,10 @@ function stopped(state: SyncState, fault: StopReason): Conclusion {
 
 function describeSynced({ readers }: SyncState): string {
   return `${nameOrCount(readers.map(formatObjectName), 'ExternalSecret')} ${plural(readers.length, 'has', 'have')} the current value from Vault.`;
+}
+
+function describeNoRestart(state: SyncState): string {
+  return assumptionLines(state).length > 0 ? '' : ' No workload needed a restart.';
 }
 
 function noExternalSecret({ target }: SyncState): DeliveryWording['unverified'] {

@@ -1,5 +1,6 @@
 /** Plans a sync from the newest values in Vault. */
 
+import { withReading } from '../reading/reading.ts';
 import { isRecoverable } from '../../core/async/interruption.ts';
 import { isOutsideRequest } from '../../core/names/locate.ts';
 import type { VaultPath } from '../../core/names/names.ts';
@@ -44,7 +45,7 @@ import {
 import { findUnchangedBaseline } from '../pending-passwords.ts';
 import { findEnteredKeys } from '../set/test-at-issuer.ts';
 import { predictVersionEffects } from '../version-effects.ts';
-import { baseRestartMark, isBehind, isRestartedByHand } from '../workload-values.ts';
+import { baseRestartMark, isBehind, isRestartedByHand, reliesOnRereading } from '../workload-values.ts';
 import type { SyncState } from './state.ts';
 
 interface SyncOptions {
@@ -87,7 +88,7 @@ export async function planSync(
       return newestPassword(role, read?.lastRotation, activeUser);
     }),
   );
-  const all = await observeConsumers(context, context.secrets.consumersOf(secret.readers));
+  const all = await observeConsumers(context, await withReading(context, versions, context.secrets.consumersOf(secret.readers)));
   const versionFor = (consumer: ObservedConsumer, answer: 'no' | 'unknown'): NewestValue | undefined =>
     [...versions, ...passwords].find((each) => isBehind(consumer, each, answer));
   const needsRestart = (each: ObservedConsumer): boolean => {
@@ -111,6 +112,15 @@ export async function planSync(
   const current = new Set(secret.readers.filter(isCurrentElsewhere));
   const consumers = all.filter((each) => !current.has(each.reader) && needsRestart(each));
   const login = activeUser && unverifiedSwitch(activeUser);
+  // These aren't restarted, but the result names them.
+  const assumed = all.filter(
+    (each) =>
+      mode === 'needed' &&
+      !current.has(each.reader) &&
+      !needsRestart(each) &&
+      !keepsPreviousValue(each.workload, { isOtherLogin: login !== undefined }) &&
+      [...versions, ...passwords].some((value) => reliesOnRereading(each, value)),
+  );
   const databases = await planDatabases(context, secret, {
     versions,
     paths,
@@ -120,7 +130,7 @@ export async function planSync(
     context,
     {
       readers: secret.readers,
-      consumers,
+      consumers: [...consumers, ...assumed],
       others: [
         ...others,
         ...databases.unchecked,

@@ -90,7 +90,7 @@ export async function planVersion(context: VersionContext, request: VersionReque
   const { metadata, tree, existing, keys, created, affected } = await planKeys(context, request, activity);
   const recipients = await recipientsOfKeys(context, { path, keys: affected, tree }, request.isRestore);
   const { issuers } = request;
-  const rules = { mode, ...(issuers && { isOtherLogin: true }) };
+  const rules = { mode, isUndo: request.isRestore, ...(issuers && { isOtherLogin: true }) };
   const unchecked = findUncheckedClusters(context, recipients);
   const [databases, holders, deniedRestarts, mountLimit] = await Promise.all([
     findDatabaseUsage(context, { readers: recipients.readers, path, keys }, context.call),

@@ -70,6 +70,11 @@ export function federateWorkloads(members: Members): Workloads {
       if (focus === undefined || users.some(({ namespace }) => members.of(namespace) !== focus)) return true;
       return focus.request(({ workloads }) => workloads.mayReachServer(server, users.map(unqualify), call));
     },
+    async isServerAt(server, workload, call) {
+      const { focus } = members;
+      if (focus === undefined || members.of(workload.namespace) !== focus) return false;
+      return focus.request(({ workloads }) => workloads.isServerAt(server, unqualify(workload), call));
+    },
     restart: (workload, mark, call) => baselineOf(workload, (port, name) => port.restart(name, mark, call)),
     async tryRestart(workload, call) {
       const member = members.of(workload.namespace);

@@ -1,0 +1,130 @@
+/** `secret policy --rereads`: records whether the apps that mount a secret reread the file. */
+
+import { managedKeysAt } from '../../../src/issuers/steps/entries.ts';
+import { botCommand } from '../../../src/core/cards/bot-command.ts';
+import type { Answer, Card } from '../../../src/core/cards/card.ts';
+import { commandExample } from '../../../src/core/cards/message.ts';
+import { ChatelaineError } from '../../../src/core/errors.ts';
+import { formatPlainName, isOutsideRequest } from '../../../src/core/names/locate.ts';
+import type { KeyName, VaultPath } from '../../../src/core/names/names.ts';
+import { type PlanStep, planSettings } from '../../../src/core/plan.ts';
+import { nameOrCount, plural } from '../../../src/core/text.ts';
+import { uniqueBy } from '../../../src/core/unique-by.ts';
+import { keepsPreviousValue } from '../../../src/delivery/plan/restart-decision.ts';
+import { assumedMountStep, objectNamer } from '../../../src/delivery/plan-steps.ts';
+import { formatWorkload } from '../../../src/delivery/state.ts';
+import type { CommandContext } from '../../../src/dispatcher/command.ts';
+import { saveAnswers } from '../../../src/dispatcher/plan/mounts.ts';
+import { singlePath } from '../../../src/permissions/visible-secrets.ts';
+import type { Workload } from '../../../src/ports/workloads.ts';
+import { findSecretToChange } from '../../../src/secrets/choose-path.ts';
+import { mountAnswersPatch } from '../../../src/secrets/metadata/mount-answers.ts';
+import { previewHistory } from '../../../src/secrets/metadata/update.ts';
+import { mayRereadFile } from '../../../src/secrets/reading/reading.ts';
+import { recipientsOfKeys } from '../../../src/secrets/recipients.ts';
+
+export interface RereadsRequest {
+  readonly target: string;
+  readonly keys: readonly KeyName[];
+  readonly path?: VaultPath | undefined;
+  readonly rereads: boolean;
+  readonly workload?: string | undefined;
+}
+
+export async function changeMountAnswer(context: CommandContext, request: RereadsRequest): Promise<Answer> {
+  const { vault, call, view } = context;
+  const { target, keys, rereads, workload } = request;
+  const secret = await findSecretToChange(context, { target, permission: 'policy', keys, path: request.path });
+  const path = singlePath(secret, vault.mount);
+  const chosen = chooseWorkloads(context, secret.name, path, workload);
+  for (const { namespace } of chosen) context.permissions.require(context.actor, 'policy', { namespace, path });
+  // A dry run must fail too if the metadata is full.
+  previewHistory(await vault.metadata(path, call), (metadata) => mountAnswersPatch(metadata, view, chosen, rereads));
+  const name = `${vault.mount}/${path}`;
+  context.reviewPlan(
+    chosen.map((each) => ({
+      action: 'save-metadata',
+      name,
+      settings: planSettings({ rereads, workload: formatWorkload(each) }),
+    })),
+  );
+  await saveAnswers(
+    context,
+    chosen.map((each) => ({ view, path, workload: each })),
+    rereads,
+  );
+  return { card: { ...answerCard(secret.name, chosen, rereads), details: [`Saved in the metadata of ${name}.`] } };
+}
+
+function answerCard(target: string, workloads: readonly Workload[], rereads: boolean): Card {
+  const names = nameOrCount(workloads.map(formatWorkload), 'workload');
+  const { length } = workloads;
+  if (rereads)
+    return {
+      state: 'success',
+      title: `Recorded that ${names} ${plural(length, 'rereads its mounted file', 'reread their mounted files')}`,
+      lines: [
+        'Chatelaine can’t check this. It still restarts a server that it knows to read the value only when it starts.',
+      ],
+    };
+  const restart = botCommand('secret sync', { target, restart: true });
+  return {
+    state: 'success',
+    title: `${names} will be restarted after every change`,
+    lines: [['Running pods may still have an earlier value. To restart them now, run ', restart, '.']],
+    actions: [{ label: 'Restart', command: restart }],
+  };
+}
+
+/** Without a `name`, returns all that the actor can see. Throws bad-argument. */
+function chooseWorkloads(
+  { secrets, secretSync, permissions, actor, view }: CommandContext,
+  target: string,
+  path: VaultPath,
+  name: string | undefined,
+): readonly Workload[] {
+  const namesOf = (each: Workload): readonly string[] => [
+    `${each.kind.toLowerCase()}/${each.name}`,
+    each.name,
+    formatPlainName(each),
+  ];
+  const chosen = uniqueBy(
+    secrets
+      .consumersOf(secretSync.readersOf(path))
+      .map(({ workload }) => workload)
+      .filter((each) => mayRereadFile(each) && !isOutsideRequest(view, each))
+      .filter(({ namespace }) => permissions.allows(actor, 'read', { namespace }))
+      .filter((each) => name === undefined || namesOf(each).includes(name)),
+    formatWorkload,
+  );
+  const isAmbiguous = name !== undefined && new Set(chosen.map((each) => namesOf(each).join())).size > 1;
+  if (chosen.length > 0 && !isAmbiguous) return chosen;
+  throw new ChatelaineError({
+    code: 'bad-argument',
+    activity: `changing the policy of ${target}`,
+    problem: isAmbiguous
+      ? `the workload could be ${chosen.map(formatWorkload).join(' or ')}`
+      : `Chatelaine found no ${name === undefined ? '' : 'such '}workload that mounts the secret and needs an answer`,
+    state: 'Nothing was changed.',
+    next: isAmbiguous
+      ? 'Give --workload as KIND/NAME or NAMESPACE/NAME.'
+      : `It needs none if Reloader restarts the workload, or if its program is known to reread files. To list the workloads, run ${commandExample('secret uses', { target })}.`,
+  });
+}
+
+/** Returns a step for each workload that a scheduled rotation of these keys would leave running on an assumption. */
+export async function assumedMountSteps(
+  context: CommandContext,
+  { target, path, keys }: { readonly target: string; readonly path: VaultPath; readonly keys: readonly KeyName[] },
+): Promise<readonly PlanStep[]> {
+  // A rotation at an issuer restarts every workload.
+  const generated = keys.filter((key) => !managedKeysAt(context, path).includes(key));
+  const mounts = context.secrets.consumersOf(context.secretSync.readersOf(path));
+  if (generated.length === 0 || !mounts.some(({ workload }) => mayRereadFile(workload))) return [];
+  const { consumers } = await recipientsOfKeys(context, { path, keys: generated });
+  const objectOf = objectNamer({ target }, context);
+  return consumers
+    .map(({ workload }) => workload)
+    .filter((each) => mayRereadFile(each) && each.restartedBy.who === 'bot' && !keepsPreviousValue(each))
+    .map((each) => assumedMountStep(each, path, context, objectOf(each)));
+}

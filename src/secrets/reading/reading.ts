@@ -1,0 +1,72 @@
+/** Works out when each workload reads a path's values, from its program, the login checks and a person's answer. */
+
+import { isKnownError } from '../../core/errors.ts';
+import type { VaultPath } from '../../core/names/names.ts';
+import { formatWorkload } from '../../delivery/state.ts';
+import type { Consumer } from '../../permissions/visible-secrets.ts';
+import { type Reading, runsPods, type Workload } from '../../ports/workloads.ts';
+import { noEntries, type StoredEntries } from '../metadata/lists.ts';
+import { readMountAnswer } from '../metadata/mount-answers.ts';
+import { type ChangedValues, findServers, type ReadingContext } from './servers.ts';
+
+/** Whether only a person can say if the workload needs a restart. Reloader restarts its workloads anyway. */
+export function mayRereadFile({ kind, uses, reading, restartedBy, isUnaffected }: Workload): boolean {
+  return (
+    reading === undefined &&
+    uses.includes('volume') &&
+    runsPods(kind) &&
+    restartedBy.who !== 'reloader' &&
+    isUnaffected !== true
+  );
+}
+
+/** Returns a function that adds what is known to a consumer. Only reads Vault if there may be an answer to find. */
+export async function findReading(
+  context: ReadingContext,
+  change: ChangedValues,
+  consumers: readonly Consumer[],
+): Promise<<Each extends Consumer>(consumer: Each) => Each> {
+  const [servers, metadata] = await Promise.all([
+    findServers(context, change, consumers),
+    consumers.some(({ workload }) => mayRereadFile(workload)) ? readAnswers(context, change.path) : noEntries,
+  ]);
+  const readingOf = (workload: Workload): Reading | undefined => {
+    if (servers.has(formatWorkload(workload))) return 'as-server';
+    const rereads = mayRereadFile(workload) ? readMountAnswer(metadata, context.view, workload) : undefined;
+    if (rereads === undefined) return undefined;
+    return rereads ? 'continuously' : 'at-start';
+  };
+  return (consumer) => {
+    const reading = readingOf(consumer.workload);
+    return reading === undefined ? consumer : { ...consumer, workload: { ...consumer.workload, reading } };
+  };
+}
+
+function readAnswers({ vault, call }: ReadingContext, path: VaultPath): Promise<StoredEntries> {
+  return vault.metadata(path, call).catch((error: unknown) => {
+    if (!isKnownError(error, 'vault-missing')) throw error;
+    return noEntries;
+  });
+}
+
+/** If the paths disagree about a workload, the first of these counts. */
+const cautiousFirst = ['as-server', 'at-start', undefined, 'continuously'] as const;
+
+/** Adds what is known to the consumers of several paths, any of whose keys may have changed. */
+export async function withReading<Each extends Consumer>(
+  context: ReadingContext,
+  values: readonly { readonly path: VaultPath; isReadBy(reader: Consumer['reader']): boolean }[],
+  consumers: readonly Each[],
+): Promise<readonly Each[]> {
+  const found = await Promise.all(
+    values.map(async (value) => {
+      const own = consumers.filter(({ reader }) => value.isReadBy(reader));
+      return { own: new Set(own), complete: await findReading(context, { path: value.path, keys: undefined }, own) };
+    }),
+  );
+  const rank = ({ workload }: Each): number => cautiousFirst.indexOf(workload.reading);
+  return consumers.map((consumer) => {
+    const all = found.filter(({ own }) => own.has(consumer)).map(({ complete }) => complete(consumer));
+    return all.toSorted((a, b) => rank(a) - rank(b))[0] ?? consumer;
+  });
+}

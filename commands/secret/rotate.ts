@@ -1,6 +1,5 @@
 /** `secret rotate`: replaces values, database credentials or a certificate. */
 
-import { rereadsArgument } from '../../src/dispatcher/plan/mounts.ts';
 import { z } from 'zod';
 import type { BotCommand } from '../../src/core/cards/bot-command.ts';
 import type { Answer } from '../../src/core/cards/card.ts';
@@ -14,6 +13,7 @@ import {
 import { timeArgument } from '../../src/dispatcher/arguments/time.ts';
 import { defineCommand, type WiredTo } from '../../src/dispatcher/command.ts';
 import { typedCommand } from '../../src/dispatcher/help.ts';
+import { rereadsArgument } from '../../src/dispatcher/plan/mounts.ts';
 import { defaultView } from '../../src/ports/fleet.ts';
 import { createFirstValueCheck } from '../../src/proposals/first-values.ts';
 import { isBatchTarget, type RotateArguments, rotateTarget } from '../../src/rotation/rotate-target.ts';

@@ -1,6 +1,5 @@
 /** `secret set`: lets a user enter a value. */
 
-import { rereadsArgument } from '../../src/dispatcher/plan/mounts.ts';
 import { z } from 'zod';
 import type { Call } from '../../src/core/async/call.ts';
 import { type Answer, plainText } from '../../src/core/cards/card.ts';
@@ -18,6 +17,7 @@ import {
   secretTarget,
 } from '../../src/dispatcher/arguments/schemas.ts';
 import { type CommandContext, defineCommand } from '../../src/dispatcher/command.ts';
+import { rereadsArgument } from '../../src/dispatcher/plan/mounts.ts';
 import type { PlannedWork } from '../../src/engine/operation.ts';
 import { start } from '../../src/engine/start.ts';
 import { approvedValues, createFirstValueCheck } from '../../src/proposals/first-values.ts';

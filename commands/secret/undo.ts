@@ -1,6 +1,5 @@
 /** `secret undo`: rolls back to an earlier version or database login. */
 
-import { rereadsArgument } from '../../src/dispatcher/plan/mounts.ts';
 import { z } from 'zod';
 import type { Answer } from '../../src/core/cards/card.ts';
 import { say, suggest } from '../../src/core/cards/message.ts';
@@ -18,6 +17,7 @@ import {
   type WiredTo,
 } from '../../src/dispatcher/command.ts';
 import { typedCommand } from '../../src/dispatcher/help.ts';
+import { rereadsArgument } from '../../src/dispatcher/plan/mounts.ts';
 import { requestCancellation } from '../../src/engine/cancellation.ts';
 import type { PlannedWork } from '../../src/engine/operation.ts';
 import { start } from '../../src/engine/start.ts';

@@ -205,7 +205,8 @@ function seedWorkloads(): readonly Manifest[] {
       container: env('JELLYFIN_API_KEY', 'jellyfin-secret', 'api-key'),
     }),
     workload('Deployment', 'home', 'homarr', {
-      image: 'ghcr.io/homarr-labs/homarr:1.31.0',
+      // This dashboard is known to reread its files. Nobody has said whether Home Assistant does, so the bot asks.
+      image: 'ghcr.io/gethomepage/homepage:v1.4.6',
       ...mounted('homarr-secret'),
     }),
     workload('Deployment', 'media', 'sonarr', {

@@ -1,9 +1,9 @@
 /** Defines a plan: the list of what a command would do, which a dry run shows and a confirmation refers to. */
 
-import type { Focus } from './names/locate.ts';
-import type { ObjectName, VaultMount, VaultPath } from './names/names.ts';
 import { z } from 'zod';
 import { ChatelaineError } from './errors.ts';
+import type { Focus } from './names/locate.ts';
+import type { ObjectName, VaultMount, VaultPath } from './names/names.ts';
 
 /** `label` introduces a step on a card. `meaning` documents the action for JSON output. */
 export const planActions = {

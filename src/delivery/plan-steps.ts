@@ -1,10 +1,10 @@
 /** Lists what a planned delivery would do with each object that has the value. */
 
-import { isAssumedToReread } from '../core/reasons/workloads.ts';
 import { formatObjectName, ResourceName, type VaultPath } from '../core/names/names.ts';
 import type { PlanStep } from '../core/plan.ts';
 import { describeReason, type Reason, reasonOf } from '../core/reasons/reason.ts';
 import { describeSkipCause } from '../core/reasons/skips.ts';
+import { isAssumedToReread } from '../core/reasons/workloads.ts';
 import { uniqueBy } from '../core/unique-by.ts';
 import type { PlanViewer, View } from '../engine/operation.ts';
 import { inVault, type NamedObject, type StepObject, stepObject } from '../engine/plan-steps.ts';
@@ -27,7 +27,10 @@ import {
 import { visibilityFor } from './visible-state.ts';
 
 /** `path` is where an answer about a mounted file can be saved. */
-export function stepsOfDelivery(delivery: TargetedDelivery & { readonly path?: VaultPath | undefined }, viewer: PlanViewer): readonly PlanStep[] {
+export function stepsOfDelivery(
+  delivery: TargetedDelivery & { readonly path?: VaultPath | undefined },
+  viewer: PlanViewer,
+): readonly PlanStep[] {
   const { readers, databaseUsers, consumers, loginChecks = [], others = [], path } = delivery;
   const isServerStuck = consumers.some(isStuckServer);
   const objectOf = objectNamer(delivery, viewer);
@@ -152,14 +155,22 @@ function consumerStep(consumer: ConsumerProgress, object: StepObject): PlanStep 
   const { by, kind, reason } = consumer;
   const step = { ...object, ...explain(reasonOf(consumer)) };
   if (by !== 'nobody' && isUnfinished(consumer))
-    return { action: isReconciled(kind) ? 'reconcile' : 'restart', ...step, restartedBy: by, ...serverMessage(consumer, step) };
+    return {
+      action: isReconciled(kind) ? 'reconcile' : 'restart',
+      ...step,
+      restartedBy: by,
+      ...serverMessage(consumer, step),
+    };
   const state = consumerState(consumer);
   if (by !== 'nobody' || state === 'stale' || reason?.code === 'secret-unchanged')
     return { action: 'skip', ...step };
   return { action: state === 'no-restart-needed' ? 'keep' : 'unverifiable', ...step };
 }
 
-function serverMessage({ isServer }: ConsumerProgress, { message }: Pick<PlanStep, 'message'>): Pick<PlanStep, 'message'> {
+function serverMessage(
+  { isServer }: ConsumerProgress,
+  { message }: Pick<PlanStep, 'message'>,
+): Pick<PlanStep, 'message'> {
   const first = 'first, because it is the server, and only reads the value when it starts';
   return isServer ? { message: message === undefined ? first : `${first}; ${message}` } : {};
 }

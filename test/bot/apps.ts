@@ -12,6 +12,7 @@ export interface App {
   readonly keys?: Readonly<Record<string, string>>;
   /** Overrides the default spec of the app's ExternalSecret. */
   readonly spec?: JsonObject;
+  /** With `volume`, it runs a program that is known to reread the file. */
   readonly uses?: 'env' | 'volume' | 'nothing';
   readonly reloader?: boolean;
   /** Whether the container has a readiness probe. Default: true. */
@@ -90,7 +91,7 @@ function deploymentOf(
   const secretName = `${name}-secret`;
   const container = {
     name: 'app',
-    image: `registry.example/${name}:1`,
+    image: uses === 'volume' ? 'prom/prometheus:v3' : `registry.example/${name}:1`,
     ...(hasProbe && { readinessProbe: { tcpSocket: { port: 8080 } } }),
   };
   const sidecars = hasSidecar ? [{ name: 'logs', image: 'registry.example/logs:1' }] : [];

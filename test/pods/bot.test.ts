@@ -10,6 +10,7 @@ import { appliedPasswords } from './issuers/passwords.ts';
 import { startIssuers } from './issuers/scenario.ts';
 import { killedBots } from './killed-bots.ts';
 import { loginChecks } from './logins/checks.ts';
+import { passwordFiles } from './logins/password-files.ts';
 import { replacedPasswords } from './logins/replace.ts';
 import { startLogins } from './logins/scenario.ts';
 import { reinstalledBot } from './reinstalled-bot.ts';
@@ -32,6 +33,7 @@ describe.concurrent('on real pods', () => {
 
 describe.concurrent('on real pods, with login checks', () => {
   loginChecks();
+  passwordFiles();
   replacedPasswords();
 });
 

@@ -14,7 +14,7 @@ interface Seat {
 export const alertSeat: Seat = { user: 'U0ONCALL', channel: 'C0ALERTS' };
 
 export const seats: readonly Seat[] = [
-  ...Array.from({ length: 70 }, (_, index) => ({ user: `U0TESTER${index}`, channel: `C0TESTING${index}` })),
+  ...Array.from({ length: 75 }, (_, index) => ({ user: `U0TESTER${index}`, channel: `C0TESTING${index}` })),
   alertSeat,
 ];
 

@@ -1,6 +1,5 @@
 /** Sets one rotation interval for all the keys and roles that a pattern selects. */
 
-import { assumedMountSteps } from './mounts.ts';
 import { mapConcurrently } from '../../../src/core/async/map-concurrently.ts';
 import type { Answer } from '../../../src/core/cards/card.ts';
 import type { KeyName } from '../../../src/core/names/names.ts';
@@ -13,6 +12,7 @@ import { existingKeys } from '../../../src/secrets/keys/existing.ts';
 import { modeOf, parseDays, rotationPolicyPatch } from '../../../src/secrets/metadata/rotation-policy.ts';
 import { updateHistory } from '../../../src/secrets/metadata/update.ts';
 import { type Decision, isChange, type PlannedKey } from './decisions.ts';
+import { assumedMountSteps } from './mounts.ts';
 import type { PolicyRequest } from './one-secret.ts';
 import { previewCard, savedCard } from './preview-cards.ts';
 import {

@@ -1,6 +1,5 @@
 /** `secret policy --rereads`: records whether the apps that mount a secret reread the file. */
 
-import { managedKeysAt } from '../../../src/issuers/steps/entries.ts';
 import { botCommand } from '../../../src/core/cards/bot-command.ts';
 import type { Answer, Card } from '../../../src/core/cards/card.ts';
 import { commandExample } from '../../../src/core/cards/message.ts';
@@ -15,6 +14,7 @@ import { assumedMountStep, objectNamer } from '../../../src/delivery/plan-steps.
 import { formatWorkload } from '../../../src/delivery/state.ts';
 import type { CommandContext } from '../../../src/dispatcher/command.ts';
 import { saveAnswers } from '../../../src/dispatcher/plan/mounts.ts';
+import { managedKeysAt } from '../../../src/issuers/steps/entries.ts';
 import { singlePath } from '../../../src/permissions/visible-secrets.ts';
 import type { Workload } from '../../../src/ports/workloads.ts';
 import { findSecretToChange } from '../../../src/secrets/choose-path.ts';
@@ -34,12 +34,20 @@ export interface RereadsRequest {
 export async function changeMountAnswer(context: CommandContext, request: RereadsRequest): Promise<Answer> {
   const { vault, call, view } = context;
   const { target, keys, rereads, workload } = request;
-  const secret = await findSecretToChange(context, { target, permission: 'policy', keys, path: request.path });
+  const secret = await findSecretToChange(context, {
+    target,
+    permission: 'policy',
+    keys,
+    path: request.path,
+  });
   const path = singlePath(secret, vault.mount);
   const chosen = chooseWorkloads(context, secret.name, path, workload);
-  for (const { namespace } of chosen) context.permissions.require(context.actor, 'policy', { namespace, path });
+  for (const { namespace } of chosen)
+    context.permissions.require(context.actor, 'policy', { namespace, path });
   // A dry run must fail too if the metadata is full.
-  previewHistory(await vault.metadata(path, call), (metadata) => mountAnswersPatch(metadata, view, chosen, rereads));
+  previewHistory(await vault.metadata(path, call), (metadata) =>
+    mountAnswersPatch(metadata, view, chosen, rereads),
+  );
   const name = `${vault.mount}/${path}`;
   context.reviewPlan(
     chosen.map((each) => ({
@@ -53,7 +61,9 @@ export async function changeMountAnswer(context: CommandContext, request: Reread
     chosen.map((each) => ({ view, path, workload: each })),
     rereads,
   );
-  return { card: { ...answerCard(secret.name, chosen, rereads), details: [`Saved in the metadata of ${name}.`] } };
+  return {
+    card: { ...answerCard(secret.name, chosen, rereads), details: [`Saved in the metadata of ${name}.`] },
+  };
 }
 
 function answerCard(target: string, workloads: readonly Workload[], rereads: boolean): Card {
@@ -115,7 +125,11 @@ function chooseWorkloads(
 /** Returns a step for each workload that a scheduled rotation of these keys would leave running on an assumption. */
 export async function assumedMountSteps(
   context: CommandContext,
-  { target, path, keys }: { readonly target: string; readonly path: VaultPath; readonly keys: readonly KeyName[] },
+  {
+    target,
+    path,
+    keys,
+  }: { readonly target: string; readonly path: VaultPath; readonly keys: readonly KeyName[] },
 ): Promise<readonly PlanStep[]> {
   // A rotation at an issuer restarts every workload.
   const generated = keys.filter((key) => !managedKeysAt(context, path).includes(key));

@@ -1,7 +1,5 @@
 /** Changes the policy of one secret, in a single write. */
 
-import { readRotationPolicies } from '../../../src/secrets/metadata/rotation-policy.ts';
-import { assumedMountSteps } from './mounts.ts';
 import { botCommand } from '../../../src/core/cards/bot-command.ts';
 import type { Answer, Card, Text } from '../../../src/core/cards/card.ts';
 import type { VaultPath } from '../../../src/core/names/names.ts';
@@ -13,6 +11,7 @@ import type { SecretMetadata } from '../../../src/ports/vault.ts';
 import { findSecretToChange } from '../../../src/secrets/choose-path.ts';
 import { findLeaves, hasKey, readKeyTree } from '../../../src/secrets/keys/nested.ts';
 import { independentKeysPatch } from '../../../src/secrets/metadata/independent-keys.ts';
+import { readRotationPolicies } from '../../../src/secrets/metadata/rotation-policy.ts';
 import type { SharedDatabases } from '../../../src/secrets/metadata/shared-databases.ts';
 import { previewHistory, updateHistory } from '../../../src/secrets/metadata/update.ts';
 import {
@@ -36,6 +35,7 @@ import {
   selectedRoles,
 } from './changes.ts';
 import type { Confirmation } from './confirmation.ts';
+import { assumedMountSteps } from './mounts.ts';
 
 export interface PolicyRequest extends Omit<PathChange, 'path' | 'tree' | 'metadata'> {
   readonly target: string;

@@ -1,8 +1,5 @@
 /** `secret policy`: sets the rotation policy of a secret. */
 
-import { planFlags } from '../../../src/dispatcher/plan/flags.ts';
-import { rereadsArgument } from '../../../src/dispatcher/plan/mounts.ts';
-import { changeMountAnswer, type RereadsRequest } from './mounts.ts';
 import { z } from 'zod';
 import type { Answer } from '../../../src/core/cards/card.ts';
 import { commandExample } from '../../../src/core/cards/message.ts';
@@ -21,12 +18,15 @@ import {
 import { durationArgument } from '../../../src/dispatcher/arguments/time.ts';
 import { type CommandContext, defineCommand, type WiredTo } from '../../../src/dispatcher/command.ts';
 import { typedCommand } from '../../../src/dispatcher/help.ts';
+import { planFlags } from '../../../src/dispatcher/plan/flags.ts';
+import { rereadsArgument } from '../../../src/dispatcher/plan/mounts.ts';
 import { defaultView } from '../../../src/ports/fleet.ts';
 import { isBatchTarget } from '../../../src/rotation/rotate-target.ts';
 import { locationMeanings, locations } from '../../../src/secrets/metadata/locations.ts';
 import { maxDays } from '../../../src/secrets/metadata/rotation-policy.ts';
 import { describeCurrentPolicy } from './form.ts';
 import { changeManySecrets } from './many-secrets.ts';
+import { changeMountAnswer, type RereadsRequest } from './mounts.ts';
 import { changeOneSecret, type PolicyRequest } from './one-secret.ts';
 import { changeOwnValue, type OwnValueRequest } from './own-value.ts';
 import { impliedKey, isNamespace } from './targets.ts';
@@ -136,7 +136,14 @@ const args = z
     if (!isAboutMounts(values)) return;
     const report = (key: string, message: string): void =>
       context.addIssue({ code: 'custom', path: [key], message });
-    const { target, rereads: _rereads, workload: _workload, properties: _keys, path: _path, ...others } = values;
+    const {
+      target,
+      rereads: _rereads,
+      workload: _workload,
+      properties: _keys,
+      path: _path,
+      ...others
+    } = values;
     for (const key of Object.keys(planSettings(others)))
       if (!(key in planFlags)) report(key, 'can’t be used with --rereads');
     if (isBatchTarget(target)) report('rereads', 'can’t be used with several secrets');
@@ -209,12 +216,22 @@ export const policy = defineCommand({
   },
 });
 
-async function changePolicy(context: CommandContext, { rereads, ...values }: z.infer<typeof args>): Promise<Answer> {
+async function changePolicy(
+  context: CommandContext,
+  { rereads, ...values }: z.infer<typeof args>,
+): Promise<Answer> {
   const { ownValue, workload, variable } = values;
   if (rereads !== undefined && values.auto !== true)
     return changeMountAnswer(context, { ...values, keys: values.properties, rereads });
   if (ownValue !== undefined && workload !== undefined && variable !== undefined)
     return changeOwnValue(context, { ...values, keys: values.properties, ownValue, workload, variable });
+  return changeSettings(context, values);
+}
+
+async function changeSettings(
+  context: CommandContext,
+  values: Omit<z.infer<typeof args>, 'rereads'>,
+): Promise<Answer> {
   const change = isBatchTarget(values.target) ? changeManySecrets : changeOneSecret;
   const isAutoUnused = values.auto === false && values.every === undefined;
   noteUnusedFlags(context, 'no-interval', { 'no-auto': isAutoUnused });

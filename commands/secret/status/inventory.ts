@@ -2,7 +2,6 @@
  * Works out, for `secret status`, which ExternalSecrets, workloads and databases have the newest version of a secret.
  */
 
-import { withReading } from '../../../src/secrets/reading/reading.ts';
 import { isRecoverable } from '../../../src/core/async/interruption.ts';
 import { formatObjectName } from '../../../src/core/names/names.ts';
 import { isFailure } from '../../../src/core/reasons/pods.ts';
@@ -26,6 +25,7 @@ import type { SyncedSecret } from '../../../src/ports/secret-sync.ts';
 import { isReconciled } from '../../../src/ports/workloads.ts';
 import { currentLocations } from '../../../src/secrets/current-locations.ts';
 import { hasRead, type NewestValue, type NewestVersion } from '../../../src/secrets/newest-value.ts';
+import { withReading } from '../../../src/secrets/reading/reading.ts';
 import { predictVersionEffects } from '../../../src/secrets/version-effects.ts';
 import { isBehind, mayHaveReloaded } from '../../../src/secrets/workload-values.ts';
 import type { Holder, HolderState, Inventory } from '../../../src/verdict/inventory.ts';
@@ -53,8 +53,8 @@ export async function takeInventory(
   const values = paths.flatMap((each) => each.newest ?? []);
   const [{ versions, others, doubtAbout }, observed] = await Promise.all([
     predictVersionEffects(context, values.filter(isVersion)),
-    withReading(context, values.filter(isVersion), context.secrets.consumersOf(secret.readers)).then((consumers) =>
-      observeConsumers(context, consumers),
+    withReading(context, values.filter(isVersion), context.secrets.consumersOf(secret.readers)).then(
+      (consumers) => observeConsumers(context, consumers),
     ),
   ]);
   const newest = [...versions, ...values.filter((each) => !isVersion(each))];

@@ -9,7 +9,11 @@ import { isUpToDate, type TargetedDelivery } from '../state.ts';
 import { nameWorkloads } from './workloads.ts';
 
 /** Returns one line, or none. */
-export function assumptionLines({ target, readers, consumers }: TargetedDelivery): readonly (readonly Inline[])[] {
+export function assumptionLines({
+  target,
+  readers,
+  consumers,
+}: TargetedDelivery): readonly (readonly Inline[])[] {
   const updated = new Set(readers.filter(isUpToDate).map(formatObjectName));
   const assumed = consumers.filter(
     (each) => isAssumedToReread(each.reason) && each.readers.some((name) => updated.has(name)),

@@ -1,6 +1,5 @@
 /** The card of an operation that delivers a value. Each operation supplies only its wording. */
 
-import { assumptionLines } from './assumptions.ts';
 import {
   type Action,
   type Card,
@@ -35,6 +34,7 @@ import { isMountOnly } from '../other-holders.ts';
 import { hasFailure, isBroken, isUnfinished, settleMsOf, type TargetedDelivery } from '../state.ts';
 import { visibilityFor, visibleState } from '../visible-state.ts';
 import { adviceLines, canSync, syncAction } from './advice.ts';
+import { assumptionLines } from './assumptions.ts';
 import { clusterLines } from './clusters.ts';
 import { leakedVersionLines, withKeptVersionActions } from './kept-versions.ts';
 import { describeLockOut } from './lock-out.ts';

@@ -51,16 +51,18 @@ export interface ConsumerRules extends RestartRules {
  */
 export function planConsumers(consumers: readonly Consumer[], rules: ConsumerRules): ConsumerProgress[] {
   const byWorkload = Map.groupBy(consumers, ({ workload }) => formatWorkload(workload));
-  const planned = [...byWorkload.values()].map((group): ConsumerProgress => ({
-    ...group
-      .map(({ workload }) => planConsumer(workload, rules))
-      .reduce((chosen, plan) => (precedenceOf(plan) > precedenceOf(chosen) ? plan : chosen)),
-    uses: secretUses.filter((use) => group.some(({ workload }) => workload.uses.includes(use))),
-    ...(group[0]?.workload.controller && { controller: group[0].workload.controller }),
-    readers: [...new Set(group.map(({ reader }) => formatObjectName(reader)))],
-    secrets: [...new Set(group.map(({ reader }) => reader.targetSecret))],
-    ...(group.some(({ workload }) => workload.reading === 'as-server') && { isServer: true }),
-  }));
+  const planned = [...byWorkload.values()].map(
+    (group): ConsumerProgress => ({
+      ...group
+        .map(({ workload }) => planConsumer(workload, rules))
+        .reduce((chosen, plan) => (precedenceOf(plan) > precedenceOf(chosen) ? plan : chosen)),
+      uses: secretUses.filter((use) => group.some(({ workload }) => workload.uses.includes(use))),
+      ...(group[0]?.workload.controller && { controller: group[0].workload.controller }),
+      readers: [...new Set(group.map(({ reader }) => formatObjectName(reader)))],
+      secrets: [...new Set(group.map(({ reader }) => reader.targetSecret))],
+      ...(group.some(({ workload }) => workload.reading === 'as-server') && { isServer: true }),
+    }),
+  );
   const servers = planned.filter(({ isServer }) => isServer);
   const mayHold = servers.length > 0 && rules.mode === 'needed' && rules.isUndo !== true;
   const clients = planned

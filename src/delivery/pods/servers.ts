@@ -38,9 +38,12 @@ export class ServerRestarts {
 
 /** The clients don't wait for the settle time, because they are locked out as soon as the new pods serve. */
 function outcomeOf(server: ConsumerProgress): ServersOutcome | undefined {
-  const { by, state, outdated, reason } = server;
+  const { by, state, outdated } = server;
   if (by === 'nobody') return outdated === true ? 'stale' : 'switched';
   if (!isUnfinished(server)) return state === 'ready' || state === 'gone' ? 'switched' : 'stale';
-  const isServing = reason?.code === 'settling' || (reason?.code === 'old-pod-running' && reason.isTerminating);
-  return isServing ? 'switched' : undefined;
+  return isServing(server) ? 'switched' : undefined;
+}
+
+function isServing({ reason }: ConsumerProgress): boolean {
+  return reason?.code === 'settling' || (reason?.code === 'old-pod-running' && reason.isTerminating);
 }

@@ -14,7 +14,12 @@ import { isPaused } from '../../core/reasons/rollouts.ts';
 import type { StepContext } from '../../engine/operation.ts';
 import { type RolloutBaseline, type RolloutOutcome, runsPods } from '../../ports/workloads.ts';
 import { outageWarning } from '../cards/pods.ts';
-import { skipIfForbidden, skipIfLockedOut, skipIfSecretIsStale, skipIfServerIsStale } from '../plan/restart-decision.ts';
+import {
+  skipIfForbidden,
+  skipIfLockedOut,
+  skipIfSecretIsStale,
+  skipIfServerIsStale,
+} from '../plan/restart-decision.ts';
 import { WaitCancellation } from '../pods/cancellation.ts';
 import { withReason } from '../pods/evidence.ts';
 import { PodFollower, type PodResult } from '../pods/follow.ts';
@@ -75,7 +80,8 @@ export async function restartConsumers(
   for (const each of consumers) {
     // After a takeover, it isn't known when a finished workload switched.
     if (each.state === 'ready') peers.report(formatWorkload(each), { phase: 'switched', at: since });
-    else if (isUnfinished(each) && !servers.mustWait(each)) peers.report(formatWorkload(each), { phase: 'starting' });
+    else if (isUnfinished(each) && !servers.mustWait(each))
+      peers.report(formatWorkload(each), { phase: 'starting' });
   }
   await settleAll(
     consumers.map(async (consumer, index) => {

@@ -69,7 +69,8 @@ function headingFor(
   occasion: PlanOccasion,
   [only, another]: readonly Surprise[],
 ): Pick<Card, 'state' | 'title'> & { readonly label: string } {
-  if (occasion !== 'surprising' || only?.code !== 'mounted-file' || another !== undefined) return headings[occasion];
+  if (occasion !== 'surprising' || only?.code !== 'mounted-file' || another !== undefined)
+    return headings[occasion];
   const names = nameOrCount(only.workloads, 'workload');
   const title = plural(
     only.workloads.length,

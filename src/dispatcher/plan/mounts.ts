@@ -3,8 +3,8 @@
 import { z } from 'zod';
 import type { Action } from '../../core/cards/card.ts';
 import type { MountQuestion, PlanStep } from '../../core/plan.ts';
-import { findBlockingFreeze } from '../../freeze/state.ts';
 import { frozenError } from '../../freeze/frozen-error.ts';
+import { findBlockingFreeze } from '../../freeze/state.ts';
 import { touchedInClusters } from '../../freeze/touched-clusters.ts';
 import { mountAnswersPatch } from '../../secrets/metadata/mount-answers.ts';
 import { updateHistory } from '../../secrets/metadata/update.ts';
@@ -49,7 +49,11 @@ export async function saveAnswers(
     const inView = context.inView(view);
     const { permissions, actor, fleet } = inView;
     permissions.require(actor, 'policy', { namespace, path });
-    const freeze = findBlockingFreeze(frozen, () => touchedInClusters([path, namespace], inView), fleet.clusters);
+    const freeze = findBlockingFreeze(
+      frozen,
+      () => touchedInClusters([path, namespace], inView),
+      fleet.clusters,
+    );
     if (freeze !== undefined) throw frozenError(freeze, { permissions });
   }
   const byPath = Map.groupBy(questions, ({ view, path }) => JSON.stringify([view, path]));

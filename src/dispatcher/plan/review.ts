@@ -1,21 +1,21 @@
 /** Stops a command between its plan and its first change, if the requester has to see the plan first. */
 
-import type { FileValue } from '../../secrets/set/from-file.ts';
-import { ChatelaineError } from '../../core/errors.ts';
-import { noteUnusedFlags } from '../../core/unused-flags.ts';
 import { type BotCommand, type CommandLine, commandFromLine } from '../../core/cards/bot-command.ts';
 import type { Action, Answer, Card } from '../../core/cards/card.ts';
 import { mapBotCommands, mapTexts } from '../../core/cards/commands.ts';
+import { ChatelaineError } from '../../core/errors.ts';
 import type { PlanStep } from '../../core/plan.ts';
+import { noteUnusedFlags } from '../../core/unused-flags.ts';
 import type { PlannedWork } from '../../engine/operation.ts';
+import type { FileValue } from '../../secrets/set/from-file.ts';
 import { type Command, type CommandContext, isReadOnly } from '../command.ts';
 import type { DispatchRequest } from '../dispatcher-interface.ts';
 import { typedCommand } from '../help.ts';
 import { describeSurprise, type PlanOccasion, planCard } from './cards.ts';
 import { isDryRun, unknownPlan } from './flags.ts';
+import { answerActions, saveAnswers } from './mounts.ts';
 import { readOnlyContext } from './read-only.ts';
 import { assertWorkNotFrozen, stepsOfWork } from './steps.ts';
-import { answerActions, saveAnswers } from './mounts.ts';
 import { findSurprises, planId, questionsIn, shownPlan } from './summary.ts';
 
 /** Ends a handler early. It isn't a `ChatelaineError`, so no handler catches it. */
@@ -60,7 +60,10 @@ function withInputKept(context: CommandContext): CommandContext {
   const { valueFiles } = context;
   if (valueFiles === undefined) return context;
   let value: Promise<FileValue> | undefined;
-  return { ...context, valueFiles: { ...valueFiles, read: (file, call) => (value ??= valueFiles.read(file, call)) } };
+  return {
+    ...context,
+    valueFiles: { ...valueFiles, read: (file, call) => (value ??= valueFiles.read(file, call)) },
+  };
 }
 
 /** Saves `--rereads` for the workloads that the plan asks about. Returns the request that is left to run. */
@@ -89,7 +92,11 @@ function answerInDryRun(): ChatelaineError {
 }
 
 /** Returns no steps if the command ends with a question of its own. */
-async function findPlan(context: CommandContext, command: Command, args: unknown): Promise<readonly PlanStep[]> {
+async function findPlan(
+  context: CommandContext,
+  command: Command,
+  args: unknown,
+): Promise<readonly PlanStep[]> {
   const stopAtPlan = (inView: CommandContext): CommandContext => ({
     ...inView,
     reviewPlan(steps) {
@@ -116,7 +123,9 @@ function withReview(context: CommandContext, request: Request): CommandContext {
     if (occasion === undefined) return;
     const { dryRun: _dryRun, plan: _plan, ...rest } = rawArgs;
     const answers = occasion === 'dry-run' ? [] : answerActions(context, request, steps);
-    throw new PlanShown(planAnswer(context, steps, occasion, { command: typedCommand(command, rest), answers }));
+    throw new PlanShown(
+      planAnswer(context, steps, occasion, { command: typedCommand(command, rest), answers }),
+    );
   };
   const reviewWork = async (work: PlannedWork): Promise<void> => {
     if (!isDryRun(rawArgs) && rawArgs['plan'] === undefined && !mayAsk(request)) return;
@@ -151,7 +160,10 @@ function planAnswer(
   { view }: CommandContext,
   steps: readonly PlanStep[],
   occasion: PlanOccasion,
-  { command: confirmation, answers }: { readonly command: BotCommand | undefined; readonly answers?: readonly Action[] },
+  {
+    command: confirmation,
+    answers,
+  }: { readonly command: BotCommand | undefined; readonly answers?: readonly Action[] },
 ): Answer {
   const plan = shownPlan(steps);
   const command = confirmation?.with({ plan: plan.id });
@@ -163,11 +175,7 @@ function planAnswer(
 }
 
 /** Ties the confirmation button of a command's own preview to its plan. A dry run shows the whole plan instead. */
-async function completePreview(
-  context: CommandContext,
-  request: Request,
-  answer: Answer,
-): Promise<Answer> {
+async function completePreview(context: CommandContext, request: Request, answer: Answer): Promise<Answer> {
   const { rawArgs } = request;
   const { card, planned } = answer;
   if (card === undefined) return answer;

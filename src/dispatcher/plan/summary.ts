@@ -1,7 +1,7 @@
 /** Reduces a list of steps to the plan that the requester sees, with its ID and its surprises. */
 
-import { formatObjectName } from '../../core/names/names.ts';
 import { createHash } from 'node:crypto';
+import { formatObjectName } from '../../core/names/names.ts';
 import { type MountQuestion, noWayBack, type PlanAction, type PlanStep } from '../../core/plan.ts';
 import type { ResultFacts } from '../../core/result/schema.ts';
 import { uniqueBy } from '../../core/unique-by.ts';

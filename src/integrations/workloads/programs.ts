@@ -24,7 +24,10 @@ type ServedKeys = { readonly secret: string } & (
 const maxEntries = 100;
 
 export function programFactsOf(pod: PodSpec): ProgramFacts {
-  const running = [...pod.containers, ...pod.initContainers.filter((each) => each.restartPolicy === 'Always')];
+  const running = [
+    ...pod.containers,
+    ...pod.initContainers.filter((each) => each.restartPolicy === 'Always'),
+  ];
   const known = running.map((container) => ({ container, product: findProductByImage(container.image) }));
   const servedKeys = known
     .flatMap(({ container, product }) => (product === undefined ? [] : servedKeysOf(container, product, pod)))
@@ -81,7 +84,9 @@ export function readingOfSecret(
   const own = servedKeys.filter((each) => each.secret === secret);
   const isServed = (key: string): boolean =>
     own.some((each) =>
-      'product' in each ? isServedVariable(each.prefix + key, each.product) : (each.keys?.includes(key) ?? true),
+      'product' in each
+        ? isServedVariable(each.prefix + key, each.product)
+        : (each.keys?.includes(key) ?? true),
     );
   return {
     ...(own.length > 0 && { isServerFor: (keys) => keys?.some(isServed) ?? true }),

@@ -1,8 +1,8 @@
 /** Finds the configured login checks of a path. */
 
-import type { ServerAddress } from '../../ports/workloads.ts';
 import type { Ports } from '../../engine/operation.ts';
 import type { LoginCheck } from '../../ports/login-checks.ts';
+import type { ServerAddress } from '../../ports/workloads.ts';
 
 /** Returns the checks that use one of these keys, or all of the path's if no keys are given. */
 export function loginChecksAt(

@@ -200,6 +200,8 @@ const monitoring: readonly Product[] = [
   // Both read a `*_file` setting for every request.
   { name: 'Prometheus', mountedValue: 'reread' },
   { name: 'Alertmanager', mountedValue: 'reread' },
+  // It reads a `HOMEPAGE_FILE_` variable's file whenever it loads its configuration, which it does for each request.
+  { name: 'Homepage', mountedValue: 'reread' },
   { name: 'Exportarr', keys: { login: 'API_KEY' } },
   { name: 'Healthchecks', keys: { own: 'SECRET_KEY', issued: 'UUID PING_KEY URL' } },
   { name: 'Uptime Kuma', tokens: { page: 'Settings → API Keys' } },
@@ -212,7 +214,6 @@ const monitoring: readonly Product[] = [
 ];
 
 const network: readonly Product[] = [
-  { name: 'Traefik', mountedValue: 'reread' },
   {
     name: 'Pi-hole',
     keys: { served: 'WEBPASSWORD FTLCONF_WEBSERVER_API_PASSWORD PASSWORD' },

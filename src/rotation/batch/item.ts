@@ -1,10 +1,10 @@
 /** Turns one item of a batch into a rotation, unless its value was already replaced. */
 
-import { isStuckServer } from '../../delivery/plan/restart-decision.ts';
 import { findHealthProblem, type ObservedConsumer, observeConsumers } from '../../delivery/observe-pods.ts';
 import { findOtherHolders } from '../../delivery/other-holders.ts';
 import type { PlanContext } from '../../delivery/plan/context.ts';
 import { recipientsOfCredentials } from '../../delivery/plan/recipients.ts';
+import { isStuckServer } from '../../delivery/plan/restart-decision.ts';
 import { isHeldForOtherKey } from '../../delivery/state.ts';
 import { issuerEntriesAt, type WorkerPort } from '../../issuers/steps/entries.ts';
 import { plannedCredential } from '../../issuers/steps/state.ts';

@@ -1,6 +1,5 @@
 /** The reasons that explain how an item of a batch ended, and their wording. */
 
-import { assumptionLines } from '../../delivery/cards/assumptions.ts';
 import { z } from 'zod';
 import { plainText, type Text } from '../../core/cards/card.ts';
 import { commandExample } from '../../core/cards/message.ts';
@@ -8,6 +7,7 @@ import { KeyName } from '../../core/names/names.ts';
 import { clauseOf } from '../../core/reasons/phrase.ts';
 import { phraseIn, type ReasonIn, schemaOfReasons, withParameters } from '../../core/reasons/table.ts';
 import { listKeys } from '../../core/text.ts';
+import { assumptionLines } from '../../delivery/cards/assumptions.ts';
 import { fixAtServer } from '../../delivery/cards/login-advice.ts';
 import { findProblem } from '../../delivery/cards/problems.ts';
 import { deliveryInventory } from '../../delivery/inventory.ts';

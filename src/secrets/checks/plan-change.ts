@@ -1,6 +1,5 @@
 /** Runs every check on a change to a value, whichever command, batch or schedule asked for it. */
 
-import { withBlockedServersSkipped } from './blocked-servers.ts';
 import type { PlanContext } from '../../delivery/plan/context.ts';
 import { findDeniedRestarts } from '../../delivery/plan/denied-restarts.ts';
 import { previewDelivery } from '../../delivery/plan/plan.ts';
@@ -8,6 +7,7 @@ import { confirmRegeneration } from '../../delivery/plan/regeneration.ts';
 import type { DeliveryState } from '../../delivery/state.ts';
 import { assertNoRefusal } from '../../refusals/refusal-error.ts';
 import { noteAmbiguousPaths } from '../keys/ambiguous-paths.ts';
+import { withBlockedServersSkipped } from './blocked-servers.ts';
 import type { ChangeCheck, KvWrite, PlannedChange } from './change.ts';
 import { deliveryChecks, isUndo } from './delivery-checks.ts';
 import { withRestartsHeld } from './held-restarts.ts';

@@ -16,7 +16,11 @@ function nameOf(view: Focus, workload: Mounter): string {
 }
 
 /** Returns undefined if there is no answer, or none that the bot can interpret. */
-export function readMountAnswer({ custom }: StoredEntries, view: Focus, workload: Mounter): boolean | undefined {
+export function readMountAnswer(
+  { custom }: StoredEntries,
+  view: Focus,
+  workload: Mounter,
+): boolean | undefined {
   const text = readEntries(custom, list.key).get(nameOf(view, workload));
   return text === 'yes' || text === 'no' ? text === 'yes' : undefined;
 }

@@ -61,7 +61,10 @@ export async function withReading<Each extends Consumer>(
   const found = await Promise.all(
     values.map(async (value) => {
       const own = consumers.filter(({ reader }) => value.isReadBy(reader));
-      return { own: new Set(own), complete: await findReading(context, { path: value.path, keys: undefined }, own) };
+      return {
+        own: new Set(own),
+        complete: await findReading(context, { path: value.path, keys: undefined }, own),
+      };
     }),
   );
   const rank = ({ workload }: Each): number => cautiousFirst.indexOf(workload.reading);

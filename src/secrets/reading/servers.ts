@@ -4,13 +4,16 @@ import type { KeyName, VaultPath } from '../../core/names/names.ts';
 import type { PlanContext } from '../../delivery/plan/context.ts';
 import { formatWorkload } from '../../delivery/state.ts';
 import { issuerEntriesAt, managedKeysAt } from '../../issuers/steps/entries.ts';
-import { findProductByLoginType } from '../../products/products.ts';
 import { addressOf, loginChecksAt } from '../../login-checks/run/checks.ts';
 import type { Consumer } from '../../permissions/visible-secrets.ts';
 import type { SyncedSecret } from '../../ports/secret-sync.ts';
 import { runsPods } from '../../ports/workloads.ts';
+import { findProductByLoginType } from '../../products/products.ts';
 
-export type ReadingContext = Pick<PlanContext, 'workloads' | 'databases' | 'worker' | 'vault' | 'view' | 'call'>;
+export type ReadingContext = Pick<
+  PlanContext,
+  'workloads' | 'databases' | 'worker' | 'vault' | 'view' | 'call'
+>;
 
 export interface ChangedValues {
   readonly path: VaultPath;

@@ -1,12 +1,12 @@
 /** The cards of `/secret sync`. */
 
-import { assumptionLines } from '../../delivery/cards/assumptions.ts';
 import { botCommand } from '../../core/cards/bot-command.ts';
 import { type Card, formatMarkup, sentence } from '../../core/cards/card.ts';
 import { adviceLine } from '../../core/cards/error-card.ts';
 import { formatObjectName } from '../../core/names/names.ts';
 import { count, nameOrCount, plural } from '../../core/text.ts';
 import { adviceLines, syncAction } from '../../delivery/cards/advice.ts';
+import { assumptionLines } from '../../delivery/cards/assumptions.ts';
 import {
   type Conclusion,
   type DeliveryWording,

@@ -1,6 +1,5 @@
 /** Plans a sync from the newest values in Vault. */
 
-import { withReading } from '../reading/reading.ts';
 import { isRecoverable } from '../../core/async/interruption.ts';
 import { isOutsideRequest } from '../../core/names/locate.ts';
 import type { VaultPath } from '../../core/names/names.ts';
@@ -43,6 +42,7 @@ import {
   newestVersion,
 } from '../newest-value.ts';
 import { findUnchangedBaseline } from '../pending-passwords.ts';
+import { withReading } from '../reading/reading.ts';
 import { findEnteredKeys } from '../set/test-at-issuer.ts';
 import { predictVersionEffects } from '../version-effects.ts';
 import { baseRestartMark, isBehind, isRestartedByHand, reliesOnRereading } from '../workload-values.ts';
@@ -88,7 +88,10 @@ export async function planSync(
       return newestPassword(role, read?.lastRotation, activeUser);
     }),
   );
-  const all = await observeConsumers(context, await withReading(context, versions, context.secrets.consumersOf(secret.readers)));
+  const all = await observeConsumers(
+    context,
+    await withReading(context, versions, context.secrets.consumersOf(secret.readers)),
+  );
   const versionFor = (consumer: ObservedConsumer, answer: 'no' | 'unknown'): NewestValue | undefined =>
     [...versions, ...passwords].find((each) => isBehind(consumer, each, answer));
   const needsRestart = (each: ObservedConsumer): boolean => {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { ChatelaineError } from '../../../src/core/errors.ts';
-import { mayReachServer } from '../../../src/integrations/workloads/server.ts';
+import { isServerAt, mayReachServer } from '../../../src/integrations/workloads/server.ts';
 
 const call = { signal: new AbortController().signal, requestId: 'test' };
 const users = [{ kind: 'Deployment', namespace: 'shop', name: 'web', secrets: ['web'] }];
@@ -11,7 +11,7 @@ const service = (name, port, app = 'web') => ({
 const envFrom = [{ secretRef: { name: 'web' } }];
 const database = (host, port) => ({ host, port, databasePort: 5432 });
 
-function ask(server, { services = [service('web', 8080)], container, initContainers } = {}) {
+function apiWith({ services = [service('web', 8080)], container, initContainers } = {}) {
   const spec = { containers: [{ image: 'shop:1', envFrom, ...container }], initContainers };
   const workload = { spec: { template: { metadata: { labels: { app: 'web' } }, spec } } };
   async function get({ kind }) {
@@ -19,8 +19,10 @@ function ask(server, { services = [service('web', 8080)], container, initContain
     if (services instanceof Error) throw services;
     return { metadata: {}, items: services };
   }
-  return mayReachServer({ get }, server, users, call);
+  return { get };
 }
+
+const ask = (server, given) => mayReachServer(apiWith(given), server, users, call);
 
 test.each([
   ['a database outside the cluster', database('db.example.com'), {}],
@@ -55,4 +57,18 @@ test.each([
   ['the Services can’t be listed', database('db.example.com'), { services: denied }],
 ])('a restart may reach the server if %s', async (_name, server, given) => {
   expect(await ask(server, given)).toBe(true);
+});
+
+const listening = { container: { ports: [{ containerPort: 5432 }] } };
+
+test.each([
+  ['its Service’s name', true, { host: 'web.shop.svc', port: 8080 }, {}],
+  ['its Service’s address', true, database('10.96.0.7', 8080), {}],
+  ['any other name, if it has the protocol’s port', true, database('db.example.com'), listening],
+  ['another port of its Service', false, { host: 'web.shop.svc', port: 9000 }, {}],
+  ['another Service, even with the same port', false, database('db.shop.svc'), listening],
+  ['a public name of an HTTP server', false, { host: 'shop.example.com' }, {}],
+  ['a Service that can’t be listed', false, database('web.shop.svc'), { ...listening, services: denied }],
+])('%s leads to a workload: %s', async (_name, expected, server, given) => {
+  expect(await isServerAt(apiWith(given), server, users[0], call)).toBe(expected);
 });

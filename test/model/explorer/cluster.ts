@@ -30,7 +30,7 @@ export class AppCluster extends FakeCluster {
     this.#state = state;
     this.#world = world;
     this.existing = ['apps'];
-    this.run(workload(path));
+    this.run(workload(path, world.isMountedServer && { uses: ['volume'], isServerFor: () => true }));
     const { name, server } = world.keys[0]!;
     if (world.secondApp !== undefined) {
       const override = { container: 'app', variable: name, through: 'env' } as const;
@@ -196,14 +196,18 @@ export class AppCluster extends FakeCluster {
   override async pods(scope): Promise<readonly Pod[]> {
     const { pods, second } = this.#state.cluster;
     const all = [
-      ...pods.map((each) => describePod(each, 'web')),
+      ...pods.map((each) => describePod(each, 'web', this.#world.isMountedServer)),
       ...(second ? [describePod(second, secondApp)] : []),
     ];
     return all.filter(({ owner }) => owner?.name === (scope.name ?? owner?.name));
   }
 }
 
-function describePod({ generation, restartMark, createdAt, phase }: AppPod, name: string): Pod {
+function describePod(
+  { generation, restartMark, createdAt, phase }: AppPod,
+  name: string,
+  isMounted = false,
+): Pod {
   const lastExit = {
     exitCode: 1,
     isOutOfMemory: false,
@@ -223,7 +227,12 @@ function describePod({ generation, restartMark, createdAt, phase }: AppPod, name
     phase: phase === 'terminating' ? phase : 'active',
     isReady: phase === 'ready',
     readinessSince: phase === 'ready' ? createdAt + startMs : createdAt,
-    containers: [container({ references: [{ secret: 'web', readAt: 'container-start' }], ...run })],
+    containers: [
+      container({
+        references: [{ secret: 'web', readAt: isMounted ? 'always' : 'container-start' }],
+        ...run,
+      }),
+    ],
   });
 }
 

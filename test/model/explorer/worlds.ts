@@ -53,6 +53,8 @@ export interface World {
   readonly hasNoWorker?: true;
   /** Another Deployment uses the first key. One that `overrides` its variable keeps the first value. */
   readonly secondApp?: 'reads' | 'overrides';
+  /** Set if the first app is a well-known server that mounts its Secret, and reads the files when it starts. */
+  readonly isMountedServer?: true;
   /** Vault's `max_versions`. Default: 10. */
   readonly maxVersions?: number;
   /** Set if the daily test has run before the first move. */
@@ -111,6 +113,12 @@ const plainWorlds: readonly World[] = [
     { ...withoutWorker(`${name}-two-apps`, key), secondApp: 'reads' },
     { ...withoutWorker(`${name}-overridden`, key), secondApp: 'overrides' },
   ]),
+  {
+    ...withoutWorker('mounted-server', ordinary['generated']!),
+    isMountedServer: true,
+    secondApp: 'reads',
+    isHealthy: true,
+  },
   withoutWorker('first-start', firstStart),
   withoutWorker('suspected-key', {
     name: 'ENCRYPTION_KEY',

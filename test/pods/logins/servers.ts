@@ -98,6 +98,20 @@ export function redis(name: string, passwords: string): PodServer {
   };
 }
 
+/** Reads its password from a mounted file, once. Its image's name doesn't show that it is Redis. */
+export const redisWithPasswordFile: PodServer = {
+  ...redis('Redis with a password file', ''),
+  async options() {
+    const program = await programPath('redis-server');
+    return {
+      image: await imageWithAll(program),
+      script: `TOKEN=$(cat /state/TOKEN); ${program} --save '' --protected-mode no --requirepass "$TOKEN" & ${serveOnce(6379)}`,
+      state: { secret: { secretName: 'web' } },
+      container: { envFrom: [], ports: [{ containerPort: 6379 }] },
+    };
+  },
+};
+
 export const minio: PodServer = {
   name: 'MinIO',
   port: 9000,

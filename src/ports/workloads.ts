@@ -199,7 +199,7 @@ export interface Workload extends WorkloadName {
    */
   readonly isServerFor?: (keys: readonly string[] | undefined) => boolean;
   /** When its program reads the value. Absent if nobody knows. */
-  readonly reading?: Reading;
+  readonly reading?: ReadingTime;
   /** Lists what may hide a key of the Secret from a container. Absent if no variable has several sources. */
   readonly overridesOf?: (key: string) => readonly Override[];
   /** Set if it runs a Vault or OpenBao server. */
@@ -211,7 +211,7 @@ export interface Workload extends WorkloadName {
  * - at-start: it reads a mounted file only when it starts.
  * - continuously: it rereads a mounted file.
  */
-export type Reading = 'as-server' | 'at-start' | 'continuously';
+export type ReadingTime = 'as-server' | 'at-start' | 'continuously';
 
 /** Whether a running pod keeps the old value, even though the kubelet updates its mounted file. */
 export function ignoresFileUpdates({ reading, uses }: Pick<Workload, 'reading' | 'uses'>): boolean {

@@ -381,6 +381,7 @@ const greenWithoutVerdict = [
   // A person's word was recorded.
   'commands/secret/dismiss.ts',
   'commands/secret/policy/own-value.ts',
+  'commands/secret/policy/mounts.ts',
   'commands/secret/leaked/close.ts',
   'commands/secret/revoked',
   'playground',

@@ -4,7 +4,7 @@ import { isKnownError } from '../../core/errors.ts';
 import type { VaultPath } from '../../core/names/names.ts';
 import { formatWorkload } from '../../delivery/state.ts';
 import type { Consumer } from '../../permissions/visible-secrets.ts';
-import { type Reading, runsPods, type Workload } from '../../ports/workloads.ts';
+import { type ReadingTime, runsPods, type Workload } from '../../ports/workloads.ts';
 import { noEntries, type StoredEntries } from '../metadata/lists.ts';
 import { readMountAnswer } from '../metadata/mount-answers.ts';
 import { type ChangedValues, findServers, type ReadingContext } from './servers.ts';
@@ -30,7 +30,7 @@ export async function findReading(
     findServers(context, change, consumers),
     consumers.some(({ workload }) => mayRereadFile(workload)) ? readAnswers(context, change.path) : noEntries,
   ]);
-  const readingOf = (workload: Workload): Reading | undefined => {
+  const readingOf = (workload: Workload): ReadingTime | undefined => {
     if (servers.has(formatWorkload(workload))) return 'as-server';
     const rereads = mayRereadFile(workload) ? readMountAnswer(metadata, context.view, workload) : undefined;
     if (rereads === undefined) return undefined;

@@ -7,7 +7,7 @@ describe('a successful rotation with no verified workload', () => {
   test.each([
     [
       'mounts the Secret as a file',
-      [workload('media/radarr', { uses: ['volume'] })],
+      [workload('media/radarr', { uses: ['volume'], reading: 'continuously' })],
       /can’t confirm when they get the new value/,
     ],
     ['doesn’t exist', [], /no workload that uses Secret media\/radarr/],

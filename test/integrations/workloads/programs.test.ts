@@ -16,7 +16,7 @@ test.each([
   ['docker.io/bitnami/valkey:8', file('VALKEY_PASSWORD_FILE'), ['password']],
   ['docker.io/bitnami/minio:2025', file('MINIO_ROOT_PASSWORD_FILE'), ['password']],
   ['redis:8', { volumeMounts }, ['password', 'cookie', 'REDIS_PASSWORD']],
-  ['redis:8', { envFrom }, ['REDIS_PASSWORD']],
+  ['redis:8', { envFrom }, ['password', 'REDIS_PASSWORD']],
   ['example.org/shop:1', file('REDIS_PASSWORD_FILE'), []],
   ['postgres:17', file('POSTGRES_PASSWORD_FILE'), []],
 ])('finds the keys that %s serves (%#)', (image, container, expected) => {

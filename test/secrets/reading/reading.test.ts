@@ -91,7 +91,7 @@ describe('a server that mounts its password', () => {
   test('is restarted by an undo', async () => {
     const harness = withMount(server, openHarness({ worker: new FakeWorker() }));
     await harness.ask(rotate);
-    await harness.ask(`secret undo ${path} --confirm`);
+    await harness.ask(`secret undo ${path} --version 7 --confirm`);
     expect(harness.cluster.restarted).toEqual(['media/store', path, 'media/store', path]);
   });
 

@@ -85,7 +85,7 @@ test('declares a missing database user in the same pull request', async () => {
   expect(await read(cluster)).toBe(
     `${before}      - name: hass\n        login: true\n        passwordSecret:\n          name: home-assistant-secret\n`,
   );
-  const rotated = await ask(world, '/secret rotate home/home-assistant recorder-key', {
+  const rotated = await ask(world, '/secret rotate home/home-assistant recorder-key --no-rereads', {
     about: 'Rotated recorder-key in home/home-assistant',
   });
   expect(rotated.text).toContain('The PostgreSQL password for hass was updated');

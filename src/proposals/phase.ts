@@ -12,7 +12,7 @@ export type ProposalPhase =
   | { readonly name: 'closed' }
   | UnverifiedMerge
   /** The merge was verified. The proposal waits until Vault has the values that a person must enter. */
-  | { readonly name: 'verified'; readonly commit: CommitId };
+  | { readonly name: 'awaiting-values'; readonly commit: CommitId };
 
 /** A merge that must be verified before anything changes in Vault. */
 export interface UnverifiedMerge {
@@ -37,6 +37,6 @@ export function phaseOfProposal(
   if (pull.state === 'closed') return { name: 'closed' };
   if (pull.state !== 'merged') return { name: 'open', pull };
   const commit = pull.mergeCommit ?? pull.head;
-  if (record.merged === commit) return { name: 'verified', commit };
+  if (record.merged === commit) return { name: 'awaiting-values', commit };
   return { name: record.progress.merged === undefined ? 'merged' : 'held', pull, commit };
 }

@@ -19,7 +19,7 @@ test.each([
   ['closed', unmerged, pull('closed')],
   ['merged', unmerged, pull('merged', { mergeCommit })],
   ['held', held, pull('merged', { mergeCommit })],
-  ['verified', verified, pull('merged', { mergeCommit })],
+  ['awaiting-values', verified, pull('merged', { mergeCommit })],
 ])('derives the phase %s', (name, record, reported) => {
   expect(phaseOfProposal(record, reported).name).toBe(name);
 });

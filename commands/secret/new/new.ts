@@ -11,7 +11,7 @@ import type { RawArguments } from '../../../src/dispatcher/arguments/raw.ts';
 import { reasonArgument, typedName } from '../../../src/dispatcher/arguments/schemas.ts';
 import { type CommandContext, defineCommand, type WiredTo } from '../../../src/dispatcher/command.ts';
 import type { SyncedSecret } from '../../../src/ports/secret-sync.ts';
-import { startApply } from '../../../src/proposals/apply/apply.ts';
+import { applyWithoutPullRequest } from '../../../src/proposals/apply/apply.ts';
 import { maxDnsNames } from '../../../src/proposals/manifests/build-certificate.ts';
 import { type Category, categories } from '../../../src/proposals/manifests/manifests.ts';
 import { planAddition, secretToExtend } from '../../../src/proposals/plan/addition.ts';
@@ -330,7 +330,7 @@ async function addToExisting(
   const state = await planAddition(context, request, secret);
   const question = await askAboutLostValues(context, state, args);
   if (question !== undefined) return question;
-  const start = state.files.length === 0 ? startApply : startProposal;
+  const start = state.files.length === 0 ? applyWithoutPullRequest : startProposal;
   return { operationCard: await start(context, state) };
 }
 

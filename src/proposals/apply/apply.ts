@@ -168,7 +168,10 @@ type ApplyRequest = StartContext &
  * this function to write to that path. Without a pull request, no second person would approve the write. So the user
  * needs the `rotate` permission for the path, which allows writing there without approval anyway.
  */
-export async function startApply(request: ApplyRequest, planned: ProposeState): Promise<Card | undefined> {
+export async function applyWithoutPullRequest(
+  request: ApplyRequest,
+  planned: ProposeState,
+): Promise<Card | undefined> {
   const { actor, settings, permissions, call } = request;
   const { progress, object, path, sources, base } = planned;
   const userProvided = userProvidedNames(sources);

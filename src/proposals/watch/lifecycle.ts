@@ -7,11 +7,11 @@ import { phaseOfProposal } from '../phase.ts';
 import type { StoredProposal } from '../proposal.ts';
 import type { ProposalMessages } from './messages.ts';
 import { freezeBlocking, type ProposalWatchOptions } from './options.ts';
+import { VerifiedProposals } from './phases/awaiting-values.ts';
 import { endClosedProposal } from './phases/closed.ts';
 import { EditWatch } from './phases/editing.ts';
 import { verifyMerge } from './phases/merged.ts';
 import { OpenProposals } from './phases/open.ts';
-import { VerifiedProposals } from './phases/verified.ts';
 import { finishReplacing } from './rebase.ts';
 
 export class ProposalLifecycle {
@@ -76,7 +76,7 @@ export class ProposalLifecycle {
           await this.#verified.check(verified, phase.commit, call);
         return undefined;
       }
-      case 'verified':
+      case 'awaiting-values':
         await this.#verified.check(stored, phase.commit, call);
         return undefined;
     }

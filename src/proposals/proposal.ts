@@ -2,8 +2,8 @@
  * The schemas of a proposal's stored state.
  *
  * A proposal is one requested change in Git, from its plan until it is live. It has three stages: the 'propose'
- * operation opens a pull request (ProposeState), the leader follows it (ProposalRecord), and the 'apply' operation
- * runs after the merge (ApplyState).
+ * operation opens a pull request (ProposeState), the leader takes it through the phases in `watch/lifecycle.ts`
+ * (ProposalRecord), and the 'apply' operation runs after the merge (ApplyState).
  */
 
 import { z } from 'zod';
@@ -235,7 +235,7 @@ export const ProposalRecord = z.strictObject({
   /** The files that the proposal changes. */
   files: z.array(RepoPath).max(20).optional(),
   /**
-   * Set from an edit until the merge is verified, when the edit's result replaces the planned fields. A release that
+   * Set from an edit until the merge is accepted, when the edit's result replaces the planned fields. A release that
    * ignores this follows the plan.
    */
   revised: RevisionSummary.optional(),
@@ -244,7 +244,7 @@ export const ProposalRecord = z.strictObject({
    * and if it drops the field, the requester is asked again.
    */
   confirmedEdit: CommitId.optional(),
-  /** The merge commit. Set only after the merge and its approval were verified. */
+  /** The merge commit. Set only after the merge and its approval were checked. */
   merged: CommitId.optional(),
   /** Whether a message has asked a person to enter the missing values. */
   valuesRequested: z.boolean().optional(),

@@ -9,30 +9,30 @@ const mergeCommit = CommitId.parse('b'.repeat(40));
 
 const unmerged = { progress: {} as ProposalProgress };
 const held = { progress: { merged: { state: 'done', text: 'merged' } } as ProposalProgress };
-const verified = { ...held, merged: mergeCommit };
+const approved = { ...held, merged: mergeCommit };
 
 const pull = (state: Proposal['state'], more = {}) => ({ state, head, ...more }) as Proposal;
 
 test.each([
-  ['awaiting-pull-request', unmerged, undefined],
-  ['open', unmerged, pull('open')],
-  ['closed', unmerged, pull('closed')],
-  ['merged', unmerged, pull('merged', { mergeCommit })],
-  ['held', held, pull('merged', { mergeCommit })],
-  ['awaiting-values', verified, pull('merged', { mergeCommit })],
-])('derives the phase %s', (name, record, reported) => {
-  expect(phaseOfProposal(record, reported).name).toBe(name);
+  [{ name: 'awaiting-pull-request' }, unmerged, undefined],
+  [{ name: 'open' }, unmerged, pull('open')],
+  [{ name: 'closed' }, unmerged, pull('closed')],
+  [{ name: 'merged', isHeld: false }, unmerged, pull('merged', { mergeCommit })],
+  [{ name: 'merged', isHeld: true }, held, pull('merged', { mergeCommit })],
+  [{ name: 'awaiting-values' }, approved, pull('merged', { mergeCommit })],
+])('derives the phase %o', (phase, record, reported) => {
+  expect(phaseOfProposal(record, reported)).toMatchObject(phase);
 });
 
-test('a record that claims a verified merge does not override the Git host', () => {
-  expect(phaseOfProposal(verified, pull('open')).name).toBe('open');
-  expect(phaseOfProposal(verified, pull('closed')).name).toBe('closed');
+test('a record that claims an approved merge does not override the Git host', () => {
+  expect(phaseOfProposal(approved, pull('open')).name).toBe('open');
+  expect(phaseOfProposal(approved, pull('closed')).name).toBe('closed');
 });
 
-test('a verification counts only for the commit that the Git host reports', () => {
+test('an approval counts only for the commit that the Git host reports', () => {
   const other = CommitId.parse('c'.repeat(40));
-  expect(phaseOfProposal(verified, pull('merged', { mergeCommit: other }))).toMatchObject({
-    name: 'held',
+  expect(phaseOfProposal(approved, pull('merged', { mergeCommit: other }))).toMatchObject({
+    name: 'merged',
     commit: other,
   });
 });

@@ -1,84 +1,134 @@
-/** Moves one stored proposal forward, according to its phase. */
+/**
+ * The life of a proposal, as a table of phases.
+ *
+ * Before the first phase, `../plan` has planned the change, and `../propose` has pushed it and stored the proposal.
+ * After the last one, the 'apply' operation in `../apply/apply.ts` writes the values and shows the final card.
+ */
 
 import { isDeepStrictEqual } from 'node:util';
-import type { Call } from '../../core/async/call.ts';
-import type { Proposal } from '../../ports/git-host.ts';
-import { phaseOfProposal } from '../phase.ts';
+import { describeUnknown } from '../../core/errors.ts';
+import { start } from '../../engine/start.ts';
+import { applyType, stateAfterMerge } from '../apply/apply.ts';
+import { type ProposalPhase, type ProposalPhases, phaseOfProposal } from '../phase.ts';
 import type { StoredProposal } from '../proposal.ts';
-import type { ProposalMessages } from './messages.ts';
-import { freezeBlocking, type ProposalWatchOptions } from './options.ts';
-import { VerifiedProposals } from './phases/awaiting-values.ts';
+import { freezeBlocking, idAfterMerge, proposalCheckTimeoutMs } from './options.ts';
+import { awaitValues } from './phases/awaiting-values.ts';
 import { endClosedProposal } from './phases/closed.ts';
-import { EditWatch } from './phases/editing.ts';
-import { verifyMerge } from './phases/merged.ts';
-import { OpenProposals } from './phases/open.ts';
+import type { PhaseContext } from './phases/context.ts';
+import { awaitPullRequest } from './phases/editing.ts';
+import { awaitApprovedMerge } from './phases/merged.ts';
+import { followOpenPullRequest } from './phases/open.ts';
 import { finishReplacing } from './rebase.ts';
+import { frozenProposalCard } from './waiting-cards.ts';
 
-export class ProposalLifecycle {
-  readonly #options: ProposalWatchOptions;
-  readonly #messages: ProposalMessages;
-  readonly #edits: EditWatch;
-  readonly #open: OpenProposals;
-  readonly #verified: VerifiedProposals;
+interface PhaseRow<Phase> {
+  /** Checks once. Returns the proposal if the wait is over, or undefined to be called again at the next poll. */
+  readonly waitFor?: (context: PhaseContext, phase: Phase) => Promise<StoredProposal | undefined>;
+  readonly next: (context: PhaseContext, phase: Phase) => Promise<void>;
+}
 
-  /** `onApplyEnded` is called with a proposal's ID when its 'apply' operation has ended or failed to start. */
-  constructor(options: ProposalWatchOptions, messages: ProposalMessages, onApplyEnded: (id: string) => void) {
-    this.#options = options;
-    this.#messages = messages;
-    this.#edits = new EditWatch(options, messages);
-    this.#open = new OpenProposals(options, messages, this.#edits);
-    this.#verified = new VerifiedProposals(options, messages, onApplyEnded);
+const phases: { readonly [Name in keyof ProposalPhases]: PhaseRow<ProposalPhases[Name]> } = {
+  // Only for an encrypted file: a person edits it, and opens the pull request.
+  'awaiting-pull-request': { waitFor: awaitPullRequest, next: advanceProposal },
+  // People review, and then merge or close. The wait also ends if a conflict makes the bot replace the pull request.
+  open: { waitFor: followOpenPullRequest, next: advanceProposal },
+  closed: { next: endClosedProposal },
+  // The approval is enforced here. Nothing is written to Vault before this wait is over.
+  merged: {
+    waitFor: awaitApprovedMerge,
+    next: (context, { commit }) => runPhase(context, { name: 'awaiting-values', commit }),
+  },
+  // Vault must be available, and have the values that people enter.
+  'awaiting-values': { waitFor: awaitValues, next: startApply },
+  applying: {
+    waitFor: awaitSlowApply,
+    next: ({ gitops, stored, call }) => gitops.proposals.forget(stored, call),
+  },
+};
+
+/** Moves a proposal through its phases until it has to wait. Safe to repeat. */
+export async function advanceProposal(context: PhaseContext): Promise<void> {
+  const { stored, memory, messages, gitHost, call } = context;
+  const { record } = stored;
+  if (memory.applyingSince !== undefined)
+    return runPhase(context, { name: 'applying', since: memory.applyingSince });
+  const number = record.progress.proposal?.number;
+  if (number === undefined) return runPhase(context, phaseOfProposal(record, undefined));
+  // After a merge conflict, the bot replaces the pull request with a new one. Finish that first, because it decides
+  // which pull request to follow.
+  if (
+    (record.rebasing ?? record.replaces) !== undefined &&
+    (await freezeBlocking(context, record)) === undefined
+  ) {
+    const replaced = await finishReplacing(context, stored, call);
+    return replaced && advanceProposal({ ...context, stored: replaced });
   }
+  const posted = record.messageRef === undefined ? await messages.postMissing(stored, call) : undefined;
+  if (posted !== undefined) return advanceProposal({ ...context, stored: posted });
+  return runPhase(context, phaseOfProposal(record, await gitHost.proposal(number, call)));
+}
 
-  /** Takes steps until the proposal has to wait for someone. Safe to repeat. */
-  async advance(stored: StoredProposal, call: Call): Promise<void> {
-    if (this.#verified.isBeingApplied(stored.record.id)) return this.#verified.releaseIfWaiting(stored, call);
-    let next: StoredProposal | undefined = stored;
-    while (next !== undefined) next = await this.#step(next, call);
-  }
+async function runPhase<Name extends keyof ProposalPhases>(
+  context: PhaseContext,
+  phase: ProposalPhase<Name>,
+): Promise<void> {
+  const { waitFor, next } = phases[phase.name];
+  const stored = waitFor === undefined ? context.stored : await waitFor(context, phase);
+  // An edit can move the proposal to another mount. It then continues at the next poll, with that mount's clients.
+  if (stored !== undefined && isDeepStrictEqual(stored.record.view, context.stored.record.view))
+    await next({ ...context, stored }, phase);
+}
 
-  /** Returns the updated proposal if it needs another step right away. */
-  async #step(stored: StoredProposal, call: Call): Promise<StoredProposal | undefined> {
-    const { record } = stored;
-    const number = record.progress.proposal?.number;
-    if (number === undefined) return this.#runPhase(stored, undefined, call);
-    // After a merge conflict, the bot replaces the pull request with a new one. Finish that first, because it decides
-    // which pull request to follow.
-    const isReplacing = (record.rebasing ?? record.replaces) !== undefined;
-    if (isReplacing && (await freezeBlocking(this.#options, record)) === undefined)
-      return finishReplacing(this.#options, stored, call);
-    if (record.messageRef === undefined) {
-      const posted = await this.#messages.postMissing(stored, call);
-      if (posted !== undefined) return posted;
-    }
-    return this.#runPhase(stored, await this.#options.gitHost.proposal(number, call), call);
-  }
+/**
+ * Starts the 'apply' operation in the background, unless writes are frozen. The proposal is deleted once the operation
+ * has ended, or once another bot pod has it.
+ */
+async function startApply(
+  context: PhaseContext,
+  { commit }: ProposalPhases['awaiting-values'],
+): Promise<void> {
+  const { stored, operations, storedView, gitops, messages, log, call } = context;
+  const { record } = stored;
+  const freeze = await freezeBlocking(context, record);
+  if (freeze !== undefined) return messages.show(record, frozenProposalCard(record.progress, freeze), call);
+  const { id, requestId, actor, replyTo, messageRef } = record;
+  const operationId = idAfterMerge(id);
+  // If the journal exists but can't be read, the operation may have started. Keep the proposal, and check again later.
+  if ((await operations.journalState(operationId, call)) === 'unknown') return;
+  const request = {
+    operations,
+    storedView,
+    operationId,
+    actor,
+    requestId,
+    replyTo,
+    replaces: { id, messageRef },
+  };
+  void start(request, applyType, stateAfterMerge(record, commit, context))
+    .then(() => {
+      const signal = AbortSignal.timeout(proposalCheckTimeoutMs);
+      return gitops.proposals.forget(stored, { signal, requestId, actor });
+    })
+    .catch((error: unknown) => {
+      log.warn(
+        { operation: operationId, kind: applyType.kind, reason: describeUnknown(error) },
+        'could not start the operation that follows a proposal',
+      );
+    })
+    .finally(context.clearMemory);
+  context.memory.applyingSince = context.clock.monotonic();
+}
 
-  async #runPhase(
-    stored: StoredProposal,
-    pull: Proposal | undefined,
-    call: Call,
-  ): Promise<StoredProposal | undefined> {
-    const phase = phaseOfProposal(stored.record, pull);
-    switch (phase.name) {
-      case 'awaiting-pull-request':
-        return this.#edits.checkBranch(stored, call);
-      case 'open':
-        return this.#open.check(stored, phase.pull, call);
-      case 'closed':
-        await endClosedProposal(this.#options, this.#messages, stored, call);
-        return undefined;
-      case 'merged':
-      case 'held': {
-        const verified = await verifyMerge(this.#options, this.#messages, { stored, ...phase }, call);
-        // An edit can move the proposal to another mount, whose lifecycle continues at the next poll.
-        if (verified !== undefined && isDeepStrictEqual(verified.record.view, stored.record.view))
-          await this.#verified.check(verified, phase.commit, call);
-        return undefined;
-      }
-      case 'awaiting-values':
-        await this.#verified.check(stored, phase.commit, call);
-        return undefined;
-    }
-  }
+/**
+ * Returns the proposal once its 'apply' operation has waited for a long time, for example for a manual sync. The
+ * operation can finish without the proposal, which would suppress the secret's alerts for as long as it is stored.
+ */
+async function awaitSlowApply(
+  { stored, clock, applyMs, operations, call }: PhaseContext,
+  { since }: ProposalPhases['applying'],
+): Promise<StoredProposal | undefined> {
+  if (clock.monotonic() - since < applyMs) return undefined;
+  return (await operations.journalState(idAfterMerge(stored.record.id), call)) === 'open'
+    ? stored
+    : undefined;
 }

@@ -7,11 +7,12 @@
 import { type Call, within } from '../../core/async/call.ts';
 import { isKnownError } from '../../core/errors.ts';
 import { everyWhileLeading, type Loop } from '../../engine/loops.ts';
-import type { ViewName } from '../../ports/fleet.ts';
 import type { StoredProposal } from '../proposal.ts';
-import { ProposalLifecycle } from './lifecycle.ts';
+import { advanceProposal } from './lifecycle.ts';
+import { MergeConflicts } from './merge-conflicts.ts';
 import { ProposalMessages } from './messages.ts';
 import { type ProposalWatchOptions, proposalCheckTimeoutMs } from './options.ts';
+import type { ProposalMemory } from './phases/context.ts';
 import { holdUnconfigured } from './phases/unconfigured.ts';
 
 /** The timeout for checking all proposals, one after another. */
@@ -20,18 +21,16 @@ const roundTimeoutMs = 60 * proposalCheckTimeoutMs;
 export class ProposalWatch {
   readonly #options: ProposalWatchOptions;
   readonly #messages: ProposalMessages;
-  /** One for each combination of cluster and mount, keyed by its `ViewName` as JSON. */
-  readonly #lifecycles = new Map<string, ProposalLifecycle>();
-  /** The latest request for an immediate check that was handled, by proposal ID. */
-  readonly #handledRequests = new Map<string, string | undefined>();
-  /** The IDs of proposals whose 'propose' operation has not shown its final card yet. */
-  readonly #stillProposing = new Set<string>();
+  readonly #conflicts: MergeConflicts;
+  /** By proposal ID. */
+  readonly #memories = new Map<string, ProposalMemory>();
   #problem: string | undefined;
   #storedCount: number | undefined;
 
   constructor(options: ProposalWatchOptions) {
     this.#options = options;
-    this.#messages = new ProposalMessages(options, (id) => this.#stillProposing.has(id));
+    this.#messages = new ProposalMessages(options, (id) => this.#isStillProposing(id));
+    this.#conflicts = new MergeConflicts(options);
   }
 
   loops(): readonly Loop[] {
@@ -71,8 +70,12 @@ export class ProposalWatch {
   #isCheckRequested({ record }: StoredProposal): boolean {
     return (
       record.checkRequestedAt !== undefined &&
-      this.#handledRequests.get(record.id) !== record.checkRequestedAt
+      this.#memories.get(record.id)?.handledRequest !== record.checkRequestedAt
     );
+  }
+
+  #isStillProposing(id: string): boolean {
+    return this.#memories.get(id)?.isStillProposing === true;
   }
 
   async #checkAll(isDue: (stored: StoredProposal) => boolean, call: Call): Promise<void> {
@@ -81,7 +84,7 @@ export class ProposalWatch {
     const all = await gitops.proposals.list(call).catch((error: unknown) => this.#recordError(error, signal));
     this.#storedCount = all?.length;
     if (all === undefined) return;
-    const due = all.filter((stored) => isDue(stored) || this.#stillProposing.has(stored.record.id));
+    const due = all.filter((stored) => isDue(stored) || this.#isStillProposing(stored.record.id));
     if (due.length > 0 || all.length === 0) this.#problem = undefined;
     for (const stored of due) {
       if (signal.aborted || role() !== 'leader') return;
@@ -93,32 +96,23 @@ export class ProposalWatch {
   }
 
   async #checkOne(stored: StoredProposal, isDue: boolean, call: Call): Promise<void> {
-    const { id, checkRequestedAt } = stored.record;
-    const mayBeProposing = !this.#handledRequests.has(id) || this.#stillProposing.has(id);
-    if (mayBeProposing && (await this.#options.operations.journalState(id, call)) === 'open') {
-      this.#stillProposing.add(id);
-      if (!isDue) return;
-    } else this.#stillProposing.delete(id);
-    this.#handledRequests.set(id, checkRequestedAt);
-    const lifecycle = this.#lifecycleOf(stored.record.view);
-    if (lifecycle !== undefined) return lifecycle.advance(stored, call);
-    await holdUnconfigured({ ...this.#options, changeView: undefined }, this.#messages, stored, call);
-  }
-
-  /** Returns the lifecycle for a proposal's cluster and mount. Undefined if either is no longer configured. */
-  #lifecycleOf(view: ViewName | undefined): ProposalLifecycle | undefined {
-    const key = JSON.stringify(view ?? {});
-    const known = this.#lifecycles.get(key);
-    if (known !== undefined) return known;
-    const inView = view === undefined ? {} : this.#options.inView?.(view);
-    if (inView === undefined) return undefined;
-    const lifecycle = new ProposalLifecycle({ ...this.#options, ...inView }, this.#messages, (id) => {
-      this.#messages.forget(id);
-      this.#handledRequests.delete(id);
-      this.#stillProposing.delete(id);
-    });
-    this.#lifecycles.set(key, lifecycle);
-    return lifecycle;
+    const [options, messages] = [this.#options, this.#messages];
+    const { id, checkRequestedAt, view } = stored.record;
+    const memory = this.#memories.get(id) ?? {};
+    this.#memories.set(id, memory);
+    if (memory.isStillProposing !== false)
+      memory.isStillProposing = (await options.operations.journalState(id, call)) === 'open';
+    if (memory.isStillProposing && !isDue) return;
+    memory.handledRequest = checkRequestedAt;
+    const clearMemory = (): void => {
+      messages.forget(id);
+      this.#memories.delete(id);
+    };
+    const context = { ...options, stored, call, messages, conflicts: this.#conflicts, memory, clearMemory };
+    const inView = view === undefined ? {} : options.inView?.(view);
+    await (inView === undefined
+      ? holdUnconfigured({ ...context, changeView: undefined })
+      : advanceProposal({ ...context, ...inView }));
   }
 
   /**

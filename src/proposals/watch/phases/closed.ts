@@ -1,27 +1,21 @@
 /** Ends a proposal whose pull request was closed without a merge. */
 
-import type { Call } from '../../../core/async/call.ts';
-import type { ProposalProgress, StoredProposal } from '../../proposal.ts';
+import type { ProposalProgress } from '../../proposal.ts';
 import type { ProposalServices } from '../../services.ts';
-import type { ProposalMessages } from '../messages.ts';
-import { freezeBlocking, type ProposalWatchOptions } from '../options.ts';
+import { freezeBlocking } from '../options.ts';
 import { deleteOwnBranch, discardRebase } from '../rebase.ts';
 import { closedCard, frozenProposalCard } from '../waiting-cards.ts';
+import type { PhaseContext } from './context.ts';
 
 /**
  * Deletes the bot's branches, shows the final card and removes the stored proposal. Vault needs no cleanup, because
  * nothing is written there before a merge.
  */
-export async function endClosedProposal(
-  options: ProposalWatchOptions,
-  messages: ProposalMessages,
-  stored: StoredProposal,
-  call: Call,
-): Promise<void> {
-  const { gitHost, gitops, clock } = options;
+export async function endClosedProposal(context: PhaseContext): Promise<void> {
+  const { stored, gitHost, gitops, messages, clock, call } = context;
   const { record } = stored;
   const progress = closedProgress(record.progress, gitops);
-  const freeze = await freezeBlocking(options, record);
+  const freeze = await freezeBlocking(context, record);
   if (freeze !== undefined) return messages.show(record, frozenProposalCard(progress, freeze), call);
   if (record.edit === undefined) {
     await deleteOwnBranch(gitHost, record.branch, call);

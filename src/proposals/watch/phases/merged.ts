@@ -1,14 +1,13 @@
 /**
- * Verifies a merge before anything changes in Vault. The base branch must contain the change, and a second person must
+ * Checks a merge before anything changes in Vault. The base branch must contain the change, and a second person must
  * have approved it.
  */
 
-import type { Call } from '../../../core/async/call.ts';
 import { isSameLogin, RepoPath } from '../../../core/names/git.ts';
 import { dayMs } from '../../../core/time.ts';
 import type { Proposal } from '../../../ports/git-host.ts';
 import { type ApprovalStatus, firstApproval, readApproval } from '../../approval.ts';
-import type { UnverifiedMerge } from '../../phase.ts';
+import type { ProposalPhases } from '../../phase.ts';
 import type {
   ProposalProgress,
   ProposalRecord,
@@ -35,47 +34,35 @@ import {
   unapprovedMerge,
   unfollowedEdit,
 } from '../merge-cards.ts';
-import type { ProposalMessages } from '../messages.ts';
-import { isDueToExpire, type ProposalWatchOptions } from '../options.ts';
+import { isDueToExpire } from '../options.ts';
 import { discardRebase } from '../rebase.ts';
+import type { PhaseContext } from './context.ts';
 
-interface MergedProposal extends UnverifiedMerge {
-  readonly stored: StoredProposal;
-}
+type Merge = ProposalPhases['merged'];
 
 /**
- * Returns the proposal with the merge recorded as verified. Returns undefined if verification failed, so that the
- * proposal is waiting for a fix or was abandoned. Also returns undefined if someone else changed the record in the
- * meantime.
+ * Returns the proposal with the merge recorded as approved. Returns undefined if the proposal is held until people fix
+ * a problem, if it was abandoned, or if someone else changed the record in the meantime.
  */
-export async function verifyMerge(
-  options: ProposalWatchOptions,
-  messages: ProposalMessages,
-  merge: MergedProposal,
-  call: Call,
+export async function awaitApprovedMerge(
+  context: PhaseContext,
+  merge: Merge,
 ): Promise<StoredProposal | undefined> {
-  const { clock, gitHost, gitops } = options;
-  const { stored, pull, commit } = merge;
+  const { stored, clock, gitHost, gitops, call } = context;
+  const { pull, commit } = merge;
   const { record } = stored;
   const merged = {
     state: 'done' as const,
     text: `merged${mergedBy(pull, gitops)} as ${commit.slice(0, 7)}`,
   };
-  const { approval, revision, revised, problem: reviewProblem } = await readReview(options, merge, call);
+  const { approval, revision, revised, problem: reviewProblem } = await readReview(context, merge);
   const progress: ProposalProgress = { ...record.progress, approval, merged };
   const expiresAt = new Date(clock.now() + gitops.expiryDays * dayMs).toISOString();
   const problem =
-    (await findBaseProblem(options, merge, call)) ??
-    (await findRevert(options, { ...merge, revised }, call)) ??
-    reviewProblem;
+    (await findBaseProblem(context, merge)) ?? (await findRevert(context, merge, revised)) ?? reviewProblem;
   if (problem !== undefined) {
-    const held = {
-      ...record,
-      progress,
-      revised,
-      expiresAt: merge.name === 'merged' ? expiresAt : record.expiresAt,
-    };
-    await holdMerge(options, messages, { ...merge, held, problem }, call);
+    const held = { ...record, progress, revised, expiresAt: merge.isHeld ? record.expiresAt : expiresAt };
+    await holdMerge(context, merge, held, problem);
     return undefined;
   }
   if (record.edit === undefined) await discardRebase(gitHost, record, call);
@@ -92,21 +79,18 @@ interface MergedEdit {
 
 /** Reads the approval and the edit. `problem` is set unless the edit can be followed, and the approval covers it. */
 async function readReview(
-  options: ProposalWatchOptions,
-  merge: MergedProposal,
-  call: Call,
+  context: PhaseContext,
+  merge: Merge,
 ): Promise<MergedEdit & { readonly approval: StepProgress; readonly problem: MergeProblem | undefined }> {
-  const {
-    stored: { record },
-    pull,
-  } = merge;
-  const { step, blocksVault, approved } = await readMergeApproval(options, merge, call);
-  const edit = await readMergedEdit(options, merge, blocksVault, call);
+  const { record } = context.stored;
+  const { pull } = merge;
+  const { step, blocksVault, approved } = await readMergeApproval(context, merge);
+  const edit = await readMergedEdit(context, merge, blocksVault);
   if (blocksVault) return { ...edit, approval: step, problem: unapprovedMerge(record.progress, pull.head) };
   const { revised } = edit;
   const unapproved =
     approved &&
-    (await findUnapprovedEdit(options, { ...record, revised }, { pull, approval: approved }, call));
+    (await findUnapprovedEdit(context, { ...record, revised }, { pull, approval: approved }, context.call));
   if (unapproved === undefined) return { ...edit, approval: step, problem: unfollowedEdit(edit.revision) };
   const approval = { state: 'working' as const, text: describeUnapprovedEdit(unapproved) };
   return { ...edit, approval, problem: unapprovedEditMerge(unapproved, revised) };
@@ -114,14 +98,14 @@ async function readReview(
 
 /** An unapproved merge can be held for days, so its summary is reused. Writes to Vault never rely on a summary. */
 async function readMergedEdit(
-  options: ProposalWatchOptions,
-  { stored: { record }, pull, commit }: MergedProposal,
+  context: PhaseContext,
+  { pull, commit }: Merge,
   isUnapproved: boolean,
-  call: Call,
 ): Promise<MergedEdit> {
+  const { record } = context.stored;
   if (revisedCommit(record, pull) === undefined) return {};
   if (isUnapproved && record.revised?.commit === commit) return { revised: record.revised };
-  const revision = await readRevision(options, record, pull, call);
+  const revision = await readRevision(context, record, pull, context.call);
   return { revision, revised: summarizeRevision(revision, commit) };
 }
 
@@ -135,9 +119,8 @@ interface MergeApproval {
 }
 
 async function readMergeApproval(
-  { gitHost, gitops }: ProposalWatchOptions,
-  { stored, pull }: MergedProposal,
-  call: Call,
+  { stored, gitHost, gitops, call }: PhaseContext,
+  { pull }: Merge,
 ): Promise<MergeApproval> {
   if (gitops.approval === 'anybody') return { step: firstApproval(gitops), blocksVault: false };
   const { path, commit: pushed, actor, object } = stored.record;
@@ -160,9 +143,8 @@ async function readMergeApproval(
  * unprotected branch, and merge it there.
  */
 async function findBaseProblem(
-  { gitHost }: ProposalWatchOptions,
-  { pull, commit }: MergedProposal,
-  call: Call,
+  { gitHost, call }: PhaseContext,
+  { pull, commit }: Merge,
 ): Promise<MergeProblem | undefined> {
   const { base } = gitHost;
   const head = await gitHost.head(base, call);
@@ -177,9 +159,9 @@ async function findBaseProblem(
 
 /** Checks that the file on the base branch still has the change. */
 async function findRevert(
-  { gitHost }: ProposalWatchOptions,
-  { stored, pull, commit, revised }: MergedProposal & Pick<ProposalRecord, 'revised'>,
-  call: Call,
+  { stored, gitHost, call }: PhaseContext,
+  { pull, commit }: Merge,
+  revised: RevisionSummary | undefined,
 ): Promise<MergeProblem | undefined> {
   const { base } = gitHost;
   const record = { ...stored.record, revised };
@@ -210,29 +192,24 @@ function containsChange(text: string | undefined, { change, properties: keys }: 
   return change !== 'add' || keys.every((each) => text?.includes(each) === true);
 }
 
-interface HeldMerge extends MergedProposal {
-  /** The record to save while the bot waits for people to fix the problem. */
-  readonly held: ProposalRecord;
-  readonly problem: MergeProblem;
-}
-
-/** Keeps the proposal until people fix the problem. Abandons it if they can't, or if it expires first. */
+/** Saves `held`, and waits for people to fix the problem. Abandons the proposal if they can't, or if it expires. */
 async function holdMerge(
-  options: ProposalWatchOptions,
-  messages: ProposalMessages,
-  { name: phase, stored, held, problem }: HeldMerge,
-  call: Call,
+  context: PhaseContext,
+  { isHeld }: Merge,
+  held: ProposalRecord,
+  problem: MergeProblem,
 ): Promise<void> {
-  const { proposals } = options.gitops;
+  const { stored, gitops, messages, call } = context;
   const { expiresAt } = held;
   const progress = revisedProgress(held);
-  if ((phase === 'held' && isDueToExpire(options, held)) || problem.isFinal === true) {
+  if ((isHeld && isDueToExpire(context, held)) || problem.isFinal === true) {
     await messages.showFinal(held, abandonedMergeCard(progress, problem), call);
-    return proposals.forget(stored, call);
+    return gitops.proposals.forget(stored, call);
   }
   await messages.show(held, heldMergeCard(progress, problem, expiresAt), call);
-  if (phase === 'merged') await messages.post(held, heldMergeNotice(progress, problem), 'is held', call);
-  if (JSON.stringify(held) !== JSON.stringify(stored.record)) await proposals.change(stored, held, call);
+  if (!isHeld) await messages.post(held, heldMergeNotice(progress, problem), 'is held', call);
+  if (JSON.stringify(held) !== JSON.stringify(stored.record))
+    await gitops.proposals.change(stored, held, call);
 }
 
 /**

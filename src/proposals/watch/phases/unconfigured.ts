@@ -1,44 +1,32 @@
 /** Holds a proposal whose cluster or mount was removed from the configuration. Nothing is written to Vault for it. */
 
-import type { Call } from '../../../core/async/call.ts';
 import type { Card } from '../../../core/cards/card.ts';
 import { describeProposed, proposalCard } from '../../cards.ts';
-import type { ProposalRecord, StoredProposal } from '../../proposal.ts';
-import type { ProposalMessages } from '../messages.ts';
-import { freezeBlocking, idAfterMerge, isDueToExpire, type ProposalWatchOptions } from '../options.ts';
+import type { ProposalRecord } from '../../proposal.ts';
+import { freezeBlocking, idAfterMerge, isDueToExpire } from '../options.ts';
 import { endClosedProposal } from './closed.ts';
+import type { PhaseContext } from './context.ts';
 
 /**
  * Warns on the card, and keeps the proposal until its pull request is closed or it expires. If the cluster or mount
  * is configured again before that, the proposal continues.
  */
-export async function holdUnconfigured(
-  options: ProposalWatchOptions,
-  messages: ProposalMessages,
-  stored: StoredProposal,
-  call: Call,
-): Promise<void> {
-  const { gitops, operations } = options;
-  const { record } = stored;
+export async function holdUnconfigured(context: PhaseContext): Promise<void> {
+  const { stored, gitops, operations, call } = context;
   // If the 'apply' operation has already started, only remove the stored proposal. That operation may have written
   // the values, and it reports the missing configuration itself.
-  const journal = await operations.journalState(idAfterMerge(record.id), call);
-  if (journal === 'missing') await followPullRequest(options, messages, stored, call);
+  const journal = await operations.journalState(idAfterMerge(stored.record.id), call);
+  if (journal === 'missing') await followPullRequest(context);
   else if (journal !== 'unknown') await gitops.proposals.forget(stored, call);
 }
 
-async function followPullRequest(
-  options: ProposalWatchOptions,
-  messages: ProposalMessages,
-  stored: StoredProposal,
-  call: Call,
-): Promise<void> {
-  const { gitHost, gitops } = options;
+async function followPullRequest(context: PhaseContext): Promise<void> {
+  const { stored, gitHost, gitops, messages, call } = context;
   const { record } = stored;
   const { proposal } = record.progress;
   const pull = proposal && (await gitHost.proposal(proposal.number, call));
-  if (pull?.state === 'closed') return endClosedProposal(options, messages, stored, call);
-  if (!isDueToExpire(options, record)) {
+  if (pull?.state === 'closed') return endClosedProposal(context);
+  if (!isDueToExpire(context, record)) {
     const card = unconfiguredCard(record, pull?.state === 'merged');
     await messages.show(record, card, call);
     return messages.reply(record, card, 'is no longer configured', call);
@@ -47,7 +35,7 @@ async function followPullRequest(
     await messages.showFinal(record, givenUpCard(record), call);
     return gitops.proposals.forget(stored, call);
   }
-  if ((await freezeBlocking(options, record)) === undefined) await gitHost.closeProposal(pull.number, call);
+  if ((await freezeBlocking(context, record)) === undefined) await gitHost.closeProposal(pull.number, call);
 }
 
 function unconfiguredCard(record: ProposalRecord, isMerged: boolean): Card {

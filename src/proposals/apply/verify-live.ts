@@ -17,40 +17,393 @@ import type { Applier } from '../../ports/deployer.ts';
 import type { SyncedSecret } from '../../ports/secret-sync.ts';
 import { labelHolder } from '../../verdict/inventory-cards.ts';
 import { checkAddedKeys } from '../plan/added-keys.ts';
-import { ApplyState, type StepProgress } from '../proposal.ts';
+import {
+  type ApplyState,
+  type ProposalProgress,
+  type ProposedObject,
+  type StepProgress,
+} from '../proposal.ts';
 
-/**
- * Waits until the cluster shows the change, and saves what could be verified. An ExternalSecret is verified by its
- * status.
- */
-export async function waitForObject(context: StepContext<ApplyState>): Promise<void> {
-  const { object, progress, syncMs, settleMs = 0 } = context.state;
-  if (progress.live?.state === 'done') return;
-  const name = formatObjectName(object);
-  await saveLive(context, { state: 'working', text: `waiting for ${object.kind} ${name}` });
-  const call = context.within(Math.max(syncMs, 60_000) + settleMs);
-  const result = await pollUntilSeen(context, call, () => checkObject(context, call));
-  if (result !== undefined) {
-    await saveLive(context, result, result.state === 'done' && isSecretUnused(context));
-    return;
-  }
-  const unchanged =
-    progress.change === 'remove' || progress.change === 'add'
-      ? 'has not been updated in the cluster'
-      : 'has not appeared in the cluster';
-  await saveLive(context, { state: 'failed', text: `${object.kind} ${name} ${unchanged}` });
+/** 'invisible' means that the bot can't tell, because the object looks the same with and without the change. */
+export type Arrival = 'seen' | 'invisible';
+
+/** `onTimeout` means that the bot keeps waiting, and reports this result if nothing changes before the deadline. */
+export type CheckResult = StepProgress | 'not-yet' | { readonly onTimeout: StepProgress };
+
+export interface LiveCheck {
+  /** Whether the change has reached the object `name`, which may be in another cluster. Undefined if it hasn't yet. */
+  readonly checkArrival: (
+    context: StepContext<ApplyState>,
+    name: ObjectName,
+    call: Call,
+  ) => Promise<Arrival | undefined>;
+  /** Whether the change has taken effect. The final card can only be green if the result is 'done'. */
+  readonly checkLive: (context: StepContext<ApplyState>, call: Call) => Promise<CheckResult>;
+  /** What to say about the object if the result is still 'not-yet' at the deadline. Default: it has not appeared. */
+  readonly ifLate?: string;
+}
+
+export const notUpdated = 'has not been updated in the cluster';
+
+/** A removal is live as soon as it has arrived, so one function checks both. */
+export function removalCheck(
+  checkGone: (
+    context: StepContext<ApplyState>,
+    name: ObjectName,
+    call: Call,
+  ) => Promise<StepProgress | 'not-yet'>,
+): LiveCheck {
+  return {
+    async checkArrival(context, name, call) {
+      const gone = await checkGone(context, name, call);
+      if (gone === 'not-yet') return undefined;
+      return gone.state === 'done' ? 'seen' : 'invisible';
+    },
+    checkLive: (context, call) => checkGone(context, context.state.object, call),
+    ifLate: notUpdated,
+  };
+}
+
+export const newExternalSecret: LiveCheck = {
+  checkArrival: arrivalBy((secret, state) => (readsNewKeys(secret, state) ? 'seen' : 'invisible')),
+  checkLive: liveIf(readsNewKeys, checkUnread),
+};
+
+export const addedKeys: LiveCheck = {
+  checkArrival: arrivalBy((secret, state) => {
+    if (!readsNewKeys(secret, state)) return undefined;
+    return readsWholePath(secret, state) ? 'invisible' : 'seen';
+  }),
+  checkLive: liveIf(readsNewKeys),
+  ifLate: notUpdated,
+};
+
+export const addedUserPair: LiveCheck = {
+  checkArrival: arrivalBy(({ userPair }) => (userPair === undefined ? undefined : 'seen')),
+  checkLive: liveIf(({ userPair }) => userPair !== undefined),
+};
+
+/** For a change that doesn't show in the ExternalSecret, such as a database that starts to use its Secret. */
+export const sameExternalSecret: LiveCheck = {
+  checkArrival: arrivalBy(() => 'invisible'),
+  checkLive: liveIf(() => true),
+};
+
+export const removedExternalSecret = removalCheck(async ({ cluster, secretSync, state }, name) => {
+  if (!cluster.health().ready) return 'not-yet';
+  const secret = secretSync.externalSecret(name);
+  if (secret === undefined)
+    return { state: 'done', text: `ExternalSecret ${formatObjectName(name)} is gone` };
+  return state.progress.properties.length === 0 ? 'not-yet' : checkKeysGone(secret, state);
+});
+
+function findExternalSecret(
+  { cluster, secretSync }: StepContext<ApplyState>,
+  name: ObjectName,
+): SyncedSecret | undefined {
+  return cluster.health().ready ? secretSync.externalSecret(name) : undefined;
+}
+
+function arrivalBy(
+  judge: (secret: SyncedSecret, state: ApplyState) => Arrival | undefined,
+): LiveCheck['checkArrival'] {
+  return async (context, name) => {
+    const secret = findExternalSecret(context, name);
+    return secret && judge(secret, context.state);
+  };
 }
 
 /**
- * Waits until the object in the cluster shows the change. Returns 'late' if the call times out first, and 'invisible'
- * if the bot can't tell, because the object looks the same with and without the change. `name` selects
+ * Once the ExternalSecret has the change, syncs it and checks the users of its Secret. Until then, `withoutChange`
+ * gives the result.
+ */
+function liveIf(
+  hasChange: (secret: SyncedSecret, state: ApplyState) => boolean,
+  withoutChange?: (context: StepContext<ApplyState>, secret: SyncedSecret | undefined) => CheckResult,
+): LiveCheck['checkLive'] {
+  return async (context, call) => {
+    const { object } = context.state;
+    const { namespace, name } = object;
+    const secret = findExternalSecret(context, object);
+    const delivery =
+      secret !== undefined && hasChange(secret, context.state)
+        ? await checkAddedKeys(context, secret, call)
+        : 'no';
+    if (secret === undefined || delivery === 'no') return withoutChange?.(context, secret) ?? 'not-yet';
+    if (context.state.isUnread === true) context.update({ isUnread: false });
+    if (delivery !== 'yes') {
+      const text = `can’t tell whether ${object.kind} ${formatObjectName(object)} has the change: ${describeReason(delivery.unknown)}`;
+      return { onTimeout: { state: 'unverifiable', text: text.slice(0, 500) } };
+    }
+    if (context.state.readers.length === 0)
+      await context.save({ readers: [{ namespace, name, state: 'waiting' }] });
+    await syncReaders(context);
+    return checkUsers(context, secret, call);
+  };
+}
+
+/** A new ExternalSecret may differ from the merged file, for example because of a patch. Waiting doesn't help then. */
+function checkUnread(context: StepContext<ApplyState>, secret: SyncedSecret | undefined): CheckResult {
+  const { object, progress, isUnread } = context.state;
+  if (!context.cluster.health().ready) return 'not-yet';
+  if (context.secretSync.secretOwners(object.namespace, object.name).length === 0) return 'not-yet';
+  if (isUnread !== true) context.update({ isUnread: true });
+  const text = `${object.kind} ${formatObjectName(object)} doesn’t pass ${progress.properties.join(', ')} from ${progress.where} on to its Secret`;
+  const failed = { state: 'failed' as const, text: text.slice(0, 500) };
+  // If it seems to read another mount, its store may just not have been applied yet.
+  return secret !== undefined && progress.applied?.state === 'done' ? failed : { onTimeout: failed };
+}
+
+/**
+ * Whether the ExternalSecret in the cluster already reads the keys. Always true if it reads the whole path
+ * without a template that the bot understands, because no difference would be visible.
+ */
+function readsNewKeys(secret: SyncedSecret, state: ApplyState): boolean {
+  const { progress, path } = state;
+  const isInTemplate = (key: string): boolean =>
+    secret.template?.takes.some((name) => `${key}.`.startsWith(`${name}.`)) ?? true;
+  return progress.properties.every(
+    (each) =>
+      secret.reads.some((read) => read.path === path && read.property === each) ||
+      (readsWholePath(secret, state) && isInTemplate(each)),
+  );
+}
+
+function readsWholePath({ reads }: SyncedSecret, { path }: ApplyState): boolean {
+  return reads.some((read) => read.path === path && (read.how !== 'data' || read.property === undefined));
+}
+
+/**
+ * Verifies that keys were removed. Either the ExternalSecret no longer reads them by name, or it reads the whole path
+ * and its template omits them.
+ */
+function checkKeysGone(secret: SyncedSecret, { progress, object }: ApplyState): StepProgress | 'not-yet' {
+  const { reads, template, unverifiable, unsyncable } = secret;
+  const wasRemoved = (name: string | undefined): boolean => progress.properties.includes(name ?? '');
+  if (reads.some(({ how, property }) => how === 'data' && wasRemoved(property))) return 'not-yet';
+  const label = `${object.kind} ${formatObjectName(object)}`;
+  const removed = progress.properties.join(', ');
+  if (reads.every(({ how }) => how === 'data'))
+    return { state: 'done', text: `${label} no longer reads ${removed}` };
+  if (template === undefined || unverifiable.length > 0 || unsyncable !== undefined)
+    return {
+      state: 'unverifiable',
+      text: `${label} reads a whole path, so the removal from its Secret can’t be verified`,
+    };
+  return template.settled && !template.takes.some(wasRemoved)
+    ? { state: 'done', text: `${label} rendered its Secret from a template without ${removed}` }
+    : 'not-yet';
+}
+
+/** Once the ExternalSecret has synced, checks the database and the workloads that use its Secret. */
+export async function checkUsers(
+  context: StepContext<ApplyState>,
+  secret: SyncedSecret,
+  call: Call,
+): Promise<CheckResult> {
+  const seen = describeReader(context.state);
+  if (seen.state !== 'done') return seen;
+  const result = context.state.progress.database === undefined ? seen : await checkDatabase(context, call);
+  const isDone = result !== 'not-yet' && 'state' in result && result.state === 'done';
+  if (!isDone) return result;
+  const working = await checkWorkloads(context, secret, result, call);
+  return working === result ? checkOtherHolders(context, result, call) : working;
+}
+
+function describeReader({ object, progress, readers: [reader] }: ApplyState): StepProgress {
+  const version = progress.version === undefined ? '' : ` with v${progress.version}`;
+  const synced = progress.version === undefined ? 'is Ready' : `has v${progress.version}`;
+  const label = formatObjectName(object);
+  const reason = reader?.why === undefined ? '' : `: ${reader.why}`;
+  if (reader?.state === 'live') return { state: 'done', text: `${label} ${synced}` };
+  return reader?.state === 'unverifiable'
+    ? {
+        state: 'unverifiable',
+        text: `${label} is Ready, but the sync${version} can’t be verified${reason}`.slice(0, 500),
+      }
+    : { state: 'failed', text: `${label} has not synced${reason}`.slice(0, 500) };
+}
+
+/** Waits until the operator has set the password from this Secret, or reports why it can't. */
+async function checkDatabase(
+  { secretSync, databases, state }: StepContext<ApplyState>,
+  call: Call,
+): Promise<CheckResult> {
+  const { path, progress } = state;
+  if (path === undefined) return 'not-yet';
+  const { users } = await databases.databaseUsers({ readers: secretSync.readersOf(path), path }, call);
+  const user = users.find(
+    ({ namespace, password, updateBlocker }) =>
+      updateBlocker === undefined &&
+      progress.database?.startsWith(`${namespace}/`) === true &&
+      password.some((name) => progress.properties.includes(name)),
+  );
+  if (user === undefined) return 'not-yet';
+  const outcome = await databases.awaitPassword(user, undefined, call);
+  if (outcome.state === 'set')
+    return {
+      state: 'done',
+      text: `${user.operator} set the password for user ${user.user} in ${user.server}`,
+    };
+  return outcome.state === 'gone' ? 'not-yet' : { state: 'failed', text: describeReason(outcome.reason) };
+}
+
+/** Waits until the workloads that use the Secret work and have settled. They may have been failing for lack of it. */
+async function checkWorkloads(
+  { workloads, clock, state }: StepContext<ApplyState>,
+  { namespace, targetSecret }: SyncedSecret,
+  done: StepProgress,
+  call: Call,
+): Promise<CheckResult> {
+  const running = workloads.workloadsUsing(namespace, targetSecret).filter(expectsPods);
+  const lists = await listPodsOf({ workloads, call }, running);
+  // A pod that has waited for the Secret has been unready for a long time, so that alone isn't a failure.
+  const limits = { settleSeconds: (state.settleMs ?? 0) / 1000, rolloutSeconds: Number.POSITIVE_INFINITY };
+  for (const [name, pods] of lists) {
+    const reason = findHealthProblem(pods, clock, limits);
+    if (reason === undefined) continue;
+    const text = `${done.text}, but ${name} ${isFailure(reason) ? 'is failing' : 'can’t be verified'}: ${describeReason(reason)}`;
+    return { onTimeout: { state: isFailure(reason) ? 'failed' : 'unverifiable', text: text.slice(0, 500) } };
+  }
+  if ([...lists.values()].every((pods) => hasSettled(pods, clock, limits))) return done;
+  const text = `${done.text}, but its workloads have only just started`;
+  return { onTimeout: { state: 'unverifiable', text: text.slice(0, 500) } };
+}
+
+/** Something that reads the path without this ExternalSecret may be waiting for the value too. */
+async function checkOtherHolders(
+  context: StepContext<ApplyState>,
+  done: StepProgress,
+  call: Call,
+): Promise<StepProgress> {
+  const { path, progress } = context.state;
+  if (path === undefined || progress.version === undefined) return done;
+  const found = await context.workloads.otherHolders({ secrets: [], paths: [path] }, call);
+  const [first] = found;
+  if (first === undefined) return done;
+  const isVisible =
+    first.namespace === undefined || visibleNamespaces(context.permissions, context.actor)(first.namespace);
+  const holder = isVisible
+    ? labelHolder(otherHolder(unverifiableHolder(first)))
+    : 'an object that you can’t access';
+  const more = found.length > 1 ? ` (and ${found.length - 1} more)` : '';
+  return {
+    state: 'unverifiable',
+    text: `${done.text}, but another reader can’t be verified${more}: ${holder}`.slice(0, 500),
+  };
+}
+
+export const issuedCertificate: LiveCheck = {
+  checkArrival: async ({ certificates }, name, call) => (await certificates.find(name, call)) && 'seen',
+  async checkLive({ certificates, state: { object } }, call) {
+    const certificate = await certificates.find({ namespace: object.namespace, name: object.name }, call);
+    if (certificate?.ready.status !== 'True') return 'not-yet';
+    const until =
+      certificate.notAfter === undefined ? '' : `, valid until ${certificate.notAfter.slice(0, 10)}`;
+    return { state: 'done', text: `${formatObjectName(certificate)} was issued${until}` };
+  },
+};
+
+export const removedCertificate = removalCheck(async ({ certificates }, { namespace, name }, call) =>
+  (await certificates.find({ namespace, name }, call)) === undefined
+    ? { state: 'done', text: `Certificate ${namespace}/${name} is gone` }
+    : 'not-yet',
+);
+
+export const appliedSecret: LiveCheck = {
+  checkArrival: async () => 'invisible',
+  checkLive: checkEncryptedSecret,
+};
+
+export const removedSecret = removalCheck(async (context, name, call) => {
+  if ((await findSecretApplier(context, call)) !== undefined) return 'not-yet';
+  const text = `Secret ${formatObjectName(name)} is no longer in any ${context.deployer.name} inventory`;
+  return { state: 'done', text };
+});
+
+/** A file that isn't a Kubernetes object, such as Talos secrets. */
+export const encryptedFile: LiveCheck = {
+  checkArrival: async () => 'invisible',
+  checkLive: async ({ state }) => ({
+    state: 'unverifiable',
+    text: `${state.object.path} can’t be verified from the cluster`,
+  }),
+};
+
+/**
+ * Verifies a SOPS-encrypted Secret. The bot can't read Secrets, so it only checks that Flux or Argo CD lists this one
+ * among the objects that it has applied (its inventory).
+ */
+async function checkEncryptedSecret(context: StepContext<ApplyState>, call: Call): Promise<CheckResult> {
+  const appliedBy = await findSecretApplier(context, call);
+  const { progress, object } = context.state;
+  if (appliedBy === undefined && progress.applied?.state === 'skipped')
+    return {
+      state: 'unverifiable',
+      text: `${context.deployer.name} doesn’t apply ${object.path}, so it must be applied manually`,
+    };
+  if (appliedBy === undefined) return 'not-yet';
+  if (progress.change === 'edit' && progress.applied?.state !== 'done') {
+    // The inventory listed the Secret before the edit too, so it proves nothing.
+    const text = `can’t confirm that ${context.deployer.name} applied the change to Secret ${formatObjectName(context.state.object)}`;
+    return { state: 'unverifiable', text };
+  }
+  const text = `Secret ${formatObjectName(context.state.object)} is in the inventory of ${formatObjectName(appliedBy)}, but Chatelaine can’t read the Secret itself`;
+  return { state: 'done', text };
+}
+
+async function findSecretApplier(context: StepContext<ApplyState>, call: Call): Promise<Applier | undefined> {
+  const { namespace, name } = context.state.object;
+  return (await context.deployer.deployments(call)).applierOf({ namespace, name, group: '', kind: 'Secret' });
+}
+
+/** The check for each kind of object. `other` covers the changes that have no check of their own. */
+const liveChecks: Readonly<
+  Record<
+    ProposedObject['kind'],
+    Partial<Record<ProposalProgress['change'], LiveCheck>> & { other: LiveCheck }
+  >
+> = {
+  ExternalSecret: {
+    new: newExternalSecret,
+    add: addedKeys,
+    overlap: addedUserPair,
+    remove: removedExternalSecret,
+    other: sameExternalSecret,
+  },
+  Certificate: { remove: removedCertificate, other: issuedCertificate },
+  Secret: { remove: removedSecret, other: appliedSecret },
+  File: { other: encryptedFile },
+};
+
+function liveCheckOf({ object: { kind }, progress: { change } }: ApplyState): LiveCheck {
+  return liveChecks[kind][change] ?? liveChecks[kind].other;
+}
+
+/** Waits until the change is live, and saves what could be verified. */
+export async function waitForObject(context: StepContext<ApplyState>): Promise<void> {
+  const { object, progress, syncMs, settleMs = 0 } = context.state;
+  if (progress.live?.state === 'done') return;
+  const { checkLive, ifLate = 'has not appeared in the cluster' } = liveCheckOf(context.state);
+  const label = `${object.kind} ${formatObjectName(object)}`;
+  await saveLive(context, { state: 'working', text: `waiting for ${label}` });
+  const call = context.within(Math.max(syncMs, 60_000) + settleMs);
+  const result = await pollUntilSeen(context, call, () => checkLive(context, call));
+  await (result === undefined
+    ? saveLive(context, { state: 'failed', text: `${label} ${ifLate}` })
+    : saveLive(context, result, result.state === 'done' && isSecretUnused(context)));
+}
+
+/**
+ * Waits until the object in the cluster shows the change. Returns 'late' if the call times out first. `name` selects
  * the object's namesake in another cluster.
  */
 export async function waitForArrival(
   context: StepContext<ApplyState>,
   call: Call,
   name: ObjectName = manifestName(context.state.object),
-): Promise<'seen' | 'invisible' | 'late'> {
+): Promise<Arrival | 'late'> {
+  const { checkArrival } = liveCheckOf(context.state);
   const intervalMs = (pauses: number): number => Math.min(pollMs * (1 + Math.floor(pauses / 20)), maxPollMs);
   const arrival = await pollUntilDeadline({ clock: context.clock, call }, { intervalMs }, () =>
     checkArrival(context, name, call).catch((error: unknown) => {
@@ -60,31 +413,6 @@ export async function waitForArrival(
   );
   context.call.signal.throwIfAborted();
   return arrival ?? 'late';
-}
-
-async function checkArrival(
-  context: StepContext<ApplyState>,
-  name: ObjectName,
-  call: Call,
-): Promise<'seen' | 'invisible' | undefined> {
-  const { object, progress } = context.state;
-  if (progress.change === 'remove') {
-    const gone = await checkGone(context, name, call);
-    if (gone === 'not-yet') return undefined;
-    return gone.state === 'done' ? 'seen' : 'invisible';
-  }
-  if (object.kind === 'Certificate') return (await context.certificates.find(name, call)) && 'seen';
-  if (object.kind !== 'ExternalSecret') return 'invisible';
-  const secret = context.cluster.health().ready ? context.secretSync.externalSecret(name) : undefined;
-  return secret && arrivalOf(secret, context.state);
-}
-
-function arrivalOf(secret: SyncedSecret, state: ApplyState): 'seen' | 'invisible' | undefined {
-  const { change } = state.progress;
-  if (!readsNewKeys(secret, state)) return change === 'new' ? 'invisible' : undefined;
-  const isVisible =
-    change === 'add' ? !readsWholePath(secret, state) : change === 'new' || change === 'overlap';
-  return isVisible ? 'seen' : 'invisible';
 }
 
 function saveLive(context: StepContext<ApplyState>, live: StepProgress, isUnused?: boolean): Promise<void> {
@@ -103,9 +431,6 @@ function isSecretUnused({
     workloads.workloadsUsing(object.namespace, secret).length === 0
   );
 }
-
-/** `onTimeout` means that the bot keeps waiting, and reports this result if nothing changes before the deadline. */
-type CheckResult = StepProgress | 'not-yet' | { readonly onTimeout: StepProgress };
 
 const pollMs = 500;
 
@@ -134,253 +459,4 @@ async function pollUntilSeen(
   });
   if (seen === undefined) context.call.signal.throwIfAborted();
   return seen ?? onTimeout;
-}
-
-function checkObject(context: StepContext<ApplyState>, call: Call): Promise<CheckResult> {
-  const { object, progress } = context.state;
-  if (progress.change === 'remove') return checkGone(context, context.state.object, call);
-  if (object.kind === 'ExternalSecret') return checkExternalSecret(context, call);
-  if (object.kind === 'File')
-    return Promise.resolve({
-      state: 'unverifiable',
-      text: `${object.path} can’t be verified from the cluster`,
-    });
-  return object.kind === 'Certificate'
-    ? checkCertificate(context, call)
-    : checkEncryptedSecret(context, call);
-}
-
-async function checkGone(
-  context: StepContext<ApplyState>,
-  { namespace, name }: ObjectName,
-  call: Call,
-): Promise<StepProgress | 'not-yet'> {
-  const { kind } = context.state.object;
-  const label = `${kind} ${namespace}/${name}`;
-  if (kind === 'Certificate') {
-    const certificate = await context.certificates.find({ namespace, name }, call);
-    return certificate === undefined ? { state: 'done', text: `${label} is gone` } : 'not-yet';
-  }
-  if (kind === 'Secret') {
-    const appliedBy = await findSecretApplier(context, call);
-    return appliedBy === undefined
-      ? { state: 'done', text: `${label} is no longer in any ${context.deployer.name} inventory` }
-      : 'not-yet';
-  }
-  if (!context.cluster.health().ready) return 'not-yet';
-  const secret = context.secretSync.externalSecret({ namespace, name });
-  if (secret === undefined) return { state: 'done', text: `${label} is gone` };
-  const { properties: keys } = context.state.progress;
-  return keys.length === 0 ? 'not-yet' : checkKeysGone(secret, context.state);
-}
-
-/**
- * Verifies that keys were removed. Either the ExternalSecret no longer reads them by name, or it reads the whole path
- * and its template omits them.
- */
-function checkKeysGone(secret: SyncedSecret, { progress, object }: ApplyState): StepProgress | 'not-yet' {
-  const { reads, template, unverifiable, unsyncable } = secret;
-  const wasRemoved = (name: string | undefined): boolean => progress.properties.includes(name ?? '');
-  if (reads.some(({ how, property }) => how === 'data' && wasRemoved(property))) return 'not-yet';
-  const label = `${object.kind} ${formatObjectName(object)}`;
-  const removed = progress.properties.join(', ');
-  if (reads.every(({ how }) => how === 'data'))
-    return { state: 'done', text: `${label} no longer reads ${removed}` };
-  if (template === undefined || unverifiable.length > 0 || unsyncable !== undefined)
-    return {
-      state: 'unverifiable',
-      text: `${label} reads a whole path, so the removal from its Secret can’t be verified`,
-    };
-  return template.settled && !template.takes.some(wasRemoved)
-    ? { state: 'done', text: `${label} rendered its Secret from a template without ${removed}` }
-    : 'not-yet';
-}
-
-async function checkExternalSecret(context: StepContext<ApplyState>, call: Call): Promise<CheckResult> {
-  const { object } = context.state;
-  const { namespace, name } = object;
-  const secret = context.cluster.health().ready
-    ? context.secretSync.externalSecret({ namespace, name })
-    : undefined;
-  const delivery =
-    secret !== undefined && readsNewKeys(secret, context.state)
-      ? await checkAddedKeys(context, secret, call)
-      : 'no';
-  if (secret === undefined || delivery === 'no') return checkUnread(context, secret);
-  if (context.state.isUnread === true) context.update({ isUnread: false });
-  if (delivery !== 'yes') {
-    const text = `can’t tell whether ${object.kind} ${formatObjectName(object)} has the change: ${describeReason(delivery.unknown)}`;
-    return { onTimeout: { state: 'unverifiable', text: text.slice(0, 500) } };
-  }
-  if (context.state.readers.length === 0)
-    await context.save({ readers: [{ namespace, name, state: 'waiting' }] });
-  await syncReaders(context);
-  return checkUsers(context, secret, call);
-}
-
-/** A new ExternalSecret may differ from the merged file, for example because of a patch. Waiting doesn't help then. */
-function checkUnread(context: StepContext<ApplyState>, secret: SyncedSecret | undefined): CheckResult {
-  const { object, progress, isUnread } = context.state;
-  if (progress.change !== 'new' || !context.cluster.health().ready) return 'not-yet';
-  if (context.secretSync.secretOwners(object.namespace, object.name).length === 0) return 'not-yet';
-  if (isUnread !== true) context.update({ isUnread: true });
-  const text = `${object.kind} ${formatObjectName(object)} doesn’t pass ${progress.properties.join(', ')} from ${progress.where} on to its Secret`;
-  const failed = { state: 'failed' as const, text: text.slice(0, 500) };
-  // If it seems to read another mount, its store may just not have been applied yet.
-  return secret !== undefined && progress.applied?.state === 'done' ? failed : { onTimeout: failed };
-}
-
-/** Once the ExternalSecret has synced, checks the database and the workloads that use its Secret. */
-async function checkUsers(
-  context: StepContext<ApplyState>,
-  secret: SyncedSecret,
-  call: Call,
-): Promise<CheckResult> {
-  const seen = describeReader(context.state);
-  if (seen.state !== 'done') return seen;
-  const result = context.state.progress.database === undefined ? seen : await checkDatabase(context, call);
-  const isDone = result !== 'not-yet' && 'state' in result && result.state === 'done';
-  if (!isDone) return result;
-  const working = await checkWorkloads(context, secret, result, call);
-  return working === result ? checkOtherHolders(context, result, call) : working;
-}
-
-/** Something that reads the path without this ExternalSecret may be waiting for the value too. */
-async function checkOtherHolders(
-  context: StepContext<ApplyState>,
-  done: StepProgress,
-  call: Call,
-): Promise<StepProgress> {
-  const { path, progress } = context.state;
-  if (path === undefined || progress.version === undefined) return done;
-  const found = await context.workloads.otherHolders({ secrets: [], paths: [path] }, call);
-  const [first] = found;
-  if (first === undefined) return done;
-  const isVisible =
-    first.namespace === undefined || visibleNamespaces(context.permissions, context.actor)(first.namespace);
-  const holder = isVisible
-    ? labelHolder(otherHolder(unverifiableHolder(first)))
-    : 'an object that you can’t access';
-  const more = found.length > 1 ? ` (and ${found.length - 1} more)` : '';
-  return {
-    state: 'unverifiable',
-    text: `${done.text}, but another reader can’t be verified${more}: ${holder}`.slice(0, 500),
-  };
-}
-
-/** Waits until the workloads that use the Secret work and have settled. They may have been failing for lack of it. */
-async function checkWorkloads(
-  { workloads, clock, state }: StepContext<ApplyState>,
-  { namespace, targetSecret }: SyncedSecret,
-  done: StepProgress,
-  call: Call,
-): Promise<CheckResult> {
-  const running = workloads.workloadsUsing(namespace, targetSecret).filter(expectsPods);
-  const lists = await listPodsOf({ workloads, call }, running);
-  // A pod that has waited for the Secret has been unready for a long time, so that alone isn't a failure.
-  const limits = { settleSeconds: (state.settleMs ?? 0) / 1000, rolloutSeconds: Number.POSITIVE_INFINITY };
-  for (const [name, pods] of lists) {
-    const reason = findHealthProblem(pods, clock, limits);
-    if (reason === undefined) continue;
-    const text = `${done.text}, but ${name} ${isFailure(reason) ? 'is failing' : 'can’t be verified'}: ${describeReason(reason)}`;
-    return { onTimeout: { state: isFailure(reason) ? 'failed' : 'unverifiable', text: text.slice(0, 500) } };
-  }
-  if ([...lists.values()].every((pods) => hasSettled(pods, clock, limits))) return done;
-  const text = `${done.text}, but its workloads have only just started`;
-  return { onTimeout: { state: 'unverifiable', text: text.slice(0, 500) } };
-}
-
-/** Waits until the operator has set the password from this Secret, or reports why it can't. */
-async function checkDatabase(
-  { secretSync, databases, state }: StepContext<ApplyState>,
-  call: Call,
-): Promise<CheckResult> {
-  const { path, progress } = state;
-  if (path === undefined) return 'not-yet';
-  const { users } = await databases.databaseUsers({ readers: secretSync.readersOf(path), path }, call);
-  const user = users.find(
-    ({ namespace, password, updateBlocker }) =>
-      updateBlocker === undefined &&
-      progress.database?.startsWith(`${namespace}/`) === true &&
-      password.some((name) => progress.properties.includes(name)),
-  );
-  if (user === undefined) return 'not-yet';
-  const outcome = await databases.awaitPassword(user, undefined, call);
-  if (outcome.state === 'set')
-    return {
-      state: 'done',
-      text: `${user.operator} set the password for user ${user.user} in ${user.server}`,
-    };
-  return outcome.state === 'gone' ? 'not-yet' : { state: 'failed', text: describeReason(outcome.reason) };
-}
-
-/**
- * Whether the ExternalSecret in the cluster already includes the change. Always true if it reads the whole path
- * without a template that the bot understands, because no difference would be visible.
- */
-function readsNewKeys(secret: SyncedSecret, state: ApplyState): boolean {
-  const { progress, path } = state;
-  if (progress.change === 'overlap') return secret.userPair !== undefined;
-  if (progress.change !== 'add' && progress.change !== 'new') return true;
-  const isInTemplate = (key: string): boolean =>
-    secret.template?.takes.some((name) => `${key}.`.startsWith(`${name}.`)) ?? true;
-  return progress.properties.every(
-    (each) =>
-      secret.reads.some((read) => read.path === path && read.property === each) ||
-      (readsWholePath(secret, state) && isInTemplate(each)),
-  );
-}
-
-function readsWholePath({ reads }: SyncedSecret, { path }: ApplyState): boolean {
-  return reads.some((read) => read.path === path && (read.how !== 'data' || read.property === undefined));
-}
-
-function describeReader({ object, progress, readers: [reader] }: ApplyState): StepProgress {
-  const version = progress.version === undefined ? '' : ` with v${progress.version}`;
-  const synced = progress.version === undefined ? 'is Ready' : `has v${progress.version}`;
-  const label = formatObjectName(object);
-  const reason = reader?.why === undefined ? '' : `: ${reader.why}`;
-  if (reader?.state === 'live') return { state: 'done', text: `${label} ${synced}` };
-  return reader?.state === 'unverifiable'
-    ? {
-        state: 'unverifiable',
-        text: `${label} is Ready, but the sync${version} can’t be verified${reason}`.slice(0, 500),
-      }
-    : { state: 'failed', text: `${label} has not synced${reason}`.slice(0, 500) };
-}
-
-async function checkCertificate(context: StepContext<ApplyState>, call: Call): Promise<CheckResult> {
-  const { namespace, name } = context.state.object;
-  const certificate = await context.certificates.find({ namespace, name }, call);
-  if (certificate?.ready.status !== 'True') return 'not-yet';
-  const until =
-    certificate.notAfter === undefined ? '' : `, valid until ${certificate.notAfter.slice(0, 10)}`;
-  return { state: 'done', text: `${formatObjectName(certificate)} was issued${until}` };
-}
-
-/**
- * Verifies a SOPS-encrypted Secret. The bot can't read Secrets, so it only checks that Flux or Argo CD lists this one
- * among the objects that it has applied (its inventory).
- */
-async function checkEncryptedSecret(context: StepContext<ApplyState>, call: Call): Promise<CheckResult> {
-  const appliedBy = await findSecretApplier(context, call);
-  const { progress, object } = context.state;
-  if (appliedBy === undefined && progress.applied?.state === 'skipped')
-    return {
-      state: 'unverifiable',
-      text: `${context.deployer.name} doesn’t apply ${object.path}, so it must be applied manually`,
-    };
-  if (appliedBy === undefined) return 'not-yet';
-  if (progress.change === 'edit' && progress.applied?.state !== 'done') {
-    // The inventory listed the Secret before the edit too, so it proves nothing.
-    const text = `can’t confirm that ${context.deployer.name} applied the change to Secret ${formatObjectName(context.state.object)}`;
-    return { state: 'unverifiable', text };
-  }
-  const text = `Secret ${formatObjectName(context.state.object)} is in the inventory of ${formatObjectName(appliedBy)}, but Chatelaine can’t read the Secret itself`;
-  return { state: 'done', text };
-}
-
-async function findSecretApplier(context: StepContext<ApplyState>, call: Call): Promise<Applier | undefined> {
-  const { namespace, name } = context.state.object;
-  return (await context.deployer.deployments(call)).applierOf({ namespace, name, group: '', kind: 'Secret' });
 }

@@ -24,9 +24,9 @@ import {
 } from '../services.ts';
 import { applyCard } from './cards.ts';
 import { deployCommit } from './deploy-commit.ts';
+import { verifyInOtherClusters } from './live/other-clusters.ts';
+import { waitForObject } from './live/wait.ts';
 import { softDelete } from './soft-delete.ts';
-import { waitForObject } from './verify-live.ts';
-import { verifyInOtherClusters } from './verify-shared.ts';
 import { checkWithdrawn, saveWithdrawal, wasWithdrawn } from './withdrawal.ts';
 import { recordApproved, writeApproved } from './write-values.ts';
 

@@ -21,7 +21,7 @@ import { requireGitHost } from '../services.ts';
 import { delayNotice } from './cards.ts';
 import { carriesChange, findChangeAt, type MergedChange } from './change-in-git.ts';
 import { findDeployTarget } from './deploy-target.ts';
-import { waitForArrival } from './verify-live.ts';
+import { waitForArrival } from './live/wait.ts';
 import { checkWithdrawn, saveWithdrawal, unlessWithdrawn, wasWithdrawn } from './withdrawal.ts';
 
 /** How long the bot waits for a merged change to reach the cluster, if a person may have to sync or apply it. */

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { systemClock } from '../../../src/core/clock.ts';
-import type { Container } from '../../../src/ports/pods.ts';
-import { waitForObject } from '../../../src/proposals/apply/verify-live.ts';
-import { externalSecret, workload } from '../../support/fake-cluster.ts';
-import { container, pod } from '../../support/pods.ts';
+import { systemClock } from '../../../../src/core/clock.ts';
+import type { Container } from '../../../../src/ports/pods.ts';
+import { waitForObject } from '../../../../src/proposals/apply/live/wait.ts';
+import { externalSecret, workload } from '../../../support/fake-cluster.ts';
+import { container, pod } from '../../../support/pods.ts';
 
 const unknown = { state: 'unknown', doubt: { code: 'template-unreadable' } };
 const unchanged = { state: 'unchanged' };

@@ -1,15 +1,15 @@
 /** Verifies a merged proposal in the other clusters that apply its file, or reports it as unverified there. */
 
-import { commandExample } from '../../core/cards/message.ts';
-import { namesakeIn, qualifiedNamespace } from '../../core/names/locate.ts';
-import { type ClusterName, formatObjectName } from '../../core/names/names.ts';
-import { syncReaders } from '../../delivery/steps/sync.ts';
-import type { StepContext } from '../../engine/operation.ts';
-import { mountOf } from '../../ports/fleet.ts';
-import { askOtherClusters, type OtherCluster } from '../plan/shared-files.ts';
-import type { ApplyState, StepProgress } from '../proposal.ts';
-import type { ProposalServices } from '../services.ts';
-import { waitForArrival } from './verify-live.ts';
+import { commandExample } from '../../../core/cards/message.ts';
+import { namesakeIn, qualifiedNamespace } from '../../../core/names/locate.ts';
+import { type ClusterName, formatObjectName } from '../../../core/names/names.ts';
+import { syncReaders } from '../../../delivery/steps/sync.ts';
+import type { StepContext } from '../../../engine/operation.ts';
+import { mountOf } from '../../../ports/fleet.ts';
+import { askOtherClusters, type OtherCluster } from '../../plan/shared-files.ts';
+import type { ApplyState, StepProgress } from '../../proposal.ts';
+import type { ProposalServices } from '../../services.ts';
+import { waitForArrival } from './wait.ts';
 
 /**
  * Saves the outcome in each other cluster that applies the file. It checks again which clusters do, because one may

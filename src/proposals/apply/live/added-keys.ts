@@ -1,11 +1,11 @@
 /** Works out whether an ExternalSecret that reads a whole Vault path already has the keys that a pull request adds. */
 
-import type { Call } from '../../core/async/call.ts';
-import { formatObjectName, KeyName } from '../../core/names/names.ts';
-import type { Reason } from '../../core/reasons/reason.ts';
-import type { StepContext } from '../../engine/operation.ts';
-import type { SecretEffect, SyncedSecret } from '../../ports/secret-sync.ts';
-import type { ApplyState } from '../proposal.ts';
+import type { Call } from '../../../core/async/call.ts';
+import { formatObjectName, KeyName } from '../../../core/names/names.ts';
+import type { Reason } from '../../../core/reasons/reason.ts';
+import type { StepContext } from '../../../engine/operation.ts';
+import type { SecretEffect, SyncedSecret } from '../../../ports/secret-sync.ts';
+import type { ApplyState } from '../../proposal.ts';
 
 /** `unknown` is the reason why the bot can't tell. */
 type KeyDelivery = 'yes' | 'no' | { readonly unknown: Reason };

@@ -23,6 +23,7 @@ import {
 import { describeReason, type Reason, StoredReason } from '../core/reasons/reason.ts';
 import { listKeys } from '../core/text.ts';
 import { ConsumerProgress, ReaderProgress } from '../delivery/state.ts';
+import type { StepContext } from '../engine/operation.ts';
 import {
   KeptPlace,
   type RecordKind,
@@ -327,6 +328,8 @@ export const ApplyState = z.strictObject({
 });
 
 export type ApplyState = z.infer<typeof ApplyState>;
+
+export type ApplyContext = StepContext<ApplyState>;
 
 /**
  * How long to wait for a merged commit to be applied. It allows for a lost webhook, after which Flux only notices the

@@ -5,7 +5,7 @@ import { type Card, replyFor } from '../../core/cards/card.ts';
 import { CommitId, type VaultPath } from '../../core/names/names.ts';
 import type { Random } from '../../core/secret-value.ts';
 import type { DeliveringOperation } from '../../delivery/deliveries.ts';
-import { defineOperation, type StepContext } from '../../engine/operation.ts';
+import { defineOperation } from '../../engine/operation.ts';
 import { type StartContext, start } from '../../engine/start.ts';
 import { readChanges } from '../../secrets/metadata/changes.ts';
 import { recordVerifiedVersion } from '../../secrets/metadata/record-version.ts';
@@ -14,7 +14,13 @@ import { keyNamesOf, userProvidedNames } from '../../secrets/values/sources.ts';
 import { createFirstValueCheck } from '../first-values.ts';
 import { valueMissing } from '../plan/addition.ts';
 import { stepsOfApply } from '../plan-steps.ts';
-import { ApplyState, defaultApplyTimeoutMs, ProposalRecord, type ProposeState } from '../proposal.ts';
+import {
+  type ApplyContext,
+  ApplyState,
+  defaultApplyTimeoutMs,
+  ProposalRecord,
+  type ProposeState,
+} from '../proposal.ts';
 import { checkProposer, touchedByProposal } from '../scope.ts';
 import {
   type ProposalContext,
@@ -64,10 +70,7 @@ export function applyOperation({ random, gitops }: ApplyOptions): DeliveringOper
   });
 }
 
-async function verifyChange(
-  context: StepContext<ApplyState>,
-  gitops: ProposalServices | undefined,
-): Promise<void> {
+async function verifyChange(context: ApplyContext, gitops: ProposalServices | undefined): Promise<void> {
   if (wasWithdrawn(context.state.progress)) return;
   await waitForObject(context);
   const isMissing = context.state.progress.live?.state === 'failed';
@@ -77,10 +80,7 @@ async function verifyChange(
 }
 
 /** Once the change is live, soft-deletes a removed path or marks the written version as verified. */
-async function finishInVault(
-  context: StepContext<ApplyState>,
-  gitops: ProposalServices | undefined,
-): Promise<void> {
+async function finishInVault(context: ApplyContext, gitops: ProposalServices | undefined): Promise<void> {
   const { progress, path } = context.state;
   if (path === undefined || progress.live?.state !== 'done') return;
   if (progress.change === 'remove') {
@@ -98,7 +98,7 @@ async function finishInVault(
 
 /** Adding a key restarts nothing, so it doesn't finish the delivery of an earlier version. */
 async function areEarlierWritesVerified(
-  context: StepContext<ApplyState>,
+  context: ApplyContext,
   path: VaultPath,
   version: number,
 ): Promise<boolean> {
@@ -128,7 +128,7 @@ async function areEarlierWritesVerified(
  * Whether this operation saw every ExternalSecret that reads the path sync successfully. If the path existed before
  * the proposal, it may be read by other ExternalSecrets, which the operation didn't check.
  */
-function areAllReadersVerified({ state, secretSync }: StepContext<ApplyState>, path: VaultPath): boolean {
+function areAllReadersVerified({ state, secretSync }: ApplyContext, path: VaultPath): boolean {
   const { progress, readers } = state;
   if (!readers.every((each) => each.state === 'live')) return false;
   if (progress.otherClusters?.some((each) => each.state !== 'done') === true) return false;

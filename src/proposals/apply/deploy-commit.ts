@@ -16,7 +16,7 @@ import {
   type ObjectChange,
   type UnitName,
 } from '../../ports/deployer.ts';
-import { ApplyState, type StepProgress, unverifiedStep } from '../proposal.ts';
+import { type ApplyContext, ApplyState, type StepProgress, unverifiedStep } from '../proposal.ts';
 import { requireGitHost } from '../services.ts';
 import { delayNotice } from './cards.ts';
 import { carriesChange, findChangeAt, type MergedChange } from './change-in-git.ts';
@@ -28,7 +28,7 @@ import { checkWithdrawn, saveWithdrawal, unlessWithdrawn, wasWithdrawn } from '.
 const manualApplyTimeoutMs = 14 * dayMs;
 
 /** The operation's step: applies the commit, and saves the outcome for the card. Safe to repeat. */
-export async function deployCommit(context: StepContext<ApplyState>): Promise<void> {
+export async function deployCommit(context: ApplyContext): Promise<void> {
   const { commit, progress } = context.state;
   if (progress.applied?.state === 'done' || wasWithdrawn(progress)) return;
   try {
@@ -43,13 +43,13 @@ export async function deployCommit(context: StepContext<ApplyState>): Promise<vo
   }
 }
 
-function saveApplied(context: StepContext<ApplyState>, step: StepProgress): Promise<void> {
+function saveApplied(context: ApplyContext, step: StepProgress): Promise<void> {
   return context.save({
     progress: { ...context.state.progress, applied: { ...step, text: step.text.slice(0, 500) } },
   });
 }
 
-async function deploy(context: StepContext<ApplyState>): Promise<StepProgress | 'withdrawn'> {
+async function deploy(context: ApplyContext): Promise<StepProgress | 'withdrawn'> {
   const { commit, progress, applyMs } = context.state;
   const target = await findDeployTarget(context, context.state, context.within(applyMs));
   // Without a pull request, use the short timeout, because the requester's command is still waiting for the result.
@@ -89,7 +89,7 @@ async function deploy(context: StepContext<ApplyState>): Promise<StepProgress | 
  * merge commit, so the deployer reports it like any later commit.
  */
 async function checkAppliedCommit(
-  context: StepContext<ApplyState>,
+  context: ApplyContext,
   commit: CommitId,
 ): Promise<StepProgress | 'withdrawn' | undefined> {
   const { object, progress } = context.state;
@@ -113,7 +113,7 @@ async function checkAppliedCommit(
  * person or a pipeline may still do so.
  */
 async function awaitObject(
-  context: StepContext<ApplyState>,
+  context: ApplyContext,
   why: string,
   timeoutMs: number,
 ): Promise<StepProgress | 'withdrawn'> {
@@ -138,7 +138,7 @@ export function describeManualApply(why: string, { path }: ApplyState['object'],
  * Shows on the card why the change hasn't been applied yet. If a person has to act, it also notifies the requester,
  * once for each reason.
  */
-async function showDelay(context: StepContext<ApplyState>, { what, needsPerson }: ApplyDelay): Promise<void> {
+async function showDelay(context: ApplyContext, { what, needsPerson }: ApplyDelay): Promise<void> {
   await saveApplied(context, { state: needsPerson ? 'waiting' : 'working', text: what });
   const { progress } = context.state;
   if (!needsPerson || progress.proposal === undefined) return;

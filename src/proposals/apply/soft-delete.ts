@@ -8,11 +8,10 @@ import type { PathUse } from '../../core/reasons/removals.ts';
 import { dayMs } from '../../core/time.ts';
 import { otherHolder } from '../../delivery/inventory.ts';
 import { findOtherHolders } from '../../delivery/other-holders.ts';
-import type { StepContext } from '../../engine/operation.ts';
 import { viewField } from '../../ports/fleet.ts';
 import { nameHolders } from '../../verdict/inventory-cards.ts';
 import { snapshotAt } from '../plan/repository.ts';
-import { type ApplyState, type StepProgress, unverifiedStep } from '../proposal.ts';
+import { type ApplyContext, type StepProgress, unverifiedStep } from '../proposal.ts';
 import { type ProposalServices, requireGitHost } from '../services.ts';
 
 /** The timeout for searching the repository and deleting in Vault. */
@@ -26,7 +25,7 @@ const maxNames = 50;
  * the base branch or the cluster may still refer to the path, deletes nothing and returns the reason. Safe to repeat.
  */
 export async function softDelete(
-  context: StepContext<ApplyState>,
+  context: ApplyContext,
   gitops: ProposalServices,
   path: VaultPath,
 ): Promise<StepProgress> {
@@ -60,7 +59,7 @@ export async function softDelete(
 }
 
 async function findUseInCluster(
-  { cluster, secretSync, workloads }: StepContext<ApplyState>,
+  { cluster, secretSync, workloads }: ApplyContext,
   path: VaultPath,
   call: Call,
 ): Promise<PathUse | undefined> {
@@ -79,7 +78,7 @@ async function findUseInCluster(
 }
 
 async function findUseInGit(
-  context: StepContext<ApplyState>,
+  context: ApplyContext,
   { manifests }: ProposalServices,
   path: VaultPath,
   call: Call,
@@ -100,7 +99,7 @@ async function findUseInGit(
  * Stores the record that triggers the reminder to destroy the path. Returns the time at which the grace period ends.
  */
 async function scheduleReminder(
-  context: StepContext<ApplyState>,
+  context: ApplyContext,
   { deletedPaths, graceDays }: ProposalServices,
   { path, version }: { readonly path: VaultPath; readonly version: number },
   call: Call,

@@ -3,21 +3,18 @@
 import type { Call } from '../../core/async/call.ts';
 import { isRecoverable, isRecoverableOrFrozen } from '../../core/async/interruption.ts';
 import { waitUntil } from '../../core/async/poll.ts';
-import type { StepContext } from '../../engine/operation.ts';
 import { revertedPatch } from '../../secrets/metadata/reverted.ts';
 import { updateHistory } from '../../secrets/metadata/update.ts';
-import { type ApplyState, type ProposalProgress, unverifiedStep } from '../proposal.ts';
+import { type ApplyContext, type ProposalProgress, unverifiedStep } from '../proposal.ts';
 import { requireGitHost } from '../services.ts';
 import { isWithdrawn } from './change-in-git.ts';
-
-type Context = StepContext<ApplyState>;
 
 export function wasWithdrawn({ applied }: ProposalProgress): boolean {
   return applied?.reason?.code === 'change-withdrawn';
 }
 
 /** Returns false if the Git host can't be asked now. */
-export function checkWithdrawn(context: Context, call: Call): Promise<boolean> {
+export function checkWithdrawn(context: ApplyContext, call: Call): Promise<boolean> {
   return isWithdrawn(requireGitHost(context), context.state, call).catch((error: unknown) => {
     if (!isRecoverable(error, context.call)) throw error;
     return false;
@@ -30,7 +27,7 @@ const maxPauseMs = 5 * 60_000;
 
 /** Runs a wait that can take days, and stops it if the change is withdrawn in the meantime. */
 export async function unlessWithdrawn<Result>(
-  context: Context,
+  context: ApplyContext,
   call: Call,
   wait: (call: Call) => Promise<Result>,
 ): Promise<Result | 'withdrawn'> {
@@ -53,7 +50,7 @@ export async function unlessWithdrawn<Result>(
 }
 
 /** Saves the outcome, and marks the values in Vault so that the same request can be made again. Safe to repeat. */
-export async function saveWithdrawal(context: Context): Promise<void> {
+export async function saveWithdrawal(context: ApplyContext): Promise<void> {
   const { object, path, progress, sources, write } = context.state;
   const { target, version } = progress;
   // A version that someone else may have written must not pass for the request's own.

@@ -6,7 +6,7 @@ import { isKnownError } from '../../core/errors.ts';
 import type { KeyName, VaultPath } from '../../core/names/names.ts';
 import type { Random } from '../../core/secret-value.ts';
 import { plural } from '../../core/text.ts';
-import { lockWithRetry, type StepContext } from '../../engine/operation.ts';
+import { lockWithRetry } from '../../engine/operation.ts';
 import type { SecretValues, Vault } from '../../ports/vault.ts';
 import { recordAuthor } from '../../secrets/metadata/record-version.ts';
 import {
@@ -19,7 +19,7 @@ import {
   valueSourcesPatch,
 } from '../../secrets/values/sources.ts';
 import { isWriteFinished, writeValues } from '../../secrets/write/write-step.ts';
-import type { ApplyState, ProposalProgress, StepProgress } from '../proposal.ts';
+import type { ApplyContext, ProposalProgress, StepProgress } from '../proposal.ts';
 
 /** Describes the write that follows the merge, as a step for the card. */
 export function plannedWrite(
@@ -44,7 +44,7 @@ const writeTimeoutMs = 10 * 60_000;
  * Generates the proposal's values and adds them to the Vault path's existing keys. They are never stored anywhere
  * else. Values that a person enters aren't written here, because they are already in Vault by now.
  */
-export async function writeApproved(context: StepContext<ApplyState>, random: Random): Promise<void> {
+export async function writeApproved(context: ApplyContext, random: Random): Promise<void> {
   const { path, sources, object, write = { state: 'waiting' } } = context.state;
   if (path === undefined || sources.length === 0 || isWriteFinished(write)) return;
   // Check the permission again, because days may have passed since the request.
@@ -58,7 +58,7 @@ export async function writeApproved(context: StepContext<ApplyState>, random: Ra
  * Saves which version contains the entered values. If some are missing, the operation continues and the card lists
  * them.
  */
-async function reportEntered(context: StepContext<ApplyState>, path: VaultPath): Promise<void> {
+async function reportEntered(context: ApplyContext, path: VaultPath): Promise<void> {
   const { progress, sources } = context.state;
   const names = userProvidedNames(sources);
   if (names.length === 0) return;
@@ -121,7 +121,7 @@ interface GeneratedValues {
 }
 
 async function writeGenerated(
-  context: StepContext<ApplyState>,
+  context: ApplyContext,
   { path, generated, random }: GeneratedValues,
 ): Promise<void> {
   const { target, where = path, change } = context.state.progress;
@@ -155,7 +155,7 @@ async function writeGenerated(
 }
 
 async function generateValues(
-  context: StepContext<ApplyState>,
+  context: ApplyContext,
   generated: readonly ValueSource[],
   random: Random,
 ): Promise<SecretValues> {
@@ -170,7 +170,7 @@ async function generateValues(
 }
 
 /** Whether an earlier attempt may have written the values before its bot pod died or the response was lost. */
-async function mayHaveWritten(context: StepContext<ApplyState>, path: VaultPath): Promise<boolean> {
+async function mayHaveWritten(context: ApplyContext, path: VaultPath): Promise<boolean> {
   if (context.state.write?.state !== 'intended') return false;
   const call = context.within(writeTimeoutMs);
   try {
@@ -193,7 +193,7 @@ export function withKeys(progress: ProposalProgress, keys: readonly PublicKey[])
  * Records the requester and the recipes in Vault's metadata. A failure adds a note to the card, and doesn't stop the
  * operation.
  */
-export async function recordApproved(context: StepContext<ApplyState>): Promise<void> {
+export async function recordApproved(context: ApplyContext): Promise<void> {
   const { path, write, sources, progress } = context.state;
   const generated = generatedSources(sources);
   // Only record generated values. The author of an entered value was already recorded when they entered it.

@@ -3,9 +3,8 @@
 import type { Call } from '../../../core/async/call.ts';
 import { formatObjectName, KeyName } from '../../../core/names/names.ts';
 import type { Reason } from '../../../core/reasons/reason.ts';
-import type { StepContext } from '../../../engine/operation.ts';
 import type { SecretEffect, SyncedSecret } from '../../../ports/secret-sync.ts';
-import type { ApplyState } from '../../proposal.ts';
+import type { ApplyContext } from '../../proposal.ts';
 
 /** `unknown` is the reason why the bot can't tell. */
 type KeyDelivery = 'yes' | 'no' | { readonly unknown: Reason };
@@ -15,7 +14,7 @@ type KeyDelivery = 'yes' | 'no' | { readonly unknown: Reason };
  * show that, because Flux applies a chart's Kustomization before it upgrades the HelmRelease.
  */
 export async function checkAddedKeys(
-  { state, secretSync, vault }: Pick<StepContext<ApplyState>, 'state' | 'secretSync' | 'vault'>,
+  { state, secretSync, vault }: Pick<ApplyContext, 'state' | 'secretSync' | 'vault'>,
   secret: SyncedSecret,
   call: Call,
 ): Promise<KeyDelivery> {
@@ -40,7 +39,7 @@ export async function checkAddedKeys(
 }
 
 async function followKeys(
-  { state: { path }, secretSync, vault }: Pick<StepContext<ApplyState>, 'state' | 'secretSync' | 'vault'>,
+  { state: { path }, secretSync, vault }: Pick<ApplyContext, 'state' | 'secretSync' | 'vault'>,
   secret: SyncedSecret,
   keys: readonly string[],
   call: Call,

@@ -2,8 +2,7 @@
 
 import type { Call } from '../../../core/async/call.ts';
 import type { ObjectName } from '../../../core/names/names.ts';
-import type { StepContext } from '../../../engine/operation.ts';
-import type { ApplyState, StepProgress } from '../../proposal.ts';
+import type { ApplyContext, StepProgress } from '../../proposal.ts';
 
 /** 'invisible' means that the bot can't tell, because the object looks the same with and without the change. */
 export type Arrival = 'seen' | 'invisible';
@@ -14,12 +13,12 @@ export type CheckResult = StepProgress | 'not-yet' | { readonly onTimeout: StepP
 export interface LiveCheck {
   /** Whether the change has reached the object `name`, which may be in another cluster. Undefined if it hasn't yet. */
   readonly checkArrival: (
-    context: StepContext<ApplyState>,
+    context: ApplyContext,
     name: ObjectName,
     call: Call,
   ) => Promise<Arrival | undefined>;
   /** Whether the change has taken effect. The final card can only be green if the result is 'done'. */
-  readonly checkLive: (context: StepContext<ApplyState>, call: Call) => Promise<CheckResult>;
+  readonly checkLive: (context: ApplyContext, call: Call) => Promise<CheckResult>;
   /** What to say about the object if the result is still 'not-yet' at the deadline. Default: it has not appeared. */
   readonly ifLate?: string;
 }
@@ -28,11 +27,7 @@ export const notUpdated = 'has not been updated in the cluster';
 
 /** A removal is live as soon as it has arrived, so one function checks both. */
 export function removalCheck(
-  checkGone: (
-    context: StepContext<ApplyState>,
-    name: ObjectName,
-    call: Call,
-  ) => Promise<StepProgress | 'not-yet'>,
+  checkGone: (context: ApplyContext, name: ObjectName, call: Call) => Promise<StepProgress | 'not-yet'>,
 ): LiveCheck {
   return {
     async checkArrival(context, name, call) {

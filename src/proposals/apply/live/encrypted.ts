@@ -2,9 +2,8 @@
 
 import type { Call } from '../../../core/async/call.ts';
 import { formatObjectName } from '../../../core/names/names.ts';
-import type { StepContext } from '../../../engine/operation.ts';
 import type { Applier } from '../../../ports/deployer.ts';
-import type { ApplyState } from '../../proposal.ts';
+import type { ApplyContext } from '../../proposal.ts';
 import { type CheckResult, type LiveCheck, removalCheck } from './check.ts';
 
 export const appliedSecret: LiveCheck = {
@@ -31,7 +30,7 @@ export const encryptedFile: LiveCheck = {
  * Verifies a SOPS-encrypted Secret. The bot can't read Secrets, so it only checks that Flux or Argo CD lists this one
  * among the objects that it has applied (its inventory).
  */
-async function checkEncryptedSecret(context: StepContext<ApplyState>, call: Call): Promise<CheckResult> {
+async function checkEncryptedSecret(context: ApplyContext, call: Call): Promise<CheckResult> {
   const appliedBy = await findSecretApplier(context, call);
   const { progress, object } = context.state;
   if (appliedBy === undefined && progress.applied?.state === 'skipped')
@@ -49,7 +48,7 @@ async function checkEncryptedSecret(context: StepContext<ApplyState>, call: Call
   return { state: 'done', text };
 }
 
-async function findSecretApplier(context: StepContext<ApplyState>, call: Call): Promise<Applier | undefined> {
+async function findSecretApplier(context: ApplyContext, call: Call): Promise<Applier | undefined> {
   const { namespace, name } = context.state.object;
   return (await context.deployer.deployments(call)).applierOf({ namespace, name, group: '', kind: 'Secret' });
 }

@@ -3,9 +3,8 @@
 import { formatObjectName, type ObjectName } from '../../../core/names/names.ts';
 import { describeReason } from '../../../core/reasons/reason.ts';
 import { syncReaders } from '../../../delivery/steps/sync.ts';
-import type { StepContext } from '../../../engine/operation.ts';
 import type { SyncedSecret } from '../../../ports/secret-sync.ts';
-import type { ApplyState, StepProgress } from '../../proposal.ts';
+import type { ApplyContext, ApplyState, StepProgress } from '../../proposal.ts';
 import { checkAddedKeys } from './added-keys.ts';
 import { type Arrival, type CheckResult, type LiveCheck, notUpdated, removalCheck } from './check.ts';
 import { checkUsers } from './users.ts';
@@ -44,7 +43,7 @@ export const removedExternalSecret = removalCheck(async ({ cluster, secretSync, 
 });
 
 function findExternalSecret(
-  { cluster, secretSync }: StepContext<ApplyState>,
+  { cluster, secretSync }: ApplyContext,
   name: ObjectName,
 ): SyncedSecret | undefined {
   return cluster.health().ready ? secretSync.externalSecret(name) : undefined;
@@ -65,7 +64,7 @@ function arrivalBy(
  */
 function liveIf(
   hasChange: (secret: SyncedSecret, state: ApplyState) => boolean,
-  withoutChange?: (context: StepContext<ApplyState>, secret: SyncedSecret | undefined) => CheckResult,
+  withoutChange?: (context: ApplyContext, secret: SyncedSecret | undefined) => CheckResult,
 ): LiveCheck['checkLive'] {
   return async (context, call) => {
     const { object } = context.state;
@@ -89,7 +88,7 @@ function liveIf(
 }
 
 /** A new ExternalSecret may differ from the merged file, for example because of a patch. Waiting doesn't help then. */
-function checkUnread(context: StepContext<ApplyState>, secret: SyncedSecret | undefined): CheckResult {
+function checkUnread(context: ApplyContext, secret: SyncedSecret | undefined): CheckResult {
   const { object, progress, isUnread } = context.state;
   if (!context.cluster.health().ready) return 'not-yet';
   if (context.secretSync.secretOwners(object.namespace, object.name).length === 0) return 'not-yet';

@@ -4,10 +4,9 @@ import { commandExample } from '../../../core/cards/message.ts';
 import { namesakeIn, qualifiedNamespace } from '../../../core/names/locate.ts';
 import { type ClusterName, formatObjectName } from '../../../core/names/names.ts';
 import { syncReaders } from '../../../delivery/steps/sync.ts';
-import type { StepContext } from '../../../engine/operation.ts';
 import { mountOf } from '../../../ports/fleet.ts';
 import { askOtherClusters, type OtherCluster } from '../../plan/shared-files.ts';
-import type { ApplyState, StepProgress } from '../../proposal.ts';
+import type { ApplyContext, ApplyState, StepProgress } from '../../proposal.ts';
 import type { ProposalServices } from '../../services.ts';
 import { waitForArrival } from './wait.ts';
 
@@ -16,7 +15,7 @@ import { waitForArrival } from './wait.ts';
  * have been unreachable during planning, or added since. Safe to repeat.
  */
 export async function verifyInOtherClusters(
-  context: StepContext<ApplyState>,
+  context: ApplyContext,
   gitops: ProposalServices | undefined,
 ): Promise<void> {
   const { object, commit, progress } = context.state;
@@ -39,10 +38,7 @@ function unverified(cluster: ClusterName, why: string): StepProgress {
   };
 }
 
-async function verifyIn(
-  context: StepContext<ApplyState>,
-  { name, applies }: OtherCluster,
-): Promise<StepProgress> {
+async function verifyIn(context: ApplyContext, { name, applies }: OtherCluster): Promise<StepProgress> {
   const { object, progress, sources } = context.state;
   if (applies === 'unknown')
     return unverified(name, `that cluster is unreachable. It may also deploy ${object.path}`);
@@ -63,7 +59,7 @@ async function verifyIn(
     : unverified(name, `Chatelaine didn’t check that cluster, which also deploys ${object.path}`);
 }
 
-function usesMount({ fleet, view }: StepContext<ApplyState>, cluster: ClusterName): boolean {
+function usesMount({ fleet, view }: ApplyContext, cluster: ClusterName): boolean {
   return mountOf(fleet, view)?.clusters.includes(cluster) === true;
 }
 
@@ -75,10 +71,7 @@ function isCheckable({ object, progress: { live, database } }: ApplyState): bool
  * Waits for the change to reach the ExternalSecret in another cluster, and verifies that it syncs. The bot doesn't
  * trigger Flux or Argo CD there, so that the cluster keeps its own schedule for rolling out changes.
  */
-async function checkExternalSecret(
-  context: StepContext<ApplyState>,
-  cluster: ClusterName,
-): Promise<StepProgress> {
+async function checkExternalSecret(context: ApplyContext, cluster: ClusterName): Promise<StepProgress> {
   const { state } = context;
   const name = {
     namespace: qualifiedNamespace({ cluster, namespace: state.object.namespace }),

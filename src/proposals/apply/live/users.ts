@@ -7,16 +7,15 @@ import { describeReason } from '../../../core/reasons/reason.ts';
 import { otherHolder } from '../../../delivery/inventory.ts';
 import { expectsPods, findHealthProblem, hasSettled, listPodsOf } from '../../../delivery/observe-pods.ts';
 import { unverifiableHolder } from '../../../delivery/state.ts';
-import type { StepContext } from '../../../engine/operation.ts';
 import { visibleNamespaces } from '../../../permissions/permissions.ts';
 import type { SyncedSecret } from '../../../ports/secret-sync.ts';
 import { labelHolder } from '../../../verdict/inventory-cards.ts';
-import type { ApplyState, StepProgress } from '../../proposal.ts';
+import type { ApplyContext, ApplyState, StepProgress } from '../../proposal.ts';
 import type { CheckResult } from './check.ts';
 
 /** Once the ExternalSecret has synced, checks the database and the workloads that use its Secret. */
 export async function checkUsers(
-  context: StepContext<ApplyState>,
+  context: ApplyContext,
   secret: SyncedSecret,
   call: Call,
 ): Promise<CheckResult> {
@@ -45,7 +44,7 @@ function describeReader({ object, progress, readers: [reader] }: ApplyState): St
 
 /** Waits until the operator has set the password from this Secret, or reports why it can't. */
 async function checkDatabase(
-  { secretSync, databases, state }: StepContext<ApplyState>,
+  { secretSync, databases, state }: ApplyContext,
   call: Call,
 ): Promise<CheckResult> {
   const { path, progress } = state;
@@ -69,7 +68,7 @@ async function checkDatabase(
 
 /** Waits until the workloads that use the Secret work and have settled. They may have been failing for lack of it. */
 async function checkWorkloads(
-  { workloads, clock, state }: StepContext<ApplyState>,
+  { workloads, clock, state }: ApplyContext,
   { namespace, targetSecret }: SyncedSecret,
   done: StepProgress,
   call: Call,
@@ -91,7 +90,7 @@ async function checkWorkloads(
 
 /** Something that reads the path without this ExternalSecret may be waiting for the value too. */
 async function checkOtherHolders(
-  context: StepContext<ApplyState>,
+  context: ApplyContext,
   done: StepProgress,
   call: Call,
 ): Promise<StepProgress> {

@@ -5,8 +5,13 @@ import { isRecoverableOrFrozen } from '../../../core/async/interruption.ts';
 import { pollUntilDeadline } from '../../../core/async/poll.ts';
 import { isKnownError, isTransient } from '../../../core/errors.ts';
 import { formatObjectName, manifestName, type ObjectName } from '../../../core/names/names.ts';
-import type { StepContext } from '../../../engine/operation.ts';
-import type { ApplyState, ProposalProgress, ProposedObject, StepProgress } from '../../proposal.ts';
+import type {
+  ApplyContext,
+  ApplyState,
+  ProposalProgress,
+  ProposedObject,
+  StepProgress,
+} from '../../proposal.ts';
 import { issuedCertificate, removedCertificate } from './certificate.ts';
 import type { Arrival, CheckResult, LiveCheck } from './check.ts';
 import { appliedSecret, encryptedFile, removedSecret } from './encrypted.ts';
@@ -42,7 +47,7 @@ function liveCheckOf({ object: { kind }, progress: { change } }: ApplyState): Li
 }
 
 /** Waits until the change is live, and saves what could be verified. */
-export async function waitForObject(context: StepContext<ApplyState>): Promise<void> {
+export async function waitForObject(context: ApplyContext): Promise<void> {
   const { object, progress, syncMs, settleMs = 0 } = context.state;
   if (progress.live?.state === 'done') return;
   const { checkLive, ifLate = 'has not appeared in the cluster' } = liveCheckOf(context.state);
@@ -60,7 +65,7 @@ export async function waitForObject(context: StepContext<ApplyState>): Promise<v
  * the object's namesake in another cluster.
  */
 export async function waitForArrival(
-  context: StepContext<ApplyState>,
+  context: ApplyContext,
   call: Call,
   name: ObjectName = manifestName(context.state.object),
 ): Promise<Arrival | 'late'> {
@@ -76,15 +81,11 @@ export async function waitForArrival(
   return arrival ?? 'late';
 }
 
-function saveLive(context: StepContext<ApplyState>, live: StepProgress, isUnused?: boolean): Promise<void> {
+function saveLive(context: ApplyContext, live: StepProgress, isUnused?: boolean): Promise<void> {
   return context.save({ progress: { ...context.state.progress, live }, isUnused });
 }
 
-function isSecretUnused({
-  state: { object, progress },
-  cluster,
-  workloads,
-}: StepContext<ApplyState>): boolean {
+function isSecretUnused({ state: { object, progress }, cluster, workloads }: ApplyContext): boolean {
   const { secret } = progress;
   return (
     secret !== undefined &&
@@ -101,7 +102,7 @@ const maxPollMs = 15_000;
 const retryableCodes = ['kubernetes-missing', 'kubernetes-conflict'] as const;
 
 async function pollUntilSeen(
-  context: StepContext<ApplyState>,
+  context: ApplyContext,
   call: Call,
   check: () => Promise<CheckResult>,
 ): Promise<StepProgress | undefined> {

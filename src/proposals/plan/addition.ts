@@ -40,7 +40,7 @@ import { isStoredInVault, type NewSecretRequest } from './new.ts';
 import { parseTarget } from './parse-target.ts';
 import { isRepeatedRequest, withExistingValues } from './repeated-request.ts';
 import { readBase } from './repository.ts';
-import { type Facts, proposalText, stateForChange } from './state.ts';
+import { type Facts, stateForChange } from './state.ts';
 
 /**
  * Plans the addition without changing anything. The plan has no files if the base branch already contains the change.
@@ -105,9 +105,7 @@ export async function planAddition(
   const written = plannedWrite(sources, where);
   const database = login && formatObjectName(login.database);
   const state = {
-    ...stateForChange(context, { facts, commit: base.commit, progress: { where, written, database } }),
-    text: proposalText(context, gitops, facts),
-    path,
+    ...stateForChange(context, facts, base.commit, { written, database }),
     sources: [...sources],
   };
   return isRepeated ? withExistingValues(state) : state;

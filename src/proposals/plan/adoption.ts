@@ -8,13 +8,12 @@ import { readersForDatabases } from '../../delivery/plan/database-trust.ts';
 import { type Secret, singlePath } from '../../permissions/visible-secrets.ts';
 import type { SyncedSecret } from '../../ports/secret-sync.ts';
 import { existingKeyNames } from '../../secrets/keys/existing.ts';
-import type { ProposalFacts } from '../manifests/manifests.ts';
 import type { ProposeState } from '../proposal.ts';
 import { type ProposalContext, requireProposalServices } from '../services.ts';
 import { keysRead } from './addition.ts';
 import { findCluster, type PlannedUser, planDatabaseUser, userRefused } from './database-user.ts';
 import { readBase } from './repository.ts';
-import { proposalText, stateForChange } from './state.ts';
+import { type Facts, stateForChange } from './state.ts';
 
 export interface AdoptionRequest {
   readonly secret: Secret;
@@ -62,21 +61,9 @@ export async function planAdoption(
       next: say`To find out why ${context.deployer.name} hasn’t applied them, run ${suggest('vault doctor')}.`,
     });
   }
-  const facts: Omit<ProposalFacts, 'requestedBy' | 'requestId' | 'operation' | 'generatedBy'> = {
-    change: 'adopt',
-    target,
-    category: 'application',
-    plan,
-    path,
-    keys: [{ key, made: 'stays as it is' }],
-    reason,
-  };
-  const progress = { where: `${vault.mount}/${path}`, database: formatObjectName(found.database) };
-  return {
-    ...stateForChange(context, { facts, commit, progress }),
-    text: proposalText(context, gitops, facts),
-    path,
-  };
+  const keys = [{ key, made: 'stays as it is' }];
+  const facts: Facts = { change: 'adopt', target, category: 'application', plan, path, keys, reason };
+  return stateForChange(context, facts, commit, { database: formatObjectName(found.database) });
 }
 
 type FoundUser = Pick<PlannedUser, 'database' | 'user' | 'isDeclared'> & { readonly reader: SyncedSecret };

@@ -45,15 +45,8 @@ export async function planEdit(
       ? []
       : [`${object.path} is shared, because ${sharedWith}. This change applies everywhere the file is used.`];
   const plan = { files: [{ path: object.path, text: '' }], notes, object };
-  const facts = {
-    change: 'edit' as const,
-    target,
-    category: 'bootstrap' as const,
-    plan,
-    keys: keys.map((key) => ({ key })),
-    reason,
-  };
-  const state = stateForChange(context, { facts, commit, progress: {} });
+  const facts = { change: 'edit', target, category: 'bootstrap', plan, reason } as const;
+  const state = stateForChange(context, facts, commit, { properties: [...keys] });
   const { url } = await host.info(context.call);
   const { base } = host;
   const compare = `${url}/compare/${base}...${state.branch}?expand=1`;

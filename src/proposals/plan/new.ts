@@ -4,7 +4,6 @@ import { randomBytes } from 'node:crypto';
 import { z } from 'zod';
 import { storedCommand } from '../../core/cards/message.ts';
 import { ChatelaineError, isKnownError } from '../../core/errors.ts';
-import { formatFullName } from '../../core/names/locate.ts';
 import { formatObjectName, type PlainObjectName, ResourceName, VaultPath } from '../../core/names/names.ts';
 import { ManifestDirectory } from '../../core/names/path-templates.ts';
 import type { SecretValues } from '../../ports/vault.ts';
@@ -28,8 +27,7 @@ import {
   type NewObject,
   type RepositorySnapshot,
 } from '../manifests/manifests.ts';
-import { storedNotes } from '../manifests/notes.ts';
-import { type ProposalProgress, type ProposeState, proposedObject } from '../proposal.ts';
+import type { ProposeState } from '../proposal.ts';
 import { assertNothingLeaks } from '../propose/leak-check.ts';
 import { type ProposalContext, type ProposalServices, requireProposalServices } from '../services.ts';
 import { assertCanDecrypt } from './bootstrap-support.ts';
@@ -47,7 +45,7 @@ import { parseTarget } from './parse-target.ts';
 import { isRepeatedRequest, type RepeatableRequest, withExistingValues } from './repeated-request.ts';
 import { readBase } from './repository.ts';
 import { reservedWarnings } from './reserved-paths.ts';
-import { branchFor } from './state.ts';
+import { type Facts, stateForChange } from './state.ts';
 
 /**
  * Plans a new secret from the current state of Git, Vault and the cluster, without changing anything. Throws if the
@@ -111,7 +109,7 @@ export async function planWithGuess(
   const { guess, doubts } = doubtsAbout(newPath, files);
   const warnings = [...overwriteWarnings(context, files.object), ...reservedWarnings(newPath), ...doubts];
   const plan = { ...all, notes: [...warnings, ...all.notes] };
-  const state = stateForNewSecret(context, gitops, { request, target, path, base, plan, login });
+  const state = stateForNewSecret(context, { request, target, path, base, plan, login });
   if (newValues === undefined) return { state: finish(state), guess };
   assertNothingLeaks(state, newValues, gitops.labels);
   return { state: { ...state, progress: withKeys(state.progress, newValues.publicKeys) } };
@@ -323,8 +321,7 @@ function noSopsRules(): ChatelaineError {
 }
 
 function stateForNewSecret(
-  { actor, requestId, vault, view }: PlanningContext,
-  gitops: ProposalServices,
+  context: PlanningContext,
   planned: ParsedRequest & {
     readonly base: ProposeState['base'];
     readonly plan: ManifestChange;
@@ -333,43 +330,11 @@ function stateForNewSecret(
 ): ProposeState {
   const { request, target, path, base, plan, login } = planned;
   const { category, sources, reason, dnsNames } = request;
-  const where = path === undefined ? undefined : `${vault.mount}/${path}`;
-  const text = gitops.manifests.describe({
-    change: 'new',
-    cluster: view.focus,
-    target,
-    category,
-    plan,
-    requestedBy: { name: actor.name, id: actor.id },
-    requestId,
-    operation: requestId,
-    generatedBy: gitops.generatedBy,
-    keys: describeValueSources(sources),
-    path,
-    reason,
-    ...(category === 'certificate' ? { dnsNames } : {}),
-  });
-  const progress: ProposalProgress = {
-    target: formatFullName(view, target),
-    category,
-    change: 'new',
-    properties: [...keyNamesOf(sources)],
-    kind: plan.object.kind,
-    file: plan.object.path,
-    secret: plan.object.secret,
+  const keys = describeValueSources(sources);
+  const facts: Facts = { change: 'new', target, category, plan, keys, path, reason };
+  const state = stateForChange(context, category === 'certificate' ? { ...facts, dnsNames } : facts, base, {
     database: login && formatObjectName(login.database),
-    ...storedNotes(plan.notes),
-    ...(where === undefined ? {} : { where, written: plannedWrite(sources, where) }),
-    reason,
-  };
-  return {
-    progress,
-    object: proposedObject(plan),
-    path,
-    sources: [...sources],
-    base,
-    branch: branchFor({ requestId, view }, 'new', target),
-    files: plan.files.map((file) => ({ ...file })),
-    text: { ...text },
-  };
+    written: path && plannedWrite(sources, `${context.vault.mount}/${path}`),
+  });
+  return { ...state, sources: [...sources] };
 }

@@ -25,7 +25,7 @@ import { type ProposalContext, type ProposalServices, requireProposalServices } 
 import { keysRead, vaultPathOf } from './addition.ts';
 import { parseTarget } from './parse-target.ts';
 import { readBase } from './repository.ts';
-import { proposalText, stateForChange } from './state.ts';
+import { type Facts, stateForChange } from './state.ts';
 
 export interface RemovalRequest {
   readonly target: string;
@@ -81,21 +81,9 @@ export async function planRemoval(context: ProposalContext, request: RemovalRequ
     ],
   };
   const { category, reason } = request;
-  const facts = {
-    change: 'remove' as const,
-    target,
-    category,
-    plan,
-    keys: request.keys.map((key) => ({ key })),
-    path,
-    reason,
-  };
-  const progress = path === undefined ? {} : { where: `${vault.mount}/${path}` };
-  const state = {
-    ...stateForChange(context, { facts, commit: base.commit, progress }),
-    text: proposalText(context, gitops, facts),
-  };
-  return { state: { ...state, path }, workloads: users };
+  const keys = request.keys.map((key) => ({ key }));
+  const facts: Facts = { change: 'remove', target, category, plan, keys, path, reason };
+  return { state: stateForChange(context, facts, base.commit), workloads: users };
 }
 
 /**

@@ -1,14 +1,12 @@
-/** Builds the initial state of a proposal that changes an existing secret. */
+/** Builds the initial state of a proposal. */
 
 import { BranchName } from '../../core/names/git.ts';
 import { formatFullName } from '../../core/names/locate.ts';
-import type { PlainObjectName } from '../../core/names/names.ts';
-import type { RequestContext } from '../../engine/operation.ts';
 import { ownBranchPrefix } from '../../ports/git-host.ts';
 import type { ProposalFacts } from '../manifests/manifests.ts';
 import { storedNotes } from '../manifests/notes.ts';
 import { type ProposalProgress, type ProposeState, proposedObject } from '../proposal.ts';
-import type { ProposalServices } from '../services.ts';
+import { type ProposalContext, requireProposalServices } from '../services.ts';
 
 export type Facts = Omit<ProposalFacts, 'requestedBy' | 'requestId' | 'operation' | 'generatedBy'>;
 
@@ -18,26 +16,19 @@ export type Facts = Omit<ProposalFacts, 'requestedBy' | 'requestId' | 'operation
  */
 type ChangeFacts = Omit<Facts, 'change'> & { readonly change: Facts['change'] | 'edit' };
 
-/**
- * Builds the part of the state that all such changes share. The caller adds the Vault path, the pull request's text
- * and any values to write.
- */
+type StateContext = Pick<ProposalContext, 'actor' | 'requestId' | 'view' | 'vault' | 'gitops'>;
+
+/** `base` is the commit on which the change was planned. The caller adds any values to write. */
 export function stateForChange(
-  { requestId, view }: Pick<RequestContext, 'requestId' | 'view'>,
-  {
-    facts,
-    commit,
-    progress,
-  }: {
-    readonly facts: ChangeFacts;
-    readonly commit: ProposeState['base'];
-    readonly progress: Partial<ProposalProgress>;
-  },
+  context: StateContext,
+  facts: ChangeFacts,
+  base: ProposeState['base'],
+  progress: Partial<ProposalProgress> = {},
 ): ProposeState {
-  const { change, target, category, plan, keys = [], reason } = facts;
+  const { change, target, category, plan, path, keys = [], reason } = facts;
   return {
     progress: {
-      target: formatFullName(view, target),
+      target: formatFullName(context.view, target),
       category,
       change,
       properties: keys.map(({ key }) => key),
@@ -45,14 +36,17 @@ export function stateForChange(
       file: plan.object.path,
       secret: plan.object.secret,
       ...storedNotes(plan.notes),
+      ...(path && { where: `${context.vault.mount}/${path}` }),
       reason,
       ...progress,
     },
     object: proposedObject(plan),
+    path,
     sources: [],
-    base: commit,
-    branch: branchFor({ requestId, view }, change, target),
+    base,
+    branch: branchFor(context, facts),
     files: plan.files.map((file) => ({ ...file })),
+    text: change === 'edit' ? undefined : proposalText(context, { ...facts, change }),
   };
 }
 
@@ -60,32 +54,16 @@ export function stateForChange(
  * Returns the name of a proposal's branch. A long name is truncated before the request ID is appended, because that
  * ID makes it unique.
  */
-export function branchFor(
-  { requestId, view }: Pick<RequestContext, 'requestId' | 'view'>,
-  change: ChangeFacts['change'],
-  { namespace, name }: PlainObjectName,
-): BranchName {
-  const words = [change, view.focus ?? [], namespace, name].flat().join('-');
+function branchFor({ requestId, view }: StateContext, { change, target }: ChangeFacts): BranchName {
+  const words = [change, view.focus ?? [], target.namespace, target.name].flat().join('-');
   return BranchName.parse(`${`${ownBranchPrefix}${words}`.slice(0, 179 - requestId.length)}-${requestId}`);
 }
 
 /** The texts of the pull request and its commit. */
-export function proposalText(
-  { actor, requestId, view }: Pick<RequestContext, 'actor' | 'requestId' | 'view'>,
-  { manifests, generatedBy }: ProposalServices,
-  facts: Facts,
-): NonNullable<ProposeState['text']> {
-  const requestedBy = { name: actor.name, id: actor.id };
-  return {
-    ...manifests.describe({
-      ...facts,
-      cluster: view.focus,
-      requestedBy,
-      requestId,
-      operation: requestId,
-      generatedBy,
-    }),
-  };
+function proposalText({ actor, requestId, view, gitops }: StateContext, facts: Facts): ProposeState['text'] {
+  const { manifests, generatedBy } = requireProposalServices(gitops);
+  const request = { requestedBy: { name: actor.name, id: actor.id }, requestId, operation: requestId };
+  return { ...manifests.describe({ ...facts, ...request, cluster: view.focus, generatedBy }) };
 }
 
 /** Puts notes in front of those that the proposal's card already has. */

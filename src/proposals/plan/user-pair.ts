@@ -13,7 +13,7 @@ import { type ProposalContext, requireProposalServices } from '../services.ts';
 import type { AdoptionRequest } from './adoption.ts';
 import { userRefused } from './database-user.ts';
 import { readBase } from './repository.ts';
-import { proposalText, stateForChange } from './state.ts';
+import { stateForChange } from './state.ts';
 
 /**
  * Plans the conversion without changing anything. With a user pair, the app alternates between two database users
@@ -24,7 +24,7 @@ export async function planUserPairAdoption(
   { secret, reason }: Pick<AdoptionRequest, 'secret' | 'reason'>,
 ): Promise<ProposeState> {
   const gitops = requireProposalServices(context.gitops);
-  const { vault, permissions, actor } = context;
+  const { permissions, actor } = context;
   const { name, target: reader, paths } = secret;
   const [role, another] = secret.staticRoles;
   if (role === undefined || another !== undefined) {
@@ -44,11 +44,7 @@ export async function planUserPairAdoption(
   const { commit, snapshot } = await readBase(context, gitops, target);
   const plan = await gitops.manifests.convertToUserPair(snapshot, { target, path, role: role.name, users });
   const facts = { change: 'overlap', target, category: 'application', plan, path, reason } as const;
-  return {
-    ...stateForChange(context, { facts, commit, progress: { where: `${vault.mount}/${path}` } }),
-    text: proposalText(context, gitops, facts),
-    path,
-  };
+  return stateForChange(context, facts, commit);
 }
 
 /**

@@ -39,6 +39,7 @@ import { ViewName } from '../ports/fleet.ts';
 import { ValueSource } from '../secrets/values/sources.ts';
 import { WriteProgress } from '../secrets/write/write-step.ts';
 import { categories, type ManifestChange } from './manifests/manifests.ts';
+import { storedText } from './manifests/notes.ts';
 
 const StepProgress = z.strictObject({
   state: withStoredValues(z.enum(stepStates), storedStepStates),
@@ -48,9 +49,14 @@ const StepProgress = z.strictObject({
 
 export type StepProgress = z.infer<typeof StepProgress>;
 
+/** Returns a step whose text is cut to the length that can be stored. */
+export function progressStep(state: StepProgress['state'], text: string): StepProgress {
+  return { state, text: storedText(text) };
+}
+
 /** Returns a step that ended without being verified. */
 export function unverifiedStep(state: 'unverifiable' | 'failed', reason: Reason): StepProgress {
-  return { state, reason, text: describeReason(reason).slice(0, 500) };
+  return { ...progressStep(state, describeReason(reason)), reason };
 }
 
 const PullRequest = z.strictObject({ number: z.int(), url: z.string().max(500) });

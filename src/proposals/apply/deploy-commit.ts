@@ -16,6 +16,7 @@ import {
   type ObjectChange,
   type UnitName,
 } from '../../ports/deployer.ts';
+import { storedText } from '../manifests/notes.ts';
 import { type ApplyContext, ApplyState, type StepProgress, unverifiedStep } from '../proposal.ts';
 import { requireGitHost } from '../services.ts';
 import { delayNotice } from './cards.ts';
@@ -45,7 +46,7 @@ export async function deployCommit(context: ApplyContext): Promise<void> {
 
 function saveApplied(context: ApplyContext, step: StepProgress): Promise<void> {
   return context.save({
-    progress: { ...context.state.progress, applied: { ...step, text: step.text.slice(0, 500) } },
+    progress: { ...context.state.progress, applied: { ...step, text: storedText(step.text) } },
   });
 }
 

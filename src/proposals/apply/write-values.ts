@@ -19,7 +19,7 @@ import {
   valueSourcesPatch,
 } from '../../secrets/values/sources.ts';
 import { isWriteFinished, writeValues } from '../../secrets/write/write-step.ts';
-import type { ApplyContext, ProposalProgress, StepProgress } from '../proposal.ts';
+import { type ApplyContext, type ProposalProgress, progressStep, type StepProgress } from '../proposal.ts';
 
 /** Describes the write that follows the merge, as a step for the card. */
 export function plannedWrite(
@@ -34,7 +34,7 @@ export function plannedWrite(
   ];
   const askFirst = questions.map((each) => `${each}, then `).join('');
   const text = `${askFirst}write ${keyNamesOf(sources).join(', ')} to ${where}`;
-  return { state: 'waiting', text: text.slice(0, 500) };
+  return progressStep('waiting', text);
 }
 
 /** How long to wait for Vault to become available, or for another operation to release the path. */
@@ -74,7 +74,7 @@ async function reportEntered(context: ApplyContext, path: VaultPath): Promise<vo
     vault.metadata(path, call),
   );
   const text = `${names.join(', ')} ${plural(names.length, 'was', 'were')} entered, and ${progress.where ?? path} is now at v${version}`;
-  const written = { state: 'done' as const, text: text.slice(0, 500) };
+  const written = progressStep('done', text);
   const isAll = generatedSources(sources).length === 0;
   await context.save({
     ...(isAll ? { write: { state: 'written' as const, version } } : {}),
@@ -111,7 +111,7 @@ function withMissing(
 ): StepProgress | undefined {
   if (missing === undefined || missing.length === 0) return written;
   const first = written === undefined ? '' : `${written.text}; `;
-  return { state: 'failed', text: `${first}no value was entered for ${missing.join(', ')}`.slice(0, 500) };
+  return progressStep('failed', `${first}no value was entered for ${missing.join(', ')}`);
 }
 
 interface GeneratedValues {

@@ -6,6 +6,11 @@ export function describeNote(note: Note): string {
   return typeof note === 'string' ? note : `Before you merge: ${note.beforeMerge}`;
 }
 
+/** Cuts a note, a problem or the text of a step to the length that a proposal can store. */
+export function storedText(text: string): string {
+  return text.slice(0, 500);
+}
+
 interface StoredNotes {
   readonly notes: string[];
   /** Those of `notes` that only matter until the merge. */
@@ -14,7 +19,7 @@ interface StoredNotes {
 
 export function storedNotes(all: readonly Note[]): StoredNotes {
   const kept = all.slice(0, 10);
-  const toText = (note: Note): string => describeNote(note).slice(0, 500);
+  const toText = (note: Note): string => storedText(describeNote(note));
   const mergeWarnings = kept.filter((note) => typeof note !== 'string').map(toText);
   return { notes: kept.map(toText), ...(mergeWarnings.length > 0 && { mergeWarnings }) };
 }

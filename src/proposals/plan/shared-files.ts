@@ -9,6 +9,7 @@ import type { Context, View } from '../../engine/operation.ts';
 import type { Deployments, RemoteDestination } from '../../ports/deployer.ts';
 import { viewOfMount } from '../../ports/fleet.ts';
 import type { ManifestChange, RepositorySnapshot } from '../manifests/manifests.ts';
+import { storedText } from '../manifests/notes.ts';
 import { withPlanned } from '../manifests/plan/planned-snapshot.ts';
 import { unitsBuildingBase } from '../manifests/units-building.ts';
 import type { ProposedObject, ProposeState } from '../proposal.ts';
@@ -184,7 +185,7 @@ export async function withSharingClusters(
   const sharedWith = [...(await requireSharingClusters(context, file, isRemoval ? 'remove' : 'propose'))];
   if (sharedWith.length === 0) return state;
   const clusters = `${plural(sharedWith.length, 'cluster', 'clusters')} ${sharedWith.join(', ')}`;
-  const note = `This change also affects ${clusters}, where the same file is deployed.`.slice(0, 500);
+  const note = storedText(`This change also affects ${clusters}, where the same file is deployed.`);
   return {
     ...state,
     progress: { ...progress, sharedWith, notes: [note, ...progress.notes].slice(0, 10) },

@@ -16,7 +16,7 @@ import { mountOf, mountOfRecord, viewField, viewOfMount } from '../../ports/flee
 import type { GitHost, Proposal } from '../../ports/git-host.ts';
 import { plannedWrite } from '../apply/write-values.ts';
 import { adaptToDecoding } from '../decoded-values.ts';
-import { storedNotes } from '../manifests/notes.ts';
+import { storedNotes, storedText } from '../manifests/notes.ts';
 import { isRecord, type PlainMap, valueAt } from '../manifests/yaml.ts';
 import { overwriteWarnings } from '../plan/collisions.ts';
 import { snapshotAt } from '../plan/repository.ts';
@@ -306,7 +306,7 @@ function describeDestination(
       `${listKeys(kept)} already ${plural(kept.length, 'has a value, which is', 'have values, which are')} left alone.`,
     dropped.length > 0 &&
       `The ExternalSecret doesn’t read ${listKeys(dropped)} any more, so ${plural(dropped.length, 'it gets', 'they get')} no value.`,
-  ].flatMap((note) => (note === false ? [] : note.slice(0, 500)));
+  ].flatMap((note) => (note === false ? [] : storedText(note)));
   const isNamed = keys.every(({ secretKeys }) => secretKeys.length > 0);
   return {
     where,

@@ -4,6 +4,7 @@ import { sentence } from '../../core/cards/card.ts';
 import type { ChatelaineError } from '../../core/errors.ts';
 import type { CommitId } from '../../core/names/names.ts';
 import type { Proposal } from '../../ports/git-host.ts';
+import { storedText } from '../manifests/notes.ts';
 import type { ProposalProgress, ProposalRecord, RevisionSummary } from '../proposal.ts';
 
 export type Revision =
@@ -33,7 +34,7 @@ export function summarizeRevision(revision: Revision, commit: CommitId): Revisio
     case 'refused':
       return {
         commit,
-        problem: sentence(revision.error.problem).slice(0, 500),
+        problem: storedText(sentence(revision.error.problem)),
         ...(revision.error.code === 'manifest-exists' && { isTaken: true }),
       };
     case 'followed': {

@@ -8,7 +8,7 @@ import type { KeyName } from '../../core/names/names.ts';
 import { listKeys, nameKeys, plural } from '../../core/text.ts';
 import type { ApplyDelay } from '../../ports/deployer.ts';
 import { describeProposed, destroyCommand, namePeople, proposalCard, pullRequestLinks } from '../cards.ts';
-import type { ProposalProgress, RevisionSummary } from '../proposal.ts';
+import { type ProposalProgress, progressStep, type RevisionSummary } from '../proposal.ts';
 import type { UnapprovedEdit } from '../revisions/approval.ts';
 import type { Revision } from '../revisions/revision.ts';
 import { confirmActions, describeUnapprovedEdit, destinationLines, editAdvice } from './edit-wording.ts';
@@ -155,13 +155,8 @@ export function awaitingValuesCard(
   until: string,
 ): Card {
   const added = addedKeysAmong(progress, missing);
-  const written = {
-    state: 'working' as const,
-    text: `waiting for someone to ${added.length === 0 ? 'enter' : 'provide'} ${missing.join(', ')}`.slice(
-      0,
-      500,
-    ),
-  };
+  const verb = added.length === 0 ? 'enter' : 'provide';
+  const written = progressStep('working', `waiting for someone to ${verb} ${missing.join(', ')}`);
   return proposalCard(
     { ...progress, written },
     {

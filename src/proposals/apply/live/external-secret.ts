@@ -4,7 +4,7 @@ import { formatObjectName, type ObjectName } from '../../../core/names/names.ts'
 import { describeReason } from '../../../core/reasons/reason.ts';
 import { syncReaders } from '../../../delivery/steps/sync.ts';
 import type { SyncedSecret } from '../../../ports/secret-sync.ts';
-import type { ApplyContext, ApplyState, StepProgress } from '../../proposal.ts';
+import { type ApplyContext, type ApplyState, progressStep, type StepProgress } from '../../proposal.ts';
 import { checkAddedKeys } from './added-keys.ts';
 import { type Arrival, type CheckResult, type LiveCheck, notUpdated, removalCheck } from './check.ts';
 import { checkUsers } from './users.ts';
@@ -78,7 +78,7 @@ function liveIf(
     if (context.state.isUnread === true) context.update({ isUnread: false });
     if (delivery !== 'yes') {
       const text = `can’t tell whether ${object.kind} ${formatObjectName(object)} has the change: ${describeReason(delivery.unknown)}`;
-      return { onTimeout: { state: 'unverifiable', text: text.slice(0, 500) } };
+      return { onTimeout: progressStep('unverifiable', text) };
     }
     if (context.state.readers.length === 0)
       await context.save({ readers: [{ namespace, name, state: 'waiting' }] });
@@ -94,7 +94,7 @@ function checkUnread(context: ApplyContext, secret: SyncedSecret | undefined): C
   if (context.secretSync.secretOwners(object.namespace, object.name).length === 0) return 'not-yet';
   if (isUnread !== true) context.update({ isUnread: true });
   const text = `${object.kind} ${formatObjectName(object)} doesn’t pass ${progress.properties.join(', ')} from ${progress.where} on to its Secret`;
-  const failed = { state: 'failed' as const, text: text.slice(0, 500) };
+  const failed = progressStep('failed', text);
   // If it seems to read another mount, its store may just not have been applied yet.
   return secret !== undefined && progress.applied?.state === 'done' ? failed : { onTimeout: failed };
 }
@@ -131,10 +131,10 @@ function checkKeysGone(secret: SyncedSecret, { progress, object }: ApplyState): 
   if (reads.every(({ how }) => how === 'data'))
     return { state: 'done', text: `${label} no longer reads ${removed}` };
   if (template === undefined || unverifiable.length > 0 || unsyncable !== undefined)
-    return {
-      state: 'unverifiable',
-      text: `${label} reads a whole path, so the removal from its Secret can’t be verified`,
-    };
+    return progressStep(
+      'unverifiable',
+      `${label} reads a whole path, so the removal from its Secret can’t be verified`,
+    );
   return template.settled && !template.takes.some(wasRemoved)
     ? { state: 'done', text: `${label} rendered its Secret from a template without ${removed}` }
     : 'not-yet';

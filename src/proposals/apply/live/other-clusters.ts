@@ -6,7 +6,7 @@ import { type ClusterName, formatObjectName } from '../../../core/names/names.ts
 import { syncReaders } from '../../../delivery/steps/sync.ts';
 import { mountOf } from '../../../ports/fleet.ts';
 import { askOtherClusters, type OtherCluster } from '../../plan/shared-files.ts';
-import type { ApplyContext, ApplyState, StepProgress } from '../../proposal.ts';
+import { type ApplyContext, type ApplyState, progressStep, type StepProgress } from '../../proposal.ts';
 import type { ProposalServices } from '../../services.ts';
 import { waitForArrival } from './wait.ts';
 
@@ -32,10 +32,7 @@ export async function verifyInOtherClusters(
 }
 
 function unverified(cluster: ClusterName, why: string): StepProgress {
-  return {
-    state: 'unverifiable',
-    text: `couldn’t verify the change in cluster ${cluster}, because ${why}`.slice(0, 500),
-  };
+  return progressStep('unverifiable', `couldn’t verify the change in cluster ${cluster}, because ${why}`);
 }
 
 async function verifyIn(context: ApplyContext, { name, applies }: OtherCluster): Promise<StepProgress> {

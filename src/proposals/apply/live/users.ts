@@ -10,7 +10,7 @@ import { unverifiableHolder } from '../../../delivery/state.ts';
 import { visibleNamespaces } from '../../../permissions/permissions.ts';
 import type { SyncedSecret } from '../../../ports/secret-sync.ts';
 import { labelHolder } from '../../../verdict/inventory-cards.ts';
-import type { ApplyContext, ApplyState, StepProgress } from '../../proposal.ts';
+import { type ApplyContext, type ApplyState, progressStep, type StepProgress } from '../../proposal.ts';
 import type { CheckResult } from './check.ts';
 
 /** Once the ExternalSecret has synced, checks the database and the workloads that use its Secret. */
@@ -35,11 +35,8 @@ function describeReader({ object, progress, readers: [reader] }: ApplyState): St
   const reason = reader?.why === undefined ? '' : `: ${reader.why}`;
   if (reader?.state === 'live') return { state: 'done', text: `${label} ${synced}` };
   return reader?.state === 'unverifiable'
-    ? {
-        state: 'unverifiable',
-        text: `${label} is Ready, but the sync${version} can’t be verified${reason}`.slice(0, 500),
-      }
-    : { state: 'failed', text: `${label} has not synced${reason}`.slice(0, 500) };
+    ? progressStep('unverifiable', `${label} is Ready, but the sync${version} can’t be verified${reason}`)
+    : progressStep('failed', `${label} has not synced${reason}`);
 }
 
 /** Waits until the operator has set the password from this Secret, or reports why it can't. */
@@ -81,11 +78,11 @@ async function checkWorkloads(
     const reason = findHealthProblem(pods, clock, limits);
     if (reason === undefined) continue;
     const text = `${done.text}, but ${name} ${isFailure(reason) ? 'is failing' : 'can’t be verified'}: ${describeReason(reason)}`;
-    return { onTimeout: { state: isFailure(reason) ? 'failed' : 'unverifiable', text: text.slice(0, 500) } };
+    return { onTimeout: progressStep(isFailure(reason) ? 'failed' : 'unverifiable', text) };
   }
   if ([...lists.values()].every((pods) => hasSettled(pods, clock, limits))) return done;
   const text = `${done.text}, but its workloads have only just started`;
-  return { onTimeout: { state: 'unverifiable', text: text.slice(0, 500) } };
+  return { onTimeout: progressStep('unverifiable', text) };
 }
 
 /** Something that reads the path without this ExternalSecret may be waiting for the value too. */
@@ -105,8 +102,5 @@ async function checkOtherHolders(
     ? labelHolder(otherHolder(unverifiableHolder(first)))
     : 'an object that you can’t access';
   const more = found.length > 1 ? ` (and ${found.length - 1} more)` : '';
-  return {
-    state: 'unverifiable',
-    text: `${done.text}, but another reader can’t be verified${more}: ${holder}`.slice(0, 500),
-  };
+  return progressStep('unverifiable', `${done.text}, but another reader can’t be verified${more}: ${holder}`);
 }

@@ -5,12 +5,13 @@ import { isRecoverableOrFrozen } from '../../../core/async/interruption.ts';
 import { pollUntilDeadline } from '../../../core/async/poll.ts';
 import { isKnownError, isTransient } from '../../../core/errors.ts';
 import { formatObjectName, manifestName, type ObjectName } from '../../../core/names/names.ts';
-import type {
-  ApplyContext,
-  ApplyState,
-  ProposalProgress,
-  ProposedObject,
-  StepProgress,
+import {
+  type ApplyContext,
+  type ApplyState,
+  type ProposalProgress,
+  type ProposedObject,
+  progressStep,
+  type StepProgress,
 } from '../../proposal.ts';
 import { issuedCertificate, removedCertificate } from './certificate.ts';
 import type { Arrival, CheckResult, LiveCheck } from './check.ts';
@@ -110,9 +111,9 @@ async function pollUntilSeen(
   const seen = await pollUntilDeadline({ clock: context.clock, call }, { intervalMs: pollMs }, async () => {
     const result = await check().catch((error: unknown): CheckResult => {
       if (!isRecoverableOrFrozen(error, context.call)) throw error;
-      const text = `can’t verify the change: ${error.problem}`.slice(0, 500);
+      const text = `can’t verify the change: ${error.problem}`;
       const isRetryable = isTransient(error) || isKnownError(error, ...retryableCodes) || call.signal.aborted;
-      return isRetryable ? 'not-yet' : { state: 'failed', text };
+      return isRetryable ? 'not-yet' : progressStep('failed', text);
     });
     if (result !== 'not-yet' && 'state' in result) return result;
     // A check that was cut short by the deadline doesn't replace the result of the previous one.

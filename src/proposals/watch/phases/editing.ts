@@ -6,6 +6,7 @@ import type { CommitId } from '../../../core/names/names.ts';
 import { approvalContext, type Proposal } from '../../../ports/git-host.ts';
 import { showApproval } from '../../approval.ts';
 import { editCard, notPushedCard } from '../../edit-cards.ts';
+import { storedText } from '../../manifests/notes.ts';
 import type { StoredProposal } from '../../proposal.ts';
 import { waitingCard } from '../waiting-cards.ts';
 import type { PhaseContext } from './context.ts';
@@ -55,7 +56,7 @@ export async function blockIfExposed(context: PhaseContext, { head }: Proposal):
  */
 async function saveNote({ stored, gitops, call }: PhaseContext, problem: string): Promise<void> {
   const { approval: _outdated, ...progress } = stored.record.progress;
-  const note = problem.slice(0, 500);
+  const note = storedText(problem);
   if (progress.notes.includes(note)) return;
   const notes = [...progress.notes, note].slice(-10);
   await gitops.proposals.change(stored, { ...stored.record, progress: { ...progress, notes } }, call);

@@ -1,4 +1,4 @@
-/** The operation that takes a merged proposal live. */
+/** The operation that takes a merged proposal live. `startApply` in `../watch/lifecycle.ts` starts it. */
 
 import { isRecoverable } from '../../core/async/interruption.ts';
 import { type Card, replyFor } from '../../core/cards/card.ts';
@@ -135,25 +135,14 @@ function areAllReadersVerified({ state, secretSync }: ApplyContext, path: VaultP
   return progress.change === 'new' || secretSync.readersOf(path).length <= readers.length;
 }
 
-/** The state in which the operation starts for a proposal whose merge was verified. */
+/** The state in which the operation starts for a change that is in Git at `commit`. */
 export function stateAfterMerge(
-  { progress, object, path, sources }: ProposalRecord,
+  { progress, object, path, sources }: ProposalRecord | ProposeState,
   commit: CommitId,
   { applyMs, syncMs, settleMs }: Pick<ApplyState, 'applyMs' | 'syncMs' | 'settleMs'>,
 ): ApplyState {
-  return {
-    progress,
-    object,
-    path,
-    sources,
-    commit,
-    readers: [],
-    consumers: [],
-    syncMs,
-    rolloutMs: 0,
-    settleMs,
-    applyMs,
-  };
+  const limits = { syncMs, rolloutMs: 0, settleMs, applyMs };
+  return { progress, object, path, sources, commit, readers: [], consumers: [], ...limits };
 }
 
 type ApplyRequest = StartContext &
@@ -180,22 +169,11 @@ export async function applyWithoutPullRequest(
     permissions.require(actor, 'rotate', { namespace: object.namespace, path });
     await createFirstValueCheck(request)(path, keyNamesOf(sources), call);
   }
-  const merged = {
-    state: 'done' as const,
-    text: `already merged in ${base.slice(0, 7)}`,
-  };
-  const state: ApplyState = {
-    progress: { ...progress, merged },
-    object,
-    path,
-    sources,
-    commit: base,
-    readers: [],
-    consumers: [],
+  const merged = { state: 'done' as const, text: `already merged in ${base.slice(0, 7)}` };
+  const state = stateAfterMerge({ ...planned, progress: { ...progress, merged } }, base, {
     syncMs: settings.syncSeconds * 1000,
-    rolloutMs: 0,
     settleMs: settings.settleSeconds * 1000,
     applyMs: defaultApplyTimeoutMs,
-  };
+  });
   return start(request, applyType, state);
 }

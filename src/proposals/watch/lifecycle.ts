@@ -60,7 +60,7 @@ export async function advanceProposal(context: PhaseContext): Promise<void> {
     (record.rebasing ?? record.replaces) !== undefined &&
     (await freezeBlocking(context, record)) === undefined
   ) {
-    const replaced = await finishReplacing(context, stored, call);
+    const replaced = await finishReplacing(context);
     return replaced && advanceProposal({ ...context, stored: replaced });
   }
   const posted = record.messageRef === undefined ? await messages.postMissing(stored, call) : undefined;

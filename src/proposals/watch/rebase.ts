@@ -10,9 +10,7 @@ import { isRecoverable } from '../../core/async/interruption.ts';
 import { isKnownError, isTransient } from '../../core/errors.ts';
 import { BranchName, RepoPath } from '../../core/names/git.ts';
 import { type CommitId, KeyName } from '../../core/names/names.ts';
-import type { Deployer } from '../../ports/deployer.ts';
 import type { GitHost, Proposal } from '../../ports/git-host.ts';
-import type { Vault } from '../../ports/vault.ts';
 import { existingKeyNames } from '../../secrets/keys/existing.ts';
 import { firstApproval } from '../approval.ts';
 import { findReviewers } from '../approvers.ts';
@@ -21,28 +19,14 @@ import type { ManifestChange } from '../manifests/manifests.ts';
 import { snapshotAt } from '../plan/repository.ts';
 import type { ProposalRecord, StoredProposal } from '../proposal.ts';
 import type { ProposalServices } from '../services.ts';
-
-export interface RebaseOptions {
-  readonly gitHost: GitHost;
-  readonly gitops: Pick<
-    ProposalServices,
-    'manifests' | 'proposals' | 'labels' | 'generatedBy' | 'approval' | 'people'
-  >;
-  readonly deployer: Pick<Deployer, 'deployments'>;
-  readonly vault: Pick<Vault, 'keys'>;
-}
+import type { PhaseContext } from './phases/context.ts';
 
 /**
  * Plans the change again on the latest base branch, and opens a new pull request for it. Returns the updated
  * proposal, or undefined if people must resolve the conflict. Safe to repeat.
  */
-export async function rebase(
-  options: RebaseOptions,
-  stored: StoredProposal,
-  proposal: Proposal,
-  call: Call,
-): Promise<StoredProposal | undefined> {
-  const { gitHost, gitops } = options;
+export async function rebase(context: PhaseContext, proposal: Proposal): Promise<StoredProposal | undefined> {
+  const { stored, gitHost, gitops, call } = context;
   const { record } = stored;
   const { commit: pushed, branch, progress } = record;
   const base = await gitHost.head(gitHost.base, call);
@@ -52,16 +36,16 @@ export async function rebase(
   // Don't plan a database change again automatically. It depends on the state of the cluster and Vault, which may
   // have changed since the request, so a person must request it again.
   if (progress.database !== undefined || progress.change === 'overlap') return undefined;
-  const plan = await planAgain(options, record, { base, pushed }, call);
+  const plan = await planAgain(context, base, pushed);
   if (plan === undefined || !canReplace(plan, record)) return undefined;
   const next = nextBranch(branch);
-  const commit = await push(options, record, { proposal, plan, base, branch: next }, call);
+  const commit = await push(context, { proposal, plan, base, branch: next });
   // Save the new branch before opening its pull request. Otherwise, if the Git host's response were lost and the
   // conflict were gone by the next check, the bot would never learn of that pull request, although people could merge
   // it.
   const rebasing = { branch: next, commit, base };
   const begun = await gitops.proposals.change(stored, { ...record, rebasing }, call);
-  return begun && finishRebase(options, begun, call);
+  return begun && finishRebase({ ...context, stored: begun });
 }
 
 /**
@@ -77,25 +61,16 @@ function canReplace(plan: ManifestChange, { object }: ProposalRecord): boolean {
  * Takes the next step of an unfinished replacement. Safe to repeat. Returns undefined if someone else changed the
  * record.
  */
-export function finishReplacing(
-  options: RebaseOptions,
-  stored: StoredProposal,
-  call: Call,
-): Promise<StoredProposal | undefined> {
-  return stored.record.rebasing === undefined
-    ? closeReplaced(options, stored, call)
-    : finishRebase(options, stored, call);
+export function finishReplacing(context: PhaseContext): Promise<StoredProposal | undefined> {
+  return context.stored.record.rebasing === undefined ? closeReplaced(context) : finishRebase(context);
 }
 
 /**
  * Opens or finds the replacement branch's pull request, and follows it from now on. Safe to repeat. Returns undefined
  * if someone else changed the record.
  */
-async function finishRebase(
-  { gitHost, gitops }: RebaseOptions,
-  stored: StoredProposal,
-  call: Call,
-): Promise<StoredProposal | undefined> {
+async function finishRebase(context: PhaseContext): Promise<StoredProposal | undefined> {
+  const { stored, gitHost, gitops, call } = context;
   const { rebasing, ...record } = stored.record;
   const { branch, commit, progress } = record;
   if (rebasing === undefined || progress.proposal === undefined || commit === undefined) return stored;
@@ -103,8 +78,8 @@ async function finishRebase(
   // Closing the old pull request cancels the change. The replacement branch is deleted when the proposal ends.
   const successor =
     old.state === 'closed'
-      ? await withdrawSuccessor(gitHost, rebasing.branch, call)
-      : await openSuccessor({ gitHost, gitops }, { old, progress, branch: rebasing.branch }, call);
+      ? await withdrawSuccessor(context, rebasing.branch)
+      : await openSuccessor(context, old, rebasing.branch);
   // The change was cancelled, the branch was deleted, or the base branch already contains the change.
   if (successor === undefined) return gitops.proposals.change(stored, record, call);
   const { number, url } = successor;
@@ -129,9 +104,8 @@ async function finishRebase(
  * merged it, returns it, because the bot must then follow that merge.
  */
 async function withdrawSuccessor(
-  gitHost: GitHost,
+  { gitHost, call }: PhaseContext,
   branch: BranchName,
-  call: Call,
 ): Promise<Proposal | undefined> {
   for (const { number } of await gitHost.findProposals(branch, call)) {
     const ended = await gitHost.closeProposal(number, call);
@@ -141,14 +115,14 @@ async function withdrawSuccessor(
 }
 
 async function openSuccessor(
-  { gitHost, gitops }: Pick<RebaseOptions, 'gitHost' | 'gitops'>,
-  { old, progress, branch }: { old: Proposal; branch: BranchName } & Pick<ProposalRecord, 'progress'>,
-  call: Call,
+  { stored, gitHost, gitops, call }: PhaseContext,
+  old: Proposal,
+  branch: BranchName,
 ): Promise<Proposal | undefined> {
   const [there] = await gitHost.findProposals(branch, call);
   if (there !== undefined) return there;
   const body = `${old.body.trimEnd()}\n\n${describeReplaced(old.number, gitops)}\n`;
-  const reviewers = findReviewers(gitops, progress);
+  const reviewers = findReviewers(gitops, stored.record.progress);
   const request = { branch, title: old.title, body, labels: gitops.labels, reviewers };
   return gitHost.openProposal(request, call).catch((error: unknown) => {
     if (isRecoverable(error, call) && !isTransient(error)) return undefined;
@@ -158,11 +132,11 @@ async function openSuccessor(
 
 /** Returns undefined if the change no longer applies, or if the bot can't repeat it without a person. */
 async function planAgain(
-  { gitHost, gitops: { manifests }, deployer, vault }: RebaseOptions,
-  { object, path, edit, progress }: ProposalRecord,
-  { base, pushed }: { readonly base: CommitId; readonly pushed: CommitId },
-  call: Call,
+  { stored, gitHost, gitops: { manifests }, deployer, vault, call }: PhaseContext,
+  base: CommitId,
+  pushed: CommitId,
 ): Promise<ManifestChange | undefined> {
+  const { object, path, edit, progress } = stored.record;
   const { kind, path: file, namespace, name } = object;
   const target = { namespace, name };
   const snapshot = snapshotAt(gitHost, deployer, base, call);
@@ -191,12 +165,8 @@ async function planAgain(
 }
 
 /** Deletes a replacement branch that was pushed but never recorded, because the conflict was gone before the retry. */
-export async function discardRebase(
-  gitHost: GitHost,
-  { branch }: Pick<ProposalRecord, 'branch'>,
-  call: Call,
-): Promise<void> {
-  await deleteOwnBranch(gitHost, nextBranch(branch), call);
+export async function discardRebase({ stored, gitHost, call }: PhaseContext): Promise<void> {
+  await deleteOwnBranch(gitHost, nextBranch(stored.record.branch), call);
 }
 
 /** Deletes one of the bot's branches. Ignores a refusal by the Git host, because a leftover branch is harmless. */
@@ -220,11 +190,10 @@ interface Rebased {
 }
 
 async function push(
-  { gitHost, gitops }: RebaseOptions,
-  { id, requestId, actor, progress }: ProposalRecord,
+  { stored, gitHost, gitops, call }: PhaseContext,
   { proposal, plan, base, branch }: Rebased,
-  call: Call,
 ): Promise<CommitId> {
+  const { id, requestId, actor, progress } = stored.record;
   const change = {
     branch,
     parent: base,
@@ -257,11 +226,8 @@ function describeReplaced(number: number, { approval }: Pick<ProposalServices, '
  * Closes the replaced pull request. If someone merged it anyway, the bot follows it again and closes the replacement
  * instead. Safe to repeat. Returns undefined if someone else changed the record.
  */
-async function closeReplaced(
-  { gitHost, gitops }: Pick<RebaseOptions, 'gitHost' | 'gitops'>,
-  stored: StoredProposal,
-  call: Call,
-): Promise<StoredProposal | undefined> {
+async function closeReplaced(context: PhaseContext): Promise<StoredProposal | undefined> {
+  const { stored, gitHost, gitops, call } = context;
   const { replaces, ...record } = stored.record;
   const { proposal, approval } = record.progress;
   if (replaces === undefined || proposal === undefined) return stored;

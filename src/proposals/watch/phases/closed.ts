@@ -19,7 +19,7 @@ export async function endClosedProposal(context: PhaseContext): Promise<void> {
   if (freeze !== undefined) return messages.show(record, frozenProposalCard(progress, freeze), call);
   if (record.edit === undefined) {
     await deleteOwnBranch(gitHost, record.branch, call);
-    await discardRebase(gitHost, record, call);
+    await discardRebase(context);
   }
   // The card says who closed the pull request: the bot if the proposal has expired, and otherwise a person.
   const isExpired = Date.parse(record.expiresAt) <= clock.now();

@@ -48,7 +48,7 @@ export async function awaitApprovedMerge(
   context: PhaseContext,
   merge: Merge,
 ): Promise<StoredProposal | undefined> {
-  const { stored, clock, gitHost, gitops, call } = context;
+  const { stored, clock, gitops, call } = context;
   const { pull, commit } = merge;
   const { record } = stored;
   const merged = {
@@ -65,7 +65,7 @@ export async function awaitApprovedMerge(
     await holdMerge(context, merge, held, problem);
     return undefined;
   }
-  if (record.edit === undefined) await discardRebase(gitHost, record, call);
+  if (record.edit === undefined) await discardRebase(context);
   const { revised: _summary, ...final } = revision?.state === 'followed' ? revision.record : record;
   // Saving `merged` frees the secret's name for another proposal, and lets people enter the missing values.
   const verified = { ...final, progress: { ...final.progress, approval, merged }, merged: commit, expiresAt };

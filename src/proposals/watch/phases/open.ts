@@ -52,7 +52,7 @@ export async function followOpenPullRequest(
   if (await blockIfExposed(context, pull)) return undefined;
   const conflicts = await context.conflicts.check(record, pull, call);
   if (conflicts && (await freezeBlocking(context, record)) === undefined) {
-    const rebased = await rebase(context, stored, pull, call);
+    const rebased = await rebase(context, pull);
     if (rebased !== undefined) return rebased;
   }
   const revised = await readEdit(context, record, pull);

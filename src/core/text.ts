@@ -69,6 +69,16 @@ export function templateActions(template: string): readonly string[] {
   return actions;
 }
 
+/** A string literal of a Go template. */
+export const templateLiteral = /"[^"]*"|`[^`]*`/g;
+
+/** The names that an action may read: its fields (`.name`), and its string literals, as in `index . "api-key"`. */
+export function namesInAction(action: string): readonly string[] {
+  const texts = (action.match(templateLiteral) ?? []).map((text) => text.slice(1, -1));
+  const fields = action.replace(templateLiteral, '').match(/(?<![\w)\]])\.[A-Za-z_]\w*/g) ?? [];
+  return [...texts, ...fields.map((field) => field.slice(1))];
+}
+
 /** Spells `rootPassword`, `root-password` and `root.password` as `ROOT_PASSWORD`. */
 export function upperSnakeCase(name: string): string {
   return name

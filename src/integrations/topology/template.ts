@@ -1,9 +1,8 @@
 /** Renders an ExternalSecret's template without its values. */
 
 import { type Operand, type Pipeline, parseTemplate } from '../../core/formats/go-template.ts';
-import { templateActions } from '../../core/text.ts';
+import { namesInAction, templateActions } from '../../core/text.ts';
 import { keysInParts, type Parts } from '../../ports/topology.ts';
-import { namesInAction } from '../external-secrets/template/template.ts';
 
 /** After these functions, an app still gets the value itself. */
 const keepsValue = new Set(['toString', 'trim', 'quote', 'squote', 'urlquery', 'toJson']);

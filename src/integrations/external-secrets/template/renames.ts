@@ -1,10 +1,10 @@
 /** Finds the values that a template puts into the Secret under another key, or in another form. */
 
 import { copyOf, intern } from '../../../clients/kubernetes/fields.ts';
-import { templateActions } from '../../../core/text.ts';
+import { namesInAction, templateActions } from '../../../core/text.ts';
 import type { SyncedSecret } from '../../../ports/secret-sync.ts';
 import type { TemplateTexts } from './keys.ts';
-import { maxNameLength, maxReferences, namesInAction, type SecretTemplate } from './template.ts';
+import { maxNameLength, maxReferences, type SecretTemplate } from './template.ts';
 import { insertsValue } from './value-uses.ts';
 
 /** Finds entries such as `ENCRYPTION_KEY: "{{ .token }}"` and `PASSWORD_HASH: "{{ .password | bcrypt }}"`. */

@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import { copyOf, intern, listOf } from '../../../clients/kubernetes/fields.ts';
-import { templateActions } from '../../../core/text.ts';
+import { namesInAction, templateActions, templateLiteral } from '../../../core/text.ts';
 import { anyName } from '../../../ports/secret-sync.ts';
 import { templateTexts } from '../generated-values.ts';
 
@@ -70,17 +70,8 @@ export const maxNameLength = 253;
 /** `index . "api-key"` takes one key from the root. */
 const byIndex = /\b(?:index|get)\s+\.\s+(?="|`)/g;
 
-/** A string literal of a Go template. */
-const literal = /"[^"]*"|`[^`]*`/g;
-
 /** Whether an action uses a bare dot or `$`. Both refer to the root, which has every key. */
 function mayUseEverything(action: string): boolean {
-  const bare = action.replace(byIndex, '').replace(literal, '');
+  const bare = action.replace(byIndex, '').replace(templateLiteral, '');
   return /\$|(?<![\w)\]])\.(?![A-Za-z_0-9])/.test(bare);
-}
-
-export function namesInAction(action: string): readonly string[] {
-  const texts = (action.match(literal) ?? []).map((text) => text.slice(1, -1));
-  const fields = action.replace(literal, '').match(/(?<![\w)\]])\.[A-Za-z_]\w*/g) ?? [];
-  return [...texts, ...fields.map((field) => field.slice(1))];
 }

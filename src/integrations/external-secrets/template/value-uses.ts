@@ -7,11 +7,11 @@ import {
   parseTemplate,
   type TemplateNode,
 } from '../../../core/formats/go-template.ts';
-import { templateActions } from '../../../core/text.ts';
+import { namesInAction, templateActions } from '../../../core/text.ts';
 import { uniqueBy } from '../../../core/unique-by.ts';
 import { anyName, type TemplateUse } from '../../../ports/secret-sync.ts';
 import { templateTexts } from '../generated-values.ts';
-import { namesInAction, type SecretTemplate } from './template.ts';
+import type { SecretTemplate } from './template.ts';
 
 /** The keys that lead from the template's input to a value. */
 type ValuePath = TemplateUse['path'];

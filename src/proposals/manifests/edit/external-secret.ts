@@ -2,7 +2,7 @@
 
 import { isSeq, type YAMLSeq } from 'yaml';
 import { replaceAllAsGo } from '../../../core/formats/go-regexp.ts';
-import { quoteIfWord, templateActions } from '../../../core/text.ts';
+import { namesInAction, quoteIfWord, templateActions, templateLiteral } from '../../../core/text.ts';
 import { dataEntry, isGoIdentifier, isSecretKey, keyTemplate } from '../build-external-secret.ts';
 import { writesDefaults } from '../conventions.ts';
 import { notEditable, planRefused } from '../errors.ts';
@@ -310,33 +310,14 @@ export function removeTemplateLines(text: string, target: EditTarget, name: stri
 }
 
 export function usesName(template: string, name: string): boolean {
-  return templateActions(template)
-    .map(referencedNames)
-    .some(({ fields, strings }) => fields.includes(`.${name}`) || strings.includes(name));
-}
-
-/**
- * Returns the names that a template action reads: fields (`.name`), and strings passed to functions such as `index`.
- */
-function referencedNames(action: string): {
-  readonly fields: readonly string[];
-  readonly strings: readonly string[];
-} {
-  const strings = action.match(/"[^"]*"|`[^`]*`/g) ?? [];
-  const withoutStrings = action.replace(/"[^"]*"|`[^`]*`/g, '');
-  const fields = withoutStrings.match(/(?<![\w)\]])\.[A-Za-z_]\w*|index\s+\.(?!\w)/g) ?? [];
-  return { fields, strings: strings.map((each) => each.slice(1, -1)) };
+  return templateActions(template).flatMap(namesInAction).includes(name);
 }
 
 /** Whether a template is a single action that reads only this name; it may pipe it through functions. */
 export function usesOnlyName(template: string, name: string): boolean {
   const [action = '', ...rest] = templateActions(template);
-  return (
-    rest.length === 0 &&
-    template.trim() === action &&
-    referencedNames(action).fields.length === 1 &&
-    usesName(action, name)
-  );
+  const inputs = action.replace(templateLiteral, '').match(/(?<![\w)\]])\.[A-Za-z_]\w*|index\s+\.(?!\w)/g);
+  return rest.length === 0 && template.trim() === action && inputs?.length === 1 && usesName(action, name);
 }
 
 export function lastKeyRefused({ file }: EditTarget, key: string): Error {

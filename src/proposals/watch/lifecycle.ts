@@ -27,7 +27,7 @@ interface PhaseRow<Phase> {
   readonly next: (context: PhaseContext, phase: Phase) => Promise<void>;
 }
 
-const phases: { readonly [Name in keyof ProposalPhases]: PhaseRow<ProposalPhases[Name]> } = {
+const phases: { readonly [Name in keyof ProposalPhases]: PhaseRow<ProposalPhase<Name>> } = {
   // Only for an encrypted file: a person edits it, and opens the pull request.
   'awaiting-pull-request': { waitFor: awaitPullRequest, next: advanceProposal },
   // People review, and then merge or close. The wait also ends if a conflict makes the bot replace the pull request.
@@ -85,7 +85,7 @@ async function runPhase<Name extends keyof ProposalPhases>(
  */
 async function startApply(
   context: PhaseContext,
-  { commit }: ProposalPhases['awaiting-values'],
+  { commit }: ProposalPhase<'awaiting-values'>,
 ): Promise<void> {
   const { stored, operations, storedView, gitops, messages, log, call } = context;
   const { record } = stored;
@@ -125,7 +125,7 @@ async function startApply(
  */
 async function awaitSlowApply(
   { stored, clock, applyMs, operations, call }: PhaseContext,
-  { since }: ProposalPhases['applying'],
+  { since }: ProposalPhase<'applying'>,
 ): Promise<StoredProposal | undefined> {
   if (clock.monotonic() - since < applyMs) return undefined;
   return (await operations.journalState(idAfterMerge(stored.record.id), call)) === 'open'

@@ -7,7 +7,7 @@ import { existingKeyNames } from '../../../secrets/keys/existing.ts';
 import { applyCommit, describeManualApply } from '../../apply/deploy-commit.ts';
 import { findDeployTarget } from '../../apply/deploy-target.ts';
 import { missingValues } from '../../apply/write-values.ts';
-import type { ProposalPhases } from '../../phase.ts';
+import type { ProposalPhase } from '../../phase.ts';
 import type { StoredProposal } from '../../proposal.ts';
 import {
   awaitingDeployerCard,
@@ -27,7 +27,7 @@ const inventoryTimeoutMs = 10_000;
  */
 export async function awaitValues(
   context: PhaseContext,
-  { commit }: ProposalPhases['awaiting-values'],
+  { commit }: ProposalPhase<'awaiting-values'>,
 ): Promise<StoredProposal | undefined> {
   const { stored, vault, messages, call } = context;
   const { record } = stored;

@@ -7,7 +7,7 @@ import { isSameLogin, RepoPath } from '../../../core/names/git.ts';
 import { dayMs } from '../../../core/time.ts';
 import type { Proposal } from '../../../ports/git-host.ts';
 import { type ApprovalStatus, firstApproval, readApproval } from '../../approval.ts';
-import type { ProposalPhases } from '../../phase.ts';
+import type { ProposalPhase } from '../../phase.ts';
 import type {
   ProposalProgress,
   ProposalRecord,
@@ -38,7 +38,7 @@ import { isDueToExpire } from '../options.ts';
 import { discardRebase } from '../rebase.ts';
 import type { PhaseContext } from './context.ts';
 
-type Merge = ProposalPhases['merged'];
+type Merge = ProposalPhase<'merged'>;
 
 /**
  * Returns the proposal with the merge recorded as approved. Returns undefined if the proposal is held until people fix

@@ -4,7 +4,7 @@ import { RepoPath } from '../../../core/names/git.ts';
 import { dayMs } from '../../../core/time.ts';
 import type { Proposal } from '../../../ports/git-host.ts';
 import { type ApprovalStatus, firstApproval, readApproval, showApproval } from '../../approval.ts';
-import type { ProposalPhases } from '../../phase.ts';
+import type { ProposalPhase } from '../../phase.ts';
 import type { ProposalRecord, RevisionSummary, StepProgress, StoredProposal } from '../../proposal.ts';
 import { findUnapprovedEdit } from '../../revisions/approval.ts';
 import { readRevision } from '../../revisions/follow.ts';
@@ -40,7 +40,7 @@ function eventOf(
  */
 export async function followOpenPullRequest(
   context: PhaseContext,
-  { pull }: ProposalPhases['open'],
+  { pull }: ProposalPhase<'open'>,
 ): Promise<StoredProposal | undefined> {
   const { stored, gitops, messages, clock, call } = context;
   const { record } = stored;

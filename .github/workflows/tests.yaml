@@ -41,8 +41,23 @@ jobs:
         with: { node-version: 20, cache: npm }
       - run: npm ci
       - run: npm run test:package
+  changes:
+    name: Changed files
+    runs-on: ubuntu-24.04
+    timeout-minutes: 5
+    outputs:
+      needs-servers: ${{ steps.compare.outputs.needs-servers }}
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with: { persist-credentials: false, fetch-depth: 0 }
+      - id: compare
+        run: echo "needs-servers=$(.ci/needs-servers "$BASE")" >> "$GITHUB_OUTPUT"
+        env:
+          BASE: ${{ github.event.pull_request.base.sha || github.event.before }}
   real-servers:
     name: On real servers
+    needs: changes
+    if: github.ref_type == 'tag' || needs.changes.outputs.needs-servers != 'false'
     runs-on: ubuntu-24.04
     # The first run builds the servers that conda-forge doesn't have.
     timeout-minutes: 150
@@ -75,7 +90,7 @@ jobs:
     name: On real pods
     # These tests depend on the runner's kernel and containerd, so a release doesn't wait for them.
     if: github.ref_type != 'tag'
-    # That job puts the servers in the cache.
+    # That job puts the servers in the cache. If it is skipped, so is this one.
     needs: real-servers
     runs-on: ubuntu-24.04
     timeout-minutes: 90

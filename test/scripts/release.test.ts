@@ -99,6 +99,7 @@ test('a release waits for every test job but the one on real pods', () => {
   );
   const names = Object.keys(jobs);
   expect(names.filter((name) => commandsOf('tests.yaml', name).includes('test:pods'))).toEqual(['pods']);
-  expect(names.filter((name) => 'if' in jobs[name])).toEqual(['pods']);
+  expect(names.filter((name) => 'if' in jobs[name])).toEqual(['real-servers', 'pods']);
+  expect(jobs['real-servers'].if).toMatch(/^github.ref_type == 'tag' \|\| /);
   expect(jobs.pods.if).toBe("github.ref_type != 'tag'");
 });

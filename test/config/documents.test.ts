@@ -25,8 +25,25 @@ test.each(Object.keys(pages))('%s is up to date (run `npm run docs` if not)', (p
   expect(fileText(path)).toBe(pages[path]);
 });
 
+const readmes = globSync('{src/**,commands,scripts,test/compat}/README.md', { cwd: root });
+
+test('CONTRIBUTING.md links to every README next to the code', () => {
+  expect(readmes).toContain('src/engine/README.md');
+  expect(readmes.filter((path) => !fileText('CONTRIBUTING.md').includes(`(${path})`))).toEqual([]);
+});
+
+test('every file and name in the drawings of CONTRIBUTING.md exists', () => {
+  const drawings = fileText('CONTRIBUTING.md').match(/```mermaid[^`]+/g) ?? [];
+  const named = [...drawings.join('').matchAll(/([\w/-]+\.ts)(?:: (\w+))?/g)];
+  expect(named.length).toBeGreaterThan(20);
+  for (const [, path = '', name = ''] of named)
+    expect(fileText(path.startsWith('commands/') ? path : `src/${path}`), path).toContain(name);
+});
+
 test('every file that the docs mention exists', () => {
-  const texts = ['README.md', 'CONTRIBUTING.md', 'SECURITY.md', 'docs', 'manifests'].flatMap(pagesBelow);
+  const texts = ['README.md', 'CONTRIBUTING.md', 'SECURITY.md', 'docs', 'manifests', ...readmes].flatMap(
+    pagesBelow,
+  );
   expect(texts.length).toBeGreaterThan(20);
   const missing = texts.flatMap((page) => {
     const text = fileText(page);
@@ -42,9 +59,15 @@ test('every file that the docs mention exists', () => {
 });
 
 test('every heading link resolves', () => {
-  const texts = ['README.md', 'CHANGELOG.md', 'CONTRIBUTING.md', 'SECURITY.md', 'docs', 'manifests'].flatMap(
-    pagesBelow,
-  );
+  const texts = [
+    'README.md',
+    'CHANGELOG.md',
+    'CONTRIBUTING.md',
+    'SECURITY.md',
+    'docs',
+    'manifests',
+    ...readmes,
+  ].flatMap(pagesBelow);
   const links = texts.flatMap((page) =>
     [...fileText(page).matchAll(/\]\((?!\w+:)([^)#\s]+\.md)?(?:#([^)\s]+))?\)/g)].map(([, path, anchor]) => ({
       page,

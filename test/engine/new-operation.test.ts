@@ -1,4 +1,4 @@
-/** Adds an operation as CONTRIBUTING.md describes it. Nothing in src/ knows this one. */
+/** Adds an operation as src/engine/README.md describes it. Nothing in src/ knows this one. */
 
 import { randomUUID } from 'node:crypto';
 import { expect, onTestFinished, test } from 'vitest';

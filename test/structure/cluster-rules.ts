@@ -22,7 +22,7 @@ export const handleClusterPrefix = {
 
 /** The files that may treat a fleet of one differently, by the reason why. */
 export const knowFleetSize = {
-  assembleTheBot: ['src/app/connect/views.ts'],
+  assembleTheBot: ['src/app/connect/views.ts', 'src/app/watchers/alerts.ts'],
   // The doctor reports a fleet of one without labels, and can check its Vault and its cluster separately.
   diagnoseTheSetup: [
     'src/app/doctor/doctor.ts',

@@ -4,8 +4,8 @@ import type { z } from 'zod';
 import { entrySettings, issuerSettings } from '../src/config/problems/issuers.ts';
 import { entryAliases } from '../src/config/schema/issuers.ts';
 import { nameForms, VaultMount, vaultPathSegment, WrittenVaultPath } from '../src/core/names/names.ts';
-import { loginPresets, loginSchemes, loginTypes } from '../src/login-checks/presets/presets.ts';
 import { type IssuerSetting, issuerTypes } from '../src/ports/issuer-types.ts';
+import { loginPresets, loginSchemes, loginTypes } from '../src/presets/presets.ts';
 
 const segment = vaultPathSegment.source.slice(1, -1);
 

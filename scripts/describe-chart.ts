@@ -6,8 +6,8 @@
 import { z } from 'zod';
 import { issuerSchema } from '../src/config/schema/issuers.ts';
 import { Configuration } from '../src/config/schema/schema.ts';
-import { checkSchema } from '../src/login-checks/presets/settings.ts';
 import { maxChecks } from '../src/ports/login-job.ts';
+import { checkSchema } from '../src/presets/settings.ts';
 import { addNamePattern, checkRules, issuerRules } from './chart-rules.ts';
 
 const text = z.string();

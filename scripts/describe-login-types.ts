@@ -1,9 +1,9 @@
 /** Generates docs/login-types.md from the presets. */
 
 import { count } from '../src/core/text.ts';
-import { changePresets, isAppType } from '../src/login-checks/presets/changes.ts';
-import { type Lockout, loginPresets, loginTypes } from '../src/login-checks/presets/presets.ts';
 import { maxChecks } from '../src/ports/login-job.ts';
+import { changePresets, isAppType } from '../src/presets/changes.ts';
+import { type Lockout, loginPresets, loginTypes } from '../src/presets/presets.ts';
 
 function describeTest(isTested: boolean | undefined): string {
   return isTested ? 'tested' : '**untested**';

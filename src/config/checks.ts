@@ -1,9 +1,9 @@
 /** Works out from the configuration which keys have a login check. */
 
-import { isAppType } from '../login-checks/presets/changes.ts';
-import { loginPresets } from '../login-checks/presets/presets.ts';
-import type { CheckSettings } from '../login-checks/presets/settings.ts';
 import type { LoginCheck } from '../ports/login-checks.ts';
+import { isAppType } from '../presets/changes.ts';
+import { loginPresets } from '../presets/presets.ts';
+import type { CheckSettings } from '../presets/settings.ts';
 import { type EntryLocation, isEntryIn, locateIssuerEntry, pathInMount } from './issuers.ts';
 import type { Configuration } from './schema/schema.ts';
 

@@ -2,9 +2,9 @@
 
 import type { KeyName, VaultPath } from '../core/names/names.ts';
 import { parseTypedDuration } from '../core/typed-time.ts';
-import { isAppType } from '../login-checks/presets/changes.ts';
 import { issuerTypes } from '../ports/issuer-types.ts';
 import type { IssuerEntry } from '../ports/issuers.ts';
+import { isAppType } from '../presets/changes.ts';
 import { allVaults } from './fleet-layout.ts';
 import type { Configuration } from './schema/schema.ts';
 

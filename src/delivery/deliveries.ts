@@ -3,8 +3,8 @@
 import type { z } from 'zod';
 import type { KeyName, VaultPath } from '../core/names/names.ts';
 import type { Operation } from '../engine/operation.ts';
-import type { WithLoginChecks } from '../login-checks/results/state.ts';
 import type { ViewName } from '../ports/fleet.ts';
+import type { WithLoginChecks } from './logins/state.ts';
 import type { ConsumerProgress, deliveryFields, TargetedDelivery } from './state.ts';
 
 /**

@@ -4,9 +4,9 @@ import { sentence } from '../core/cards/card.ts';
 import { formatObjectName } from '../core/names/names.ts';
 import { describeReason } from '../core/reasons/reason.ts';
 import type { ResultEntry, ResultFacts } from '../core/result/schema.ts';
-import { loginCheckFacts } from '../login-checks/results/facts.ts';
 import type { Holder, Inventory } from '../verdict/inventory.ts';
 import { consumerHolder, databaseUserHolder, otherHolder, readerHolder } from './inventory.ts';
+import { loginCheckFacts } from './logins/facts.ts';
 import type { ConsumerProgress, TargetedDelivery } from './state.ts';
 
 export const writeStates = {

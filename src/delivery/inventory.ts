@@ -4,10 +4,10 @@ import { formatObjectName } from '../core/names/names.ts';
 import { isPodReason } from '../core/reasons/pods.ts';
 import { type Reason, reasonOf } from '../core/reasons/reason.ts';
 import { isWorkloadDoubt } from '../core/reasons/workloads.ts';
-import { loginHolder } from '../login-checks/results/holders.ts';
 import { isReconciled } from '../ports/workloads.ts';
 import type { Holder, HolderState, Inventory } from '../verdict/inventory.ts';
 import { isSuccess } from '../verdict/verdict.ts';
+import { loginHolder } from './logins/holders.ts';
 import { isMountOnly } from './other-holders.ts';
 import {
   type ConsumerProgress,

@@ -8,12 +8,12 @@ import { isAssumedToReread } from '../core/reasons/workloads.ts';
 import { uniqueBy } from '../core/unique-by.ts';
 import type { PlanViewer, View } from '../engine/operation.ts';
 import { inVault, type NamedObject, type StepObject, stepObject } from '../engine/plan-steps.ts';
-import { loginPlanSteps } from '../login-checks/results/facts.ts';
 import { visibleNamespaces } from '../permissions/permissions.ts';
 import { isReconciled, type WorkloadName } from '../ports/workloads.ts';
 import { isVisible } from '../verdict/inventory.ts';
 import { describeLoss } from './cards/kept-versions.ts';
 import { consumerState, otherHolder } from './inventory.ts';
+import { loginPlanSteps } from './logins/facts.ts';
 import { isStuckServer, skipIfSecretIsStale, skipIfServerIsStale } from './plan/restart-decision.ts';
 import {
   type ConsumerProgress,

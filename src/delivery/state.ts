@@ -12,11 +12,11 @@ import {
 import { EarlierHealth, type FailureReason, isFailure, PodProblem } from '../core/reasons/pods.ts';
 import { StoredReason, withSentence } from '../core/reasons/reason.ts';
 import { storedAs, withStoredValues } from '../engine/records/stored-names.ts';
-import { refusedLogins } from '../login-checks/results/holders.ts';
-import { LoginCheckProgress, type WithLoginChecks } from '../login-checks/results/state.ts';
 import { databaseKinds } from '../ports/databases.ts';
 import type { UnverifiableHolder } from '../ports/other-holders.ts';
 import { secretUses, workloadKinds } from '../ports/workloads.ts';
+import { refusedLogins } from './logins/holders.ts';
+import { LoginCheckProgress, type WithLoginChecks } from './logins/state.ts';
 
 const objectName = { namespace: QualifiedNamespace, name: ResourceName };
 

@@ -1,8 +1,8 @@
 /** Completes proposals with a person's answers. */
 
 import { VaultPath } from '../core/names/names.ts';
-import { type LoginType, loginPresets, loginSchemes } from '../login-checks/presets/presets.ts';
 import { type IssuerType, issuerTypes } from '../ports/issuer-types.ts';
+import { type LoginType, loginPresets, loginSchemes } from '../presets/presets.ts';
 import type { EntryProposal, KeyFinding, OpenField } from './finding.ts';
 import { isDatabase } from './logins/login.ts';
 import { applySafetyRules } from './safety.ts';

@@ -1,9 +1,9 @@
 /** Turns complete proposals into the chart's `worker.checks` and `worker.issuers`. */
 
 import { uniqueBy } from '../core/unique-by.ts';
-import type { LoginType } from '../login-checks/presets/presets.ts';
 import { type IssuerType, issuerTypes, maxIssuerEntries, maxIssuers } from '../ports/issuer-types.ts';
 import { maxChecks } from '../ports/login-job.ts';
+import type { LoginType } from '../presets/presets.ts';
 import type { EntryProposal, KeyFinding } from './finding.ts';
 
 interface ListedKey {

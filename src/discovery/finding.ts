@@ -2,8 +2,8 @@
 
 import type { KeyName, VaultPath } from '../core/names/names.ts';
 import type { keyClasses } from '../core/result/classification.ts';
-import type { LoginType } from '../login-checks/presets/presets.ts';
 import type { IssuerType } from '../ports/issuer-types.ts';
+import type { LoginType } from '../presets/presets.ts';
 
 export type KeyClass = (typeof keyClasses)[number];
 

@@ -1,9 +1,9 @@
 /** Turns a login into a proposed check, and an issuer if its type has one. */
 
-import { changePresets, isAppType } from '../login-checks/presets/changes.ts';
-import type { LoginType } from '../login-checks/presets/presets.ts';
 import type { IssuerType } from '../ports/issuer-types.ts';
 import type { StoredKey } from '../ports/topology.ts';
+import { changePresets, isAppType } from '../presets/changes.ts';
+import type { LoginType } from '../presets/presets.ts';
 import { type EntryProposal, type OpenField, tlsModes } from './finding.ts';
 import { loginFields } from './logins/choose.ts';
 import { asGuess, type FoundLogin, isDatabase, type LoginField, urlOf } from './logins/login.ts';

@@ -1,6 +1,6 @@
 /** Decides which logins get no issuer, and which entries a person has to confirm. */
 
-import { type LoginType, loginPresets } from '../login-checks/presets/presets.ts';
+import { type LoginType, loginPresets } from '../presets/presets.ts';
 import type { ConfirmReason, EntryProposal, KeyFinding, Warning } from './finding.ts';
 import { isDatabase } from './logins/login.ts';
 

@@ -1,6 +1,6 @@
 /** The types of issuers, with what the bot needs to know about each. Only the worker knows their APIs. */
 
-import { type AppType, changePresets } from '../login-checks/presets/changes.ts';
+import { type AppType, changePresets } from '../presets/changes.ts';
 
 export const maxIssuers = 20;
 

@@ -2,7 +2,7 @@
 
 import type { Call } from '../core/async/call.ts';
 import type { KeyName, VaultPath } from '../core/names/names.ts';
-import type { AppType } from '../login-checks/presets/changes.ts';
+import type { AppType } from '../presets/changes.ts';
 import type { PolicyStatus } from './admission.ts';
 import type { LoginChecks } from './login-checks.ts';
 import type { Worker, WorkerFailure } from './worker.ts';

@@ -1,6 +1,6 @@
 /** Defines a row of the table of apps and vendors. */
 
-import type { LoginType } from '../login-checks/presets/presets.ts';
+import type { LoginType } from '../presets/presets.ts';
 
 /**
  * What a value is, in the order of the harm that a generated replacement does.

@@ -3,7 +3,7 @@ import { stringify } from 'yaml';
 import { ambiguousPathsIn } from '../../src/config/ambiguous-paths.ts';
 import { loginChecksIn } from '../../src/config/checks.ts';
 import { readConfiguration } from '../../src/config/load.ts';
-import { loginPresets, loginSchemes, loginTypes } from '../../src/login-checks/presets/presets.ts';
+import { loginPresets, loginSchemes, loginTypes } from '../../src/presets/presets.ts';
 
 const key = { path: 'git/gitea', key: 'password' };
 const gitea = { ...key, type: 'gitea', url: 'http://gitea.example', user: 'admin' };

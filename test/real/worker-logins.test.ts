@@ -12,7 +12,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { freePort } from '../../playground/free-port.ts';
 import { Namespace } from '../../src/core/names/names.ts';
 import { checkVaultSettings } from '../../src/init/vault/vault.ts';
-import { lockoutOf } from '../../src/login-checks/presets/presets.ts';
+import { lockoutOf } from '../../src/presets/presets.ts';
 import { openEntry, type TestVault, uniqueName } from '../contract/issuers/entry.ts';
 import { prove, type TestCheck } from '../contract/logins/check.ts';
 import { startArgoCdServer } from '../servers/argo-cd-server.ts';

@@ -7,6 +7,7 @@ import type { Source } from './read-source.ts';
 export type Rule = (source: Source) => readonly string[];
 
 const foundation = [
+  'src/presets',
   'src/products',
   'src/core',
   'src/ports',
@@ -46,13 +47,13 @@ const writing = [
 /** The overview's parts that only read Vault. The schedule and the response to a leak use them too. */
 const reading = [...writing, 'src/overview/catalog', 'src/overview/todo', 'src/overview/reminder'];
 
-/** A rotation at an issuer is one of the kinds of rotation. */
-const rotating = [...reading, 'src/certificates', 'src/rotation', 'src/issuers/rotation'];
+const rotating = [...reading, 'src/certificates', 'src/rotation'];
 
 const integration = ['src/core', 'src/products', 'src/ports', 'src/clients/kubernetes'];
 
 /** These directories do no I/O, and share one vocabulary. */
 const domainFolders = [
+  'src/presets',
   'src/core',
   'src/products',
   'src/ports',
@@ -69,9 +70,9 @@ const domainFolders = [
  */
 const mayImport: Readonly<Record<string, readonly string[]>> = {
   'src/core': [],
-  'src/login-checks/presets': ['src/core'],
-  'src/products': ['src/core', 'src/login-checks/presets'],
-  'src/ports': ['src/core', 'src/login-checks/presets'],
+  'src/presets': ['src/core'],
+  'src/products': ['src/core', 'src/presets'],
+  'src/ports': ['src/core', 'src/presets'],
   'src/verdict': ['src/core', 'src/ports'],
   'src/refusals': ['src/core', 'src/ports', 'src/verdict'],
   'src/clients': ['src/core', 'src/ports'],
@@ -106,8 +107,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   'src/permissions': ['src/core', 'src/ports'],
   'src/engine': ['src/core', 'src/ports', 'src/permissions'],
   'src/freeze': foundation,
-  'src/delivery': [...foundation, 'src/login-checks/results'],
-  'src/login-checks/results': foundation,
+  'src/delivery': foundation,
   'src/login-checks/run': writing,
   'src/secrets': writing,
   'src/rollback/restore': writing,
@@ -116,7 +116,6 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   'src/overview/todo': reading,
   'src/overview/reminder': reading,
   'src/rotation': rotating,
-  'src/issuers/rotation': rotating,
   'src/issuers/revocation': rotating,
   'src/rollback/automatic': rotating,
   'src/overview': [...foundation, ...features],
@@ -124,7 +123,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   'src/access': foundation,
   'src/recovery': foundation,
   'src/incidents': foundation,
-  'src/discovery': ['src/core', 'src/products', 'src/ports', 'src/login-checks/presets', 'src/secrets'],
+  'src/discovery': ['src/core', 'src/products', 'src/ports', 'src/presets', 'src/secrets'],
   'src/proposals': [...writing, 'src/freeze'],
   'src/dispatcher': [...foundation, ...features],
   commands: [...foundation, ...features, 'src/dispatcher'],
@@ -136,7 +135,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     'src/ports',
     'src/permissions',
     'src/secrets',
-    'src/login-checks/presets',
+    'src/presets',
     'src/rotation',
     'src/overview/reminder/slot.ts',
     'src/clients/kubernetes/kubeconfig.ts',
@@ -157,7 +156,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   'src/worker': [
     'src/core',
     'src/ports',
-    'src/login-checks/presets',
+    'src/presets',
     'src/clients/http.ts',
     'src/clients/proxy.ts',
     'src/clients/vault',

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { changePresets, isAppType } from '../../src/login-checks/presets/changes.ts';
+import { changePresets, isAppType } from '../../src/presets/changes.ts';
 import { dropped, type Intercept, openEntry } from '../contract/issuers/entry.ts';
 import { useVaultMock } from '../contract/issuers/mocks.ts';
 import { type MockType, mockAdmin, mockApps, startMockApp } from '../contract/logins/mock-apps.ts';

@@ -25,9 +25,9 @@ import {
   type KubernetesAdapter,
 } from '../../integrations/connect.ts';
 import type { VaultIdentity } from '../../integrations/external-secrets/stores/stores.ts';
-import { isAppType } from '../../login-checks/presets/changes.ts';
 import { defaultView, type FleetLayout, type ViewName } from '../../ports/fleet.ts';
 import { restoreCronJob } from '../../ports/worker-job.ts';
+import { isAppType } from '../../presets/changes.ts';
 import { deletedPathRecords } from '../../proposals/deleted-paths.ts';
 import { createManifests } from '../../proposals/manifests/plan/plan.ts';
 import { proposalRecords } from '../../proposals/proposal.ts';

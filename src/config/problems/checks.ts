@@ -1,16 +1,16 @@
 /** Finds mistakes in the logins of checks and issuers that the schema can't express. */
 
 import { isDeepStrictEqual } from 'node:util';
-import { isAppType } from '../../login-checks/presets/changes.ts';
+import { maxChecks } from '../../ports/login-job.ts';
+import { isAppType } from '../../presets/changes.ts';
 import {
   type HttpRequestFields,
   type HttpTest,
   type Placeholder,
   placeholdersIn,
-} from '../../login-checks/presets/fields.ts';
-import { httpTestOf, loginPresets, loginSchemes } from '../../login-checks/presets/presets.ts';
-import type { CheckSettings } from '../../login-checks/presets/settings.ts';
-import { maxChecks } from '../../ports/login-job.ts';
+} from '../../presets/fields.ts';
+import { httpTestOf, loginPresets, loginSchemes } from '../../presets/presets.ts';
+import type { CheckSettings } from '../../presets/settings.ts';
 import { allChecks } from '../checks.ts';
 import { locateIssuerEntry, pathInMount } from '../issuers.ts';
 import type { IssuerSection } from '../schema/issuers.ts';

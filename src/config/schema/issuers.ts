@@ -2,8 +2,8 @@
 
 import { z } from 'zod';
 import { KeyName, ResourceName, VaultMount, WrittenVaultPath } from '../../core/names/names.ts';
-import { changeStepSchema, httpTestFields } from '../../login-checks/presets/fields.ts';
 import { type IssuerType, issuerTypes, maxIssuerEntries, maxIssuers } from '../../ports/issuer-types.ts';
+import { changeStepSchema, httpTestFields } from '../../presets/fields.ts';
 
 const durationRequirement = 'must be a number with a unit (s, m, h, d, w or y), such as 12h or 90d';
 

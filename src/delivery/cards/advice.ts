@@ -4,12 +4,12 @@ import { botCommand } from '../../core/cards/bot-command.ts';
 import type { Action, Text } from '../../core/cards/card.ts';
 import { withoutCluster } from '../../core/names/cluster-prefix.ts';
 import type { Reason } from '../../core/reasons/reason.ts';
-import { missingCheckLines } from '../../login-checks/results/cards.ts';
-import { isHeldBackByLogin, loginHolder } from '../../login-checks/results/holders.ts';
 import { clusterKind } from '../../ports/other-holders.ts';
 import { reconcilerOf } from '../../ports/workloads.ts';
 import { isSuccess } from '../../verdict/verdict.ts';
 import { isUnready } from '../inventory.ts';
+import { missingCheckLines } from '../logins/cards.ts';
+import { isHeldBackByLogin, loginHolder } from '../logins/holders.ts';
 import {
   type ConsumerProgress,
   type DeliveryState,

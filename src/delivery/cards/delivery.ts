@@ -13,13 +13,6 @@ import { isPodReason } from '../../core/reasons/pods.ts';
 import { listInProse, plural } from '../../core/text.ts';
 import { describeDuration } from '../../core/time.ts';
 import type { OperationStatus } from '../../engine/operation.ts';
-import {
-  describeLogins,
-  describeRetestedLogins,
-  loginSteps,
-  unrecordedLoginLines,
-} from '../../login-checks/results/cards.ts';
-import { unrevokedLogins } from '../../login-checks/results/holders.ts';
 import type { Inventory } from '../../verdict/inventory.ts';
 import {
   hiddenHolderLines,
@@ -30,6 +23,8 @@ import {
 } from '../../verdict/inventory-cards.ts';
 import { cardStateOf, type Verdict, verdictOf } from '../../verdict/verdict.ts';
 import { deliveryInventory } from '../inventory.ts';
+import { describeLogins, describeRetestedLogins, loginSteps, unrecordedLoginLines } from '../logins/cards.ts';
+import { unrevokedLogins } from '../logins/holders.ts';
 import { isMountOnly } from '../other-holders.ts';
 import { hasFailure, isBroken, isUnfinished, settleMsOf, type TargetedDelivery } from '../state.ts';
 import { visibilityFor, visibleState } from '../visible-state.ts';

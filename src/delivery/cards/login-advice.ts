@@ -4,8 +4,8 @@ import { botCommand } from '../../core/cards/bot-command.ts';
 import type { Action } from '../../core/cards/card.ts';
 import { commandExample } from '../../core/cards/message.ts';
 import { withoutCluster } from '../../core/names/cluster-prefix.ts';
-import { loginHolder, nameServer, refusedLogins } from '../../login-checks/results/holders.ts';
-import type { LoginCheckProgress, WithLoginChecks } from '../../login-checks/results/state.ts';
+import { loginHolder, nameServer, refusedLogins } from '../logins/holders.ts';
+import type { LoginCheckProgress, WithLoginChecks } from '../logins/state.ts';
 import { type DeliveryState, isUpToDate } from '../state.ts';
 
 type Tested = WithLoginChecks & Partial<Pick<DeliveryState, 'readers' | 'consumers' | 'others'>>;

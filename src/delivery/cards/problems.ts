@@ -7,11 +7,11 @@ import { isPodReason } from '../../core/reasons/pods.ts';
 import { describeReason, phraseOf, reasonOf } from '../../core/reasons/reason.ts';
 import { isWorkloadDoubt } from '../../core/reasons/workloads.ts';
 import { nameOrCount, plural } from '../../core/text.ts';
-import { describeOpenLogins, describeRefusedLogins } from '../../login-checks/results/cards.ts';
 import type { Inventory } from '../../verdict/inventory.ts';
 import { nameHolders, reasonsOf } from '../../verdict/inventory-cards.ts';
 import { verdictOf } from '../../verdict/verdict.ts';
 import { isUnready, otherHolder } from '../inventory.ts';
+import { describeOpenLogins, describeRefusedLogins } from '../logins/cards.ts';
 import {
   type ConsumerProgress,
   type DatabaseUserProgress,

@@ -6,7 +6,6 @@ import { finishedReason } from '../../core/clock.ts';
 import { type FailureReason, isFailure, type PodProblem } from '../../core/reasons/pods.ts';
 import type { Reason } from '../../core/reasons/reason.ts';
 import type { StepContext } from '../../engine/operation.ts';
-import { refusedLogins } from '../../login-checks/results/holders.ts';
 import type { Pod } from '../../ports/pods.ts';
 import type { RolloutBaseline, RolloutOutcome } from '../../ports/workloads.ts';
 import {
@@ -16,6 +15,7 @@ import {
   type HealthRules,
   isFailing,
 } from '../../verdict/pod-health.ts';
+import { refusedLogins } from '../logins/holders.ts';
 import {
   type ConsumerProgress,
   type DeliveryState,

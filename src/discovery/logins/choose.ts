@@ -1,6 +1,6 @@
 /** Combines the uses of a key into one login. */
 
-import type { LoginType } from '../../login-checks/presets/presets.ts';
+import type { LoginType } from '../../presets/presets.ts';
 import { findClientLogin } from './client.ts';
 import { asGuess, type FoundLogin, guessAddress, type KeyUse, type LoginField } from './login.ts';
 import { findOidcLogin } from './oidc.ts';

@@ -1,7 +1,7 @@
 /** Recognises a password or an API key with which an app logs in to a server. */
 
-import { type LoginType, loginPresets } from '../../login-checks/presets/presets.ts';
 import { wholeKeyOf } from '../../ports/topology.ts';
+import { type LoginType, loginPresets } from '../../presets/presets.ts';
 import type { ServerKind } from '../../products/product.ts';
 import { type Address, asName, asPort, parseAddress } from '../address.ts';
 import { Neighbours, passwordSuffix, suffix } from '../neighbours.ts';

@@ -1,7 +1,7 @@
 /** What one use of a key shows about the login that it belongs to. */
 
-import type { LoginType } from '../../login-checks/presets/presets.ts';
 import type { App, AppContainer, Setting, StoredKey } from '../../ports/topology.ts';
+import type { LoginType } from '../../presets/presets.ts';
 import { asName } from '../address.ts';
 import type { FoundEvidence, OpenField } from '../finding.ts';
 import type { NamedSetting } from '../neighbours.ts';

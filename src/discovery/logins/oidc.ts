@@ -1,7 +1,7 @@
 /** Recognises the secret of an OIDC client, and its provider. */
 
-import type { LoginType } from '../../login-checks/presets/presets.ts';
 import { wholeKeyOf } from '../../ports/topology.ts';
+import type { LoginType } from '../../presets/presets.ts';
 import { type Address, asIdentifier, parseAddress } from '../address.ts';
 import { type NamedSetting, Neighbours, suffix } from '../neighbours.ts';
 import type { Endpoint } from '../network.ts';

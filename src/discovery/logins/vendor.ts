@@ -1,6 +1,6 @@
 /** Recognises a vendor's token by its names. */
 
-import type { LoginType } from '../../login-checks/presets/presets.ts';
+import type { LoginType } from '../../presets/presets.ts';
 import { products } from '../../products/products.ts';
 
 const tokens = products.flatMap(({ loginToken }) => loginToken ?? []);

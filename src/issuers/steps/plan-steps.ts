@@ -3,7 +3,7 @@
 import { noteSteps, type PlanAction, type PlanStep } from '../../core/plan.ts';
 import { stepsOfDelivery } from '../../delivery/plan-steps.ts';
 import type { PlanViewer } from '../../engine/operation.ts';
-import { changePresets } from '../../login-checks/presets/changes.ts';
+import { changePresets } from '../../presets/changes.ts';
 import { credentialWarnings, severalCredentialsWarnings } from './cards.ts';
 import { issuerEntriesAt, keysOfEntry } from './entries.ts';
 import { type CredentialProgress, type CredentialState, openCredentials, openPasswords } from './state.ts';

@@ -1,10 +1,10 @@
 /** Finds the checks whose server no restart can give the new value, so that its clients can wait for the test. */
 
+import { LoginCheckProgress } from '../../delivery/logins/state.ts';
 import type { PlanContext } from '../../delivery/plan/context.ts';
 import type { DeliveryState } from '../../delivery/state.ts';
 import { issuerEntriesAt, type WorkerPort } from '../../issuers/steps/entries.ts';
 import { runsPods, type ServerAddress } from '../../ports/workloads.ts';
-import { LoginCheckProgress } from '../results/state.ts';
 import { addressOf, loginChecksAt } from './checks.ts';
 
 /** Leaves a check as it is if the bot can't tell, or if something that it doesn't restart itself reads the key. */

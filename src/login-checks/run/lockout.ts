@@ -1,10 +1,10 @@
 /** Keeps the bot's own logins from locking an account, and a lock from being taken for a wrong value. */
 
+import { LoginCheckProgress } from '../../delivery/logins/state.ts';
 import type { LoginCheck } from '../../ports/login-checks.ts';
+import { lockoutOf } from '../../presets/presets.ts';
 import type { KeyState } from '../../secrets/key-state/assess.ts';
 import type { LoginTest } from '../../secrets/metadata/login-tests.ts';
-import { lockoutOf } from '../presets/presets.ts';
-import { LoginCheckProgress } from '../results/state.ts';
 
 /** The most refused logins that one delivery causes for a key. */
 export const maxRefusals = 2;

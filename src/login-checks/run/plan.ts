@@ -2,16 +2,16 @@
 
 import type { Clock } from '../../core/clock.ts';
 import type { KeyName, VaultPath } from '../../core/names/names.ts';
+import type { LoginCheckProgress } from '../../delivery/logins/state.ts';
 import type { DeliveryState } from '../../delivery/state.ts';
 import { issuerEntriesAt, type WorkerPort } from '../../issuers/steps/entries.ts';
 import type { LoginCheck } from '../../ports/login-checks.ts';
 import type { SecretMetadata } from '../../ports/vault.ts';
+import { appNameOf } from '../../presets/app-names.ts';
 import type { KvWrite } from '../../secrets/checks/change.ts';
 import type { KeyState } from '../../secrets/key-state/assess.ts';
 import { keyStateOf, setupOf } from '../../secrets/key-state/read.ts';
 import { findLeakedVersions } from '../../secrets/metadata/values/hazards.ts';
-import { appNameOf } from '../presets/app-names.ts';
-import type { LoginCheckProgress } from '../results/state.ts';
 import { loginChecksAt, serverOf } from './checks.ts';
 import { hasOutlastedLock, maxRefusals, withinLockout } from './lockout.ts';
 

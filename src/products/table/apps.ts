@@ -1,6 +1,6 @@
 /** The table's rows for self-hosted apps. */
 
-import type { LoginType } from '../../login-checks/presets/presets.ts';
+import type { LoginType } from '../../presets/presets.ts';
 import { adminLogin, type Product, type ServerKind } from '../product.ts';
 
 function provider(type: LoginType, port: number): ServerKind {

@@ -1,11 +1,11 @@
 /** Plans the automatic rollback of one version. */
 
+import { isHeldBackByLogin } from '../../delivery/logins/holders.ts';
 import type { PlanContext } from '../../delivery/plan/context.ts';
 import type { RestartMode } from '../../delivery/plan/restart-decision.ts';
 import { formatWorkload, isFailingConsumer } from '../../delivery/state.ts';
 import { issuerEntriesAt, type WorkerPort } from '../../issuers/steps/entries.ts';
 import { plannedCredential } from '../../issuers/steps/state.ts';
-import { isHeldBackByLogin } from '../../login-checks/results/holders.ts';
 import type { IssuerEntry } from '../../ports/issuers.ts';
 import type { SecretMetadata } from '../../ports/vault.ts';
 import { chooseKey } from '../../secrets/keys/nested.ts';

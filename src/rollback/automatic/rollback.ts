@@ -10,6 +10,7 @@ import { retryWhileUnavailable } from '../../core/async/retry.ts';
 import { type Actor, namespaceOf } from '../../core/names/names.ts';
 import type { DeliveringOperation, Delivery } from '../../delivery/deliveries.ts';
 import { isVerifiedEverywhere } from '../../delivery/inventory.ts';
+import { isHeldBackByLogin } from '../../delivery/logins/holders.ts';
 import { waitForClusters } from '../../delivery/plan/loading-clusters.ts';
 import { isWatched, watchIntervalMs } from '../../delivery/pods/watch.ts';
 import { otherHoldersOf } from '../../delivery/reach.ts';
@@ -27,7 +28,6 @@ import {
 import { toStored } from '../../engine/records/stored-names.ts';
 import { toStoredError } from '../../engine/stored-error.ts';
 import { finishAtIssuers } from '../../issuers/steps/finish.ts';
-import { isHeldBackByLogin } from '../../login-checks/results/holders.ts';
 import { secretsIn } from '../../permissions/visible-secrets.ts';
 import { watchDeliveries } from '../../rotation/watch-deliveries.ts';
 import { recordVerifiedVersion } from '../../secrets/metadata/record-version.ts';

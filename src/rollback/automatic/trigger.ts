@@ -7,15 +7,11 @@ import type {
   Delivery,
   DeliverySource,
 } from '../../delivery/deliveries.ts';
+import { isRefusedEntry, refusalsThatJustifyUndo, refusedLogins } from '../../delivery/logins/holders.ts';
+import type { WithLoginChecks } from '../../delivery/logins/state.ts';
 import { isBroken, isFailingConsumer } from '../../delivery/state.ts';
 import type { AutomaticRollback, OperationEnding, OperationStart } from '../../engine/operation.ts';
 import { toStored } from '../../engine/records/stored-names.ts';
-import {
-  isRefusedEntry,
-  refusalsThatJustifyUndo,
-  refusedLogins,
-} from '../../login-checks/results/holders.ts';
-import type { WithLoginChecks } from '../../login-checks/results/state.ts';
 import type { ViewName } from '../../ports/fleet.ts';
 import { describeObstacle, findObstacleInPods, type Obstacle } from './conditions.ts';
 import { type Origins, openOrigin, type RollbackItem, type RollbackState } from './state.ts';

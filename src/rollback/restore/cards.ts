@@ -4,6 +4,7 @@ import { type BotCommand, botCommand } from '../../core/cards/bot-command.ts';
 import type { Card, Step, Text } from '../../core/cards/card.ts';
 import { nameOrCount, plural } from '../../core/text.ts';
 import { isUnready } from '../../delivery/inventory.ts';
+import { nameServer, refusedLogins } from '../../delivery/logins/holders.ts';
 import { formatWorkload, isFailingConsumer } from '../../delivery/state.ts';
 import { visibilityFor, visibleState } from '../../delivery/visible-state.ts';
 import type { OperationStatus } from '../../engine/operation.ts';
@@ -13,7 +14,6 @@ import {
   withCredentials,
 } from '../../issuers/steps/cards.ts';
 import { openCredentials } from '../../issuers/steps/state.ts';
-import { nameServer, refusedLogins } from '../../login-checks/results/holders.ts';
 import { versionCard } from '../../secrets/write/cards.ts';
 import { restoreCommand } from '../../secrets/write/command-by-hand.ts';
 import { isOtherVersion } from '../../secrets/write/compare-restored.ts';

@@ -1,7 +1,7 @@
 /** Lists the values in a batch with their states, so that `verdictOf` can decide whether the batch succeeded. */
 
 import { otherHolder } from '../../delivery/inventory.ts';
-import { loginHolder } from '../../login-checks/results/holders.ts';
+import { loginHolder } from '../../delivery/logins/holders.ts';
 import type { Holder, HolderState, Inventory } from '../../verdict/inventory.ts';
 import { failingWorkloads, finalItems, refusedLoginsOfBatch } from './progress.ts';
 import type { BatchState, ItemRotation } from './state.ts';

@@ -8,6 +8,8 @@ import { describeFailing } from '../../delivery/cards/failures.ts';
 import { describeLockOut } from '../../delivery/cards/lock-out.ts';
 import { fixAtServer } from '../../delivery/cards/login-advice.ts';
 import { type DeliveryProblem, findProblem } from '../../delivery/cards/problems.ts';
+import { refusedLogins } from '../../delivery/logins/holders.ts';
+import type { LoginCheckProgress } from '../../delivery/logins/state.ts';
 import {
   type ConsumerProgress,
   formatWorkload,
@@ -17,10 +19,8 @@ import {
 } from '../../delivery/state.ts';
 import { visibilityFor, visibleState } from '../../delivery/visible-state.ts';
 import type { OperationStatus } from '../../engine/operation.ts';
-import { describeRevert } from '../../issuers/rotation/cards.ts';
 import { openPasswords } from '../../issuers/steps/state.ts';
-import { refusedLogins } from '../../login-checks/results/holders.ts';
-import type { LoginCheckProgress } from '../../login-checks/results/state.ts';
+import { describeRevert } from '../issuer/cards.ts';
 import { describeCredentials, explainItem, storedReasons } from '../kinds/batch-reasons.ts';
 import { batchDeliveries } from './deliveries.ts';
 import {

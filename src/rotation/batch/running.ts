@@ -1,7 +1,7 @@
 /** Reads and writes the running rotations in a batch's state. */
 
 import type { SingleDeliveryState } from '../../delivery/deliveries.ts';
-import type { CredentialRotationState } from '../../issuers/rotation/state.ts';
+import type { CredentialRotationState } from '../issuer/state.ts';
 import { type BatchKind, batchKinds } from '../kinds/kinds.ts';
 import type { BatchState, ItemRotation, StoredRotation } from './state.ts';
 

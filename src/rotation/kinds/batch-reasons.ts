@@ -11,11 +11,11 @@ import { assumptionLines } from '../../delivery/cards/assumptions.ts';
 import { fixAtServer } from '../../delivery/cards/login-advice.ts';
 import { findProblem } from '../../delivery/cards/problems.ts';
 import { deliveryInventory } from '../../delivery/inventory.ts';
+import { missingCheckLines } from '../../delivery/logins/cards.ts';
 import type { TargetedDelivery } from '../../delivery/state.ts';
 import { visibleState } from '../../delivery/visible-state.ts';
 import { describeCredential, repairCommand, revokeAction, revokeAdvice } from '../../issuers/steps/cards.ts';
 import { type CredentialState, openCredentials, openPasswords } from '../../issuers/steps/state.ts';
-import { missingCheckLines } from '../../login-checks/results/cards.ts';
 import type { Visibility } from '../../verdict/inventory.ts';
 import { hiddenHolderLines, reasonsOf } from '../../verdict/inventory-cards.ts';
 

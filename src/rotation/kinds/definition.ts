@@ -12,7 +12,6 @@ import type { RestartMode } from '../../delivery/plan/restart-decision.ts';
 import type { TargetedDelivery } from '../../delivery/state.ts';
 import { visibilityFor } from '../../delivery/visible-state.ts';
 import type { StepContext, View } from '../../engine/operation.ts';
-import type { CredentialRotationState } from '../../issuers/rotation/state.ts';
 import type { WorkerPort } from '../../issuers/steps/entries.ts';
 import { visibleNamespaces } from '../../permissions/permissions.ts';
 import type { Secret } from '../../permissions/visible-secrets.ts';
@@ -22,6 +21,7 @@ import type { Alphabet, ValueKind } from '../../secrets/values/generate.ts';
 import type { VersionContext, VersionRequest } from '../../secrets/write/plan.ts';
 import type { Visibility } from '../../verdict/inventory.ts';
 import { verdictOf } from '../../verdict/verdict.ts';
+import type { CredentialRotationState } from '../issuer/state.ts';
 import { type BatchReason, describeUnverified } from './batch-reasons.ts';
 
 /** A request to rotate one secret, from a command, a batch or the schedule. */

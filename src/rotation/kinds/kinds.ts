@@ -2,11 +2,11 @@
 
 import type { z } from 'zod';
 import type { Lock, Operation } from '../../engine/operation.ts';
-import { credentialCard } from '../../issuers/rotation/cards.ts';
-import { credentialRotation } from '../../issuers/rotation/rotation.ts';
 import type { WorkerPort } from '../../issuers/steps/entries.ts';
 import type { Vault } from '../../ports/vault.ts';
 import { vaultLock } from '../../secrets/write/vault-lock.ts';
+import { credentialCard } from '../issuer/cards.ts';
+import { credentialRotation } from '../issuer/rotation.ts';
 import type { RotationDefinition, RotationKind, RotationRequest } from './definition.ts';
 import { dynamicRoleRotation } from './dynamic-role.ts';
 import { dynamicRoleCard } from './dynamic-role-cards.ts';

@@ -7,7 +7,7 @@ import { VaultMount, VaultPath } from '../../core/names/names.ts';
 import { SecretValue } from '../../core/secret-value.ts';
 import { trimEndSlashes } from '../../core/text.ts';
 import { parseTypedDuration } from '../../core/typed-time.ts';
-import { changeStepSchema, httpTestFields } from '../../login-checks/presets/fields.ts';
+import { changeStepSchema, httpTestFields } from '../../presets/fields.ts';
 import { WorkerError } from '../error.ts';
 
 /** Helm renders a missing value as an empty string or as null. */

@@ -3,8 +3,8 @@
 import { randomBytes } from 'node:crypto';
 import type { LoginDoubt } from '../../core/reasons/login-checks.ts';
 import { SecretValue } from '../../core/secret-value.ts';
-import { type LoginProtocol, loginPresets } from '../../login-checks/presets/presets.ts';
 import type { LoginAnswer, LoginResult } from '../../ports/login-checks.ts';
+import { type LoginProtocol, loginPresets } from '../../presets/presets.ts';
 import type { IssuerCredential } from '../issuers/issuer.ts';
 import type { LogIn } from './login.ts';
 import type { LoginTarget } from './target.ts';

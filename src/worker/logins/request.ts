@@ -9,7 +9,7 @@ import {
   type HttpRequestFields,
   type Placeholder,
   placeholdersIn,
-} from '../../login-checks/presets/fields.ts';
+} from '../../presets/fields.ts';
 import { loginTimeoutMs } from './login.ts';
 import type { LoginTarget } from './target.ts';
 

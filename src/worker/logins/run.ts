@@ -7,10 +7,10 @@ import { Transport } from '../../clients/http.ts';
 import type { Clock } from '../../core/clock.ts';
 import { isKnownError } from '../../core/errors.ts';
 import { VaultMount } from '../../core/names/names.ts';
-import { loginPresets } from '../../login-checks/presets/presets.ts';
-import { checkSchema } from '../../login-checks/presets/settings.ts';
 import type { LoginAnswer } from '../../ports/login-checks.ts';
 import { checkId, type LoginReport, oldVersionId, writeReport } from '../../ports/login-job.ts';
+import { loginPresets } from '../../presets/presets.ts';
+import { checkSchema } from '../../presets/settings.ts';
 import { credentialIn, nestedValue } from '../issuers/credentials.ts';
 import {
   accessTo,

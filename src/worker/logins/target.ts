@@ -2,7 +2,7 @@
 
 import type { Transport } from '../../clients/http.ts';
 import type { Clock } from '../../core/clock.ts';
-import type { CheckSettings } from '../../login-checks/presets/settings.ts';
+import type { CheckSettings } from '../../presets/settings.ts';
 
 export interface LoginTarget extends Omit<CheckSettings, 'path' | 'key' | 'url'> {
   readonly url: string;

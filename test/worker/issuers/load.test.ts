@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { isAppType } from '../../../src/login-checks/presets/changes.ts';
 import { issuerTypes } from '../../../src/ports/issuer-types.ts';
+import { isAppType } from '../../../src/presets/changes.ts';
 import { loadIssuer } from '../../../src/worker/issuers/load.ts';
 
 test('every type of issuer has a module of its own, except that apps share one', async () => {

@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { type Handler, type Reply, startHttpStandIn } from '../../../playground/http-stand-in.ts';
-import { lockoutOf, loginPresets } from '../../../src/login-checks/presets/presets.ts';
+import { lockoutOf, loginPresets } from '../../../src/presets/presets.ts';
 import { useVaultMock } from '../../contract/issuers/mocks.ts';
 import { prove, runChecks, storeCheck } from '../../contract/logins/check.ts';
 import { type MockType, mockApps, startMockApp } from '../../contract/logins/mock-apps.ts';

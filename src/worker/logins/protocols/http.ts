@@ -2,7 +2,7 @@
 
 import type { HttpResponse } from '../../../clients/http.ts';
 import type { SecretValue } from '../../../core/secret-value.ts';
-import { httpTestOf, type LoginPreset, loginPresets } from '../../../login-checks/presets/presets.ts';
+import { httpTestOf, type LoginPreset, loginPresets } from '../../../presets/presets.ts';
 import type { LogIn } from '../login.ts';
 import { fieldOf, isListed, sendFields } from '../request.ts';
 

@@ -1,7 +1,7 @@
 /** One item of `worker.checks`, as both the bot and the worker read it. */
 
 import { z } from 'zod';
-import { KeyName, VaultMount, WrittenVaultPath } from '../../core/names/names.ts';
+import { KeyName, VaultMount, WrittenVaultPath } from '../core/names/names.ts';
 import { httpTestFields } from './fields.ts';
 import { loginTypes } from './presets.ts';
 

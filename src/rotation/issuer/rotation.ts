@@ -8,16 +8,17 @@ import type { PlanContext } from '../../delivery/plan/context.ts';
 import { syncReaders } from '../../delivery/steps/sync.ts';
 import { narrowContext } from '../../engine/child.ts';
 import type { StepContext } from '../../engine/operation.ts';
+import { applyPasswords } from '../../issuers/steps/apply.ts';
+import { issuerEntriesAt } from '../../issuers/steps/entries.ts';
+import { finishAtIssuers } from '../../issuers/steps/finish.ts';
+import { issueCredential } from '../../issuers/steps/issue.ts';
+import { stepsWithCredentials } from '../../issuers/steps/plan-steps.ts';
+import { annotateIfPossible, writeWithCredentials } from '../../issuers/steps/prepare.ts';
+import { replaceInApp } from '../../issuers/steps/replace.ts';
+import { revokeReplaced } from '../../issuers/steps/revoke.ts';
+import { credentialFacts, openCredentials } from '../../issuers/steps/state.ts';
 import type { RestoreState } from '../../rollback/restore/state.ts';
 import { writeRestored } from '../../rollback/restore/write.ts';
-import { describeCredentials } from '../../rotation/kinds/batch-reasons.ts';
-import {
-  type BatchResult,
-  defineRotation,
-  unverifiedResult,
-  withReasons,
-} from '../../rotation/kinds/definition.ts';
-import { checkRotatePermission, finishVersionInBatch } from '../../rotation/kinds/kv.ts';
 import { credentialRecordsPatch } from '../../secrets/metadata/credentials.ts';
 import { recipesPatch } from '../../secrets/metadata/recipes.ts';
 import { recordAuthor } from '../../secrets/metadata/record-version.ts';
@@ -28,15 +29,9 @@ import { recordVersion } from '../../secrets/write/record.ts';
 import { touchedByVersion, versionFacts } from '../../secrets/write/state.ts';
 import { afterVersion, versionSteps, writeVersion } from '../../secrets/write/steps.ts';
 import { trackValues } from '../../secrets/write/track-values.ts';
-import { applyPasswords } from '../steps/apply.ts';
-import { issuerEntriesAt } from '../steps/entries.ts';
-import { finishAtIssuers } from '../steps/finish.ts';
-import { issueCredential } from '../steps/issue.ts';
-import { stepsWithCredentials } from '../steps/plan-steps.ts';
-import { annotateIfPossible, writeWithCredentials } from '../steps/prepare.ts';
-import { replaceInApp } from '../steps/replace.ts';
-import { revokeReplaced } from '../steps/revoke.ts';
-import { credentialFacts, openCredentials } from '../steps/state.ts';
+import { describeCredentials } from '../kinds/batch-reasons.ts';
+import { type BatchResult, defineRotation, unverifiedResult, withReasons } from '../kinds/definition.ts';
+import { checkRotatePermission, finishVersionInBatch } from '../kinds/kv.ts';
 import { planCredentialRotation } from './plan.ts';
 import { CredentialRotationState } from './state.ts';
 

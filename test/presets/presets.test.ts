@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { lockoutOf } from '../../../src/login-checks/presets/presets.ts';
+import { lockoutOf } from '../../src/presets/presets.ts';
 
 test('only a preset that lists a lockout has one', () => {
   const attempts = ['grafana', 'gitea', 'a-later-type', 'constructor'].map(

@@ -1,10 +1,10 @@
 /** The journal state of a rotation at an issuer. */
 
 import { z } from 'zod';
-import { KvRotationState } from '../../rotation/kinds/kv-state.ts';
+import { credentialFields } from '../../issuers/steps/state.ts';
 import { SetState } from '../../secrets/set/state.ts';
 import { WriteProgress } from '../../secrets/write/write-step.ts';
-import { credentialFields } from '../steps/state.ts';
+import { KvRotationState } from '../kinds/kv-state.ts';
 
 export const CredentialRotationState = z.strictObject({
   ...KvRotationState.omit({ location: true }).shape,

@@ -2,12 +2,12 @@
 
 import { ChatelaineError } from '../../core/errors.ts';
 import { utcDate } from '../../core/expiry-date.ts';
+import { issuerEntriesAt, keysOfEntry } from '../../issuers/steps/entries.ts';
+import { withPlannedVersions } from '../../issuers/steps/replaced.ts';
+import { plannedCredential } from '../../issuers/steps/state.ts';
 import { singlePath } from '../../permissions/visible-secrets.ts';
 import type { IssuerEntry } from '../../ports/issuers.ts';
 import { assertNoRefusal, RefusalError } from '../../refusals/refusal-error.ts';
-import type { RotationRequest } from '../../rotation/kinds/definition.ts';
-import { checkRotatePermission } from '../../rotation/kinds/kv.ts';
-import { chooseRecipe } from '../../rotation/kinds/kv-recipes.ts';
 import { keyStateOf, setupOf } from '../../secrets/key-state/read.ts';
 import { existingKeyNames } from '../../secrets/keys/existing.ts';
 import { chooseKey } from '../../secrets/keys/nested.ts';
@@ -15,9 +15,9 @@ import { chooseKeys } from '../../secrets/keys/select.ts';
 import { historyOf } from '../../secrets/metadata/history.ts';
 import { secretKeysAmong } from '../../secrets/metadata/locations.ts';
 import { planVersion, type VersionContext } from '../../secrets/write/plan.ts';
-import { issuerEntriesAt, keysOfEntry } from '../steps/entries.ts';
-import { withPlannedVersions } from '../steps/replaced.ts';
-import { plannedCredential } from '../steps/state.ts';
+import type { RotationRequest } from '../kinds/definition.ts';
+import { checkRotatePermission } from '../kinds/kv.ts';
+import { chooseRecipe } from '../kinds/kv-recipes.ts';
 import type { CredentialRotationState } from './state.ts';
 
 /** Throws if the rotation is refused. Changes nothing. */

@@ -7,6 +7,7 @@ import { findRepetition } from './repetition.ts';
 import { works } from './servers.ts';
 import {
   allPods,
+  type Data,
   isGone,
   type Memory,
   nameOf,
@@ -96,11 +97,13 @@ function remember(played: Played): Memory {
     if (isGreen(played)) reports = reports.slice(0, -1);
   } else if (isCommand(played, 'leaked') && before.path === undefined) {
     const inUse = [newestData(before), before.cluster.secret, ...allPods(before).map(({ data }) => data)];
-    const report = { values: before.history.flatMap(Object.values), inUse: inUse.flatMap(Object.values) };
+    const only = world.keys.find(({ name }) => hasWord(played, name));
+    const valuesIn = (data: Data) => (only === undefined ? Object.values(data) : (data[only.name] ?? []));
+    const report = { values: before.history.flatMap(valuesIn), inUse: inUse.flatMap(valuesIn) };
     reports = [...reports, report];
     // A new report ends the dismissal of a value that is still in place.
     closed = closed.filter(
-      (value) => revoked.includes(value) || !Object.values(newestData(before)).includes(value),
+      (value) => revoked.includes(value) || ![newestData(before)].flatMap(valuesIn).includes(value),
     );
   }
   if (isCommand(played, 'dismiss', 'mark-revoked') && isGreen(played)) {

@@ -93,7 +93,9 @@ export function movesIn(world: World, state: State): Move[] {
     command('leaked --confirm', 'kill-at-write'),
     command('leaked --confirm', 'kill-at-restart'),
     ...when(hasServer, command('leaked --confirm', 'down'), command('sync', 'down')),
-    ...['leaked --confirm', 'sync --restart'].map((line) => command(line, 'frozen')),
+    ...['leaked --confirm', `leaked ${world.keys[0]!.name} --confirm`, 'sync --restart'].map((line) =>
+      command(line, 'frozen'),
+    ),
     ...when(world.keys[0]!.server === 'operator', command('leaked --confirm', 'operator-down')),
     ...when(state.cluster.operator.isDown, outside('start the operator', { what: 'start-operator' })),
     ...when(isReported, command('leaked --withdraw --confirm')),

@@ -165,15 +165,13 @@ function hiddenBy({ move, before, after }: Played): string[] {
     : [];
 }
 
-/** The simulated user's word closes a leak only if it is true, or if the secret is gone. */
+/** The simulated user's word closes a leak only if it is true. */
 function trulyRevoked(played: Played): string[] {
   const { move, world, after } = played;
   if (move.type !== 'command' || move.verb !== 'revoked') return [];
   const data = after.history[Number(move.words[move.words.indexOf('--version') + 1]) - 1];
   return world.keys.flatMap((key) =>
-    hasWord(played, key.name) && data && (isGone(after) || !works(after, key, data[key.name]))
-      ? data[key.name]!
-      : [],
+    hasWord(played, key.name) && data && !works(after, key, data[key.name]) ? data[key.name]! : [],
   );
 }
 

@@ -22,7 +22,7 @@ export type Outside =
   | { readonly what: 'revoke-old' | 'revoke-newest'; readonly key: Key }
   /** Removes one value from its server. A server with one password gets the newest value instead. */
   | { readonly what: 'retire'; readonly key: Key; readonly version: number }
-  | { readonly what: 'restart' | 'start-operator' }
+  | { readonly what: 'restart' | 'start-operator' | 'shut-down' }
   /** `remove` is what a merged `secret remove` does: it also deletes every version. The explorer has no Git host. */
   | { readonly what: 'remove' | 'delete-reader' | 'delete-path' };
 

@@ -300,6 +300,11 @@ class Stage implements Surroundings {
         if (action.what === 'remove')
           this.vault.store.mark(path, readableVersions(state), 'deleted', 'somebody');
         return this.cluster.publish();
+      case 'shut-down':
+        Object.assign(state.cluster, { pods: [], second: undefined });
+        for (const name of Object.keys(state.servers))
+          state.servers[name] = { stored: [], accessKeys: new Map() };
+        return;
       case 'start-operator':
         state.cluster.operator.isDown = false;
         return this.cluster.reconcileDatabase();

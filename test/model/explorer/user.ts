@@ -119,6 +119,7 @@ function movesFor(
     verb === 'set' ? { key: key!, value: 'working' } : undefined,
   );
   if (key === undefined) return [button];
+  if (after.isUnread) return [outside('shut the app and its servers down', { what: 'shut-down' }), button];
   if (verb === 'set' && key.protectsData) return [setCommand(key, 'working')];
   const isByHand = (verb === 'revoked' || doubt === 'still-accepted') && version !== undefined;
   // Whoever sets out to remove the old value notices if they have entered it again.

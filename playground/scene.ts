@@ -12,6 +12,8 @@ export interface Scene {
   readonly config: string;
   /** The environment variables that the bot needs. */
   readonly env: Readonly<Record<string, string>>;
+  /** The file with an admin's kubeconfig for the simulated cluster. */
+  readonly kubeconfig?: string;
   /** The panels that the page shows next to the conversation. They never contain secret values. */
   readonly panels: readonly PagePanel[];
   readonly switches: readonly PageSwitch[];

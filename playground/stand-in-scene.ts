@@ -1,5 +1,7 @@
 /** Sets up the playground's default environment, in which every server is a mock. */
 
+import { writeFile } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
 import { utcDate } from '../src/core/expiry-date.ts';
 import { dayMs } from '../src/core/time.ts';
 import { startAppLogins } from './app-logins.ts';
@@ -12,6 +14,7 @@ import { startGarageStandIn } from './issuers/garage.ts';
 import { garagePanel, garageSwitches } from './issuers/page.ts';
 import { type JsonObject, type Manifest, valueAt } from './kubernetes/api/kube-object.ts';
 import { argoCdSwitches } from './kubernetes/argo-cd/page.ts';
+import { homelabNetwork } from './kubernetes/network.ts';
 import type { Scene } from './scene.ts';
 import { panelsOf } from './stand-in-panels.ts';
 import { createSwitch, switchesOf } from './stand-in-switches.ts';
@@ -59,6 +62,9 @@ export async function openStandInScene(options: ClustersOptions): Promise<Scene>
     },
   });
   logins.serve(world.kubernetes);
+  for (const each of homelabNetwork) world.kubernetes.put(each);
+  const kubeconfig = join(dirname(world.config), 'admin-kubeconfig');
+  await writeFile(kubeconfig, world.kubernetes.kubeconfig(world.kubernetes.adminToken), { mode: 0o600 });
   await addLoginsInTurn(world);
   // wallabag alternates between two database logins, a and b. Write the metadata that the bot would record after a
   // first `/secret sync home/wallabag --restart`: it has verified that every workload uses login a.
@@ -71,6 +77,7 @@ export async function openStandInScene(options: ClustersOptions): Promise<Scene>
     git: standInHost(gitHost),
     config,
     env,
+    kubeconfig,
     panels: panelsOf(world, remotes, [garagePanel(garage)]),
     switches: [
       ...remotes.flatMap(remoteSwitches),

@@ -169,7 +169,7 @@ async function enterOnPage(
     { kind: 'set', subject, fields, actor, replyTo, requestId, state: again },
     call,
   );
-  return { card: valueLinkCard(subject, link), planned: { kind: setType.kind, state } };
+  return { card: valueLinkCard(subject, link, state.origin), planned: { kind: setType.kind, state } };
 }
 
 /** Shows the Vault CLI command that writes the value, then waits for the new version and delivers it. */

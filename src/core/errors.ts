@@ -104,6 +104,8 @@ export interface ErrorDetails {
   readonly retryAt?: number;
   /** The cluster that `problem` names, if several are configured. */
   readonly cluster?: string;
+  /** The pages on which the user can follow `next`. */
+  readonly links?: readonly { readonly label: string; readonly url: string }[];
 }
 
 /**
@@ -127,6 +129,7 @@ export class ChatelaineError extends Error implements ErrorDetails {
   readonly argument?: string;
   readonly retryAt?: number;
   readonly cluster?: string;
+  readonly links?: ErrorDetails['links'];
 
   constructor(fault: ErrorDetails) {
     super(`${fault.activity}: ${fault.problem}`);
@@ -144,6 +147,7 @@ export class ChatelaineError extends Error implements ErrorDetails {
     if (fault.argument !== undefined) this.argument = fault.argument;
     if (fault.retryAt !== undefined) this.retryAt = fault.retryAt;
     if (fault.cluster !== undefined) this.cluster = fault.cluster;
+    if (fault.links?.length) this.links = fault.links;
   }
 }
 
@@ -156,7 +160,13 @@ export function adviceOf(error: ChatelaineError): Message {
 export function amendError(error: ChatelaineError, change: Partial<ErrorDetails>): ChatelaineError {
   const { code, activity, problem, state, outcomeUnknown, status, candidates, argument, retryAt } = error;
   const details = { code, activity, problem, state, outcomeUnknown, status, candidates, argument, retryAt };
-  return new ChatelaineError({ ...details, cluster: error.cluster, next: adviceOf(error), ...change });
+  return new ChatelaineError({
+    ...details,
+    cluster: error.cluster,
+    links: error.links,
+    next: adviceOf(error),
+    ...change,
+  });
 }
 
 /** Whether a caught value is a `ChatelaineError` and, if any codes are given, has one of them. */

@@ -50,6 +50,8 @@ const wording = {
     `${target} doesn’t read ${listInProse(keys)}, so this only affects the other secrets that do.`,
   'format-breaks-yaml': safeFormat('Flux substitutes the value into YAML without escaping it'),
   'format-breaks-url': safeFormat('a template puts the value into a URL without escaping it'),
+  'same-login': (keys) =>
+    `Another check names the same login for ${listInProse(keys)}. That copy isn’t changed, so its apps are locked out until you give it the new value too.`,
   'half-of-tls-pair': (keys) =>
     `This changes only one half of a TLS Secret. Unless the new value belongs to the current ${listInProse(keys)}, set that too, or the certificate can’t be served.`,
 

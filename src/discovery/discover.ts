@@ -12,10 +12,10 @@ import {
   type Topology,
   wholeKeyOf,
 } from '../ports/topology.ts';
+import { identifyKey, type KeyIdentity } from '../products/identify.ts';
+import { loginIdOf } from '../products/login-id.ts';
 import { withoutTag } from '../products/products.ts';
-import { looksLikeEncryptionKey } from '../products/refused-names.ts';
-import { suggestFromNames, suggestFromPath } from '../secrets/keys/suggest-location.ts';
-import type { Location } from '../secrets/metadata/locations.ts';
+import { locationFor } from '../secrets/keys/suggest-location.ts';
 import { asIdentifier } from './address.ts';
 import { classOfLocation } from './by-name.ts';
 import type { FoundEvidence, KeyFinding, Warning } from './finding.ts';
@@ -111,7 +111,7 @@ export function findKeys(topology: Topology, terraformFiles: ReadonlyMap<string,
       return withTerraform(findingOf(facts, network, manager), file);
     });
   return {
-    findings: withIdKeys(findings),
+    findings: withCopies(withIdKeys(findings)),
     unseen: topology.unseen,
     isClusterPartial: topology.isClusterPartial,
   };
@@ -136,9 +136,10 @@ function findingOf(facts: KeyFacts, network: Network, manager: string | undefine
   const { key, readers, inPods, inSecrets } = facts;
   const whole = [...inPods, ...inSecrets].filter(({ setting }) => wholeKeyOf(setting.value) !== undefined);
   const names = [...new Set([key.key, ...whole.map(({ setting }) => setting.name)])];
-  const location = locationOf(facts, names);
+  const identity = identityOf(facts, names);
+  const location = locationFor(identity);
   const common = { mount: key.mount, path: key.path, key: key.key, readers };
-  const chosen = chooseLogin(inPods, inSecrets, facts.namespaces);
+  const chosen = fitting(identity, chooseLogin(inPods, inSecrets, facts.namespaces));
   const login = chosen ?? vendorLogin(facts, names);
   const evidence = evidenceOf(facts, chosen);
   if (login === undefined || location === 'encryption-key')
@@ -160,11 +161,32 @@ function issuerFor(key: StoredKey, login: FoundLogin, network: Network): KeyFind
   return login.server?.kind.hasNoIssuer ? undefined : proposeIssuer(key, login, network);
 }
 
-function locationOf({ key, inPods }: KeyFacts, names: readonly string[]): Location | undefined {
+function identityOf({ key, inPods }: KeyFacts, names: readonly string[]): KeyIdentity | undefined {
   const images = [...new Set(inPods.map(({ container }) => container.image))];
-  if (names.some((name) => looksLikeEncryptionKey(name, images))) return 'encryption-key';
   const apps = [...new Set(inPods.map(({ app }) => app.name))];
-  return suggestFromPath(key.path, key.key, suggestFromNames(names, apps));
+  return identifyKey({ names, path: key.path, images, apps });
+}
+
+/** An app's own admin password isn't a login at the database that its other variables name. */
+function fitting(identity: KeyIdentity | undefined, login: ChosenLogin | undefined): ChosenLogin | undefined {
+  const { kind, product } = identity ?? {};
+  const isAppsOwn = kind === 'first-start' && product !== undefined && product.server === undefined;
+  return isAppsOwn ? undefined : login;
+}
+
+/** Names the other keys whose checks log in as the same user at the same server. */
+function withCopies(findings: readonly KeyFinding[]): readonly KeyFinding[] {
+  const loginOf = ({ check }: KeyFinding): string | undefined =>
+    check?.missing.every(({ field }) => field !== 'user') ? loginIdOf(check) : undefined;
+  const byLogin = Map.groupBy(findings, loginOf);
+  byLogin.delete(undefined);
+  return findings.map((finding) => {
+    const others = (byLogin.get(loginOf(finding)) ?? []).filter((each) => each !== finding);
+    const copies = others
+      .slice(0, maxListedUses)
+      .map(({ path, key }) => ({ code: 'same-login' as const, path, key }));
+    return { ...finding, warnings: [...finding.warnings, ...copies] };
+  });
 }
 
 function vendorLogin(

@@ -61,6 +61,8 @@ export interface OpenField {
   readonly suggestion?: string | undefined;
   /** The addresses that were found, if there are too many for a `suggestion`. */
   readonly candidates?: readonly string[] | undefined;
+  /** The key in Vault that has the answer. */
+  readonly storedIn?: { readonly mount: string; readonly path: string; readonly key: string } | undefined;
   /** The only valid answers. */
   readonly choices?: readonly string[] | undefined;
 }
@@ -92,8 +94,9 @@ export type FoundEvidence =
   | { readonly code: 'classified'; readonly location: string }
   | { readonly code: 'configured'; readonly entry: 'check' | 'issuer' };
 
-/** All but `written-by-tool` say why there is no issuer. */
+/** The first two say why there is no issuer. */
 export type Warning =
   | { readonly code: 'privileged-login' }
   | { readonly code: 'managed'; readonly by: string }
+  | { readonly code: 'same-login'; readonly path: string; readonly key: string }
   | { readonly code: 'written-by-tool'; readonly tool: string; readonly file: string };

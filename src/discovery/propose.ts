@@ -16,9 +16,18 @@ export function proposeCheck(key: StoredKey, login: FoundLogin, network: Network
   const choice = (field: OpenField['field'], suggestion: string, choices?: readonly string[]): OpenField[] =>
     choices === undefined ? [] : [{ id: id(field), field, suggestion, choices }];
   const open = loginFields.flatMap((field): OpenField[] => {
-    const { value, suggestion, candidates } = login[field] ?? { value: '' };
+    const { value, suggestion, candidates, storedIn } = login[field] ?? { value: '' };
     return value === undefined
-      ? [{ id: id(field), field, suggestion, candidates, choices: field === 'tls' ? tlsModes : undefined }]
+      ? [
+          {
+            id: id(field),
+            field,
+            suggestion,
+            candidates,
+            storedIn,
+            choices: field === 'tls' ? tlsModes : undefined,
+          },
+        ]
       : [];
   });
   return {

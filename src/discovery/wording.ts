@@ -81,6 +81,8 @@ export function describeEvidence(evidence: FoundEvidence): string {
 export function describeWarning(warning: Warning): string {
   if (warning.code === 'privileged-login') return 'It gets no issuer, because the login is privileged.';
   if (warning.code === 'managed') return `It gets no issuer, because ${warning.by} sets it.`;
+  if (warning.code === 'same-login')
+    return `${warning.key} in ${warning.path} is for the same login, so the two have to change together.`;
   return `${warning.tool} writes this path in ${oneLine(warning.file, 200)}, and would revert a rotation.`;
 }
 

@@ -189,8 +189,8 @@ export interface Workload extends WorkloadName {
   readonly images?: readonly string[];
   /** The Secret's keys that it reads into a variable whose name suggests an encryption key. */
   readonly encryptionKeys?: readonly string[];
-  /** The Secret's keys that it reads into a variable that a well-known app uses only at its first start. */
-  readonly firstStartVariables?: readonly { readonly name: string; readonly key: string }[];
+  /** The Secret's keys that it reads into a variable whose name says what the value is. */
+  readonly knownVariables?: readonly { readonly name: string; readonly key: string }[];
   /** The Secret's keys from which it reads its own passwords, as a database server. */
   readonly serverKeys?: readonly string[];
   /**

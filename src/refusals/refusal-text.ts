@@ -21,6 +21,7 @@ import { describeDuration } from '../core/time.ts';
 import { activeUserField, describeGenerated } from '../ports/secret-sync.ts';
 import { describeMaxVersions } from '../ports/vault.ts';
 import { reconcilerOf } from '../ports/workloads.ts';
+import { originLinks, replacementSteps, type ValueOrigin } from '../products/replacement.ts';
 import type { Refusal, RefusalCode, RefusalParameters } from './refusal.ts';
 
 /** By default, the error code is `not-rotatable`, and the state is that nothing was changed. */
@@ -189,12 +190,14 @@ const texts: { readonly [Code in RefusalCode]: (parameters: RefusalParameters[Co
       'Another system, such as a database, also stores this value. Changing it only in Vault would lock the app out.',
       say`Change it in the other system first, then enter the new value: ${suggest('secret set', { target, properties: [key] })}.`,
     ),
-  'issued-elsewhere': ({ target, key }) =>
-    notAutomatic(
-      { target, key },
-      'It was issued by a third party, which would not accept a generated value.',
-      say`Get a new value from the issuer, then enter it: ${suggest('secret set', { target, properties: [key] })}.`,
-    ),
+  'issued-elsewhere': ({ target, key, origin, isUnconfirmed }) =>
+    origin
+      ? withSteps({ target, key }, origin, isUnconfirmed)
+      : notAutomatic(
+          { target, key },
+          'It was issued by a third party, which would not accept a generated value.',
+          say`Get a new value from the issuer, then enter it: ${suggest('secret set', { target, properties: [key] })}.`,
+        ),
   'managed-by-issuer': ({ target, key, issuer }) => ({
     problem: `\`${key}\` has to be changed at its issuer, ${issuer}`,
     state: 'Nothing was changed.',
@@ -441,6 +444,23 @@ function notAutomatic(
     problem: `\`${key}\` can’t be rotated automatically`,
     state: `${reason} Nothing was changed.`,
     next: say`${next} If you are sure that no other system checks this value, run ${suggest('secret policy', { target, properties: [key], location: 'vault-only' })}, then try again. To have it changed at its server, see whether \`chatelaine init\` finds an issuer for it.`,
+  };
+}
+
+function withSteps(
+  { target, key }: RefusalParameters['stored-elsewhere'],
+  origin: ValueOrigin,
+  isUnconfirmed = false,
+): RefusalText {
+  const [create, revoke] = replacementSteps(origin);
+  const enter = suggest('secret set', { target, properties: [key] });
+  const correct = suggest('secret policy', { target, properties: [key], location: 'vault-only' });
+  return {
+    problem: `\`${key}\` can’t be rotated automatically`,
+    state: `It ${isUnconfirmed ? 'seems to be' : 'was'} issued by a third party, which would not accept a generated value. Nothing was changed.`,
+    next: say`${create}\n2. Enter it: ${enter}.\n${revoke}\nIf you are sure that no other system checks this value, run ${correct}, then try again.`,
+    links: originLinks(origin),
+    ...(isUnconfirmed && { code: 'location-unknown', candidates: [key] }),
   };
 }
 

@@ -11,6 +11,7 @@ import type { DatabaseUser } from '../ports/databases.ts';
 import type { Decoding, GeneratedValue } from '../ports/secret-sync.ts';
 import type { SecretMetadata } from '../ports/vault.ts';
 import type { RestartDenial, WorkloadKind } from '../ports/workloads.ts';
+import { type ValueOrigin } from '../products/replacement.ts';
 
 /** Whether the bot generates the new value, or a person enters it. */
 export type WriteAction = 'rotate' | 'set';
@@ -87,7 +88,11 @@ export interface RefusalParameters {
     readonly given: NonNullable<SuggestedArguments<'secret policy'>['location']>;
   };
   'stored-elsewhere': OfKey;
-  'issued-elsewhere': RefusalParameters['stored-elsewhere'];
+  'issued-elsewhere': OfKey & {
+    readonly origin?: ValueOrigin | undefined;
+    /** Set if only the key's name says so, and not its location. */
+    readonly isUnconfirmed?: boolean;
+  };
   'managed-by-issuer': OfKey & { readonly issuer: string };
   'password-not-set': OfKey & { readonly path: string; readonly version: number };
   'login-not-set': OfKey;

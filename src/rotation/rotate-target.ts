@@ -4,6 +4,7 @@ import { z } from 'zod';
 import { renewCertificate } from '../certificates/renew/renew.ts';
 import { type BotCommand, botCommand } from '../core/cards/bot-command.ts';
 import type { Answer, Card } from '../core/cards/card.ts';
+import { errorCard } from '../core/cards/error-card.ts';
 import { ChatelaineError, isKnownError } from '../core/errors.ts';
 import { KeyName, type VaultPath } from '../core/names/names.ts';
 import { errorFacts } from '../core/result/facts.ts';
@@ -14,6 +15,7 @@ import { FreezeScope } from '../permissions/freeze-scope.ts';
 import { findSecretOrCertificate } from '../permissions/visible-certificates.ts';
 import { type Secret, singlePath } from '../permissions/visible-secrets.ts';
 import type { Stage } from '../ports/fleet.ts';
+import { RefusalError } from '../refusals/refusal-error.ts';
 import { findSecretToChange } from '../secrets/choose-path.ts';
 import { findSuspectedEncryptionKeys } from '../secrets/keys/encryption.ts';
 import { findVaultKey, mayRead } from '../secrets/keys/select.ts';
@@ -214,6 +216,11 @@ async function askLocation(
   { properties, ...flags }: Omit<RotateArguments, 'target'>,
 ): Promise<Card> {
   const unknown = z.array(KeyName).parse(error.candidates ?? properties);
+  if (error instanceof RefusalError && error.refusal.code === 'issued-elsewhere') {
+    const command = botCommand('secret set', { target: secret.name, properties: unknown, path: flags.path });
+    const card = errorCard(error, undefined, `${secret.name} was not rotated`);
+    return { ...card, state: 'warning', actions: [{ label: 'Enter a value', command }] };
+  }
   const path = singlePath(secret, context.vault.mount);
   const names = findSuspectedEncryptionKeys(context, path, unknown);
   if (names.length === 0) {

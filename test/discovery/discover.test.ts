@@ -1,4 +1,6 @@
 import { describe, expect, test } from 'vitest';
+import { completeEntries } from '../../src/init/worker/questions.ts';
+import { locationSteps } from '../../src/init/worker/location-steps.ts';
 import { ChatelaineError } from '../../src/core/errors.ts';
 import { KeyName } from '../../src/core/names/names.ts';
 import type { EntryProposal } from '../../src/discovery/finding.ts';
@@ -332,4 +334,77 @@ test('says which kinds it may not list', async () => {
     isClusterPartial: true,
     unseen: [expect.stringContaining('services')],
   });
+});
+
+test.each([
+  ['AUTHENTIK_SECRET_KEY', 'ghcr.io/goauthentik/server:2026.8', 'restart'],
+  ['PAPERLESS_SECRET_KEY', 'ghcr.io/paperless-ngx/paperless-ngx:2', 'restart'],
+  ['SEARXNG_SECRET', 'docker.io/searxng/searxng:1', 'restart'],
+  ['LLDAP_JWT_SECRET', 'ghcr.io/lldap/lldap:1', 'restart'],
+  ['SHELF_CREDENTIAL_AES_256_KEY', 'example.org/shelf', 'never'],
+  ['SHELF_ACCESS_KEY_ENCRYPTION', 'example.org/shelf', 'never'],
+  ['SHELF_SECRETS_ENCRYPTION', 'example.org/shelf', 'never'],
+  ['LLDAP_SERVER_KEY_SEED', 'example.org/shelf', 'never'],
+  ['ZIGBEE2MQTT_CONFIG_ADVANCED_NETWORK_KEY', 'example.org/shelf', 'never'],
+  ['GITHUB_APP_PRIVATE_KEY', 'example.org/shelf', 'manual'],
+  ['WIREGUARD_PRIVATE_KEY', 'example.org/shelf', 'manual'],
+])('the variable %s of %s has the class %s', async (variable, image, expected) => {
+  const objects = [secret('shop/shop', ['value']), workload('shop/shop', container(image, { [variable]: 'shop#value' }))];
+  expect(await findingsIn(objects)).toMatchObject([{ class: expected }]);
+});
+
+test('an app’s admin password isn’t taken for a login at its database', async () => {
+  const variables = { SEMAPHORE_HOST: 'sql.data', SEMAPHORE_ADMIN_PASSWORD: own };
+  expect(await findingIn([...postgres, ...client(variables)])).toMatchObject({ class: 'manual' });
+});
+
+test('a client ID isn’t taken from another variable that ends in ID', async () => {
+  const variables = { OAUTH_SIGNING_KEY_ID: 'key-1', OAUTH_ISSUER: 'https://login.example.org', CLIENT_SECRET: own };
+  const { check } = await findingIn(client(variables));
+  expect(asked(check)).toEqual(['url', 'user']);
+});
+
+test('a key that another store’s rewrite explains isn’t listed', async () => {
+  const dataFrom = [
+    { extract: { key: 'shop/shop' } },
+    {
+      extract: { key: 'login' },
+      sourceRef: { storeRef: { kind: 'ClusterSecretStore', name: 'operator' } },
+      rewrite: [{ regexp: { source: '(.*)', target: 'db_$1' } }],
+    },
+  ];
+  const data = { SESSION_SECRET: '{{ .SESSION_SECRET }}', POSTGRES_PASSWORD: '{{ .db_password }}' };
+  const findings = await findingsIn([secret('shop/shop', [], { dataFrom, target: { template: { data } } })]);
+  expect(findings.map(({ key }) => key)).toEqual(['SESSION_SECRET']);
+});
+
+test('init names the copy of a server’s password, instead of advising vault-only', async () => {
+  const server = [
+    secret('cache/redis', ['password']),
+    workload('cache/redis', container('bitnami/redis:8', { REDIS_PASSWORD: 'redis#password' })),
+    service('cache/redis', 'redis', { 6379: 6379 }),
+  ];
+  const stepsFor = async (objects: typeof server) => {
+    const findings = await findingsIn(objects);
+    return locationSteps({ checked: findings, findings, added: [] }).join('\n');
+  };
+  expect(await stepsFor(server)).toContain('--location vault-only');
+  const steps = await stepsFor([...server, ...client({ REDIS_HOST: 'redis.cache.svc.cluster.local', REDIS_PASSWORD: own })]);
+  expect(steps).not.toContain('--location vault-only');
+  expect(steps).toContain('password in shop/shop is for the same login');
+});
+
+test.each([
+  ['login', 'vault kv get -mount=kv -field=login shop/shop'],
+  ['other-password', 'The cluster doesn’t show this'],
+])('if the user name is the key %s in Vault, init’s question has the hint “%s”', async (key, hint) => {
+  const findings = await findingsIn([
+    ...postgres,
+    secret('shop/shop', ['password', key]),
+    workload('shop/shop', container('app', { ...databaseLogin, DB_USER: `shop#${key}` })),
+  ]);
+  const hints: string[] = [];
+  const ask = async (question: { hint: string }) => hints.push(question.hint) && '';
+  await completeEntries({ prompt: { hasPerson: true, ask }, isClusterPartial: false }, findings);
+  expect(hints).toEqual([expect.stringContaining(hint)]);
 });

@@ -64,28 +64,21 @@ export const everything = '**';
 export function overviewCard(target: string, keys: readonly KeyOverview[], gaps: readonly Text[]): Card {
   const open = keys.filter(({ location }) => location === undefined);
   const [first] = open;
-  const common = {
-    title: summarise(keys),
-    table: {
-      columns: ['Key', 'Class', 'Location', 'Evidence'],
-      rows: keys.map(({ id, location, suggestion, evidence, ...key }) => [
-        id,
-        key.class,
-        location ?? `${suggestion ?? ''}?`,
-        evidence
-          .filter(({ code }) => code !== 'classified')
-          .map(describeEvidence)
-          .join('; '),
-      ]),
-    },
-  };
+  const common = { title: summarise(keys) };
+  // A table would cut off the keys' names on a phone.
+  const lists = [
+    ...listOf('Needs an answer:', open),
+    ...listOf('Classified:', keys.filter(({ location }) => location !== undefined)),
+  ];
+  const evidence = keys.slice(0, maxExplained).map(evidenceLine);
   const pointer =
     'The bot judges by names and images. To find the checks and issuers, with their addresses, run `chatelaine init`.';
   if (first === undefined)
     return {
       ...common,
       state: 'warning',
-      lines: [`Found no keys to classify${inScope(target)}.`, ...gaps, formatMarkup(pointer)],
+      lines: [`Found no keys to classify${inScope(target)}.`, ...gaps, formatMarkup(pointer), ...lists],
+      details: evidence,
       actions: nextActions(target, 0),
     };
   return {
@@ -95,6 +88,7 @@ export function overviewCard(target: string, keys: readonly KeyOverview[], gaps:
       `${count(open.length, 'key')}${inScope(target)} ${plural(open.length, 'isn’t', 'aren’t')} classified. A location with a question mark is a suggestion, and hasn’t been saved.`,
       ...gaps,
       formatMarkup(pointer),
+      ...lists,
     ],
     details: [
       [
@@ -103,6 +97,7 @@ export function overviewCard(target: string, keys: readonly KeyOverview[], gaps:
       ],
       ...locations.map((each) => `${each}: ${locationMeanings[each]}`),
       ...locationWarnings,
+      ...evidence,
     ],
     actions: [
       {
@@ -114,6 +109,21 @@ export function overviewCard(target: string, keys: readonly KeyOverview[], gaps:
       },
     ],
   };
+}
+
+/** The JSON result has the evidence for the other keys. */
+const maxExplained = 100;
+
+function listOf(heading: string, keys: readonly KeyOverview[]): readonly string[] {
+  const lines = keys.map(({ id, location, suggestion, ...key }) => {
+    const answer = location ?? (suggestion && `${suggestion}?`);
+    return `• ${id}: ${classHeadings[key.class].toLowerCase()}${answer === undefined ? '' : ` (${answer})`}`;
+  });
+  return lines.length === 0 ? [] : [heading, ...lines];
+}
+
+function evidenceLine({ id, evidence }: KeyOverview): string {
+  return `${id}: ${evidence.filter(({ code }) => code !== 'classified').map(describeEvidence).join('; ')}`;
 }
 
 function inScope(target: string): string {

@@ -3,7 +3,8 @@
 import type { KeyName, VaultPath } from '../../../src/core/names/names.ts';
 import type { CommandContext } from '../../../src/dispatcher/command.ts';
 import type { SecretMetadata } from '../../../src/ports/vault.ts';
-import { findSuspectedEncryptionKeys } from '../../../src/secrets/keys/encryption.ts';
+import { findCautions } from '../../../src/secrets/keys/cautions.ts';
+import { findRefusedKeys, findSuspectedEncryptionKeys } from '../../../src/secrets/keys/encryption.ts';
 import { findHashKeys } from '../../../src/secrets/keys/hashes.ts';
 import { findFirstStartKeys } from '../../../src/secrets/keys/names-in-use.ts';
 import {
@@ -13,7 +14,7 @@ import {
   readLocations,
 } from '../../../src/secrets/metadata/locations.ts';
 
-type Context = Pick<CommandContext, 'secretSync' | 'workloads'>;
+type Context = Pick<CommandContext, 'secretSync' | 'workloads' | 'worker'>;
 
 interface Request {
   readonly path: VaultPath;
@@ -43,7 +44,11 @@ export interface Confirmation {
 function planEncryptionQuestion(context: Context, { path, metadata, keys, location, confirm }: Request) {
   const stored = readLocations(metadata, keys);
   const marked = keys.filter((key) => stored.get(key) === 'encryption-key');
-  const suspected = findSuspectedEncryptionKeys(context, path, keys);
+  // Scripts may declare any other key without a confirmation, so a rotation warns of it instead.
+  const suspected = [
+    ...findRefusedKeys(context, path, keys),
+    ...(confirm === true ? findSuspectedEncryptionKeys(context, path, keys) : []),
+  ];
   const isMarked = marked.length > 0;
   const mayAsk = location !== 'encryption-key' && (location === 'vault-only' || confirm === true || isMarked);
   const open = suspected.filter((key) => !isConfirmedRotatable(metadata, key));
@@ -67,10 +72,14 @@ export function planConfirmation(context: Context, request: Request): Confirmati
         : suspected.includes(key) || isConfirmedRotatable(metadata, key),
     );
   const isAboutResets = location === 'vault-only' && !isAboutEncryption && passwords.length === keys.length;
+  const cautioned = findCautions(context, request, answered)
+    .map(({ key }) => key)
+    .filter((key) => !hasOwnQuestion(key));
   const confirmed = [
     ...asked.filter((key) => !hasOwnQuestion(key)),
     ...(isAboutEncryption ? [] : hashes.filter((key) => !isPassword(key))),
     ...(isAboutResets ? keys : []),
+    ...(location === 'vault-only' && keys.length === 1 ? cautioned : []),
   ];
   const isUnanswered = (key: KeyName): boolean =>
     location === 'vault-only' && !isFullyConfirmed(metadata, key) && !confirmed.includes(key);

@@ -39,12 +39,17 @@ export function errorCard(error: ChatelaineError, requestId?: string, notDone?: 
     isQuiet: isUserError(error),
     lines: title === undefined ? [formatMarkup(state), adviceLine(error)] : errorLines(error),
     requestId,
+    ...(error.links && { links: error.links }),
   };
 }
 
-/** Returns two lines: the cause with the current state, and the next step. */
+/** Returns the cause with the current state, and then a line for each next step. */
 export function errorLines(fault: ErrorText): readonly Text[] {
-  return [formatMarkup(`${sentence(fault.problem)} ${fault.state}`), adviceLine(fault)];
+  const { code, mentions } = fault;
+  const steps = fault.next
+    .split('\n')
+    .map((next) => adviceLine({ problem: '', state: '', code, mentions, next }));
+  return [formatMarkup(`${sentence(fault.problem)} ${fault.state}`), ...steps];
 }
 
 /** Returns the error that users see instead of an unexpected exception. The request ID leads to the log lines. */

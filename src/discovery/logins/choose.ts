@@ -112,6 +112,8 @@ function merge(
   const known = [own, ...rivals].filter(({ value }) => value !== undefined);
   const values = new Set(known.map(({ value }) => value));
   if (name === 'url' && values.size !== 1) return guessAddress([own, ...rivals]);
-  const [first = [own, ...rivals].find(({ suggestion }) => suggestion) ?? own] = known;
+  const all = [own, ...rivals];
+  const { storedIn } = all.find((each) => each.storedIn) ?? own;
+  const [first = { ...(all.find(({ suggestion }) => suggestion) ?? own), storedIn }] = known;
   return values.size > 1 ? asGuess(first) : first;
 }

@@ -1,6 +1,6 @@
 /** What one use of a key shows about the login that it belongs to. */
 
-import type { App, AppContainer, Setting, StoredKey } from '../../ports/topology.ts';
+import { type App, type AppContainer, type Setting, type StoredKey, wholeKeyOf } from '../../ports/topology.ts';
 import type { LoginType } from '../../presets/presets.ts';
 import { asName } from '../address.ts';
 import type { FoundEvidence, OpenField } from '../finding.ts';
@@ -19,7 +19,7 @@ export interface KeyUse {
 }
 
 /** A field without a value has to be asked for. */
-export interface LoginField extends Pick<OpenField, 'suggestion' | 'choices' | 'candidates'> {
+export interface LoginField extends Pick<OpenField, 'suggestion' | 'choices' | 'candidates' | 'storedIn'> {
   readonly value?: string | undefined;
   /** The setting that has the value. */
   readonly source?: string | undefined;
@@ -48,7 +48,15 @@ export interface FoundLogin
 
 export function nameIn(setting: Setting | undefined, suggestion?: string): LoginField {
   const value = asName(setting?.value);
-  return value === undefined ? { suggestion } : { value, source: setting?.name };
+  return value === undefined ? { suggestion, storedIn: placeOf(setting) } : { value, source: setting?.name };
+}
+
+/** Threat: a team names another's key as its user, so that the admin reads it and commits it to Git. */
+export function placeOf(setting: Setting | undefined): OpenField['storedIn'] {
+  const stored = wholeKeyOf(setting?.value);
+  if (!stored?.isProven || stored.possiblePaths !== undefined) return undefined;
+  const { mount, path, key } = stored;
+  return /SECRET|PASS|TOKEN$/i.test(key) ? undefined : { mount, path, key };
 }
 
 export function urlOf(
@@ -63,8 +71,8 @@ export function urlOf(
   return isDoubtful ? { suggestion: url } : { value: url };
 }
 
-export function asGuess({ value, suggestion, choices, candidates }: LoginField): LoginField {
-  return { suggestion: value ?? suggestion, choices, candidates };
+export function asGuess({ value, suggestion, choices, candidates, storedIn }: LoginField): LoginField {
+  return { suggestion: value ?? suggestion, choices, candidates, storedIn };
 }
 
 export function addressesIn(fields: readonly LoginField[]): readonly string[] {

@@ -40,6 +40,7 @@ export type Surprise =
   | { readonly code: 'deletes-needed-version' | 'server-not-restarted'; readonly message: string }
   | { readonly code: 'mounted-file'; readonly workloads: readonly string[] }
   | { readonly code: 'first-start-password'; readonly app: string }
+  | { readonly code: 'key-caution'; readonly message: string }
   | { readonly code: 'password-hash'; readonly key: string }
   | { readonly code: 'other-clusters'; readonly named: string; readonly others: readonly string[] }
   | { readonly code: 'readers-left-behind'; readonly skipped: number; readonly total: number };
@@ -70,6 +71,8 @@ function findSideEffects(steps: readonly PlanStep[], named: string | undefined):
     .map((code) => ({ code }));
   const ignored = steps.find(({ reason }) => reason === 'first-start-password');
   if (ignored !== undefined) surprises.push({ code: 'first-start-password', app: ignored.name });
+  for (const { message = '' } of steps.filter(({ reason }) => reason === 'key-caution'))
+    surprises.push({ code: 'key-caution', message });
   const hash = steps.find(({ reason }) => reason === 'password-hash');
   if (hash !== undefined) surprises.push({ code: 'password-hash', key: hash.name });
   const reached = steps.flatMap(({ action, cluster }) => (action === 'keep' ? [] : (cluster ?? [])));

@@ -1,31 +1,36 @@
 /** Writes the commands that tell the bot where the newly checked keys are stored, which only a person can know. */
 
 import type { KeyFinding } from '../../discovery/finding.ts';
+import { describeWarning } from '../../discovery/wording.ts';
+import { findProductByLoginType } from '../../products/products.ts';
 import type { WorkerChoice } from './offer.ts';
 
-/** These servers take the value from their variables at every start. */
-const setByRestart: readonly NonNullable<KeyFinding['check']>['type'][] = [
-  'radarr',
-  'redis',
-  's3',
-  'sonarr',
-  'valkey',
-];
+/** Whether the server takes the value from its variables at every start. */
+function isSetByRestart({ check, issuer }: KeyFinding): boolean {
+  const product = check?.isServers && findProductByLoginType(check.type);
+  return issuer === undefined && product?.keys?.served !== undefined && product.adminPassword === undefined;
+}
 
 /** Until a key without an issuer has a location, `secret leaked` skips it, and reports the leak as open. */
 export function locationSteps({ checked, findings }: WorkerChoice): readonly string[] {
-  const restarted = checked.filter(
-    ({ check, issuer }) => issuer === undefined && check?.isServers && setByRestart.includes(check.type),
-  );
+  const copiesOf = ({ warnings }: KeyFinding) => warnings.filter(({ code }) => code === 'same-login');
+  const restarted = checked.filter((each) => isSetByRestart(each) && copiesOf(each).length === 0);
+  const copied = checked
+    .filter(isSetByRestart)
+    .flatMap((each) =>
+      copiesOf(each).map(
+        (copy) => `Don’t declare ${each.key} in ${each.path} as vault-only: ${describeWarning(copy)}`,
+      ),
+    );
   const plain = findings.filter((each) => each.class === 'not-secret' && isBeside(each, checked));
   const commands = [
     ...restarted.map((each) => policyCommand(each, 'vault-only')),
     ...plain.map((each) => policyCommand(each, 'not-secret')),
   ];
-  if (commands.length === 0) return [];
+  if (commands.length === 0) return copied;
   const instruction =
     'Once the bot runs, tell it in Slack which of these keys are stored nowhere but in Vault, and which aren’t secret. Skip a line that isn’t true:';
-  return [[instruction, ...commands].join('\n')];
+  return [[instruction, ...commands].join('\n'), ...copied];
 }
 
 /** An S3 key's ID changes with its secret, and needs no location of its own. */

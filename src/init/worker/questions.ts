@@ -1,5 +1,6 @@
 /** Asks a person to complete and confirm the proposed checks and issuers. An answers file can do neither. */
 
+import { renderShellCommand, shell } from '../../core/cards/shell-command.ts';
 import { listInProse } from '../../core/text.ts';
 import { answerProblem, applyAnswers } from '../../discovery/answers.ts';
 import { checkUrlOf, type LeftOutEntry as LeftOut } from '../../discovery/entries.ts';
@@ -75,7 +76,12 @@ function askField(
   });
 }
 
-function hintFor({ suggestion, candidates = [] }: OpenField): string {
+function hintFor({ suggestion, candidates = [], storedIn }: OpenField): string {
+  if (storedIn !== undefined) {
+    const { mount, path, key } = storedIn;
+    const lookUp = renderShellCommand(shell`bao kv get -mount=${mount} -field=${key} ${path}`, 'hashicorp');
+    return `It is in Vault, where init reads no value. To look it up, run this with vault or bao:\n    ${lookUp}\n  Your answer is saved in Git. Enter - to leave the entry out.`;
+  }
   if (suggestion !== undefined) return 'The default is a guess. Enter - to leave the entry out.';
   return candidates.length === 0
     ? 'The cluster doesn’t show this. Press Enter to leave the entry out.'

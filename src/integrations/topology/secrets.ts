@@ -177,6 +177,8 @@ class SecretReader {
       const key = originalName(name, source);
       return key === undefined ? [] : { ...source, key };
     });
+    // Only the other source's rewrite explains the name's prefix.
+    if (sources.some(({ place, key }) => place === undefined && key !== name)) return unknownText;
     const ours = sources.flatMap(({ place, ...source }) => (place ? { ...source, place } : []));
     const likely = ours.find(({ place }) => isNamedAfter(name, place)) ?? ours[0];
     if (likely === undefined) return unknownText;

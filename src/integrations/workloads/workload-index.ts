@@ -195,7 +195,7 @@ export class WorkloadIndex {
       controller: summary.controller,
       ...(summary.images && { images: summary.images }),
       ...encryptionKeysIn(summary, secret),
-      ...firstStartVariablesIn(summary, secret),
+      ...knownVariablesIn(summary, secret),
       ...serverKeysIn(summary, secret),
       ...readingOfSecret(summary, secret),
       ...overridesIn(summary, secret),
@@ -272,11 +272,11 @@ function encryptionKeysIn(
   return keys.length === 0 ? {} : { encryptionKeys: keys };
 }
 
-function firstStartVariablesIn(
-  { firstStartVariables: all }: WorkloadSummary,
+function knownVariablesIn(
+  { knownVariables: all }: WorkloadSummary,
   secret: string,
-): Pick<Workload, 'firstStartVariables'> {
-  return all === undefined ? {} : { firstStartVariables: all.filter((each) => each.secret === secret) };
+): Pick<Workload, 'knownVariables'> {
+  return all === undefined ? {} : { knownVariables: all.filter((each) => each.secret === secret) };
 }
 
 function serverKeysIn({ ownPasswords = [] }: WorkloadSummary, secret: string): Pick<Workload, 'serverKeys'> {

@@ -26,7 +26,7 @@ export function withTemplateOf(
     images,
     ownPasswords,
     encryptionKeys,
-    firstStartVariables: deployment.firstStartVariables,
+    knownVariables: deployment.knownVariables,
     servedKeys: deployment.servedKeys,
     rereadSecrets: deployment.rereadSecrets,
     environments: deployment.environments,

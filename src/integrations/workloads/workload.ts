@@ -14,7 +14,7 @@ import {
   type WorkloadKind,
   type WorkloadName,
 } from '../../ports/workloads.ts';
-import { findFirstStartApp } from '../../products/first-start.ts';
+import { identifyKey, type KeyIdentity } from '../../products/identify.ts';
 import { looksLikeEncryptionKey } from '../../products/refused-names.ts';
 import { type FluxConsumer, type FluxProgress, readFluxConsumer } from '../flux/secret-consumers.ts';
 import { resetsRestartAnnotation } from './applied-template.ts';
@@ -55,7 +55,7 @@ export interface WorkloadSummary extends ProgramFacts {
   readonly ownPasswords?: readonly OwnPassword[];
   /** The Secret keys that it reads into a variable whose name suggests an encryption key. */
   readonly encryptionKeys?: readonly SecretKey[];
-  readonly firstStartVariables?: readonly SecretVariable[];
+  readonly knownVariables?: readonly SecretVariable[];
   readonly environments?: readonly Environment[];
   readonly isVaultServer?: true;
   readonly rollout: RolloutStatus;
@@ -197,7 +197,7 @@ function summarisePods(kind: WorkloadKind, object: unknown): WorkloadSummary {
 }
 
 /** The variables whose names say something that the names of their keys don't. */
-function renamedKeysOf(pod: PodSpec): Pick<WorkloadSummary, 'encryptionKeys' | 'firstStartVariables'> {
+function renamedKeysOf(pod: PodSpec): Pick<WorkloadSummary, 'encryptionKeys' | 'knownVariables'> {
   const where = (test: (name: string, image: string) => boolean): readonly SecretVariable[] =>
     [...pod.containers, ...pod.initContainers]
       .flatMap((container) =>
@@ -207,11 +207,15 @@ function renamedKeysOf(pod: PodSpec): Pick<WorkloadSummary, 'encryptionKeys' | '
       )
       .slice(0, maxRenamedKeys);
   const encryptionKeys = where((name, image) => looksLikeEncryptionKey(name, [image]));
-  const firstStartVariables = where((name, image) => findFirstStartApp([name], [image]) !== undefined);
+  const knownVariables = where((name, image) => isTelling(identifyKey({ names: [name], images: [image] })));
   return {
     ...(encryptionKeys.length > 0 && { encryptionKeys }),
-    ...(firstStartVariables.length > 0 && { firstStartVariables }),
+    ...(knownVariables.length > 0 && { knownVariables }),
   };
+}
+
+function isTelling(identity: KeyIdentity | undefined): boolean {
+  return identity !== undefined && identity.kind !== 'setting';
 }
 
 /** More than any realistic pod has. */

@@ -202,7 +202,6 @@ const monitoring: readonly Product[] = [
   { name: 'Alertmanager', mountedValue: 'reread' },
   // It reads a `HOMEPAGE_FILE_` variable's file whenever it loads its configuration, which it does for each request.
   { name: 'Homepage', mountedValue: 'reread' },
-  { name: 'Exportarr', keys: { login: 'API_KEY' } },
   { name: 'Healthchecks', keys: { own: 'SECRET_KEY', issued: 'UUID PING_KEY URL' } },
   { name: 'Uptime Kuma', tokens: { page: 'Settings → API Keys' } },
   { name: 'Gotify', keys: { 'first-start': 'DEFAULTUSER_PASS' }, tokens: { page: 'Apps' } },
@@ -247,8 +246,8 @@ const media: readonly Product[] = [
   { name: 'Jellyfin', tokens: { page: 'Dashboard → API Keys' } },
   { name: 'Emby', tokens: { page: 'Manage Emby Server → API Keys' } },
   { name: 'Jellystat', tokens: { page: 'Settings → API Key' } },
-  { name: 'Seerr', aliases: 'JELLYSEERR OVERSEERR', tokens: { page: 'Settings → General' } },
-  { name: 'Tautulli', tokens: { page: 'Settings → Web Interface → API' } },
+  { name: 'Seerr', aliases: 'JELLYSEERR OVERSEERR', keys: { served: 'API_KEY' }, tokens: { page: 'Settings → General' } },
+  { name: 'Tautulli', keys: { served: 'API_KEY' }, tokens: { page: 'Settings → Web Interface → API' } },
   { name: 'Audiobookshelf', tokens: { page: 'Settings → API Keys' } },
   { name: 'Komga', tokens: { page: 'My Account → API Keys' } },
   { name: 'Immich', tokens: { page: 'Account Settings → API Keys' } },
@@ -349,7 +348,8 @@ const chat: readonly Product[] = [
   {
     name: 'Synapse',
     keys: {
-      served: 'REGISTRATION_SHARED_SECRET SHARED_SECRET SECRET',
+      served: `REGISTRATION_SHARED_SECRET SHARED_SECRET SECRET AS_TOKEN HS_TOKEN DOUBLE_PUPPET_AS_TOKEN
+        DOUBLE_PUPPET_HS_TOKEN`,
       own: 'MACAROON_SECRET_KEY FORM_SECRET',
     },
   },

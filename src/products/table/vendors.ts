@@ -19,7 +19,7 @@ const withPages: readonly Product[] = [
   vendor('Cloudflare Tunnel', 'Zero Trust → Networks → Tunnels', 'https://one.dash.cloudflare.com/', {
     aliases: 'CLOUDFLARED CF_TUNNEL',
     image: /(?:^|\/)cloudflared$/,
-    keys: { issued: 'TUNNEL_TOKEN TUNNEL_SECRET' },
+    keys: { issued: 'TUNNEL_TOKEN TUNNEL_SECRET TUNNEL_CRED_CONTENTS' },
   }),
   vendor('Cloudflare', 'My Profile → API Tokens', 'https://dash.cloudflare.com/profile/api-tokens', {
     aliases: 'CF',
@@ -28,11 +28,19 @@ const withPages: readonly Product[] = [
   vendor('Slack', 'Your Apps', 'https://api.slack.com/apps', {
     loginToken: { type: 'slack', name: /(?:^|_)SLACK_(?:BOT_|API_)?TOKEN$/ },
   }),
-  // Its European customers have another host.
-  vendor('Datadog', 'Organization Settings', 'https://app.datadoghq.com/organization-settings/api-keys', {
-    image: /datadog(?:hq)?\/(?:cluster-)?agent$/,
-    keys: { issued: 'APP_KEY DD_APP_KEY DD_API_KEY', own: 'CLUSTER_AGENT_TOKEN DD_CLUSTER_AGENT_AUTH_TOKEN' },
-  }),
+  // This is the site US1. For another, set `--renew-url`.
+  vendor(
+    'Datadog',
+    'Organization Settings → API Keys or Application Keys',
+    'https://app.datadoghq.com/organization-settings/api-keys',
+    {
+      image: /datadog(?:hq)?\/(?:cluster-)?agent$/,
+      keys: {
+        issued: 'APP_KEY DD_APP_KEY DD_API_KEY',
+        own: 'CLUSTER_AGENT_TOKEN DD_CLUSTER_AGENT_AUTH_TOKEN',
+      },
+    },
+  ),
   vendor(
     'Discord',
     'the Developer Portal, or for a webhook Server Settings → Integrations',
@@ -50,10 +58,9 @@ const withPages: readonly Product[] = [
   vendor('Google', 'APIs & Services → Credentials', 'https://console.cloud.google.com/apis/credentials', {
     aliases: 'GCP YOUTUBE',
   }),
-  vendor('AWS', 'IAM → Users → Security credentials', 'https://console.aws.amazon.com/iam/', {
+  vendor('Amazon Web Services', 'IAM → Users → Security credentials', 'https://console.aws.amazon.com/iam/', {
+    // Every S3 client calls its key `AWS_SECRET_ACCESS_KEY`, whichever server issued it.
     aliases: 'ROUTE53 SES',
-    // Every S3 client calls its key that, whichever server issued it.
-    keys: { login: 'SECRET_ACCESS_KEY ACCESS_KEY_ID' },
   }),
   vendor('Tailscale', 'Settings → Keys', 'https://login.tailscale.com/admin/settings/keys', {
     aliases: 'TS',
@@ -63,7 +70,11 @@ const withPages: readonly Product[] = [
     keys: { issued: 'APP_KEY' },
   }),
   vendor('DigitalOcean', 'API → Tokens', 'https://cloud.digitalocean.com/account/api/tokens'),
-  vendor('Docker Hub', 'Account settings → Personal access tokens', 'https://app.docker.com/settings'),
+  vendor(
+    'Docker Hub',
+    'Account settings → Personal access tokens',
+    'https://app.docker.com/settings/personal-access-tokens',
+  ),
   vendor('Spotify', 'the developer dashboard', 'https://developer.spotify.com/dashboard'),
   vendor('Last.fm', 'API accounts', 'https://www.last.fm/api/account/create'),
   vendor('TMDB', 'Settings → API', 'https://www.themoviedb.org/settings/api'),

@@ -1,5 +1,6 @@
 /** The card of a KV rotation. */
 
+import { describeCaution } from '../../secrets/keys/cautions.ts';
 import type { Card } from '../../core/cards/card.ts';
 import type { OperationStatus } from '../../engine/operation.ts';
 import { describeRecipe } from '../../secrets/values/generate.ts';
@@ -13,5 +14,6 @@ export function kvCard(state: KvRotationState, status: OperationStatus): Card {
     done: 'rotated',
     retryVerb: 'rotate',
     value: recipes.join('; '),
+    lines: state.cautions?.map(describeCaution),
   });
 }

@@ -65,7 +65,7 @@ export async function findReplaceable(
   });
   const protections = new Map<KeyName, Refusal>([
     ...unanswered.map((name) => [name, { code: 'nested-key-unconfirmed', target, key: name }] as const),
-    ...findProtections(context, { target, path, metadata, keys }),
+    ...findProtections(context, { target, path, metadata, keys, isUnattended: true }),
     ...parsed,
     ...findStructuredKeys(structure, keys, 'rotate'),
   ]);

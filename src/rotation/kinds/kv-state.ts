@@ -1,6 +1,7 @@
 /** The journal state of the rotation of generated KV values. */
 
 import { z } from 'zod';
+import { KeyCaution } from '../../secrets/keys/cautions.ts';
 import { KeyChoice } from '../../secrets/keys/nested.ts';
 import { rotationLocations } from '../../secrets/metadata/locations.ts';
 import { alphabets, valueKinds } from '../../secrets/values/generate.ts';
@@ -20,6 +21,8 @@ export const KvRotationState = z.strictObject({
    * that have no such setting yet.
    */
   location: z.enum(rotationLocations).optional(),
+  /** Why a generated value may not work for some of the keys. */
+  cautions: z.array(KeyCaution).optional(),
   /** Whether to roll back automatically. Absent if the user left that to the configuration. */
   rollback: z.boolean().optional(),
 });

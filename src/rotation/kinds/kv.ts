@@ -13,6 +13,7 @@ import { formatWorkload } from '../../delivery/state.ts';
 import type { StepContext } from '../../engine/operation.ts';
 import { singlePath } from '../../permissions/visible-secrets.ts';
 import type { MetadataPatch } from '../../ports/vault.ts';
+import { describeCaution, findCautions } from '../../secrets/keys/cautions.ts';
 import { chooseKey } from '../../secrets/keys/nested.ts';
 import { deleteAndConfirm, describeKept, findRetention } from '../../secrets/leaks/delete-versions.ts';
 import { summariseUnproven } from '../../secrets/leaks/missing-proofs.ts';
@@ -60,6 +61,12 @@ export const kvRotation = defineRotation({
         settings: state.location && { location: state.location },
       },
       ...stepsOfDelivery(state, viewer),
+      ...(state.cautions ?? []).map((each) => ({
+        action: 'note' as const,
+        name: each.key,
+        reason: 'key-caution',
+        message: describeCaution(each),
+      })),
     ],
     touches: touchedByVersion,
     timeToVerifyMs,
@@ -119,6 +126,11 @@ async function planKvRotation(context: VersionContext, request: RotationRequest)
     metadata,
     readers: context.secretSync.readersOf(path),
   };
+  const cautions = findCautions(
+    context,
+    structure,
+    keys.filter((key) => plan.existing.includes(key)),
+  );
   const state: KvRotationState = {
     ...plan.state,
     properties: keys.map((name) => ({
@@ -127,6 +139,7 @@ async function planKvRotation(context: VersionContext, request: RotationRequest)
     })),
     location,
     rollback: request.rollback,
+    ...(cautions.length > 0 && { cautions: [...cautions] }),
   };
   checkRotatePermission({ ...context, state });
   await guardLostValues(context, { ...plan, target: secret.name, path }, request.overwritesLost);

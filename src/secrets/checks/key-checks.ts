@@ -10,7 +10,9 @@ import {
   isSetInDatabase,
 } from '../../delivery/plan/database-usage.ts';
 import { hasOnePassword } from '../../ports/issuers.ts';
+import { type ValueOrigin } from '../../products/replacement.ts';
 import type { Refusal } from '../../refusals/refusal.ts';
+import { findOrigin } from '../keys/identity.ts';
 import { findProtections } from '../keys/protected.ts';
 import { checkNotParsed } from '../keys/template-uses.ts';
 import { isStricter, knownLocations, readLocations, type StoredLocation } from '../metadata/locations.ts';
@@ -165,15 +167,24 @@ async function checkSetInEveryCluster(
 }
 
 /** Only a key that is used nowhere else is safe to change in Vault alone. A first value can't lock an app out. */
-function checkLocations({ target, source }: KeyRotation): Refusal | undefined {
+function checkLocations({ target, source }: KeyRotation, context: PlanContext): Refusal | undefined {
   const locations = knownLocations(source.metadata, source.keys, source.location);
   const others = keysNeedingLocation(source);
+  const originOf = (key: KeyName): ValueOrigin | undefined =>
+    findOrigin(context, { ...source, key, isKnownElsewhere: locations.has(key) });
   const shared = others.find((key) => locations.get(key) === 'shared');
-  if (shared !== undefined) return { code: 'stored-elsewhere', target, key: shared };
-  const external = others.find((key) => locations.get(key) === 'external');
-  if (external !== undefined) return { code: 'issued-elsewhere', target, key: external };
+  if (shared !== undefined && originOf(shared)?.issuer === undefined)
+    return { code: 'stored-elsewhere', target, key: shared };
+  const issued = shared ?? others.find((key) => locations.get(key) === 'external');
+  if (issued !== undefined)
+    return { code: 'issued-elsewhere', target, key: issued, origin: originOf(issued) };
   const keys = others.filter((key) => source.existing.includes(key) && !locations.has(key));
-  return keys.length === 0 ? undefined : { code: 'location-unknown', keys };
+  const [key, another] = keys;
+  if (key === undefined) return undefined;
+  const origin = another === undefined ? originOf(key) : undefined;
+  return origin === undefined
+    ? { code: 'location-unknown', keys }
+    : { code: 'issued-elsewhere', target, key, origin, isUnconfirmed: true };
 }
 
 /** A new value for half of a key pair would no longer match the other half. */

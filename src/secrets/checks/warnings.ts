@@ -4,6 +4,7 @@ import type { PlanContext } from '../../delivery/plan/context.ts';
 import { noteSyncOutages } from '../../delivery/plan/outages.ts';
 import { findUnchangedTlsKey } from '../keys/template-uses.ts';
 import type { PlannedChange } from './change.ts';
+import { findCopies } from './same-login.ts';
 
 export function addWarnings(
   { target, source, recipients }: Omit<PlannedChange, 'delivery'>,
@@ -20,6 +21,8 @@ export function addWarnings(
     addNote?.('read-by-vault');
   if (source.type !== 'kv' || source.isRestore) return;
   const { path, tree, keys } = source;
+  const copies = findCopies(context, path, keys);
+  if (copies.length > 0) addNote?.('same-login', ...copies);
   const unchanged = findUnchangedTlsKey({ target, path, tree, readers }, keys);
   if (unchanged !== undefined) addNote?.('half-of-tls-pair', unchanged);
 }

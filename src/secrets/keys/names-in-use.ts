@@ -11,6 +11,8 @@ export interface KeyInUse {
   readonly names: readonly string[];
   /** Those of `names` under which the value itself is stored, and not something that a template computes from it. */
   readonly namesOfValue: readonly string[];
+  /** The variables that get the value in pods, if their names say what it is. */
+  readonly variables: readonly string[];
   /** The workloads of the path's Secrets. */
   readonly workloads: readonly Workload[];
 }
@@ -26,6 +28,7 @@ export function findNamesInUse(
   const workloads = readers.flatMap(({ namespace, targetSecret }) =>
     ports.workloads.workloadsUsing(namespace, targetSecret),
   );
+  const inPods = workloads.flatMap(({ knownVariables = [] }) => knownVariables);
   return keys.map((key) => {
     const secretKeys = reads.flatMap((read) => (read.property === key ? (read.secretKey ?? []) : []));
     // An app sees `laravel.APP_KEY` as `APP_KEY`, whether it extracts the object or parses it.
@@ -37,9 +40,11 @@ export function findNamesInUse(
       const sources = renamed.filter(({ to }) => to === name);
       return sources.length > 0 && sources.every((each) => each.isDerived);
     };
+    const names = [key, innermost, ...inSecrets];
     return {
       key,
-      names: [key, innermost, ...inSecrets],
+      names,
+      variables: inPods.flatMap((each) => (names.includes(each.key) ? each.name : [])),
       namesOfValue: [key, innermost, ...inSecrets.filter((name) => !isDerived(name))],
       workloads,
     };
@@ -51,10 +56,7 @@ export function findFirstStartKeys(
   path: VaultPath,
   keys: readonly KeyName[],
 ): readonly (FirstStartApp & { readonly key: KeyName })[] {
-  return findNamesInUse(ports, path, keys).flatMap(({ key, names, workloads }) => {
-    const variables = workloads
-      .flatMap(({ firstStartVariables = [] }) => firstStartVariables)
-      .flatMap((each) => (names.includes(each.key) ? each.name : []));
+  return findNamesInUse(ports, path, keys).flatMap(({ key, names, variables, workloads }) => {
     const app = findFirstStartApp(
       [...names, ...variables],
       workloads.flatMap(({ images = [] }) => images),

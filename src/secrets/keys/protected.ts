@@ -6,7 +6,8 @@ import type { Refusal } from '../../refusals/refusal.ts';
 import type { StoredEntries } from '../metadata/lists.ts';
 import { isConfirmedRotatable, locations, readLocations } from '../metadata/locations.ts';
 import { hasUnreadableRecipe } from '../metadata/recipes.ts';
-import { findSuspectedEncryptionKeys } from './encryption.ts';
+import { findRefusedKeys, findSuspectedEncryptionKeys } from './encryption.ts';
+import { findOrigin } from './identity.ts';
 
 export interface ProtectionQuery {
   /** `media/jellyfin` */
@@ -18,14 +19,22 @@ export interface ProtectionQuery {
   readonly existing?: readonly KeyName[];
   /** Whether the request specifies a format, so that the stored recipe isn't needed. */
   readonly hasFormat?: boolean | undefined;
+  /** Set for a schedule or a batch, where nobody sees a question or a warning in time. */
+  readonly isUnattended?: boolean;
 }
 
 export function findProtections(
   ports: Pick<Ports, 'secretSync' | 'workloads'>,
-  { target, path, metadata, keys, existing = keys, hasFormat = false }: ProtectionQuery,
+  { target, path, metadata, keys, existing = keys, hasFormat = false, isUnattended }: ProtectionQuery,
 ): ReadonlyMap<KeyName, Refusal> {
   const stored = readLocations(metadata, keys);
   const suspected = findSuspectedEncryptionKeys(ports, path, existing);
+  const guarded = [...findRefusedKeys(ports, path, existing), ...(isUnattended ? suspected : [])];
+  const refusalOf = (key: KeyName): Refusal => {
+    if (suspected.includes(key)) return { code: 'suspected-encryption-key', target, key };
+    const origin = findOrigin(ports, { path, metadata, key, isKnownElsewhere: true });
+    return { code: 'issued-elsewhere', target, key, origin, isUnconfirmed: true };
+  };
   const protectionOf = (name: KeyName): Refusal | undefined => {
     const location = stored.get(name);
     if (location === 'encryption-key' || location === 'not-secret')
@@ -37,8 +46,7 @@ export function findProtections(
     if (location === 'external') return undefined;
     // A suspected encryption key stays protected even if its location is `vault-only`. Users truthfully give that
     // answer for an encryption key that only the app has, although stored data depends on it.
-    if (suspected.includes(name) && !isConfirmedRotatable(metadata, name))
-      return { code: 'suspected-encryption-key', target, key: name };
+    if (guarded.includes(name) && !isConfirmedRotatable(metadata, name)) return refusalOf(name);
     return !hasFormat && hasUnreadableRecipe(metadata, name)
       ? { code: 'recipe-unreadable', target, key: name }
       : undefined;

@@ -4,6 +4,7 @@ import type { Card, Step, Text } from '../../core/cards/card.ts';
 import { parseShellCommand } from '../../core/cards/shell-command.ts';
 import { plural } from '../../core/text.ts';
 import type { OperationStatus } from '../../engine/operation.ts';
+import { originLinks, replacementSteps } from '../../products/replacement.ts';
 import { KeyChoice } from '../keys/nested.ts';
 import { versionCard } from '../write/cards.ts';
 import { withIssuedValues } from './issued-values.ts';
@@ -37,6 +38,8 @@ export function setByHandCard(state: SetByHandState, status: OperationStatus): C
         state: 'done',
         text: `detected v${write.version} in Vault${before === 0 ? '' : `, replacing v${before}`}`,
       };
+  const [create, revoke] =
+    state.origin === undefined ? [] : replacementSteps(state.origin).map((each) => [each]);
   const card = versionCard(state, status, {
     ...cardWording,
     value: 'written by a person with the Vault CLI',
@@ -44,11 +47,13 @@ export function setByHandCard(state: SetByHandState, status: OperationStatus): C
     isWriterKnown: true,
     lines: waiting
       ? [
+          ...(create ?? []),
           [
-            'Run this command with your own Vault login: ',
+            `${create ? '2. ' : ''}Run this command with your own Vault login: `,
             parseShellCommand(state.command) ?? { code: state.command },
           ],
           commandHelpLine(state.properties),
+          ...(revoke ?? []),
           [
             'This request expires ',
             { time: state.until },
@@ -61,7 +66,8 @@ export function setByHandCard(state: SetByHandState, status: OperationStatus): C
           ...state.warnings,
         ],
   });
-  return withIssuedValues(card, state, status);
+  const links = waiting ? originLinks(state.origin) : [];
+  return withIssuedValues(links.length === 0 ? card : { ...card, links }, state, status);
 }
 
 /** Explains how the command behaves and what it requires. */

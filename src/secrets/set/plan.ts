@@ -18,6 +18,7 @@ import type { Refusal } from '../../refusals/refusal.ts';
 import { assertNoRefusal } from '../../refusals/refusal-error.ts';
 import { findSecretToChange } from '../choose-path.ts';
 import { findSuspectedEncryptionKeys } from '../keys/encryption.ts';
+import { findOrigin, type OriginQuery } from '../keys/identity.ts';
 import { chooseKey, findLeaves, type SecretStructure } from '../keys/nested.ts';
 import { checkValueFitsUrls } from '../keys/template-uses.ts';
 import { reportOverwrittenLoss } from '../lost/guard.ts';
@@ -97,6 +98,7 @@ export async function planSet(context: SetContext, options: SetOptions): Promise
     ...state,
     properties: keys.map((name) => chooseKey(tree, name)),
     ...issuedValues(metadata, { keys, replaced, external: externalKeysOf(state) }, options),
+    ...(!options.isRestore && originOf(context, { path, metadata }, replaced)),
     warnings: [
       ...(lost === undefined ? [] : [`${lost.loss}. The value that you enter overwrites it.`]),
       ...encryptionWarnings(metadata, changed, suspected),
@@ -109,6 +111,22 @@ export async function planSet(context: SetContext, options: SetOptions): Promise
       ...decodingWarnings(keys.flatMap((key) => decodingsOf(readers, path, key, tree))),
     ],
   };
+}
+
+function originOf(
+  context: SetContext,
+  secret: Pick<OriginQuery, 'path' | 'metadata'>,
+  keys: readonly KeyName[],
+): Pick<SetState, 'origin'> {
+  const stored = readLocations(secret.metadata, keys);
+  const [origin, ...others] = keys.map((key) => {
+    const location = stored.get(key);
+    const isKnownElsewhere = location === 'external' || location === 'shared';
+    return isKnownElsewhere || location === undefined
+      ? findOrigin(context, { ...secret, key, isKnownElsewhere })
+      : undefined;
+  });
+  return origin !== undefined && others.every((each) => each?.issuer === origin.issuer) ? { origin } : {};
 }
 
 function externalKeysOf({ loginChecks = [] }: WithLoginChecks): readonly KeyName[] {

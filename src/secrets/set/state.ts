@@ -3,6 +3,7 @@
 import { z } from 'zod';
 import { KeyName } from '../../core/names/names.ts';
 import type { OperationType } from '../../engine/operation.ts';
+import { ValueOrigin } from '../../products/replacement.ts';
 import { RestoreEffects } from '../../rollback/restore/effects.ts';
 import { KeyChoice } from '../keys/nested.ts';
 import { versionFacts, versionFields } from '../write/state.ts';
@@ -13,6 +14,8 @@ export const SetState = z.strictObject({
   properties: z.array(KeyChoice),
   /** Warnings about these keys, for the card. */
   warnings: z.array(z.string()),
+  /** Where the person gets the new value. */
+  origin: ValueOrigin.optional(),
   /** The keys whose old values have to be revoked at their issuer, and those of them that have leaked. */
   issued: z.array(KeyName).optional(),
   leaked: z.array(KeyName).optional(),

@@ -1,24 +1,32 @@
 /** The card that gives a person the link to the one-time page. */
 
 import type { Card } from '../../core/cards/card.ts';
+import { originLinks, replacementSteps, type ValueOrigin } from '../../products/replacement.ts';
 import type { ValueLink, ValueSubject } from './request.ts';
 
 /** The card with the one-time link. Show it only to the person who is asked for the value. */
-export function valueLinkCard(subject: ValueSubject, { id, url, expires, check }: ValueLink): Card {
+export function valueLinkCard(
+  subject: ValueSubject,
+  { id, url, expires, check }: ValueLink,
+  origin?: ValueOrigin,
+): Card {
+  const [create, revoke] = origin === undefined ? [] : replacementSteps(origin).map((each) => [each]);
   return {
     state: 'info',
     title: `Enter ${subject.what}`,
     fields: [{ label: 'Written to', value: subject.where }, ...subject.fields],
     lines: [
+      ...(create ?? []),
       [
-        'Open the link below to enter the value. Don’t share the link. It can only be used once, and expires ',
+        `${origin === undefined ? 'Open the link below' : '2. Open the one-time page'} to enter the value. Don’t share the link. It can only be used once, and expires `,
         { time: expires },
         '.',
       ],
       ['Check that the page shows the code ', { code: check }, '. If it doesn’t, close the page.'],
+      ...(revoke ?? []),
       ...subject.warnings,
       'Nothing changes until you submit the value. Never paste the value into a message.',
     ],
-    links: [{ label: 'Open the one-time page', url, linkId: id }],
+    links: [{ label: 'Open the one-time page', url, linkId: id }, ...originLinks(origin)],
   };
 }

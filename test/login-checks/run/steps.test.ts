@@ -305,7 +305,7 @@ describe('a vendor’s token', () => {
 });
 
 describe('a first-start admin password without a check', () => {
-  function openGitea(more = { firstStartVariables: [{ name: 'GITEA_ADMIN_PASSWORD', key: 'api-key' }] }) {
+  function openGitea(more = { knownVariables: [{ name: 'GITEA_ADMIN_PASSWORD', key: 'api-key' }] }) {
     const opened = open('ignores');
     opened.logins.checks = [];
     opened.harness.cluster.run(workload('media/gitea', more), 'jellyfin');

@@ -7,11 +7,12 @@ const locationsIn = ({ vault }: Harness, path: string) =>
 
 test('suggests answers, and saves only those that are given', async () => {
   const harness = openHarness();
-  const rows = (await harness.ask('secret classify media')).table?.rows ?? [];
-  expect(rows.filter((row) => row[2]?.endsWith('?')).map((row) => row.slice(0, 3))).toEqual([
-    ['kv/media/gallery/user', 'not-secret', 'not-secret?'],
-    ['kv/shared/smtp/password', 'manual', 'shared?'],
-    ['kv/media/sonarr/token', 'unknown', '?'],
+  const { lines = [], table } = await harness.ask('secret classify media');
+  expect(table).toBeUndefined();
+  expect(lines.slice(lines.indexOf('Needs an answer:') + 1, lines.indexOf('Classified:'))).toEqual([
+    '• kv/media/gallery/user: not secret (not-secret?)',
+    '• kv/shared/smtp/password: change by hand (shared?)',
+    '• kv/media/sonarr/token: unknown',
   ]);
   const card = await harness.ask('secret classify media --set kv/media/sonarr/token=external');
   expect(card).toMatchObject({ state: 'success', title: 'Classified 1 key in media' });
@@ -25,12 +26,8 @@ test('opens with a summary, and lists a key with its evidence after it has been 
   await harness.ask('secret classify home --set kv/home/paperless/db-password=shared');
   const card = await harness.ask('secret classify home/paperless');
   expect(card.title).toBe('2 keys: 1 can be tested and 1 must never be rotated');
-  expect(card.table?.rows).toContainEqual([
-    'kv/home/paperless/db-password',
-    'check',
-    'shared',
-    expect.stringContaining('named db-password'),
-  ]);
+  expect(card.lines).toContain('• kv/home/paperless/db-password: can be tested (shared)');
+  expect(card.details).toContainEqual(expect.stringContaining('db-password: named db-password'));
   expect(wordsOf(card)).toContain('chatelaine init');
 });
 

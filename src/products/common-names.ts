@@ -1,0 +1,97 @@
+/** What a key's name means in any app. The patterns match a name in upper snake case. */
+
+import type { KeyKind } from './product.ts';
+
+function ending(names: string): RegExp {
+  return new RegExp(`(?:^|_)(?:${names})$`);
+}
+
+const dataName = ending(
+  'AES_?\\d*_KEY|SEED(?:_PHRASE)?|MNEMONIC|NETWORK_KEY|PICKLE_KEY|(?:RECOVERY|UNSEAL)_KEYS?(?:_\\d)?|(?:TOTP|MFA|2FA)_(?:SECRET_)?KEY',
+);
+
+const mentionsEncryption = /(?:^|_)(?:ENCRYPT(?:ION)?|ENC)(?:_|$)/;
+
+const encryptsNoStoredData =
+  /COOKIE|SESSION|LETS_ENCRYPT|(?:SMTP|IMAP|MAIL|LDAP)_ENCRYPTION$|_(?:ENABLED?|METHOD|TYPE|MODE|ALGORITHM|ID|PATH)$/;
+
+/** Recognises more than `looksLikeEncryptionKey`, which decides what is refused. */
+export function isDataName(name: string): boolean {
+  return dataName.test(name) || (mentionsEncryption.test(name) && !encryptsNoStoredData.test(name));
+}
+
+const privateKey = ending('(?:PRIV(?:ATE)?_?KEY|TLS_(?:CERT_)?KEY)(?:_PEM|_BASE64)?');
+
+const keyThatOthersNeed = /(?:^|_)(?:CA|ROOT|INTERMEDIATE|AGE|GPG|PGP|SOPS|SEALED|BACKUPS?|\w*CRYPT\w*)_/;
+
+/** Such a key only signs or logs in, so a person can replace it. */
+export function isReplaceablePrivateKey(name: string): boolean {
+  return privateKey.test(name) && !keyThatOthersNeed.test(name);
+}
+
+/** Most URLs aren't listed, because they often contain a password or a token. */
+const setting = ending(
+  `USER|(?:USER|HOST|DB)?NAME|HOST|PORT|ID|KID|REGION|BUCKET|EMAIL|DOMAIN|DATABASE|TIMEZONE|TZ|ENDPOINTS?|SERVERS?|ADDR|FROM|DN|GROUP|
+  SLUG|LATITUDE|LONGITUDE|ELEVATION|LOCAL_?PART|ISSUER|CRT|(?:ISSUER|DISCOVERY|PROVIDER|BASE|PUBLIC|EXTERNAL|SITE)_UR[LI]`.replace(
+    /\s/g,
+    '',
+  ),
+);
+
+/** `SECRET_ID` is a credential, and `ACCESS_KEY_ID` is replaced together with one. */
+const credential = /SECRET|PASS|TOKEN|KEY|SESSION|CREDENTIAL|WEBHOOK|HEARTBEAT|HEALTHCHECK|(?:^|_)PING/;
+
+export function isCredentialName(name: string): boolean {
+  return credential.test(name) && !name.endsWith('PUBLIC_KEY');
+}
+
+export function isSettingName(name: string): boolean {
+  return (setting.test(name) || name.endsWith('PUBLIC_KEY')) && !isCredentialName(name);
+}
+
+export const passwordName = /(?:PASSWORD|PASSWD|(?:^|_)PASS|_PWD?)S?$/;
+
+export const tokenName = ending('(?:API|AUTH)?(?:KEY|TOKEN)|PAT|CLIENT_?SECRET');
+
+/** These say what the value is, whichever app's name comes before them. The first match counts. */
+export const namesOfOneKind: readonly (readonly [RegExp, KeyKind])[] = [
+  [ending('(?:WEBHOOK|HMAC)_(?:SECRET|TOKEN|KEY)|PSK'), 'login'],
+  [ending('(?:SESSION|COOKIE|CSRF|NEXTAUTH)_(?:SECRET|(?:SECRET_|ENCRYPTION_|SIGNING_)?KEY)'), 'own'],
+];
+
+/** These count unless the name has a vendor's in it. */
+export const usualNames: readonly (readonly [RegExp, KeyKind])[] = [
+  [
+    ending(
+      'JWT_?(?:(?:ACCESS|REFRESH|SIGNING|TOKEN)_)?SECRET(?:_KEY)?|CRON_SECRET|(?:DJANGO|FLASK)_SECRET_KEY|^AUTH_SECRET',
+    ),
+    'own',
+  ],
+  [
+    ending(
+      'CLIENT_?SECRET(?:_(?:DIGEST|HASH))?|(?:ACCESS|LICENSE)_KEY(?:_ID)?|(?:AWS|S3|R2|GCS|MINIO|GARAGE|CEPH)_\\w*(?:SECRET|KEY)|(?:API|CONSUMER)_SECRET',
+    ),
+    'issued',
+  ],
+  [
+    ending(
+      'WEBHOOK(?:_URL)?|(?:HEARTBEAT|PING|HEALTHCHECKS?|PUSH)_(?:URL|ENDPOINT)|ICAL(?:_URL)?|(?:APPRISE|SHOUTRRR)_URLS?',
+    ),
+    'issued',
+  ],
+  [
+    ending(
+      '(?:OIDC|OAUTH2?|OPENID|SSO|SHARED)_(?:SECRET|TOKEN|KEY)|(?:TSIG|RADIUS|TURN)_(?:SECRET|KEY)|BASIC_AUTH|HTPASSWD|PASS(?:WORD)?_HASH|HASHED_PASSWORD',
+    ),
+    'login',
+  ],
+  [
+    ending(
+      '(?:SSH|DEPLOY|SIGNING|RSA|EC|ECDSA|ED25519|JWKS|DKIM|KEYS_\\d+)_KEY|ID_(?:RSA|ED25519)|PEM|JWKS|CREDENTIALS|KUBECONFIG|TALOSCONFIG|DOCKERCONFIGJSON|JSON|YA?ML|TOML|CONF(?:IG)?|DSN|CONN(?:ECTION)?_STR(?:ING)?|(?:DATABASE|DB|POSTGRES|REDIS|MONGO(?:DB)?|AMQP)_UR[LI]',
+    ),
+    'file',
+  ],
+];
+
+/** An app may take such a token from its own variable, unless the name is one of these. */
+export const issuedTokenName = ending('(?:API|BOT|CLAIM|TUNNEL|ACCESS)_TOKEN');

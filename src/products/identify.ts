@@ -1,0 +1,214 @@
+/** Works out what a key is, from its names, its path and the images of its workloads. */
+
+import { upperSnakeCase } from '../core/text.ts';
+import {
+  isCredentialName,
+  isDataName,
+  isReplaceablePrivateKey,
+  isSettingName,
+  issuedTokenName,
+  namesOfOneKind,
+  passwordName,
+  tokenName,
+  usualNames,
+} from './common-names.ts';
+import { findAppWithAdmin } from './first-start.ts';
+import { type KeyKind, keyKinds, namesIn, type Product } from './product.ts';
+import { findMentions, findProductByImage, products } from './products.ts';
+import { looksLikeEncryptionKey } from './refused-names.ts';
+
+export interface KeyClues {
+  /** The key's name in Vault, followed by those in Secrets and in pods. */
+  readonly names: readonly string[];
+  readonly path?: string;
+  /** The images and the names of the workloads that get the value. */
+  readonly images?: readonly string[];
+  readonly apps?: readonly string[];
+}
+
+export interface KeyIdentity {
+  readonly kind: KeyKind;
+  /** The app or vendor that the value belongs to. */
+  readonly product?: Product | undefined;
+  /** Set if this is only likely. That is enough for a suggestion, but not for a warning. */
+  readonly isGuess?: boolean;
+}
+
+interface Surroundings extends Required<KeyClues> {
+  readonly running: readonly Product[];
+  /** The products that the path names, the last one first. */
+  readonly inPath: readonly Product[];
+}
+
+/** Returns undefined if nothing fits. If the names disagree, the kind that a generated value would harm most wins. */
+export function identifyKey({ names, path = '', images = [], apps = [] }: KeyClues): KeyIdentity | undefined {
+  const words = [...new Set(names.map(upperSnakeCase))];
+  const [key = ''] = words;
+  const running = (images.length > 0 ? images : apps).flatMap((each) => findProductByImage(each) ?? []);
+  const inPath = findMentions(path).map(({ product }) => product);
+  const around = { names: words, path, images, apps, running, inPath };
+  const found = words.flatMap((name) => identifyName(name, around) ?? []);
+  if (isSettingName(key) && !words.some(isCredentialName) && found.every(({ isGuess }) => isGuess))
+    return { kind: 'setting' };
+  const all = [...found, ...identifyInPath(key, around)].toSorted(byHarm);
+  const firm = all.find(({ isGuess }) => !isGuess);
+  // Only a vendor's own row knows that its key protects nothing, whatever it is called.
+  const issued = all.find(({ product, kind }) => product?.isVendor && kind === listedKind(product, key));
+  return (isVendorsName(words, around) ? issued : undefined) ?? firm ?? all[0];
+}
+
+function isVendorsName(words: readonly string[], { images }: Surroundings): boolean {
+  const isData = (name: string): boolean => isDataName(name) || looksLikeEncryptionKey(name, images);
+  return words.every((name) => !isData(name) || /^APP_KEY$|PRIVATE_KEY$/.test(name));
+}
+
+function byHarm(one: KeyIdentity, other: KeyIdentity): number {
+  const rankOf = ({ kind, product }: KeyIdentity): number => 2 * keyKinds.indexOf(kind) + Number(!product);
+  return rankOf(one) - rankOf(other);
+}
+
+function withoutUnderscores(name: string): string {
+  return name.replaceAll('_', '');
+}
+
+const listedKinds = new Map(
+  products.map((product) => {
+    const kinds = keyKinds.flatMap((kind) =>
+      namesIn(product.keys?.[kind]).map((name) => [withoutUnderscores(name), kind] as const),
+    );
+    return [product, new Map(kinds)];
+  }),
+);
+
+function listedKind(product: Product, name: string): KeyKind | undefined {
+  return listedKinds.get(product)?.get(withoutUnderscores(name));
+}
+
+function identifyName(name: string, around: Surroundings): KeyIdentity | undefined {
+  const listed = findListed(name, around);
+  if (listed?.kind === 'data' || listed?.product?.isVendor) return listed;
+  if (isReplaceablePrivateKey(name) && isReplaceablePrivateKey(withPath(name, around)))
+    return { kind: 'file' };
+  if (looksLikeEncryptionKey(name, around.images) || isDataName(name)) return { kind: 'data' };
+  const withAdmin = findAppWithAdmin([name], around.images);
+  if (withAdmin !== undefined) return { kind: 'first-start', product: withAdmin };
+  return listed ?? (isSettingName(name) ? undefined : identifyUnlisted(name, around));
+}
+
+/** Looks for the name in the row of each product that it mentions, that reads it, or that the path mentions. */
+function findListed(name: string, around: Surroundings): KeyIdentity | undefined {
+  const { running, inPath } = around;
+  const candidates = [
+    ...findMentions(name),
+    ...running.filter((each) => mayOwn(each, name, around)).map((product) => ({ product, rest: name })),
+    ...inPath.filter((each) => listedKind(each, name) === 'data').map((product) => ({ product, rest: name })),
+  ];
+  const found = candidates.flatMap(({ product, rest }) => asListed(product, rest, around) ?? []);
+  return found.toSorted(byHarm).find(({ isGuess }) => !isGuess) ?? found[0];
+}
+
+/** An app also reads the keys of others, which then have another app's path, or as plain a name as `password`. */
+function mayOwn(product: Product, name: string, { inPath: [owner] }: Surroundings): boolean {
+  if (product.isVendor && looksLikeEncryptionKey(name, [])) return false;
+  if (owner?.name === product.name || !['own', 'served'].includes(listedKind(product, name) ?? ''))
+    return true;
+  return !/^PASS(?:WORD)?$/.test(name) && !(owner?.isVendor ?? owner?.tokens ?? owner?.server);
+}
+
+function asListed(product: Product, name: string, { running }: Surroundings): KeyIdentity | undefined {
+  const kind = listedKind(product, name);
+  if (kind === undefined) return undefined;
+  // Unless the server gets this very key, it is a client's copy.
+  const isCopy = kind === 'served' && !running.includes(product);
+  return isCopy ? { kind: 'login', product, isGuess: true } : { kind, product };
+}
+
+function identifyUnlisted(name: string, around: Surroundings): KeyIdentity | undefined {
+  const kindIn = (rules: typeof usualNames): KeyIdentity | undefined => {
+    const kind = rules.find(([pattern]) => pattern.test(name))?.[1];
+    return kind && { kind };
+  };
+  const [{ product } = { product: undefined }] = findMentions(name);
+  return (
+    kindIn(namesOfOneKind) ??
+    (product?.isVendor ? issuedBy(product, name, around) : undefined) ??
+    kindIn(usualNames) ??
+    identifyLogin(name, product, around)
+  );
+}
+
+/** If the issuer gets the value too, a script may install it there. */
+function issuedBy(product: Product, name: string, { running, apps }: Surroundings): KeyIdentity {
+  const isReader = [
+    ...running,
+    ...apps.flatMap((app) => findMentions(app).map((each) => each.product)),
+  ].includes(product);
+  return {
+    kind: 'issued',
+    product,
+    isGuess: isReader || !/(?:KEY|TOKEN|SECRET|PAT|WEBHOOK|URL)$/.test(name),
+  };
+}
+
+function identifyLogin(
+  name: string,
+  product: Product | undefined,
+  around: Surroundings,
+): KeyIdentity | undefined {
+  if (/ADMIN_PASS(?:WORD)?$/.test(name)) return { kind: 'first-start', isGuess: true };
+  if (passwordName.test(name)) return { kind: 'login', product, isGuess: !name.includes('_') };
+  if (product?.tokens !== undefined && isAppsToken(name)) return issuedBy(product, name, around);
+  const isOthers = issuedTokenName.test(name) || (tokenName.test(name) && isNamedAfterOther(name, around));
+  return isOthers ? { kind: 'issued', isGuess: true } : undefined;
+}
+
+/** `GRAFANA_API_KEY` is one, and `GRAFANA_SECRET_KEY` or `GRAFANA_RENDERER_TOKEN` isn't. */
+function isAppsToken(name: string): boolean {
+  const [{ rest } = { rest: '' }] = findMentions(name);
+  return /^(?:(?:API|ACCESS|AUTH|BOT|RUNNER|REGISTRATION|BOUNCER|SA|SERVICE_ACCOUNT|ROOT_TOKEN|PROMETHEUS)_?)*(?:KEY|TOKEN(?:_SECRET)?|PAT|AUTH|API_SECRET)$/.test(
+    rest,
+  );
+}
+
+/** Whether a token is named after something other than the apps that read it, which has then issued it. */
+function isNamedAfterOther(name: string, { apps, path, running }: Surroundings): boolean {
+  const stem = withoutUnderscores(name.replace(/(?:^|_)(?:API|AUTH)?_?(?:KEY|TOKEN|PAT)$/, ''));
+  const subject = stem || withoutUnderscores(upperSnakeCase(path.replace(/.*\//, '')));
+  const own = [...apps, ...running.map((each) => each.name)].map((each) =>
+    withoutUnderscores(upperSnakeCase(each)),
+  );
+  const isToken = /(?:API_?KEY|TOKEN|PAT)$/.test(name) && (stem !== '' || apps.length > 0);
+  return isToken && subject !== '' && !own.some((app) => app.includes(subject) || subject.startsWith(app));
+}
+
+/** `app` and `key` aren't Laravel's APP_KEY, and `authentik/config` is Authentik's own path. */
+const fillers = /(?<=^|_)(?:APPS?|CONFIG|ENV|SECRETS?|CREDENTIALS|CREDS)_/g;
+
+function withPath(key: string, { path }: Surroundings): string {
+  return `${`${upperSnakeCase(path).replaceAll('/', '_')}_`.replace(fillers, '')}${key}`;
+}
+
+/** Covers a key whose name says little, such as `token` at `cloudflare/zone-editor`. */
+function identifyInPath(key: string, around: Surroundings): readonly KeyIdentity[] {
+  if (around.path === '') return [];
+  const name = withPath(key, around);
+  const [mention] = findMentions(name);
+  const listed = mention && asListed(mention.product, mention.rest, around);
+  if (listed !== undefined) return [listed];
+  const folders = around.path.split('/').filter((each) => each !== 'app');
+  const isData = (folder: string): boolean => looksLikeEncryptionKey(`${folder}_${key}`, []);
+  if (!looksLikeEncryptionKey(key, []) && folders.some(isData)) return [{ kind: 'data' }];
+  if (passwordName.test(key)) return [];
+  const guess = guessFromPath(name, around);
+  return guess === undefined ? [] : [{ ...guess, isGuess: true }];
+}
+
+function guessFromPath(name: string, { inPath, running }: Surroundings): KeyIdentity | undefined {
+  const vendor = inPath.find(({ isVendor }) => isVendor);
+  if (vendor !== undefined) return { kind: 'issued', product: vendor };
+  const [{ product } = { product: undefined }] = findMentions(name);
+  const mayBeItsOwn = product?.keys?.served !== undefined && running.includes(product);
+  if (product?.tokens !== undefined && !mayBeItsOwn && isAppsToken(name))
+    return { kind: 'issued', product };
+  return /(?:^|_)(?:S3|AWS|R2|MINIO)_/.test(name) && isCredentialName(name) ? { kind: 'issued' } : undefined;
+}

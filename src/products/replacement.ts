@@ -1,0 +1,27 @@
+/** Words the steps for replacing a value that only its issuer can create. */
+
+import { z } from 'zod';
+import type { Link } from '../core/cards/card.ts';
+
+/** Where a person gets a new value. */
+export const ValueOrigin = z.strictObject({
+  issuer: z.string().optional(),
+  page: z.string().optional(),
+  url: z.string().optional(),
+});
+
+export type ValueOrigin = z.infer<typeof ValueOrigin>;
+
+/** Returns the first and the last of three steps. The second is to enter the value. */
+export function replacementSteps({ issuer = 'its issuer', page }: ValueOrigin): readonly [string, string] {
+  return [
+    `1. Get a new value from ${issuer}${page === undefined ? '' : ` (${page})`}.`,
+    '3. Revoke the old value there: now if it has leaked, and otherwise once the apps have the new one.',
+  ];
+}
+
+/** The label has the host, because anyone who can write a secret's metadata can change its link. */
+export function originLinks({ url = '' }: ValueOrigin = {}): readonly Link[] {
+  const host = URL.parse(url)?.host;
+  return host === undefined ? [] : [{ label: `Open ${host}`, url }];
+}

@@ -1,0 +1,49 @@
+/** Applies the table of apps and vendors to the keys of a path, as the running bot sees them. */
+
+import type { KeyName, VaultPath } from '../../core/names/names.ts';
+import type { Ports } from '../../engine/operation.ts';
+import { identifyKey, type KeyIdentity } from '../../products/identify.ts';
+import type { ValueOrigin } from '../../products/replacement.ts';
+import type { StoredEntries } from '../metadata/lists.ts';
+import { readRenewalLink } from '../metadata/values/renewal-links.ts';
+import { findNamesInUse } from './names-in-use.ts';
+
+type Context = Pick<Ports, 'secretSync' | 'workloads'>;
+
+export function identifyKeys(
+  ports: Context,
+  path: VaultPath,
+  keys: readonly KeyName[],
+): ReadonlyMap<KeyName, KeyIdentity | undefined> {
+  return new Map(
+    findNamesInUse(ports, path, keys).map(({ key, namesOfValue, variables, workloads }) => [
+      key,
+      identifyKey({
+        names: [...namesOfValue, ...variables],
+        path,
+        images: workloads.flatMap(({ images = [] }) => images),
+        apps: workloads.map(({ name }) => name),
+      }),
+    ]),
+  );
+}
+
+export interface OriginQuery {
+  readonly path: VaultPath;
+  readonly metadata: StoredEntries;
+  readonly key: KeyName;
+  /** Whether a person has said that another system has the value, so that a likely issuer is worth naming. */
+  readonly isKnownElsewhere: boolean;
+}
+
+/** Returns where a person gets a new value, if that is known. A stored link wins over the table's. */
+export function findOrigin(
+  ports: Context,
+  { path, metadata, key, isKnownElsewhere }: OriginQuery,
+): ValueOrigin | undefined {
+  const { kind, product, isGuess } = identifyKeys(ports, path, [key]).get(key) ?? {};
+  const isIssued = product !== undefined && kind === 'issued' && (isKnownElsewhere || !isGuess);
+  const url = isIssued || isKnownElsewhere ? readRenewalLink(metadata, key)?.url : undefined;
+  if (url !== undefined) return { ...(isIssued && { issuer: product.name }), url };
+  return isIssued ? { issuer: product.name, ...product.tokens } : undefined;
+}

@@ -7,7 +7,7 @@ function ending(names: string): RegExp {
 }
 
 const dataName = ending(
-  'AES_?\\d*_KEY|SEED(?:_PHRASE)?|MNEMONIC|NETWORK_KEY|PICKLE_KEY|(?:RECOVERY|UNSEAL)_KEYS?(?:_\\d)?|(?:TOTP|MFA|2FA)_(?:SECRET_)?KEY',
+  'AES_?\\d*_KEY|SEED(?:_PHRASE)?|MNEMONIC|NETWORK_KEY|PICKLE_KEY|(?:RECOVERY|UNSEAL)_KEYS?(?:_\\d)?|(?:TOTP|MFA|2_?FA)_(?:SECRET_)?KEY',
 );
 
 const mentionsEncryption = /(?:^|_)(?:ENCRYPT(?:ION)?|ENC)(?:_|$)/;

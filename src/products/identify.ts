@@ -41,12 +41,10 @@ interface Surroundings extends Required<KeyClues> {
 }
 
 /** Returns undefined if nothing fits. If the names disagree, the kind that a generated value would harm most wins. */
-export function identifyKey({ names, path = '', images = [], apps = [] }: KeyClues): KeyIdentity | undefined {
-  const words = [...new Set(names.map(upperSnakeCase))];
+export function identifyKey(clues: KeyClues): KeyIdentity | undefined {
+  const around = surroundingsOf(clues);
+  const { names: words } = around;
   const [key = ''] = words;
-  const running = (images.length > 0 ? images : apps).flatMap((each) => findProductByImage(each) ?? []);
-  const inPath = findMentions(path).map(({ product }) => product);
-  const around = { names: words, path, images, apps, running, inPath };
   const found = words.flatMap((name) => identifyName(name, around) ?? []);
   if (isSettingName(key) && !words.some(isCredentialName) && found.every(({ isGuess }) => isGuess))
     return { kind: 'setting' };
@@ -55,6 +53,17 @@ export function identifyKey({ names, path = '', images = [], apps = [] }: KeyClu
   // Only a vendor's own row knows that its key protects nothing, whatever it is called.
   const issued = all.find(({ product, kind }) => product?.isVendor && kind === listedKind(product, key));
   return (isVendorsName(words, around) ? issued : undefined) ?? firm ?? all[0];
+}
+
+function surroundingsOf({ names, path = '', images = [], apps = [] }: KeyClues): Surroundings {
+  return {
+    names: [...new Set(names.map(upperSnakeCase))],
+    path,
+    images,
+    apps,
+    running: (images.length > 0 ? images : apps).flatMap((each) => findProductByImage(each) ?? []),
+    inPath: findMentions(path).map(({ product }) => product),
+  };
 }
 
 function isVendorsName(words: readonly string[], { images }: Surroundings): boolean {
@@ -86,13 +95,20 @@ function listedKind(product: Product, name: string): KeyKind | undefined {
 
 function identifyName(name: string, around: Surroundings): KeyIdentity | undefined {
   const listed = findListed(name, around);
-  if (listed?.kind === 'data' || listed?.product?.isVendor) return listed;
+  if (listed && (listed.kind === 'data' || listed.product?.isVendor)) return listed;
+  return (
+    identifyProtected(name, around) ??
+    listed ??
+    (isSettingName(name) ? undefined : identifyUnlisted(name, around))
+  );
+}
+
+function identifyProtected(name: string, around: Surroundings): KeyIdentity | undefined {
   if (isReplaceablePrivateKey(name) && isReplaceablePrivateKey(withPath(name, around)))
     return { kind: 'file' };
   if (looksLikeEncryptionKey(name, around.images) || isDataName(name)) return { kind: 'data' };
-  const withAdmin = findAppWithAdmin([name], around.images);
-  if (withAdmin !== undefined) return { kind: 'first-start', product: withAdmin };
-  return listed ?? (isSettingName(name) ? undefined : identifyUnlisted(name, around));
+  const product = findAppWithAdmin([name], around.images);
+  return product && { kind: 'first-start', product };
 }
 
 /** Looks for the name in the row of each product that it mentions, that reads it, or that the path mentions. */
@@ -110,9 +126,13 @@ function findListed(name: string, around: Surroundings): KeyIdentity | undefined
 /** An app also reads the keys of others, which then have another app's path, or as plain a name as `password`. */
 function mayOwn(product: Product, name: string, { inPath: [owner] }: Surroundings): boolean {
   if (product.isVendor && looksLikeEncryptionKey(name, [])) return false;
-  if (owner?.name === product.name || !['own', 'served'].includes(listedKind(product, name) ?? ''))
-    return true;
-  return !/^PASS(?:WORD)?$/.test(name) && !(owner?.isVendor ?? owner?.tokens ?? owner?.server);
+  const kind = listedKind(product, name);
+  if (owner?.name === product.name || (kind !== 'own' && kind !== 'served')) return true;
+  return !/^PASS(?:WORD)?$/.test(name) && !hasClients(owner);
+}
+
+function hasClients(product: Product | undefined): boolean {
+  return Boolean(product && (product.isVendor ?? product.tokens ?? product.server));
 }
 
 function asListed(product: Product, name: string, { running }: Surroundings): KeyIdentity | undefined {
@@ -203,12 +223,14 @@ function identifyInPath(key: string, around: Surroundings): readonly KeyIdentity
   return guess === undefined ? [] : [{ ...guess, isGuess: true }];
 }
 
-function guessFromPath(name: string, { inPath, running }: Surroundings): KeyIdentity | undefined {
-  const vendor = inPath.find(({ isVendor }) => isVendor);
-  if (vendor !== undefined) return { kind: 'issued', product: vendor };
-  const [{ product } = { product: undefined }] = findMentions(name);
-  const mayBeItsOwn = product?.keys?.served !== undefined && running.includes(product);
-  if (product?.tokens !== undefined && !mayBeItsOwn && isAppsToken(name))
-    return { kind: 'issued', product };
-  return /(?:^|_)(?:S3|AWS|R2|MINIO)_/.test(name) && isCredentialName(name) ? { kind: 'issued' } : undefined;
+function guessFromPath(name: string, { inPath }: Surroundings): KeyIdentity | undefined {
+  const [mention] = findMentions(name);
+  // An app that takes its API key from a variable may get it from here.
+  const issuer =
+    mention?.product.tokens && listedKind(mention.product, 'API_KEY') === undefined && isAppsToken(name)
+      ? mention.product
+      : undefined;
+  const product = inPath.find(({ isVendor }) => isVendor) ?? issuer;
+  const isS3Key = /(?:^|_)(?:S3|AWS|R2|MINIO)_/.test(name) && isCredentialName(name);
+  return product !== undefined || isS3Key ? { kind: 'issued', product } : undefined;
 }

@@ -13,12 +13,17 @@ export function loginIdOf({ type, url = '', user }: NamedLogin): string | undefi
   const { server, keys } = findProductByLoginType(type) ?? {};
   const hasOneLogin = type !== 's3' && keys?.served !== undefined;
   const address = URL.parse(url);
-  if (!address?.hostname || (user === undefined && !hasOneLogin)) return undefined;
-  const host = address.hostname.replace(/\.svc(?:\.cluster\.local)?$/, '');
-  const isHttp = address.protocol.startsWith('http');
+  return address === null || (user === undefined && !hasOneLogin)
+    ? undefined
+    : idAt(address, server?.port, user);
+}
+
+function idAt(
+  { protocol, hostname, port, pathname }: URL,
+  defaultPort: number | undefined,
+  user = 'default',
+): string {
   // A database's users belong to its server, and not to the database in the URL.
-  const place = isHttp
-    ? `${address.port}${address.pathname.replace(/\/$/, '')}`
-    : address.port || server?.port;
-  return `${host}:${place} ${user ?? 'default'}`;
+  const place = protocol.startsWith('http') ? `${port}${pathname.replace(/\/$/, '')}` : port || defaultPort;
+  return `${hostname.replace(/\.svc(?:\.cluster\.local)?$/, '')}:${place} ${user}`;
 }

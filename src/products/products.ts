@@ -20,7 +20,7 @@ export function wordsFor({ name, aliases }: Product): readonly string[] {
     ...new Set([
       word,
       word.replaceAll('_', ''),
-      upperSnakeCase(name.replaceAll(' ', '_')),
+
       ...namesIn(aliases),
     ]),
   ];
@@ -56,8 +56,11 @@ export interface Mention {
   readonly rest: string;
 }
 
+/** Underscores don't count, because `upperSnakeCase` also puts one into `N8N`. */
 const byWord = new Map(
-  products.toReversed().flatMap((each) => wordsFor(each).map((word) => [word, each] as const)),
+  products
+    .toReversed()
+    .flatMap((each) => wordsFor(each).map((word) => [word.replaceAll('_', ''), each] as const)),
 );
 
 const maxWordsInName = 3;
@@ -68,7 +71,7 @@ export function findMentions(text: string): readonly Mention[] {
   const found: Mention[] = [];
   for (let start = 0; start < words.length; start += 1) {
     for (let end = Math.min(start + maxWordsInName, words.length); end > start; end -= 1) {
-      const product = byWord.get(words.slice(start, end).join('_'));
+      const product = byWord.get(words.slice(start, end).join(''));
       if (product === undefined) continue;
       found.unshift({ product, rest: words.slice(end).join('_') });
       start = end - 1;

@@ -1,7 +1,7 @@
 /** Words the steps for replacing a value that only its issuer can create. */
 
 import { z } from 'zod';
-import type { Link } from '../core/cards/card.ts';
+import type { Inline, Link, Text } from '../core/cards/card.ts';
 
 /** Where a person gets a new value. */
 export const ValueOrigin = z.strictObject({
@@ -12,13 +12,18 @@ export const ValueOrigin = z.strictObject({
 
 export type ValueOrigin = z.infer<typeof ValueOrigin>;
 
-/** Returns the first and the last of three steps. The second is to enter the value. */
-export function replacementSteps({ issuer = 'its issuer', page }: ValueOrigin): readonly [string, string] {
-  return [
-    `1. Get a new value from ${issuer}${page === undefined ? '' : ` (${page})`}.`,
-    '3. Revoke the old value there: now if it has leaked, and otherwise once the apps have the new one.',
-  ];
+/** Puts the instruction to enter the value between the other two steps. Without an origin, it is the only step. */
+export function replacementSteps(origin: ValueOrigin | undefined, enter: readonly Inline[]): readonly Text[] {
+  if (origin === undefined) return [enter];
+  return [creationStep(origin), ['2. ', ...enter], revocationStep];
 }
+
+export function creationStep({ issuer = 'the issuer', page }: ValueOrigin): string {
+  return `1. Get a new value from ${issuer}${page === undefined ? '' : ` (${page})`}.`;
+}
+
+export const revocationStep =
+  '3. Revoke the old value there: now if it has leaked, and otherwise once the apps have the new one.';
 
 /** The label has the host, because anyone who can write a secret's metadata can change its link. */
 export function originLinks({ url = '' }: ValueOrigin = {}): readonly Link[] {

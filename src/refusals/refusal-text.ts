@@ -21,7 +21,7 @@ import { describeDuration } from '../core/time.ts';
 import { activeUserField, describeGenerated } from '../ports/secret-sync.ts';
 import { describeMaxVersions } from '../ports/vault.ts';
 import { reconcilerOf } from '../ports/workloads.ts';
-import { originLinks, replacementSteps, type ValueOrigin } from '../products/replacement.ts';
+import { creationStep, originLinks, revocationStep, type ValueOrigin } from '../products/replacement.ts';
 import type { Refusal, RefusalCode, RefusalParameters } from './refusal.ts';
 
 /** By default, the error code is `not-rotatable`, and the state is that nothing was changed. */
@@ -452,13 +452,12 @@ function withSteps(
   origin: ValueOrigin,
   isUnconfirmed = false,
 ): RefusalText {
-  const [create, revoke] = replacementSteps(origin);
   const enter = suggest('secret set', { target, properties: [key] });
   const correct = suggest('secret policy', { target, properties: [key], location: 'vault-only' });
   return {
     problem: `\`${key}\` can’t be rotated automatically`,
     state: `It ${isUnconfirmed ? 'seems to be' : 'was'} issued by a third party, which would not accept a generated value. Nothing was changed.`,
-    next: say`${create}\n2. Enter it: ${enter}.\n${revoke}\nIf you are sure that no other system checks this value, run ${correct}, then try again.`,
+    next: say`${creationStep(origin)}\n2. Enter it: ${enter}.\n${revocationStep}\nIf you are sure that no other system checks this value, run ${correct}, then try again.`,
     links: originLinks(origin),
     ...(isUnconfirmed && { code: 'location-unknown', candidates: [key] }),
   };

@@ -11,7 +11,7 @@ import type { DatabaseUser } from '../ports/databases.ts';
 import type { Decoding, GeneratedValue } from '../ports/secret-sync.ts';
 import type { SecretMetadata } from '../ports/vault.ts';
 import type { RestartDenial, WorkloadKind } from '../ports/workloads.ts';
-import { type ValueOrigin } from '../products/replacement.ts';
+import type { ValueOrigin } from '../products/replacement.ts';
 
 /** Whether the bot generates the new value, or a person enters it. */
 export type WriteAction = 'rotate' | 'set';

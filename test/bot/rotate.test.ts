@@ -184,7 +184,7 @@ describe('keys that can’t be rotated directly', () => {
       'network/cloudflared',
       'network/cloudflared',
       'It was issued by a third party, which would not accept a generated value.',
-      'Get a new value from the issuer',
+      'Get a new value from ',
     ],
   ])('refuses %s with the reason and an alternative', async (words, path, why, next) => {
     const before = world.vault.read(path);

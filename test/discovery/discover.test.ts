@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
-import { completeEntries } from '../../src/init/worker/questions.ts';
-import { locationSteps } from '../../src/init/worker/location-steps.ts';
 import { ChatelaineError } from '../../src/core/errors.ts';
 import { KeyName } from '../../src/core/names/names.ts';
 import type { EntryProposal } from '../../src/discovery/finding.ts';
 import { summarise } from '../../src/discovery/wording.ts';
+import { locationSteps } from '../../src/init/worker/location-steps.ts';
+import { completeEntries } from '../../src/init/worker/questions.ts';
 import {
   client,
   container,
@@ -349,7 +349,10 @@ test.each([
   ['GITHUB_APP_PRIVATE_KEY', 'example.org/shelf', 'manual'],
   ['WIREGUARD_PRIVATE_KEY', 'example.org/shelf', 'manual'],
 ])('the variable %s of %s has the class %s', async (variable, image, expected) => {
-  const objects = [secret('shop/shop', ['value']), workload('shop/shop', container(image, { [variable]: 'shop#value' }))];
+  const objects = [
+    secret('shop/shop', ['value']),
+    workload('shop/shop', container(image, { [variable]: 'shop#value' })),
+  ];
   expect(await findingsIn(objects)).toMatchObject([{ class: expected }]);
 });
 
@@ -359,7 +362,11 @@ test('an app’s admin password isn’t taken for a login at its database', asyn
 });
 
 test('a client ID isn’t taken from another variable that ends in ID', async () => {
-  const variables = { OAUTH_SIGNING_KEY_ID: 'key-1', OAUTH_ISSUER: 'https://login.example.org', CLIENT_SECRET: own };
+  const variables = {
+    OAUTH_SIGNING_KEY_ID: 'key-1',
+    OAUTH_ISSUER: 'https://login.example.org',
+    CLIENT_SECRET: own,
+  };
   const { check } = await findingIn(client(variables));
   expect(asked(check)).toEqual(['url', 'user']);
 });
@@ -389,7 +396,10 @@ test('init names the copy of a server’s password, instead of advising vault-on
     return locationSteps({ checked: findings, findings, added: [] }).join('\n');
   };
   expect(await stepsFor(server)).toContain('--location vault-only');
-  const steps = await stepsFor([...server, ...client({ REDIS_HOST: 'redis.cache.svc.cluster.local', REDIS_PASSWORD: own })]);
+  const steps = await stepsFor([
+    ...server,
+    ...client({ REDIS_HOST: 'redis.cache.svc.cluster.local', REDIS_PASSWORD: own }),
+  ]);
   expect(steps).not.toContain('--location vault-only');
   expect(steps).toContain('password in shop/shop is for the same login');
 });

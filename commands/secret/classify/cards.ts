@@ -68,7 +68,10 @@ export function overviewCard(target: string, keys: readonly KeyOverview[], gaps:
   // A table would cut off the keys' names on a phone.
   const lists = [
     ...listOf('Needs an answer:', open),
-    ...listOf('Classified:', keys.filter(({ location }) => location !== undefined)),
+    ...listOf(
+      'Classified:',
+      keys.filter(({ location }) => location !== undefined),
+    ),
   ];
   const evidence = keys.slice(0, maxExplained).map(evidenceLine);
   const pointer =
@@ -123,7 +126,10 @@ function listOf(heading: string, keys: readonly KeyOverview[]): readonly string[
 }
 
 function evidenceLine({ id, evidence }: KeyOverview): string {
-  return `${id}: ${evidence.filter(({ code }) => code !== 'classified').map(describeEvidence).join('; ')}`;
+  return `${id}: ${evidence
+    .filter(({ code }) => code !== 'classified')
+    .map(describeEvidence)
+    .join('; ')}`;
 }
 
 function inScope(target: string): string {

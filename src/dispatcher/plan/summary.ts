@@ -71,8 +71,7 @@ function findSideEffects(steps: readonly PlanStep[], named: string | undefined):
     .map((code) => ({ code }));
   const ignored = steps.find(({ reason }) => reason === 'first-start-password');
   if (ignored !== undefined) surprises.push({ code: 'first-start-password', app: ignored.name });
-  for (const { message = '' } of steps.filter(({ reason }) => reason === 'key-caution'))
-    surprises.push({ code: 'key-caution', message });
+  surprises.push(...cautionsIn(steps));
   const hash = steps.find(({ reason }) => reason === 'password-hash');
   if (hash !== undefined) surprises.push({ code: 'password-hash', key: hash.name });
   const reached = steps.flatMap(({ action, cluster }) => (action === 'keep' ? [] : (cluster ?? [])));
@@ -86,4 +85,10 @@ function findSideEffects(steps: readonly PlanStep[], named: string | undefined):
   if (isNew && skipped > synced)
     surprises.push({ code: 'readers-left-behind', skipped, total: skipped + synced });
   return surprises;
+}
+
+function cautionsIn(steps: readonly PlanStep[]): readonly Surprise[] {
+  return steps.flatMap(({ reason, message = '' }) =>
+    reason === 'key-caution' ? { code: reason, message } : [],
+  );
 }

@@ -246,7 +246,12 @@ const media: readonly Product[] = [
   { name: 'Jellyfin', tokens: { page: 'Dashboard → API Keys' } },
   { name: 'Emby', tokens: { page: 'Manage Emby Server → API Keys' } },
   { name: 'Jellystat', tokens: { page: 'Settings → API Key' } },
-  { name: 'Seerr', aliases: 'JELLYSEERR OVERSEERR', keys: { served: 'API_KEY' }, tokens: { page: 'Settings → General' } },
+  {
+    name: 'Seerr',
+    aliases: 'JELLYSEERR OVERSEERR',
+    keys: { served: 'API_KEY' },
+    tokens: { page: 'Settings → General' },
+  },
   { name: 'Tautulli', keys: { served: 'API_KEY' }, tokens: { page: 'Settings → Web Interface → API' } },
   { name: 'Audiobookshelf', tokens: { page: 'Settings → API Keys' } },
   { name: 'Komga', tokens: { page: 'My Account → API Keys' } },

@@ -16,7 +16,7 @@ const withPages: readonly Product[] = [
       name: /(?:^|_)(?:GH|GITHUB)_(?:COM_)?(?:(?:API_|(?:PERSONAL_)?ACCESS_)?TOKEN|PAT)$/,
     },
   }),
-  vendor('Cloudflare Tunnel', 'Zero Trust → Networks → Tunnels', 'https://one.dash.cloudflare.com/', {
+  vendor('Cloudflare Tunnel', 'Networking → Tunnels → Rotate token', 'https://dash.cloudflare.com/', {
     aliases: 'CLOUDFLARED CF_TUNNEL',
     image: /(?:^|\/)cloudflared$/,
     keys: { issued: 'TUNNEL_TOKEN TUNNEL_SECRET TUNNEL_CRED_CONTENTS' },

@@ -1,8 +1,8 @@
 /** The card of a KV rotation. */
 
-import { describeCaution } from '../../secrets/keys/cautions.ts';
 import type { Card } from '../../core/cards/card.ts';
 import type { OperationStatus } from '../../engine/operation.ts';
+import { describeCaution } from '../../secrets/keys/cautions.ts';
 import { describeRecipe } from '../../secrets/values/generate.ts';
 import { versionCard } from '../../secrets/write/cards.ts';
 import { KvRotationState } from './kv-state.ts';

@@ -10,7 +10,7 @@ import {
   isSetInDatabase,
 } from '../../delivery/plan/database-usage.ts';
 import { hasOnePassword } from '../../ports/issuers.ts';
-import { type ValueOrigin } from '../../products/replacement.ts';
+import type { ValueOrigin } from '../../products/replacement.ts';
 import type { Refusal } from '../../refusals/refusal.ts';
 import { findOrigin } from '../keys/identity.ts';
 import { findProtections } from '../keys/protected.ts';
@@ -171,7 +171,7 @@ function checkLocations({ target, source }: KeyRotation, context: PlanContext): 
   const locations = knownLocations(source.metadata, source.keys, source.location);
   const others = keysNeedingLocation(source);
   const originOf = (key: KeyName): ValueOrigin | undefined =>
-    findOrigin(context, { ...source, key, isKnownElsewhere: locations.has(key) });
+    findOrigin(context, { ...source, key, isExternal: locations.get(key) === 'external' });
   const shared = others.find((key) => locations.get(key) === 'shared');
   if (shared !== undefined && originOf(shared)?.issuer === undefined)
     return { code: 'stored-elsewhere', target, key: shared };

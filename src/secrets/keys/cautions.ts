@@ -4,15 +4,14 @@ import { z } from 'zod';
 import { KeyName, type VaultPath } from '../../core/names/names.ts';
 import type { Ports } from '../../engine/operation.ts';
 import { loginChecksAt } from '../../login-checks/run/checks.ts';
+import type { KeyIdentity } from '../../products/identify.ts';
 import type { StoredEntries } from '../metadata/lists.ts';
 import { isConfirmedRotatable } from '../metadata/locations.ts';
 import { identifyKeys } from './identity.ts';
 
-const cautionKinds = ['data', 'issued', 'first-start'] as const;
-
 export const KeyCaution = z.strictObject({
   key: KeyName,
-  kind: z.enum(cautionKinds),
+  kind: z.enum(['data', 'issued', 'first-start']),
   app: z.string().optional(),
 });
 
@@ -25,15 +24,17 @@ export function findCautions(
   keys: readonly KeyName[],
 ): readonly KeyCaution[] {
   return [...identifyKeys(ports, path, keys)].flatMap(([key, identity]) => {
-    const kind = cautionKinds.find((each) => each === identity?.kind);
-    if (kind === undefined || identity?.isGuess || isConfirmedRotatable(metadata, key)) return [];
-    const product = identity?.product;
-    if (kind === 'data') return { key, kind };
-    // A login shows whether the new value works. A result without one already doubts an `adminPassword`.
-    const isCovered =
-      loginChecksAt(ports, path, [key]).length > 0 || (kind === 'first-start' && product?.adminPassword);
-    return product === undefined || isCovered ? [] : { key, kind, app: product.name };
+    if (identity === undefined || identity.isGuess || isConfirmedRotatable(metadata, key)) return [];
+    if (identity.kind === 'data') return { key, kind: identity.kind };
+    // A login shows whether the new value works.
+    return loginChecksAt(ports, path, [key]).length > 0 ? [] : cautionAbout(key, identity);
   });
+}
+
+function cautionAbout(key: KeyName, { kind, product }: KeyIdentity): readonly KeyCaution[] {
+  // The result already doubts an `adminPassword`.
+  const isIgnored = kind === 'first-start' && product?.adminPassword === undefined;
+  return product !== undefined && (kind === 'issued' || isIgnored) ? [{ key, kind, app: product.name }] : [];
 }
 
 export function describeCaution({ key, kind, app }: KeyCaution): string {

@@ -32,18 +32,18 @@ export interface OriginQuery {
   readonly path: VaultPath;
   readonly metadata: StoredEntries;
   readonly key: KeyName;
-  /** Whether a person has said that another system has the value, so that a likely issuer is worth naming. */
-  readonly isKnownElsewhere: boolean;
+  /** Whether a person has said that a third party issued the value, so that a likely issuer is worth naming. */
+  readonly isExternal: boolean;
 }
 
 /** Returns where a person gets a new value, if that is known. A stored link wins over the table's. */
 export function findOrigin(
   ports: Context,
-  { path, metadata, key, isKnownElsewhere }: OriginQuery,
+  { path, metadata, key, isExternal }: OriginQuery,
 ): ValueOrigin | undefined {
   const { kind, product, isGuess } = identifyKeys(ports, path, [key]).get(key) ?? {};
-  const isIssued = product !== undefined && kind === 'issued' && (isKnownElsewhere || !isGuess);
-  const url = isIssued || isKnownElsewhere ? readRenewalLink(metadata, key)?.url : undefined;
-  if (url !== undefined) return { ...(isIssued && { issuer: product.name }), url };
-  return isIssued ? { issuer: product.name, ...product.tokens } : undefined;
+  const issuer = kind === 'issued' && (isExternal || !isGuess) ? product : undefined;
+  const link = readRenewalLink(metadata, key);
+  if (issuer === undefined) return isExternal && link ? { url: link.url } : undefined;
+  return { issuer: issuer.name, ...(link ? { url: link.url } : issuer.tokens) };
 }

@@ -32,7 +32,7 @@ export function findProtections(
   const guarded = [...findRefusedKeys(ports, path, existing), ...(isUnattended ? suspected : [])];
   const refusalOf = (key: KeyName): Refusal => {
     if (suspected.includes(key)) return { code: 'suspected-encryption-key', target, key };
-    const origin = findOrigin(ports, { path, metadata, key, isKnownElsewhere: true });
+    const origin = findOrigin(ports, { path, metadata, key, isExternal: true });
     return { code: 'issued-elsewhere', target, key, origin, isUnconfirmed: true };
   };
   const protectionOf = (name: KeyName): Refusal | undefined => {

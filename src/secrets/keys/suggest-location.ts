@@ -40,7 +40,7 @@ export function namesAnotherSystem(key: KeyName): boolean {
   const name = upperSnakeCase(key);
   if (passwordName.test(name) || issuedTokenName.test(name)) return true;
   const { kind = 'own', product, isGuess } = identifyKey({ names: [key] }) ?? {};
-  return (
-    ['issued', 'first-start', 'login', 'setting'].includes(kind) && (!isGuess || product?.isVendor === true)
-  );
+  // A key that is only called `wireguard` or `smtp` is named after its purpose.
+  const isVendors = product?.isVendor === true && name.includes('_');
+  return ['issued', 'first-start', 'login', 'setting'].includes(kind) && (!isGuess || isVendors);
 }

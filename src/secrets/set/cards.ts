@@ -38,8 +38,6 @@ export function setByHandCard(state: SetByHandState, status: OperationStatus): C
         state: 'done',
         text: `detected v${write.version} in Vault${before === 0 ? '' : `, replacing v${before}`}`,
       };
-  const [create, revoke] =
-    state.origin === undefined ? [] : replacementSteps(state.origin).map((each) => [each]);
   const card = versionCard(state, status, {
     ...cardWording,
     value: 'written by a person with the Vault CLI',
@@ -47,13 +45,11 @@ export function setByHandCard(state: SetByHandState, status: OperationStatus): C
     isWriterKnown: true,
     lines: waiting
       ? [
-          ...(create ?? []),
-          [
-            `${create ? '2. ' : ''}Run this command with your own Vault login: `,
+          ...replacementSteps(state.origin, [
+            'Run this command with your own Vault login: ',
             parseShellCommand(state.command) ?? { code: state.command },
-          ],
+          ]),
           commandHelpLine(state.properties),
-          ...(revoke ?? []),
           [
             'This request expires ',
             { time: state.until },

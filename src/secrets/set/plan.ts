@@ -98,7 +98,7 @@ export async function planSet(context: SetContext, options: SetOptions): Promise
     ...state,
     properties: keys.map((name) => chooseKey(tree, name)),
     ...issuedValues(metadata, { keys, replaced, external: externalKeysOf(state) }, options),
-    ...(!options.isRestore && originOf(context, { path, metadata }, replaced)),
+    ...originOf(context, { path, metadata }, replaced, options),
     warnings: [
       ...(lost === undefined ? [] : [`${lost.loss}. The value that you enter overwrites it.`]),
       ...encryptionWarnings(metadata, changed, suspected),
@@ -117,13 +117,15 @@ function originOf(
   context: SetContext,
   secret: Pick<OriginQuery, 'path' | 'metadata'>,
   keys: readonly KeyName[],
+  { isRestore }: SetOptions,
 ): Pick<SetState, 'origin'> {
+  if (isRestore) return {};
   const stored = readLocations(secret.metadata, keys);
   const [origin, ...others] = keys.map((key) => {
     const location = stored.get(key);
-    const isKnownElsewhere = location === 'external' || location === 'shared';
-    return isKnownElsewhere || location === undefined
-      ? findOrigin(context, { ...secret, key, isKnownElsewhere })
+    const mayBeIssued = location === undefined || location === 'external' || location === 'shared';
+    return mayBeIssued
+      ? findOrigin(context, { ...secret, key, isExternal: location === 'external' })
       : undefined;
   });
   return origin !== undefined && others.every((each) => each?.issuer === origin.issuer) ? { origin } : {};

@@ -10,20 +10,17 @@ export function valueLinkCard(
   { id, url, expires, check }: ValueLink,
   origin?: ValueOrigin,
 ): Card {
-  const [create, revoke] = origin === undefined ? [] : replacementSteps(origin).map((each) => [each]);
   return {
     state: 'info',
     title: `Enter ${subject.what}`,
     fields: [{ label: 'Written to', value: subject.where }, ...subject.fields],
     lines: [
-      ...(create ?? []),
-      [
-        `${origin === undefined ? 'Open the link below' : '2. Open the one-time page'} to enter the value. Don’t share the link. It can only be used once, and expires `,
+      ...replacementSteps(origin, [
+        'Open the one-time page to enter the value. Don’t share its link. It can only be used once, and expires ',
         { time: expires },
         '.',
-      ],
+      ]),
       ['Check that the page shows the code ', { code: check }, '. If it doesn’t, close the page.'],
-      ...(revoke ?? []),
       ...subject.warnings,
       'Nothing changes until you submit the value. Never paste the value into a message.',
     ],

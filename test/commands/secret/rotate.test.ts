@@ -78,7 +78,11 @@ describe('secret rotate', () => {
       'Another system, such as a database, also stores this value. Changing it only in Vault would lock the app out.',
       '--location vault-only',
     ],
-    ['home/paperless smtp-password', 'It was issued by a third party', 'Get a new value from the issuer'],
+    [
+      'home/paperless smtp-password',
+      'It was issued by a third party',
+      'Get a new value from your mail provider',
+    ],
     [
       'home/paperless',
       'This secret has 3 keys, and you didn’t specify one',
@@ -481,8 +485,8 @@ describe('secret rotate', () => {
 
 test('offers no default answer if a key’s name suggests that a vendor issued it', async () => {
   const harness = openHarness();
-  harness.vault.put('media/jellyfin', { 'api-key': 'value', GITHUB_TOKEN: 'value' }, {});
-  const { actions = [], lines } = await harness.ask('secret rotate media/jellyfin GITHUB_TOKEN');
+  harness.vault.put('media/jellyfin', { 'api-key': 'value', ACME_API_TOKEN: 'value' }, {});
+  const { actions = [], lines } = await harness.ask('secret rotate media/jellyfin ACME_API_TOKEN');
   expect(lines?.[0]).toContain('The name or the path suggests');
   expect(actions.filter(({ style }) => style === 'primary')).toEqual([]);
 });

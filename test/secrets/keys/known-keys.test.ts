@@ -3,7 +3,7 @@ import { KeyName } from '../../../src/core/names/names.ts';
 import { findCopies } from '../../../src/secrets/checks/same-login.ts';
 import { valueSources, withLocations } from '../../../src/secrets/values/sources.ts';
 import { externalSecret, workload } from '../../support/fake-cluster.ts';
-import { canary, openHarness, shell } from '../../support/harness.ts';
+import { admin, canary, openHarness, shell } from '../../support/harness.ts';
 import { wordsOf } from '../../support/read-card.ts';
 
 const app = 'home/shelf';
@@ -24,7 +24,13 @@ describe.each([
 ])('%s, declared as vault-only', (key, warning) => {
   test('is rotated in Slack only after a question', async () => {
     const { harness, rotate, isWritten } = open(key, 'vault-only');
-    const question = await harness.ask(rotate);
+    const { card: question } = await harness.dispatcher.run({
+      ...harness.read(rotate),
+      actor: admin,
+      replyTo: { surface: 'slack' },
+      deliveryId: rotate,
+      signal: new AbortController().signal,
+    });
     expect(wordsOf(question)).toContain(warning);
     expect(isWritten()).toBe(false);
     await harness.ask(question.actions![0]!.command);
@@ -33,7 +39,9 @@ describe.each([
 
   test('is rotated by a script, with a warning', async () => {
     const { harness, rotate } = open(key);
-    expect((await harness.ask(`secret policy ${app} ${key} --location vault-only`, shell)).state).toBe('success');
+    expect((await harness.ask(`secret policy ${app} ${key} --location vault-only`, shell)).state).toBe(
+      'success',
+    );
     const card = await harness.ask(rotate, shell);
     expect(card.state).toBe('success');
     expect(wordsOf(card)).toContain(warning);
@@ -73,7 +81,9 @@ test.each([
 
 test('the button of an expired token leads to the steps, with the stored link instead of the table’s', async () => {
   const { harness } = open('GITHUB_TOKEN', 'external', { page: true });
-  await harness.ask(`secret policy ${app} GITHUB_TOKEN --expires 1d --renew-url https://git.example.org/tokens`);
+  await harness.ask(
+    `secret policy ${app} GITHUB_TOKEN --expires 1d --renew-url https://git.example.org/tokens`,
+  );
   const { actions = [] } = await harness.ask(`secret todo ${app}`);
   const card = await harness.ask(actions[0]!.command);
   expect(wordsOf(card)).toMatch(steps);

@@ -1,7 +1,7 @@
 /** Lists the variables from which database servers read their own passwords. */
 
 import { upperSnakeCase } from '../core/text.ts';
-import { type DatabaseVariables, namesIn } from './product.ts';
+import { type DatabaseVariables, splitNames } from './product.ts';
 import { products } from './products.ts';
 
 type Variables = ReadonlyMap<string, DatabaseVariables['taken']>;
@@ -9,7 +9,7 @@ type Variables = ReadonlyMap<string, DatabaseVariables['taken']>;
 function variablesIn(list: 'unique' | 'common'): Variables {
   return new Map(
     products.flatMap(({ database }) =>
-      database === undefined ? [] : namesIn(database[list]).map((name) => [name, database.taken] as const),
+      database === undefined ? [] : splitNames(database[list]).map((name) => [name, database.taken] as const),
     ),
   );
 }

@@ -13,7 +13,7 @@ import {
   usualNames,
 } from './common-names.ts';
 import { findAppWithAdmin } from './first-start.ts';
-import { type KeyKind, keyKinds, namesIn, type Product } from './product.ts';
+import { type KeyKind, keyKinds, splitNames, type Product } from './product.ts';
 import { findMentions, findProductByImage, products } from './products.ts';
 import { looksLikeEncryptionKey } from './refused-names.ts';
 
@@ -83,7 +83,7 @@ function withoutUnderscores(name: string): string {
 const listedKinds = new Map(
   products.map((product) => {
     const kinds = keyKinds.flatMap((kind) =>
-      namesIn(product.keys?.[kind]).map((name) => [withoutUnderscores(name), kind] as const),
+      splitNames(product.keys?.[kind]).map((name) => [withoutUnderscores(name), kind] as const),
     );
     return [product, new Map(kinds)];
   }),

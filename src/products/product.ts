@@ -102,6 +102,6 @@ export function adminLogin(password: RegExp, defaultUser?: string, user?: RegExp
   return { password, user, defaultUser, isAdmin: true };
 }
 
-export function namesIn(list: string | undefined): readonly string[] {
+export function splitNames(list: string | undefined): readonly string[] {
   return list?.trim().split(/\s+/) ?? [];
 }

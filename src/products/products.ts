@@ -1,7 +1,7 @@
 /** The one table of apps and vendors, with the ways to look up a row. */
 
 import { upperSnakeCase } from '../core/text.ts';
-import { namesIn, type Product, type ServerKind } from './product.ts';
+import { splitNames, type Product, type ServerKind } from './product.ts';
 import { selfHostedApps } from './table/apps.ts';
 import { dataStores } from './table/data-stores.ts';
 import { vendors } from './table/vendors.ts';
@@ -21,7 +21,7 @@ export function wordsFor({ name, aliases }: Product): readonly string[] {
       word,
       word.replaceAll('_', ''),
 
-      ...namesIn(aliases),
+      ...splitNames(aliases),
     ]),
   ];
 }

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { identifyKey } from '../../src/products/identify.ts';
-import { keyKinds, namesIn } from '../../src/products/product.ts';
+import { keyKinds, splitNames } from '../../src/products/product.ts';
 import {
   findMentions,
   findProductByImage,
@@ -17,7 +17,7 @@ test.each(products.map((product) => [product.name, product] as const))(
     const [word] = words;
     for (const each of words) expect(findMentions(`X_${each}_Y`)[0]?.product.name, each).toBe(name);
     for (const kind of keyKinds) {
-      for (const key of namesIn(product.keys?.[kind])) {
+      for (const key of splitNames(product.keys?.[kind])) {
         // Without the server, its key is a client's copy.
         const expected = kind === 'served' ? 'login' : kind;
         expect(identifyKey({ names: [`${word}_${key}`] })?.kind, key).toBe(expected);

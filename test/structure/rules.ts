@@ -74,7 +74,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   'src/products': ['src/core', 'src/presets'],
   'src/ports': ['src/core', 'src/presets'],
   'src/verdict': ['src/core', 'src/ports'],
-  'src/refusals': ['src/core', 'src/ports', 'src/verdict'],
+  'src/refusals': ['src/core', 'src/products', 'src/ports', 'src/verdict'],
   'src/clients': ['src/core', 'src/ports'],
   // The files directly in src/integrations assemble the systems. Each system knows only the siblings listed here.
   'src/integrations': integration,
@@ -323,7 +323,7 @@ export const readsNoEnvironment: Rule = ({ path, code }) => {
 /** Output goes through the log, a card or an injected writer, never through `console`. */
 export const printsNothing: Rule = ({ path, code }) => {
   const may = ['src/main.ts', 'playground/main.ts'].includes(path);
-  return !may && /\bconsole\s*\.\s*\w+/.test(code) ? [`${path} uses console`] : [];
+  return !may && /(?<!https:\/\/)\bconsole\s*\.\s*\w+/.test(code) ? [`${path} uses console`] : [];
 };
 
 /** The parts that may know Flux's kinds. The manifest planner's four files recognise them in a repository. */

@@ -207,10 +207,6 @@ function clientUrl(
   return isPortHidden ? asGuess(url) : url;
 }
 
-function redisScheme(hasTls: boolean): string {
-  return hasTls ? 'rediss' : 'redis';
-}
-
 const superusers: Partial<Record<LoginType, string>> = { postgresql: 'postgres', mariadb: 'root' };
 
 function userFields({ container }: KeyUse, connection: Connection, type: LoginType): Partial<FoundLogin> {

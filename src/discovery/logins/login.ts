@@ -48,11 +48,11 @@ export interface FoundLogin
 
 export function nameIn(setting: Setting | undefined, suggestion?: string): LoginField {
   const value = asName(setting?.value);
-  return value === undefined ? { suggestion, storedIn: placeOf(setting) } : { value, source: setting?.name };
+  return value === undefined ? { suggestion, storedIn: vaultKeyOf(setting) } : { value, source: setting?.name };
 }
 
 /** Threat: a team names another's key as its user, so that the admin reads it and commits it to Git. */
-export function placeOf(setting: Setting | undefined): OpenField['storedIn'] {
+export function vaultKeyOf(setting: Setting | undefined): OpenField['storedIn'] {
   const stored = wholeKeyOf(setting?.value);
   if (!stored?.isProven || stored.possiblePaths !== undefined) return undefined;
   const { mount, path, key } = stored;

@@ -12,7 +12,7 @@ import {
   guessAddress,
   type KeyUse,
   type LoginField,
-  placeOf,
+  vaultKeyOf,
   urlOf,
 } from './login.ts';
 import { reach } from './server.ts';
@@ -53,7 +53,7 @@ function findProvider(use: KeyUse, stem: string): FoundLogin | undefined {
   const { settings, app, network } = use;
   const near = new Neighbours(settings, stem, (other) => singleSignOn.test(other) && !vendor.test(other));
   const id = near.find(clientId) ?? near.findExact(suffix('ID'));
-  const user = { value: asIdentifier(id?.value), source: id?.name, storedIn: placeOf(id) };
+  const user = { value: asIdentifier(id?.value), source: id?.name, storedIn: vaultKeyOf(id) };
   const [found] = addresses.flatMap((each) => httpAddressIn(near.find(each)) ?? []);
   if (found === undefined) return singleSignOn.test(stem) ? guessProvider(use, user) : undefined;
   return atProvider(found, network.resolve(app, found.host, found.port), user);

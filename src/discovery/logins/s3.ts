@@ -4,7 +4,7 @@ import { wholeKeyOf } from '../../ports/topology.ts';
 import { type Address, asIdentifier, asPort, parseAddress } from '../address.ts';
 import { type NamedSetting, Neighbours, suffix } from '../neighbours.ts';
 import type { Endpoint } from '../network.ts';
-import { asGuess, type FoundLogin, type KeyUse, type LoginField, nameIn, placeOf, urlOf } from './login.ts';
+import { asGuess, type FoundLogin, type KeyUse, type LoginField, nameIn, vaultKeyOf, urlOf } from './login.ts';
 import { settingOf } from './server.ts';
 
 const secretSuffix = /(?:^|_)(?:SECRET_ACCESS_KEY|ACCESS_(?:KEY_)?SECRET|SECRET_KEY|SECRET)$/;
@@ -66,7 +66,7 @@ function idFields({ key }: KeyUse, id: NamedSetting): Pick<FoundLogin, 'idKey' |
   if (isBeside) return { idKey };
   return {
     user: /(?:ACCESS_KEY|ID)$/.test(id.words)
-      ? { value: asIdentifier(id.value), source: id.name, storedIn: placeOf(id) }
+      ? { value: asIdentifier(id.value), source: id.name, storedIn: vaultKeyOf(id) }
       : {},
   };
 }

@@ -13,7 +13,7 @@ import {
   usualNames,
 } from './common-names.ts';
 import { findAppWithAdmin } from './first-start.ts';
-import { type KeyKind, keyKinds, splitNames, type Product } from './product.ts';
+import { type KeyKind, keyKinds, type Product, splitNames } from './product.ts';
 import { findMentions, findProductByImage, products } from './products.ts';
 import { looksLikeEncryptionKey } from './refused-names.ts';
 
@@ -178,7 +178,11 @@ function identifyLogin(
   if (/ADMIN_PASS(?:WORD)?$/.test(name)) return { kind: 'first-start', isGuess: true };
   if (passwordName.test(name)) return { kind: 'login', product, isGuess: !name.includes('_') };
   if (product?.tokens !== undefined && isAppsToken(name)) return issuedBy(product, name, around);
-  const isOthers = issuedTokenName.test(name) || (tokenName.test(name) && isNamedAfterOther(name, around));
+  // Homepage only has the credentials of the apps that it shows.
+  const isOthers =
+    /^HOMEPAGE_\w+_(?:KEY|TOKEN|SECRET)$/.test(name) ||
+    issuedTokenName.test(name) ||
+    (tokenName.test(name) && isNamedAfterOther(name, around));
   return isOthers ? { kind: 'issued', isGuess: true } : undefined;
 }
 

@@ -1,7 +1,7 @@
 /** The one table of apps and vendors, with the ways to look up a row. */
 
 import { upperSnakeCase } from '../core/text.ts';
-import { splitNames, type Product, type ServerKind } from './product.ts';
+import { type Product, type ServerKind, splitNames } from './product.ts';
 import { selfHostedApps } from './table/apps.ts';
 import { dataStores } from './table/data-stores.ts';
 import { vendors } from './table/vendors.ts';

@@ -17,6 +17,7 @@ test.each([
   ['SONARR_PUSHOVER_TOKEN', 'issued'],
   ['RADARR_API_KEY', 'login'],
   ['OTHER_API_KEY', 'issued'],
+  ['HOMEPAGE_VAR_SHELF_KEY', 'issued'],
   ['SECRET_KEY', undefined],
   ['ONLYOFFICE_JWT_SECRET', 'login'],
   ['tls.key', 'file'],

@@ -153,6 +153,7 @@ export const commandCases: Readonly<Record<string, CommandCase>> = {
   },
   'bao kv get -mount=${} ${}': { fill: [['kv', 'media/app']] },
   'bao kv undelete -versions=${} ${}': { fill: [['1', 'kv/media/app']] },
+  'bao kv get -mount=${} -field=${} ${}': { fill: [['kv', 'key', 'media/app']] },
   'bao kv rollback -mount=${} -version=${} ${}': { fill: [['kv', '1', 'media/app']] },
   'bao kv metadata delete -mount=${} ${}': { fill: [['kv', 'media/app']] },
   '(IFS= read -rs V && printf %s "$V" | bao kv ${} ${}=-)': { runBy: 'test/real/new-secret.test.ts' },

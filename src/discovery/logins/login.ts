@@ -48,7 +48,9 @@ export interface FoundLogin
 
 export function nameIn(setting: Setting | undefined, suggestion?: string): LoginField {
   const value = asName(setting?.value);
-  return value === undefined ? { suggestion, storedIn: vaultKeyOf(setting) } : { value, source: setting?.name };
+  return value === undefined
+    ? { suggestion, storedIn: vaultKeyOf(setting) }
+    : { value, source: setting?.name };
 }
 
 /** Threat: a team names another's key as its user, so that the admin reads it and commits it to Git. */

@@ -12,8 +12,8 @@ import {
   guessAddress,
   type KeyUse,
   type LoginField,
-  vaultKeyOf,
   urlOf,
+  vaultKeyOf,
 } from './login.ts';
 import { reach } from './server.ts';
 

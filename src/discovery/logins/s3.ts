@@ -4,7 +4,15 @@ import { wholeKeyOf } from '../../ports/topology.ts';
 import { type Address, asIdentifier, asPort, parseAddress } from '../address.ts';
 import { type NamedSetting, Neighbours, suffix } from '../neighbours.ts';
 import type { Endpoint } from '../network.ts';
-import { asGuess, type FoundLogin, type KeyUse, type LoginField, nameIn, vaultKeyOf, urlOf } from './login.ts';
+import {
+  asGuess,
+  type FoundLogin,
+  type KeyUse,
+  type LoginField,
+  nameIn,
+  urlOf,
+  vaultKeyOf,
+} from './login.ts';
 import { settingOf } from './server.ts';
 
 const secretSuffix = /(?:^|_)(?:SECRET_ACCESS_KEY|ACCESS_(?:KEY_)?SECRET|SECRET_KEY|SECRET)$/;

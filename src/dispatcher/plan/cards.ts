@@ -114,7 +114,9 @@ function warningLines(action: PlanAction, all: readonly PlanStep[]): readonly Te
   if (action === 'note' || steps.length === 0)
     // A surprise has already shown this note.
     return steps.flatMap(({ reason, message = '' }) =>
-      ['deletes-needed-version', 'server-not-restarted', 'key-caution'].includes(reason ?? '') ? [] : [format(message)],
+      ['deletes-needed-version', 'server-not-restarted', 'key-caution'].includes(reason ?? '')
+        ? []
+        : [format(message)],
     );
   return [`${planActions[action].label}:`, ...steps.map((step) => format(`• ${describeStep(step)}`))];
 }

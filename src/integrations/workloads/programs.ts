@@ -2,7 +2,7 @@
 
 import { upperSnakeCase } from '../../core/text.ts';
 import type { Workload } from '../../ports/workloads.ts';
-import { namesIn, type Product } from '../../products/product.ts';
+import { type Product, splitNames } from '../../products/product.ts';
 import { findProductByImage, wordsFor } from '../../products/products.ts';
 import { type NamedReference, type PodSpec, secretReferencesOf } from './pod-spec.ts';
 import { type Container, secretVariablesOf } from './variables.ts';
@@ -72,7 +72,7 @@ function isServedVariable(variable: string, product: Product): boolean {
   const logins = product.mountedValue === 'once' ? (product.server?.logins ?? []) : [];
   if (logins.some(({ password, user }) => password.test(name) || user?.test(name))) return true;
   const squeeze = (text: string): string => text.replaceAll('_', '');
-  return namesIn(product.keys?.served).some((served) =>
+  return splitNames(product.keys?.served).some((served) =>
     ['', ...wordsFor(product)].some((word) => squeeze(word + served) === squeeze(name)),
   );
 }

@@ -1,6 +1,12 @@
 /** What one use of a key shows about the login that it belongs to. */
 
-import { type App, type AppContainer, type Setting, type StoredKey, wholeKeyOf } from '../../ports/topology.ts';
+import {
+  type App,
+  type AppContainer,
+  type Setting,
+  type StoredKey,
+  wholeKeyOf,
+} from '../../ports/topology.ts';
 import type { LoginType } from '../../presets/presets.ts';
 import { asName } from '../address.ts';
 import type { FoundEvidence, OpenField } from '../finding.ts';

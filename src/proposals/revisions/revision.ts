@@ -1,4 +1,4 @@
-/** Describes what an edit of a pull request amounts to. The stored proposal keeps the bot's draft until the merge is verified. */
+/** Describes what an edit of a pull request amounts to. The stored proposal keeps the bot's draft until the merge is accepted. */
 
 import { sentence } from '../../core/cards/card.ts';
 import type { ChatelaineError } from '../../core/errors.ts';

@@ -68,8 +68,8 @@ export async function awaitApprovedMerge(
   if (record.edit === undefined) await discardRebase(context);
   const { revised: _summary, ...final } = revision?.state === 'followed' ? revision.record : record;
   // Saving `merged` frees the secret's name for another proposal, and lets people enter the missing values.
-  const verified = { ...final, progress: { ...final.progress, approval, merged }, merged: commit, expiresAt };
-  return gitops.proposals.change(stored, verified, call);
+  const accepted = { ...final, progress: { ...final.progress, approval, merged }, merged: commit, expiresAt };
+  return gitops.proposals.change(stored, accepted, call);
 }
 
 interface MergedEdit {

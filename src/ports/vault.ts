@@ -214,6 +214,8 @@ export interface SecretMetadata {
   /** The path's own `max_versions`, if it sets one. */
   readonly ownMaxVersions?: number | undefined;
   readonly casRequired: boolean;
+  /** Tells the path from an earlier one with its name. Absent in cached metadata. */
+  readonly createdTime?: string | undefined;
   readonly updatedTime: string;
   readonly versions: readonly SecretVersion[];
   readonly custom: Readonly<Record<string, string>>;

@@ -30,7 +30,7 @@ const StoredLeak = z.strictObject({
   mount: VaultMount.optional(),
   path: VaultPath.optional(),
   keys: z.array(KeyName).optional(),
-  /** When the KV path's version 1 was written, which tells the path from a later one with its name. */
+  /** When the KV path was created, which tells it from a later one with its name. */
   createdAt: z.string().max(60).optional(),
   /** When Vault had last set a static role's password. Absent if Vault didn't say. */
   lastRotation: z.string().max(60).optional(),

@@ -49,7 +49,7 @@ export async function findUnchangedBaseline(
  * notice, so whatever that has seen counts.
  */
 export function withRestoredBaselines(
-  { secretSync }: PlanContext,
+  { secretSync }: Pick<PlanContext, 'secretSync'>,
   users: DatabaseUserProgress[],
   {
     path,

@@ -37,6 +37,10 @@ const longer = [
     'secret dismiss apps/web token --kind leaked --reason harmless',
     'secret leaked apps/web --confirm',
   ],
+  [
+    'plain-backup-key-overridden: secret set apps/web password --replace-encryption-key (working value)',
+    'secret leaked apps/web --confirm (the bot is killed after the write)',
+  ],
   ['access-key: write secret outside', 'secret leaked apps/web --confirm'],
   [
     'app: secret set apps/web password (wrong value)',

@@ -159,13 +159,14 @@ export class FakeVault implements Vault {
   }
 
   #metadata(path: VaultPath) {
-    const { current, versions, updatedAt, maxVersions, custom } = this.#at('metadata', path);
+    const { current, versions, createdAt, updatedAt, maxVersions, custom } = this.#at('metadata', path);
     return {
       currentVersion: current,
       oldestVersion: Math.min(...versions.keys()),
       maxVersions: maxVersions || 10,
       maxVersionsIs: maxVersions > 0 ? ('minimum' as const) : ('default' as const),
       casRequired: true,
+      createdTime: new Date(createdAt).toISOString(),
       updatedTime: new Date(updatedAt).toISOString(),
       versions: [...versions.values()].map(({ version, at, deletedAt, destroyed }) => ({
         version,

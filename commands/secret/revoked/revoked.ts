@@ -91,7 +91,7 @@ export const revoked = defineCommand({
   positional: ['target', 'properties'],
   async handler(context, { target, properties: keys, version, withdraw = false, path }) {
     const request = { target, keys, path, withdraw };
-    const found = await findSubject(context, request);
+    const found = await findSubject(context, request, version);
     const choice = { keys, version, withdraw };
     if (!('record' in found)) return recordWord(context, existingSubject(context, found), choice);
     return hasLostMetadata(found)
@@ -104,11 +104,13 @@ export const revoked = defineCommand({
 async function findSubject(
   context: CommandContext,
   request: RevocationRequest,
+  version: number | undefined,
 ): Promise<Secret | RemovedSecret> {
   try {
     const secret = await findSecretToChange(context, { ...request, permission: 'set' });
     const path = singlePath(secret, context.vault.mount);
-    const lost = request.withdraw ? undefined : await findRemovedSecret(context, { ...request, path });
+    if (request.withdraw || version !== undefined) return secret;
+    const lost = await findRemovedSecret(context, { ...request, path });
     const isOnRecord = request.keys.every((key) => lost?.record.keys.includes(key));
     return lost !== undefined && hasLostMetadata(lost) && isOnRecord ? lost : secret;
   } catch (error) {

@@ -69,6 +69,7 @@ function readMetadata(data: Metadata['data'], now: number): SecretMetadata {
     ...versionLimit(data, versions.length),
     ...(data.max_versions > 0 && { ownMaxVersions: data.max_versions }),
     casRequired: data.cas_required,
+    createdTime: data.created_time,
     updatedTime: data.updated_time,
     versions,
     custom: data.custom_metadata ?? {},

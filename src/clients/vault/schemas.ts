@@ -50,6 +50,7 @@ export const Metadata = z.object({
     oldest_version: z.int().nonnegative(),
     max_versions: z.int().nonnegative(),
     cas_required: z.boolean(),
+    created_time: z.string().max(60).optional(),
     updated_time: z.string(),
     versions: z.record(z.string().regex(/^\d{1,9}$/), VersionMetadata),
     custom_metadata: z.record(z.string(), z.string()).nullish(),

@@ -29,7 +29,7 @@ export async function recordDatabaseBaselines(
   const call = context.within(baselineTimeoutMs);
   return Promise.all(
     context.state.databaseUsers.map(async (each) => {
-      if (each.before === noSecretSeen || (scope === 'missing' && each.before !== undefined)) return each;
+      if (scope === 'missing' && each.before !== undefined) return each;
       const seen = await retryWhileUnavailable(context.clock, call, () =>
         context.databases.seenSecret(each, call),
       );

@@ -22,7 +22,6 @@ import type { KeyWork } from '../key-state/open-work.ts';
 import type { PathSetup } from '../key-state/read-evidence.ts';
 import { findUnrevokedLeaks, hasRevokedLeakSince } from '../key-state/unrevoked-leaks.ts';
 import { LeakedObjects, type LeakedPathRecord } from '../leaked-objects.ts';
-import { createdTimeOf } from '../metadata/dates.ts';
 
 interface Options extends PathSetup {
   readonly vault: Pick<Vault, 'metadata' | 'mount'>;
@@ -63,18 +62,20 @@ export function leakedPathsOf(
   return new LeakedPaths({ vault, records, vaultName: otherVaultName(fleet, view), ...configured });
 }
 
-function withoutRevoked(
+/** Only a person's word takes a key off the record of a path that has lost its metadata. */
+function withKeys(
   record: LeakedPathRecord,
+  added: readonly KeyName[],
   revoked: readonly KeyName[],
   by: Actor,
 ): LeakedPathRecord | undefined {
-  const keys = record.keys.filter((key) => !revoked.includes(key));
+  const keys = [...new Set([...record.keys, ...added])].filter((key) => !revoked.includes(key));
   if (keys.length === 0) return undefined;
-  return keys.length === record.keys.length ? record : { ...record, keys, by };
+  return isDeepStrictEqual(keys, record.keys) ? record : { ...record, keys, by };
 }
 
-function isRecreated({ createdAt }: LeakedPathRecord, metadata: SecretMetadata): boolean {
-  return (createdTimeOf(metadata, 1) ?? createdAt) !== createdAt;
+function isRecreated({ createdAt }: LeakedPathRecord, { createdTime }: SecretMetadata): boolean {
+  return createdAt !== undefined && createdTime !== undefined && createdAt !== createdTime;
 }
 
 /** A new report always changes the record, so that a removal which was decided before it fails. */
@@ -108,19 +109,17 @@ export class LeakedPaths {
     } as const;
     return this.#objects.changePath(name, call, async (before) => {
       const metadata = await this.#readMetadata(path, call);
-      if (metadata === undefined) return before && withoutRevoked(before, revoked, by);
+      if (metadata === undefined) return before && withKeys(before, [], revoked, by);
       const leaks = this.#leaksIn(path, metadata);
       const keys = [...new Set(leaks.map(({ key }) => key))];
-      const isEarlier = before !== undefined && isRecreated(before, metadata);
-      const earlier = isEarlier ? withoutRevoked(before, [...revoked, ...keys], by) : undefined;
-      if (earlier !== undefined) return earlier;
+      if (before !== undefined && isRecreated(before, metadata)) return withKeys(before, keys, revoked, by);
       // A mistaken confirmation can only be withdrawn while the record exists.
       if (leaks.length === 0 && !hasRevokedLeakSince(metadata, utcDate(now - dayMs))) return undefined;
       const dates = leaks.flatMap(({ date }) => date ?? []).toSorted();
       const reportedAt = dates.at(-1) ?? new Date(now).toISOString();
-      const createdAt = createdTimeOf(metadata, 1);
+      const createdAt = metadata.createdTime;
       const after = { ...name, target, keys, createdAt, reportedAt, scopes: [path], by };
-      return before !== undefined && !isEarlier && isUpToDate(before, after) ? before : after;
+      return before !== undefined && isUpToDate(before, after) ? before : after;
     });
   }
 

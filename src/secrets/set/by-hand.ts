@@ -14,6 +14,7 @@ import { recordRolloutBaselines } from '../../delivery/steps/prepare.ts';
 import { defineOperation, lockWithRetry, type StepContext } from '../../engine/operation.ts';
 import { undoCard } from '../../rollback/restore/by-hand-cards.ts';
 import { readVersionRecords } from '../metadata/versions.ts';
+import { withRestoredBaselines } from '../pending-passwords.ts';
 import { commandByHand } from '../write/command-by-hand.ts';
 import { compareRestored } from '../write/compare-restored.ts';
 import { versionDelivery } from '../write/deliveries.ts';
@@ -141,7 +142,7 @@ async function awaitVersion(context: StepContext<SetByHandState>): Promise<boole
   return poll(context, { intervalMs: () => Math.max(0, Math.min(pollMs, timeLeftMs())) }, async () => {
     const baselines = {
       consumers: await recordRolloutBaselines(context),
-      databaseUsers: await recordDatabaseBaselines(context, 'all').catch(keepUnlessAborted(context)),
+      databaseUsers: await renewDatabaseBaselines(context).catch(keepUnlessAborted(context)),
     };
     const version = await currentVersion(context, path);
     if (version !== undefined && version > before) return true;
@@ -151,6 +152,16 @@ async function awaitVersion(context: StepContext<SetByHandState>): Promise<boole
       context.update(baselines);
     return timeLeftMs() <= 0 ? false : undefined;
   });
+}
+
+async function renewDatabaseBaselines(
+  context: StepContext<SetByHandState>,
+): Promise<SetByHandState['databaseUsers']> {
+  const { path, restores } = context.state;
+  const users = await recordDatabaseBaselines(context, 'all');
+  if (restores === undefined || users.length === 0) return users;
+  const metadata = await context.vault.metadata(path, context.within(10_000));
+  return withRestoredBaselines(context, users, { path, metadata, restores });
 }
 
 function keepUnlessAborted({ call, state }: StepContext<SetByHandState>) {

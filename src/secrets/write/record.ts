@@ -111,7 +111,8 @@ async function findKeysToRecord(
   const isOwn = readVersionRecords(metadata).some(({ version }) => version === before);
   // If the metadata doesn't show the keys of the bot's earlier write, it may have changed any of them.
   const isUnknown = isOwn && findUnverifiedWrites(metadata) === undefined;
-  const earlier = isUnknown ? [undefined] : findPendingKeys(metadata).filter((key) => !keys.includes(key));
+  const pending = findPendingKeys(metadata).filter((key) => !keys.includes(key));
+  const earlier = isUnknown ? [undefined, ...pending] : pending;
   const isDelivered = await Promise.all(
     earlier.map((key) => wasDeliveredToo(planning, state, { path, metadata }, key)),
   );

@@ -115,7 +115,10 @@ test('a leak outlives a path that is still read, even if someone copies its valu
   harness.cluster.add(externalSecret('home/sonarr', ['home/sonarr#token']));
   harness.vault.store.remove('home/sonarr', 'somebody');
   expect(await leaks(harness)).toEqual(open);
-  harness.vault.store.write('home/sonarr', { data: { token: canary }, cas: 0, who: 'somebody' });
+  const at = Date.now() + 1000;
+  harness.vault.store.write('home/sonarr', { data: { token: canary }, cas: 0, who: 'somebody', at });
+  await onlyReport(harness, 'home/sonarr');
+  await harness.ask('secret leaked home/sonarr --withdraw --confirm');
   expect(await leaks(harness)).toEqual(open);
   expect((await confirmRevocation(harness)).state).toBe('success');
   expect(leakRecords(harness)).toEqual([]);

@@ -312,9 +312,9 @@ function restartIsSafe(played: Played, key: Key): Violation[] {
     : [];
 }
 
-/** Rule 7. An app with one password has no time in which both values work. */
+/** Rule 7, for access keys. */
 function revocationIsSafe(played: Played, key: Key): Violation[] {
-  if (key.issuer === 'grafana' || hasWord(played, '--force', '--revoke-first')) return [];
+  if (key.idKey === undefined || hasWord(played, '--force', '--revoke-first')) return [];
   return played.cutOff
     .filter((each) => each.key === key.name)
     .map(({ value }) => violation(7, 'a value was revoked while a pod was using it', played, key, value));

@@ -96,7 +96,7 @@ export function monitorSync(options: SharedMonitorOptions, mounts: readonly Sync
     ...linkOptions(options),
     kind: 'sync',
     subject: 'External Secrets',
-    observe: (call) => Promise.all(mounts.map((mount) => observeSync(mount, call))),
+    observe: (call) => observeSync(mounts, call),
     record: linkRecord,
   });
 }

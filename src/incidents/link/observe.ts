@@ -1,4 +1,4 @@
-/** Observes External Secrets and the stores of one mount. */
+/** Observes External Secrets and the stores of each mount. */
 
 import type { Call } from '../../core/async/call.ts';
 import type { Cluster } from '../../ports/cluster.ts';
@@ -24,11 +24,19 @@ export interface ObservedSync {
 
 const webhookAgeMs = 60_000;
 
+/** The slow tests come first, so that no mount's reading ages while another's webhook hangs. */
 export async function observeSync(
+  mounts: readonly SyncSources[],
+  call: Call,
+): Promise<readonly ObservedSync[]> {
+  await Promise.all(mounts.map(({ secretSync }) => secretSync.testWebhook(webhookAgeMs, call)));
+  return Promise.all(mounts.map((mount) => observeMount(mount, call)));
+}
+
+async function observeMount(
   { id, vaultName, cluster, secretSync }: SyncSources,
   call: Call,
 ): Promise<ObservedSync> {
-  await secretSync.testWebhook(webhookAgeMs, call);
   const [caches, found] = [cluster.health(), secretSync.syncHealth()];
   const stores = found.length === 0 ? [] : secretSync.stores();
   const withCause = async (outage: SyncOutage): Promise<SyncOutage> => {

@@ -8,6 +8,7 @@ import { roundingMs } from '../delivery/plan/refresh-delay.ts';
 import type { DatabaseUserProgress } from '../delivery/state.ts';
 import { noSecretSeen } from '../delivery/steps/await-databases.ts';
 import type { DatabaseUser, DatabaseUserName, ValueChange } from '../ports/databases.ts';
+import { readChanges } from './metadata/changes.ts';
 import { createdTimeOf, type Dated } from './metadata/dates.ts';
 import { databaseUserKey, readAllSeenSecrets } from './metadata/seen-secrets.ts';
 import { readVerifiedVersion } from './metadata/versions.ts';
@@ -45,8 +46,8 @@ export async function findUnchangedBaseline(
 }
 
 /**
- * Restoring a verified version doesn't change a Secret that has yet to sync a later one. Its operator has nothing to
- * notice, so whatever that has seen counts.
+ * Restoring the verified version's values doesn't change a Secret that has synced no later ones. Its operator has
+ * nothing to notice, so whatever that has seen counts.
  */
 export function withRestoredBaselines(
   { secretSync }: Pick<PlanContext, 'secretSync'>,
@@ -57,14 +58,15 @@ export function withRestoredBaselines(
     restores,
   }: { readonly path: VaultPath; readonly metadata: Dated; readonly restores: number },
 ): DatabaseUserProgress[] {
-  if (restores !== (readVerifiedVersion(metadata) ?? 1)) return users;
-  const timeOf = (version: number): number => Date.parse(createdTimeOf(metadata, version) ?? '');
+  const verified = readVerifiedVersion(metadata) ?? 1;
+  if (restores !== verified && restores !== readChanges(metadata).get(verified)?.restores) return users;
+  const nextAt = Date.parse(createdTimeOf(metadata, verified + 1) ?? '');
   const unchanged = secretSync
     .readersOf(path)
-    .filter(({ refreshTime = '' }) => {
-      const syncedAt = Date.parse(refreshTime);
-      return syncedAt >= timeOf(restores) && syncedAt + roundingMs < timeOf(restores + 1);
-    })
+    .filter(
+      ({ refreshTime = '' }) =>
+        verified === metadata.currentVersion || Date.parse(refreshTime) + roundingMs < nextAt,
+    )
     .map(formatObjectName);
   return users.map((each) => (unchanged.includes(each.reader) ? { ...each, before: noSecretSeen } : each));
 }

@@ -16,10 +16,12 @@ import {
 } from '../../delivery/state.ts';
 import { pathsOf } from '../../permissions/visible-secrets.ts';
 import { firstVersionOfValue, keyStatesOf, setupOf } from '../key-state/read.ts';
+import { readChanges } from '../metadata/changes.ts';
 import type { Dated } from '../metadata/dates.ts';
 import { readDeliveredVersion } from '../metadata/delivered-keys.ts';
 import { hasDatabaseOnRecord } from '../metadata/seen-secrets.ts';
 import { findPendingKeys } from '../metadata/unverified-writes.ts';
+import { readVersionRecords } from '../metadata/versions.ts';
 import { newestVersion } from '../newest-value.ts';
 import { observeOperators } from '../pending-passwords.ts';
 import { recipientsOfKeys } from '../recipients.ts';
@@ -103,6 +105,23 @@ function pathsUsedBy(
   return [...new Set(readers.flatMap(pathsOf))];
 }
 
+/** A write whose response was lost counts as a new value of every key, but most likely changed only those it names. */
+function findRefusedKeys(context: PlanContext, path: VaultPath, metadata: Dated): readonly KeyName[] {
+  const refused = keyStatesOf(setupOf(context, path), metadata).flatMap(({ key, isRefused }) =>
+    isRefused ? key : [],
+  );
+  const change = readChanges(metadata).get(metadata.currentVersion);
+  const hasLostResponse = readVersionRecords(metadata).some(
+    ({ version, actor }) => actor === '?' && version <= metadata.currentVersion,
+  );
+  if (!hasLostResponse || change === undefined || change.restores !== undefined) return refused;
+  const earlier = findRefusedKeys(context, path, {
+    ...metadata,
+    currentVersion: metadata.currentVersion - 1,
+  });
+  return [...refused, ...earlier.filter((key) => !change.keys.includes(key))];
+}
+
 async function findHolds(
   context: PlanContext,
   path: VaultPath,
@@ -110,9 +129,7 @@ async function findHolds(
 ): Promise<readonly Hold[]> {
   if (own !== undefined && own.keys === undefined) return [];
   const metadata = own?.metadata ?? (await context.vault.metadata(path, context.call));
-  const refused = keyStatesOf(setupOf(context, path), metadata).flatMap(({ key, isRefused }) =>
-    isRefused ? key : [],
-  );
+  const refused = findRefusedKeys(context, path, metadata);
   const passwords = hasDatabaseOnRecord(metadata) ? findPendingKeys(metadata) : [];
   const keys = [...new Set([...refused, ...passwords])].filter((key) => !own?.keys?.includes(key));
   const holds = keys.map(async (key): Promise<readonly Hold[]> => {

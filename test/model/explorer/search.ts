@@ -6,7 +6,7 @@ import { judge, type Violation } from './judge.ts';
 import { type Move, movesIn } from './moves.ts';
 import { firstState, play } from './play.ts';
 import type { State } from './state.ts';
-import { followTheList, maxStepsPerKey, userMove } from './user.ts';
+import { followTheList, userMove, usualSteps } from './user.ts';
 import type { World } from './worlds.ts';
 
 export interface SearchOptions {
@@ -86,7 +86,7 @@ export async function search({
   const recover = async ({ installation, state, moves }: Node): Promise<void> => {
     const { steps, violations } = await followTheList(installation, state, moves);
     ways.set(steps, (ways.get(steps) ?? 0) + 1);
-    if (steps > maxStepsPerKey * installation.world.keys.length) longWays += 1;
+    if (steps > usualSteps(installation.world)) longWays += 1;
     for (const each of violations)
       findings.push({ ...each, world: installation.world.name, moves: [...moves, userMove] });
   };

@@ -11,11 +11,14 @@ import { type Behaviour, isUnchecked, type Key, type World } from './worlds.ts';
 
 export const userMove = 'follow the to-do list';
 
-export const maxStepsPerKey = 3;
+/** Three for each key in Vault. An access key's ID is one too. */
+export function usualSteps({ keys }: World): number {
+  return 3 * (keys.length + keys.filter(({ idKey }) => idKey).length);
+}
 
 /** After more than two moves, each can have left work of its own, such as one more token to revoke. */
-function maxSteps({ keys }: World, moves: readonly string[]): number {
-  return moves.filter((each) => each !== userMove).length > 2 ? 20 : maxStepsPerKey * keys.length;
+function maxSteps(world: World, moves: readonly string[]): number {
+  return moves.filter((each) => each !== userMove).length > 2 ? 20 : usualSteps(world);
 }
 
 const repaired: Partial<Record<Behaviour, Behaviour>> = {

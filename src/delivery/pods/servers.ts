@@ -40,8 +40,14 @@ export class ServerRestarts {
 function outcomeOf(server: ConsumerProgress): ServersOutcome | undefined {
   const { by, state, outdated } = server;
   if (by === 'nobody') return outdated === true ? 'stale' : 'switched';
-  if (!isUnfinished(server)) return state === 'ready' || state === 'gone' ? 'switched' : 'stale';
+  if (state === 'ready' || state === 'gone') return 'switched';
+  if (!isUnfinished(server)) return servesUnverified(server) ? 'switched' : 'stale';
   return isServing(server) ? 'switched' : undefined;
+}
+
+/** Whether the wait ran out although new pods are ready. Those refuse every client that isn't restarted. */
+function servesUnverified({ state, reason }: ConsumerProgress): boolean {
+  return state === 'late' && (reason?.code === 'still-rolling-out' || reason?.code === 'pods-unreadable');
 }
 
 function isServing({ reason }: ConsumerProgress): boolean {

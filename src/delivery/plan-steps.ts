@@ -1,5 +1,6 @@
 /** Lists what a planned delivery would do with each object that has the value. */
 
+import { locate } from '../core/names/locate.ts';
 import { formatObjectName, ResourceName, type VaultPath } from '../core/names/names.ts';
 import type { PlanStep } from '../core/plan.ts';
 import { describeReason, type Reason, reasonOf } from '../core/reasons/reason.ts';
@@ -15,6 +16,7 @@ import { describeLoss } from './cards/kept-versions.ts';
 import { consumerState, otherHolder } from './inventory.ts';
 import { loginPlanSteps } from './logins/facts.ts';
 import { isStuckServer, skipIfSecretIsStale, skipIfServerIsStale } from './plan/restart-decision.ts';
+import { clustersInTurn } from './rollout-order.ts';
 import {
   type ConsumerProgress,
   type DatabaseUserProgress,
@@ -32,7 +34,12 @@ export function stepsOfDelivery(
   viewer: PlanViewer,
 ): readonly PlanStep[] {
   const { readers, databaseUsers, consumers, loginChecks = [], others = [], path } = delivery;
-  const isServerStuck = consumers.some(isStuckServer);
+  const stuckServers = consumers.filter(isStuckServer);
+  const isInTurn = clustersInTurn(delivery, viewer.view).length > 0;
+  const turnOf = (each: ConsumerProgress): string | false | undefined =>
+    isInTurn && locate(viewer.view, each).cluster;
+  const isBehindStuckServer = (client: ConsumerProgress): boolean =>
+    stuckServers.some((server) => turnOf(server) === turnOf(client));
   const objectOf = objectNamer(delivery, viewer);
   const updated = new Set(readers.filter(({ state }) => state !== 'skipped').map(formatObjectName));
   return [
@@ -40,13 +47,14 @@ export function stepsOfDelivery(
     ...readers.flatMap((each) => readerSteps(each, objectOf({ ...each, kind: 'ExternalSecret' }), viewer)),
     ...databaseUsers.map((each) => databaseStep(each, objectOf(each))),
     ...consumers.flatMap((each) =>
-      consumerSteps(skipIfServerIsStale(each, isServerStuck), updated, objectOf(each)).map((step) =>
-        step.action === 'keep' && isAssumedToReread(each.reason) && path !== undefined
-          ? assumedMountStep(each, path, viewer, objectOf(each))
-          : step,
+      consumerSteps(skipIfServerIsStale(each, isBehindStuckServer(each)), updated, objectOf(each)).map(
+        (step) =>
+          step.action === 'keep' && isAssumedToReread(each.reason) && path !== undefined
+            ? assumedMountStep(each, path, viewer, objectOf(each))
+            : step,
       ),
     ),
-    ...(isServerStuck ? [stuckServerNote(delivery.target)] : []),
+    ...(stuckServers.length > 0 ? [stuckServerNote(delivery.target)] : []),
     ...findVaultServers(consumers, viewer).map((each) => vaultServerNote(objectOf(each))),
     ...loginPlanSteps(loginChecks.filter(({ testsFirst }) => !testsFirst)),
     ...others.map((each) => otherHolderStep(each, objectOf(each))),

@@ -2,7 +2,7 @@
 
 import { upperSnakeCase } from '../core/text.ts';
 import type { Product } from './product.ts';
-import { findMentions, findProductByImage, products, withoutTag } from './products.ts';
+import { findProductByImage, products, withoutTag } from './products.ts';
 
 export interface FirstStartApp {
   readonly app: string;
@@ -28,12 +28,20 @@ export function findAppWithAdmin(
   const has = (pattern: RegExp | undefined): boolean => variables.some((each) => pattern?.test(each));
   if (!has(/PASS(?:WORD)?$/)) return undefined;
   const running = images.flatMap((image) => findProductByImage(image) ?? []);
+  // A database's other logins have a guard of their own.
+  const apps = running.filter(({ adminPassword, database }) => adminPassword && !database);
   const named =
-    running.find(
-      (each) => each.adminPassword && each.server?.logins?.some(({ password }) => has(password)),
-    ) ?? withAdmin.find(({ adminPassword }) => has(adminPassword));
-  if (named !== undefined || !has(/^ADMIN_PASS(?:WORD)?$/)) return named;
-  // A custom build of the app has its name in that of the image.
-  const mentioned = images.flatMap((image) => findMentions(withoutTag(image).replace(/.*\//, '')));
-  return [...running, ...mentioned.map(({ product }) => product)].find((each) => withAdmin.includes(each));
+    apps.find(({ server }) => server?.logins?.some(({ password }) => has(password))) ??
+    withAdmin.find(({ adminPassword }) => has(adminPassword));
+  if (named !== undefined || !variables.some(isPlainAdminPassword)) return named;
+  return withAdmin.find((app) => running.includes(app) || images.some((image) => isBuildOf(app, image)));
+}
+
+export function isPlainAdminPassword(name: string): boolean {
+  return /^ADMIN_PASS(?:WORD)?$/.test(upperSnakeCase(name));
+}
+
+/** A custom build of an app has the app's name in that of its image. */
+function isBuildOf({ name, sharesName }: Product, image: string): boolean {
+  return !sharesName && withoutTag(image).includes(name.toLowerCase());
 }

@@ -48,7 +48,9 @@ export function identifyKey(clues: KeyClues): KeyIdentity | undefined {
   const found = words.flatMap((name) => identifyName(name, around) ?? []);
   if (isSettingName(key) && !words.some(isCredentialName) && found.every(({ isGuess }) => isGuess))
     return { kind: 'setting' };
-  const all = [...found, ...identifyInPath(key, around)].toSorted(byHarm);
+  const all = [...found, ...identifyInPath(key, around)]
+    .filter(({ kind }) => kind !== 'own' || !isClientsSecret(around))
+    .toSorted(byHarm);
   const firm = all.find(({ isGuess }) => !isGuess);
   // Only a vendor's own row knows that its key protects nothing, whatever it is called.
   const issued = all.find(({ product, kind }) => product?.isVendor && kind === listedKind(product, key));
@@ -64,6 +66,12 @@ function surroundingsOf({ names, path = '', images = [], apps = [] }: KeyClues):
     running: (images.length > 0 ? images : apps).flatMap((each) => findProductByImage(each) ?? []),
     inPath: findMentions(path).map(({ product }) => product),
   };
+}
+
+/** `secret-key` at `paperless/s3` is the bucket's, although Paperless has a key of that name too. */
+function isClientsSecret({ names, path }: Surroundings): boolean {
+  const isPlain = names.every((name) => /^SECRET(?:_?KEY)?$/.test(name));
+  return isPlain && /(?:^|[/_-])(?:s3|buckets?|backups?|oidc|oauth2?)(?:[/_-]|$)/i.test(path);
 }
 
 function isVendorsName(words: readonly string[], { images }: Surroundings): boolean {
@@ -117,7 +125,9 @@ function findListed(name: string, around: Surroundings): KeyIdentity | undefined
   const candidates = [
     ...findMentions(name),
     ...running.filter((each) => mayOwn(each, name, around)).map((product) => ({ product, rest: name })),
-    ...inPath.filter((each) => listedKind(each, name) === 'data').map((product) => ({ product, rest: name })),
+    ...inPath
+      .filter((each) => ['data', 'login'].includes(listedKind(each, name) ?? ''))
+      .map((product) => ({ product, rest: name })),
   ];
   const found = candidates.flatMap(({ product, rest }) => asListed(product, rest, around) ?? []);
   return found.toSorted(byHarm).find(({ isGuess }) => !isGuess) ?? found[0];
@@ -128,7 +138,7 @@ function mayOwn(product: Product, name: string, { inPath: [owner] }: Surrounding
   if (product.isVendor && looksLikeEncryptionKey(name, [])) return false;
   const kind = listedKind(product, name);
   if (owner?.name === product.name || (kind !== 'own' && kind !== 'served')) return true;
-  return !/^PASS(?:WORD)?$/.test(name) && !hasClients(owner);
+  return !/^(?:PASS(?:WORD)?|API_?KEY)$/.test(name) && !hasClients(owner);
 }
 
 function hasClients(product: Product | undefined): boolean {
@@ -149,12 +159,11 @@ function identifyUnlisted(name: string, around: Surroundings): KeyIdentity | und
     return kind && { kind };
   };
   const [{ product } = { product: undefined }] = findMentions(name);
-  return (
-    kindIn(namesOfOneKind) ??
-    (product?.isVendor ? issuedBy(product, name, around) : undefined) ??
-    kindIn(usualNames) ??
-    identifyLogin(name, product, around)
-  );
+  const named = kindIn(namesOfOneKind);
+  if (!product?.isVendor) return named ?? kindIn(usualNames) ?? identifyLogin(name, product, around);
+  // `LASTFM_SESSION_KEY` is a login at the vendor, and doesn't sign the app's own sessions.
+  if (named?.kind === 'own') return { kind: 'issued', product, isGuess: true };
+  return named ?? issuedBy(product, name, around);
 }
 
 /** If the issuer gets the value too, a script may install it there. */

@@ -32,6 +32,8 @@ export interface Product {
   readonly aliases?: string;
   /** Matched against the image without its tag. Default: an image that is named after the app. */
   readonly image?: RegExp;
+  /** Set if other programs have its name in their images, as `grafana/loki` does. */
+  readonly sharesName?: true;
   /** Set for a service that doesn't run in the cluster. It has issued every credential that is named after it. */
   readonly isVendor?: true;
   /** The names of its keys, without the app's own name in front. Underscores don't count. */

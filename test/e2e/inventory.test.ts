@@ -59,9 +59,9 @@ it.for(screens)(
     expect(ages).toEqual(ages.toSorted((a, b) => b - a));
     expect(world.vault.custom('home/plex')['chatelaine-every']).toMatch(/^api-key=90d\|U/);
     // The other key had no suggestion, and the user didn't answer it.
-    expect(world.vault.custom('home/paperless')).toMatchObject({
-      'chatelaine-locations': 'db-password=shared',
-      'chatelaine-every': expect.stringMatching(/secret-key=90d$/),
+    expect(world.vault.custom('home/home-assistant')).toMatchObject({
+      'chatelaine-locations': 'mqtt-password=shared',
+      'chatelaine-every': expect.stringMatching(/recorder-key=90d$/),
     });
 
     await button('Show due dates').click();

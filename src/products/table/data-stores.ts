@@ -25,6 +25,7 @@ const redis: ServerKind = {
 
 const redisKeys = { served: 'PASSWORD REDIS_PASSWORD REQUIREPASS' };
 
+/** A key that a cluster's members share is a `login`, because a rolling restart with a new one splits the cluster. */
 export const dataStores: readonly Product[] = [
   {
     name: 'PostgreSQL',
@@ -93,7 +94,7 @@ export const dataStores: readonly Product[] = [
     name: 'MongoDB',
     aliases: 'MONGO',
     image: /(?:^|\/)mongo(?:db)?$/,
-    keys: { 'first-start': 'ROOT_PASSWORD INITDB_ROOT_PASSWORD', own: 'REPLICA_SET_KEY' },
+    keys: { 'first-start': 'ROOT_PASSWORD INITDB_ROOT_PASSWORD', login: 'REPLICA_SET_KEY' },
     database: {
       taken: 'once',
       unique: 'MONGO_INITDB_ROOT_PASSWORD MONGODB_ROOT_PASSWORD',
@@ -156,7 +157,7 @@ export const dataStores: readonly Product[] = [
   {
     name: 'RabbitMQ',
     image: /(?:^|\/)rabbitmq$/,
-    keys: { own: 'ERLANG_COOKIE ERL_COOKIE' },
+    keys: { login: 'ERLANG_COOKIE ERL_COOKIE' },
     adminPassword: /^RABBITMQ_DEFAULT_PASS$/,
     server: {
       type: 'rabbitmq',
@@ -225,5 +226,5 @@ export const dataStores: readonly Product[] = [
     name: 'Kafka',
     keys: { served: 'CLIENT_PASSWORDS INTER_BROKER_PASSWORD CONTROLLER_PASSWORD SYSTEM_USER_PASSWORD' },
   },
-  { name: 'EMQX', keys: { 'first-start': 'DASHBOARD_DEFAULT_PASSWORD', own: 'NODE_COOKIE' } },
+  { name: 'EMQX', keys: { 'first-start': 'DASHBOARD_DEFAULT_PASSWORD', login: 'NODE_COOKIE' } },
 ];

@@ -16,11 +16,16 @@ const withPages: readonly Product[] = [
       name: /(?:^|_)(?:GH|GITHUB)_(?:COM_)?(?:(?:API_|(?:PERSONAL_)?ACCESS_)?TOKEN|PAT)$/,
     },
   }),
-  vendor('Cloudflare Tunnel', 'Networking → Tunnels → Rotate token', 'https://dash.cloudflare.com/', {
-    aliases: 'CLOUDFLARED CF_TUNNEL',
-    image: /(?:^|\/)cloudflared$/,
-    keys: { issued: 'TUNNEL_TOKEN TUNNEL_SECRET TUNNEL_CRED_CONTENTS' },
-  }),
+  vendor(
+    'Cloudflare Tunnel',
+    'Networking → Tunnels → Rotate token',
+    'https://dash.cloudflare.com/?to=/:account/tunnels',
+    {
+      aliases: 'CLOUDFLARED CF_TUNNEL',
+      image: /(?:^|\/)cloudflared$/,
+      keys: { issued: 'TUNNEL_TOKEN TUNNEL_SECRET TUNNEL_CRED_CONTENTS' },
+    },
+  ),
   vendor('Cloudflare', 'My Profile → API Tokens', 'https://dash.cloudflare.com/profile/api-tokens', {
     aliases: 'CF',
     loginToken: { type: 'cloudflare', name: /(?:^|_)(?:CF|CLOUDFLARE)_(?:(?:DNS|ZONE)_)?(?:API_)?TOKEN$/ },
@@ -49,7 +54,7 @@ const withPages: readonly Product[] = [
   vendor('Telegram', 'a chat with BotFather', 'https://t.me/botfather'),
   vendor('Pushover', 'Your Applications', 'https://pushover.net/'),
   vendor('OpenAI', 'API keys', 'https://platform.openai.com/api-keys'),
-  vendor('Anthropic', 'Settings → API keys', 'https://console.anthropic.com/settings/keys'),
+  vendor('Anthropic', 'Settings → API keys', 'https://platform.claude.com/settings/keys'),
   vendor('OpenRouter', 'Settings → API Keys', 'https://openrouter.ai/settings/keys'),
   vendor('Gemini', 'Google AI Studio → API keys', 'https://aistudio.google.com/apikey'),
   vendor('Hugging Face', 'Settings → Access Tokens', 'https://huggingface.co/settings/tokens', {
@@ -76,7 +81,7 @@ const withPages: readonly Product[] = [
     'https://app.docker.com/settings/personal-access-tokens',
   ),
   vendor('Spotify', 'the developer dashboard', 'https://developer.spotify.com/dashboard'),
-  vendor('Last.fm', 'API accounts', 'https://www.last.fm/api/account/create'),
+  vendor('Last.fm', 'API accounts', 'https://www.last.fm/api/accounts'),
   vendor('TMDB', 'Settings → API', 'https://www.themoviedb.org/settings/api'),
   vendor('Stripe', 'Developers → API keys', 'https://dashboard.stripe.com/apikeys'),
   vendor('Hetzner', 'your project → Security → API tokens', undefined, { aliases: 'HCLOUD' }),

@@ -8,6 +8,7 @@ import type { KeyIdentity } from '../../products/identify.ts';
 import type { StoredEntries } from '../metadata/lists.ts';
 import { isConfirmedRotatable } from '../metadata/locations.ts';
 import { identifyKeys } from './identity.ts';
+import { findFirstStartKeys } from './names-in-use.ts';
 
 export const KeyCaution = z.strictObject({
   key: KeyName,
@@ -27,14 +28,17 @@ export function findCautions(
     if (identity === undefined || identity.isGuess || isConfirmedRotatable(metadata, key)) return [];
     if (identity.kind === 'data') return { key, kind: identity.kind };
     // A login shows whether the new value works.
-    return loginChecksAt(ports, path, [key]).length > 0 ? [] : cautionAbout(key, identity);
+    if (loginChecksAt(ports, path, [key]).length > 0) return [];
+    // The result already doubts such a password.
+    const isDoubted = identity.kind === 'first-start' && findFirstStartKeys(ports, path, [key]).length > 0;
+    return isDoubted ? [] : cautionAbout(key, identity);
   });
 }
 
 function cautionAbout(key: KeyName, { kind, product }: KeyIdentity): readonly KeyCaution[] {
-  // The result already doubts an `adminPassword`.
-  const isIgnored = kind === 'first-start' && product?.adminPassword === undefined;
-  return product !== undefined && (kind === 'issued' || isIgnored) ? [{ key, kind, app: product.name }] : [];
+  return product !== undefined && (kind === 'issued' || kind === 'first-start')
+    ? [{ key, kind, app: product.name }]
+    : [];
 }
 
 export function describeCaution({ key, kind, app }: KeyCaution): string {

@@ -3,7 +3,7 @@
 import type { KeyName, VaultPath } from '../../core/names/names.ts';
 import type { Ports } from '../../engine/operation.ts';
 import type { Workload } from '../../ports/workloads.ts';
-import { type FirstStartApp, findFirstStartApp } from '../../products/first-start.ts';
+import { type FirstStartApp, findFirstStartApp, isPlainAdminPassword } from '../../products/first-start.ts';
 
 export interface KeyInUse {
   readonly key: KeyName;
@@ -57,8 +57,9 @@ export function findFirstStartKeys(
   keys: readonly KeyName[],
 ): readonly (FirstStartApp & { readonly key: KeyName })[] {
   return findNamesInUse(ports, path, keys).flatMap(({ key, names, variables, workloads }) => {
+    // None of these apps reads a variable with so plain a name, so it may be a script's that sets the password.
     const app = findFirstStartApp(
-      [...names, ...variables],
+      [...names, ...variables.filter((each) => !isPlainAdminPassword(each))],
       workloads.flatMap(({ images = [] }) => images),
     );
     return app === undefined ? [] : { ...app, key };

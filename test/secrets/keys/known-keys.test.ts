@@ -63,6 +63,15 @@ test.each([`secret rotate home/sh* --confirm`, `secret leaked ${app} --confirm`]
   },
 );
 
+test('a script rotates a key that Grafana’s pod gets as ADMIN_PASSWORD, with a warning', async () => {
+  const { harness, rotate } = open('login', 'vault-only');
+  const knownVariables = [{ name: 'ADMIN_PASSWORD', key: 'login' }];
+  harness.cluster.run(workload('home/grafana', { images: ['grafana/grafana:12'], knownVariables }), 'shelf');
+  const card = await harness.ask(rotate, shell);
+  expect(card.state).toBe('success');
+  expect(wordsOf(card)).toContain('Grafana reads login only at its first start');
+});
+
 const steps = /1\. Get a new value from GitHub.*2\. .*3\. Revoke/s;
 
 test.each([

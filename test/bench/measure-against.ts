@@ -9,6 +9,7 @@ import { buildBundle } from './build-bundle.ts';
 import { commonOptions, withoutSettleTime } from './common-options.ts';
 import { ask, settledMemory } from './measure-cache.ts';
 import { sampleList } from './measure-inventory.ts';
+import { sampleSealAlert } from './measure-seal.ts';
 import type { Row } from './report.ts';
 import { sampleSize } from './sample-size.ts';
 import { appName, clusterSeed, vaultSeed } from './seed-rotations.ts';
@@ -24,6 +25,7 @@ const comparisons = [
   { name: 'rotation', run: measureRotations, rounds: 20, maxRatio: 1.05 },
   { name: 'list', run: measureWarmList, rounds: 4, maxRatio: 1.05 },
   { name: 'cache', run: measureFullCache, rounds: 8, maxRatio: 1.05 },
+  { name: 'seal', run: measureSealAlert, rounds: sampleSize(5, 2), maxRatio: 1.05 },
   { name: 'idle', run: measureIdleCpu, rounds: sampleSize(4, 2), maxRatio: 1.1 },
   { name: 'pods', run: measureManyPods, rounds: 3, maxRatio: 1.1 },
 ];
@@ -99,6 +101,10 @@ async function measureFullCache(bundle: string, record: AddSample): Promise<void
     record(`start to ready with ${externalSecrets} ExternalSecrets, ms`, startMs);
     record(`resident memory with ${externalSecrets} ExternalSecrets, MB`, await settledMemory(bot));
   });
+}
+
+async function measureSealAlert(bundle: string, record: AddSample): Promise<void> {
+  record('from a seal halfway between two polls to its alert, ms', await sampleSealAlert(bundle));
 }
 
 async function measureIdleCpu(bundle: string, record: AddSample): Promise<void> {

@@ -34,7 +34,8 @@ export function remoteObjects(mount: string): readonly Manifest[] {
   const { objects } = seedHomelab();
   const named = (...names: readonly string[]): readonly Manifest[] =>
     objects.filter(({ metadata }) => names.includes(metadata.name ?? ''));
-  const apps = [...named('jellyfin', 'radarr'), ...replaceIn(named('jellyfin'), 'jellyfin', 'preview')];
+  const preview = replaceIn(replaceIn(named('jellyfin'), 'jellyfin', 'preview'), 'JELLYFIN', 'PREVIEW');
+  const apps = [...named('jellyfin', 'radarr'), ...preview];
   return [
     ...named('media', 'external-secrets'),
     ...named('vault').map((store) => withMount(store, mount)),

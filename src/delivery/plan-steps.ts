@@ -15,7 +15,12 @@ import { isVisible } from '../verdict/inventory.ts';
 import { describeLoss } from './cards/kept-versions.ts';
 import { consumerState, otherHolder } from './inventory.ts';
 import { loginPlanSteps } from './logins/facts.ts';
-import { isStuckServer, skipIfSecretIsStale, skipIfServerIsStale } from './plan/restart-decision.ts';
+import {
+  isKeptOnRequest,
+  isStuckServer,
+  skipIfSecretIsStale,
+  skipIfServerIsStale,
+} from './plan/restart-decision.ts';
 import { clustersInTurn } from './rollout-order.ts';
 import {
   type ConsumerProgress,
@@ -34,7 +39,7 @@ export function stepsOfDelivery(
   viewer: PlanViewer,
 ): readonly PlanStep[] {
   const { readers, databaseUsers, consumers, loginChecks = [], others = [], path } = delivery;
-  const stuckServers = consumers.filter(isStuckServer);
+  const stuckServers = consumers.some(isKeptOnRequest) ? [] : consumers.filter(isStuckServer);
   const isInTurn = clustersInTurn(delivery, viewer.view).length > 0;
   const turnOf = (each: ConsumerProgress): string | false | undefined =>
     isInTurn && locate(viewer.view, each).cluster;

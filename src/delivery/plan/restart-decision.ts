@@ -220,9 +220,13 @@ export function skipIfLockedOut(
 }
 
 /** Whether it is a server that needs a restart, and that the bot can't restart although the user didn't forbid it. */
-export function isStuckServer({ isServer, by, outdated, reason }: ConsumerProgress): boolean {
-  const isWanted = reason?.code === 'restart-skipped' && reason.cause.code === 'no-restart-flag';
-  return isServer === true && by === 'nobody' && outdated === true && !isWanted;
+export function isStuckServer(consumer: ConsumerProgress): boolean {
+  const { isServer, by, outdated } = consumer;
+  return isServer === true && by === 'nobody' && outdated === true && !isKeptOnRequest(consumer);
+}
+
+export function isKeptOnRequest({ reason }: ConsumerProgress): boolean {
+  return reason?.code === 'restart-skipped' && reason.cause.code === 'no-restart-flag';
 }
 
 /** Skips a client's restart if its server keeps the old value, because the new pods couldn't log in. */

@@ -8,11 +8,6 @@ import { count, listInProse } from '../../src/core/text.ts';
 import { keyArguments, pathArgument, secretTarget } from '../../src/dispatcher/arguments/schemas.ts';
 import { type CommandContext, defineCommand } from '../../src/dispatcher/command.ts';
 import { readWorkOn, workSourceOf } from '../../src/overview/open-work.ts';
-import { workLines } from '../../src/overview/todo/cards.ts';
-import type { WorkItem } from '../../src/overview/todo/items.ts';
-import { workKinds } from '../../src/overview/todo/kinds.ts';
-import { readWork } from '../../src/overview/todo/read.ts';
-import { workFacts } from '../../src/overview/todo/wording.ts';
 import type { Secret } from '../../src/permissions/visible-secrets.ts';
 import type { MetadataChange } from '../../src/ports/vault.ts';
 import {
@@ -23,6 +18,11 @@ import {
   workId,
 } from '../../src/secrets/metadata/dismissals.ts';
 import { previewHistory, updateHistory } from '../../src/secrets/metadata/update.ts';
+import { workLines } from '../../src/todo/cards.ts';
+import type { WorkItem } from '../../src/todo/items.ts';
+import { workKinds } from '../../src/todo/kinds.ts';
+import { readWork } from '../../src/todo/read.ts';
+import { workFacts } from '../../src/todo/wording.ts';
 
 const args = z
   .object({

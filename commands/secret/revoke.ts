@@ -6,8 +6,8 @@ import { regenerateArgument } from '../../src/dispatcher/arguments/regenerate.ts
 import { keyArguments, pathArgument, secretTarget } from '../../src/dispatcher/arguments/schemas.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
 import { start } from '../../src/engine/start.ts';
-import { planRevocation } from '../../src/issuers/revocation/plan.ts';
-import { checkRevokePermission, revocation } from '../../src/issuers/revocation/revocation.ts';
+import { planRevocation } from '../../src/operations/revocation/plan.ts';
+import { checkRevokePermission, revocation } from '../../src/operations/revocation/revocation.ts';
 import { findSecretToChange } from '../../src/secrets/choose-path.ts';
 import { vaultLock } from '../../src/secrets/write/vault-lock.ts';
 

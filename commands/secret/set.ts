@@ -20,16 +20,16 @@ import { type CommandContext, defineCommand } from '../../src/dispatcher/command
 import { rereadsArgument } from '../../src/dispatcher/plan/mounts.ts';
 import type { PlannedWork } from '../../src/engine/operation.ts';
 import { start } from '../../src/engine/start.ts';
+import { setByHand } from '../../src/operations/set/by-hand.ts';
+import { setFromFile } from '../../src/operations/set/from-file.ts';
+import { revocationWarnings } from '../../src/operations/set/issued-values.ts';
+import { planSet, type SetOptions } from '../../src/operations/set/plan.ts';
+import type { SetRequest } from '../../src/operations/set/set.ts';
+import { type SetByHandState, type SetState, setType } from '../../src/operations/set/state.ts';
+import { commandByHand } from '../../src/operations/version/command-by-hand.ts';
 import { approvedValues, createFirstValueCheck } from '../../src/proposals/first-values.ts';
-import { setByHand } from '../../src/secrets/set/by-hand.ts';
-import { setFromFile } from '../../src/secrets/set/from-file.ts';
-import { revocationWarnings } from '../../src/secrets/set/issued-values.ts';
-import { planSet, type SetOptions } from '../../src/secrets/set/plan.ts';
-import type { SetRequest } from '../../src/secrets/set/set.ts';
-import { type SetByHandState, type SetState, setType } from '../../src/secrets/set/state.ts';
 import type { ValueSubject } from '../../src/secrets/values/request.ts';
 import { valueLinkCard } from '../../src/secrets/values/request-cards.ts';
-import { commandByHand } from '../../src/secrets/write/command-by-hand.ts';
 import { describeSubject } from '../../src/secrets/write/state.ts';
 import { vaultLockKey } from '../../src/secrets/write/vault-lock.ts';
 

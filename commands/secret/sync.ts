@@ -7,9 +7,9 @@ import { regenerateArgument } from '../../src/dispatcher/arguments/regenerate.ts
 import { secretTarget } from '../../src/dispatcher/arguments/schemas.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
 import { start } from '../../src/engine/start.ts';
+import { planSync } from '../../src/operations/sync/plan.ts';
+import { sync as syncOperation } from '../../src/operations/sync/sync.ts';
 import { startStaged } from '../../src/rotation/staged/start.ts';
-import { planSync } from '../../src/secrets/sync/plan.ts';
-import { sync as syncOperation } from '../../src/secrets/sync/sync.ts';
 
 const schema = z.object({
   target: secretTarget(),

@@ -1,22 +1,22 @@
 /** `secret todo`: lists the open work on the secrets that the user can see. */
 
 import { z } from 'zod';
+import { freshnessLines, gapLines } from '../../src/catalog/catalog.ts';
+import { joinCoverage } from '../../src/catalog/read-cache.ts';
 import type { Card, Text } from '../../src/core/cards/card.ts';
 import { count } from '../../src/core/text.ts';
 import { type CommandContext, defineCommand } from '../../src/dispatcher/command.ts';
 import { uncheckedSources } from '../../src/dispatcher/facts/queries.ts';
 import { freezeLines } from '../../src/freeze/status-lines.ts';
-import { freshnessLines, gapLines } from '../../src/overview/catalog/catalog.ts';
-import { joinCoverage } from '../../src/overview/catalog/read-cache.ts';
 import { markChecksInProgress } from '../../src/overview/checks-in-progress.ts';
 import { readVisibleObjectWork, workSourceOf } from '../../src/overview/open-work.ts';
-import { mayWorkOn, nextActions } from '../../src/overview/todo/actions.ts';
-import { workCard, workLines } from '../../src/overview/todo/cards.ts';
-import type { WorkItem } from '../../src/overview/todo/items.ts';
-import { workKinds } from '../../src/overview/todo/kinds.ts';
-import { joinWork, readWork } from '../../src/overview/todo/read.ts';
-import { workFacts } from '../../src/overview/todo/wording.ts';
 import { staleCacheLines } from '../../src/ports/cluster.ts';
+import { mayWorkOn, nextActions } from '../../src/todo/actions.ts';
+import { workCard, workLines } from '../../src/todo/cards.ts';
+import type { WorkItem } from '../../src/todo/items.ts';
+import { workKinds } from '../../src/todo/kinds.ts';
+import { joinWork, readWork } from '../../src/todo/read.ts';
+import { workFacts } from '../../src/todo/wording.ts';
 import { list } from './list/list.ts';
 import { listSources } from './list/sources.ts';
 

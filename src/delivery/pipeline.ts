@@ -1,6 +1,6 @@
 /**
  * The parts of a delivery, from which each operation lists its steps: prepare → write → sync → restart → verify. Each
- * may run again after a crash. secrets/write/steps.ts has the list for a KV version.
+ * may run again after a crash. operations/version/steps.ts has the list for a KV version.
  */
 
 import type { OperationStep, StepContext } from '../engine/operation.ts';

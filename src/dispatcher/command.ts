@@ -1,6 +1,7 @@
 /** Defines what a command is. */
 
 import type { z } from 'zod';
+import type { MetadataCache } from '../catalog/metadata-cache.ts';
 import type { Answer, Text } from '../core/cards/card.ts';
 import type { ChatelaineError } from '../core/errors.ts';
 import type { Actor, RoleName } from '../core/names/names.ts';
@@ -9,14 +10,13 @@ import type { Discover } from '../discovery/discover.ts';
 import type { Fleet, PlannedWork, RequestContext } from '../engine/operation.ts';
 import type { RecordStore } from '../engine/records/records.ts';
 import type { Freezes } from '../freeze/store.ts';
-import type { MetadataCache } from '../overview/catalog/metadata-cache.ts';
+import type { ValueFiles } from '../operations/set/from-file.ts';
 import type { Permission } from '../permissions/permissions.ts';
 import type { DoctorCheck } from '../ports/doctor.ts';
 import type { Stage, ViewName } from '../ports/fleet.ts';
 import type { SyncedSecret } from '../ports/secret-sync.ts';
 import type { ProposalServices } from '../proposals/services.ts';
 import type { Recovery } from '../recovery/readiness.ts';
-import type { ValueFiles } from '../secrets/set/from-file.ts';
 import type { ValueRequests } from '../secrets/values/request.ts';
 import type { RawArguments } from './arguments/raw.ts';
 import { isDryRun, planFlags } from './plan/flags.ts';

@@ -3,6 +3,7 @@
 import { createHash } from 'node:crypto';
 import { LRUCache } from 'lru-cache';
 import { z } from 'zod';
+import { metadataCacheOf } from '../catalog/metadata-cache.ts';
 import { withDeadline } from '../core/async/call.ts';
 import { type Answer, type CardState, withVault } from '../core/cards/card.ts';
 import { errorCard, internalError } from '../core/cards/error-card.ts';
@@ -17,7 +18,6 @@ import type { ResultFacts } from '../core/result/schema.ts';
 import type { Operations } from '../engine/operation.ts';
 import { isFromTerminal } from '../engine/records/signature.ts';
 import { requireSomewhere } from '../engine/views.ts';
-import { metadataCacheOf } from '../overview/catalog/metadata-cache.ts';
 import { HomePages } from '../overview/home/home.ts';
 import { type Secrets, secretsIn } from '../permissions/visible-secrets.ts';
 import { isFleetOfOne, type ViewName, viewField } from '../ports/fleet.ts';

@@ -127,7 +127,7 @@ export interface OperationEnding extends Pick<OperationStatus, 'fault'> {
 
 export type OperationStart = Pick<JournalEntry, 'kind' | 'state'>;
 
-/** rollback/automatic/trigger.ts implements this. */
+/** rollback/trigger.ts implements this. */
 export interface AutomaticRollback {
   /** Returns the rollback that takes over from an operation, as a successor would, if its new value is to be undone. */
   startAfter(kind: string, state: JournalEntry['state'], ending: OperationEnding): OperationStart | undefined;

@@ -1,5 +1,6 @@
 /** Lists recent changes, for `secret activity` and the home page. */
 
+import { type DatedRoleRotation, type DatedVersion, preferredReader } from '../catalog/metadata-cache.ts';
 import { botCommand } from '../core/cards/bot-command.ts';
 import { mentionActor, type Text } from '../core/cards/card.ts';
 import { quoted } from '../core/cards/message.ts';
@@ -10,7 +11,6 @@ import { describeWrites } from '../permissions/freeze-scope.ts';
 import { type ProposalRecord, proposalSubject } from '../proposals/proposal.ts';
 import { describeAction, describeChangeOutcome } from '../secrets/change-cards.ts';
 import { readChanges } from '../secrets/metadata/changes.ts';
-import { type DatedRoleRotation, type DatedVersion, preferredReader } from './catalog/metadata-cache.ts';
 import { changeWords } from './home/tasks.ts';
 
 /** Returns the note for a list that leaves out unsigned or unreadable records. */

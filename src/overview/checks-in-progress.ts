@@ -5,7 +5,7 @@ import { findLockedKeys } from '../engine/locks.ts';
 import type { Context } from '../engine/operation.ts';
 import type { RecordStore } from '../engine/records/records.ts';
 import { vaultLockKey } from '../secrets/write/vault-lock.ts';
-import type { WorkItem } from './todo/items.ts';
+import type { WorkItem } from '../todo/items.ts';
 
 type LockContext = Pick<Context, 'vault' | 'call'> & { readonly records: RecordStore };
 

@@ -1,5 +1,6 @@
 /** Reads the to-do list for a command. */
 
+import type { MetadataCache } from '../catalog/metadata-cache.ts';
 import type { Call } from '../core/async/call.ts';
 import type { Context, View } from '../engine/operation.ts';
 import type { RecordStore } from '../engine/records/records.ts';
@@ -11,13 +12,12 @@ import { secretsAwaitingValues } from '../proposals/stored-proposals.ts';
 import { findOrphanedRoles } from '../rotation/leaks/orphaned-roles.ts';
 import { isObjectInScope } from '../rotation/leaks/scope.ts';
 import { leakedPathsOf } from '../secrets/leaks/leaked-paths.ts';
-import type { MetadataCache } from './catalog/metadata-cache.ts';
+import { mayWorkOn } from '../todo/actions.ts';
+import type { WorkItem } from '../todo/items.ts';
+import { itemOfObject, readObjectWork } from '../todo/leaked-objects.ts';
+import { readOrphanedWork } from '../todo/orphaned-leaks.ts';
+import { readWork, type WorkList, type WorkSource } from '../todo/read.ts';
 import { markChecksInProgress } from './checks-in-progress.ts';
-import { mayWorkOn } from './todo/actions.ts';
-import type { WorkItem } from './todo/items.ts';
-import { itemOfObject, readObjectWork } from './todo/leaked-objects.ts';
-import { readOrphanedWork } from './todo/orphaned-leaks.ts';
-import { readWork, type WorkList, type WorkSource } from './todo/read.ts';
 
 interface WorkContext extends Context {
   readonly rotations: MetadataCache;

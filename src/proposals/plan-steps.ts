@@ -3,9 +3,9 @@
 import { namesakeIn } from '../core/names/locate.ts';
 import { noteSteps, type PlanKey, type PlanStep } from '../core/plan.ts';
 import type { View } from '../engine/operation.ts';
+import { generatedKey } from '../operations/version/plan-steps.ts';
 import { shownVaultName } from '../ports/fleet.ts';
 import { keyNamesOf, locationsOf, type ValueSource } from '../secrets/values/sources.ts';
-import { generatedKey } from '../secrets/write/plan-steps.ts';
 import type { ApplyState, ProposeState } from './proposal.ts';
 
 export function stepsOfProposal(state: ProposeState, view: View): readonly PlanStep[] {

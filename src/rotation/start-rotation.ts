@@ -2,7 +2,7 @@
 
 import type { Answer } from '../core/cards/card.ts';
 import { type StartContext, start } from '../engine/start.ts';
-import type { VersionContext } from '../secrets/write/plan.ts';
+import type { VersionContext } from '../operations/version/plan.ts';
 import type { RotationRequest } from './kinds/definition.ts';
 import { kindFor, rotationLocks } from './kinds/kinds.ts';
 

@@ -1,10 +1,10 @@
 import { afterEach, expect, test } from 'vitest';
 import { startWatch, type Watch } from '../../src/app/watchers/run.ts';
+import { MetadataCache } from '../../src/catalog/metadata-cache.ts';
 import { plainText } from '../../src/core/cards/card.ts';
 import { type Clock, systemClock } from '../../src/core/clock.ts';
 import { silentLog } from '../../src/core/log.ts';
 import { Freezes } from '../../src/freeze/store.ts';
-import { MetadataCache } from '../../src/overview/catalog/metadata-cache.ts';
 import type { Replica } from '../../src/ports/vault.ts';
 import { until } from '../engine/world.ts';
 import { externalSecret, FakeCluster } from '../support/fake-cluster.ts';

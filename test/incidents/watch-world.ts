@@ -1,12 +1,12 @@
 import { startVault, type VaultStandIn } from '../../playground/vault/stand-in.ts';
 import { startWatch, type Watch } from '../../src/app/watchers/run.ts';
+import { MetadataCache } from '../../src/catalog/metadata-cache.ts';
 import { connectVault } from '../../src/clients/vault/connect.ts';
 import { type Card, plainText } from '../../src/core/cards/card.ts';
 import { systemClock } from '../../src/core/clock.ts';
 import { silentLog } from '../../src/core/log.ts';
 import type { VaultMount } from '../../src/core/names/names.ts';
 import { Freezes } from '../../src/freeze/store.ts';
-import { MetadataCache } from '../../src/overview/catalog/metadata-cache.ts';
 import type { Leases } from '../../src/ports/leases.ts';
 import type { MessageRef, ThreadedSurface } from '../../src/ports/surface.ts';
 import type { ExpiringCertificate, Vault, VaultFault } from '../../src/ports/vault.ts';

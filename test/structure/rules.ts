@@ -23,6 +23,9 @@ const features = [
   'login-checks',
   'rotation',
   'issuers',
+  'operations',
+  'catalog',
+  'todo',
   'rollback',
   'overview',
   'certificates',
@@ -34,18 +37,17 @@ const features = [
   'discovery',
 ].map((name) => `src/${name}`);
 
-/** Writing a version, restoring one and the steps at an issuer are parts of the same operations, so they share a layer. */
+/** What it takes to write a value and deliver it. */
 const writing = [
   ...foundation,
   'src/delivery',
   'src/secrets',
   'src/login-checks',
-  'src/rollback/restore',
-  'src/issuers/steps',
+  'src/issuers',
+  'src/operations',
 ];
 
-/** The overview's parts that only read Vault. The schedule and the response to a leak use them too. */
-const reading = [...writing, 'src/overview/catalog', 'src/overview/todo', 'src/overview/reminder'];
+const reading = [...writing, 'src/catalog', 'src/todo'];
 
 const rotating = [...reading, 'src/certificates', 'src/rotation'];
 
@@ -108,16 +110,14 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   'src/engine': ['src/core', 'src/ports', 'src/permissions'],
   'src/freeze': foundation,
   'src/delivery': foundation,
-  'src/login-checks/run': writing,
+  'src/login-checks': writing,
   'src/secrets': writing,
-  'src/rollback/restore': writing,
-  'src/issuers/steps': writing,
-  'src/overview/catalog': reading,
-  'src/overview/todo': reading,
-  'src/overview/reminder': reading,
+  'src/issuers': writing,
+  'src/operations': writing,
+  'src/catalog': reading,
+  'src/todo': reading,
   'src/rotation': rotating,
-  'src/issuers/revocation': rotating,
-  'src/rollback/automatic': rotating,
+  'src/rollback': rotating,
   'src/overview': [...foundation, ...features],
   'src/certificates': foundation,
   'src/access': foundation,
@@ -137,7 +137,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     'src/secrets',
     'src/presets',
     'src/rotation',
-    'src/overview/reminder/slot.ts',
+    'src/todo/reminder/slot.ts',
     'src/clients/kubernetes/kubeconfig.ts',
   ],
   // `init` uses the manifest planner, and the schema of the configuration that it writes.

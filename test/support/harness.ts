@@ -17,6 +17,8 @@ import { createOperations, type RunningOperations } from '../../src/engine/opera
 import type { RecordStore } from '../../src/engine/records/records.ts';
 import { createGates } from '../../src/freeze/gate.ts';
 import { Freezes } from '../../src/freeze/store.ts';
+import type { OwnLoginRestore } from '../../src/operations/restore/write.ts';
+import { handleSetValues } from '../../src/operations/set/set.ts';
 import { permissionsFrom } from '../../src/permissions/check-permission.ts';
 import { type Grant, type Permission, permissionNames } from '../../src/permissions/permissions.ts';
 import type { DoctorCheck } from '../../src/ports/doctor.ts';
@@ -28,11 +30,9 @@ import { approvedValues, createFirstValueCheck } from '../../src/proposals/first
 import { bootstrapValueHandler } from '../../src/proposals/plan/bootstrap-values.ts';
 import type { ProposalServices } from '../../src/proposals/services.ts';
 import { Confirmations } from '../../src/recovery/confirmations.ts';
-import { rollbackOperation } from '../../src/rollback/automatic/rollback.ts';
-import { automaticRollback } from '../../src/rollback/automatic/trigger.ts';
-import type { OwnLoginRestore } from '../../src/rollback/restore/write.ts';
+import { rollbackOperation } from '../../src/rollback/rollback.ts';
+import { automaticRollback } from '../../src/rollback/trigger.ts';
 import type { Schedule } from '../../src/rotation/batch/batch.ts';
-import { handleSetValues } from '../../src/secrets/set/set.ts';
 import { PendingValues } from '../../src/secrets/values/pending.ts';
 import type { ValueHandler } from '../../src/secrets/values/request.ts';
 import { renderCard } from '../../src/terminal/render-card.ts';

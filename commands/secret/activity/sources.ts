@@ -1,13 +1,13 @@
 /** Reads the new versions, role rotations, certificate renewals, secret removals and incidents for `secret activity`. */
 
 import pLimit from 'p-limit';
+import type { DatedRoleRotation, DatedVersion } from '../../../src/catalog/metadata-cache.ts';
 import { isRecoverable } from '../../../src/core/async/interruption.ts';
 import { isKnownError } from '../../../src/core/errors.ts';
 import { formatObjectName, namespaceOf } from '../../../src/core/names/names.ts';
 import type { CommandContext } from '../../../src/dispatcher/command.ts';
 import { readRecentIncidents } from '../../../src/incidents/recent-incidents.ts';
 import type { ActivityEntry } from '../../../src/overview/activity.ts';
-import type { DatedRoleRotation, DatedVersion } from '../../../src/overview/catalog/metadata-cache.ts';
 import type { Certificate } from '../../../src/ports/certificates.ts';
 import { mayReadRecord, qualifiedTarget } from '../../../src/proposals/views.ts';
 import type { MountSecrets } from '../list/sources.ts';

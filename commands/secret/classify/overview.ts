@@ -1,12 +1,12 @@
 /** Works out what the bot could do for each key: from names, or in the CLI from what the cluster shows. */
 
+import { workloadsOfKey } from '../../../src/catalog/catalog.ts';
 import { formatObjectName } from '../../../src/core/names/names.ts';
 import { classOfLocation, findLoginName } from '../../../src/discovery/by-name.ts';
 import type { FoundEvidence, KeyClass, KeyFinding } from '../../../src/discovery/finding.ts';
 import type { CommandContext } from '../../../src/dispatcher/command.ts';
-import { managedKeysAt } from '../../../src/issuers/steps/entries.ts';
-import { loginChecksAt } from '../../../src/login-checks/run/checks.ts';
-import { workloadsOfKey } from '../../../src/overview/catalog/catalog.ts';
+import { managedKeysAt } from '../../../src/secrets/keys/issuer-entries.ts';
+import { loginChecksAt } from '../../../src/secrets/keys/login-checks.ts';
 import { suggestLocation } from '../../../src/secrets/keys/suggest-location.ts';
 import {
   isConfirmedRotatable,

@@ -5,8 +5,8 @@ import type { Answer } from '../../../src/core/cards/card.ts';
 import { ChatelaineError } from '../../../src/core/errors.ts';
 import { count, listInProse } from '../../../src/core/text.ts';
 import type { CommandContext } from '../../../src/dispatcher/command.ts';
-import { showAllWork } from '../../../src/overview/todo/cards.ts';
 import type { LeakScope } from '../../../src/rotation/leaks/keys.ts';
+import { showAllWork } from '../../../src/todo/cards.ts';
 import { assertNotFrozen } from './freeze.ts';
 import { findLatestReport, findUnconfirmedLeaks } from './reported.ts';
 

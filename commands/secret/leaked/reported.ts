@@ -8,7 +8,6 @@ import { listKeys } from '../../../src/core/text.ts';
 import type { CommandContext } from '../../../src/dispatcher/command.ts';
 import type { RequestContext } from '../../../src/engine/operation.ts';
 import { mountViews } from '../../../src/engine/views.ts';
-import { nameLeakedObject } from '../../../src/overview/todo/leaked-objects.ts';
 import { otherVaultName, shownVaultName } from '../../../src/ports/fleet.ts';
 import { credentialsPath } from '../../../src/ports/vault.ts';
 import { mountsToSearch } from '../../../src/rotation/batch/mounts.ts';
@@ -25,6 +24,7 @@ import {
   reportedKeys,
   withdrawnLeakPatch,
 } from '../../../src/secrets/metadata/values/leak-reports.ts';
+import { nameLeakedObject } from '../../../src/todo/leaked-objects.ts';
 import { namesOfObject, namesOfOrphan, namesOfPath } from './freeze.ts';
 
 export interface ReportedLeak {

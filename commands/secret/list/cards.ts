@@ -1,23 +1,23 @@
 /** The card of `secret list`. */
 
+import { freshnessLines, gapLines } from '../../../src/catalog/catalog.ts';
+import { type OverdueRotation, overdueName } from '../../../src/catalog/metadata-cache.ts';
+import { describeUnmanaged } from '../../../src/catalog/unmanaged-secrets.ts';
 import { botCommand } from '../../../src/core/cards/bot-command.ts';
 import { type Action, type Card, mentionActor, type Text } from '../../../src/core/cards/card.ts';
 import { count, listInProse, nameOrCount, plural } from '../../../src/core/text.ts';
 import { daysSince, describeDuration } from '../../../src/core/time.ts';
 import { unhealthyState } from '../../../src/delivery/observe-pods.ts';
 import { formatWorkload } from '../../../src/delivery/state.ts';
-import { freshnessLines, gapLines } from '../../../src/overview/catalog/catalog.ts';
-import { type OverdueRotation, overdueName } from '../../../src/overview/catalog/metadata-cache.ts';
-import { describeUnmanaged } from '../../../src/overview/catalog/unmanaged-secrets.ts';
 import { coverageLines, distinctWorkloads } from '../../../src/overview/failing-workloads.ts';
-import { workLines } from '../../../src/overview/todo/cards.ts';
-import { kindsOfWork } from '../../../src/overview/todo/kinds.ts';
-import { distinctProblems } from '../../../src/overview/todo/problems.ts';
 import { describePlace } from '../../../src/permissions/freeze-scope.ts';
 import { staleCacheLines } from '../../../src/ports/cluster.ts';
 import { describePolicyStart } from '../../../src/rotation/schedule/policy-cards.ts';
 import type { Value } from '../../../src/secrets/metadata/history.ts';
 import { needsRotation } from '../../../src/secrets/metadata/locations.ts';
+import { workLines } from '../../../src/todo/cards.ts';
+import { kindsOfWork } from '../../../src/todo/kinds.ts';
+import { distinctProblems } from '../../../src/todo/problems.ts';
 import { reasonsOf } from '../../../src/verdict/inventory-cards.ts';
 import { activeFilters, matches } from './entries.ts';
 import { type Listing, overdueIn } from './listing.ts';

@@ -1,7 +1,5 @@
 /** Joins the secrets of `secret list` with what the catalog says about their keys. */
 
-import { formatObjectName, KeyName } from '../../../src/core/names/names.ts';
-import type { CommandContext } from '../../../src/dispatcher/command.ts';
 import {
   type Catalog,
   type CatalogPath,
@@ -9,14 +7,16 @@ import {
   type KeyRow,
   keyCoverage,
   keyRows,
-} from '../../../src/overview/catalog/catalog.ts';
-import type { Coverage, Freshness } from '../../../src/overview/catalog/read-cache.ts';
-import { byUrgency, findOpenWork, type WorkItem } from '../../../src/overview/todo/items.ts';
-import type { WorkKind } from '../../../src/overview/todo/kinds.ts';
+} from '../../../src/catalog/catalog.ts';
+import type { Coverage, Freshness } from '../../../src/catalog/read-cache.ts';
+import { formatObjectName, KeyName } from '../../../src/core/names/names.ts';
+import type { CommandContext } from '../../../src/dispatcher/command.ts';
 import type { SyncedSecret } from '../../../src/ports/secret-sync.ts';
 import { credentialsPath } from '../../../src/ports/vault.ts';
 import type { Value } from '../../../src/secrets/metadata/history.ts';
 import { needsRotation } from '../../../src/secrets/metadata/locations.ts';
+import { byUrgency, findOpenWork, type WorkItem } from '../../../src/todo/items.ts';
+import type { WorkKind } from '../../../src/todo/kinds.ts';
 import type { MountSecrets } from './sources.ts';
 
 export interface MountCatalog extends MountSecrets {

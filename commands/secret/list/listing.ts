@@ -1,11 +1,11 @@
 /** Reads, filters and sorts the secrets that `secret list` shows. */
 
+import type { OverdueRotation } from '../../../src/catalog/metadata-cache.ts';
+import { type Coverage, joinCoverage } from '../../../src/catalog/read-cache.ts';
 import { formatObjectName } from '../../../src/core/names/names.ts';
 import type { CommandContext } from '../../../src/dispatcher/command.ts';
-import type { OverdueRotation } from '../../../src/overview/catalog/metadata-cache.ts';
-import { type Coverage, joinCoverage } from '../../../src/overview/catalog/read-cache.ts';
 import { markChecksInProgress } from '../../../src/overview/checks-in-progress.ts';
-import type { WorkItem } from '../../../src/overview/todo/items.ts';
+import type { WorkItem } from '../../../src/todo/items.ts';
 import {
   activeFilters,
   deadlineOf,

@@ -1,9 +1,9 @@
 /** Adds the results of login checks to `secret list`. */
 
+import type { CatalogPath, KeyRow } from '../../../src/catalog/catalog.ts';
 import type { Text } from '../../../src/core/cards/card.ts';
 import type { ResultEntry } from '../../../src/core/result/schema.ts';
 import { count } from '../../../src/core/text.ts';
-import type { CatalogPath, KeyRow } from '../../../src/overview/catalog/catalog.ts';
 import { keyStateOf } from '../../../src/secrets/key-state/read.ts';
 import type { LoginTest } from '../../../src/secrets/metadata/login-tests.ts';
 import type { Listing } from './listing.ts';

@@ -1,5 +1,6 @@
 /** Collects the secrets for `secret list` from every Vault mount in which the user may read secrets. */
 
+import { findUnmanagedSecrets } from '../../../src/catalog/unmanaged-secrets.ts';
 import { clusterOf, inCluster, withoutCluster } from '../../../src/core/names/cluster-prefix.ts';
 import { formatPlainName, locate, noFocus } from '../../../src/core/names/locate.ts';
 import { type ClusterName, formatObjectName, type ObjectName } from '../../../src/core/names/names.ts';
@@ -7,7 +8,6 @@ import { uniqueBy } from '../../../src/core/unique-by.ts';
 import type { CommandContext } from '../../../src/dispatcher/command.ts';
 import { clusterNamedBy } from '../../../src/dispatcher/routing/route.ts';
 import { mountViews } from '../../../src/engine/views.ts';
-import { findUnmanagedSecrets } from '../../../src/overview/catalog/unmanaged-secrets.ts';
 import { everything, type FreezeScope } from '../../../src/permissions/freeze-scope.ts';
 import type { Cluster } from '../../../src/ports/cluster.ts';
 import { viewOfMount } from '../../../src/ports/fleet.ts';

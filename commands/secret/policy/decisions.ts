@@ -1,6 +1,6 @@
 /** Defines what a policy for several secrets can do to each key. */
 
-import type { KeyRow } from '../../../src/overview/catalog/catalog.ts';
+import type { KeyRow } from '../../../src/catalog/catalog.ts';
 import type { ScopePath, ScopeRole } from './scope.ts';
 
 const skips = ['not-secret', 'encryption-key', 'paused'] as const;

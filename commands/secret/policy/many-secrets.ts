@@ -1,11 +1,11 @@
 /** Sets one rotation interval for all the keys and roles that a pattern selects. */
 
+import { type KeyRow, keyRows } from '../../../src/catalog/catalog.ts';
 import { mapConcurrently } from '../../../src/core/async/map-concurrently.ts';
 import type { Answer } from '../../../src/core/cards/card.ts';
 import type { KeyName } from '../../../src/core/names/names.ts';
 import { type PlanStep, planSettings } from '../../../src/core/plan.ts';
 import type { CommandContext } from '../../../src/dispatcher/command.ts';
-import { type KeyRow, keyRows } from '../../../src/overview/catalog/catalog.ts';
 import type { MetadataPatch, SecretMetadata } from '../../../src/ports/vault.ts';
 import { findReplaceable } from '../../../src/rotation/kinds/kv-eligibility.ts';
 import { existingKeys } from '../../../src/secrets/keys/existing.ts';

@@ -14,10 +14,10 @@ import { assumedMountStep, objectNamer } from '../../../src/delivery/plan-steps.
 import { formatWorkload } from '../../../src/delivery/state.ts';
 import type { CommandContext } from '../../../src/dispatcher/command.ts';
 import { saveAnswers } from '../../../src/dispatcher/plan/mounts.ts';
-import { managedKeysAt } from '../../../src/issuers/steps/entries.ts';
 import { singlePath } from '../../../src/permissions/visible-secrets.ts';
 import type { Workload } from '../../../src/ports/workloads.ts';
 import { findSecretToChange } from '../../../src/secrets/choose-path.ts';
+import { managedKeysAt } from '../../../src/secrets/keys/issuer-entries.ts';
 import { mountAnswersPatch } from '../../../src/secrets/metadata/mount-answers.ts';
 import { previewHistory } from '../../../src/secrets/metadata/update.ts';
 import { mayRereadFile } from '../../../src/secrets/reading/reading.ts';

@@ -1,11 +1,11 @@
 /** The preview and the result of a policy for several secrets. */
 
+import { workloadsOfKey } from '../../../src/catalog/catalog.ts';
 import { botCommand } from '../../../src/core/cards/bot-command.ts';
 import type { Card, Text } from '../../../src/core/cards/card.ts';
 import { count, plural, quoteIfWord } from '../../../src/core/text.ts';
 import { daysSince } from '../../../src/core/time.ts';
 import { formatWorkload } from '../../../src/delivery/state.ts';
-import { workloadsOfKey } from '../../../src/overview/catalog/catalog.ts';
 import { listSome } from '../../../src/ports/doctor.ts';
 import { unknownFormatWarning } from '../../../src/secrets/location-cards.ts';
 import { readRecipe } from '../../../src/secrets/metadata/recipes.ts';

@@ -1,5 +1,7 @@
 /** Reads and changes the policies of all the paths and roles in a namespace or pattern. */
 
+import { type CatalogPath, type CatalogRole, gapLines, keyCoverage } from '../../../src/catalog/catalog.ts';
+import type { Freshness } from '../../../src/catalog/read-cache.ts';
 import { isRecoverableOrFrozen } from '../../../src/core/async/interruption.ts';
 import { mapConcurrently } from '../../../src/core/async/map-concurrently.ts';
 import { type Answer, type Card, formatMarkup, type Text } from '../../../src/core/cards/card.ts';
@@ -11,13 +13,6 @@ import type { CommandContext } from '../../../src/dispatcher/command.ts';
 import { frozenError } from '../../../src/freeze/frozen-error.ts';
 import { findBlockingFreeze } from '../../../src/freeze/state.ts';
 import { touchedInClusters } from '../../../src/freeze/touched-clusters.ts';
-import {
-  type CatalogPath,
-  type CatalogRole,
-  gapLines,
-  keyCoverage,
-} from '../../../src/overview/catalog/catalog.ts';
-import type { Freshness } from '../../../src/overview/catalog/read-cache.ts';
 import { FreezeScope } from '../../../src/permissions/freeze-scope.ts';
 import type { Permission, Permissions } from '../../../src/permissions/permissions.ts';
 import { shownVaultName } from '../../../src/ports/fleet.ts';

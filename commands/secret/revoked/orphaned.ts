@@ -6,10 +6,10 @@ import { isNameOf } from '../../../src/core/names/locate.ts';
 import { type KeyName, lowerCase, namespaceOf, type VaultPath } from '../../../src/core/names/names.ts';
 import { listKeys } from '../../../src/core/text.ts';
 import type { CommandContext } from '../../../src/dispatcher/command.ts';
-import { showAllWork } from '../../../src/overview/todo/cards.ts';
 import { viewOfMount } from '../../../src/ports/fleet.ts';
 import { LeakedObjects, type LeakedPathRecord } from '../../../src/secrets/leaked-objects.ts';
 import { leakedPathsOf, type OrphanedPath } from '../../../src/secrets/leaks/leaked-paths.ts';
+import { showAllWork } from '../../../src/todo/cards.ts';
 import { assertNotFrozen, namesOfOrphan } from '../leaked/freeze.ts';
 
 export interface RevocationRequest {

@@ -1,6 +1,7 @@
 /** `secret mark-revoked`: records a person's word that a value was revoked at its issuer. */
 
 import { z } from 'zod';
+import { gapLines } from '../../../src/catalog/catalog.ts';
 import { botCommand } from '../../../src/core/cards/bot-command.ts';
 import { type Action, type Answer, type Card, capitalise, type Text } from '../../../src/core/cards/card.ts';
 import { commandExample, say, suggest } from '../../../src/core/cards/message.ts';
@@ -12,24 +13,19 @@ import type { ResultFacts } from '../../../src/core/result/schema.ts';
 import { listInProse } from '../../../src/core/text.ts';
 import { keyArguments, pathArgument, secretTarget } from '../../../src/dispatcher/arguments/schemas.ts';
 import { type CommandContext, defineCommand } from '../../../src/dispatcher/command.ts';
-import { issuerEntriesAt } from '../../../src/issuers/steps/entries.ts';
-import { serverOf } from '../../../src/login-checks/run/checks.ts';
 import {
   planRevocationTests,
   type RevocationTest,
   testRevocation,
-} from '../../../src/login-checks/run/revoked.ts';
-import { gapLines } from '../../../src/overview/catalog/catalog.ts';
+} from '../../../src/login-checks/revoked.ts';
 import { readVisibleObjectWork, readWorkOn } from '../../../src/overview/open-work.ts';
-import { mayWorkOn, nextActions } from '../../../src/overview/todo/actions.ts';
-import { workLines } from '../../../src/overview/todo/cards.ts';
-import type { WorkItem } from '../../../src/overview/todo/items.ts';
-import { renewalLinks, workFacts } from '../../../src/overview/todo/wording.ts';
 import { type Secret, singlePath } from '../../../src/permissions/visible-secrets.ts';
 import type { MetadataChange, SecretMetadata } from '../../../src/ports/vault.ts';
 import { findSecretToChange } from '../../../src/secrets/choose-path.ts';
 import { keyStatesOf, setupOf } from '../../../src/secrets/key-state/read.ts';
 import { findUnrevokedLeaks } from '../../../src/secrets/key-state/unrevoked-leaks.ts';
+import { issuerEntriesAt } from '../../../src/secrets/keys/issuer-entries.ts';
+import { serverOf } from '../../../src/secrets/keys/login-checks.ts';
 import { hasNamesake, nameKeyIn } from '../../../src/secrets/keys/sources.ts';
 import { hasLostMetadata, leakedPathsOf } from '../../../src/secrets/leaks/leaked-paths.ts';
 import { previewHistory, updateHistory } from '../../../src/secrets/metadata/update.ts';
@@ -44,6 +40,10 @@ import {
   withdrawnRevocationPatch,
   withOldCredentials,
 } from '../../../src/secrets/metadata/values/revoked.ts';
+import { mayWorkOn, nextActions } from '../../../src/todo/actions.ts';
+import { workLines } from '../../../src/todo/cards.ts';
+import type { WorkItem } from '../../../src/todo/items.ts';
+import { renewalLinks, workFacts } from '../../../src/todo/wording.ts';
 import {
   closeDestroyedPath,
   findRemovedSecret,

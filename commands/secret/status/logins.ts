@@ -1,19 +1,19 @@
 /** Shows the last login test of each key, for `secret status`. */
 
+import type { CatalogPath } from '../../../src/catalog/catalog.ts';
 import type { Field, Text } from '../../../src/core/cards/card.ts';
 import { describeLoginDoubt } from '../../../src/core/reasons/login-checks.ts';
 import type { ResultFacts } from '../../../src/core/result/schema.ts';
 import { otherHolder } from '../../../src/delivery/inventory.ts';
 import { loginHolder } from '../../../src/delivery/logins/holders.ts';
 import type { CommandContext } from '../../../src/dispatcher/command.ts';
-import { loginChecksAt, serverOf } from '../../../src/login-checks/run/checks.ts';
-import type { CatalogPath } from '../../../src/overview/catalog/catalog.ts';
-import type { WorkList } from '../../../src/overview/todo/read.ts';
 import { keyStateOf, setupOf } from '../../../src/secrets/key-state/read.ts';
 import { findUnverifiedAmbiguousPaths } from '../../../src/secrets/keys/ambiguous-paths.ts';
 import { findUnverifiedFirstStart } from '../../../src/secrets/keys/first-start.ts';
 import { findUnverifiedHashes } from '../../../src/secrets/keys/hashes.ts';
+import { loginChecksAt, serverOf } from '../../../src/secrets/keys/login-checks.ts';
 import type { LoginTest } from '../../../src/secrets/metadata/login-tests.ts';
+import type { WorkList } from '../../../src/todo/read.ts';
 import type { Inventory } from '../../../src/verdict/inventory.ts';
 
 export function loginFields(context: CommandContext, { path, facts }: CatalogPath): readonly Field[] {

@@ -25,6 +25,8 @@ import {
   type KubernetesAdapter,
 } from '../../integrations/connect.ts';
 import type { VaultIdentity } from '../../integrations/external-secrets/stores/stores.ts';
+import type { OwnLoginRestore } from '../../operations/restore/write.ts';
+import type { ValueFiles } from '../../operations/set/from-file.ts';
 import { defaultView, type FleetLayout, type ViewName } from '../../ports/fleet.ts';
 import { restoreCronJob } from '../../ports/worker-job.ts';
 import { isAppType } from '../../presets/changes.ts';
@@ -32,8 +34,6 @@ import { deletedPathRecords } from '../../proposals/deleted-paths.ts';
 import { createManifests } from '../../proposals/manifests/plan/plan.ts';
 import { proposalRecords } from '../../proposals/proposal.ts';
 import type { ProposalServices } from '../../proposals/services.ts';
-import type { OwnLoginRestore } from '../../rollback/restore/write.ts';
-import type { ValueFiles } from '../../secrets/set/from-file.ts';
 import { proxyFor } from './proxy.ts';
 
 export interface StartOptions {

@@ -5,7 +5,7 @@ import { addressesOf, allVaults } from '../../config/fleet-layout.ts';
 import type { Configuration } from '../../config/schema/schema.ts';
 import { VaultMount } from '../../core/names/names.ts';
 import { isSameVault } from '../../core/names/vault-address.ts';
-import type { OwnLoginRestore } from '../../rollback/restore/write.ts';
+import type { OwnLoginRestore } from '../../operations/restore/write.ts';
 import { type Environment, readOwnAddress, readOwnToken } from './vault-cli.ts';
 
 /** Runs the worker's code in this process. The token is read only if the user asks for that with `--own-login`. */

@@ -11,13 +11,13 @@ import { linkRecord } from '../../incidents/link/incidents.ts';
 import { sealRecord } from '../../incidents/seal/state.ts';
 import { snapshotRecord } from '../../incidents/snapshot/incidents.ts';
 import { openHomes } from '../../overview/home/open-homes.ts';
-import { lastReminder } from '../../overview/reminder/reminder.ts';
 import { deletedPathKind } from '../../proposals/deleted-paths.ts';
 import { proposalKind } from '../../proposals/proposal.ts';
 import { confirmationRecords } from '../../recovery/confirmations.ts';
 import { lastScheduledRun } from '../../rotation/schedule/schedule.ts';
 import { leakedObjects } from '../../secrets/leaked-objects.ts';
 import { rolePolicies } from '../../secrets/role-policies.ts';
+import { lastReminder } from '../../todo/reminder/reminder.ts';
 import { valueRequests } from '../../web/one-time-links.ts';
 import { welcomedUsers } from '../watchers/welcome.ts';
 

@@ -1,7 +1,7 @@
 /** The doctor check that counts the ExternalSecrets that the bot doesn't manage. */
 
+import { describeUnmanaged, findUnmanagedSecrets } from '../../catalog/unmanaged-secrets.ts';
 import type { KubernetesAdapter } from '../../integrations/connect.ts';
-import { describeUnmanaged, findUnmanagedSecrets } from '../../overview/catalog/unmanaged-secrets.ts';
 import { type DoctorCheck, findingsFor } from '../../ports/doctor.ts';
 import type { OtherExternalSecret } from '../../ports/secret-sync.ts';
 

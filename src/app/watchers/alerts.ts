@@ -24,10 +24,10 @@ import {
 import { firstMounts } from '../../incidents/named-vault.ts';
 import { resyncPortOf } from '../../incidents/resync/mounts.ts';
 import { ResyncLoop, type ResyncOptions } from '../../incidents/resync/resync.ts';
-import { type ReminderOptions, remindOfOpenWork } from '../../overview/reminder/reminder.ts';
-import { WorkCount, workReadings } from '../../overview/todo/count.ts';
 import { type FleetLayout, type FleetMount, otherVaultName, shownVaultName } from '../../ports/fleet.ts';
 import { runScheduledRotations, type ScheduledRotationOptions } from '../../rotation/schedule/schedule.ts';
+import { WorkCount, workReadings } from '../../todo/count.ts';
+import { type ReminderOptions, remindOfOpenWork } from '../../todo/reminder/reminder.ts';
 import { type Readings, unlessQuiet, type Watcher } from './watcher.ts';
 
 /** The options that differ between mounts. */

@@ -1,5 +1,6 @@
 /** Builds the options of the background watchers from the configuration. */
 
+import { metadataCacheOf, type OverdueRotation } from '../../catalog/metadata-cache.ts';
 import type { VaultAdapter } from '../../clients/vault/connect.ts';
 import { type LoadedConfiguration, maxSnapshotAge, mentionedUsers, usersWith } from '../../config/load.ts';
 import type { Call } from '../../core/async/call.ts';
@@ -15,8 +16,7 @@ import type { RecordStore } from '../../engine/records/records.ts';
 import { createGates } from '../../freeze/gate.ts';
 import type { Freezes } from '../../freeze/store.ts';
 import type { KubernetesAdapter } from '../../integrations/connect.ts';
-import type { DeletionOptions } from '../../issuers/revocation/delete-disabled.ts';
-import { metadataCacheOf, type OverdueRotation } from '../../overview/catalog/metadata-cache.ts';
+import type { DeletionOptions } from '../../operations/revocation/delete-disabled.ts';
 import { type FleetMount, type ViewName, viewField, viewOfMount } from '../../ports/fleet.ts';
 import type { GitHost } from '../../ports/git-host.ts';
 import type { SyncFailure } from '../../ports/secret-sync.ts';

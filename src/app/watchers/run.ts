@@ -5,8 +5,11 @@ import { type DailyHours, isWithin } from '../../core/time.ts';
 import { Leadership, type LeadershipOptions, type Role } from '../../engine/leader-election.ts';
 import { everyWhileLeading, type Loop, supervise } from '../../engine/loops.ts';
 import type { RecordStore } from '../../engine/records/records.ts';
-import { credentialDeletionLoops, type DeletionOptions } from '../../issuers/revocation/delete-disabled.ts';
-import { type DailyTestOptions, dailyLoginTestLoops } from '../../login-checks/run/daily.ts';
+import { type DailyTestOptions, dailyLoginTestLoops } from '../../login-checks/daily.ts';
+import {
+  credentialDeletionLoops,
+  type DeletionOptions,
+} from '../../operations/revocation/delete-disabled.ts';
 import type { ThreadedSurface } from '../../ports/surface.ts';
 import type { Vault } from '../../ports/vault.ts';
 import { remindDeletedPaths } from '../../proposals/watch/destroy-reminder.ts';

@@ -7,7 +7,7 @@ import { ChatelaineError } from '../../core/errors.ts';
 import type { PlanStep } from '../../core/plan.ts';
 import { noteUnusedFlags } from '../../core/unused-flags.ts';
 import type { PlannedWork } from '../../engine/operation.ts';
-import type { FileValue } from '../../secrets/set/from-file.ts';
+import type { FileValue } from '../../operations/set/from-file.ts';
 import { type Command, type CommandContext, isReadOnly } from '../command.ts';
 import type { DispatchRequest } from '../dispatcher-interface.ts';
 import { typedCommand } from '../help.ts';

@@ -3,8 +3,8 @@
  * that read that mount.
  */
 
+import { metadataCacheOf } from '../../catalog/metadata-cache.ts';
 import type { Actor } from '../../core/names/names.ts';
-import { metadataCacheOf } from '../../overview/catalog/metadata-cache.ts';
 import { secretsIn } from '../../permissions/visible-secrets.ts';
 import {
   defaultView,

@@ -20,8 +20,8 @@ import type { ProposalRecord } from '../../proposals/proposal.ts';
 import { scanProposals } from '../../proposals/stored-proposals.ts';
 import { viewOfRecord, visibleProposals } from '../../proposals/views.ts';
 import { userProvidedNames } from '../../secrets/values/sources.ts';
+import { showAllWork } from '../../todo/cards.ts';
 import { activityLine, listActivity, rejectedRecordsNote } from '../activity.ts';
-import { showAllWork } from '../todo/cards.ts';
 import {
   type HomeMount,
   type HomeMountOptions,

@@ -1,5 +1,6 @@
 /** Reads the state of one Vault mount for the home pages, and builds the cards about Vaults and clusters. */
 
+import type { MetadataCache } from '../../catalog/metadata-cache.ts';
 import { type Call, within } from '../../core/async/call.ts';
 import { botCommand } from '../../core/cards/bot-command.ts';
 import { type Card, capitalise } from '../../core/cards/card.ts';
@@ -26,9 +27,8 @@ import type { Replica, VaultFault } from '../../ports/vault.ts';
 import { isLoginFault } from '../../ports/vault-health.ts';
 import type { ProposalServices } from '../../proposals/services.ts';
 import { secretsAwaitingValues } from '../../proposals/stored-proposals.ts';
-import type { MetadataCache } from '../catalog/metadata-cache.ts';
+import { readUnexpectedFailures } from '../../todo/read.ts';
 import { surveyWorkloads, type WorkloadSurvey } from '../failing-workloads.ts';
-import { readUnexpectedFailures } from '../todo/read.ts';
 
 export interface HomeMountOptions extends View {
   readonly gitops?: ProposalServices;

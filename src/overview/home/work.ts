@@ -5,13 +5,13 @@ import { botCommand } from '../../core/cards/bot-command.ts';
 import { type Card, sentence } from '../../core/cards/card.ts';
 import { describeOutage } from '../../incidents/seal/wording.ts';
 import { secretsIn } from '../../permissions/visible-secrets.ts';
+import { buttonsOf, mayWorkOn } from '../../todo/actions.ts';
+import { findOpenWork, type WorkItem } from '../../todo/items.ts';
+import { describeFailedSync, kindsOfWork } from '../../todo/kinds.ts';
+import { failingAmong, joinWork } from '../../todo/read.ts';
+import { describeWork, renewalLinks } from '../../todo/wording.ts';
 import { markChecksInProgress } from '../checks-in-progress.ts';
 import { readVisibleObjectWork } from '../open-work.ts';
-import { buttonsOf, mayWorkOn } from '../todo/actions.ts';
-import { findOpenWork, type WorkItem } from '../todo/items.ts';
-import { describeFailedSync, kindsOfWork } from '../todo/kinds.ts';
-import { failingAmong, joinWork } from '../todo/read.ts';
-import { describeWork, renewalLinks } from '../todo/wording.ts';
 import { type HomeMount, homeReadTimeoutMs } from './mounts.ts';
 import type { Task } from './tasks.ts';
 

@@ -13,20 +13,20 @@ import {
 } from '../../core/names/names.ts';
 import { listInProse, plural } from '../../core/text.ts';
 import type { RequestContext } from '../../engine/operation.ts';
+import type { ApprovedKeys } from '../../operations/set/plan.ts';
+import { commandByHand } from '../../operations/version/command-by-hand.ts';
+import { assertCanAdd } from '../../operations/version/plan.ts';
 import { pathsOf } from '../../permissions/visible-secrets.ts';
 import type { SecretRead, SyncedSecret } from '../../ports/secret-sync.ts';
 import { assertIssuedKeysEntered } from '../../secrets/checks/path-checks.ts';
 import { existingKeyNames, existingKeys } from '../../secrets/keys/existing.ts';
 import { assertNoneHidesNested } from '../../secrets/keys/nested.ts';
-import type { ApprovedKeys } from '../../secrets/set/plan.ts';
 import {
   describeValueSources,
   keyNamesOf,
   userProvidedNames,
   type ValueSource,
 } from '../../secrets/values/sources.ts';
-import { commandByHand } from '../../secrets/write/command-by-hand.ts';
-import { assertCanAdd } from '../../secrets/write/plan.ts';
 import { plannedWrite } from '../apply/write-values.ts';
 import { adaptToDecoding } from '../decoded-values.ts';
 import { approvedValues } from '../first-values.ts';

@@ -14,10 +14,10 @@ import {
   type VaultPath,
 } from '../../core/names/names.ts';
 import type { Context, View } from '../../engine/operation.ts';
+import { assertCanAdd } from '../../operations/version/plan.ts';
 import type { SyncedSecret } from '../../ports/secret-sync.ts';
 import { assertIssuedKeysEntered } from '../../secrets/checks/path-checks.ts';
 import { keyNamesOf, userProvidedNames, type ValueSource } from '../../secrets/values/sources.ts';
-import { assertCanAdd } from '../../secrets/write/plan.ts';
 import { approvedValues } from '../first-values.ts';
 import type { RepositorySnapshot } from '../manifests/manifests.ts';
 import { assertNotAwaitingValue } from '../plan/addition.ts';

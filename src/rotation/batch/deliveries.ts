@@ -1,7 +1,7 @@
 /** Lists the deliveries of a batch. Each has the index of its item. */
 
 import type { Delivery } from '../../delivery/deliveries.ts';
-import { issuerFields } from '../../secrets/write/deliveries.ts';
+import { issuerFields } from '../../operations/version/deliveries.ts';
 import { runningRotations } from './running.ts';
 import { type BatchState, type ItemRotation, isRoleItem, isScheduled } from './state.ts';
 

@@ -3,7 +3,7 @@
 import { joinFacts } from '../../core/result/facts.ts';
 import type { ResultFacts } from '../../core/result/schema.ts';
 import { workloadFacts } from '../../delivery/facts.ts';
-import { credentialFacts } from '../../issuers/steps/state.ts';
+import { credentialFacts } from '../../issuers/state.ts';
 import { failingWorkloads, hasFailedDelivery, itemWithProgress } from './progress.ts';
 import { runningRotations } from './running.ts';
 import { type BatchState, type ItemRotation, isRoleItem, vaultPathOfItem } from './state.ts';

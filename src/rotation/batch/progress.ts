@@ -19,7 +19,7 @@ import {
 } from '../../delivery/state.ts';
 import { visibilityFor, visibleState } from '../../delivery/visible-state.ts';
 import type { OperationStatus } from '../../engine/operation.ts';
-import { openPasswords } from '../../issuers/steps/state.ts';
+import { openPasswords } from '../../issuers/state.ts';
 import { describeRevert } from '../issuer/cards.ts';
 import { describeCredentials, explainItem, storedReasons } from '../kinds/batch-reasons.ts';
 import { batchDeliveries } from './deliveries.ts';

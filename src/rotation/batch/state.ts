@@ -7,7 +7,7 @@ import type { SingleDeliveryState } from '../../delivery/deliveries.ts';
 import { ConsumerProgress, OtherHolder } from '../../delivery/state.ts';
 import type { PlannedPart } from '../../engine/operation.ts';
 import { storedAs, withStoredValues } from '../../engine/records/stored-names.ts';
-import { credentialFields } from '../../issuers/steps/state.ts';
+import { credentialFields } from '../../issuers/state.ts';
 import { ViewName, type Viewpoint } from '../../ports/fleet.ts';
 import { credentialsPath, type StaticRole } from '../../ports/vault.ts';
 import type { LeakedObjectName } from '../../secrets/leaked-objects.ts';

@@ -4,9 +4,9 @@ import { type Card, type Step, sentence } from '../../core/cards/card.ts';
 import { adviceLine } from '../../core/cards/error-card.ts';
 import { syncAction } from '../../delivery/cards/advice.ts';
 import type { OperationStatus } from '../../engine/operation.ts';
-import { withCredentials } from '../../issuers/steps/cards.ts';
+import { withCredentials } from '../../issuers/cards.ts';
+import { type VersionWording, versionCard } from '../../operations/version/cards.ts';
 import { describeRecipe } from '../../secrets/values/generate.ts';
-import { type VersionWording, versionCard } from '../../secrets/write/cards.ts';
 import { describeSubject } from '../../secrets/write/state.ts';
 import type { CredentialRotationState } from './state.ts';
 

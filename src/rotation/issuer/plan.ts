@@ -2,19 +2,19 @@
 
 import { ChatelaineError } from '../../core/errors.ts';
 import { utcDate } from '../../core/expiry-date.ts';
-import { issuerEntriesAt, keysOfEntry } from '../../issuers/steps/entries.ts';
-import { withPlannedVersions } from '../../issuers/steps/replaced.ts';
-import { plannedCredential } from '../../issuers/steps/state.ts';
+import { withPlannedVersions } from '../../issuers/replaced.ts';
+import { plannedCredential } from '../../issuers/state.ts';
+import { planVersion, type VersionContext } from '../../operations/version/plan.ts';
 import { singlePath } from '../../permissions/visible-secrets.ts';
 import type { IssuerEntry } from '../../ports/issuers.ts';
 import { assertNoRefusal, RefusalError } from '../../refusals/refusal-error.ts';
 import { keyStateOf, setupOf } from '../../secrets/key-state/read.ts';
 import { existingKeyNames } from '../../secrets/keys/existing.ts';
+import { issuerEntriesAt, keysOfEntry } from '../../secrets/keys/issuer-entries.ts';
 import { chooseKey } from '../../secrets/keys/nested.ts';
 import { chooseKeys } from '../../secrets/keys/select.ts';
 import { historyOf } from '../../secrets/metadata/history.ts';
 import { secretKeysAmong } from '../../secrets/metadata/locations.ts';
-import { planVersion, type VersionContext } from '../../secrets/write/plan.ts';
 import type { RotationRequest } from '../kinds/definition.ts';
 import { checkRotatePermission } from '../kinds/kv.ts';
 import { chooseRecipe } from '../kinds/kv-recipes.ts';

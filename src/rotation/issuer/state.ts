@@ -1,8 +1,8 @@
 /** The journal state of a rotation at an issuer. */
 
 import { z } from 'zod';
-import { credentialFields } from '../../issuers/steps/state.ts';
-import { SetState } from '../../secrets/set/state.ts';
+import { credentialFields } from '../../issuers/state.ts';
+import { SetState } from '../../operations/set/state.ts';
 import { WriteProgress } from '../../secrets/write/write-step.ts';
 import { KvRotationState } from '../kinds/kv-state.ts';
 

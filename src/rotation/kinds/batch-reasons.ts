@@ -14,8 +14,8 @@ import { deliveryInventory } from '../../delivery/inventory.ts';
 import { missingCheckLines } from '../../delivery/logins/cards.ts';
 import type { TargetedDelivery } from '../../delivery/state.ts';
 import { visibleState } from '../../delivery/visible-state.ts';
-import { describeCredential, repairCommand, revokeAction, revokeAdvice } from '../../issuers/steps/cards.ts';
-import { type CredentialState, openCredentials, openPasswords } from '../../issuers/steps/state.ts';
+import { describeCredential, repairCommand, revokeAction, revokeAdvice } from '../../issuers/cards.ts';
+import { type CredentialState, openCredentials, openPasswords } from '../../issuers/state.ts';
 import type { Visibility } from '../../verdict/inventory.ts';
 import { hiddenHolderLines, reasonsOf } from '../../verdict/inventory-cards.ts';
 

@@ -2,8 +2,8 @@
 
 import type { z } from 'zod';
 import type { Lock, Operation } from '../../engine/operation.ts';
-import type { WorkerPort } from '../../issuers/steps/entries.ts';
 import type { Vault } from '../../ports/vault.ts';
+import type { WorkerPort } from '../../secrets/keys/issuer-entries.ts';
 import { vaultLock } from '../../secrets/write/vault-lock.ts';
 import { credentialCard } from '../issuer/cards.ts';
 import { credentialRotation } from '../issuer/rotation.ts';

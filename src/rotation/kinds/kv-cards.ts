@@ -2,9 +2,9 @@
 
 import type { Card } from '../../core/cards/card.ts';
 import type { OperationStatus } from '../../engine/operation.ts';
+import { versionCard } from '../../operations/version/cards.ts';
 import { describeCaution } from '../../secrets/keys/cautions.ts';
 import { describeRecipe } from '../../secrets/values/generate.ts';
-import { versionCard } from '../../secrets/write/cards.ts';
 import { KvRotationState } from './kv-state.ts';
 
 export function kvCard(state: KvRotationState, status: OperationStatus): Card {

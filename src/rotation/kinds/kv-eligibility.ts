@@ -3,18 +3,18 @@
 import type { KeyName, VaultPath } from '../../core/names/names.ts';
 import type { DatabaseContext } from '../../delivery/plan/database-trust.ts';
 import { findDatabaseUsage, isSetInDatabase, locksOut } from '../../delivery/plan/database-usage.ts';
-import { managedKeysAt } from '../../issuers/steps/entries.ts';
+import type { VersionContext } from '../../operations/version/plan.ts';
 import type { KeyTree } from '../../ports/vault.ts';
 import type { Refusal } from '../../refusals/refusal.ts';
 import { isAppliedToDatabase } from '../../secrets/checks/key-checks.ts';
 import { noteAmbiguousPaths } from '../../secrets/keys/ambiguous-paths.ts';
+import { managedKeysAt } from '../../secrets/keys/issuer-entries.ts';
 import { findStructuredKeys, isNestedKey } from '../../secrets/keys/nested.ts';
 import { findProtections } from '../../secrets/keys/protected.ts';
 import { checkNotParsed } from '../../secrets/keys/template-uses.ts';
 import type { StoredEntries } from '../../secrets/metadata/lists.ts';
 import { knownLocations, type Location, readLocations } from '../../secrets/metadata/locations.ts';
 import { findKeyPair } from '../../secrets/metadata/recipes.ts';
-import type { VersionContext } from '../../secrets/write/plan.ts';
 
 export interface Replaceable {
   /** The keys that can be replaced with a generated or issued value, without any manual step. */

@@ -3,7 +3,7 @@
 import { botCommand } from '../../core/cards/bot-command.ts';
 import type { Action, Text } from '../../core/cards/card.ts';
 import { count } from '../../core/text.ts';
-import { showAllWork } from '../../overview/todo/cards.ts';
+import { showAllWork } from '../../todo/cards.ts';
 import type { BatchState } from '../batch/state.ts';
 
 function isUnfinished({ isLeak, left, others = [], rotations }: BatchState): boolean {

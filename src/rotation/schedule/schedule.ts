@@ -1,6 +1,7 @@
 /** Starts scheduled rotations during the nightly window. */
 
 import { z } from 'zod';
+import { type OverdueRotation, preferredReader } from '../../catalog/metadata-cache.ts';
 import type { Call } from '../../core/async/call.ts';
 import { KeyName, VaultPath } from '../../core/names/names.ts';
 import { type DailyHours, isWithin, localTime } from '../../core/time.ts';
@@ -8,10 +9,9 @@ import { everyWhileLeading, type Loop } from '../../engine/loops.ts';
 import type { RequestContext, StartRequest } from '../../engine/operation.ts';
 import type { RecordKind } from '../../engine/records/records.ts';
 import { type StartContext, start } from '../../engine/start.ts';
-import { splitByIssuer, type WorkerPort } from '../../issuers/steps/entries.ts';
-import { type OverdueRotation, preferredReader } from '../../overview/catalog/metadata-cache.ts';
-import { defaultCheckIntervalMs, type ReminderOptions } from '../../overview/reminder/reminder.ts';
 import { isFullyVisible } from '../../ports/cluster.ts';
+import { splitByIssuer, type WorkerPort } from '../../secrets/keys/issuer-entries.ts';
+import { defaultCheckIntervalMs, type ReminderOptions } from '../../todo/reminder/reminder.ts';
 import { batchType } from '../batch/batch.ts';
 import { waitingItem } from '../batch/item.ts';
 import { problemItems } from '../batch/progress.ts';

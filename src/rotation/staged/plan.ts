@@ -5,11 +5,11 @@
 import type { KeyName } from '../../core/names/names.ts';
 import type { PlanContext } from '../../delivery/plan/context.ts';
 import type { Lock } from '../../engine/operation.ts';
+import { planSync } from '../../operations/sync/plan.ts';
+import { sync } from '../../operations/sync/sync.ts';
 import type { Vault } from '../../ports/vault.ts';
 import { RefusalError } from '../../refusals/refusal-error.ts';
 import { findSecretToChange } from '../../secrets/choose-path.ts';
-import { planSync } from '../../secrets/sync/plan.ts';
-import { sync } from '../../secrets/sync/sync.ts';
 import { kindFor, kindNamed, rotationLocks } from '../kinds/kinds.ts';
 import { type StagedRequest, type StageWork, stateOfWork } from './state.ts';
 

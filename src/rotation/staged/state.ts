@@ -8,9 +8,9 @@ import type {
   SingleDeliveryState,
 } from '../../delivery/deliveries.ts';
 import { storedLike } from '../../engine/records/stored-names.ts';
+import { sync } from '../../operations/sync/sync.ts';
 import { ViewName } from '../../ports/fleet.ts';
 import { rotationLocations } from '../../secrets/metadata/locations.ts';
-import { sync } from '../../secrets/sync/sync.ts';
 import { alphabets, valueKinds } from '../../secrets/values/generate.ts';
 import { BatchState } from '../batch/state.ts';
 import { rotationOperations } from '../kinds/kinds.ts';

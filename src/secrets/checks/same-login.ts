@@ -2,8 +2,8 @@
 
 import type { KeyName, VaultPath } from '../../core/names/names.ts';
 import type { PlanContext } from '../../delivery/plan/context.ts';
-import { loginChecksAt } from '../../login-checks/run/checks.ts';
 import { loginIdOf } from '../../products/login-id.ts';
+import { loginChecksAt } from '../keys/login-checks.ts';
 
 type Context = Pick<PlanContext, 'worker' | 'secretSync' | 'permissions' | 'actor'>;
 

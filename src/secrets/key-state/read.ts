@@ -1,9 +1,9 @@
 /** Gathers the facts about a key from its path's metadata and the configuration. */
 
 import { KeyName, VaultPath } from '../../core/names/names.ts';
-import { issuerEntriesAt, keysOfEntry, type WorkerPort } from '../../issuers/steps/entries.ts';
-import { loginChecksAt } from '../../login-checks/run/checks.ts';
 import type { SecretMetadata } from '../../ports/vault.ts';
+import { issuerEntriesAt, keysOfEntry, type WorkerPort } from '../keys/issuer-entries.ts';
+import { loginChecksAt } from '../keys/login-checks.ts';
 import { readChanges } from '../metadata/changes.ts';
 import { readCredentialRecords, wasRotatedAtIssuer } from '../metadata/credentials.ts';
 import { createdTimeOf, type Dated } from '../metadata/dates.ts';

@@ -2,10 +2,10 @@
 
 import type { Call } from '../../core/async/call.ts';
 import { KeyName, VaultPath } from '../../core/names/names.ts';
-import type { WorkerPort } from '../../issuers/steps/entries.ts';
 import type { IssuerEntry } from '../../ports/issuers.ts';
 import { LoginAnswer, type LoginCheck } from '../../ports/login-checks.ts';
 import type { MetadataChange, MetadataPatch, SecretMetadata, Vault } from '../../ports/vault.ts';
+import type { WorkerPort } from '../keys/issuer-entries.ts';
 import { credentialRecordsPatch, readCredentialRecords } from '../metadata/credentials.ts';
 import type { Dated } from '../metadata/dates.ts';
 import { checkOfIssuer, type LoginTest, loginTestPatch } from '../metadata/login-tests.ts';

@@ -3,11 +3,11 @@
 import { z } from 'zod';
 import { KeyName, type VaultPath } from '../../core/names/names.ts';
 import type { Ports } from '../../engine/operation.ts';
-import { loginChecksAt } from '../../login-checks/run/checks.ts';
 import type { KeyIdentity } from '../../products/identify.ts';
 import type { StoredEntries } from '../metadata/lists.ts';
 import { isConfirmedRotatable } from '../metadata/locations.ts';
 import { identifyKeys } from './identity.ts';
+import { loginChecksAt } from './login-checks.ts';
 import { findFirstStartKeys } from './names-in-use.ts';
 
 export const KeyCaution = z.strictObject({

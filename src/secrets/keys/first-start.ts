@@ -3,14 +3,14 @@
 import type { KeyName, VaultPath } from '../../core/names/names.ts';
 import { type OtherHolder, unverifiableHolder } from '../../delivery/state.ts';
 import type { Ports } from '../../engine/operation.ts';
-import { managedKeysAt } from '../../issuers/steps/entries.ts';
-import { loginChecksAt } from '../../login-checks/run/checks.ts';
 import type { SecretMetadata } from '../../ports/vault.ts';
 import { unconfirmedKeys } from '../key-state/assess.ts';
 import { keyStatesOf, setupOf } from '../key-state/read.ts';
 import type { StoredEntries } from '../metadata/lists.ts';
 import { isFullyConfirmed, readLocations } from '../metadata/locations.ts';
 import { findUnverifiedWrites } from '../metadata/unverified-writes.ts';
+import { managedKeysAt } from './issuer-entries.ts';
+import { loginChecksAt } from './login-checks.ts';
 import { findFirstStartKeys } from './names-in-use.ts';
 
 type Context = Pick<Ports, 'secretSync' | 'workloads' | 'worker'>;

@@ -14,9 +14,9 @@ import {
 } from '../../delivery/state.ts';
 import { visibilityFor } from '../../delivery/visible-state.ts';
 import type { StepContext } from '../../engine/operation.ts';
-import type { WorkerPort } from '../../issuers/steps/entries.ts';
 import { visibleNamespaces } from '../../permissions/permissions.ts';
 import { keyStatesOf, setupOf } from '../key-state/read.ts';
+import type { WorkerPort } from '../keys/issuer-entries.ts';
 import type { Dated } from '../metadata/dates.ts';
 import { isDeletionConfirmed } from '../metadata/leaked-versions.ts';
 import { retractVerifiedVersion } from '../metadata/record-version.ts';

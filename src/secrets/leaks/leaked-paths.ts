@@ -13,7 +13,6 @@ import { utcDate } from '../../core/expiry-date.ts';
 import type { Actor, KeyName, VaultPath } from '../../core/names/names.ts';
 import { dayMs } from '../../core/time.ts';
 import type { RecordStore } from '../../engine/records/records.ts';
-import type { WorkerPort } from '../../issuers/steps/entries.ts';
 import { pathsOf } from '../../permissions/visible-secrets.ts';
 import { otherVaultName, type Viewpoint } from '../../ports/fleet.ts';
 import type { SecretSync } from '../../ports/secret-sync.ts';
@@ -21,6 +20,7 @@ import type { SecretMetadata, Vault } from '../../ports/vault.ts';
 import type { KeyWork } from '../key-state/open-work.ts';
 import type { PathSetup } from '../key-state/read-evidence.ts';
 import { findUnrevokedLeaks, hasRevokedLeakSince } from '../key-state/unrevoked-leaks.ts';
+import type { WorkerPort } from '../keys/issuer-entries.ts';
 import { LeakedObjects, type LeakedPathRecord } from '../leaked-objects.ts';
 
 interface Options extends PathSetup {

@@ -3,12 +3,12 @@
 import type { KeyName, VaultPath } from '../../core/names/names.ts';
 import type { PlanContext } from '../../delivery/plan/context.ts';
 import { formatWorkload } from '../../delivery/state.ts';
-import { issuerEntriesAt, managedKeysAt } from '../../issuers/steps/entries.ts';
-import { addressOf, loginChecksAt } from '../../login-checks/run/checks.ts';
 import type { Consumer } from '../../permissions/visible-secrets.ts';
 import type { SyncedSecret } from '../../ports/secret-sync.ts';
 import { runsPods } from '../../ports/workloads.ts';
 import { findProductByLoginType } from '../../products/products.ts';
+import { issuerEntriesAt, managedKeysAt } from '../keys/issuer-entries.ts';
+import { addressOf, loginChecksAt } from '../keys/login-checks.ts';
 
 export type ReadingContext = Pick<
   PlanContext,

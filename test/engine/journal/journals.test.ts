@@ -5,7 +5,7 @@ import type { ResourceName } from '../../../src/core/names/names.ts';
 import { checkOfJournals, createStoredRecordInspector } from '../../../src/engine/doctor.ts';
 import type { JournalEntry } from '../../../src/engine/journal/entry.ts';
 import { Journal } from '../../../src/engine/journal/journal.ts';
-import { sync } from '../../../src/secrets/sync/sync.ts';
+import { sync } from '../../../src/operations/sync/sync.ts';
 import { manualClock } from '../../slack/manual-clock.ts';
 import { FakeLeases } from '../../support/fake-leases.ts';
 import { fault } from '../../support/fake-vault.ts';

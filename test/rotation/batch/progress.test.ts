@@ -1,11 +1,11 @@
 /** What a batch does and reports when an app breaks, a freeze applies or the rotation window closes. */
 
 import { describe, expect, test } from 'vitest';
+import { MetadataCache } from '../../../src/catalog/metadata-cache.ts';
 import { systemClock } from '../../../src/core/clock.ts';
 import { silentLog } from '../../../src/core/log.ts';
 import { RoleName, VaultMount } from '../../../src/core/names/names.ts';
 import type { Fleet } from '../../../src/engine/operation.ts';
-import { MetadataCache } from '../../../src/overview/catalog/metadata-cache.ts';
 import { hasFailedDelivery } from '../../../src/rotation/batch/progress.ts';
 import { type BatchKind, kindNamed } from '../../../src/rotation/kinds/kinds.ts';
 import { runScheduledRotations, startDueRotations } from '../../../src/rotation/schedule/schedule.ts';

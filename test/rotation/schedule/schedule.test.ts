@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
+import { MetadataCache, preferredReader } from '../../../src/catalog/metadata-cache.ts';
 import { type Clock, systemClock } from '../../../src/core/clock.ts';
 import { silentLog } from '../../../src/core/log.ts';
 import { KeyName, RoleName, VaultMount, VaultPath } from '../../../src/core/names/names.ts';
-import { MetadataCache, preferredReader } from '../../../src/overview/catalog/metadata-cache.ts';
 import { runScheduledRotations, scheduledBatchState } from '../../../src/rotation/schedule/schedule.ts';
 import { RolePolicies } from '../../../src/secrets/role-policies.ts';
 import { until } from '../../engine/world.ts';

@@ -4,10 +4,10 @@ import { botCommand } from '../../../core/cards/bot-command.ts';
 import { type Card, formatMarkup, type Text } from '../../../core/cards/card.ts';
 import { describeLoginDoubt } from '../../../core/reasons/login-checks.ts';
 import { count } from '../../../core/text.ts';
-import { serverOf } from '../../../login-checks/run/checks.ts';
 import { listSome } from '../../../ports/doctor.ts';
 import { describeWorkerFailure } from '../../../ports/worker.ts';
 import { adviceForLogin, adviceForWorker } from '../../../ports/worker-advice.ts';
+import { serverOf } from '../../../secrets/keys/login-checks.ts';
 import { type ConfiguredEntry, type EntryResult, hasFailed, isWorthRetrying } from './results.ts';
 
 const maxProblems = 20;

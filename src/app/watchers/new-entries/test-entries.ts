@@ -4,7 +4,7 @@ import { type Call, within } from '../../../core/async/call.ts';
 import { isRecoverable } from '../../../core/async/interruption.ts';
 import { mapConcurrently } from '../../../core/async/map-concurrently.ts';
 import type { View } from '../../../engine/operation.ts';
-import { DailyLoginTest, type DailyTestOptions } from '../../../login-checks/run/daily.ts';
+import { DailyLoginTest, type DailyTestOptions } from '../../../login-checks/daily.ts';
 import type { IssuerEntry, WorkerTaskName } from '../../../ports/issuers.ts';
 import type { LoginAnswer } from '../../../ports/login-checks.ts';
 import { type WorkerFailure, workerDeadlineMs } from '../../../ports/worker.ts';

@@ -6,7 +6,7 @@ import type { Call } from '../../../core/async/call.ts';
 import { everyWhileLeading, type Loop } from '../../../engine/loops.ts';
 import type { Fleet } from '../../../engine/operation.ts';
 import type { RecordStore, StoredRecord } from '../../../engine/records/records.ts';
-import type { DailyTestOptions } from '../../../login-checks/run/daily.ts';
+import type { DailyTestOptions } from '../../../login-checks/daily.ts';
 import { viewOfMount } from '../../../ports/fleet.ts';
 import type { MessageRef, ReplyTarget, Surface } from '../../../ports/surface.ts';
 import { welcomedUsers } from '../welcome.ts';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { KeyName } from '../../../../src/core/names/names.ts';
 import type { SecretMetadata } from '../../../../src/ports/vault.ts';
-import { findObstacleInVault } from '../../../../src/rollback/automatic/conditions.ts';
+import { findObstacleInVault } from '../../../../src/rollback/conditions.ts';
 import { historyOf } from '../../../../src/secrets/metadata/history.ts';
 import { expiryPatch } from '../../../../src/secrets/metadata/values/expiry.ts';
 import {

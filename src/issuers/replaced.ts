@@ -1,0 +1,40 @@
+/** Works out which versions have the credentials that a write revokes. */
+
+import type { VaultPath } from '../core/names/names.ts';
+import { findOverwrittenKey, setupOf } from '../secrets/key-state/read.ts';
+import type { PathSetup } from '../secrets/key-state/read-evidence.ts';
+import type { WorkerPort } from '../secrets/keys/issuer-entries.ts';
+import { readCredentialRecords } from '../secrets/metadata/credentials.ts';
+import type { CredentialProgress } from './state.ts';
+
+type Metadata = Parameters<typeof findOverwrittenKey>[1];
+
+/** The current version comes last. The others have credentials that are still waiting, or that someone overwrote. */
+export function versionsToRevoke(
+  setup: PathSetup,
+  metadata: Metadata,
+  { secretKey, deleteAfterMs }: CredentialProgress,
+): readonly number[] {
+  const { currentVersion } = metadata;
+  const earlier = readCredentialRecords(metadata, secretKey).flatMap(({ state, version }) =>
+    version < currentVersion && (state !== 'disabled' || deleteAfterMs === undefined) ? version : [],
+  );
+  return [...new Set([...earlier, ...findOverwrittenKey(setup, metadata, secretKey), currentVersion])];
+}
+
+/** Lets the plan name the credentials that are revoked besides the one in use. */
+export function withPlannedVersions(
+  ports: WorkerPort,
+  {
+    path,
+    metadata,
+    restores,
+  }: { readonly path: VaultPath; readonly metadata: Metadata; readonly restores?: number },
+  credential: CredentialProgress,
+): CredentialProgress {
+  if (credential.method !== 'issue') return credential;
+  const planned = versionsToRevoke(setupOf(ports, path), metadata, credential).filter(
+    (version) => version !== restores,
+  );
+  return planned.length > 1 ? { ...credential, planned } : credential;
+}

@@ -1,0 +1,71 @@
+/** Writes a value that the CLI reads from a file or from standard input. */
+
+import type { Call } from '../../core/async/call.ts';
+import type { Answer } from '../../core/cards/card.ts';
+import { ChatelaineError } from '../../core/errors.ts';
+import type { SecretValue } from '../../core/secret-value.ts';
+import type { RequestContext } from '../../engine/operation.ts';
+import { start } from '../../engine/start.ts';
+import type { PendingValues } from '../../secrets/values/pending.ts';
+import { vaultLock } from '../../secrets/write/vault-lock.ts';
+import { planSet, type SetContext, type SetOptions } from './plan.ts';
+import { planEnteredValues } from './set.ts';
+import { setType } from './state.ts';
+
+const fileNotes = {
+  'mark-dropped': 'The input starts with a byte order mark, which was left out of the value.',
+  'mark-kept':
+    'The input starts with a byte order mark, which is part of the value. If the app can’t read it, save the file without the mark and set it again.',
+  'white-space':
+    'The value starts or ends with white space. If that is a mistake, remove it and set the value again.',
+  invisible:
+    'The value contains invisible characters. If that is a mistake, remove them and set the value again.',
+} as const;
+
+/** Something about a file that its owner can't see in an editor. */
+export type FileNote = keyof typeof fileNotes;
+
+export interface FileValue {
+  readonly value: SecretValue;
+  readonly notes: readonly FileNote[];
+}
+
+/** Only the CLI has this. Threat: a Slack user or an agent copies one of the bot's own files into a secret. */
+export interface ValueFiles {
+  read(file: string, call: Call): Promise<FileValue>;
+  readonly pendingValues: PendingValues;
+}
+
+export async function setFromFile(
+  context: RequestContext & SetContext & { readonly valueFiles?: ValueFiles | undefined },
+  options: SetOptions,
+  file: string,
+): Promise<Answer> {
+  const { valueFiles, requestId, vault, call } = context;
+  if (valueFiles === undefined)
+    throw valueFileError('--from-file only works in the CLI', 'Run the command without it.');
+  const [key, second] = (await planSet(context, options)).properties.map(({ name }) => name);
+  if (key === undefined || second !== undefined)
+    throw valueFileError('--from-file sets one key', 'Run the command once for each key.');
+  const { value, notes } = await valueFiles.read(file, call);
+  const values = new Map([[key, value]]);
+  const planned = await planEnteredValues(context, { ...options, keys: [key], values });
+  const state = { ...planned, warnings: [...notes.map((note) => fileNotes[note]), ...planned.warnings] };
+  const lock = vaultLock(vault, state.path, `setting ${state.target}`);
+  void valueFiles.pendingValues.add(requestId, values);
+  try {
+    return { operationCard: await start(context, setType, state, [lock]) };
+  } finally {
+    valueFiles.pendingValues.drop(requestId);
+  }
+}
+
+export function valueFileError(problem: string, next = 'Check the input of --from-file.'): ChatelaineError {
+  return new ChatelaineError({
+    code: 'bad-argument',
+    activity: 'reading the value',
+    problem,
+    state: 'Nothing was changed.',
+    next,
+  });
+}

@@ -1,0 +1,108 @@
+/** Finds the open work that Vault's metadata shows for one path. */
+
+import type { KeyState } from '../secrets/key-state/assess.ts';
+import { type KeyStep, type KeyWork, stepToReplace } from '../secrets/key-state/open-work.ts';
+import { wasRotatedAtIssuer } from '../secrets/metadata/credentials.ts';
+import { noEntries } from '../secrets/metadata/lists.ts';
+import { modeOf } from '../secrets/metadata/rotation-policy.ts';
+import { findUndoneRotations } from '../secrets/metadata/undone-rotations.ts';
+import { findLeakedVersions } from '../secrets/metadata/values/hazards.ts';
+import { unreadableValueRecords } from '../secrets/metadata/values/records.ts';
+import { readVerifiedVersion, readVersionRecords } from '../secrets/metadata/versions.ts';
+import type { KindOfWork, Subject, WorkFinding } from './item.ts';
+
+/** Finds the work of one kind that the states of the path's keys list. */
+export function keyWorkOf(kind: KeyWork['kind']): KindOfWork['find'] {
+  return ({ keyWork }) => keyWork.filter((each) => each.kind === kind);
+}
+
+/** Finds the bot's last write, unless that version or a later one was verified. */
+export function findUndelivered({ facts, keyWork }: Subject): readonly WorkFinding[] {
+  if (facts === undefined) return [];
+  const { metadata } = facts;
+  const [last] = readVersionRecords(metadata);
+  const verified = readVerifiedVersion(metadata) ?? metadata.partlyVerified?.version ?? 0;
+  const ofKeys = keyWork.filter(({ kind }) => kind === 'undelivered');
+  if (last === undefined || verified >= last.version) return ofKeys;
+  return [
+    { occurrence: String(last.version), version: last.version, next: 'sync' },
+    ...ofKeys.filter(({ doubt }) => doubt !== 'untested'),
+  ];
+}
+
+export function findLeakedVersionsToDelete({ facts, keys = [] }: Subject): readonly WorkFinding[] {
+  const leaked = facts === undefined ? [] : findLeakedVersions(facts.metadata);
+  if (facts?.keys.length && facts.keys.every(({ location }) => location === 'not-secret')) return [];
+  const version = leaked.findLast((each) => keys.every((key) => mayGo(key, each)));
+  return version === undefined ? [] : [{ occurrence: String(version), version, next: 'delete' }];
+}
+
+/** The sync that deletes a version first runs the test that may show it to be unneeded. */
+function mayGo({ reasonToKeep, needsTest, unapplied }: KeyState, version: number): boolean {
+  const reason = reasonToKeep(version);
+  const isUntilTested = reason === 'may-be-working' || (reason === 'last-working' && unapplied === undefined);
+  return reason === undefined || (isUntilTested && needsTest);
+}
+
+/** More wouldn't fit into a button. */
+const maxDueKeys = 10;
+
+export function findOverdueKeys(subject: Subject, now: number): readonly WorkFinding[] {
+  const { policies, issuers = [] } = subject;
+  const found = policies
+    .filter(({ due }) => Date.parse(due) <= now)
+    .map((policy) => ({
+      key: policy.key,
+      occurrence: policy.due,
+      date: policy.due,
+      policy,
+      ...stepForRotatedKey(subject, policy.key),
+    }));
+  const dueKeys = found.flatMap(({ key, next, policy }) =>
+    next === 'rotate' && modeOf(policy) !== 'reminder' && issuers.length === 0 ? (key ?? []) : [],
+  );
+  return found.map((each) =>
+    dueKeys.length <= maxDueKeys && dueKeys.includes(each.key ?? '') ? { dueKeys, ...each } : each,
+  );
+}
+
+/** Leaves out a key that is gone, or that another item already asks to replace. */
+export function findUndoneKeys(subject: Subject): readonly WorkFinding[] {
+  const { facts, keyWork } = subject;
+  if (facts === undefined) return [];
+  const isOpen = (name: string): boolean =>
+    facts.keys.some(({ key, location }) => key === name && location !== 'not-secret') &&
+    !keyWork.some(({ key, next }) => key === name && (next === 'rotate' || next === 'set'));
+  return [...findUndoneRotations(facts.metadata)]
+    .filter(([key]) => isOpen(key))
+    .map(([key, version]) => ({
+      key,
+      version,
+      occurrence: String(version),
+      ...stepForRotatedKey(subject, key),
+    }));
+}
+
+function stepForRotatedKey({ facts, keys = [] }: Subject, name = ''): KeyStep {
+  const location = facts?.keys.find(({ key }) => key === name)?.location;
+  const atIssuer = wasRotatedAtIssuer(facts?.metadata ?? noEntries, name);
+  const isSetInApp = keys.some((each) => each.key === name && each.isSetInApp);
+  return stepToReplace({ location, wasRotatedAtIssuer: atIssuer }, isSetInApp, true);
+}
+
+export function findPaused({ policies }: Subject): readonly WorkFinding[] {
+  return policies
+    .filter(({ isPaused }) => isPaused)
+    .map((policy) => ({ key: policy.key, occurrence: policy.last, policy, next: 'resume' }));
+}
+
+export function findFailingSync({ failure, missingKeys, loss }: Subject): readonly WorkFinding[] {
+  if (failure === undefined) return [];
+  const { namespace, name, since } = failure;
+  return [{ occurrence: `${namespace}/${name} ${since}`, date: since, next: 'inspect', missingKeys, loss }];
+}
+
+export function findUnreadableRecords({ facts }: Subject): readonly WorkFinding[] {
+  const items = unreadableValueRecords(facts?.metadata ?? noEntries);
+  return items.length === 0 ? [] : [{ occurrence: items.join(), next: 'inspect' }];
+}

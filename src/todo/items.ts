@@ -1,0 +1,196 @@
+/** Derives the to-do list from Vault's metadata and the failing syncs. The list itself is never stored. */
+
+import type { Catalog, CatalogPath } from '../catalog/catalog.ts';
+import { preferredReader } from '../catalog/metadata-cache.ts';
+import { formatPlainName, locate, noFocus } from '../core/names/locate.ts';
+import { formatObjectName } from '../core/names/names.ts';
+import { maySupply, pathsOf } from '../permissions/visible-secrets.ts';
+import type { SyncedSecret, SyncFailure } from '../ports/secret-sync.ts';
+import type { KeyWork } from '../secrets/key-state/open-work.ts';
+import { keyStatesOf } from '../secrets/key-state/read.ts';
+import type { PathSetup } from '../secrets/key-state/read-evidence.ts';
+import { listMissingKeys } from '../secrets/keys/missing.ts';
+import { hasNamesake } from '../secrets/keys/sources.ts';
+import { isReadable, type Loss, likelyLossOf } from '../secrets/lost/find.ts';
+import { type Dismissal, findDismissal } from '../secrets/metadata/dismissals.ts';
+import { noEntries, type StoredEntries } from '../secrets/metadata/lists.ts';
+import { readRenewalLink } from '../secrets/metadata/values/renewal-links.ts';
+import { joinCredentials } from './credentials.ts';
+import type { LocatedFinding, Subject, WorkFinding } from './item.ts';
+import { kindsOfWork, type WorkKind, workKinds } from './kinds.ts';
+import { findBlocker, isPartOfAnother, isPostponed, waitsFor } from './problems.ts';
+
+export interface WorkItem extends LocatedFinding {
+  readonly kind: WorkKind;
+  readonly dismissal?: Dismissal | undefined;
+  /** The sort key. An item that is alone in its path has the rank of its kind. */
+  readonly rank?: number;
+}
+
+export interface FailingSecret {
+  readonly secret: SyncedSecret;
+  readonly failure: SyncFailure;
+}
+
+type Entries = Pick<Catalog, 'paths' | 'roles' | 'issuers' | 'loginChecks'> &
+  Partial<Pick<Catalog, 'unread'>>;
+
+/** Lists the items that nobody has dismissed, most urgent first. */
+export function findOpenWork(
+  catalog: Entries,
+  now: number,
+  failing: readonly FailingSecret[] = [],
+): readonly WorkItem[] {
+  return findWork(catalog, now, failing).filter(({ dismissal }) => dismissal === undefined);
+}
+
+/** Like `findOpenWork`, but includes the dismissed items. */
+export function findWork(
+  { paths, roles, issuers = [], loginChecks = [], unread }: Entries,
+  now: number,
+  failing: readonly FailingSecret[],
+): readonly WorkItem[] {
+  const checksByPath = Map.groupBy(loginChecks, ({ path }) => path);
+  const factsByPath = new Map(failing.length === 0 ? [] : paths.map(({ path, facts }) => [path, facts]));
+  const ofPaths = paths.flatMap((each) => {
+    const setup = {
+      issuers: issuers.filter(({ path }) => path === each.path),
+      loginChecks: checksByPath.get(each.path),
+    };
+    return itemsOf(pathSubject(each, setup, now), now, each.facts.metadata);
+  });
+  return [
+    ...withPathsShown(ofPaths),
+    ...roles.flatMap(({ path, role, readers, policy, leakedAt }) =>
+      itemsOf({ path, role, readers, leakedAt, policies: policy ? [policy] : [], keyWork: [] }, now),
+    ),
+    ...failing.flatMap(({ secret, failure }) => {
+      const path = pathsOf(secret).find((each) => factsByPath.has(each));
+      const loss = lossAmong(secret, factsByPath, unread);
+      const missingKeys = loss
+        ? undefined
+        : failure.lacksValue && missingKeysAmong(secret, factsByPath, unread);
+      const subject = { path, readers: [secret], policies: [], keyWork: [], failure, missingKeys, loss };
+      return itemsOf(subject, now, path === undefined ? noEntries : factsByPath.get(path)?.metadata);
+    }),
+  ].toSorted(byUrgency);
+}
+
+function lossAmong(
+  secret: SyncedSecret,
+  factsByPath: ReadonlyMap<string, CatalogPath['facts']>,
+  unread: Entries['unread'],
+): Loss | undefined {
+  return pathsOf(secret)
+    .filter((path) => unread?.has(path) === false && factsByPath.get(path)?.keysProblem === undefined)
+    .map((path) => {
+      const facts = factsByPath.get(path);
+      return likelyLossOf(
+        secret,
+        path,
+        isReadable(facts?.metadata) ? facts?.keys.map(({ key }) => key) : undefined,
+      );
+    })
+    .find((loss) => loss !== undefined);
+}
+
+/** Undefined if the keys of a path are unknown, because generating a key that exists would replace its value. */
+function missingKeysAmong(
+  secret: SyncedSecret,
+  factsByPath: ReadonlyMap<string, CatalogPath['facts']>,
+  unread: Entries['unread'],
+): readonly string[] | undefined {
+  const isKnown = (path: string): boolean =>
+    unread?.has(path) === false && factsByPath.get(path)?.keys.length !== 0;
+  if (!pathsOf(secret).every(isKnown)) return undefined;
+  return listMissingKeys(secret, (path) => factsByPath.get(path)?.keys.map(({ key }) => key));
+}
+
+/** Makes an item name its path if another path of its secret has the same key, or the same item. */
+function withPathsShown(items: readonly WorkItem[]): readonly WorkItem[] {
+  const nameOf = ({ target, key }: WorkItem): string => `${target} ${key}`;
+  const byName = Map.groupBy(items, nameOf);
+  return items.map((item) => {
+    const { readers, path, key } = item;
+    const isUnclear =
+      byName.get(nameOf(item))?.some((other) => other.path !== path) ||
+      (key !== undefined && hasNamesake(readers, path, key));
+    return isUnclear ? { ...item, showsPath: true } : item;
+  });
+}
+
+export function byUrgency(a: WorkItem, b: WorkItem): number {
+  const [first = '', second = ''] = [a.date, b.date];
+  return rankOf(a) - rankOf(b) || Number(first > second) - Number(first < second);
+}
+
+const ranks = new Map(workKinds.map((kind, index) => [kind, index]));
+
+function rankOf({ kind, rank = ranks.get(kind) ?? 0 }: WorkItem): number {
+  return rank;
+}
+
+/**
+ * Returns an item's sort key, given all the items of its path. That is the rank of its kind, but a postponed item ends
+ * its kind, and the path's blocker moves just ahead of the most urgent item that waits for it.
+ */
+function rankAmong(items: readonly WorkItem[], item: WorkItem): number {
+  const ownRank = (each: WorkItem): number => rankOf(each) + (isPostponed(each, items) ? 0.25 : 0);
+  const waiting = item === findBlocker(items) ? items.filter((each) => waitsFor(each, item)) : [];
+  return Math.min(ownRank(item), ...waiting.map((each) => ownRank(each) - 0.5));
+}
+
+/** These kinds are about a server or an issuer, whatever the key is classified as. */
+const serverKinds: readonly KeyWork['kind'][] = ['login-refused', 'old-credential', 'password-not-set'];
+
+function pathSubject({ path, readers, facts }: CatalogPath, setup: PathSetup, now: number): Subject {
+  const keys = keyStatesOf(setup, facts.metadata);
+  const keyWork = keys
+    .flatMap((state) => state.openWork(now))
+    .filter(({ kind, key, isReplaced }) => {
+      if (serverKinds.includes(kind)) return true;
+      const found = facts.keys.find((each) => each.key === key);
+      // Removing a key ends its expiry, but doesn't revoke its value.
+      if (found === undefined) return facts.keysProblem !== undefined || kind === 'leaked' || isReplaced;
+      return found.location !== 'not-secret';
+    });
+  return { path, readers, facts, policies: facts.policies, keys, keyWork, issuers: setup.issuers };
+}
+
+function itemsOf(subject: Subject, now: number, metadata: StoredEntries = noEntries): readonly WorkItem[] {
+  const items: WorkItem[] = [];
+  for (const kind of workKinds)
+    for (const each of joinCredentials(kindsOfWork[kind].find(subject, now), subject.issuers ?? []))
+      items.push(itemOf(subject, metadata, kind, each));
+  if (items.length < 2) return items;
+  const listed = items.filter((each) => !isPartOfAnother(each, items));
+  return listed.map((each) => ({ ...each, rank: rankAmong(listed, each) }));
+}
+
+function itemOf(subject: Subject, metadata: StoredEntries, kind: WorkKind, found: WorkFinding): WorkItem {
+  const { path, role, readers, failure, facts } = subject;
+  return {
+    kind,
+    path,
+    role,
+    readers,
+    failure,
+    target: targetOf(subject, found.key),
+    link: found.key === undefined ? undefined : readRenewalLink(metadata, found.key),
+    isShared: facts?.keys.some(({ key, location }) => key === found.key && location === 'shared'),
+    dismissal: findDismissal(metadata, kind, found),
+    ...found,
+  };
+}
+
+/** Prefers an ExternalSecret that fetches the key. */
+function targetOf({ path = '', readers, facts }: Subject, name: string | undefined): string {
+  const key = facts?.keys.find((each) => each.key === name)?.key;
+  const fetching = readers.filter(
+    ({ reads }) => key && reads.some((read) => read.path === path && maySupply(read, key)),
+  );
+  const candidates = fetching.length > 0 ? fetching : readers;
+  // A name with a cluster would limit a command to that cluster.
+  const isShared = new Set(readers.map((each) => locate(noFocus, each).cluster)).size > 1;
+  return preferredReader({ path, names: candidates.map(isShared ? formatPlainName : formatObjectName) });
+}

@@ -1,0 +1,75 @@
+/** Keeps a leak on the to-do list after the last ExternalSecret has stopped reading its path. */
+
+import type { Call } from '../core/async/call.ts';
+import { isRecoverable } from '../core/async/interruption.ts';
+import { VaultPath } from '../core/names/names.ts';
+import { uniqueBy } from '../core/unique-by.ts';
+import type { RecordStore } from '../engine/records/records.ts';
+import type { SecretSync } from '../ports/secret-sync.ts';
+import { LeakedObjects, type LeakedPathRecord } from '../secrets/leaked-objects.ts';
+import type { LeakedPaths, OrphanedPath } from '../secrets/leaks/leaked-paths.ts';
+import type { LocatedFinding } from './item.ts';
+import type { ObjectWork } from './leaked-objects.ts';
+
+/** Lists the leaks of one mount. One whose path can't be read stays listed. */
+export async function readOrphanedWork(
+  leakedPaths: LeakedPaths,
+  records: readonly LeakedPathRecord[],
+  secretSync: Pick<SecretSync, 'externalSecrets'>,
+  call: Call,
+): Promise<Pick<ObjectWork, 'items' | 'gaps'>> {
+  if (records.length === 0) return { items: [], gaps: [] };
+  try {
+    const orphaned = await leakedPaths.findOrphaned(records, secretSync, call);
+    const problem = orphaned.find((each) => each.problem !== undefined)?.problem;
+    return { items: orphaned.flatMap(itemsOf), gaps: gapsOf(problem) };
+  } catch (error) {
+    if (!isRecoverable(error, call)) throw error;
+    return { items: [], gaps: gapsOf(error.problem) };
+  }
+}
+
+function gapsOf(problem: string | undefined): readonly string[] {
+  return problem === undefined ? [] : [`Couldn’t check the leaks of removed secrets: ${problem}.`];
+}
+
+function itemsOf({ record: { target, path, reportedAt }, leaks }: OrphanedPath): ObjectWork['items'] {
+  return leaks.map(({ key, version, date = reportedAt }) => ({
+    kind: 'leaked',
+    target,
+    path,
+    key,
+    version,
+    date,
+    occurrence: date,
+    readers: [],
+    next: 'revoke',
+    isOrphaned: true,
+    showsPath: path !== target,
+  }));
+}
+
+const bot = { id: 'chatelaine', name: 'chatelaine', surface: 'slack' } as const;
+
+/** Removes the records of closed leaks, and adds those that are missing, such as for an earlier release's reports. */
+export async function updateLeakedPaths(
+  { leakedPaths, records }: { readonly leakedPaths: LeakedPaths; readonly records: RecordStore },
+  open: readonly (LocatedFinding & { readonly kind: string })[],
+  now: number,
+  call: Call,
+): Promise<void> {
+  const { paths } = await new LeakedObjects(records).list(call).catch((error: unknown) => {
+    if (!isRecoverable(error, call)) throw error;
+    return { paths: [] };
+  });
+  const leaked = open.flatMap(({ kind, role, target, ...item }) => {
+    const path = VaultPath.safeParse(item.path).data;
+    return kind === 'leaked' && role === undefined && path !== undefined ? { path, target } : [];
+  });
+  const all = uniqueBy([...leaked, ...leakedPaths.among(paths)], ({ path }) => path);
+  await leakedPaths.tidy(
+    all.map(({ path, target }) => ({ path, target, by: bot })),
+    now,
+    call,
+  );
+}

@@ -1,0 +1,81 @@
+/** Presents an item of the to-do list as text or as data. */
+
+import { type Link, mentionActor, type Text } from '../core/cards/card.ts';
+import { quoted } from '../core/cards/message.ts';
+import type { ResultEntry } from '../core/result/schema.ts';
+import { nameKeyIn } from '../secrets/keys/sources.ts';
+import type { RenewalLink } from '../secrets/metadata/values/renewal-links.ts';
+import type { WorkItem } from './items.ts';
+import { kindsOfWork } from './kinds.ts';
+import { findPinnedVersion } from './pinned.ts';
+
+export function workLabel({ kind, isBeingChecked }: WorkItem): string {
+  return isBeingChecked ? 'being checked' : kindsOfWork[kind].label;
+}
+
+/** `api-key in media/sonarr`. */
+export function workSubject({ key, idKey, target, path, showsPath }: WorkItem): string {
+  const shown = showsPath ? path : undefined;
+  if (key === undefined) return shown === undefined ? target : `${shown} in ${target}`;
+  return idKey === undefined
+    ? nameKeyIn(target, key, shown)
+    : `${nameKeyIn(target, 'the credential', shown)} (${idKey}, ${key})`;
+}
+
+export function describeWork(item: WorkItem, now: number): Text {
+  const { kind, dismissal, isUncertain } = item;
+  if (dismissal !== undefined) {
+    const { by, on, reason } = dismissal;
+    return [
+      `${workSubject(item)} (${workLabel(item)}) was dismissed by `,
+      ...mentionActor(by),
+      ` on ${on}: ${quoted(reason)}.`,
+    ];
+  }
+  const doubt = ' The secret has since been changed outside Chatelaine, so check which value is in use.';
+  const pinned = findPinnedVersion(item);
+  return [
+    kindsOfWork[kind].describe(workSubject(item), item, now),
+    describeChangeElsewhere(item) ?? [],
+    isUncertain ? doubt : [],
+    pinned === undefined
+      ? []
+      : ` It is pinned to v${pinned}, so remove remoteRef.version in Git, then ${item.next} it.`,
+  ].flat();
+}
+
+function describeChangeElsewhere({ isSetInApp, isShared, next, doubt }: WorkItem): string | undefined {
+  if (isSetInApp)
+    return ' Its server refused a new value from Vault, so change it in the app first, then enter it.';
+  return isShared && next === 'set' && doubt === undefined
+    ? ' Change it in the other system that stores it, then enter it.'
+    : undefined;
+}
+
+const maxLinks = 3;
+
+export function renewalLinks(all: readonly { readonly link?: RenewalLink | undefined }[]): readonly Link[] {
+  const hosts = new Map(
+    all.flatMap(({ link }) => (link === undefined ? [] : [[link.url, link.host] as const])),
+  );
+  return [...hosts].slice(0, maxLinks).map(([url, host]) => ({ label: `Open ${host}`, url }));
+}
+
+export function workFacts(item: WorkItem): ResultEntry<'todo'> {
+  const { kind, target, path, key, idKey, version, date, next, isUncertain, link, dismissal } = item;
+  return {
+    kind,
+    secret: target,
+    path,
+    key,
+    idKey,
+    version,
+    date,
+    next,
+    doubt: item.doubt,
+    pinnedVersion: findPinnedVersion(item),
+    uncertain: isUncertain || undefined,
+    renewUrl: link?.url,
+    dismissal,
+  };
+}

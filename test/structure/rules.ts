@@ -206,6 +206,56 @@ export const pointsOneWay: Rule = ({ path, imports }) => {
     .map((each) => `${path} may not import ${each}`);
 };
 
+/** The directories of src/, lowest first. */
+const layers = [
+  'core',
+  'presets',
+  'products',
+  'ports',
+  'clients',
+  'integrations',
+  'permissions',
+  'engine',
+  'recovery',
+  'incidents',
+  'freeze',
+  'access',
+  'certificates',
+  'verdict',
+  'refusals',
+  'delivery',
+  'secrets',
+  'login-checks',
+  'issuers',
+  'operations',
+  'catalog',
+  'todo',
+  'rotation',
+  'rollback',
+  'proposals',
+  'overview',
+  'discovery',
+  'dispatcher',
+  'config',
+  'worker',
+  'web',
+  'terminal',
+  'slack',
+  'migration',
+  'init',
+  'app',
+].map((name) => `src/${name}`);
+
+/** Whatever `mayImport` allows, no directory imports from one that comes after it in `layers`. */
+export const pointsDown: Rule = ({ path, imports }) => {
+  if (!isIn(path, 'src') || entryPoints.includes(path)) return [];
+  const layerOf = (file: string): number => layers.findIndex((each) => isIn(file, each));
+  if (layerOf(path) < 0) return [`${path} is in no layer that test/structure/rules.ts knows`];
+  return imports
+    .filter((each) => layerOf(each) > layerOf(path))
+    .map((each) => `${path} may not import ${each}, which is above it`);
+};
+
 /** Finds import cycles, including type-only imports. Returns one line per cycle. */
 export function circles(sources: readonly Source[]): readonly string[] {
   const reachable = new Map(sources.map(({ path }) => [path, reachableFrom(path, sources)]));

@@ -10,6 +10,7 @@ import {
   leavesFluxToItsIntegration,
   namesExportedTwice,
   opensValues,
+  pointsDown,
   pointsOneWay,
   printsNothing,
   type Rule,
@@ -25,6 +26,7 @@ const scripts = readSources('scripts');
 
 const rules: Readonly<Record<string, Rule>> = {
   'imports point one way': pointsOneWay,
+  'imports between directories point down': pointsDown,
   'libraries that speak to the outside have their place': importsPackagesInTheirPlace,
   'values are opened where they are written': opensValues,
   'stand-ins hold no SecretValue': standInsHoldNoSecretValue,
@@ -79,6 +81,14 @@ describe('the structure', () => {
 describe('the rules detect violations', () => {
   test.each<[string, Rule, string, string]>([
     ['an import up', pointsOneWay, 'src/core/x.ts', "import type { A } from '../ports/a.ts';"],
+    ['a fact that knows an operation', pointsDown, 'src/secrets/x.ts', "import '../operations/set/a.ts';"],
+    [
+      'a port that knows a feature',
+      pointsDown,
+      'src/ports/x.ts',
+      "import type { A } from '../login-checks/a.ts';",
+    ],
+    ['a directory without a layer', pointsDown, 'src/new/x.ts', ''],
     ['a re-export of a feature', pointsOneWay, 'src/engine/x.ts', "export * from '../secrets/a.ts';"],
     ['one feature that knows another', pointsOneWay, 'src/secrets/x.ts', "import '../proposals/a.ts';"],
     ['an import that is loaded later', pointsOneWay, 'src/slack/x.ts', "await import('../engine/a.ts');"],

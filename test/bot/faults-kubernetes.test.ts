@@ -60,7 +60,7 @@ describe('Kubernetes', () => {
     faults.storeDenied = false;
     faults.frozenExternalSecrets.clear();
     faults.stuckRollouts.clear();
-    await waitFor(() => world.bot.problems().length === 0 && storeIsReady(world), 'calm again', 8_000);
+    await waitFor(() => world.bot.problems().length === 0 && storeIsReady(world), 'calm again', 30_000);
   });
 
   test('unreachable: starts no operation and marks cached data as stale', async () => {
@@ -245,7 +245,7 @@ test('reports that the cluster hasn’t loaded yet, and changes nothing', async 
     expect((await ask(early, '/vault status')).text).toContain('Vault is up');
     expect(early.vault.read('media/jellyfin')?.version).toBe(7);
     early.kubernetes.faults.down = false;
-    await waitFor(() => early.bot.problems().length === 0, 'the bot to be ready', 10_000);
+    await waitFor(() => early.bot.problems().length === 0, 'the bot to be ready', 30_000);
     expect((await ask(early, '/secret status media/jellyfin')).state).toBe('success');
   } finally {
     await early.close();

@@ -84,10 +84,12 @@ function dependentArguments(
     sharedDatabase,
     reopen,
     ownValue,
+    rereads,
     workload,
     variable,
   }: Readonly<Record<string, string | undefined>>,
 ): Readonly<Record<string, string>> {
+  if (command === 'secret policy' && rereads !== undefined) return {};
   if (command === 'secret policy' && (ownValue ?? workload ?? variable) !== undefined)
     return { ownValue: 'yes', workload: 'deployment/web', variable: 'word' };
   if (command === 'secret policy')

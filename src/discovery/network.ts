@@ -1,7 +1,7 @@
 /** Finds the server behind an address, and the address of a server. */
 
 import type { App, AppContainer, AppService, Topology } from '../ports/topology.ts';
-import { type ServerKind } from '../products/product.ts';
+import type { ServerKind } from '../products/product.ts';
 import { findServerKind } from '../products/products.ts';
 import { isHostName } from './address.ts';
 

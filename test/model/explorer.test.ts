@@ -56,6 +56,7 @@ const longer = [
 
 /** Each leads to a state whose way out needs a rule of its own. */
 const hardStates = [
+  'database: write password outside; secret rotate apps/web cookie --confirm (the app crashes with new values)',
   'database: secret rotate apps/web password --confirm (the app crashes with new values); secret undo apps/web --version 1 --from 3 --confirm',
   'access-key-refused: secret set apps/web secret (wrong value); secret leaked apps/web --confirm (the bot is killed after the write)',
   'plain-database: write password outside; secret undo apps/web --version 1 --from 2 --confirm',

@@ -121,6 +121,8 @@ function movesFor(
     undefined,
     verb === 'set' ? { key: key!, value: 'working' } : undefined,
   );
+  const isPasswordInDoubt = report?.result.databaseUsers?.some(({ state }) => state === 'unverifiable');
+  if (verb === 'sync' && isPasswordInDoubt) return [command(`rotate ${world.keys[0]!.name} --confirm`)];
   if (key === undefined) return [button];
   if (after.isUnread) return [outside('shut the app and its servers down', { what: 'shut-down' }), button];
   if (verb === 'set' && key.protectsData) return [setCommand(key, 'working')];

@@ -109,8 +109,14 @@ function missingKeysAmong(
 /** Makes an item name its path if another path of its secret has the same key, or the same item. */
 function withPathsShown(items: readonly WorkItem[]): readonly WorkItem[] {
   const nameOf = ({ target, key }: WorkItem): string => `${target} ${key}`;
-  const byName = Map.groupBy(items, nameOf);
+  const mayBeUnclear = new Set(
+    items.filter(({ readers, path }) =>
+      readers.some(({ reads }) => reads.some((read) => read.path !== path)),
+    ),
+  );
+  const byName = Map.groupBy(mayBeUnclear, nameOf);
   return items.map((item) => {
+    if (!mayBeUnclear.has(item)) return item;
     const { readers, path, key } = item;
     const isUnclear =
       byName.get(nameOf(item))?.some((other) => other.path !== path) ||

@@ -23,7 +23,7 @@ const listedSecrets = 2_500;
 
 const comparisons = [
   { name: 'rotation', run: measureRotations, rounds: 20, maxRatio: 1.05 },
-  { name: 'list', run: measureWarmList, rounds: 4, maxRatio: 1.05 },
+  { name: 'list', run: measureWarmList, rounds: 8, maxRatio: 1.05 },
   { name: 'cache', run: measureFullCache, rounds: 8, maxRatio: 1.05 },
   { name: 'seal', run: measureSealAlert, rounds: sampleSize(5, 2), maxRatio: 1.05 },
   { name: 'idle', run: measureIdleCpu, rounds: sampleSize(4, 2), maxRatio: 1.1 },

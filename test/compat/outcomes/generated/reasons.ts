@@ -31,6 +31,20 @@ export const reasons: readonly Reason[] = [
     changes: /^deletions\[\]: \(none\) → deleted$/,
   },
   {
+    kind: 'reported-something-false',
+    why: 'A deliberate override kept a change on the to-do list.',
+    until: '0.4.0',
+    history: /secret (?:rotate|set) shop\b.*; secret todo\b[^;]*$/,
+    changes: /^result\.todo\[\]: undelivered → \(none\)$/,
+  },
+  {
+    kind: 'reported-something-false',
+    why: 'An override of one key kept another key’s leak open.',
+    until: '0.4.0',
+    history: /secret leaked wiki\b.*; secret todo\b[^;]*$/,
+    changes: /^result\.todo\[\]: leaked → \(none\)$/,
+  },
+  {
     kind: 'listed-exception',
     changelog: 'A leaked version stays readable until its replacement is',
     why: 'Running pods don’t prove an entered value, or one that someone else wrote, so its old versions stay.',

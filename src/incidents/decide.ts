@@ -83,8 +83,8 @@ export function decideIncidents<K extends IncidentKind>(kind: K, check: Check<K>
 }
 
 /**
- * What is, or may be, broken in Vault: only its `login`, or `everything`. Undefined once Vault works and the resync has
- * ended, even if a node is still down.
+ * Returns the extent of a known or possible Vault outage. Returns undefined once Vault works and the resync has ended,
+ * even if a node is still down.
  */
 function vaultOutage({ vaults }: Chain, name: string): 'login' | 'everything' | undefined {
   const vault = vaults.get(name);

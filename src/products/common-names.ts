@@ -1,4 +1,4 @@
-/** What a key's name means in any app. The patterns match a name in upper snake case. */
+/** Recognises key names that mean the same in every app. The patterns match a name in upper snake case. */
 
 import type { KeyKind } from './product.ts';
 

@@ -3,7 +3,7 @@
 import type { LoginType } from '../presets/presets.ts';
 
 /**
- * What a value is, in the order of the harm that a generated replacement does.
+ * The kinds of value. A generated replacement does the most harm to the first.
  * - data: stored data depends on it.
  * - issued: a vendor or an app creates it.
  * - first-start: an app stores it at its first start, and then ignores the variable.

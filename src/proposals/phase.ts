@@ -4,7 +4,7 @@ import type { CommitId } from '../core/names/names.ts';
 import type { Proposal } from '../ports/git-host.ts';
 import type { ProposalRecord } from './proposal.ts';
 
-/** What is known in each phase. `watch/lifecycle.ts` says what each one waits for. */
+/** The phases of a proposal, each with its data. `watch/lifecycle.ts` has their transitions. */
 export interface ProposalPhases {
   readonly 'awaiting-pull-request': object;
   readonly open: { readonly pull: Proposal };

@@ -31,7 +31,7 @@ export interface ObservedFailures extends Pick<FailureSources, 'home'> {
   /** Those that are waiting for their first value. */
   readonly expected: readonly SyncFailure[];
   readonly missing: ReadonlyMap<string, MissingValues>;
-  /** What was wrong with External Secrets and the stores at the same moment. Read only if something fails. */
+  /** The problems of External Secrets and the stores at the same moment. They are only read if something fails. */
   readonly syncProblems: readonly SyncProblem[];
   readonly unreachable: readonly ClusterName[];
 }

@@ -15,7 +15,7 @@ function nameOf(view: Focus, workload: Mounter): string {
   return `${workload.kind}/${qualifiedNamespace(locate(view, workload))}/${workload.name}`;
 }
 
-/** Returns undefined if there is no answer, or none that the bot can interpret. */
+/** Returns undefined if the answer is missing or invalid. */
 export function readMountAnswer(
   { custom }: StoredEntries,
   view: Focus,

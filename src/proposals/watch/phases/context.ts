@@ -1,4 +1,4 @@
-/** What the code of each phase is given for one check of one proposal. */
+/** The context in which a phase checks one proposal. */
 
 import type { Call } from '../../../core/async/call.ts';
 import type { CommitId } from '../../../core/names/names.ts';

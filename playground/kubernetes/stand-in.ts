@@ -73,7 +73,7 @@ export interface KubernetesStandIn {
   kubeconfig(token?: string): string;
   /** Answers a TokenReview, for the mock Vault's Kubernetes auth method. */
   reviewToken(token: string, audiences?: readonly string[]): ReviewedToken;
-  /** Issues a token for a ServiceAccount. */
+  /** Issues a token for a ServiceAccount. It lasts ten years, because no kubelet renews the file that it is saved in. */
   issueToken(namespace: string, name: string, audiences?: readonly string[]): string;
   /** All objects of a kind. */
   objects(kind: string, namespace?: string): readonly KubeObject[];
@@ -129,7 +129,9 @@ export async function startKubernetes(options: KubernetesOptions): Promise<Kuber
   }
   for (const manifest of readManifests(options.manifests)) put(withLastSnapshot(manifest, now()));
   for (const manifest of options.seed?.objects ?? []) put(manifest);
-  const botToken = tokens.issue('chatelaine', 'chatelaine', undefined, 10 * 365 * 86_400).token;
+  const issueToken: KubernetesStandIn['issueToken'] = (namespace, name, audiences) =>
+    tokens.issue(namespace, name, audiences, 10 * 365 * 86_400).token;
+  const botToken = issueToken('chatelaine', 'chatelaine');
   const adminToken = tokens.issueAdministrator();
   const context: ControllerContext = { api, faults, timing, now, random };
   const workerOutput: string[] = [];
@@ -165,7 +167,7 @@ export async function startKubernetes(options: KubernetesOptions): Promise<Kuber
     adminToken,
     kubeconfig: (token = botToken) => kubeconfig(server.url, token),
     reviewToken: (token, audiences) => tokens.review(token, audiences),
-    issueToken: (namespace, name, audiences) => tokens.issue(namespace, name, audiences).token,
+    issueToken,
     objects: (kind, namespace) => store.list(kind, namespace),
     object: (kind, namespace, name) => store.get(kind, namespace, name),
     secretValue(namespace, name, key) {

@@ -348,6 +348,7 @@ function finalCard(fullState: BatchState, state: BatchState, { fault }: Operatio
       ...(deletion.length > 0
         ? ['Their old versions were deleted, but a Vault admin can recover them.']
         : []),
+      ...(isScheduled(state) ? scheduledLines(rotations) : []),
       ...stopLines(state, fault),
       ...bulletLines(notes.map(bulletOf)),
       ...openLines(remainingManualSteps(state, isFailing && isOnlyProblemInTitle(state)), state),
@@ -404,6 +405,14 @@ function undoActions(state: BatchState): readonly Action[] {
     isRoleItem(item) || (item.version ?? 0) < 2 ? [] : item,
   );
   return items.slice(0, maxUndoActions).map((item) => rollBackAction(item, `Undo ${item.target}`));
+}
+
+/** Nobody typed the names of a scheduled batch. Those with a problem are listed with their reason instead. */
+function scheduledLines(items: readonly ItemRotation[]): readonly string[] {
+  return Object.entries({ rotated: 'Rotated', waiting: 'Not started' }).flatMap(([state, label]) => {
+    const names = items.filter((each) => each.state === state).map(describeItem);
+    return names.length === 0 ? [] : `${label}: ${listSome(names)}.`;
+  });
 }
 
 /** Says why the batch ended early, and what that means for the secrets that it didn't reach. */

@@ -107,6 +107,9 @@ test('due values and database passwords are rotated as the user who scheduled th
   });
   await until('its end', () => harness.messages.at(-1)?.at(-1)?.state === 'success');
   expect(shownText(harness.messages.at(-1)!.at(-1)!)).toContain('Rotated 2 scheduled values');
+  expect(harness.messages.at(-1)!.at(-1)!.lines).toContain(
+    'Rotated: api-key in media/jellyfin; the database password for home/linkding.',
+  );
   expect(harness.vault.rotations.has('linkding')).toBe(true);
 });
 

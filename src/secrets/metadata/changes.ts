@@ -59,6 +59,8 @@ export function readChanges({ custom }: StoredEntries): ReadonlyMap<number, Vers
   const changes = new Map<number, VersionChange>();
   for (const [name, text] of entriesWithVerified(custom)) {
     const fields = new URLSearchParams(text);
+    // Releases up to 0.4.0 set this on every first version, although nothing can have leaked before it.
+    if (versionOf(name) === 1) fields.delete('isAfterLeak');
     const change = VersionChange.safeParse({
       ...Object.fromEntries(fields),
       keys: fields.getAll('keys'),

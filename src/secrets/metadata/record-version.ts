@@ -54,7 +54,7 @@ export async function recordAuthor(
   const call = context.within(recordTimeoutMs);
   const describe = (metadata: SecretMetadata, writtenBy?: string): MetadataPatch => {
     const history = historyOf(metadata);
-    const isAfterLeak = keys.some((key) => history.hasLeaked(record.version - 1, key));
+    const isAfterLeak = record.version > 1 && keys.some((key) => history.hasLeaked(record.version - 1, key));
     return changePatch(metadata, record.version, {
       action,
       keys,

@@ -48,3 +48,9 @@ test('leaves the last entries of the metadata to other features', () => {
   expect(readChanges(metadata).size).toBe(0);
   expect(isHistoryFull(metadata)).toBe(true);
 });
+
+test('a first version never follows a leak, whatever an earlier release recorded', () => {
+  const entry = 'action=create&keyCount=1&isAfterLeak=1';
+  const changes = readChanges({ custom: { 'chatelaine-changes': `v1=${entry},v2=${entry}` } });
+  expect([...changes.values()].map(({ isAfterLeak }) => isAfterLeak)).toEqual([undefined, true]);
+});

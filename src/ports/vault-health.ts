@@ -111,3 +111,10 @@ export function logAdvice(address: string | undefined): readonly Inline[] {
     ? ['Start with Vault’s log.']
     : ['Start with Vault’s log: ', shell`kubectl logs -n ${pod.namespace} ${pod.name} --tail=50`];
 }
+
+/** Whether Vault could have a leader, assuming that some nodes are only unreachable from the bot. */
+export function mayBeActive(replicas: readonly Pick<Replica, 'state'>[]): boolean {
+  const hidden = replicas.filter(({ state }) => state === 'unreachable').length;
+  const standby = replicas.filter(({ state }) => state === 'standby').length;
+  return hidden > 0 && hidden + standby > replicas.length / 2;
+}

@@ -4,7 +4,7 @@ import { freshnessLines, gapLines } from '../../../src/catalog/catalog.ts';
 import { type OverdueRotation, overdueName } from '../../../src/catalog/metadata-cache.ts';
 import { describeUnmanaged } from '../../../src/catalog/unmanaged-secrets.ts';
 import { botCommand } from '../../../src/core/cards/bot-command.ts';
-import { type Action, type Card, mentionActor, type Text } from '../../../src/core/cards/card.ts';
+import { type Action, type Card, capitalise, mentionActor, type Text } from '../../../src/core/cards/card.ts';
 import { count, listInProse, nameOrCount, plural } from '../../../src/core/text.ts';
 import { daysSince, describeDuration } from '../../../src/core/time.ts';
 import { unhealthyState } from '../../../src/delivery/observe-pods.ts';
@@ -12,6 +12,7 @@ import { formatWorkload } from '../../../src/delivery/state.ts';
 import { coverageLines, distinctWorkloads } from '../../../src/overview/failing-workloads.ts';
 import { describePlace } from '../../../src/permissions/freeze-scope.ts';
 import { staleCacheLines } from '../../../src/ports/cluster.ts';
+import { describeSyncProblem } from '../../../src/ports/sync-health.ts';
 import { describePolicyStart } from '../../../src/rotation/schedule/policy-cards.ts';
 import type { Value } from '../../../src/secrets/metadata/history.ts';
 import { needsRotation } from '../../../src/secrets/metadata/locations.ts';
@@ -29,7 +30,15 @@ export function listCard(listing: Listing, notes: readonly Text[], actions: read
   const { all, shown, health, coverage, cluster, unmanaged } = listing;
   const { title, lines, isWarning } =
     activeFilters(listing.request).length === 0 ? summarise(listing) : summariseMatches(listing);
-  const [outage] = health.outages.values();
+  // The filters are about dates, which only an unreadable Vault affects.
+  const others =
+    activeFilters(listing.request).length > 0
+      ? []
+      : [
+          ...health.faults,
+          ...health.syncOutages.map(({ problem }) => capitalise(describeSyncProblem(problem))),
+        ];
+  const [outage] = [...health.outages.values(), ...others];
   const card: Card = {
     state: isWarning ? 'warning' : 'info',
     title,
@@ -53,7 +62,9 @@ export function listCard(listing: Listing, notes: readonly Text[], actions: read
     ],
     actions,
   };
-  return outage === undefined ? card : withOutage(card, outage, title);
+  return outage === undefined
+    ? card
+    : withOutage(card, outage, title, health.outages.size === 0 ? actions : []);
 }
 
 /** A policy from an earlier release can leave a key older than its interval, without being overdue. */
@@ -80,17 +91,14 @@ function isPlainOverdue({ request }: Listing): boolean {
   return request.overdue === true && request.sort === undefined;
 }
 
-/** Makes a Vault outage the card's title, because it matters more than the list. */
-function withOutage(card: Card, outage: string, summary: string): Card {
+/** Makes an outage the card's title, because it matters more than the list. */
+function withOutage(card: Card, outage: string, summary: string, actions: readonly Action[]): Card {
   return {
     ...card,
     state: 'warning',
     title: outage,
-    lines: [
-      `Running apps keep their current secrets. The statuses shown here are from the last sync. ${summary}.`,
-      ...(card.lines ?? []),
-    ],
-    actions: [{ label: 'Vault status', command: botCommand('vault status') }],
+    lines: [`Running apps keep their current secrets. Last known state: ${summary}.`, ...(card.lines ?? [])],
+    actions: [{ label: 'Vault status', command: botCommand('vault status') }, ...actions],
   };
 }
 

@@ -9,12 +9,18 @@ import {
   type WorkloadSurvey,
 } from '../../../src/overview/failing-workloads.ts';
 import type { SyncedSecret } from '../../../src/ports/secret-sync.ts';
+import { joinOutages, outagesAmong, type SyncOutage } from '../../../src/ports/sync-health.ts';
+import { isLoginFault } from '../../../src/ports/vault-health.ts';
 import { secretsAwaitingValues } from '../../../src/proposals/stored-proposals.ts';
 import type { ListSources, MountSecrets } from './sources.ts';
 
 export interface Health {
   /** By the name of the Vault. */
   readonly outages: ReadonlyMap<string, string>;
+  /** Why a Vault that has an active node doesn't work. Its metadata may still be readable. */
+  readonly faults: readonly string[];
+  /** The broken parts of External Secrets that the statuses of the listed secrets don't show yet. */
+  readonly syncOutages: readonly SyncOutage[];
   readonly survey: WorkloadSurvey;
   /** The names of the secrets that don't sync, although they aren't waiting for a first value. */
   readonly notSyncing: ReadonlySet<string>;
@@ -31,9 +37,13 @@ export async function readHealth(
   const awaiting = notReady.length === 0 ? new Set() : await secretsAwaitingValues(gitops, call);
   // Ask Vault directly whether it is sealed. The ExternalSecrets may still be Ready, because External Secrets
   // notices only at their next refresh, up to an hour later.
-  const [outages, survey] = await Promise.all([findOutages(mounts), surveyMounts(mounts)]);
+  const [vaults, survey] = await Promise.all([findOutages(mounts), surveyMounts(mounts)]);
   return {
-    outages,
+    ...vaults,
+    syncOutages: outagesAmong(
+      joinOutages(mounts.flatMap(({ context }) => context.secretSync.syncHealth())),
+      all.filter(({ ready }) => ready.status === 'True'),
+    ),
     survey,
     notSyncing: new Set(notReady.filter((name) => !awaiting.has(name))),
     waiting: new Set(notReady.filter((name) => awaiting.has(name))),
@@ -45,19 +55,29 @@ export function isFailing(secret: SyncedSecret, { failing }: Health): boolean {
   return secret.ready.status !== 'True' || failing.has(formatObjectName(secret));
 }
 
-/** Describes each Vault that is sealed or unreachable. Names it if there are several. */
-async function findOutages(mounts: readonly MountSecrets[]): Promise<Health['outages']> {
+/** Describes each Vault that is sealed, unreachable or failing. Names it if there are several. */
+async function findOutages(mounts: readonly MountSecrets[]): Promise<Pick<Health, 'outages' | 'faults'>> {
   const vaults = new Map(mounts.map(({ context }) => [context.view.vault, context]));
   const outages = await Promise.all(
     [...vaults].map(async ([name, { vault, call, fleet }]) => {
       const nodes = await vault.replicas(call);
-      // The CLI knows no nodes if it has no address for Vault.
-      const outage = nodes.length === 0 ? undefined : describeOutage(nodes);
+      const hasLeader = nodes.some(({ state }) => state === 'active');
+      const fault = hasLeader ? await vault.fault(call) : undefined;
+      // The CLI knows no nodes if it has no address for Vault. The bot's own login says nothing about the syncs.
+      const outage = nodes.length === 0 || isLoginFault(fault) ? undefined : describeOutage(nodes, fault);
       const hasOthers = fleet.mounts.some((each) => each.vault !== name);
-      return outage === undefined ? [] : [[name, hasOthers ? `${name}: ${outage}` : outage] as const];
+      return outage === undefined
+        ? []
+        : { name, hasLeader, title: hasOthers ? `${name}: ${outage}` : outage };
     }),
   );
-  return new Map(outages.flat());
+  const { failing = [], down = [] } = Object.groupBy(outages.flat(), ({ hasLeader }) =>
+    hasLeader ? 'failing' : 'down',
+  );
+  return {
+    outages: new Map(down.map(({ name, title }) => [name, title])),
+    faults: failing.map(({ title }) => title),
+  };
 }
 
 async function surveyMounts(mounts: readonly MountSecrets[]): Promise<WorkloadSurvey> {

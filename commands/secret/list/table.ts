@@ -23,7 +23,7 @@ const cells = {
 
 export const legend: readonly string[] = [
   'Age: days since the oldest key changed. ~ marks an estimate, because Vault dates versions, not keys. ? means unknown.',
-  'Due: the next rotation or expiry. Auto: whether the keys are rotated automatically. Apps: the workloads that use the Secret. ! marks a secret that needs attention, and State says why.',
+  'Due: the next rotation or expiry. Auto: whether the keys are rotated automatically. Apps: the workloads that use the Secret. ! marks a secret that needs attention.',
 ];
 
 export function tableOf(listing: Listing): Table {
@@ -35,6 +35,7 @@ export function tableOf(listing: Listing): Table {
   return {
     columns,
     minFirstWidth: 34,
+    endsWithNote: hasStates,
     rows: lazyRows(shown, (entry) => columns.map((column) => cells[column](entry, listing))),
   };
 }

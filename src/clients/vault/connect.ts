@@ -30,6 +30,7 @@ import { readRaft } from './raft.ts';
 import { getKeyNames, getMetadata, getVersionKeys, listNames } from './read.ts';
 import { fetchReplicas, type ReplicaAddress, replicaTimeoutMs } from './replicas.ts';
 import { openClient, type VaultConnection } from './request.ts';
+import { explainingSeals } from './sealed-nodes.ts';
 import { ServingCheck } from './serving-check.ts';
 import { Session } from './session.ts';
 import { createSecret, deleteVersions, patchSecret, rotateStaticRole } from './write.ts';
@@ -102,7 +103,11 @@ export function connectVault(options: VaultOptions): VaultAdapter {
   const detector = new ProductDetector(connection);
   const usesTls = [options, ...(options.replicas ?? [])].some((each) => each.address.startsWith('https:'));
   const health = new HealthCheck({ connection, session, auth, address, namespace, usesTls });
-  const client = createBotClient(connection, session, log);
+  const client = explainingSeals(
+    createBotClient(connection, session, log),
+    options.replicas ?? [],
+    connection,
+  );
   const withToken: RequestAsBot = (info, request, call) => health.observe(info, client(info, request, call));
   const sendAsBot = auth.kind === 'own-token' ? readOnlyRequests(withToken, auth.mounts) : withToken;
   const send: RequestAsBot = async (info, request, call) => {

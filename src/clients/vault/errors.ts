@@ -76,6 +76,11 @@ export function responseError(info: RequestInfo, response: HttpResponse): Chatel
 
 const unsealHint = say`Run ${suggest('vault status')} to see which nodes are sealed and how to unseal them.`;
 
+export const sealedWording: Pick<ErrorText, 'problem' | 'next'> = {
+  problem: 'Vault is sealed',
+  next: unsealHint,
+};
+
 /** The error text for transient failures, by HTTP status. */
 const transientErrors: Readonly<Record<number, ErrorText>> = {
   412: {
@@ -91,7 +96,7 @@ const transientErrors: Readonly<Record<number, ErrorText>> = {
 };
 
 function sealedText(response: HttpResponse): ErrorText | undefined {
-  if (isSealed(response)) return { code: 'vault-sealed', problem: 'Vault is sealed', next: unsealHint };
+  if (isSealed(response)) return { code: 'vault-sealed', ...sealedWording };
   if (!isNamespaceSealed(response)) return undefined;
   const next = say`Run ${suggest('vault status')} to see how to unseal it.`;
   return { code: 'vault-sealed', problem: 'the Vault namespace is sealed', next };

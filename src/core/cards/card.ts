@@ -105,6 +105,8 @@ export interface Table {
   readonly rows: Rows;
   /** If the table is too wide, its first column keeps at least this many characters. */
   readonly minFirstWidth?: number;
+  /** Whether Slack shows each row's last cell on a line of its own, where a phone doesn't cut it off. */
+  readonly endsWithNote?: boolean;
 }
 
 export type Rows = Iterable<readonly string[]> & { readonly length: number; readonly toJSON?: () => unknown };

@@ -2,7 +2,7 @@
 
 import { count } from '../../core/text.ts';
 import type { CertificateProblem, Replica, VaultFault } from '../../ports/vault.ts';
-import { certificateTitles, describeFault, isLoginFault } from '../../ports/vault-health.ts';
+import { certificateTitles, describeFault, isLoginFault, mayBeActive } from '../../ports/vault-health.ts';
 import { type Entry, joinNames } from '../incident.ts';
 import {
   needsUnsealKeys,
@@ -125,13 +125,6 @@ export function describeImpact(replicas: ReplicaStates['replicas'], fault?: Vaul
 export function mayAffectOnlyBot(replicas: ReplicaStates['replicas'], fault?: VaultFault): boolean {
   if (fault === undefined) return mayBeActive(replicas);
   return !['requests-failing', 'requests-hanging', 'writes-failing'].includes(fault.cause);
-}
-
-/** Whether Vault could have a leader, assuming that some nodes are only unreachable from the bot. */
-function mayBeActive(replicas: ReplicaStates['replicas']): boolean {
-  const hidden = namesInState(replicas, 'unreachable').length;
-  const standby = namesInState(replicas, 'standby').length;
-  return hidden > 0 && hidden + standby > replicas.length / 2;
 }
 
 function namesInState(replicas: ReplicaStates['replicas'], state: ReplicaState): readonly string[] {

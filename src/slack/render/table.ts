@@ -12,13 +12,15 @@ const frame = '```\n\n```'.length + 24;
  */
 export function renderTable(table: Table, limits: { maxBlock: number; maxTotal: number }): readonly string[] {
   const rows = [table.columns.map(cleanCell), ...rowsThatMayFit(table, limits.maxTotal)];
-  const widths = fitColumns(rows, table.minFirstWidth);
+  const aligned = (row: readonly string[]): readonly string[] =>
+    table.endsWithNote ? row.slice(0, -1) : row;
+  const widths = fitColumns(rows.map(aligned), table.minFirstWidth);
   const blocks: string[] = [];
   let current = '';
   let total = 0;
   for (const [index, row] of rows.entries()) {
     // Rows are aligned one at a time, because only a few hundred of possibly thousands fit.
-    const line = escape(alignRow(row, widths));
+    const line = escape(alignRow(aligned(row), widths) + noteLine(table, row, index));
     if (total + line.length + frame > limits.maxTotal) {
       blocks.push(fence(`${current}${ellipsis} ${table.rows.length + 1 - index} more`));
       return blocks;
@@ -52,6 +54,12 @@ function rowsThatMayFit({ columns, rows }: Table, maxTotal: number): readonly (r
     if (length > maxTotal) break;
   }
   return fitting;
+}
+
+/** The heading, at index 0, has no note. */
+function noteLine({ endsWithNote }: Table, row: readonly string[], index: number): string {
+  const note = endsWithNote && index > 0 ? row.at(-1) : undefined;
+  return note ? `\n${cut(`${gap}└ ${note}`, maxWidth)}` : '';
 }
 
 function cleanCell(cell: string): string {

@@ -47,7 +47,33 @@ describe('secret list', () => {
       title: 'Vault is sealed and can’t serve secrets',
     });
     expect(card.lines?.[0]).toBe(
-      'Running apps keep their current secrets. The statuses shown here are from the last sync. All 3 secrets in media are Ready.',
+      'Running apps keep their current secrets. Last known state: All 3 secrets in media are Ready.',
+    );
+  });
+
+  test('says first that Vault fails although it is unsealed', async () => {
+    const harness = openHarness();
+    harness.vault.failing = { cause: 'requests-failing', why: 'Vault answered with HTTP 500' };
+    expect(await harness.ask('secret list media')).toMatchObject({
+      state: 'warning',
+      title: expect.stringMatching(/^Vault /),
+    });
+  });
+
+  test('says first that External Secrets is stopped, if that affects a listed secret', async () => {
+    const harness = openHarness();
+    harness.cluster.outages = [
+      { problem: { code: 'controller-down' }, secrets: [{ namespace: 'media', name: 'sonarr' }] },
+    ];
+    expect((await harness.ask('secret list media')).title).toBe(
+      'The External Secrets controller isn’t running',
+    );
+    expect((await harness.ask('secret list home')).title).toBe('All 4 secrets in home are Ready');
+  });
+
+  test('shows a state below its row in Slack', async () => {
+    expect(JSON.stringify(renderCard(await openHarness().ask('secret list')))).toContain(
+      '0\\n  └ SecretSyncedError\\n',
     );
   });
 

@@ -78,6 +78,7 @@ export function consumerHolder(consumer: ConsumerProgress): Holder {
 const keepsOldPods: ReadonlySet<Reason['code'] | undefined> = new Set([
   'restart-reverted',
   'restart-denied',
+  'pods-refused',
   'old-pod-running',
   'update-paused',
   'deployment-paused',

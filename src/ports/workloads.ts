@@ -4,6 +4,7 @@ import type { Call } from '../core/async/call.ts';
 import { type ShellCommand, shell } from '../core/cards/shell-command.ts';
 import { namespaceFlags } from '../core/names/cluster-prefix.ts';
 import type { ObjectName, QualifiedNamespace, ResourceName } from '../core/names/names.ts';
+import type { CreationRefusal } from '../core/reasons/pods.ts';
 import type { Reason } from '../core/reasons/reason.ts';
 import type { RolloutProgress } from '../core/reasons/rollouts.ts';
 import type { SecretLocation, UnverifiableHolder, ValueLocations } from './other-holders.ts';
@@ -175,6 +176,8 @@ export interface Workload extends WorkloadName {
   readonly replicas: number;
   /** The number of ready pods. */
   readonly ready: number;
+  /** Set while the API server refuses its new pods. */
+  readonly creationRefusal?: CreationRefusal;
   /** The annotation value with which the bot last restarted the workload. */
   readonly restartMark?: string;
   /** When Flux last applied a Kustomization or HelmRelease, in ISO 8601. Other kinds are dated by their pods. */
@@ -296,5 +299,5 @@ export type RolloutOutcome =
 
 interface UnfinishedRollout {
   /** Set if the API server refuses the controller's new pods, for example because of a quota. */
-  readonly isCreationRefused?: true;
+  readonly creationRefusal?: CreationRefusal;
 }

@@ -118,13 +118,18 @@ function exitProblem(pod: Pod, container: Container, rules: HealthRules): PodPro
   return { cause, pod: pod.name, container: name, isInit, ...exit };
 }
 
+const killedExitCode = 137;
+
 function crashOf(
-  { isInit, runningSince, lastExit }: Container,
+  { isInit, runningSince, lastExit, restartCount }: Container,
   { now, settleMs, since = Number.POSITIVE_INFINITY }: HealthRules,
 ): 'crash' | 'out-of-memory' | undefined {
   if (lastExit === undefined || (isInit && lastExit.exitCode === 0)) return undefined;
   const cause = lastExit.isOutOfMemory ? 'out-of-memory' : 'crash';
   if (runningSince === undefined || isInit || lastExit.finishedAt >= since) return cause;
+  // A single SIGKILL comes from outside the app, as in a power cut, so there is no loop to outlive.
+  const wasKilledOnce = cause === 'crash' && lastExit.exitCode === killedExitCode && restartCount === 1;
+  if (wasKilledOnce && now - runningSince >= settleMs) return undefined;
   return hasRecovered(lastExit, now - runningSince, settleMs) ? undefined : cause;
 }
 

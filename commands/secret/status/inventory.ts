@@ -4,7 +4,7 @@
 
 import { isRecoverable } from '../../../src/core/async/interruption.ts';
 import { formatObjectName } from '../../../src/core/names/names.ts';
-import { isFailure } from '../../../src/core/reasons/pods.ts';
+import { type CreationRefusal, isFailure } from '../../../src/core/reasons/pods.ts';
 import type { Reason } from '../../../src/core/reasons/reason.ts';
 import { otherHolder } from '../../../src/delivery/inventory.ts';
 import {
@@ -79,6 +79,7 @@ export async function takeInventory(
       ...withHealth(
         valueState(uses, newest, unverified),
         pods && findHealthProblem(pods, context.clock, context.settings),
+        workload.creationRefusal,
       ),
     })),
   );
@@ -129,10 +130,19 @@ function pinnedVersion({ reads }: SyncedSecret, newest: NewestValue | NewestVers
 }
 
 /** A failure matters more than an old value, and an old value matters more than any doubt about a workload's health. */
-function withHealth(value: Finding, problem: Reason | undefined): Finding {
-  return problem === undefined || (value.state === 'stale' && !isFailure(problem))
-    ? value
-    : unhealthyState(problem);
+function withHealth(
+  value: Finding,
+  problem: Reason | undefined,
+  refusal: CreationRefusal | undefined,
+): Finding {
+  const finding =
+    problem === undefined || (value.state === 'stale' && !isFailure(problem))
+      ? value
+      : unhealthyState(problem);
+  const needsPods = finding.state === 'stale' || problem?.code === 'no-pods';
+  return refusal !== undefined && needsPods
+    ? { ...finding, reason: { code: 'pods-refused', refusal } }
+    : finding;
 }
 
 function valueState(

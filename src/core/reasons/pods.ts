@@ -11,6 +11,7 @@ const excuses = {
   stopped: 'the container stopped only once, and without an error',
   'other-container': 'that container doesn’t read it',
   peer: 'another workload that uses it hadn’t restarted yet',
+  'no-pod': 'no pod has run with it',
 } as const;
 
 export const Excuse = z.enum(Object.keys(excuses) as (keyof typeof excuses)[]);
@@ -44,6 +45,26 @@ export const EarlierHealth = z.enum(['healthy', 'restarted', 'starting', 'failin
 
 export type EarlierHealth = z.infer<typeof EarlierHealth>;
 
+/** Why the API server refuses a controller's pods. Each completes "…, because". */
+const refusals = {
+  quota: 'the namespace’s ResourceQuota is full',
+  'quota-resources': 'a ResourceQuota requires resource requests or limits that they lack',
+  'limit-range': 'they violate the namespace’s LimitRange',
+  'pod-security': 'they violate the namespace’s Pod Security level',
+  admission: 'an admission policy denied them',
+  'webhook-down': 'an admission webhook can’t be called',
+  'service-account': 'their ServiceAccount doesn’t exist',
+  other: 'the API server refused them',
+} as const;
+
+const CreationRefusal = z.enum(Object.keys(refusals) as (keyof typeof refusals)[]);
+
+export type CreationRefusal = z.infer<typeof CreationRefusal>;
+
+function describeNotCreated({ refusal }: { readonly refusal?: CreationRefusal | undefined }): string {
+  return `Kubernetes couldn’t create its new pods${refusal === undefined ? '' : `, because ${refusals[refusal]}`}`;
+}
+
 const failure = {
   /** How many of the workload's pods are ready, with whichever value. */
   serving: z.int(),
@@ -76,9 +97,11 @@ export const podReasons = {
   ),
   /** The controller created no new pod, for example because of a quota or an admission webhook. */
   'pods-not-created': withParameters(
-    failure,
-    (reason) => `Kubernetes couldn’t create its new pods, and ${describeServing(reason.serving)}`,
+    { ...failure, refusal: CreationRefusal.optional(), excuse: Excuse.optional() },
+    (reason) => `${describeNotCreated(reason)}, and ${describeServing(reason.serving)}`,
   ),
+  /** The API server refuses the new pods, but that isn't known to have broken anything. */
+  'pods-refused': withParameters({ refusal: CreationRefusal }, describeNotCreated),
   /** Something restored the pod template from before the restart, so the old pods were kept. */
   'restart-reverted': withParameters(
     { pod: z.string(), oldPods: z.int() },
@@ -127,12 +150,17 @@ export function isFailure(reason: Coded): reason is FailureReason {
   return reason?.code === 'pod-failing' || reason?.code === 'pods-not-created';
 }
 
+/** Whether refused pods are the workload's only problem, so that an undo wouldn't help. */
+export function isOnlyRefusal(reason: Coded): boolean {
+  return reason?.code === 'pods-refused' || (isFailure(reason) && excuseOf(reason) === 'no-pod');
+}
+
 /** Describes a failure that may be over. */
 export function describePastFailure(reason: FailureReason): string {
   const cause =
     reason.code === 'pod-failing'
       ? pastCauses[reason.problem.cause](reason.problem)
-      : 'Kubernetes couldn’t create its new pods';
+      : describeNotCreated(reason);
   return `${cause}, ${reason.serving === 0 ? 'and no pod was serving' : `while ${count(reason.serving, 'other pod')} kept serving`}`;
 }
 
@@ -197,7 +225,7 @@ const earlierHealth: Readonly<Record<EarlierHealth, string>> = {
 };
 
 export function excuseOf(reason: FailureReason): Excuse | undefined {
-  return reason.code === 'pod-failing' ? reason.problem.excuse : undefined;
+  return reason.code === 'pod-failing' ? reason.problem.excuse : reason.excuse;
 }
 
 function describeExcuse(excuse: Excuse): string {

@@ -9,7 +9,7 @@ import {
   type Text,
 } from '../../core/cards/card.ts';
 import { quoted } from '../../core/cards/message.ts';
-import { isPodReason } from '../../core/reasons/pods.ts';
+import { isOnlyRefusal, isPodReason } from '../../core/reasons/pods.ts';
 import { listInProse, plural } from '../../core/text.ts';
 import { describeDuration } from '../../core/time.ts';
 import type { OperationStatus } from '../../engine/operation.ts';
@@ -265,7 +265,8 @@ function remediesFor(
 ): { readonly lines: readonly Text[]; readonly actions: readonly Action[] } {
   const enter = enterAction(state, state.target);
   const sync = [enter ?? (canSync(state) ? syncAction(state.target, isFrozen) : [])].flat();
-  if (rollBack === undefined || !hasFailure(state)) return { lines: [], actions: sync };
+  const consumers = state.consumers.filter(({ reason }) => !isOnlyRefusal(reason));
+  if (rollBack === undefined || !hasFailure({ ...state, consumers })) return { lines: [], actions: sync };
   if (!isBroken(state)) return { lines: [], actions: [...sync, rollBack] };
   const line = ['To go back to the previous value, run ', rollBack.command, '.'];
   return { lines: [line], actions: [rollBack, ...sync] };

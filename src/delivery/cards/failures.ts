@@ -22,6 +22,12 @@ export function describeFailing(
     return `${named} ${describeEarlierHealth(each.reason)}`;
   });
   const names = nameOrCount(failing.map(formatWorkload), 'workload');
+  if (
+    failing.every(
+      ({ reason }) => reason.code === 'pods-not-created' || reason.problem.cause === 'unschedulable',
+    )
+  )
+    return { title: `${names} can’t start new pods after the change of ${value}`, why: sentences.join(' ') };
   const isExcused = failing.every(({ reason }) => excuseOf(reason) !== undefined);
   const predicate = isExcused
     ? `${plural(failing.length, 'is', 'are')} failing after the change of ${value}`

@@ -3,7 +3,12 @@
 import type { Call } from '../../core/async/call.ts';
 import { isRecoverable } from '../../core/async/interruption.ts';
 import { finishedReason } from '../../core/clock.ts';
-import { type FailureReason, isFailure, type PodProblem } from '../../core/reasons/pods.ts';
+import {
+  type CreationRefusal,
+  type FailureReason,
+  isFailure,
+  type PodProblem,
+} from '../../core/reasons/pods.ts';
 import type { Reason } from '../../core/reasons/reason.ts';
 import type { StepContext } from '../../engine/operation.ts';
 import type { Pod } from '../../ports/pods.ts';
@@ -25,6 +30,7 @@ import {
 } from '../state.ts';
 import type { WaitCancellation } from './cancellation.ts';
 import { failureReason, isNewPod, oldPodReason, podsWithOldValue, runOf } from './evidence.ts';
+import { findCreationRefusal, hasNoPods, notCreatedReason } from './not-created.ts';
 import type { Peers } from './peers.ts';
 import { StartProgress } from './start-progress.ts';
 
@@ -228,12 +234,16 @@ export class PodFollower {
 
   /** Only the new pods count, because the restart may be the cure for old pods that crash. */
   #checkRollout(pods: readonly Pod[]): Reason | undefined {
-    const { consumer } = this.#restart;
-    const isEmpty = pods.every(({ phase }) => phase === 'evicted');
     const problem = this.#checkHealth(pods.filter((pod) => isNewPod(pod, this.#newPods)));
-    if (problem === undefined && isEmpty && this.#lastedMs('no pods') >= withoutPodsMs)
-      return { code: 'pods-not-created', serving: 0, before: consumer.before?.health };
-    return problem ?? this.#findBlockingPod(pods);
+    if (problem !== undefined) return problem;
+    const refusal = findCreationRefusal(this.#context, this.#restart.consumer);
+    if (hasNoPods(pods) && this.#lastedMs('no pods') >= withoutPodsMs) return this.#notCreated(refusal);
+    return refusal === undefined ? this.#findBlockingPod(pods) : { code: 'pods-refused', refusal };
+  }
+
+  #notCreated(refusal: CreationRefusal | undefined): Reason {
+    const found = { pods: this.#pods, serving: this.#countServing(), refusal };
+    return notCreatedReason(this.#context.state, this.#restart.consumer, found);
   }
 
   /** A crashing pod reads the Secret again at its next start, but one that runs without becoming ready never does. */
@@ -322,9 +332,9 @@ export class PodFollower {
     outcome: Extract<RolloutOutcome, { state: 'late' | 'failed' }>,
     isAdvancing: boolean,
   ): PodResult {
-    if (outcome.isCreationRefused === true) {
-      const before = this.#restart.consumer.before?.health;
-      return { state: 'failed', reason: { code: 'pods-not-created', serving: this.#countServing(), before } };
+    if (outcome.creationRefusal !== undefined) {
+      const reason = this.#notCreated(outcome.creationRefusal);
+      return { state: isFailure(reason) ? 'failed' : 'late', reason };
     }
     if (this.#waitingFor?.code === 'update-blocked-by-pod')
       return { state: 'late', reason: this.#waitingFor };

@@ -39,11 +39,8 @@ export function timedOutRollout(rollout: RolloutStatus | undefined, minGeneratio
   };
 }
 
-function refusalOf({ conditions }: RolloutStatus): { readonly isCreationRefused?: true } {
-  const isRefused = conditions.some(
-    ({ type, status, reason }) => type === 'ReplicaFailure' && status === 'True' && reason === 'FailedCreate',
-  );
-  return isRefused ? { isCreationRefused: true } : {};
+function refusalOf({ creationRefusal }: RolloutStatus): Pick<RolloutStatus, 'creationRefusal'> {
+  return creationRefusal === undefined ? {} : { creationRefusal };
 }
 
 function oldPodCount({ total, updated }: RolloutStatus): number {

@@ -188,6 +188,7 @@ export class WorkloadIndex {
       ...(workload.kind === 'Rollout' && replicas === 1 && { restartWarning: { code: 'single-replica' } }),
       replicas,
       ready: rollout.ready,
+      ...(rollout.creationRefusal && { creationRefusal: rollout.creationRefusal }),
       restartMark: markOf(summary),
       appliedAt: lastApplied(summary, this.#clock.now()),
       ...(summary.setsPassword === undefined ? {} : { setsPassword: true }),

@@ -5,6 +5,7 @@ import { restartAnnotation } from '../../clients/kubernetes/api.ts';
 import { boundedText, intern, listOf, truncateText } from '../../clients/kubernetes/fields.ts';
 import { parseManifest } from '../../clients/kubernetes/parse-manifest.ts';
 import { Namespace, type ObjectName, ResourceName } from '../../core/names/names.ts';
+import type { CreationRefusal } from '../../core/reasons/pods.ts';
 import type { Reason } from '../../core/reasons/reason.ts';
 import { oneLine } from '../../core/sanitize.ts';
 import {
@@ -19,6 +20,7 @@ import { looksLikeEncryptionKey } from '../../products/refused-names.ts';
 import { type FluxConsumer, type FluxProgress, readFluxConsumer } from '../flux/secret-consumers.ts';
 import { resetsRestartAnnotation } from './applied-template.ts';
 import { type ArgoRollout, argoRevision, readArgoRollout } from './argo-rollouts/rollout.ts';
+import { creationRefusalOf } from './creation-refusal.ts';
 import { type Environment, environmentsOf } from './overrides.ts';
 import { isInitialPasswordValue, type OwnPassword, ownPasswordsOf } from './own-passwords.ts';
 import { type NamedReference, PodSpec, secretReferencesOf } from './pod-spec.ts';
@@ -80,6 +82,7 @@ export interface RolloutStatus {
   readonly revisionsDiffer: boolean;
   /** Set while a Deployment is paused. */
   readonly pause?: { readonly isByReloader: boolean };
+  readonly creationRefusal?: CreationRefusal;
   readonly conditions: readonly { readonly type: string; readonly status: string; readonly reason: string }[];
 }
 
@@ -146,6 +149,7 @@ const Manifest = z.object({
           type: boundedText(),
           status: boundedText(),
           reason: boundedText().default(''),
+          message: z.string().catch(''),
           lastUpdateTime: z.iso.datetime().optional().catch(undefined),
         }),
       ),
@@ -320,7 +324,14 @@ function rolloutStatus(kind: WorkloadKind, { metadata, spec, status }: Manifest)
   }));
   const annotated = metadata.annotations?.[kind === 'DaemonSet' ? daemonSetRevision : deploymentRevision];
   const revision = status.updateRevision ?? (annotated && truncateText(annotated));
-  const general = { generation: metadata.generation, observedGeneration, revision, conditions };
+  const creationRefusal = creationRefusalOf(status.conditions);
+  const general = {
+    generation: metadata.generation,
+    observedGeneration,
+    revision,
+    conditions,
+    ...(creationRefusal && { creationRefusal }),
+  };
   if (kind === 'DaemonSet') {
     return {
       ...general,

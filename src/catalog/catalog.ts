@@ -18,6 +18,7 @@ import type { Coverage } from './read-cache.ts';
 export interface Catalog extends Coverage {
   readonly paths: readonly CatalogPath[];
   readonly roles: readonly CatalogRole[];
+  readonly mount?: string;
   /** The configured issuers of the mount. */
   readonly issuers?: readonly IssuerEntry[] | undefined;
   readonly loginChecks?: readonly LoginCheck[] | undefined;

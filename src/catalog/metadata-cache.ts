@@ -120,7 +120,7 @@ export class MetadataCache {
   readonly #rolePolicies: RolePolicies;
   readonly #leaks: LeakedObjects;
   readonly #vaultName: string | undefined;
-  readonly #configured: Pick<Catalog, 'issuers' | 'loginChecks'>;
+  readonly #configured: Pick<Catalog, 'mount' | 'issuers' | 'loginChecks'>;
   readonly #clock: Clock;
   readonly #paths: ReadCache<VaultPath, PathFacts>;
   readonly #roles: ReadCache<string, Pick<CatalogRole, 'role' | 'status'>>;
@@ -129,7 +129,7 @@ export class MetadataCache {
     this.#leaks = new LeakedObjects(records);
     this.leakedPaths = new LeakedPaths({ vault, records, vaultName, issuers, loginChecks });
     this.#vaultName = vaultName;
-    this.#configured = { issuers, loginChecks };
+    this.#configured = { mount: vault.mount, issuers, loginChecks };
     this.#clock = clock;
     this.#rolePolicies = new RolePolicies(records, vaultName);
     const source = { clock, writeCount: (path: string) => vault.writeCount(path) };

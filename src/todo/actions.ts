@@ -7,6 +7,7 @@ import { uniqueBy } from '../core/unique-by.ts';
 import type { Permission, Permissions } from '../permissions/permissions.ts';
 import { pathsOf } from '../permissions/visible-secrets.ts';
 import type { WorkItem } from './items.ts';
+import { isFutilePolicy } from './obstacles.ts';
 import { distinctProblems } from './problems.ts';
 import { workSubject } from './wording.ts';
 
@@ -28,17 +29,14 @@ const nextSteps: Readonly<Record<WorkItem['next'], NextStep>> = {
     permission: 'set',
     action: (item, name) => ({
       label: `Set ${name ?? workSubject(item)}`,
-      command: botCommand('secret set', argumentsOf(item)),
+      command: botCommand('secret set', argumentsToReplace(item)),
     }),
   },
   rotate: {
     permission: 'rotate',
     action: (item, name) => ({
       label: `Rotate ${name ?? item.target}`,
-      command: botCommand('secret rotate', {
-        ...argumentsOf(item),
-        ...(item.dueKeys && { properties: item.dueKeys }),
-      }),
+      command: botCommand('secret rotate', argumentsToReplace(item)),
     }),
   },
   sync: {
@@ -118,13 +116,26 @@ const undoPassword: NextStep = {
   }),
 };
 
+const stopReminder: NextStep = {
+  permission: 'policy',
+  action: (item, name) => ({
+    label: `Stop the reminder for ${name ?? workSubject(item)}`,
+    command: botCommand('secret policy', { ...argumentsOf(item), every: 'never' }),
+  }),
+};
+
 function nextStepOf(item: WorkItem): NextStep {
   const { kind, next, missingKeys } = item;
   if (item.loss !== undefined) return recoverLost;
+  if (item.obstacle !== undefined) return isFutilePolicy(item) ? stopReminder : nextSteps.inspect;
   if (missingKeys !== undefined) return generateMissing;
   if (kind === 'password-not-set' && next === 'inspect') return undoPassword;
   if (kind === 'revocation' && next === 'inspect') return nextSteps.revoke;
   return kind === 'old-credential' && next === 'revoke' && !item.isByHand ? revokeAtIssuer : nextSteps[next];
+}
+
+function argumentsToReplace(item: WorkItem): ReturnType<typeof argumentsOf> {
+  return { ...argumentsOf(item), ...(item.dueKeys && { properties: item.dueKeys }) };
 }
 
 function argumentsOf({

@@ -4,16 +4,18 @@ import type { KeyState } from '../secrets/key-state/assess.ts';
 import { type KeyStep, type KeyWork, stepToReplace } from '../secrets/key-state/open-work.ts';
 import { wasRotatedAtIssuer } from '../secrets/metadata/credentials.ts';
 import { noEntries } from '../secrets/metadata/lists.ts';
-import { modeOf } from '../secrets/metadata/rotation-policy.ts';
+import { modeOf, type RotationPolicy } from '../secrets/metadata/rotation-policy.ts';
 import { findUndoneRotations } from '../secrets/metadata/undone-rotations.ts';
 import { findLeakedVersions } from '../secrets/metadata/values/hazards.ts';
 import { unreadableValueRecords } from '../secrets/metadata/values/records.ts';
 import { readVerifiedVersion, readVersionRecords } from '../secrets/metadata/versions.ts';
 import type { KindOfWork, Subject, WorkFinding } from './item.ts';
+import { isFutilePolicy, withWorkingStep } from './obstacles.ts';
 
 /** Finds the work of one kind that the states of the path's keys list. */
 export function keyWorkOf(kind: KeyWork['kind']): KindOfWork['find'] {
-  return ({ keyWork }) => keyWork.filter((each) => each.kind === kind);
+  return (subject) =>
+    subject.keyWork.filter((each) => each.kind === kind).map((each) => withWorkingStep(subject, each));
 }
 
 /** Finds the bot's last write, unless that version or a later one was verified. */
@@ -51,18 +53,36 @@ export function findOverdueKeys(subject: Subject, now: number): readonly WorkFin
   const { policies, issuers = [] } = subject;
   const found = policies
     .filter(({ due }) => Date.parse(due) <= now)
-    .map((policy) => ({
-      key: policy.key,
-      occurrence: policy.due,
-      date: policy.due,
-      policy,
-      ...stepForRotatedKey(subject, policy.key),
-    }));
-  const dueKeys = found.flatMap(({ key, next, policy }) =>
-    next === 'rotate' && modeOf(policy) !== 'reminder' && issuers.length === 0 ? (key ?? []) : [],
+    .map((policy) => overdueFinding(subject, policy));
+  const dueKeys = found.flatMap(({ key, next, policy = {}, obstacle }) =>
+    next === 'rotate' && !obstacle && modeOf(policy) !== 'reminder' && issuers.length === 0
+      ? (key ?? [])
+      : [],
   );
   return found.map((each) =>
     dueKeys.length <= maxDueKeys && dueKeys.includes(each.key ?? '') ? { dueKeys, ...each } : each,
+  );
+}
+
+function overdueFinding(subject: Subject, policy: RotationPolicy): WorkFinding {
+  const { key, due, countsFrom } = policy;
+  const withStepFor = (name: string | undefined): WorkFinding =>
+    withWorkingStep(
+      subject,
+      { key, occurrence: due, date: due, policy, ...stepForRotatedKey(subject, name) },
+      name,
+    );
+  if (key !== undefined) return withStepFor(key);
+  // The policy is for the whole secret, but a command has to name one of several keys.
+  const all = subject.facts?.keys ?? [];
+  const choices = all
+    .filter((each) =>
+      countsFrom?.type === 'oldest-key' ? each.key === countsFrom.key : each.location !== 'not-secret',
+    )
+    .map((each) => ({ ...withStepFor(each.key), ...(all.length > 1 && { dueKeys: [each.key] }) }));
+  const possible = choices.filter(({ obstacle }) => obstacle === undefined);
+  return (
+    possible.find(({ next }) => next === 'rotate') ?? possible[0] ?? choices[0] ?? withStepFor(undefined)
   );
 }
 
@@ -75,12 +95,14 @@ export function findUndoneKeys(subject: Subject): readonly WorkFinding[] {
     !keyWork.some(({ key, next }) => key === name && (next === 'rotate' || next === 'set'));
   return [...findUndoneRotations(facts.metadata)]
     .filter(([key]) => isOpen(key))
-    .map(([key, version]) => ({
-      key,
-      version,
-      occurrence: String(version),
-      ...stepForRotatedKey(subject, key),
-    }));
+    .map(([key, version]) =>
+      withWorkingStep(subject, {
+        key,
+        version,
+        occurrence: String(version),
+        ...stepForRotatedKey(subject, key),
+      }),
+    );
 }
 
 function stepForRotatedKey({ facts, keys = [] }: Subject, name = ''): KeyStep {
@@ -90,10 +112,14 @@ function stepForRotatedKey({ facts, keys = [] }: Subject, name = ''): KeyStep {
   return stepToReplace({ location, wasRotatedAtIssuer: atIssuer }, isSetInApp, true);
 }
 
-export function findPaused({ policies }: Subject): readonly WorkFinding[] {
-  return policies
+export function findPaused(subject: Subject): readonly WorkFinding[] {
+  return subject.policies
     .filter(({ isPaused }) => isPaused)
-    .map((policy) => ({ key: policy.key, occurrence: policy.last, policy, next: 'resume' }));
+    .map((policy) => {
+      const found = { key: policy.key, occurrence: policy.last, policy };
+      const rotation = withWorkingStep(subject, { ...found, next: 'rotate' });
+      return isFutilePolicy(rotation) ? rotation : { ...found, next: 'resume' };
+    });
 }
 
 export function findFailingSync({ failure, missingKeys, loss }: Subject): readonly WorkFinding[] {

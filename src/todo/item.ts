@@ -5,6 +5,7 @@ import type { Text } from '../core/cards/card.ts';
 import type { IssuerEntry } from '../ports/issuers.ts';
 import type { SyncedSecret, SyncFailure } from '../ports/secret-sync.ts';
 import type { StaticRole } from '../ports/vault.ts';
+import type { Refusal } from '../refusals/refusal.ts';
 import type { KeyState } from '../secrets/key-state/assess.ts';
 import type { KeyWork } from '../secrets/key-state/open-work.ts';
 import type { LeakedObject } from '../secrets/leaked-objects.ts';
@@ -16,6 +17,7 @@ import type { RenewalLink } from '../secrets/metadata/values/renewal-links.ts';
 export interface Subject {
   /** A KV path, or a role's credentials path. A failing ExternalSecret has its first path that exists, if any. */
   readonly path: string | undefined;
+  readonly mount?: string | undefined;
   readonly role?: StaticRole;
   readonly readers: readonly SyncedSecret[];
   readonly policies: readonly RotationPolicy[];
@@ -49,8 +51,10 @@ export interface WorkFinding
   /** Set if the secret was changed outside the bot, so the item may no longer apply. */
   readonly isUncertain?: boolean;
   readonly next: 'revoke' | 'set' | 'rotate' | 'sync' | 'resume' | 'inspect' | 'confirm' | 'delete';
+  /** Why the bot would refuse to replace the value, until a person changes something. */
+  readonly obstacle?: Refusal;
   readonly policy?: RotationPolicy;
-  /** Set if one rotation should change all these keys, as the schedule would. */
+  /** The keys that the next step changes: all that the schedule would, or one that stands for the whole secret. */
   readonly dueKeys?: readonly string[];
   /** Set if the key already has another value in Vault. */
   readonly isReplaced?: boolean;

@@ -1,10 +1,7 @@
 /** Derives the to-do list from Vault's metadata and the failing syncs. The list itself is never stored. */
 
 import type { Catalog, CatalogPath } from '../catalog/catalog.ts';
-import { preferredReader } from '../catalog/metadata-cache.ts';
-import { formatPlainName, locate, noFocus } from '../core/names/locate.ts';
-import { formatObjectName } from '../core/names/names.ts';
-import { maySupply, pathsOf } from '../permissions/visible-secrets.ts';
+import { pathsOf } from '../permissions/visible-secrets.ts';
 import type { SyncedSecret, SyncFailure } from '../ports/secret-sync.ts';
 import type { KeyWork } from '../secrets/key-state/open-work.ts';
 import { keyStatesOf } from '../secrets/key-state/read.ts';
@@ -19,6 +16,7 @@ import { joinCredentials } from './credentials.ts';
 import type { LocatedFinding, Subject, WorkFinding } from './item.ts';
 import { kindsOfWork, type WorkKind, workKinds } from './kinds.ts';
 import { findBlocker, isPartOfAnother, isPostponed, waitsFor } from './problems.ts';
+import { targetOf } from './target.ts';
 
 export interface WorkItem extends LocatedFinding {
   readonly kind: WorkKind;
@@ -32,7 +30,7 @@ export interface FailingSecret {
   readonly failure: SyncFailure;
 }
 
-type Entries = Pick<Catalog, 'paths' | 'roles' | 'issuers' | 'loginChecks'> &
+type Entries = Pick<Catalog, 'paths' | 'roles' | 'mount' | 'issuers' | 'loginChecks'> &
   Partial<Pick<Catalog, 'unread'>>;
 
 /** Lists the items that nobody has dismissed, most urgent first. */
@@ -46,7 +44,7 @@ export function findOpenWork(
 
 /** Like `findOpenWork`, but includes the dismissed items. */
 export function findWork(
-  { paths, roles, issuers = [], loginChecks = [], unread }: Entries,
+  { paths, roles, mount, issuers = [], loginChecks = [], unread }: Entries,
   now: number,
   failing: readonly FailingSecret[],
 ): readonly WorkItem[] {
@@ -57,7 +55,7 @@ export function findWork(
       issuers: issuers.filter(({ path }) => path === each.path),
       loginChecks: checksByPath.get(each.path),
     };
-    return itemsOf(pathSubject(each, setup, now), now, each.facts.metadata);
+    return itemsOf({ mount, ...pathSubject(each, setup, now) }, now, each.facts.metadata);
   });
   return [
     ...withPathsShown(ofPaths),
@@ -132,8 +130,10 @@ export function byUrgency(a: WorkItem, b: WorkItem): number {
 
 const ranks = new Map(workKinds.map((kind, index) => [kind, index]));
 
-function rankOf({ kind, rank = ranks.get(kind) ?? 0 }: WorkItem): number {
-  return rank;
+/** An overdue key that can't be rotated would otherwise stay the oldest, and keep the reminder's only button. */
+function rankOf({ kind, rank, obstacle, next }: WorkItem): number {
+  const isStuck = kind === 'overdue' && obstacle !== undefined && next !== 'inspect';
+  return rank ?? (ranks.get(kind) ?? 0) + (isStuck ? 0.25 : 0);
 }
 
 /**
@@ -187,16 +187,4 @@ function itemOf(subject: Subject, metadata: StoredEntries, kind: WorkKind, found
     dismissal: findDismissal(metadata, kind, found),
     ...found,
   };
-}
-
-/** Prefers an ExternalSecret that fetches the key. */
-function targetOf({ path = '', readers, facts }: Subject, name: string | undefined): string {
-  const key = facts?.keys.find((each) => each.key === name)?.key;
-  const fetching = readers.filter(
-    ({ reads }) => key && reads.some((read) => read.path === path && maySupply(read, key)),
-  );
-  const candidates = fetching.length > 0 ? fetching : readers;
-  // A name with a cluster would limit a command to that cluster.
-  const isShared = new Set(readers.map((each) => locate(noFocus, each).cluster)).size > 1;
-  return preferredReader({ path, names: candidates.map(isShared ? formatPlainName : formatObjectName) });
 }

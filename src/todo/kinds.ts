@@ -119,13 +119,19 @@ const rows = {
   overdue: {
     label: 'overdue',
     find: findOverdueKeys,
-    describe: (what, { date = '' }) => [`Rotate ${what}: overdue since `, { time: date }, '.'],
+    describe: (what, { date = '', next }) => [
+      next === 'inspect'
+        ? `${what} has been overdue since `
+        : `${next === 'set' ? 'Replace' : 'Rotate'} ${what}: overdue since `,
+      { time: date },
+      '.',
+    ],
   },
   paused: {
     label: 'schedule paused',
     find: findPaused,
-    describe: (what) =>
-      `Automatic rotation of ${what} is paused after an undo. Resume it once the app accepts a new value.`,
+    describe: (what, { next }) =>
+      `Automatic rotation of ${what} is paused after an undo.${next === 'resume' ? ' Resume it once the app accepts a new value.' : ''}`,
   },
 } as const satisfies Record<string, KindOfWork>;
 

@@ -3,6 +3,7 @@
 import { isNameOf } from '../core/names/locate.ts';
 import { formatObjectName, KeyName } from '../core/names/names.ts';
 import { maySupply } from '../permissions/visible-secrets.ts';
+import { findPin } from '../secrets/checks/known-refusals.ts';
 import type { LocatedFinding } from './item.ts';
 
 /** The bot refuses to write a value that the named ExternalSecret wouldn't sync. */
@@ -12,5 +13,5 @@ export function findPinnedVersion({ next, key, path, target, readers }: LocatedF
   const reads = readers
     .filter((reader) => isNameOf(target, formatObjectName(reader)))
     .flatMap((reader) => reader.reads.filter((read) => read.path === path && maySupply(read, name)));
-  return reads.every(({ version }) => version !== undefined) ? reads[0]?.version : undefined;
+  return findPin(reads)?.versions[0];
 }

@@ -1,12 +1,14 @@
 /** Presents an item of the to-do list as text or as data. */
 
-import { type Link, mentionActor, type Text } from '../core/cards/card.ts';
+import { capitalise, formatMarkup, type Link, mentionActor, type Text } from '../core/cards/card.ts';
 import { quoted } from '../core/cards/message.ts';
 import type { ResultEntry } from '../core/result/schema.ts';
+import { RefusalError } from '../refusals/refusal-error.ts';
 import { nameKeyIn } from '../secrets/keys/sources.ts';
 import type { RenewalLink } from '../secrets/metadata/values/renewal-links.ts';
 import type { WorkItem } from './items.ts';
 import { kindsOfWork } from './kinds.ts';
+import { isFutilePolicy } from './obstacles.ts';
 import { findPinnedVersion } from './pinned.ts';
 
 export function workLabel({ kind, isBeingChecked }: WorkItem): string {
@@ -33,15 +35,22 @@ export function describeWork(item: WorkItem, now: number): Text {
     ];
   }
   const doubt = ' The secret has since been changed outside Chatelaine, so check which value is in use.';
-  const pinned = findPinnedVersion(item);
   return [
     kindsOfWork[kind].describe(workSubject(item), item, now),
     describeChangeElsewhere(item) ?? [],
     isUncertain ? doubt : [],
-    pinned === undefined
-      ? []
-      : ` It is pinned to v${pinned}, so remove remoteRef.version in Git, then ${item.next} it.`,
+    describeObstacle(item),
   ].flat();
+}
+
+function describeObstacle(item: WorkItem): Text {
+  const { obstacle, next, target } = item;
+  const pinned = findPinnedVersion(item);
+  if (pinned !== undefined)
+    return ` It is pinned to v${pinned}, so remove remoteRef.version in Git, then ${next} it.`;
+  if (obstacle === undefined) return [];
+  const error = new RefusalError(obstacle, `changing ${target}`);
+  return formatMarkup(` ${capitalise(error.problem)}.${isFutilePolicy(item) ? '' : ` ${error.next}`}`);
 }
 
 function describeChangeElsewhere({ isSetInApp, isShared, next, doubt }: WorkItem): string | undefined {
@@ -73,6 +82,7 @@ export function workFacts(item: WorkItem): ResultEntry<'todo'> {
     date,
     next,
     doubt: item.doubt,
+    blockedBy: item.obstacle?.code,
     pinnedVersion: findPinnedVersion(item),
     uncertain: isUncertain || undefined,
     renewUrl: link?.url,

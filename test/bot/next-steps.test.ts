@@ -61,10 +61,12 @@ async function followTheList(namespace: string): Promise<readonly string[]> {
     const { result, suggestions } = await run(`secret todo ${namespace}`);
     const [item] = result.todo!;
     if (item === undefined) return taken;
-    if (item.pinnedVersion !== undefined)
+    if (item.pinnedVersion !== undefined) {
       await rowsOf('outside')
         .find(({ label }) => label === item.secret)!
         .actions![0]!.run();
+      continue;
+    }
     const step = suggestions[0]!;
     expect(taken, 'a step that was already taken').not.toContain(step);
     taken.push(step);

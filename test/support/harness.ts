@@ -317,6 +317,24 @@ export function openHarness(
   return harness;
 }
 
+/** The context in which the schedule runs as `admin`. `night` must differ between runs, and moves the clock. */
+export function nightContext({ view, operations, leases, freezes }: Harness, night = 0) {
+  const requestId = `ab12c${String(night).padStart(3, '0')}`;
+  return {
+    ...view,
+    operations,
+    freezes,
+    settings,
+    requestId,
+    records: recordsIn(leases),
+    actor: admin,
+    replyTo: { surface: 'test' },
+    call: { requestId, signal: new AbortController().signal },
+    clock: { ...clock, now: () => Date.now() + night * 86_400_000 },
+    log: keepingLog([]),
+  };
+}
+
 /** Renders a card as uncoloured terminal text, with placeholders for the parts that differ between runs. */
 export function shownText(card: Card): string {
   return renderCard(card, { colours: false, width: 100 })

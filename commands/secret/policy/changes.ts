@@ -1,7 +1,7 @@
 /** Checks and prepares the changes that `secret policy` makes to one secret. */
 
 import type { BotCommand } from '../../../src/core/cards/bot-command.ts';
-import type { Card } from '../../../src/core/cards/card.ts';
+import type { Answer, Card } from '../../../src/core/cards/card.ts';
 import { say, suggest } from '../../../src/core/cards/message.ts';
 import { ChatelaineError } from '../../../src/core/errors.ts';
 import { resolveExpiry } from '../../../src/core/expiry-date.ts';
@@ -33,6 +33,7 @@ import { expiryPatch } from '../../../src/secrets/metadata/values/expiry.ts';
 import { renewalLinkPatch } from '../../../src/secrets/metadata/values/renewal-links.ts';
 import { intervalLines, type Policy, policyTitle } from './cards.ts';
 import { type Confirmation, planConfirmation } from './confirmation.ts';
+import { blockedTitle, findObstacles, obstacleLines } from './obstacles.ts';
 
 export interface PathChange extends Policy {
   readonly path: VaultPath;
@@ -108,7 +109,7 @@ export async function saveRolePolicy(
   { name, target: { namespace } }: Secret,
   roles: readonly StaticRole[],
   { location, every = 'never', auto = false, expires, renewUrl }: Policy,
-): Promise<Card> {
+): Promise<Answer> {
   const { permissions, actor, rotations, call } = context;
   const [flag] = Object.keys(planSettings({ location, expires, 'renew-url': renewUrl }));
   if (flag !== undefined) {
@@ -131,13 +132,22 @@ export async function saveRolePolicy(
       { role, target: name, days: parseDays(every), isAuto: auto, by: actor },
       call,
     );
-  return {
+  const card: Card = {
     state: 'success',
     title: policyTitle(`The database password for ${name}`, { location, every, auto }),
     lines: intervalLines(every, auto),
     details: [
       `Vault ${plural(roles.length, 'role', 'roles')}: ${roles.map((role) => `${role.mount}/${role.name}`).join(', ')}`,
     ],
+  };
+  const obstacles = await Promise.all(
+    (auto ? roles : []).map((role) => findObstacles(context, { target: name, role })),
+  );
+  const lines = obstacleLines(obstacles.flat());
+  if (lines.length === 0) return { card };
+  return {
+    outcome: 'warning',
+    card: { ...card, state: 'warning', title: blockedTitle(`the database password for ${name}`), lines },
   };
 }
 

@@ -1,6 +1,7 @@
 /** Defines what a policy for several secrets can do to each key. */
 
 import type { KeyRow } from '../../../src/catalog/catalog.ts';
+import type { Obstacle } from './obstacles.ts';
 import type { ScopePath, ScopeRole } from './scope.ts';
 
 const skips = ['not-secret', 'encryption-key', 'paused'] as const;
@@ -18,6 +19,8 @@ export interface PlannedKey {
   readonly item: ScopePath | ScopeRole;
   readonly row: KeyRow;
   readonly decision: Decision;
+  /** Set if the key is scheduled, but the schedule will skip it for now. */
+  readonly obstacle?: Obstacle | undefined;
 }
 
 export function isChange({ decision }: PlannedKey): boolean {

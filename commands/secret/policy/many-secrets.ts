@@ -13,6 +13,7 @@ import { modeOf, parseDays, rotationPolicyPatch } from '../../../src/secrets/met
 import { updateHistory } from '../../../src/secrets/metadata/update.ts';
 import { type Decision, isChange, type PlannedKey } from './decisions.ts';
 import { assumedMountSteps } from './mounts.ts';
+import { findObstacles } from './obstacles.ts';
 import type { PolicyRequest } from './one-secret.ts';
 import { previewCard, savedCard } from './preview-cards.ts';
 import {
@@ -78,7 +79,15 @@ async function planItem(
     if (automatic.includes(key)) return 'automatic';
     return location === undefined ? 'unclassified' : 'manual';
   };
-  return rows.map((row) => ({ item, row, decision: decide(row) }));
+  const scheduled = rows.filter((row) => decide(row) === 'automatic').map(({ key }) => key);
+  const obstacles =
+    scheduled.length === 0 ? [] : await findObstacles(item.context, { ...item, keys: scheduled });
+  return rows.map((row) => ({
+    item,
+    row,
+    decision: decide(row),
+    obstacle: obstacles.find(({ keys }) => keys?.includes(row.key) ?? true),
+  }));
 }
 
 async function findAutomatic(

@@ -36,6 +36,7 @@ import {
 } from './changes.ts';
 import type { Confirmation } from './confirmation.ts';
 import { assumedMountSteps } from './mounts.ts';
+import { blockedTitle, findObstacles, type Obstacle, obstacleLines } from './obstacles.ts';
 
 export interface PolicyRequest extends Omit<PathChange, 'path' | 'tree' | 'metadata'> {
   readonly target: string;
@@ -52,7 +53,7 @@ export async function changeOneSecret(context: CommandContext, request: PolicyRe
     path: request.path,
   });
   const roles = selectedRoles(secret, keys);
-  if (roles.length > 0) return { card: await saveRolePolicy(context, secret, roles, request) };
+  if (roles.length > 0) return saveRolePolicy(context, secret, roles, request);
   const path = singlePath(secret, vault.mount);
   const tree = await readKeyTree(vault, path, call);
   const metadata = await vault.metadata(path, call);
@@ -102,11 +103,13 @@ export async function changeOneSecret(context: CommandContext, request: PolicyRe
     ...(await assumedMountSteps(context, { target: secret.name, path, keys: scheduled })),
   ]);
   await updateHistory(context, path, ...changes);
+  const obstacles = await findObstacles(context, { target: secret.name, path, keys: scheduled });
   const { outcome, ...card } = describeChange(
     context,
     secret.name,
     { ...change, changed, confirmation },
     shared,
+    obstacles,
   );
   const rotate = botCommand('secret rotate', {
     target: secret.name,
@@ -115,7 +118,11 @@ export async function changeOneSecret(context: CommandContext, request: PolicyRe
   });
   return {
     outcome,
-    card: { ...card, actions: location === 'vault-only' ? [{ label: 'Rotate', command: rotate }] : [] },
+    card: {
+      ...card,
+      actions:
+        location === 'vault-only' && obstacles.length === 0 ? [{ label: 'Rotate', command: rotate }] : [],
+    },
   };
 }
 
@@ -124,12 +131,15 @@ function describeChange(
   name: string,
   change: PathChange & { readonly changed: SecretMetadata; readonly confirmation: Confirmation | undefined },
   shared: SharedDatabases | undefined,
+  obstacles: readonly Obstacle[],
 ): Card & Pick<Answer, 'outcome'> {
   const { vault, clock } = context;
   const { path, tree, metadata, keys, location, every, auto } = change;
   const unknown = keys.filter((key) => !hasKey(tree, key));
   const isWhole = keys.length === 0;
+  const blocked = obstacles.flatMap((each) => each.keys ?? []);
   const warnings = [
+    ...obstacleLines(obstacles),
     ...(unknown.length === 0
       ? []
       : [
@@ -140,7 +150,10 @@ function describeChange(
   ];
   return {
     ...stateOfPolicy(warnings, shared),
-    title: policyTitle(isWhole ? name : `${listKeys(keys)} in ${name}`, change),
+    title:
+      blocked.length > 0
+        ? blockedTitle(`${listKeys(blocked)} in ${name}`)
+        : policyTitle(isWhole ? name : `${listKeys(keys)} in ${name}`, change),
     lines: [
       ...warnings,
       ...sharedDatabaseLines(shared),
@@ -148,7 +161,7 @@ function describeChange(
       ...confirmationLines(name, path, change.confirmation),
       ...independenceLines(change.independent),
       ...(every === undefined ? [] : dueLines(change.changed, keys, clock.now())),
-      ...intervalLines(every, auto),
+      ...(blocked.length > 0 ? [] : intervalLines(every, auto)),
       ...expiryLines(change, clock.now()),
     ],
     details: [`Saved in the metadata of ${vault.mount}/${path}.`],

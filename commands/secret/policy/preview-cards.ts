@@ -11,10 +11,11 @@ import { unknownFormatWarning } from '../../../src/secrets/location-cards.ts';
 import { readRecipe } from '../../../src/secrets/metadata/recipes.ts';
 import { describeSchedule } from './cards.ts';
 import { type Decision, isChange, type PlannedKey } from './decisions.ts';
+import { obstacleLines } from './obstacles.ts';
 import type { PolicyRequest } from './one-secret.ts';
 
 /** What can happen to a key. Automatic rotations come last, directly above the button. */
-const headings: Readonly<Record<Decision, string>> = {
+const headings: Readonly<Record<Decision | 'blocked', string>> = {
   'not-secret': 'Skipped, not a secret',
   'encryption-key': 'Skipped, an encryption key',
   paused: 'Skipped, paused after an undo',
@@ -23,6 +24,7 @@ const headings: Readonly<Record<Decision, string>> = {
   'not-permitted': 'Reminder only, you don’t have permission to rotate',
   unclassified: 'Reminder only, not classified yet',
   manual: 'Reminder only, needs manual steps',
+  blocked: 'Scheduled, but can’t be rotated yet',
   automatic: 'Rotate automatically',
 };
 
@@ -40,6 +42,7 @@ export function previewCard(plan: PolicyPlan, now: number): Card {
     ...dueLines(plan, now),
     ...otherNamespaceLines(plan),
     ...formatLines(keys),
+    ...obstacleLines(keys.flatMap(({ obstacle }) => obstacle ?? [])),
     ...groupsOf(keys).flatMap(([heading, group]) => [`${heading} (${group.length}):`, ...keyLines(group)]),
   ];
   if (!keys.some(isChange))
@@ -84,6 +87,7 @@ export function savedCard(plan: PolicyPlan, now: number): Omit<Card, 'state'> {
       ...groupsOf(keys)
         .toReversed()
         .map(([heading, group]) => `${heading}: ${count(group.length, 'key')}`),
+      ...obstacleLines(keys.flatMap(({ obstacle }) => obstacle ?? [])),
     ],
     details: ['Keys that are added later don’t get this policy.'],
     actions: [
@@ -101,7 +105,10 @@ function subjectOf({ keys, request }: PolicyPlan): string {
 
 function groupsOf(keys: readonly PlannedKey[]): readonly (readonly [string, readonly PlannedKey[]])[] {
   return Object.entries(headings)
-    .map(([decision, heading]) => [heading, keys.filter((each) => each.decision === decision)] as const)
+    .map(
+      ([decision, heading]) =>
+        [heading, keys.filter((each) => (each.obstacle ? 'blocked' : each.decision) === decision)] as const,
+    )
     .filter(([, group]) => group.length > 0);
 }
 
@@ -122,7 +129,7 @@ function keyLines(keys: readonly PlannedKey[]): readonly string[] {
 function dueLines({ keys, days = Number.POSITIVE_INFINITY }: PolicyPlan, now: number): readonly string[] {
   const due = keys.filter(isChange).filter(({ row }) => daysSince(row.changedAt ?? '', now) >= days);
   if (due.length === 0) return [];
-  const automatic = due.filter(({ decision }) => decision === 'automatic').length;
+  const automatic = due.filter(({ decision, obstacle }) => decision === 'automatic' && !obstacle).length;
   const tonight =
     automatic === 0
       ? ''

@@ -39,7 +39,9 @@ export function withWork(
     ({ kind, key }) => !described.includes(kind) || (kind === 'undelivered' && key !== undefined),
   );
   const gaps = isGreen && secret.paths.some((path) => catalog.unread.has(path)) ? gapLines(catalog) : [];
-  const steps = nextActions(items.filter((each) => mayWorkOn(context, each) && each.next !== 'inspect'));
+  const steps = nextActions(
+    items.filter((each) => mayWorkOn(context, each) && each.next !== 'inspect' && !each.obstacle),
+  );
   const links = renewalLinks([...items, ...catalog.paths.flatMap(linksOf)]);
   return {
     ...card,

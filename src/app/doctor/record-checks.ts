@@ -14,6 +14,7 @@ import { openHomes } from '../../overview/home/open-homes.ts';
 import { deletedPathKind } from '../../proposals/deleted-paths.ts';
 import { proposalKind } from '../../proposals/proposal.ts';
 import { confirmationRecords } from '../../recovery/confirmations.ts';
+import { scheduleProblems } from '../../rotation/schedule/reported.ts';
 import { lastScheduledRun } from '../../rotation/schedule/schedule.ts';
 import { leakedObjects } from '../../secrets/leaked-objects.ts';
 import { rolePolicies } from '../../secrets/role-policies.ts';
@@ -39,6 +40,7 @@ export function recordChecks(operations: readonly Operation[] | undefined): read
     checkOf(openHomes),
     checkOf(proposalKind),
     checkOf(rolePolicies),
+    checkOf(scheduleProblems),
     checkOf(sealRecord),
     checkOf(snapshotRecord),
     checkOf(valueRequests),

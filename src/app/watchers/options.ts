@@ -1,10 +1,9 @@
 /** Builds the options of the background watchers from the configuration. */
 
-import { metadataCacheOf, type OverdueRotation } from '../../catalog/metadata-cache.ts';
+import { metadataCacheOf, type OverdueRotation, preferredReader } from '../../catalog/metadata-cache.ts';
 import type { VaultAdapter } from '../../clients/vault/connect.ts';
 import { type LoadedConfiguration, maxSnapshotAge, mentionedUsers, usersWith } from '../../config/load.ts';
 import type { Call } from '../../core/async/call.ts';
-import type { Card } from '../../core/cards/card.ts';
 import { errorCard } from '../../core/cards/error-card.ts';
 import { isKnownError } from '../../core/errors.ts';
 import { locate, noFocus } from '../../core/names/locate.ts';
@@ -13,10 +12,12 @@ import { requestIdOf } from '../../dispatcher/dispatcher.ts';
 import type { Dispatcher } from '../../dispatcher/dispatcher-interface.ts';
 import type { Fleet, Operations, View } from '../../engine/operation.ts';
 import type { RecordStore } from '../../engine/records/records.ts';
+import { openStoredView } from '../../engine/views.ts';
 import { createGates } from '../../freeze/gate.ts';
 import type { Freezes } from '../../freeze/store.ts';
 import type { KubernetesAdapter } from '../../integrations/connect.ts';
 import type { DeletionOptions } from '../../operations/revocation/delete-disabled.ts';
+import { listSome } from '../../ports/doctor.ts';
 import { type FleetMount, type ViewName, viewField, viewOfMount } from '../../ports/fleet.ts';
 import type { GitHost } from '../../ports/git-host.ts';
 import type { SyncFailure } from '../../ports/secret-sync.ts';
@@ -26,6 +27,7 @@ import { type ProposalServices, servicesInView } from '../../proposals/services.
 import { secretsAwaitingValues } from '../../proposals/stored-proposals.ts';
 import { viewOfRecord } from '../../proposals/views.ts';
 import type { ViewOptions } from '../../proposals/watch/options.ts';
+import { withReportedProblems } from '../../rotation/schedule/reported.ts';
 import { type ScheduledOutcome, startDueRotations } from '../../rotation/schedule/schedule.ts';
 import { findMissingKeys } from '../../secrets/keys/missing.ts';
 import { hasLostValue } from '../../secrets/lost/find.ts';
@@ -154,16 +156,13 @@ function alertOptions(
     },
     nightly: {
       hours: { ...alerts.autoRotation, zone: alerts.reminders.zone },
-      rotate: async (due, by, night, call) => {
-        const result = await rotateDue(
+      rotate: (due, by, night, call) =>
+        rotateDue(
           options,
-          { ...parts, checkMember },
+          { ...parts, checkMember, threads: surface },
           { due, by, night, place, ...viewField({ fleet, view }) },
-        );
-        if (typeof result === 'string') return result;
-        await surface.show(place, result, call).catch(() => undefined);
-        return 'continue';
-      },
+          call,
+        ),
     },
   });
   return {
@@ -218,13 +217,22 @@ interface DueRotations {
 
 /**
  * Starts the due rotations with the current permissions of the user who scheduled them (`by`), if that user is still
- * a workspace member. Returns a card if the start is refused.
+ * a workspace member. If the start is refused, this says so once.
  */
 async function rotateDue(
   { loaded, clock, log }: StartOptions,
-  { operations, home, checkMember }: Pick<WatchParts, 'operations' | 'home'> & Pick<Surfaces, 'checkMember'>,
+  {
+    operations,
+    home,
+    records,
+    freezes,
+    checkMember,
+    threads,
+  }: WatchParts & Pick<Surfaces, 'checkMember' | 'threads'>,
   { due, by, night, place, view }: DueRotations,
-): Promise<Card | ScheduledOutcome> {
+  call: Call,
+): Promise<ScheduledOutcome> {
+  const store = { records, storedView: view, call, log };
   const requestId = requestIdOf(
     [night, by, ...(view === undefined ? [] : [view.vault, view.mount])].join(' '),
   );
@@ -233,15 +241,15 @@ async function rotateDue(
     const settings = loaded.configuration.limits;
     return await startDueRotations(
       {
+        ...openStoredView(home.fleet, view),
+        ...store,
         operations,
-        storedView: view,
+        freezes,
         actor,
         requestId,
         replyTo: place,
         clock,
         settings,
-        fleet: home.fleet,
-        worker: (view === undefined ? home : home.fleet.viewOf(view)).worker,
       },
       due,
     );
@@ -251,7 +259,14 @@ async function rotateDue(
       { requestId, actor: by, code: error.code, reason: error.problem },
       'nothing was rotated at night',
     );
-    return errorCard(error, requestId, 'Last night’s scheduled rotations didn’t run');
+    const names = listSome([...new Set(due.map(preferredReader))]);
+    const card = errorCard(error, requestId, `The scheduled rotation of ${names} didn’t run`);
+    const cause = `not started: ${error.code}`;
+    await withReportedProblems(store, due, async (reported) => {
+      if (!reported.hasCause(cause)) await threads.show(place, card, call);
+      reported.add(due, cause);
+    }).catch(() => undefined);
+    return 'continue';
   }
 }
 

@@ -238,6 +238,9 @@ const todo = listOf('Items of the to-do list that you have permission to view, m
       'Why a replaced value may still work. If it is `still-accepted`, first remove it from its server',
     )
     .optional(),
+  blockedBy: text(
+    'Why Chatelaine would refuse to replace the value, such as `encryption-key` or `no-reader-updates`',
+  ).optional(),
   pinnedVersion: text(
     'The ExternalSecret’s `remoteRef.version`, which must be removed in Git before the next step',
   ).optional(),

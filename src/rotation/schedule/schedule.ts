@@ -5,25 +5,22 @@ import { type OverdueRotation, preferredReader } from '../../catalog/metadata-ca
 import type { Call } from '../../core/async/call.ts';
 import { KeyName, VaultPath } from '../../core/names/names.ts';
 import { type DailyHours, isWithin, localTime } from '../../core/time.ts';
+import { planContextOf } from '../../delivery/plan/context.ts';
 import { everyWhileLeading, type Loop } from '../../engine/loops.ts';
-import type { RequestContext, StartRequest } from '../../engine/operation.ts';
-import type { RecordKind } from '../../engine/records/records.ts';
+import type { Context, RequestContext, StartRequest } from '../../engine/operation.ts';
+import type { RecordKind, RecordStore } from '../../engine/records/records.ts';
 import { type StartContext, start } from '../../engine/start.ts';
+import type { Freezes } from '../../freeze/store.ts';
 import { isFullyVisible } from '../../ports/cluster.ts';
 import { splitByIssuer, type WorkerPort } from '../../secrets/keys/issuer-entries.ts';
 import { defaultCheckIntervalMs, type ReminderOptions } from '../../todo/reminder/reminder.ts';
 import { batchType } from '../batch/batch.ts';
 import { waitingItem } from '../batch/item.ts';
-import { problemItems } from '../batch/progress.ts';
+import { finalItems, problemItems } from '../batch/progress.ts';
 import type { PlannedPath, PlannedRole } from '../batch/selection.ts';
-import {
-  BatchState,
-  clusterFields,
-  type ItemRotation,
-  isRoleItem,
-  maxScheduledPaths,
-  scheduledScope,
-} from '../batch/state.ts';
+import { BatchState, clusterFields, type ItemRotation, isRoleItem, scheduledScope } from '../batch/state.ts';
+import { type ReportedProblems, withReportedProblems } from './reported.ts';
+import { type Candidate, selectForTonight } from './selection.ts';
 
 /** 'stopped' means that a batch broke an app, or ended after a write that it couldn't deliver. */
 export type ScheduledOutcome = 'continue' | 'stopped';
@@ -151,18 +148,38 @@ export function scheduledBatchState(
     scope: scheduledScope,
     isLeak: false,
     reason: 'scheduled rotation',
-    rotations: rotations.slice(0, maxScheduledPaths),
+    rotations: [...rotations],
     left: [],
     since,
     settings: { ...settings },
   };
 }
 
-/** Rotates the overdue values as one batch, with the actor's permissions. */
-export async function startDueRotations(
-  context: StartContext & Pick<RequestContext, 'clock' | 'settings' | 'fleet' | 'worker'>,
+interface NightContext extends StartContext, Context, Pick<RequestContext, 'settings'> {
+  readonly records: RecordStore;
+  readonly freezes: Freezes;
+}
+
+/** Rotates the overdue values as one batch, with the actor's permissions. Posts nothing if there is no news. */
+export function startDueRotations(
+  context: NightContext,
   due: readonly OverdueRotation[],
 ): Promise<ScheduledOutcome> {
+  return withReportedProblems(context, due, (reported) =>
+    runBatch(
+      context,
+      due.filter((each) => !reported.isWaiting(each, context.clock.now())),
+      reported,
+    ),
+  );
+}
+
+async function runBatch(
+  context: NightContext,
+  due: readonly OverdueRotation[],
+  reported: ReportedProblems,
+): Promise<ScheduledOutcome> {
+  const { settings, freezes, clock } = context;
   const all = due.map(({ role, ...each }) =>
     role === undefined
       ? {
@@ -172,15 +189,33 @@ export async function startDueRotations(
         }
       : { role, target: preferredReader(each) },
   );
-  const since = new Date(context.clock.now()).toISOString();
+  const state = scheduledBatchState(all, { since: new Date(clock.now()).toISOString(), settings }, context);
+  const planning = { ...planContextOf(context, settings), freezes };
+  const selected = await selectForTonight(planning, state.rotations, due, reported);
+  if (selected.length === 0) return 'continue';
   // If the batch doesn't end in this pod, another pod is still running it and its result is unknown.
   let outcome: ScheduledOutcome = 'stopped';
-  const onFinalState: StartRequest['onFinalState'] = ({ kind, state }) => {
+  const onFinalState: StartRequest['onFinalState'] = (final) => {
     // Another kind means that a rollback has taken over.
-    outcome =
-      kind !== batchType.kind || problemItems(BatchState.parse(state)).size > 0 ? 'stopped' : 'continue';
+    if (final.kind !== batchType.kind) return;
+    const batch = BatchState.parse(final.state);
+    if (problemItems(batch).size === 0) outcome = 'continue';
+    reported.addFailure(findUnforeseenFailures(batch, selected), clock.now());
   };
-  const state = scheduledBatchState(all, { since, settings: context.settings }, context);
-  await start({ ...context, onFinalState }, batchType, { ...state, ...clusterFields(context) });
+  const rotations = selected.map(({ item }) => item);
+  await start({ ...context, onFinalState }, batchType, { ...state, rotations, ...clusterFields(context) });
+  for (const { values, cause } of selected) if (cause !== undefined) reported.add(values, cause);
   return outcome;
+}
+
+function findUnforeseenFailures(
+  batch: BatchState,
+  selected: readonly Candidate[],
+): readonly OverdueRotation[] {
+  return finalItems(batch).flatMap(({ state, reasons = [] }, index) => {
+    const { values = [], cause } = selected[index] ?? {};
+    const hasFailed =
+      (state === 'failed' || state === 'unverified') && reasons.every(({ code }) => code !== 'frozen');
+    return hasFailed && cause === undefined ? values : [];
+  });
 }

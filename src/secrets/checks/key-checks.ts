@@ -188,7 +188,13 @@ function checkLocations({ target, source }: KeyRotation, context: PlanContext): 
 }
 
 /** A new value for half of a key pair would no longer match the other half. */
-function checkNotInKeyPair({ target, source: { keys, metadata } }: KeyRotation): Refusal | undefined {
+export function checkNotInKeyPair({
+  target,
+  source: { keys, metadata },
+}: {
+  readonly target: string;
+  readonly source: Pick<KvWrite, 'keys' | 'metadata'>;
+}): Refusal | undefined {
   for (const key of keys) {
     const pair = findKeyPair(metadata, key);
     if (pair !== undefined) return { code: 'half-of-key-pair', target, key, pair: pair.keys };

@@ -98,22 +98,39 @@ export function checkPinsSurvive(
     actor,
   }: Pick<PlanContext, 'secretSync' | 'vault' | 'permissions' | 'actor'>,
   path: VaultPath,
-  { currentVersion, versions, maxVersions, maxVersionsIs }: PathMetadata,
+  metadata: PathMetadata,
 ): Refusal | undefined {
+  return checkPinsOf(
+    { mount: vault.mount, path, metadata, readers: secretSync.readersOf(path) },
+    ({ namespace }) => permissions.allows(actor, 'read', { namespace }),
+  );
+}
+
+export interface ReadPath {
+  readonly mount: string;
+  readonly path: VaultPath;
+  readonly metadata: PathMetadata;
+  readonly readers: readonly SyncedSecret[];
+}
+
+export function checkPinsOf(
+  { mount, path, metadata, readers }: ReadPath,
+  isVisible: (reader: SyncedSecret) => boolean,
+): Refusal | undefined {
+  const { currentVersion, versions, maxVersions, maxVersionsIs } = metadata;
   const dropped = versions.filter(
     ({ version, state }) => state === 'live' && version <= currentVersion + 1 - maxVersions,
   );
   for (const { version } of dropped) {
-    const reader = secretSync
-      .readersOf(path)
-      .find(({ reads }) => reads.some((read) => read.path === path && Number(read.version) === version));
+    const reader = readers.find(({ reads }) =>
+      reads.some((read) => read.path === path && Number(read.version) === version),
+    );
     if (reader === undefined) continue;
-    const isVisible = permissions.allows(actor, 'read', { namespace: reader.namespace });
-    const facts = { where: `${vault.mount}/${path}`, version, maxVersions, maxVersionsIs };
+    const facts = { where: `${mount}/${path}`, version, maxVersions, maxVersionsIs };
     return {
       code: 'pinned-version-dropped',
       ...facts,
-      ...(isVisible && { reader: formatObjectName(reader) }),
+      ...(isVisible(reader) && { reader: formatObjectName(reader) }),
     };
   }
   return undefined;

@@ -4,7 +4,12 @@ import type { KeyName, VaultPath } from '../../core/names/names.ts';
 import type { Ports } from '../../engine/operation.ts';
 import type { Refusal } from '../../refusals/refusal.ts';
 import type { StoredEntries } from '../metadata/lists.ts';
-import { isConfirmedRotatable, locations, readLocations } from '../metadata/locations.ts';
+import {
+  isConfirmedRotatable,
+  locations,
+  readLocations,
+  type StoredLocation,
+} from '../metadata/locations.ts';
 import { hasUnreadableRecipe } from '../metadata/recipes.ts';
 import { findRefusedKeys, findSuspectedEncryptionKeys } from './encryption.ts';
 import { findOrigin } from './identity.ts';
@@ -37,10 +42,8 @@ export function findProtections(
   };
   const protectionOf = (name: KeyName): Refusal | undefined => {
     const location = stored.get(name);
-    if (location === 'encryption-key' || location === 'not-secret')
-      return { code: location, target, key: name };
-    if (location === 'unreadable')
-      return { code: 'location-unreadable', target, key: name, valid: locations };
+    const marked = checkNotMarked(target, name, location);
+    if (marked !== undefined) return marked;
     // Skip the remaining checks for a key that a third party issued. It is refused elsewhere, with more helpful
     // advice.
     if (location === 'external') return undefined;
@@ -57,4 +60,16 @@ export function findProtections(
       return protection === undefined ? [] : [[name, protection]];
     }),
   );
+}
+
+/** Refuses a key whose recorded location rules out a generated value, whatever the cluster shows. */
+export function checkNotMarked(
+  target: string,
+  key: KeyName,
+  location: StoredLocation | undefined,
+): Refusal | undefined {
+  if (location === 'encryption-key' || location === 'not-secret') return { code: location, target, key };
+  return location === 'unreadable'
+    ? { code: 'location-unreadable', target, key, valid: locations }
+    : undefined;
 }

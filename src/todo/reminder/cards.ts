@@ -13,7 +13,8 @@ import { workSubject } from '../wording.ts';
 
 export function reminderCard(items: readonly WorkItem[], now: number): Card | undefined {
   if (items.length === 0) return undefined;
-  return items.every(({ kind }) => kind === 'overdue')
+  // The table has no room to say why a key can't be rotated.
+  return items.every(({ kind, obstacle }) => kind === 'overdue' && obstacle === undefined)
     ? overdueTableCard(items, now)
     : { ...workCard(items, now), details: ['This list is posted once a week.'] };
 }

@@ -5,7 +5,6 @@ import { startConfiguredWatch } from '../../../src/app/watchers/options.ts';
 import { ChatelaineError } from '../../../src/core/errors.ts';
 import { silentLog } from '../../../src/core/log.ts';
 import { fastClock } from '../../support/fast-clock.ts';
-import { onlyView } from '../../support/fleet-of-one.ts';
 import { admin, keepingSurface, openHarness, shownText } from '../../support/harness.ts';
 import { recordsIn } from '../../support/records.ts';
 
@@ -52,7 +51,7 @@ async function runNight(checkMember) {
       freezes: harness.freezes,
       vault: { vault: harness.vault },
       kubernetes: { cluster: harness.cluster, secretSync: harness.cluster },
-      home: onlyView({ vault: harness.vault, cluster: harness.cluster, secretSync: harness.cluster }),
+      home: harness.view,
       holder: 'test',
     } as never,
     { checkMember, threads: surface, cards: surface, refreshHomes: async () => {} },

@@ -171,9 +171,9 @@ export function startBot(around: Surroundings, role: 'first' | 'successor') {
         hours,
         role: () => 'leader',
         metadataCache: metadataCacheOf(shared),
-        rotate: (due, _by, night) =>
+        rotate: (due, _by, night, call) =>
           startDueRotations(
-            { ...shared, operations, actor: admin, requestId: requestIdOf(night), replyTo },
+            { ...shared, operations, actor: admin, requestId: requestIdOf(night), replyTo, call },
             due,
           ),
       });

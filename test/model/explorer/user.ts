@@ -112,7 +112,7 @@ function movesFor(
   action: Action,
   enteredAgain: readonly string[],
 ): Move[] {
-  const { key: name, version, doubt } = todo!.result.todo![0]!;
+  const { key: name, version, doubt, blockedBy } = todo!.result.todo![0]!;
   const key = world.keys.find((each) => each.name === name || each.idKey === name);
   const [, verb, , ...words] = action.command.line.split(' ');
   const button = command(
@@ -125,7 +125,8 @@ function movesFor(
   if (verb === 'sync' && isPasswordInDoubt) return [command(`rotate ${world.keys[0]!.name} --confirm`)];
   if (key === undefined) return [button];
   if (after.isUnread) return [outside('shut the app and its servers down', { what: 'shut-down' }), button];
-  if (verb === 'set' && key.protectsData) return [setCommand(key, 'working')];
+  if (blockedBy === 'encryption-key' || (verb === 'set' && key.protectsData))
+    return [setCommand(key, 'working')];
   const isByHand = (verb === 'revoked' || doubt === 'still-accepted') && version !== undefined;
   // Whoever sets out to remove the old value notices if they have entered it again.
   const isSame =

@@ -5,13 +5,11 @@ import { MetadataCache } from '../../../src/catalog/metadata-cache.ts';
 import { systemClock } from '../../../src/core/clock.ts';
 import { silentLog } from '../../../src/core/log.ts';
 import { RoleName, VaultMount } from '../../../src/core/names/names.ts';
-import type { Fleet } from '../../../src/engine/operation.ts';
 import { hasFailedDelivery } from '../../../src/rotation/batch/progress.ts';
 import { type BatchKind, kindNamed } from '../../../src/rotation/kinds/kinds.ts';
 import { runScheduledRotations, startDueRotations } from '../../../src/rotation/schedule/schedule.ts';
 import { externalSecret, workload } from '../../support/fake-cluster.ts';
-import { layoutOfOne } from '../../support/fleet-of-one.ts';
-import { admin, canary, mediaPerson, openHarness, shownText } from '../../support/harness.ts';
+import { admin, canary, mediaPerson, nightContext, openHarness, shownText } from '../../support/harness.ts';
 import { wordsOf } from '../../support/read-card.ts';
 import { recordsIn } from '../../support/records.ts';
 import { until } from '../../support/until.ts';
@@ -112,21 +110,7 @@ describe('scheduled rotation', () => {
     due: '',
   }));
 
-  function run({ operations }) {
-    const settings = {
-      rotationsPerDay: 5,
-      pauseSeconds: 0,
-      syncSeconds: 5,
-      rolloutSeconds: 5,
-      settleSeconds: 0,
-      watchSeconds: 0,
-    };
-    const request = { actor: admin, requestId: 'ab12cd34', replyTo: { surface: 'test' } };
-    return startDueRotations(
-      { ...request, operations, clock: systemClock, settings, fleet: layoutOfOne as Fleet },
-      due,
-    );
-  }
+  const run = (harness) => startDueRotations(nightContext(harness), due);
 
   test('stops at a broken app, says what it rotated, and alerts', async () => {
     const harness = withApps({ schedule: { hours: allDay, mention: [mediaPerson] } });

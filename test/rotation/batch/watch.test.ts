@@ -7,7 +7,14 @@ import { startDueRotations } from '../../../src/rotation/schedule/schedule.ts';
 import { exitCodeOf, reportAnswer } from '../../../src/terminal/result.ts';
 import { externalSecret, workload } from '../../support/fake-cluster.ts';
 import { layoutOfOne } from '../../support/fleet-of-one.ts';
-import { admin, canary, type Harness, mediaPerson, openHarness } from '../../support/harness.ts';
+import {
+  admin,
+  canary,
+  type Harness,
+  mediaPerson,
+  nightContext,
+  openHarness,
+} from '../../support/harness.ts';
 import { container, pod } from '../../support/pods.ts';
 import { wordsOf } from '../../support/read-card.ts';
 import { addUsersInTurn } from '../../support/users-in-turn.ts';
@@ -137,9 +144,7 @@ test.each([
   const harness = withApps({ schedule: { hours: { from: 0, to: 0, zone: 'UTC' }, mention: [mediaPerson] } });
   changePods(harness, 'a', when(harness));
   const due = paths.map((path) => ({ path, key: 'token', names: [path], days: 1, last: '', due: '' }));
-  const request = { actor: admin, requestId: 'ab12cd34', replyTo: { surface: 'test' }, fleet: layoutOfOne };
-  const context = { ...request, operations: harness.operations, clock: systemClock, settings };
-  expect(await startDueRotations(context as never, due)).toBe('stopped');
+  expect(await startDueRotations({ ...nightContext(harness), settings }, due)).toBe('stopped');
   expect(versionCounts(harness)).toEqual([2, 1, 1]);
   expect(harness.messages.at(-1)?.at(-1)).toMatchObject({
     state: 'failure',

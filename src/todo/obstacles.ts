@@ -1,0 +1,57 @@
+/** Keeps a to-do item from offering a step that the bot would refuse. */
+
+import { KeyName, type VaultPath } from '../core/names/names.ts';
+import type { Refusal, RefusalCode } from '../refusals/refusal.ts';
+import { findKnownRefusal } from '../secrets/checks/known-refusals.ts';
+import type { Subject, WorkFinding } from './item.ts';
+import { targetOf } from './target.ts';
+
+/** The other one of `rotate` and `set` may work. */
+const ofOneCommand: readonly RefusalCode[] = [
+  'stored-elsewhere',
+  'issued-elsewhere',
+  'value-parsed',
+  'value-in-tls-secret',
+  'managed-by-issuer',
+];
+
+/** No change in Git lifts these, so a reminder to rotate would never end. */
+const permanent: readonly RefusalCode[] = ['encryption-key', 'half-of-key-pair', 'key-removed'];
+
+/** `name` is the key that the step would change. */
+export function withWorkingStep(subject: Subject, found: WorkFinding, name = found.key): WorkFinding {
+  const { next, policy } = found;
+  if (next !== 'rotate' && next !== 'set') return found;
+  const { facts, mount = '', readers, issuers = [] } = subject;
+  const key = KeyName.safeParse(name).data;
+  if (facts === undefined || key === undefined) return found;
+  const [path, target] = [subject.path as VaultPath, targetOf(subject, key)];
+  const existing = facts.keys.map((each) => each.key);
+  const known = { mount, path, target, key, readers, issuers, existing, metadata: facts.metadata };
+  const first: Refusal | undefined =
+    policy !== undefined && isGone(subject, key)
+      ? { code: 'key-removed', target, keys: [key] }
+      : findKnownRefusal(known, next);
+  if (first === undefined) return found;
+  if (ofOneCommand.includes(first.code)) {
+    const other = next === 'set' ? 'rotate' : 'set';
+    const obstacle = findKnownRefusal(known, other);
+    return { ...found, next: other, ...(obstacle && { obstacle }) };
+  }
+  return { ...found, obstacle: first, ...(policy && permanent.includes(first.code) && { next: 'inspect' }) };
+}
+
+/** The bot can generate the first value of a key that an ExternalSecret asks for. */
+function isGone({ facts, readers, path }: Subject, key: KeyName): boolean {
+  return (
+    facts !== undefined &&
+    facts.keys.length > 0 &&
+    facts.keys.every((each) => each.key !== key) &&
+    !readers.some(({ reads }) => reads.some((read) => read.path === path && read.property === key))
+  );
+}
+
+/** Whether the only sensible step is to remove the item's rotation policy. */
+export function isFutilePolicy({ policy, next }: WorkFinding): boolean {
+  return policy !== undefined && next === 'inspect';
+}

@@ -1,0 +1,19 @@
+/** Chooses the ExternalSecret that a to-do item names. */
+
+import { preferredReader } from '../catalog/metadata-cache.ts';
+import { formatPlainName, locate, noFocus } from '../core/names/locate.ts';
+import { formatObjectName } from '../core/names/names.ts';
+import { maySupply } from '../permissions/visible-secrets.ts';
+import type { Subject } from './item.ts';
+
+/** Prefers an ExternalSecret that fetches the key. */
+export function targetOf({ path = '', readers, facts }: Subject, name: string | undefined): string {
+  const key = facts?.keys.find((each) => each.key === name)?.key;
+  const fetching = readers.filter(
+    ({ reads }) => key && reads.some((read) => read.path === path && maySupply(read, key)),
+  );
+  const candidates = fetching.length > 0 ? fetching : readers;
+  // A name with a cluster would limit a command to that cluster.
+  const isShared = new Set(readers.map((each) => locate(noFocus, each).cluster)).size > 1;
+  return preferredReader({ path, names: candidates.map(isShared ? formatPlainName : formatObjectName) });
+}

@@ -249,10 +249,9 @@ export interface CommitToApply {
   /** Reads a file of the repository at any commit. */
   readonly readFile?: (path: RepoPath, at: CommitId, call: Call) => Promise<string | undefined>;
   readonly change: ObjectChange;
-  /**
-   * Called when the reason for a delay is first known, and whenever it changes. The wait continues afterwards. Only
-   * Argo CD calls it, because only Argo CD may need a person to sync.
-   */
+  /** Set if a suspended Flux object is a delay, instead of the outcome. */
+  readonly waitsForResume?: boolean;
+  /** Called when the reason for a delay is first known, and whenever it changes. The wait continues afterwards. */
   readonly onDelay?: (delay: ApplyDelay) => Promise<void>;
 }
 

@@ -82,7 +82,11 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   'src/integrations': integration,
   'src/integrations/account': integration,
   'src/integrations/admission': integration,
-  'src/integrations/argo-cd': [...integration, 'src/integrations/deploy-matching.ts'],
+  'src/integrations/argo-cd': [
+    ...integration,
+    'src/integrations/apply-delays.ts',
+    'src/integrations/deploy-matching.ts',
+  ],
   'src/integrations/cert-manager': integration,
   'src/integrations/cluster': [...integration, 'src/integrations'],
   'src/integrations/databases': [
@@ -93,7 +97,11 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   ],
   'src/integrations/external-secrets': [...integration, 'src/integrations/flux/ownership.ts'],
   'src/integrations/fleet': ['src/core', 'src/ports'],
-  'src/integrations/flux': [...integration, 'src/integrations/deploy-matching.ts'],
+  'src/integrations/flux': [
+    ...integration,
+    'src/integrations/apply-delays.ts',
+    'src/integrations/deploy-matching.ts',
+  ],
   'src/integrations/other-holders': [...integration, 'src/integrations/workloads'],
   'src/integrations/jobs': integration,
   'src/integrations/topology': [

@@ -9,13 +9,14 @@ import { isInside } from '../../core/directories.ts';
 import { isKnownError, isTransient } from '../../core/errors.ts';
 import { type CommitId, formatObjectName, type PlainObjectName } from '../../core/names/names.ts';
 import type { ApplyOutcome, CommitToApply } from '../../ports/deployer.ts';
+import { ApplyDelays, type Delay } from '../apply-delays.ts';
 import { localObjects } from './deployments.ts';
 import { comparisonError, explainArgoFailure } from './explain-failure.ts';
-import { type Application, readApplication, readApplicationSet } from './objects.ts';
+import { type Application, readApplication, readApplicationSet, skipReconcileAnnotation } from './objects.ts';
 import { promotedSources, type ResolveSources } from './promoted-commits.ts';
 import { type ArgoKind, Refresher, type RefreshOptions, type RefreshTarget } from './refresh.ts';
 import { type ArgoReader, readArgoObjects } from './status.ts';
-import { nameApplication, type SyncProgress, syncProgress } from './sync-progress.ts';
+import { nameApplication, syncProgress } from './sync-progress.ts';
 import { tracksBranch } from './units.ts';
 
 export interface ArgoWatchOptions extends RefreshOptions, ArgoReader {
@@ -23,17 +24,6 @@ export interface ArgoWatchOptions extends RefreshOptions, ArgoReader {
   readonly failureGraceMs: number;
   readonly pollMs: number;
 }
-
-type Unfinished = Exclude<SyncProgress, { state: 'applied' }>;
-
-/**
- * A sync that is merely slow, or whose result can't be confirmed, is reported only after this multiple of
- * `failureGraceMs`.
- */
-const slowFactor = 8;
-
-/** The pause between checks grows to this multiple of `pollMs`, because a person may take days to sync. */
-const maxPollFactor = 30;
 
 export class ArgoApplyWatch {
   readonly #options: ArgoWatchOptions;
@@ -47,8 +37,8 @@ export class ArgoApplyWatch {
    * the Application.
    */
   #name: PlainObjectName | undefined;
-  #current: Unfinished & { readonly since: number };
-  #reported: string | undefined;
+  #current: Delay = { state: 'pending', what: 'Argo CD hasn’t responded yet' };
+  readonly #delays: ApplyDelays;
 
   constructor(options: ArgoWatchOptions, request: CommitToApply, call: Call) {
     this.#options = options;
@@ -62,20 +52,15 @@ export class ArgoApplyWatch {
       ApplicationSet: new Refresher(options, 'ApplicationSet'),
     };
     this.#name = request.unit.kind === 'ApplicationSet' ? undefined : request.unit;
-    this.#current = {
-      state: 'pending',
-      what: 'Argo CD hasn’t responded yet',
-      since: options.clock.monotonic(),
-    };
+    this.#delays = new ApplyDelays(options, request.onDelay);
   }
 
   async run(): Promise<ApplyOutcome> {
-    const { clock, pollMs } = this.#options;
-    const intervalMs = (pauses: number): number =>
-      pollMs * Math.min(1 + Math.floor(pauses / 20), maxPollFactor);
+    const { clock } = this.#options;
+    const { intervalMs } = this.#delays;
     const outcome = await pollUntilDeadline({ clock, call: this.#call }, { intervalMs }, async () => {
       const step = await this.#check().catch((error: unknown) => this.#tolerate(error));
-      return step.state === 'applied' || step.state === 'gone' ? step : this.#keepWaiting(step as Unfinished);
+      return step.state === 'applied' || step.state === 'gone' ? step : this.#keepWaiting(step as Delay);
     });
     return outcome ?? { state: 'late', what: this.#current.what };
   }
@@ -84,20 +69,10 @@ export class ArgoApplyWatch {
    * Records why the change hasn't been applied yet, and passes that reason to `onDelay` once the state has lasted
    * long enough. Returns an outcome only if more waiting is useless.
    */
-  async #keepWaiting({ state, what }: Unfinished): Promise<ApplyOutcome | undefined> {
-    const { clock, failureGraceMs } = this.#options;
-    const now = clock.monotonic();
-    const since = this.#current.state === state ? this.#current.since : now;
-    this.#current = { state, what, since };
-    // 'pending' gets the longer grace period only until a delay has been reported. After that, the user is looking at
-    // an outdated report, which should be replaced sooner.
-    const isSlow = state === 'unconfirmed' || (state === 'pending' && this.#reported === undefined);
-    if (now - since < failureGraceMs * (isSlow ? slowFactor : 1) || this.#call.signal.aborted)
-      return undefined;
-    if (state === 'unconfirmed') return { state, what };
-    if (what !== this.#reported) await this.#request.onDelay?.({ what, needsPerson: state === 'blocked' });
-    this.#reported = what;
-    return undefined;
+  async #keepWaiting({ state, what }: Delay): Promise<ApplyOutcome | undefined> {
+    this.#current = { state, what };
+    const hasLasted = !this.#call.signal.aborted && (await this.#delays.note(this.#current));
+    return hasLasted && state === 'unconfirmed' ? { state, what } : undefined;
   }
 
   /**
@@ -105,21 +80,21 @@ export class ArgoApplyWatch {
    * through an outage of the API server, and through a conflict with Argo CD writing the Application at the same
    * time.
    */
-  #tolerate(error: unknown): Unfinished {
+  #tolerate(error: unknown): Delay {
     if (this.#call.signal.aborted || isKnownError(error, 'kubernetes-conflict', 'kubernetes-missing'))
       return this.#current;
     if (!isTransient(error)) throw error;
     return { state: 'pending', what: `the request to Kubernetes failed: ${error.problem}` };
   }
 
-  async #check(): Promise<ApplyOutcome | Unfinished> {
+  async #check(): Promise<ApplyOutcome | Delay> {
     if (this.#name === undefined) return this.#findGenerated();
     const application = await this.#read('Application', this.#name, readApplication);
     if (application !== undefined) return this.#checkApplication(application);
     return { state: 'gone', what: `Application ${formatObjectName(this.#name)}` };
   }
 
-  async #findGenerated(): Promise<ApplyOutcome | Unfinished> {
+  async #findGenerated(): Promise<ApplyOutcome | Delay> {
     const { unit, change } = this.#request;
     const what = `ApplicationSet ${formatObjectName(unit)}`;
     const argo = await readArgoObjects(this.#options, this.#call);
@@ -136,11 +111,21 @@ export class ArgoApplyWatch {
     await this.#refreshers.ApplicationSet.request(set, this.#call);
     return this.#awaitingRefresh(
       'ApplicationSet',
+      set,
       `${what} has not generated an Application for ${change.file.path} yet`,
     );
   }
 
-  async #checkApplication(application: Application): Promise<ApplyOutcome | Unfinished> {
+  async #checkApplication(application: Application): Promise<ApplyOutcome | Delay> {
+    const step = await this.#checkStatus(application);
+    if (step.state === 'applied' || !application.skipsReconcile) return step;
+    return {
+      state: 'blocked',
+      what: `reconciliation is switched off for ${nameApplication(application)}. Remove its annotation \`${skipReconcileAnnotation}\``,
+    };
+  }
+
+  async #checkStatus(application: Application): Promise<ApplyOutcome | Delay> {
     const { commit, change } = this.#request;
     const what = nameApplication(application);
     const sources = (await this.#sourcesOf(application)).filter((each) => tracksBranch(each, change.file));
@@ -172,22 +157,32 @@ export class ArgoApplyWatch {
   }
 
   /** Asks Argo CD to read the commit, and says which step is missing. */
-  async #requestCommit(application: Application): Promise<Unfinished> {
+  async #requestCommit(application: Application): Promise<Delay> {
     const { isHydrated, hydrated, promotion } = application;
     const [what, commit] = [nameApplication(application), this.#request.commit.slice(0, 7)];
     const target = isHydrated && !(await this.#contains(hydrated)) ? 'hydrator' : 'Application';
     await this.#refreshers[target].request(application, this.#call);
     if (target === 'hydrator')
-      return this.#awaitingRefresh(target, `${what} has not hydrated commit ${commit} yet`);
+      return this.#awaitingRefresh(target, application, `${what} has not hydrated commit ${commit} yet`);
     if (promotion === undefined)
-      return this.#awaitingRefresh(target, `${what} has not fetched commit ${commit} yet`);
+      return this.#awaitingRefresh(target, application, `${what} has not fetched commit ${commit} yet`);
     return {
       state: 'blocked',
       what: `${what} hydrated commit ${commit} to the branch ${promotion.from}. Promote it to ${promotion.to}`,
     };
   }
 
-  #awaitingRefresh(target: RefreshTarget, what: string): Unfinished {
+  #awaitingRefresh(
+    target: RefreshTarget,
+    { isRefreshing }: Pick<Application, 'isRefreshing'>,
+    what: string,
+  ): Delay {
+    const controller = target === 'ApplicationSet' ? 'ApplicationSet' : 'application';
+    if (isRefreshing)
+      return {
+        state: 'unanswered',
+        what: `${what}. Argo CD hasn’t answered the refresh request, so check that its ${controller} controller is running`,
+      };
     const { refusal } = this.#refreshers[target];
     return {
       state: 'pending',

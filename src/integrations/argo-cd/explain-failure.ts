@@ -34,6 +34,9 @@ const knownFailures: readonly (readonly [RegExp, string])[] = [
   [/project \S{1,253} which does not exist/, 'Its project does not exist'],
   [/field is immutable|immutable field/, 'An immutable field was changed'],
   [/denied the request|ValidatingAdmissionPolicy/, 'An admission policy refused the change'],
+  [/failed calling webhook/, 'An admission webhook can’t be called'],
+  [/exceeded quota: /, 'The namespace’s ResourceQuota is full'],
+  [/because it is being terminated/, 'The namespace is being deleted'],
   [/is forbidden: /, 'Argo CD doesn’t have permission to apply the change'],
   [/app path does not exist/, 'Its path doesn’t exist in the repository'],
   [

@@ -41,6 +41,8 @@ export interface Application extends PlainObjectName, ApplicationSpec {
    * after it has written the refreshed status.
    */
   readonly isRefreshing: boolean;
+  /** Whether an annotation makes Argo CD ignore the Application. Its status is then out of date. */
+  readonly skipsReconcile: boolean;
   /** Whether a sync has been requested or is running. */
   readonly isSyncing: boolean;
   /** `Synced`, `OutOfSync` or `Unknown`. */
@@ -287,6 +289,7 @@ export function readApplication(object: unknown): Application | undefined {
   const lastSync = lastSyncOf(status);
   return {
     ...identityOf(metadata, 'Application'),
+    skipsReconcile: metadata.annotations?.[skipReconcileAnnotation] === 'true',
     ...specOf(spec),
     sources: sourcesOf(spec).map((source, index) => observedSource(source, index, read)),
     generatedBy: metadata.ownerReferences.find(({ kind }) => kind === 'ApplicationSet')?.name,
@@ -313,6 +316,8 @@ function hydrationOf({ sourceHydrator }: Spec, status: Status): Pick<Application
   };
   return { hydrated, promotion };
 }
+
+export const skipReconcileAnnotation = 'argocd.argoproj.io/skip-reconcile';
 
 function identityOf(metadata: z.infer<typeof Metadata>, kind: keyof typeof refreshAnnotations) {
   const { namespace, name, resourceVersion, annotations } = metadata;

@@ -6,13 +6,16 @@ import { type KubernetesApi, ownAnnotations, undefinedIfMissing } from '../../cl
 import { unexpectedResponse } from '../../clients/kubernetes/errors.ts';
 import type { Call } from '../../core/async/call.ts';
 import { pollUntilDeadline } from '../../core/async/poll.ts';
+import { storedCommand } from '../../core/cards/message.ts';
 import type { Clock } from '../../core/clock.ts';
 import { commitMatcher } from '../../core/commit-matcher.ts';
 import { isKnownError, isTransient } from '../../core/errors.ts';
 import { type CommitId, formatObjectName, type ObjectName } from '../../core/names/names.ts';
 import type { AdmissionGuard } from '../../ports/admission.ts';
+import { resumeCommand } from '../../ports/cluster.ts';
 import type { ApplyOutcome, CommitToApply } from '../../ports/deployer.ts';
 import type { ReadyCondition } from '../../ports/secret-sync.ts';
+import { ApplyDelays, type Delay } from '../apply-delays.ts';
 import { type Kustomization, readGitSource, readKustomization } from './objects.ts';
 
 export interface ApplyWatchOptions {
@@ -30,6 +33,9 @@ type StepResult = ApplyOutcome | 'waiting';
 
 type FluxKind = 'Kustomization' | 'GitRepository';
 
+/** An OCI artifact needn't name its commit. After this long, the caller looks for the change itself instead. */
+const untrackedTimeoutMs = 15 * 60_000;
+
 export class ApplyWatch {
   readonly #options: ApplyWatchOptions;
   readonly #request: CommitToApply;
@@ -41,7 +47,9 @@ export class ApplyWatch {
   /** The object that is currently failing, and since when. */
   #failing: { readonly what: string; readonly since: number } | undefined;
   #isRequested = false;
-  #waitingFor = 'Flux hasn’t responded yet';
+  #isSourceRequested = false;
+  #waitingFor: Delay = { state: 'pending', what: 'Flux hasn’t responded yet' };
+  #untrackedSince: number | undefined;
 
   constructor(options: ApplyWatchOptions, request: CommitToApply, mark: string, call: Call) {
     this.#options = options;
@@ -52,12 +60,16 @@ export class ApplyWatch {
   }
 
   async run(): Promise<ApplyOutcome> {
-    const { clock, pollMs } = this.#options;
-    const outcome = await pollUntilDeadline({ clock, call: this.#call }, { intervalMs: pollMs }, async () => {
+    const { clock } = this.#options;
+    const delays = new ApplyDelays(this.#options, this.#request.onDelay);
+    const { intervalMs } = delays;
+    const outcome = await pollUntilDeadline({ clock, call: this.#call }, { intervalMs }, async () => {
       const step = await this.#check().catch((error: unknown) => this.#tolerate(error));
-      return step === 'waiting' ? undefined : step;
+      if (step !== 'waiting') return step;
+      if (!this.#call.signal.aborted) await delays.note(this.#waitingFor);
+      return undefined;
     });
-    return outcome ?? { state: 'late', what: this.#waitingFor };
+    return outcome ?? { state: 'late', what: this.#waitingFor.what };
   }
 
   /**
@@ -67,7 +79,7 @@ export class ApplyWatch {
   #tolerate(error: unknown): 'waiting' {
     if (this.#call.signal.aborted) return 'waiting';
     if (!isTransient(error) && !isKnownError(error, 'kubernetes-conflict')) throw error;
-    this.#waitingFor = `the request to Kubernetes failed: ${error.problem}`;
+    this.#waitingFor = { state: 'pending', what: `the request to Kubernetes failed: ${error.problem}` };
     return 'waiting';
   }
 
@@ -80,15 +92,30 @@ export class ApplyWatch {
     const { applied, suspended, source } = kustomization;
     if (applied !== undefined && (await this.#contains(applied)))
       return { state: 'applied', commit: applied };
-    if (suspended) return { state: 'suspended', what };
+    if (suspended) return this.#reportSuspension('Kustomization', name);
     // The bot has no permission to reconcile an OCIRepository, so it only waits for the Kustomization. Flux fetches
     // the commit's artifact at its own interval, once the artifact has been published.
-    if (source.kind === 'OCIRepository') return this.#checkKustomization(kustomization, what);
+    if (source.kind === 'OCIRepository')
+      return this.#checkUntracked(kustomization) ?? this.#checkKustomization(kustomization, object, what);
     if (source.kind !== 'GitRepository') {
       const message = `the bot can’t track which commit Flux applies from ${source.kind} ${source.name}`;
       return { state: 'failed', what, reason: 'UnsupportedSource', message };
     }
-    return (await this.#checkSource(source)) ?? (await this.#checkKustomization(kustomization, what));
+    return (await this.#checkSource(source)) ?? (await this.#checkKustomization(kustomization, object, what));
+  }
+
+  #reportSuspension(kind: FluxKind, name: ObjectName): StepResult {
+    const what = `${kind} ${formatObjectName(name)}`;
+    if (this.#request.waitsForResume !== true) return { state: 'suspended', what };
+    const command = storedCommand(resumeCommand(kind.toLowerCase(), name));
+    return this.#wait(`${what} is suspended. Resume it in Git, or run ${command}`, 'blocked');
+  }
+
+  #checkUntracked({ applied }: Kustomization): StepResult | undefined {
+    const now = this.#options.clock.monotonic();
+    this.#untrackedSince ??= now;
+    const isOver = applied === undefined && now - this.#untrackedSince >= untrackedTimeoutMs;
+    return isOver ? { state: 'late', what: this.#waitingFor.what } : undefined;
   }
 
   /** Returns undefined once the source has the commit. */
@@ -98,11 +125,11 @@ export class ApplyWatch {
     if (object === undefined) return { state: 'gone', what };
     const { fetched, suspended, ready } = this.#assertParsed('GitRepository', name, readGitSource(object));
     if (fetched !== undefined && (await this.#contains(fetched))) return undefined;
-    if (suspended) return { state: 'suspended', what };
+    if (suspended) return this.#reportSuspension('GitRepository', name);
     const isHandled = await this.#isHandled(object, name);
     if (isHandled && ready.status === 'False') return this.#reportFailure(what, ready);
     if (isHandled) this.#refetchLater();
-    else if (this.#attempts === 0) return this.#wait(`${what} has not fetched it yet`);
+    else if (this.#attempts === 0) return this.#waitForController(`${what} has not fetched it yet`, 'source');
     const has = fetched === undefined ? 'nothing' : fetched.slice(0, 7);
     return this.#wait(
       `${what} has fetched ${has}, which doesn’t include commit ${this.#request.commit.slice(0, 7)}`,
@@ -115,23 +142,30 @@ export class ApplyWatch {
     const { metadata, status } = Requested.safeParse(object).data ?? {};
     if (metadata?.annotations?.[ownAnnotations.reconcile] === mark)
       return status?.lastHandledReconcileAt === mark;
+    // Two waits would otherwise overwrite each other's request for as long as the controller is stopped.
+    if (this.#isSourceRequested && hasOpenRequest(object)) return false;
     await this.#requestReconcile('GitRepository', name, mark);
+    this.#isSourceRequested = true;
     return false;
   }
 
   /**
-   * Arranges another reconcile request once `refetchAfterMs` has passed. The last one may have missed the commit,
+   * Arranges another reconcile request after a pause that doubles each time. The last one may have missed the commit,
    * because a Git host may take a moment to serve a merge that it has already reported.
    */
   #refetchLater(): void {
     const now = this.#options.clock.monotonic();
     this.#handledAt ??= now;
-    if (now - this.#handledAt < this.#options.refetchAfterMs) return;
+    if (now - this.#handledAt < this.#options.refetchAfterMs * 2 ** this.#attempts) return;
     this.#attempts += 1;
     this.#handledAt = undefined;
   }
 
-  async #checkKustomization(kustomization: Kustomization, what: string): Promise<StepResult> {
+  async #checkKustomization(
+    kustomization: Kustomization,
+    object: unknown,
+    what: string,
+  ): Promise<StepResult> {
     const { attempted, ready } = kustomization;
     if (!this.#isRequested) {
       await this.#requestReconcile('Kustomization', kustomization, this.#mark);
@@ -141,6 +175,9 @@ export class ApplyWatch {
     const isAttempted = attempted !== undefined && (await this.#contains(attempted));
     const hasFailed = ready.status === 'False' && ready.reason !== 'DependencyNotReady';
     if (isAttempted && hasFailed) return this.#reportFailure(what, ready, attempted);
+    // Flux acknowledges a request only after its health checks, and reports `Progressing` until then.
+    if (hasOpenRequest(object) && ready.reason !== 'Progressing')
+      return this.#waitForController(`${what} has not applied it yet`, 'kustomize');
     const message = ready.message === '' ? '' : `: ${ready.message}`;
     return this.#wait(`${what} has not applied it yet${message}`);
   }
@@ -150,15 +187,20 @@ export class ApplyWatch {
     if (this.#failing?.what !== what) this.#failing = { what, since: now };
     if (now - this.#failing.since >= this.#options.failureGraceMs)
       return { state: 'failed', what, reason, message, commit };
-    this.#waitingFor = `${what} is failing: ${message}`;
+    this.#waitingFor = { state: 'pending', what: `${what} is failing: ${message}` };
     return 'waiting';
   }
 
   /** Keeps waiting for an object that isn't failing, and forgets any earlier failure. */
-  #wait(what: string): 'waiting' {
+  #wait(what: string, state: Delay['state'] = 'pending'): 'waiting' {
     this.#failing = undefined;
-    this.#waitingFor = what;
+    this.#waitingFor = { state, what };
     return 'waiting';
+  }
+
+  #waitForController(what: string, controller: 'source' | 'kustomize'): 'waiting' {
+    const advice = `Flux hasn’t answered the reconcile request, so check that ${controller}-controller is running`;
+    return this.#wait(`${what}. ${advice}`, 'unanswered');
   }
 
   async #requestReconcile(kind: FluxKind, { namespace, name }: ObjectName, mark: string): Promise<void> {
@@ -188,6 +230,12 @@ const Requested = z.object({
   metadata: z.object({ annotations: z.record(z.string(), z.string()).optional() }),
   status: z.object({ lastHandledReconcileAt: z.string().optional() }).nullish(),
 });
+
+function hasOpenRequest(object: unknown): boolean {
+  const { metadata, status } = Requested.safeParse(object).data ?? {};
+  const mark = metadata?.annotations?.[ownAnnotations.reconcile];
+  return mark !== undefined && mark !== status?.lastHandledReconcileAt;
+}
 
 function describeRead(kind: FluxKind, name: ObjectName): string {
   return `reading ${kind} ${formatObjectName(name)}`;

@@ -1,6 +1,7 @@
 /** The operation that takes a merged proposal live. `startApply` in `../watch/lifecycle.ts` starts it. */
 
 import { isRecoverable } from '../../core/async/interruption.ts';
+import { retryWhileUnavailable } from '../../core/async/retry.ts';
 import { type Card, replyFor } from '../../core/cards/card.ts';
 import { CommitId, type VaultPath } from '../../core/names/names.ts';
 import type { Random } from '../../core/secret-value.ts';
@@ -91,20 +92,22 @@ async function finishInVault(context: ApplyContext, gitops: ProposalServices | u
     );
     await context.save({ progress: { ...context.state.progress, deleted } });
   } else if (progress.version !== undefined && areAllReadersVerified(context, path)) {
-    if (await areEarlierWritesVerified(context, path, progress.version))
+    if (await mayMarkVerified(context, path, progress.version))
       await recordVerifiedVersion(context, path, progress.version);
   }
 }
 
 /** Adding a key restarts nothing, so it doesn't finish the delivery of an earlier version. */
-async function areEarlierWritesVerified(
-  context: ApplyContext,
-  path: VaultPath,
-  version: number,
-): Promise<boolean> {
-  if (version === 1) return true;
+async function mayMarkVerified(context: ApplyContext, path: VaultPath, version: number): Promise<boolean> {
   try {
-    const metadata = await context.vault.metadata(path, context.call);
+    const metadata = await retryWhileUnavailable(
+      context.clock,
+      context.call,
+      () => context.vault.metadata(path, context.call),
+      { timeoutMs: 30_000 },
+    );
+    // The path isn't locked while the deployer is delayed.
+    if (metadata.currentVersion > version) return false;
     const verified = readVerifiedVersion(metadata) ?? 0;
     // The values that a person enters for this proposal are written first, and may not sync without the others.
     const [changes, added] = [readChanges(metadata), keyNamesOf(context.state.sources)];

@@ -2,7 +2,7 @@
 
 import { createHash } from 'node:crypto';
 import type { Call } from '../../core/async/call.ts';
-import { isRecoverableOrFrozen } from '../../core/async/interruption.ts';
+import { isRecoverable, isRecoverableOrFrozen } from '../../core/async/interruption.ts';
 import { retryWhileUnavailable } from '../../core/async/retry.ts';
 import { replyFor } from '../../core/cards/card.ts';
 import { type CommitId, formatObjectName } from '../../core/names/names.ts';
@@ -25,7 +25,7 @@ import { findDeployTarget } from './deploy-target.ts';
 import { waitForArrival } from './live/wait.ts';
 import { checkWithdrawn, saveWithdrawal, unlessWithdrawn, wasWithdrawn } from './withdrawal.ts';
 
-/** How long the bot waits for a merged change to reach the cluster, if a person may have to sync or apply it. */
+/** How long the bot waits for a merged change to reach the cluster, if a person may have to resume, sync or apply it. */
 const manualApplyTimeoutMs = 14 * dayMs;
 
 /** The operation's step: applies the commit, and saves the outcome for the card. Safe to repeat. */
@@ -70,9 +70,10 @@ async function deploy(context: ApplyContext): Promise<StepProgress | 'withdrawn'
     ...target,
     merged: context.state,
     mark: context.id,
+    waitsForResume: progress.proposal !== undefined,
     onDelay: (delay: ApplyDelay) => showDelay(context, delay),
   };
-  const outcome = await unlessWithdrawn(context, context.within(isFlux ? applyMs : longMs), (call) =>
+  const outcome = await unlessWithdrawn(context, context.within(longMs), (call) =>
     applyCommit(context, request, call),
   );
   if (outcome === 'withdrawn') return outcome;
@@ -120,6 +121,7 @@ async function awaitObject(
 ): Promise<StepProgress | 'withdrawn'> {
   const { commit, object } = context.state;
   const short = commit.slice(0, 7);
+  await releasePath(context);
   await saveApplied(context, { state: 'waiting', text: describeManualApply(why, object, commit) });
   const arrival = await unlessWithdrawn(context, context.within(timeoutMs), (call) =>
     waitForArrival(context, call),
@@ -140,6 +142,7 @@ export function describeManualApply(why: string, { path }: ApplyState['object'],
  * once for each reason.
  */
 async function showDelay(context: ApplyContext, { what, needsPerson }: ApplyDelay): Promise<void> {
+  await releasePath(context);
   await saveApplied(context, { state: needsPerson ? 'waiting' : 'working', text: what });
   const { progress } = context.state;
   if (!needsPerson || progress.proposal === undefined) return;
@@ -147,7 +150,16 @@ async function showDelay(context: ApplyContext, { what, needsPerson }: ApplyDela
   await context.reply(replyFor(context.actor, delayNotice(progress)), name);
 }
 
-interface ApplyRequest extends Pick<CommitToApply, 'unit' | 'onDelay'> {
+/** The values are written by now, and a wait of days mustn't block a rotation of the path, as after a leak. */
+async function releasePath(context: ApplyContext): Promise<void> {
+  await retryWhileUnavailable(context.clock, context.call, () => context.lock([]), {
+    timeoutMs: 30_000,
+  }).catch((error: unknown) => {
+    if (!isRecoverable(error, context.call)) throw error;
+  });
+}
+
+interface ApplyRequest extends Pick<CommitToApply, 'unit' | 'onDelay' | 'waitsForResume'> {
   readonly merged: MergedChange;
   readonly change: ObjectChange;
   readonly parent?: Pick<CommitToApply, 'unit' | 'change'>;
@@ -183,7 +195,10 @@ function describeOutcome(outcome: ApplyOutcome, unit: UnitName): StepProgress {
     case 'unconfirmed':
       return { state: 'unverifiable', text: outcome.what };
     case 'suspended':
-      return { state: 'unverifiable', text: `${deployer} isn’t applying changes right now: ${outcome.what}` };
+      return {
+        state: 'unverifiable',
+        text: `${deployer} isn’t applying changes right now: ${outcome.what} is suspended`,
+      };
     case 'failed':
       return { state: 'failed', text: `${deployer} couldn’t apply ${outcome.what}: ${outcome.message}` };
     case 'late':

@@ -147,6 +147,12 @@ const database = { group: 'postgresql.cnpg.io', kind: 'Cluster', namespace: 'sho
 test.each([
   [/^slow: .* has not fetched commit bbbbbbb/, compared(before, [synced])],
   [/^slow: .* has not fetched/, compared(merge, [synced], { spec: { source: sourceAt('apps/moved') } })],
+  [
+    /^blocked: reconciliation is switched off/,
+    compared(before, [synced], {
+      metadata: { annotations: { 'argocd.argoproj.io/skip-reconcile': 'true' } },
+    }),
+  ],
   [/^slow: .* sync window/, compared(merge, [outOfSync])],
   [/^slow: .* sync window/, compared(merge, [outOfSync], lastSync('Failed', before))],
   [
@@ -273,4 +279,10 @@ test('without the admission policy, nothing is patched, and Argo CD’s own poll
     delays: [expect.stringContaining('couldn’t request a refresh: no policy')],
     refreshes: [],
   });
+});
+
+test('suspects a stopped controller if a refresh stays unanswered', async () => {
+  const metadata = { annotations: { 'argocd.argoproj.io/refresh': 'normal' } };
+  const { delays } = await watch(() => compared(before, [synced], { metadata }));
+  expect(delays.at(-1)).toMatch(/^blocked: .* application controller is running/);
 });

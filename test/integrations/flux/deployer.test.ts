@@ -266,6 +266,8 @@ test.each([
     `Namespace/gaming/x dry-run failed (NotFound): namespaces "gaming" not found ${canary}`,
     'Namespace/gaming/x: the namespace gaming does not exist',
   ],
+  [`secrets "${canary}" is forbidden: exceeded quota: team`, 'the namespace’s ResourceQuota is full'],
+  [`failed calling webhook "${canary}": connection refused`, 'an admission webhook can’t be called'],
   [`decryption failed for 'jellyfin': cannot parse ${canary}`, 'a file could not be decrypted'],
   [`something new about ${canary}`, 'for details, run `kubectl describe kustomization -n flux-system apps`'],
 ])('describes a failure without quoting the Flux message: %s', (message, expected) => {

@@ -191,6 +191,26 @@ describe('a new key for an existing secret', () => {
     expect(harness.cluster.marks).toEqual([]);
   });
 
+  test('lets the path be rotated while Flux is suspended, and keeps the newer verification', async () => {
+    const harness = openGitHarness();
+    const resumed = Promise.withResolvers<void>();
+    harness.flux.held = resumed.promise;
+    harness.flux.delay = { what: 'it is suspended', needsPerson: true };
+    const shows = (text: string) => () =>
+      harness.messages.flat().some((card) => shownText(card).includes(text));
+    await harness.ask(ask);
+    harness.gitHost.merge(1);
+    await harness.follow(shows('is suspended'));
+    expect(harness.flux.asked[0]?.wanted.waitsForResume).toBe(true);
+    expect((await harness.ask('secret rotate media/jellyfin api-key')).state).toBe('success');
+    const mark = () => harness.vault.secrets.get('media/jellyfin')?.custom['chatelaine-proven'];
+    const rotated = mark();
+    applied(harness);
+    resumed.resolve();
+    await harness.follow(shows('has been added'));
+    expect(mark()).toBe(rotated);
+  });
+
   test('leaves nothing behind after a close', async () => {
     const harness = openGitHarness();
     await harness.ask(ask);

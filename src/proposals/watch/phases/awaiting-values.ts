@@ -122,7 +122,11 @@ async function deploy(context: PhaseContext, commit: CommitId): Promise<void> {
   };
   const target = await findDeployTarget(context, record, call);
   if (target.unit !== undefined)
-    await applyCommit(context, { ...target, merged: { ...record, commit }, mark: record.id, onDelay }, call);
+    await applyCommit(
+      context,
+      { ...target, merged: { ...record, commit }, mark: record.id, onDelay, waitsForResume: true },
+      call,
+    );
   else if (target.isAppliedElsewhere)
     await onDelay({ what: describeManualApply(target.why, record.object, commit), needsPerson: false });
 }

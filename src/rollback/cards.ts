@@ -10,6 +10,7 @@ import { describeDuration } from '../core/time.ts';
 import { enterAction, fixAtServer } from '../delivery/cards/login-advice.ts';
 import { describeLogins, explainRefusal } from '../delivery/logins/cards.ts';
 import { isHeldBackByLogin, nameServer } from '../delivery/logins/holders.ts';
+import type { LoginCheckProgress } from '../delivery/logins/state.ts';
 import { formatWorkload, hasRecovered, isBroken, isFailingConsumer } from '../delivery/state.ts';
 import { visibilityFor } from '../delivery/visible-state.ts';
 import type { OperationEnd, OperationStatus } from '../engine/operation.ts';
@@ -110,7 +111,9 @@ function isOnlyRefused({ loginChecks, consumers }: RollbackItem): boolean {
 /** Follows "the new value". */
 function describeHarm(item: RollbackItem, status: OperationStatus): string {
   const [refused] = isOnlyRefused(item) ? (item.loginChecks ?? []) : [];
-  return refused ? `was refused by ${nameServer(refused)}` : `broke ${nameBroken(item, status)}`;
+  if (refused) return `was refused by ${nameServer(refused)}`;
+  const hasRun = item.consumers.some((each) => isBrokenByChange(each) && each.reason?.code === 'pod-failing');
+  return `${hasRun ? 'broke' : 'couldn’t reach'} ${nameBroken(item, status)}`;
 }
 
 /** Says why the workloads failed. */
@@ -136,7 +139,7 @@ function describeOutage(item: RollbackItem, status: OperationStatus): readonly s
 /** For a card whose title doesn't name the broken workloads. */
 function describeFailure(item: RollbackItem, status: OperationStatus): string {
   if (isOnlyRefused(item)) return describeEffects(item, status);
-  const broke = `Version ${item.version} broke ${nameBroken(item, status)}.`;
+  const broke = `Version ${item.version} ${describeHarm(item, status)}.`;
   return `${broke} ${describeEffects(item, status)}`.trim();
 }
 
@@ -229,7 +232,7 @@ function recoveredCard(item: RollbackItem, restore: RestoreState, status: Operat
   const isVerified = card.state === 'success';
   return {
     ...card,
-    state: item.loginChecks === undefined ? 'warning' : 'failure',
+    state: item.loginChecks?.some((each) => mayRefuseOldValue(item, each)) ? 'failure' : 'warning',
     title: `Undid the ${nameChange(item)} of ${nameValue(item)}, because the new value ${describeHarm(item, status)}`,
     lines: [
       explainHarm(item, status),
@@ -250,8 +253,20 @@ function describePause(restore: RestoreState): readonly string[] {
 function explainHarm(item: RollbackItem, status: OperationStatus): string {
   const [refused, ...others] = isOnlyRefused(item) ? (item.loginChecks ?? []) : [];
   return refused
-    ? [explainRefusal(refused), ...describeLogins(others)].join(' ').trim()
+    ? [explainPastRefusal(item, refused), ...describeLogins(others)].join(' ').trim()
     : describeEffects(item, status);
+}
+
+/** A server that restarts with the new value can refuse both values until the undo has restarted it again. */
+function mayRefuseOldValue({ restore }: RollbackItem, { old, key, server }: LoginCheckProgress): boolean {
+  const retest = restore?.loginChecks?.find((each) => each.key === key && each.server === server);
+  return old === 'refused' && retest?.answer !== 'accepted';
+}
+
+function explainPastRefusal(item: RollbackItem, check: LoginCheckProgress): string {
+  return check.old === 'refused' && !mayRefuseOldValue(item, check)
+    ? 'The server refused both values until the undo, and now accepts the old one again.'
+    : explainRefusal(check);
 }
 
 function describeUndelivered(item: RollbackItem, status: OperationStatus): string {

@@ -59,6 +59,7 @@ function itemFacts(item: RollbackItem): ResultEntry<'rollbacks'> {
     path,
     state: resultOfRollback(item),
     reason: obstacle ?? fault?.code,
+    ...(item.loginChecks !== undefined && { loginRefused: true }),
     failedVersion: version,
     restoredVersion: restoredVersionOf(item),
     version: restore?.write.version,

@@ -51,8 +51,14 @@ function outcomeOf(
 ): CommandResult['outcome'] {
   if (isReadOnly(command)) return facts.error === undefined ? 'answered' : 'failed';
   if (state === 'success') return 'done';
-  if (state === 'failure') return isPartlyDone(facts) ? 'partial' : 'failed';
+  if (state === 'failure' || (state === 'warning' && wasRefusedAndUndone(facts)))
+    return isPartlyDone(facts) ? 'partial' : 'failed';
   return answer.card === undefined ? outcomeOfOperation(state, facts) : (answer.outcome ?? 'not-started');
+}
+
+/** The card is orange, because nothing is broken any more, but the requested change has failed. */
+function wasRefusedAndUndone({ rollbacks = [] }: ResultFacts): boolean {
+  return rollbacks.some(({ state, loginRefused }) => state === 'recovered' && loginRefused === true);
 }
 
 /** The card is red if an app fails with its new value, but the change was made. */

@@ -11,7 +11,7 @@ const leaked = 'secret leaked media/jellyfin --confirm';
 
 const scenarios = [
   { command: rotate, server: 'replaces', state: 'success', answers: 'accepted accepted refused' },
-  { command: rotate, server: 'ignores', state: 'failure', answers: 'accepted refused accepted accepted' },
+  { command: rotate, server: 'ignores', state: 'warning', answers: 'accepted refused accepted accepted' },
   { command: leaked, server: 'adds', state: 'warning', answers: 'accepted accepted accepted refused' },
 ] as const;
 

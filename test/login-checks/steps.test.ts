@@ -2,6 +2,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { toStored } from '../../src/engine/records/stored-names.ts';
 import { testDuringRestarts } from '../../src/login-checks/steps.ts';
 import { KvRotationState } from '../../src/rotation/kinds/kv-state.ts';
+import { reportAnswer } from '../../src/terminal/result.ts';
 import { workload } from '../support/fake-cluster.ts';
 import { enterValue, openWithLogins } from '../support/fake-logins.ts';
 import { newestValue } from '../support/fake-worker.ts';
@@ -79,7 +80,7 @@ describe('a server that keeps its old value', () => {
     const { harness, logins } = open('ignores');
     const card = await harness.ask(rotate);
     expect(card).toMatchObject({
-      state: 'failure',
+      state: 'warning',
       title: expect.stringMatching(/^Undid the rotation.*refused by jellyfin/),
     });
     expect(wordsOf(card)).toContain('still accepts the old one, so it probably keeps its own copy');
@@ -247,7 +248,7 @@ describe('a vendor’s token', () => {
   test('that is refused is taken back before anything is synced or restarted', async () => {
     const { harness } = openVendor({ grants: [grant(3, stranger.id, ['read', 'set'], ['*'])] });
     const card = await enterValue(harness, 'mistyped', stranger);
-    expect(card.state).toBe('failure');
+    expect(card.state).toBe('warning');
     expect(wordsOf(card)).toMatch(/Undid the change.*wasn’t synced, and nothing was restarted/s);
     expect(newestValue(harness, path)).toBe(canary);
     expect(harness.cluster.restarted).toEqual([]);
@@ -428,4 +429,16 @@ test.each([rotate, leaked])('%s says if the result of a login doesn’t fit in t
   ]);
   Object.assign(harness.vault.secrets.get(path)!.custom, Object.fromEntries(others));
   expect(wordsOf(await harness.ask(line))).toMatch(/don’t fit in .*custom metadata.*can’t close a leak/);
+});
+
+test('an undo that repairs a server that truncates the value is orange, and says what it accepts now', async () => {
+  const { harness, logins } = open('replaces');
+  harness.cluster.onRollOut = () => {
+    logins.valid = new Set(newestValue(harness, path) === canary ? [canary] : []);
+  };
+  const parsed = harness.read(rotate);
+  const card = reportAnswer(parsed.command, await harness.run(parsed));
+  expect(card.state).toBe('warning');
+  expect(card.result.outcome).toBe('failed');
+  expect(wordsOf(card)).toContain('now accepts the old one again');
 });

@@ -180,6 +180,7 @@ const rollbacks = listOf(
     reason: text(
       'Why the old value was not restored, such as `superseded`, `leaked` or an error code',
     ).optional(),
+    loginRefused: flag('True if a server refused a login with the new value').optional(),
     failedVersion: integer('Version that broke the workload'),
     restoredVersion: integer('Version with the old value'),
     version: integer('New version, which is a copy of `restoredVersion`').optional(),

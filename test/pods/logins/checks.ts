@@ -69,7 +69,7 @@ export function loginChecks(): void {
     const rotation = await rotate(scene);
     expect(rotation.text).toMatch(/Undid.*was refused by Gitea.*still accepts the old one/s);
     expect(await scene.truth()).toEqual({ old: true, inVault: true });
-    expect([rotation.state, (await leak(scene)).state]).toEqual(['failure', 'failure']);
+    expect([rotation.state, (await leak(scene)).state]).toEqual(['warning', 'failure']);
     expect(await scene.truth()).toEqual({ old: true, inVault: false });
     expect(await scene.app.valueInVault(1)).toBeDefined();
   });

@@ -58,9 +58,11 @@ const wording = {
   'read-by-vault': () =>
     'The Vault server’s own pods read this value. If Vault needs it to start or unseal, as with an HSM’s PIN, it will stay sealed with the old value inside. Keep a copy of the old value elsewhere until Vault has restarted.',
 
-  // This names the problems, as clauses.
+  // These name the problems, as clauses.
   undeliverable: (problems) =>
     `A new value likely can’t be delivered while ${listInProse(problems)}, as seen at the start of this command.`,
+  'refreshes-late': (problems) =>
+    `A new value may not be delivered while ${listInProse(problems)}, as seen at the start of this command.`,
 
   // This names the problems, as sentences.
   'entry-not-applied': (problems) => problems.join(' '),

@@ -231,7 +231,11 @@ async function runCommand(
     noteTypedValues(requester, command, request.rawArgs, notes.add);
     const answer = (await hasUnknownKey(requester, command, request.rawArgs, context))
       ? { card: typedValueCard(requester, command, request.rawArgs), facts: typedValueFacts }
-      : withNotes(await runReviewed(context, request, args), notes.list(), ended !== undefined);
+      : withNotes(
+          await runReviewed(context, { ...request, notes: notes.list }, args),
+          notes.list(),
+          ended !== undefined,
+        );
     reportAnswer(options, { ...fields, ms: elapsedMs(clock, started) }, answer);
     const completed = withFacts(
       answer,

@@ -13,6 +13,7 @@ import { observeOutages } from './cluster/observe.ts';
 import { duplicateFailureCard, failureCard } from './failure/cards.ts';
 import { failureRecord } from './failure/incidents.ts';
 import { FailureObserver, type FailureSources } from './failure/observe.ts';
+import { type ChangeSource, pastLinkOutage, pastSealOutage, withInterruptedChanges } from './interrupted.ts';
 import { duplicateLinkCard, linkCard } from './link/cards.ts';
 import { linkRecord } from './link/incidents.ts';
 import { observeSync, type SyncSources } from './link/observe.ts';
@@ -45,6 +46,7 @@ export interface MonitoredVault extends VaultSources {
   readonly instance: string | undefined;
   /** The unseal key holders. */
   readonly mention: readonly Actor[];
+  readonly mounts: readonly ChangeSource[];
 }
 
 export interface Observed<K extends 'seals' | 'failures'> {
@@ -78,6 +80,8 @@ export function monitorSeals(
     cards: {
       incident: (state, incident) =>
         named(sealCard(state, incident, { ...wording, unreachable: cluster.health().unreachable })),
+      complete: (card, incident, call) =>
+        withInterruptedChanges(card, pastSealOutage(incident), vault.mounts, call),
       entry: (entry, state, at) => named(sealEntryCard(entry, state, { ...wording, at })),
       duplicate: (incident) => named(duplicateSealCard(incident)),
     },
@@ -91,9 +95,12 @@ export function monitorSeals(
   return { monitor, observer };
 }
 
-export function monitorSync(options: SharedMonitorOptions, mounts: readonly SyncSources[]): Monitor<'sync'> {
+export function monitorSync(
+  options: SharedMonitorOptions,
+  mounts: readonly (SyncSources & ChangeSource)[],
+): Monitor<'sync'> {
   return new Monitor({
-    ...linkOptions(options),
+    ...linkOptions(options, mounts),
     kind: 'sync',
     subject: 'External Secrets',
     observe: (call) => observeSync(mounts, call),
@@ -221,9 +228,10 @@ function withClusterTiming(options: SharedMonitorOptions) {
   return { ...options, everyMs: Math.min(10_000, options.rules.graceMs / 4), timeoutMs: 10_000 };
 }
 
-function linkOptions(options: SharedMonitorOptions) {
+function linkOptions(options: SharedMonitorOptions, mounts: readonly ChangeSource[] = []) {
   const cards: MonitorOptions<'sync'>['cards'] = {
     incident: (_, incident) => linkCard(incident, options.rules.graceMs),
+    complete: (card, incident, call) => withInterruptedChanges(card, pastLinkOutage(incident), mounts, call),
     duplicate: duplicateLinkCard,
   };
   // The API server can wait 30 seconds for a webhook.

@@ -26,6 +26,8 @@ export interface PublishOptions<S extends Incidents> {
 
 /** The cards of one kind of incident. */
 export interface IncidentCards<S extends Incidents> {
+  /** Adds facts that must be looked up to a message that is already posted. Throws only the call's abort reason. */
+  readonly complete?: (card: Card, incident: S['incidents'][number], call: Call) => Promise<Card>;
   /** The incident's message. `at` is in milliseconds since 1970. */
   incident(state: S, incident: S['incidents'][number], at: number): Card;
   /** An entry in its thread. Default: `timelineCard`. */
@@ -134,7 +136,9 @@ export class IncidentPublisher<S extends Incidents> {
   async #edit(number: number, final: boolean, signal: AbortSignal): Promise<void> {
     const incident = this.#find(number);
     if (incident?.messageRef === undefined) return;
-    const card = this.#cardOf(incident);
+    const basic = this.#cardOf(incident);
+    const card =
+      (await this.#options.cards.complete?.(basic, incident, { signal, requestId: 'alert' })) ?? basic;
     const text = JSON.stringify(card);
     if (this.#lastCards.get(number) === text && !final) return;
     await this.#change(

@@ -58,8 +58,8 @@ export interface SecretSync {
    * Vault.
    */
   possibleReadersOf(path: VaultPath, through?: 'other-stores'): readonly ObjectName[];
-  /** The stores that point at the bot's Vault mount. */
-  stores(): readonly Store[];
+  /** The stores that point at the bot's Vault mount. With `any-mount`, also those for the rest of its Vault. */
+  stores(scope?: 'any-mount'): readonly Store[];
 
   /**
    * Every ExternalSecret that is failing or whose Secret is missing, with the reason. Covers those that read the
@@ -348,6 +348,8 @@ export interface SyncFailure extends ObjectName {
   readonly noSecret: boolean;
   /** Set if a path or key that the ExternalSecret reads is missing in Vault. */
   readonly lacksValue?: true;
+  /** Set if a template or a decoding failed, which another value may fix. */
+  readonly rejectsValue?: true;
 }
 
 export interface StoreName {

@@ -16,7 +16,7 @@ import { describeReason, type Reason } from '../core/reasons/reason.ts';
 import { describeSkipCause } from '../core/reasons/skips.ts';
 import { describeBlocker, describeBlockerFix } from '../core/reasons/update-blockers.ts';
 import { quote } from '../core/sanitize.ts';
-import { count, quoteIfWord } from '../core/text.ts';
+import { count, listInProse, quoteIfWord } from '../core/text.ts';
 import { describeDuration } from '../core/time.ts';
 import { activeUserField, describeGenerated } from '../ports/secret-sync.ts';
 import { describeMaxVersions } from '../ports/vault.ts';
@@ -81,6 +81,10 @@ const texts: { readonly [Code in RefusalCode]: (parameters: RefusalParameters[Co
     problem: 'a restart would also deliver the new value of another key, which its server doesn’t have yet',
     state: 'Nothing was changed.',
     next: say`The schedule skips this path until that change is finished. To see the next step, run ${suggest('secret status', { target })}.`,
+  }),
+  undeliverable: ({ target, problems }) => ({
+    problem: `a new value can’t be delivered while ${listInProse(problems)}`,
+    next: say`The schedule waits until that is fixed. For details, run ${suggest('secret status', { target })}.`,
   }),
   'server-not-restartable': ({ target }) => ({
     problem: 'its server only reads the value when it starts, and Chatelaine can’t restart that server',

@@ -65,6 +65,8 @@ export interface RefusalParameters {
   // The key.
   'value-refused': OfKey;
   'restart-held': OfSecret;
+  /** `problems` are clauses. */
+  undeliverable: OfSecret & { readonly problems: readonly string[] };
   'server-not-restartable': OfSecret;
   'working-version-dropped': OfKey & { readonly version: number };
   /** `loss` is a sentence without a full stop. */

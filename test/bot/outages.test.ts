@@ -4,7 +4,7 @@ import { channels, people } from '../../playground/slack/seed.ts';
 import { switchesOf } from '../../playground/stand-in-switches.ts';
 import { namesOf, showEntry } from '../../playground/text-client.ts';
 import { type BotWorld, startBotWorld } from '../support/bot-world.ts';
-import { ask } from './ask.ts';
+import { ask, buttonsOf, pressAndSee } from './ask.ts';
 
 /* Turns the playground's switches, and checks that every place that shows health agrees with the alert. */
 
@@ -85,4 +85,27 @@ test('an audit device that can’t write', async () => {
   await turn('vault-audit', false);
   await expect.poll(alerts).toContain('Vault has recovered');
   expect(await metrics()).not.toMatch(/chatelaine_vault_failing\{.*\} 1/);
+});
+
+test('an all-clear offers to finish the interrupted changes, except those without a restart', async () => {
+  await turn('kubernetes-controller', true);
+  await expect.poll(alerts).toContain('controller isn’t running');
+  const question = await ask(world, '/secret rotate media/jellyfin api-key', { about: 'Run anyway' });
+  await pressAndSee(world, question.entry, 'Run anyway', { about: 'Asked by' });
+  const withoutRestart = '/secret rotate media/sonarr SONARR_API_KEY --no-restart --confirm';
+  expect((await ask(world, withoutRestart, { about: 'media/sonarr' })).text).toContain('is in Vault');
+  const before = world.kubernetes.valuesOf('media/jellyfin');
+
+  await turn('kubernetes-controller', false);
+  await expect.poll(alerts).toContain('The outage interrupted a change to media/jellyfin.');
+  const label = 'Finish the change';
+  const allClear = world.slack
+    .conversation(people.admin, channels.media)
+    .findLast((entry) => buttonsOf(entry).some(({ text }) => text.text === label));
+  const preview = await pressAndSee(world, allClear, label, { about: 'Run this plan' });
+  expect(world.kubernetes.valuesOf('media/jellyfin')).toEqual(before);
+  expect((await pressAndSee(world, preview.entry, 'Run this plan', { about: 'Asked by' })).state).toBe(
+    'success',
+  );
+  expect(world.kubernetes.valuesOf('media/jellyfin')).not.toEqual(before);
 });

@@ -1,12 +1,14 @@
 /** Creates the watchers that post to the alerts channel: one set for each Vault and each mount. */
 
 import { createHash } from 'node:crypto';
+import { findUnfinishedChanges } from '../../catalog/unfinished-changes.ts';
 import { type AnnounceOptions, announceFreezes } from '../../freeze/announce.ts';
 import type { FreezeStatus } from '../../freeze/state.ts';
 import { unavailableClusters } from '../../incidents/cluster/observe.ts';
 import type { Chain } from '../../incidents/decide.ts';
 import { clusterOfFailure } from '../../incidents/failure/clusters.ts';
 import type { FailureSources } from '../../incidents/failure/observe.ts';
+import type { ChangeSource } from '../../incidents/interrupted.ts';
 import { unresolvedLinks } from '../../incidents/link/incidents.ts';
 import type { SyncSources } from '../../incidents/link/observe.ts';
 import {
@@ -59,7 +61,7 @@ export interface AlertOptions
   optionsOf(mount: FleetMount): MountOptions;
 }
 
-interface WatchedMount extends AlertOptions, MountOptions {
+interface WatchedMount extends AlertOptions, MountOptions, ChangeSource {
   readonly id: string;
   readonly vaultName: string;
   /** Keeps the records of this mount's watchers apart from those of other mounts. Undefined for the main mount. */
@@ -117,6 +119,7 @@ function createMonitors(options: AlertOptions, mounts: readonly WatchedMount[]) 
     const vault = {
       ...(own[0]?.mount as WatchedMount),
       name,
+      mounts: own.map(({ mount }) => mount),
       secretSync: resyncPortOf(own.map(({ mount }) => mount.secretSync)),
       instance: otherVaultName(fleet, { vault: name }),
       shownName: shownVaultName(fleet, name),
@@ -163,9 +166,11 @@ function watchedMounts(options: AlertOptions): readonly WatchedMount[] {
     const hash = createHash('sha256').update(mount.mount).digest('hex').slice(0, 8);
     const isMain = mount.vault === fleet.main.vault && mount.mount === fleet.main.mount;
     const id = `${mount.vault}-${hash}`;
+    const own = options.optionsOf(mount);
     return {
       ...options,
-      ...options.optionsOf(mount),
+      ...own,
+      ...changesIn(own),
       id,
       vaultName: mount.vault,
       home: fleet.home,
@@ -173,6 +178,20 @@ function watchedMounts(options: AlertOptions): readonly WatchedMount[] {
       instance: isMain ? undefined : id,
     };
   });
+}
+
+/** An all-clear waits this long for Vault's metadata. A later edit adds the rest. */
+const metadataWaitMs = 500;
+
+function changesIn({ cluster, secretSync, metadataCache }: MountOptions): ChangeSource {
+  return {
+    async interruptedBy(outage, call) {
+      if (!cluster.health().ready) return { targets: [], isComplete: false };
+      const secrets = secretSync.externalSecrets().filter(outage.affects);
+      const catalog = await metadataCache.catalog(secrets, call, { waitMs: metadataWaitMs });
+      return { targets: findUnfinishedChanges(catalog, outage), isComplete: catalog.unread.size === 0 };
+    },
+  };
 }
 
 function vaultReadings({ main }: FleetLayout, { seals, snapshots }: Monitors): Readings {

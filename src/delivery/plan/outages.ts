@@ -1,4 +1,4 @@
-/** Tells the requester if External Secrets can't deliver a value right now. The command still runs. */
+/** Tells the requester if External Secrets can't deliver a value right now. */
 
 import type { Call } from '../../core/async/call.ts';
 import { formatObjectName, type ObjectName } from '../../core/names/names.ts';
@@ -8,20 +8,26 @@ import type { PlanContext } from './context.ts';
 
 type Outages = readonly { readonly problem: SyncProblem; readonly names: ReadonlySet<string> }[];
 
-/** A bulk rotation plans thousands of changes in one call. */
-const seen = new WeakMap<Call, { readonly port: SecretSync; readonly outages: Outages }>();
+/** A bulk rotation plans thousands of changes in one call, during which an outage can begin or end. */
+const seen = new WeakMap<
+  Call,
+  { readonly port: SecretSync; readonly second: number; readonly outages: Outages }
+>();
 
 export function noteSyncOutages(
-  { secretSync, call, addNote }: Pick<PlanContext, 'secretSync' | 'call' | 'addNote'>,
+  { secretSync, call, clock, addNote }: Pick<PlanContext, 'secretSync' | 'call' | 'clock' | 'addNote'>,
   readers: readonly ObjectName[],
 ): void {
   if (addNote === undefined) return;
   const known = seen.get(call);
-  const outages = known?.port === secretSync ? known.outages : readOutages(secretSync);
-  seen.set(call, { port: secretSync, outages });
+  const second = Math.floor(clock.monotonic() / 1000);
+  const outages =
+    known?.port === secretSync && known.second === second ? known.outages : readOutages(secretSync);
+  seen.set(call, { port: secretSync, second, outages });
   for (const { problem, names } of outages)
     if (readers.some((each) => names.has(formatObjectName(each))))
-      addNote('undeliverable', describeSyncProblem(problem));
+      // A late refresh can be a queue or a wrong clock, so a forced sync may still work.
+      addNote(problem.code === 'overdue' ? 'refreshes-late' : 'undeliverable', describeSyncProblem(problem));
 }
 
 function readOutages(secretSync: SecretSync): Outages {

@@ -5,6 +5,7 @@ import type { Action, Answer, Card } from '../../core/cards/card.ts';
 import { mapBotCommands, mapTexts } from '../../core/cards/commands.ts';
 import { ChatelaineError } from '../../core/errors.ts';
 import type { PlanStep } from '../../core/plan.ts';
+import type { StoredNote } from '../../core/request-notes.ts';
 import { noteUnusedFlags } from '../../core/unused-flags.ts';
 import type { PlannedWork } from '../../engine/operation.ts';
 import type { FileValue } from '../../operations/set/from-file.ts';
@@ -13,6 +14,7 @@ import type { DispatchRequest } from '../dispatcher-interface.ts';
 import { typedCommand } from '../help.ts';
 import { describeSurprise, type PlanOccasion, planCard } from './cards.ts';
 import { isDryRun, unknownPlan } from './flags.ts';
+import { findHazard } from './hazards.ts';
 import { answerActions, saveAnswers } from './mounts.ts';
 import { readOnlyContext } from './read-only.ts';
 import { assertWorkNotFrozen, stepsOfWork } from './steps.ts';
@@ -38,7 +40,10 @@ class PlanFound extends Error {
   }
 }
 
-type Request = Pick<DispatchRequest, 'command' | 'rawArgs' | 'replyTo'>;
+interface Request extends Pick<DispatchRequest, 'command' | 'rawArgs' | 'replyTo'> {
+  /** The notes that the answer has so far. */
+  readonly notes: () => readonly StoredNote[];
+}
 
 /** Runs a command's handler. A dry run takes the same path as a real run, up to the first change. */
 export async function runReviewed(given: CommandContext, typed: Request, args: unknown): Promise<Answer> {
@@ -153,7 +158,9 @@ function occasionToShow(
   if (isDryRun(request.rawArgs)) return 'dry-run';
   if (confirmed === unknownPlan) return 'unseen';
   if (confirmed !== undefined) return confirmed === planId(steps) ? undefined : 'changed';
-  return mayAsk(request) && findSurprises(steps, view.only).length > 0 ? 'surprising' : undefined;
+  if (!mayAsk(request)) return undefined;
+  const hazard = findHazard(request.command.name, steps, request.notes());
+  return hazard ?? (findSurprises(steps, view.only).length > 0 ? 'surprising' : undefined);
 }
 
 function planAnswer(

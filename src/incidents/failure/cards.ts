@@ -135,13 +135,16 @@ function memberLine({ members, beyond }: FailureIncident): Text {
  * advice, because the new error has its own alert.
  */
 function otherCauseCard(incident: FailureIncident): Card {
-  const { number, description, members, beyond } = incident;
+  const { number, description, otherError, members, beyond } = incident;
   const total = members.length + beyond;
   const only = total === 1 ? members[0]?.name : undefined;
   return {
     state: 'warning',
     title: `${only ?? count(total, 'ExternalSecret')} still can’t be synced, but the error has changed`,
-    lines: [`The earlier error was “${description}”. That problem may still exist.`],
+    lines: [
+      ...(otherError === undefined ? [] : [`${members[0]?.name} now reports “${otherError}”.`]),
+      `The earlier error was “${description}”. That problem may still exist.`,
+    ],
     actions: [
       only === undefined
         ? listFailingAction

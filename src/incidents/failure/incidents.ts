@@ -52,6 +52,8 @@ export const FailureIncident = z.strictObject({
    */
   calmSince: timestamp.optional(),
   lastNames: shortText.optional(),
+  /** The error that the first ExternalSecret has instead, while `hasOtherCause`. */
+  otherError: shortText.optional(),
 });
 
 export type FailureIncident = z.infer<typeof FailureIncident>;
@@ -139,11 +141,14 @@ function isReportable(
  * incident's original cause is gone, so the incident is left unchanged.
  */
 function isHiddenBySeal(
-  { group, calmSince }: FailureIncident,
+  { group, calmSince, members }: FailureIncident,
   { hasSealIncident, failures }: FailureObservation,
 ): boolean {
   if (!hasSealIncident || calmSince !== undefined) return false;
-  return failures.some((each) => each.bySeal && each.group.slice(0, 300) === group);
+  const names = new Set(members.map(({ name }) => name));
+  return failures.some(
+    (each) => each.bySeal && (each.group.slice(0, 300) === group || names.has(formatObjectName(each))),
+  );
 }
 
 function updateOpen(
@@ -161,11 +166,17 @@ function updateOpen(
     missing: _missing,
     needsKeyNames: _needsKeyNames,
     isLost: _isLost,
+    otherError: _otherError,
     ...rest
   } = open;
   const next: FailureIncident =
     members.length === 0
-      ? { ...rest, ...truncateMembers(unrecovered), ...calmFields(open, unrecovered, at) }
+      ? {
+          ...rest,
+          ...truncateMembers(unrecovered),
+          ...calmFields(open, unrecovered, at),
+          ...otherErrorOf(unrecovered, seen),
+        }
       : {
           ...rest,
           ...describeCause(failures[0]),
@@ -205,6 +216,14 @@ function unrecoveredMembers(
   const names = new Set(members.map(({ name }) => name));
   const all = [...failures, ...expected];
   return membersOf(beyond > 0 ? all : all.filter((each) => names.has(formatObjectName(each))), at);
+}
+
+function otherErrorOf(
+  [first]: readonly Member[],
+  { failures, expected = [] }: FailureObservation,
+): Pick<FailureIncident, 'otherError'> {
+  const failure = first && [...failures, ...expected].find((each) => formatObjectName(each) === first.name);
+  return failure === undefined ? {} : { otherError: failure.description.slice(0, 300) };
 }
 
 function namesOf({ members, beyond }: FailureIncident): string {

@@ -38,7 +38,7 @@ async function observeMount(
   call: Call,
 ): Promise<ObservedSync> {
   const [caches, found] = [cluster.health(), secretSync.syncHealth()];
-  const stores = found.length === 0 ? [] : secretSync.stores();
+  const stores = found.length === 0 ? [] : secretSync.stores('any-mount');
   const withCause = async (outage: SyncOutage): Promise<SyncOutage> => {
     const { problem } = outage;
     if (problem.code !== 'store-not-ready') return outage;

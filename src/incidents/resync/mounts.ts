@@ -22,16 +22,20 @@ export function resyncPortOf(ports: readonly ResyncPort[]): ResyncPort {
         ports.flatMap((port) => port.externalSecrets()),
         formatObjectName,
       ),
-    stores: () =>
+    stores: (scope) =>
       unique(
-        ports.flatMap((port) => port.stores()),
+        ports.flatMap((port) => port.stores(scope)),
         storeKey,
       ),
+    failures: async (call) =>
+      unique((await Promise.all(ports.map((port) => port.failures(call)))).flat(), formatObjectName),
     externalSecret: (name) => portOf(name).externalSecret(name),
     forceSync: (target, mark, call) => portOf(target).forceSync(target, mark, call),
     awaitSync: (ticket, call) => portOf(ticket.name).awaitSync(ticket, call),
     revalidateStore(store, mark, call) {
-      const owner = ports.find((port) => port.stores().some((each) => storeKey(each) === storeKey(store)));
+      const owner = ports.find((port) =>
+        port.stores('any-mount').some((each) => storeKey(each) === storeKey(store)),
+      );
       return (owner ?? first).revalidateStore(store, mark, call);
     },
   };

@@ -39,7 +39,7 @@ export interface ResyncOptions {
 
 export type ResyncPort = Pick<
   SecretSync,
-  'externalSecrets' | 'externalSecret' | 'stores' | 'revalidateStore' | 'forceSync' | 'awaitSync'
+  'externalSecrets' | 'externalSecret' | 'stores' | 'failures' | 'revalidateStore' | 'forceSync' | 'awaitSync'
 >;
 
 export interface ResyncTimings {
@@ -175,11 +175,34 @@ export class ResyncRun {
       await this.#syncAll(failing, stores, { round, signal });
       signal.throwIfAborted();
       const open = this.#failedSecrets();
-      if (this.#isFinished(open, round)) return this.#end(open);
+      if (this.#isFinished(open, round)) {
+        await this.#retryEarlierFailures(signal);
+        return this.#end(open);
+      }
       this.#show(open);
       const pause = open.length > 0 ? this.#timings.pauseMs : this.#timings.pauseMs / 4;
       await this.#options.clock.sleep(pause, signal);
     }
+  }
+
+  /**
+   * An ExternalSecret that failed before the outage reports the outage instead of its own error until it is retried. It
+   * isn't expected to recover, so it isn't counted.
+   */
+  async #retryEarlierFailures(signal: AbortSignal): Promise<void> {
+    const { secretSync, log } = this.#options;
+    const stores = secretSync.stores('any-mount').filter(({ ready }) => ready.status === 'False');
+    await this.#withTimeout(signal, async (call) => {
+      for (const { namespace, name, bySeal } of await secretSync.failures(call)) {
+        const secret = bySeal ? secretSync.externalSecret({ namespace, name }) : undefined;
+        if (secret === undefined || this.#isFromIncident(secret.ready.since)) continue;
+        if (reasonNotToSync(secret, stores) === undefined)
+          await secretSync.forceSync({ namespace, name }, this.#mark(0), call);
+      }
+    }).catch((error: unknown) => {
+      if (!isRecoverable(error, { signal })) throw error;
+      log.info({ code: error.code }, 'earlier failures not retried');
+    });
   }
 
   #isFinished(open: readonly SyncedSecret[], round: number): boolean {
@@ -193,7 +216,7 @@ export class ResyncRun {
   /** Stores that stopped being Ready after the incident began. */
   #failedStores(): readonly Store[] {
     return this.#options.secretSync
-      .stores()
+      .stores('any-mount')
       .filter(({ ready }) => ready.status === 'False' && this.#isFromIncident(ready.since));
   }
 

@@ -17,7 +17,7 @@ export function externalSecretsProbes(
     }));
   }
   return index
-    .stores()
+    .stores('any-mount')
     .filter((store) => store.kind === kind)
     .slice(0, maxProbes)
     .map((store) => ({ where: storeResource(store), body: { spec: { refreshInterval: 3_607 } } }));

@@ -474,9 +474,10 @@ export class SecretIndex {
     return [...this.#summaries.values()].some((each) => each.isArgoCdCredential && targetOf(each) === target);
   }
 
-  stores(): readonly Store[] {
+  stores(scope?: 'any-mount'): readonly Store[] {
+    const isWanted = scope === undefined ? pointsAtMount : layoutInOwnVault;
     return [...this.#stores.values()]
-      .filter((store) => pointsAtMount(store, this.#identity))
+      .filter((store) => isWanted(store, this.#identity))
       .map(({ kind, name, namespace, ready, allows, vault }) => ({
         kind,
         name,

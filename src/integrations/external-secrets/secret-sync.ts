@@ -43,7 +43,7 @@ export function createSecretSync(options: SecretSyncOptions): SecretSync {
     },
     possibleReadersOf: (path, through) => completeIndex().possibleReadersOf(path, through),
     definingObjects: (secret) => definingObjects(completeIndex(), secret),
-    stores: () => completeIndex().stores(),
+    stores: (scope) => completeIndex().stores(scope),
     failures: async (call) => listFailures({ api: options.api, index: completeIndex() }, call),
     syncHealth: () => health.read(),
     testWebhook: (maxAgeMs, call) =>

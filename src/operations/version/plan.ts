@@ -137,6 +137,7 @@ export async function planVersion(context: VersionContext, request: VersionReque
     ...planLoginChecks(context, { ...facts, action, isRestore, destroysPrevious }),
     destroysPrevious: destroysPrevious || undefined,
     ...(!isRestore && planForKeys(context, request, { metadata, keys, created })),
+    ...(mode === 'none' && { skipsRestart: true as const }),
     lastProvenVersion: readVerifiedVersion(metadata),
     ...(hasNoEarlierWrite(metadata) && { hasNoEarlierWrite: true as const }),
   };

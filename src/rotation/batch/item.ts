@@ -1,5 +1,6 @@
 /** Turns one item of a batch into a rotation, unless its value was already replaced. */
 
+import { collectNotes } from '../../core/request-notes.ts';
 import { findHealthProblem, type ObservedConsumer, observeConsumers } from '../../delivery/observe-pods.ts';
 import { findOtherHolders } from '../../delivery/other-holders.ts';
 import type { PlanContext } from '../../delivery/plan/context.ts';
@@ -135,11 +136,14 @@ export async function planScheduledItem(
 ): Promise<PlannedRotation> {
   const { target } = item;
   await assertKeepsWorkingValue(context, item);
-  const planned = await planItem(context, item, options);
+  const notes = collectNotes();
+  const planned = await planItem({ ...context, addNote: notes.add }, item, options);
   if ([...planned.state.readers, ...planned.state.consumers].some(isHeldForOtherKey))
     throw new RefusalError({ code: 'restart-held', target }, `rotating ${target}`);
   if (planned.state.consumers.some(isStuckServer))
     throw new RefusalError({ code: 'server-not-restartable', target }, `rotating ${target}`);
+  const problems = notes.list().find(({ code }) => code === 'undeliverable')?.names;
+  assertNoRefusal([problems && { code: 'undeliverable', target, problems }], `rotating ${target}`);
   return planned;
 }
 

@@ -10,6 +10,7 @@ import { noteAmbiguousPaths } from '../keys/ambiguous-paths.ts';
 import { withBlockedServersSkipped } from './blocked-servers.ts';
 import type { ChangeCheck, KvWrite, PlannedChange } from './change.ts';
 import { deliveryChecks, isUndo } from './delivery-checks.ts';
+import { noteFailingReaders } from './failing-readers.ts';
 import { withRestartsHeld } from './held-restarts.ts';
 import { checkIssuerMayReplace, keyChecks } from './key-checks.ts';
 import { pathChecks } from './path-checks.ts';
@@ -53,5 +54,6 @@ export async function planChange(
     throw error;
   }
   addWarnings(change, context);
+  await noteFailingReaders({ ...change, delivery }, context);
   return { ...delivery, readers: confirmRegeneration(context, delivery.readers, request) };
 }

@@ -29,6 +29,8 @@ const VersionChange = z.object({
   /** The version of which this one is a copy. */
   restores: z.coerce.number().int().positive().optional(),
   isAfterLeak: z.stringbool().optional(),
+  /** Set by `--no-restart`. */
+  skipsRestart: z.stringbool().optional(),
   /** Who asked for the change, if the bot can't confirm who wrote the version. */
   requestedBy: ActorId,
   /** Who wrote the version, if Vault refused its full record. Only for display. */
@@ -141,6 +143,7 @@ function formatChange({
   keys,
   restores,
   isAfterLeak,
+  skipsRestart,
   requestedBy,
   writtenBy,
   reason,
@@ -148,6 +151,7 @@ function formatChange({
   const fields = new URLSearchParams({ action, keyCount: String(keys.length) });
   if (restores !== undefined) fields.set('restores', String(restores));
   if (isAfterLeak === true) fields.set('isAfterLeak', '1');
+  if (skipsRestart === true) fields.set('skipsRestart', '1');
   if (requestedBy !== undefined) fields.set('requestedBy', requestedBy.slice(0, 40));
   if (writtenBy !== undefined) fields.set('writtenBy', writtenBy.slice(0, 40));
   for (const key of keys) {

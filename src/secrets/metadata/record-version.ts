@@ -19,7 +19,7 @@ import { retractedVersionPatch, verifiedVersionPatch, versionRecordPatch } from 
 /** How long Vault may be unavailable before we give up recording who wrote a version. */
 const recordTimeoutMs = 20_000;
 
-export interface AuthorRequest extends Pick<VersionChange, 'action' | 'reason'> {
+export interface AuthorRequest extends Pick<VersionChange, 'action' | 'reason' | 'skipsRestart'> {
   readonly path: VaultPath;
   readonly write: WriteProgress;
   readonly keys: readonly KeyName[];
@@ -41,7 +41,17 @@ export interface AuthorRequest extends Pick<VersionChange, 'action' | 'reason'> 
  */
 export async function recordAuthor(
   context: Pick<StepContext<never>, 'vault' | 'within' | 'actor' | 'id' | 'clock' | 'call' | 'log'>,
-  { path, write, keys, action, reason, restores, replaces, moreMetadata = () => ({}) }: AuthorRequest,
+  {
+    path,
+    write,
+    keys,
+    action,
+    reason,
+    restores,
+    skipsRestart,
+    replaces,
+    moreMetadata = () => ({}),
+  }: AuthorRequest,
 ): Promise<string | undefined> {
   if (write.version === undefined) return undefined;
   const record = {
@@ -60,6 +70,7 @@ export async function recordAuthor(
       keys,
       restores,
       isAfterLeak,
+      skipsRestart,
       requestedBy,
       writtenBy,
       reason,

@@ -36,6 +36,7 @@ export async function recordVersion(
     action: action === 'set' && restores !== undefined ? 'undo' : action,
     reason,
     restores,
+    skipsRestart: context.state.skipsRestart,
     replaces: {
       version: before,
       consumers,

@@ -59,6 +59,8 @@ export const versionFields = {
   lastProvenVersion: z.int().optional(),
   /** Set if someone else wrote the version before, and no earlier write of the bot is left to verify. */
   hasNoEarlierWrite: z.literal(true).optional(),
+  /** Set by `--no-restart`. */
+  skipsRestart: z.literal(true).optional(),
   /** Set if Vault keeps only one version of the path, so that there is no way back. */
   destroysPrevious: z.boolean().optional(),
   /** Set if the write makes Vault drop the last version in which a key is known to work. */

@@ -175,6 +175,19 @@ describe('a failure', () => {
     );
   });
 
+  test('keeps its alert while a seal hides its error', () => {
+    const first: Look = [2, ['media/jellyfin']];
+    expect(after([first, [3, ['media/jellyfin store'], true]])).toEqual(after([first]));
+  });
+
+  test('is shown with its new error', () => {
+    const state = after([
+      [2, ['media/jellyfin']],
+      [3, ['media/jellyfin denied 2.9']],
+    ]);
+    expect(shown(state, 3)).toContain('media/jellyfin now reports “permission denied”');
+  });
+
   test('is not shown as recovered when it waits for its first value', () => {
     const expected = [failure('media/jellyfin')];
     const seen = { at: start + 3 * minute, failures: [], expected, hasSealIncident: false };

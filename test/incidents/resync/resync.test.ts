@@ -110,6 +110,31 @@ const unsealAll = (): void => {
 };
 
 describe('after an unseal', () => {
+  test('a store for another mount is revalidated too', async () => {
+    await start();
+    cluster.stores = (scope?: string) => (scope === 'any-mount' ? cluster.pointing : []);
+    world.startReplica('first');
+    await sealAll();
+    unsealAll();
+    await saying('14 of 14');
+    expect(cluster.looked).toHaveLength(1);
+  });
+
+  test('an earlier failure that now reports the seal is retried, but not counted', async () => {
+    await start();
+    const old = externalSecret('home/old', ['home/old#key'], { ready: failed(new Date(1_000)) });
+    cluster.add(old);
+    world.startReplica('first');
+    await seenWell();
+    await sealAll();
+    cluster.failed = [
+      { ...old, group: 'store', description: 'Vault is sealed', bySeal: true, noSecret: false },
+    ];
+    unsealAll();
+    await saying('14 of 14');
+    expect(cluster.asked.at(-1)).toMatch(/^home\/old /);
+  });
+
   test('the store is revalidated, failed ExternalSecrets are synced, and the last entry reports the result', async () => {
     await start({ stableMs: 200 });
     world.startReplica('first');

@@ -77,6 +77,7 @@ function failureOf(secret: SecretSummary, warning: Warning | undefined): SyncFai
   return {
     ...base,
     ...flags,
+    ...((cause === 'template-failed' || cause === 'decoding-failed') && { rejectsValue: true }),
     description: clauseOf(phrase),
     ...(fix !== undefined && { fix }),
     group: causedByVault ? describeStore(secret) : failureGroup(cause ?? 'unrecognised'),

@@ -31,7 +31,7 @@ export function federateSecretSync(members: Members): SecretSync {
     readersOf: (path) => listIn(members.searchable(), (port) => port.readersOf(path)),
     foreignReadersOf: (write) => listIn(members.all, (port) => port.foreignReadersOf(write)),
     readersOfRole: (role) => listIn(members.searchable(), (port) => port.readersOfRole(role)),
-    stores: () => collect(members.all, storesOf).flat(),
+    stores: (scope) => collect(members.all, (member) => storesOf(member, scope)).flat(),
     definingObjects: (secret) =>
       listIn([members.of(secret.namespace)], (port) => port.definingObjects(unqualify(secret))),
     possibleReadersOf(path, through) {
@@ -89,7 +89,7 @@ export function federateSecretSync(members: Members): SecretSync {
       // store of that name. An unnecessary validation is harmless.
       const isHere = (member: Member): boolean =>
         (store.cluster ?? member.name) === member.name &&
-        listIn([member], (port) => port.stores()).some(
+        listIn([member], (port) => port.stores('any-mount')).some(
           ({ kind, name }) => kind === store.kind && name === store.name,
         );
       const owners =
@@ -117,9 +117,9 @@ function healthOf(member: Member): readonly SyncHealth[] {
   }));
 }
 
-function storesOf(member: Member): readonly Store[] {
+function storesOf(member: Member, scope: 'any-mount' | undefined): readonly Store[] {
   return member
-    .read(({ secretSync }) => secretSync.stores())
+    .read(({ secretSync }) => secretSync.stores(scope))
     .map((store) =>
       store.namespace === undefined && !member.isFocus
         ? { ...store, cluster: member.name }

@@ -31,6 +31,13 @@ describe('store revalidation', () => {
     expect(Object.keys(JSON.parse(first?.body ?? ''))).toEqual(['metadata']);
   });
 
+  test('can list the stores for the other mounts of the same Vault', async () => {
+    const provider = { vault: { ...vaultStore.spec.provider.vault, path: 'database', version: 'v1' } };
+    const { secretSync } = (await startCluster({ objects: [{ ...own, spec: { provider } }] })).adapter;
+    expect(secretSync.stores().map(({ name }) => name)).toEqual(['vault']);
+    expect(secretSync.stores('any-mount').map(({ name }) => name)).toEqual(['vault', 'own']);
+  });
+
   test('supports namespaced stores', async () => {
     const { adapter, standIn } = await startCluster({ objects: [own] });
     const [, store] = adapter.secretSync.stores();

@@ -100,7 +100,7 @@ function list(heading: string, items: readonly string[]): readonly Text[] {
   ];
 }
 
-/** The details and the result have the whole advice, with its commands. */
+/** The details and the report have the whole advice, with its commands. */
 const tasksByCause: Readonly<Record<ManualCause, string>> = {
   external: 'revoke it, and enter a new one',
   shared: 'change it in the other system, then here',

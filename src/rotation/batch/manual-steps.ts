@@ -127,13 +127,31 @@ export function vaultOfCommands(
   return hasVaultCommand(findShellCommands(advice)) ? shownVaultName(fleet, view.vault) : undefined;
 }
 
-export function causeOfLocation(location: StoredLocation | undefined): ManualCause {
+/** The step for a key that isn't rotated because of where else its value is, or may be, stored. */
+export function stepForLocation(
+  context: Pick<RequestContext, 'permissions' | 'actor' | 'secretSync'>,
+  key: PlannedPath & { readonly what: string; readonly name: KeyName },
+  location: StoredLocation | undefined,
+  isLeak: boolean,
+): PlannedManualStep {
+  const { what, target, path, name } = key;
+  const cause = causeOfLocation(location);
+  const whomToAsk = permissionAdvice(context, key, location);
+  const reads = context.secretSync.readersOf(path).flatMap((reader) => reader.reads);
+  const isPinned = reads.some((read) => read.path === path && read.version !== undefined);
+  const canEnter = (cause === 'shared' || cause === 'external') && whomToAsk === '' && !isPinned;
+  const entry = { target, key: name, ...(reads.some((read) => read.path !== path) && { path }) };
+  const next = adviceForLocation(key, location, isLeak) + whomToAsk;
+  return { cause, what, next, ...(isLeak && canEnter && { entry }) };
+}
+
+function causeOfLocation(location: StoredLocation | undefined): ManualCause {
   if (location === 'shared' || location === 'external') return location;
   if (location === 'vault-only') return 'key-pair';
   return location === undefined ? 'location-unknown' : 'refused';
 }
 
-export function adviceForLocation(
+function adviceForLocation(
   { what, target, name }: { readonly what: string; readonly target: string; readonly name: KeyName },
   location: StoredLocation | undefined,
   isLeak: boolean,
@@ -152,7 +170,7 @@ export function adviceForLocation(
 }
 
 /** Returns advice on whom to ask if the actor lacks permission for the manual step, or else an empty string. */
-export function permissionAdvice(
+function permissionAdvice(
   { permissions, actor }: Pick<RequestContext, 'permissions' | 'actor'>,
   { path, target }: PlannedPath,
   location: StoredLocation | undefined,

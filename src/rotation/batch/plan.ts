@@ -35,11 +35,9 @@ import {
   waitingItem,
 } from './item.ts';
 import {
-  adviceForLocation,
-  causeOfLocation,
   dynamicRolesOf,
   explainFailure,
-  permissionAdvice,
+  stepForLocation,
   stepsForDroppedKeys,
   stepsForDynamicRoles,
   stepsForFindQueries,
@@ -361,11 +359,9 @@ async function planPath(
           const refusal = found.lockedOut.includes(name)
             ? (await planOrExplain(context, { path, target, properties: [name] }, request)).refusal
             : undefined;
-          const next =
-            refusal ??
-            adviceForLocation({ what, target, name }, location, isLeak) +
-              permissionAdvice(context, { path, target }, location);
-          return { cause: refusal === undefined ? causeOfLocation(location) : 'refused', what, next };
+          return refusal === undefined
+            ? stepForLocation(context, { what, target, path, name }, location, isLeak)
+            : { cause: 'refused', what, next: refusal };
         }),
     );
     if (unsupported.length > 0 && only === undefined) {

@@ -74,6 +74,8 @@ export const ManualStep = z.strictObject({
   next: z.string(),
   /** The Vault that a command in `next` is for. Only set if there is such a command and there are several Vaults. */
   vault: z.string().max(63).optional(),
+  /** Set after a leak if the step ends with a new value that the requester can enter. */
+  entry: z.strictObject({ target: z.string(), key: KeyName, path: VaultPath.optional() }).optional(),
 });
 
 export type ManualStep = z.infer<typeof ManualStep>;

@@ -4,7 +4,7 @@ import { botCommand } from '../../core/cards/bot-command.ts';
 import type { Action, Text } from '../../core/cards/card.ts';
 import { count } from '../../core/text.ts';
 import { showAllWork } from '../../todo/cards.ts';
-import type { BatchState } from '../batch/state.ts';
+import type { BatchState, ManualStep } from '../batch/state.ts';
 
 function isUnfinished({ isLeak, left, others = [], rotations }: BatchState): boolean {
   return isLeak && (left.length + others.length > 0 || rotations.some(({ state }) => state !== 'rotated'));
@@ -25,6 +25,16 @@ function describeRecording({ unlisted, others = [] }: BatchState): string {
   if (unlisted === undefined) return `The leak is recorded on the to-do list${except}.`;
   const more = unlisted.count > 1 ? ` and ${count(unlisted.count - 1, 'other secret')}` : '';
   return `Couldn’t add ${unlisted.target}${more} to the to-do list: ${unlisted.error}. Keep track of the open items yourself.`;
+}
+
+/** The button of a manual step. Without one, the to-do list is the way to continue. */
+export function manualStepActions(
+  { wasFrozen }: BatchState,
+  step: ManualStep | undefined,
+): readonly Action[] {
+  if (step?.entry === undefined || wasFrozen) return [];
+  const { target, key, path } = step.entry;
+  return [{ label: `Set ${key}`, command: botCommand('secret set', { target, properties: [key], path }) }];
 }
 
 export function leakFollowUpActions(state: BatchState): readonly Action[] {

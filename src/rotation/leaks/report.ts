@@ -39,9 +39,10 @@ export function leakReportCards(state: BatchState, { actor, requestId }: Operati
       .filter((each) => each.state === 'rotated')
       .map((each) => {
         const at = formatUtc(each.at ?? since);
+        const deletion = each.hasUnprovenVersions ? '' : ` The old versions were confirmed deleted at ${at}.`;
         const result = isRoleItem(each)
           ? `Replaced at ${at}. The old password no longer works.`
-          : `Replaced with a new value (v${each.version}). The old versions were confirmed deleted at ${at}.`;
+          : `Replaced with a new value (v${each.version}).${deletion}`;
         return formatBullet(itemLabel(each), [result, explainItem(each)].filter(Boolean).join(' '));
       }),
     ...deletionLines(state),

@@ -182,3 +182,45 @@ test.each(['rotate shop/*', 'leaked shop'])(
     );
   },
 );
+
+describe('the result', () => {
+  function withVendorKeys(): Harness {
+    const harness = withShop();
+    for (const name of ['shop/mail', 'shop/pay']) {
+      harness.vault.put(name, { token: canary }, { 'chatelaine-locations': 'token=external' }, 1);
+      harness.cluster.add(externalSecret(name, [`${name}#token`]));
+    }
+    return harness;
+  }
+
+  test('shows the count and one step with its button, and keeps the others in the details', async () => {
+    const card = await withVendorKeys().ask('secret leaked shop --confirm');
+    expect(card.title).toContain('2 items still need attention');
+    expect(JSON.stringify(card.lines)).toContain('shop/mail');
+    expect(JSON.stringify(card.lines)).not.toContain('shop/pay');
+    expect(JSON.stringify(card.details)).toContain('shop/pay');
+    expect(card.actions?.[0]).toEqual({ label: 'Set token', command: 'secret set shop/mail token' });
+  });
+
+  test('has no button to enter a value for a requester who may not do that', async () => {
+    const card = await withVendorKeys().ask('secret leaked shop --confirm', shopPerson);
+    expect(card.actions?.[0]?.label).toBe('Show the to-do list');
+  });
+
+  test('has no button to enter a value that is pinned', async () => {
+    const harness = withVendorKeys();
+    const mail = externalSecret('shop/mail', ['shop/mail#token']);
+    harness.cluster.add({ ...mail, reads: mail.reads.map((read) => ({ ...read, version: '1' })) });
+    const card = await harness.ask('secret leaked shop --confirm');
+    expect(card.actions?.[0]?.label).toBe('Show the to-do list');
+  });
+
+  test('counts a value that was written but not verified', async () => {
+    const harness = withShop();
+    harness.vault.put('shop/zine', { token: canary }, vaultOnly, 1);
+    harness.cluster.add(externalSecret('shop/zine', ['shop/zine#token']));
+    const card = await harness.ask('secret leaked shop --confirm');
+    expect(card.title).toContain('Replaced 2 leaked values in “shop” (1 unverified)');
+    expect(JSON.stringify(card.lines)).toContain('The verified values’ old versions were deleted');
+  });
+});

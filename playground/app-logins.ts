@@ -5,7 +5,7 @@ import type { KubernetesStandIn } from './kubernetes/stand-in.ts';
 
 export interface AppLogins {
   /** Returns the item of `worker.checks` for a key of an app, such as `media/sonarr`. */
-  checkOf(app: string, path: string, key: string): object;
+  checkOf(app: string, path: string, key: string, type?: 'http' | 'sonarr'): object;
   /** Until this is called, every request gets 503. */
   serve(cluster: Pick<KubernetesStandIn, 'valuesOf'>): void;
   /** Makes an app keep the values that it has now, like one that reads them only at its first start. */
@@ -21,16 +21,20 @@ export async function startAppLogins(): Promise<AppLogins> {
   const kept = new Map<string, readonly string[]>();
   const refusals: string[] = [];
   const server = await startHttpStandIn('app', ({ url, headers }) => {
-    const app = url.slice(1);
+    const app = url.split('/').slice(1, 3).join('/');
     const running = cluster?.valuesOf(app) ?? [];
     if (running.length === 0) return { status: 503 };
-    if ((kept.get(app) ?? running).some((value) => headers['authorization'] === `Bearer ${value}`))
+    if (
+      (kept.get(app) ?? running).some(
+        (value) => headers['authorization'] === `Bearer ${value}` || headers['x-api-key'] === value,
+      )
+    )
       return { status: 200 };
     refusals.push(app);
     return { status: 401 };
   });
   return {
-    checkOf: (app, path, key) => ({ path, key, type: 'http', url: `${server.url}/${app}` }),
+    checkOf: (app, path, key, type = 'http') => ({ path, key, type, url: `${server.url}/${app}` }),
     serve(given) {
       cluster = given;
     },

@@ -49,7 +49,7 @@ export async function openStandInScene(options: ClustersOptions): Promise<Scene>
   const world: World & Partial<ClustersWorld> = await start({
     vaultSeed: homelabWithDates(Date.now()),
     issuers: [backupsIssuer(garage, { lifetime: '90d' })],
-    checks: [logins.checkOf(checkedApp, 'sonarr', 'SONARR_API_KEY')],
+    checks: [logins.checkOf(checkedApp, 'sonarr', 'SONARR_API_KEY', 'sonarr')],
     ...options,
     configuration: {
       limits: playgroundLimits,

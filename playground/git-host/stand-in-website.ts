@@ -9,6 +9,16 @@ export function standInHost(gitHost: GitHostStandIn): GitHostWebsite {
   return {
     pulls: () => describePulls(gitHost),
     act: (action) => actOnPull(gitHost, action),
+    async read({ number, path }) {
+      const text = (await gitHost.tree(requireOpenPull(gitHost, number).branch)).files.get(path);
+      if (text === undefined) throw new Error(`the branch has no file ${path}`);
+      return text;
+    },
+    async edit({ number, path, login, text }) {
+      await gitHost
+        .as(login)
+        .push(requireOpenPull(gitHost, number).branch, { [path]: text }, `Update ${path}`);
+    },
     onChange: (listener) => gitHost.onChange(listener),
   };
 }
@@ -50,13 +60,18 @@ function newestStatuses(gitHost: GitHostStandIn, commit: string): readonly Statu
   });
 }
 
-/** Performs an action on a pull request. Throws the Git host's error message if the action is rejected. */
-async function actOnPull(gitHost: GitHostStandIn, { act, number, login }: PullAction): Promise<void> {
+function requireOpenPull(gitHost: GitHostStandIn, number: number): PullRequest {
   const pull = gitHost.pulls().find((each) => each.number === number);
   if (pull === undefined) throw new Error(`there is no pull request #${number}`);
   if (pull.state !== 'open') {
     throw new Error(`pull request #${number} is ${pull.merged === undefined ? 'closed' : 'merged'}`);
   }
+  return pull;
+}
+
+/** Performs an action on a pull request. Throws the Git host's error message if the action is rejected. */
+async function actOnPull(gitHost: GitHostStandIn, { act, number, login }: PullAction): Promise<void> {
+  const pull = requireOpenPull(gitHost, number);
   const person = gitHost.as(login);
   switch (act) {
     case 'approve':

@@ -13,11 +13,21 @@ export interface PullAction {
   readonly login: string;
 }
 
+/** A file on a pull request's branch. */
+interface PullFile {
+  readonly number: number;
+  readonly path: string;
+}
+
 export interface GitHostWebsite {
   /** Every pull request, newest first. */
   pulls(): Promise<readonly PullShown[]>;
   /** Performs an action. Throws the Git host's error message if the action is rejected. */
   act(action: PullAction): Promise<void>;
+  /** Throws if the file doesn't exist, or the pull request isn't open. */
+  read(file: PullFile): Promise<string>;
+  /** Commits the file's new text as this account. Throws like `act`. */
+  edit(file: PullFile & { readonly login: string; readonly text: string }): Promise<void>;
   /** Calls the listener when the result of `pulls` may have changed. Returns a function that unsubscribes. */
   onChange(listener: () => void): () => void;
 }

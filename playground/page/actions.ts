@@ -14,6 +14,7 @@ const place = {
   actionId: z.string(),
   blockId: z.string().optional(),
 };
+const pullFile = z.object({ number: z.int(), path: z.string().min(1) });
 
 export interface PageContext {
   readonly slack: SlackStandIn;
@@ -67,6 +68,10 @@ const pageActions: Readonly<Record<string, PageAction>> = {
   pull: act(
     z.object({ act: z.enum(pullActs), number: z.int(), login: z.string().min(1) }),
     ({ git }, wanted) => git?.act(wanted),
+  ),
+  read: act(pullFile, ({ git }, file) => git?.read(file)),
+  edit: act(pullFile.extend({ login: z.string().min(1), text: z.string() }), ({ git }, file) =>
+    git?.edit(file),
   ),
   switch: act(z.object({ id: z.string(), on: z.boolean() }), ({ switches }, { id, on }) =>
     switches.find((each) => each.id === id)?.set(on),

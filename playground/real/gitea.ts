@@ -82,19 +82,55 @@ export function giteaHost(options: GiteaHostOptions): GitHostWebsite {
       return Promise.all(newestFirst.map(describe));
     },
     async act(action) {
-      const person = options.people.get(action.login);
-      if (person === undefined) throw new Error(`${action.login} has no account`);
-      const pull = Pull.parse(await options.admin.need('GET', `${at}/pulls/${action.number}`));
-      if (pull.state !== 'open') {
-        throw new Error(`pull request #${pull.number} is ${pull.merged ? 'merged' : 'closed'}`);
-      }
-      await acts[action.act](person, at, pull);
+      await acts[action.act](
+        accountOf(options, action.login),
+        at,
+        await requireOpenPull(options, at, action.number),
+      );
+    },
+    async read({ number, path }) {
+      const { content } = await readFile(options, at, await requireOpenPull(options, at, number), path);
+      return Buffer.from(content, 'base64').toString();
+    },
+    async edit({ number, path, login, text }) {
+      const pull = await requireOpenPull(options, at, number);
+      const { sha } = await readFile(options, at, pull, path);
+      await callAs(accountOf(options, login), 'PUT', `${at}/contents/${encodeURI(path)}`, {
+        branch: pull.head.ref,
+        message: `Update ${path}`,
+        content: Buffer.from(text).toString('base64'),
+        sha,
+      });
     },
     onChange(listener) {
       const timer = setInterval(listener, pollIntervalMs).unref();
       return () => clearInterval(timer);
     },
   };
+}
+
+function accountOf({ people }: GiteaHostOptions, login: string): GitAccount {
+  const person = people.get(login);
+  if (person === undefined) throw new Error(`${login} has no account`);
+  return person;
+}
+
+async function requireOpenPull({ admin }: GiteaHostOptions, at: string, number: number): Promise<Pull> {
+  const pull = Pull.parse(await admin.need('GET', `${at}/pulls/${number}`));
+  if (pull.state !== 'open')
+    throw new Error(`pull request #${number} is ${pull.merged ? 'merged' : 'closed'}`);
+  return pull;
+}
+
+async function readFile(
+  { admin }: GiteaHostOptions,
+  at: string,
+  { head }: Pull,
+  path: string,
+): Promise<z.infer<typeof File>> {
+  return File.parse(
+    await admin.need('GET', `${at}/contents/${encodeURI(path)}?ref=${encodeURIComponent(head.ref)}`),
+  );
 }
 
 async function describePull(

@@ -2,6 +2,7 @@
 
 import { showBehind } from './aside.js';
 import { byId, h } from './dom.js';
+import { fileEditor } from './file-editor.js';
 import { markdown } from './markdown.js';
 import { perform } from './server.js';
 
@@ -148,7 +149,7 @@ function drawOpened() {
   // Leave the selected account (`login`) out of the data, so that changing it doesn't redraw the buttons. A button
   // that is replaced during a click loses the click.
   replace(byId('pull-acts'), [pull.state, accounts], () => drawActs(pull));
-  replace(byId('pull-files'), pull.files, () => pull.files.map(drawFile));
+  replace(byId('pull-files'), [pull.files, pull.state], () => pull.files.map((file) => drawFile(pull, file)));
   replace(byId('pull-body'), pull.body, () => markdown(pull.body));
   replace(byId('pull-comments'), pull.comments, () => pull.comments.map(drawComment));
 }
@@ -264,7 +265,8 @@ async function run(act) {
   }
 }
 
-function drawFile({ path, added, removed, lines }) {
+function drawFile({ number, state }, { path, added, removed, lines }) {
+  const isDeleted = lines.every(({ kind }) => kind === 'place' || kind === 'removed');
   return h(
     'details',
     { class: 'card file', open: true },
@@ -280,6 +282,7 @@ function drawFile({ path, added, removed, lines }) {
       { class: 'diff', tabindex: '0', role: 'group', 'aria-label': `Changes to ${path}` },
       ...lines.map(({ kind, text }) => h('div', { class: kind }, drawSign(kind), text)),
     ),
+    state === 'open' && !isDeleted && fileEditor(number, path, () => login),
   );
 }
 

@@ -10,7 +10,7 @@ export async function readWorld() {
 
 /**
  * Performs a user action and returns its result. Throws the server's error message if it fails.
- * @param {'say' | 'press' | 'suggest' | 'submit' | 'close' | 'shortcut' | 'home' | 'switch' | 'run' | 'pull'} act
+ * @param {'say' | 'press' | 'suggest' | 'submit' | 'close' | 'shortcut' | 'home' | 'switch' | 'run' | 'pull' | 'read' | 'edit'} act
  */
 export async function perform(act, fields) {
   const response = await fetch(`do/${act}`, {

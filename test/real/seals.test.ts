@@ -191,7 +191,7 @@ describe('all Vault nodes', () => {
     const consequences =
       'Running apps keep their current secrets. ExternalSecrets will fail as they refresh. The next refresh is for media/';
     const text = await saying(3, '🔴 Vault is sealed and can’t serve secrets', consequences);
-    expect(text).toContain('@ada You hold an unseal key. Unsealing requires 3 keys');
+    expect(text).toContain('@ada Unsealing requires 3 keys');
     for (const { name } of vault.replicas)
       expect(text).toContain(`${name} is sealed: 0 of 3 unseal keys entered.`);
     await vault.unseal(first);

@@ -273,7 +273,7 @@ function troubleshootingLine(
     : [`${stays}: `, shell`kubectl describe pod -n ${pod.namespace} ${pod.name}`];
 }
 
-/** Says how many key holders are needed. `people` is the number of configured holders, who have one key each. */
+/** Says how many key holders are needed. `people` is the number of configured holders. A sole holder may well have every key. */
 function describeHoldersNeeded({ unseal }: BrokenReplica, people: number): string {
   const left = (unseal?.needed ?? 1) - (unseal?.given ?? 0);
   if (people === 0) {
@@ -283,6 +283,7 @@ function describeHoldersNeeded({ unseal }: BrokenReplica, people: number): strin
   }
   const held = people === 1 ? 'You hold an unseal key' : 'Each of you holds an unseal key';
   if (left === 1) return `${held}. Unsealing requires one key. Run this command`;
+  if (people === 1) return `Unsealing requires ${left} keys. Run this command once with each key`;
   const missing = left - people;
   const call =
     missing > 0 ? `, so you need to contact ${missing} more key ${plural(missing, 'holder', 'holders')}` : '';

@@ -32,7 +32,7 @@ describe('a seal alert', () => {
     world.vault.seal('vault-2');
     await saying('Vault is sealed and can’t serve secrets');
     expect(says(world.messages[0])).toContain(
-      '@ada You hold an unseal key. Unsealing requires 3 keys, so you need to contact 2 more key holders',
+      '@ada Unsealing requires 3 keys. Run this command once with each key',
     );
     await inThread('Vault is sealed and can’t serve secrets');
     // Posted once, and visible in the channel.

@@ -29,6 +29,7 @@ import { say, suggest } from './core/cards/message.ts';
 import { systemClock } from './core/clock.ts';
 import { ChatelaineError, describeUnknown, isKnownError } from './core/errors.ts';
 import { createLog, type Log, silentLog } from './core/log.ts';
+import { applyNamespaceFlag } from './dispatcher/arguments/namespace-flag.ts';
 import { print, runCli } from './terminal/cli.ts';
 import {
   type CliOptions,
@@ -42,7 +43,6 @@ import { exitCodeFlagProblem } from './terminal/exit-code-flag.ts';
 import { answerWithoutConfiguration, findHelp, previewRequest } from './terminal/help.ts';
 import { readManual } from './terminal/manual.ts';
 import { serveMcp } from './terminal/mcp/mcp.ts';
-import { applyNamespaceFlag } from './terminal/namespace-flag.ts';
 import { openProcessOutput } from './terminal/process-output.ts';
 import { openProgress } from './terminal/progress.ts';
 import { worksReadOnly } from './terminal/read-only-commands.ts';

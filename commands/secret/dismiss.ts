@@ -36,6 +36,7 @@ const args = z
       title: 'Reason',
       description: 'Why the item needs no action. Required, except with --reopen',
       isFreeText: true,
+      requiredUnless: 'reopen',
     }),
     reopen: z
       .boolean()

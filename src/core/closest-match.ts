@@ -3,15 +3,21 @@
 /** Longer input can't be a typo, so it is not compared. */
 const maxTypedLength = 200;
 
-/** The name most similar to what was typed, if it is at most a typo or two away. */
+/** The name most similar to what was typed, if it is at most a typo or two away. Case and the kind of separator only break a tie. */
 export function closestMatch(typed: string, names: readonly string[]): string | undefined {
   if (typed.length > maxTypedLength) return undefined;
   const maxDistance = typed.length < 6 ? 1 : 2;
   return names
     .filter((name) => Math.abs(name.length - typed.length) <= maxDistance)
-    .map((name) => ({ name, distance: editDistance(name, typed) }))
+    .map((name) => ({ name, distance: editDistance(fold(name), fold(typed)) }))
     .filter(({ distance }) => distance <= maxDistance)
-    .toSorted((a, b) => a.distance - b.distance)[0]?.name;
+    .toSorted(
+      (a, b) => a.distance - b.distance || editDistance(a.name, typed) - editDistance(b.name, typed),
+    )[0]?.name;
+}
+
+function fold(name: string): string {
+  return name.toLowerCase().replaceAll('_', '-');
 }
 
 /** Levenshtein distance, one row at a time. */

@@ -6,6 +6,7 @@ import { errorCard } from '../core/cards/error-card.ts';
 import { commandExample } from '../core/cards/message.ts';
 import { closestMatch } from '../core/closest-match.ts';
 import { ChatelaineError, isKnownError, isTransient } from '../core/errors.ts';
+import type { Actor } from '../core/names/names.ts';
 import { quote } from '../core/sanitize.ts';
 import { quoteIfWord } from '../core/text.ts';
 import type { View } from '../engine/operation.ts';
@@ -40,10 +41,7 @@ export function errorButtons(
   const suggestions = error.suggestions.flatMap((suggestion) => {
     const suggested = options.commands.find(({ name }) => name === suggestion.name);
     if (suggested === undefined) return [];
-    const mayUse = mountViews(options.fleet).some(({ permissions }) =>
-      permissions.allows(actor, suggested.permission, {}),
-    );
-    return mayUse ? suggestionButton(suggestion, error) : [];
+    return mayRunSomewhere(options, actor, suggested) ? suggestionButton(suggestion, error) : [];
   });
   const actions = [
     ...(isTransient(error) && error.outcomeUnknown !== true && !mayHoldValue(command, rawArgs)
@@ -53,6 +51,14 @@ export function errorButtons(
     ...regenerateButton({ command, rawArgs }, error),
   ];
   return actions.length === 0 ? undefined : actions;
+}
+
+export function mayRunSomewhere(
+  { fleet }: Pick<View, 'fleet'>,
+  actor: Actor,
+  { permission }: Command,
+): boolean {
+  return mountViews(fleet).some(({ permissions }) => permissions.allows(actor, permission, {}));
 }
 
 function suggestionButton(command: BotCommand, { code }: ChatelaineError): readonly Action[] {

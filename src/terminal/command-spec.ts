@@ -4,11 +4,11 @@ import { capitalise, plainText } from '../core/cards/card.ts';
 import { withShownName } from '../core/cards/command-names.ts';
 import { renderBotCommands } from '../core/cards/commands.ts';
 import { type FormField, fieldsOf } from '../dispatcher/arguments/fields.ts';
+import { subjectOf } from '../dispatcher/arguments/namespace-flag.ts';
 import type { Command } from '../dispatcher/command.ts';
 import { aliasesOf, hasExplainedChoices, helpParagraphs, summariseField } from '../dispatcher/help.ts';
 import { outputFormats } from './command-line.ts';
 import { supportsExitCodeFlag } from './exit-code-flag.ts';
-import { subjectOf } from './namespace-flag.ts';
 import { worksReadOnly } from './read-only-commands.ts';
 
 export interface CommandSpec {

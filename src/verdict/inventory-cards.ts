@@ -44,9 +44,10 @@ export function reasonsOf(holders: Inventory): readonly string[] {
 
 type NamedReason = Pick<Holder, 'name' | 'reason'>;
 
-/** Returns a sentence about one object, which is its subject if the reason allows that. */
+/** Returns a sentence about one object, with its name inside the sentence if the reason allows that. */
 export function describeHolder(holder: NamedReason): string {
   const phrase = holder.reason && phraseOf(holder.reason);
+  if (typeof phrase === 'object' && 'named' in phrase) return sentence(phrase.named(holder.name));
   const isSubject = typeof phrase === 'object' && 'it' in phrase;
   return isSubject ? withFullStop(`${holder.name} ${phrase.it}`) : labelHolder(holder);
 }

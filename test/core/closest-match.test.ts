@@ -8,6 +8,7 @@ describe('the closest match', () => {
     ['media/jellfin', 'media/jellyfin'],
     ['media/jelyfin', 'media/jellyfin'],
     ['apy-key', 'api-key'],
+    ['API_KEY', 'api-key'],
     ['tsl', undefined],
     ['tl', 'tls'],
     ['media/radarr', undefined],
@@ -16,4 +17,8 @@ describe('the closest match', () => {
   ])('%s: %s', (typed, meant) => {
     expect(closestMatch(typed, names)).toBe(meant);
   });
+});
+
+test('prefers the same spelling among names that differ only in case and separators', () => {
+  expect(closestMatch('API_KY', ['api-key', 'API_KEY'])).toBe('API_KEY');
 });

@@ -4,7 +4,7 @@ import { openHarness } from '../support/harness.ts';
 
 test.each([
   [
-    'secret rotate jellyfin apikey --length 40',
+    'secret rotate jellyfin API_KEY --length 40',
     [
       {
         label: 'Preview with api-key',

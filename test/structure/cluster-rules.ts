@@ -11,7 +11,7 @@ export const handleClusterPrefix = {
     'commands/secret/list/sources.ts',
     'src/dispatcher/routing/route.ts',
     'src/dispatcher/routing/certificates.ts',
-    'src/terminal/namespace-flag.ts',
+    'src/dispatcher/arguments/namespace-flag.ts',
     // The cluster in a scope may be a pattern.
     'src/permissions/freeze-scope.ts',
   ],

@@ -20,6 +20,8 @@ export interface FormField {
   readonly required: boolean;
   /** Optional in the schema, but required whenever the other arguments make it applicable. */
   readonly requiredIfApplicable: boolean;
+  /** Tells a form that the schema requires this field unless the flag with this key is set. */
+  readonly requiredUnless?: string | undefined;
   readonly isList: boolean;
   readonly isPositional: boolean;
   /** Takes every word up to the next flag. */
@@ -64,6 +66,7 @@ function deriveFields(command: Command): readonly FormField[] {
       kind: kindOf(inner, meta),
       required,
       requiredIfApplicable: meta.requiredIfApplicable ?? false,
+      requiredUnless: meta.requiredUnless,
       isList,
       isPositional: command.positional.includes(key),
       isFreeText: meta.isFreeText ?? false,
@@ -93,6 +96,7 @@ interface FieldMeta {
   readonly description?: string | undefined;
   readonly field?: 'target' | 'property' | undefined;
   readonly requiredIfApplicable?: boolean | undefined;
+  readonly requiredUnless?: string | undefined;
   readonly isFreeText?: boolean | undefined;
   readonly isTime?: boolean | undefined;
   readonly acceptsSeveral?: boolean | undefined;

@@ -62,7 +62,7 @@ export function noteTypedValues(
 }
 
 /** Whether the command's counterpart in other tools takes a value after the key. */
-function invitesValue({ name }: Command): boolean {
+export function invitesValue({ name }: Command): boolean {
   return name === 'secret set' || name === 'secret new';
 }
 
@@ -159,7 +159,7 @@ export function mayHoldValue(command: Command, rawArgs: RawArguments): boolean {
   return (command.name === 'secret set' && keys.length > 1) || keys.some(isValueInsteadOfName);
 }
 
-function visibleSecrets({ actor, secretsFor, allSecretsFor }: Requester): readonly SyncedSecret[] {
+export function visibleSecrets({ actor, secretsFor, allSecretsFor }: Requester): readonly SyncedSecret[] {
   return unlessRefused(() => allSecretsFor?.(actor) ?? secretsFor(actor).all()) ?? [];
 }
 

@@ -66,7 +66,12 @@ const optionalHeading: KnownBlock[] = [
  * don't apply to the current choices, or might not apply, are hidden.
  */
 export function buildForm(form: Form, names: CommandNames = {}): ModalView {
-  const all = fieldsOf(form.command).map((field) => ({ ...field, hint: renameCommands(field.hint, names) }));
+  const all = fieldsOf(form.command).map((field) => ({
+    ...field,
+    hint: renameCommands(field.hint, names),
+    required:
+      field.requiredUnless === undefined ? field.required : form.rawArgs[field.requiredUnless] !== true,
+  }));
   const fields = all.filter(
     (field) => form.content?.hidden?.includes(field.key) !== true && isShown(field, form, all),
   );

@@ -1,13 +1,18 @@
 /** Completes the names of namespaces, secrets and keys. The scripts ask for them with `chatelaine __complete`. */
 
 import type { Call } from '../../core/async/call.ts';
+import {
+  applyNamespaceFlag,
+  argumentAt,
+  splitNamespaces,
+  subjectOf,
+} from '../../dispatcher/arguments/namespace-flag.ts';
 import { commandNamed } from '../../dispatcher/arguments/parse.ts';
 import { parseWords } from '../../dispatcher/arguments/parse-words.ts';
 import type { RawArguments } from '../../dispatcher/arguments/raw.ts';
 import type { Command } from '../../dispatcher/command.ts';
 import type { Dispatcher } from '../../dispatcher/dispatcher-interface.ts';
 import { localActor } from '../local-actor.ts';
-import { applyNamespaceFlag, argumentAt, splitNamespaces, subjectOf } from '../namespace-flag.ts';
 
 type Source = Pick<Dispatcher, 'commands' | 'choices'>;
 

@@ -54,6 +54,7 @@ function isFormMetadata(key: string): boolean {
     'acceptsSeveral',
     'isAskedLater',
     'requiredIfApplicable',
+    'requiredUnless',
     'meanings',
     'onlyWith',
   ].includes(key);

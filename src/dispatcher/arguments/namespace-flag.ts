@@ -1,11 +1,11 @@
 /** Turns `jellyfin -n media`, as kubectl's users type it, into `media/jellyfin`. */
 
-import { withoutCluster } from '../core/names/cluster-prefix.ts';
-import { Namespace } from '../core/names/names.ts';
-import { fieldsOf } from '../dispatcher/arguments/fields.ts';
-import { commandNamed } from '../dispatcher/arguments/parse.ts';
-import { parseWords } from '../dispatcher/arguments/parse-words.ts';
-import type { Command } from '../dispatcher/command.ts';
+import { withoutCluster } from '../../core/names/cluster-prefix.ts';
+import { Namespace } from '../../core/names/names.ts';
+import type { Command } from '../command.ts';
+import { fieldsOf } from './fields.ts';
+import { commandNamed } from './parse.ts';
+import { parseWords } from './parse-words.ts';
 
 /** The type of the first argument, for commands whose schema declares it as plain text. */
 const subjects: Readonly<Record<string, 'secret' | 'scope'>> = {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { commands } from '../../commands/index.ts';
-import { applyNamespaceFlag } from '../../src/terminal/namespace-flag.ts';
+import { commands } from '../../../commands/index.ts';
+import { applyNamespaceFlag } from '../../../src/dispatcher/arguments/namespace-flag.ts';
 
 const apply = (line: string) => applyNamespaceFlag(commands, line.split(' '));
 

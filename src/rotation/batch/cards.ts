@@ -28,7 +28,7 @@ import { describeHolder } from '../../verdict/inventory-cards.ts';
 import { cardStateOf, verdictOf } from '../../verdict/verdict.ts';
 import { explainItem } from '../kinds/batch-reasons.ts';
 import { kindNamed } from '../kinds/kinds.ts';
-import { leakFollowUpActions, leakFollowUpLines } from '../leaks/follow-up.ts';
+import { leakFollowUpActions, leakFollowUpLines, manualStepActions } from '../leaks/follow-up.ts';
 import { batchInventory } from './inventory.ts';
 import {
   describeAwaitedPods,
@@ -258,9 +258,37 @@ export function formatBullet(what: string, text: string): string {
   return `• ${text.startsWith(`${what} `) ? text : `${what}: ${text}`}`;
 }
 
-function leakTitle(scope: string, rotated: number, open: number): string {
+/**
+ * A leak's result has to fit on a phone, so it shows one step and leaves the others to the to-do list. It shows them
+ * all if a rotation failed, or if they couldn't be put on that list.
+ */
+function openWork(
+  state: BatchState,
+  manual: readonly ManualStep[],
+): Required<Pick<Card, 'lines' | 'details' | 'actions'>> {
+  const all = openLines(manual, state);
+  const hasFailure = problemItems(state).size > 0 || state.rotations.some((each) => each.state === 'failed');
+  if (!state.isLeak || hasFailure || state.unlisted !== undefined)
+    return { lines: all, details: [], actions: [] };
+  const items = openGroups(manual, state).flatMap((group) => group.items);
+  const actions = manualStepActions(state, manual[0]);
+  return items.length > 1
+    ? { lines: ['Next step:', ...bulletLines(items.slice(0, 1))], details: all, actions }
+    : { lines: all, details: [], actions };
+}
+
+/** After a leak, the logins that went well are left to the steps. */
+function noteOn(item: ItemRotation, { isLeak }: BatchState): readonly ManualStep[] {
+  const reasons = item.reasons?.filter(({ code }) => !isLeak || code !== 'logins');
+  const next = explainItem({ ...item, reasons });
+  return next ? [{ what: item.target, next }] : [];
+}
+
+function leakTitle(scope: string, items: readonly ItemRotation[], open: number): string {
+  const rotated = countValues(items.filter((each) => each.state === 'rotated'));
+  const unverified = countValues(items.filter((each) => each.state === 'unverified'));
   if (rotated === 0) return `The leak in ${scope} is not resolved yet`;
-  const replaced = `Replaced ${count(rotated, 'leaked value')} in ${scope}`;
+  const replaced = `Replaced ${count(rotated + unverified, 'leaked value')} in ${scope}${unverified === 0 ? '' : ` (${unverified} unverified)`}`;
   return open === 0
     ? replaced
     : `${replaced}; ${count(open, 'item')} still ${plural(open, 'needs', 'need')} attention`;
@@ -330,15 +358,13 @@ function finalCard(fullState: BatchState, state: BatchState, { fault }: Operatio
   const rotations = finalItems(state);
   const done = rotations.filter((each) => each.state === 'rotated');
   const verdict = verdictOf(batchInventory(fullState));
-  const notes = done.flatMap((each) => {
-    const next = explainItem(each);
-    return next === undefined ? [] : { what: each.target, next };
-  });
+  const notes = done.flatMap((each) => noteOn(each, state));
   const summary = isLeak
-    ? leakTitle(describeBatchScope(scope), countValues(done), verdict.open.length)
+    ? leakTitle(describeBatchScope(scope), rotations, verdict.open.length)
     : rotationTitle(state, rotations);
   const isFailing = verdict.outcome === 'failing';
   const deletion = deletionLines(state);
+  const open = openWork(state, remainingManualSteps(state, isFailing && isOnlyProblemInTitle(state)));
   const [undo, resume] = [undoActions(fullState), continueActions(state, rotations)];
   return {
     state: cardStateOf(verdict, stateOfIncomplete(fullState, rotations)),
@@ -346,19 +372,25 @@ function finalCard(fullState: BatchState, state: BatchState, { fault }: Operatio
     lines: [
       ...(isFailing ? [`${summary}.`] : []),
       ...(deletion.length > 0
-        ? ['Their old versions were deleted, but a Vault admin can recover them.']
+        ? [
+            `${rotations.some((each) => each.state === 'unverified') ? 'The verified values’' : 'Their'} old versions were deleted, but a Vault admin can recover them.`,
+          ]
         : []),
       ...(isScheduled(state) ? scheduledLines(rotations) : []),
       ...stopLines(state, fault),
       ...bulletLines(notes.map(bulletOf)),
-      ...openLines(remainingManualSteps(state, isFailing && isOnlyProblemInTitle(state)), state),
+      ...open.lines,
       ...leakFollowUpLines(state),
     ],
-    ...(isLeak && { details: [...deletion, leakCoverage(state)] }),
+    ...(isLeak && { details: [...open.details, ...deletion, leakCoverage(state)] }),
     steps: itemSteps(rotations, []),
     actions: keptVersionActions(
       done.filter((each) => each.hasUnprovenVersions).map(({ target }) => target),
-      [...(isFailing ? [...undo, ...resume] : [...resume, ...undo]), ...leakFollowUpActions(state)],
+      [
+        ...(isFailing ? [...undo, ...resume] : [...resume, ...undo]),
+        ...open.actions,
+        ...leakFollowUpActions(state),
+      ],
     ),
   };
 }

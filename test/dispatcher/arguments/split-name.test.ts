@@ -24,7 +24,7 @@ test.each([
 
 test.each([
   'secret rotate media sonarr',
-  'secret rotate sonarr --reason seen with -n media',
+  'secret rotate media/sonarr --reason seen with -n media',
   'secret leaked media sonarr',
 ])('%s runs as typed if it can', (line) => {
   const harness = openHarness();

@@ -1,0 +1,47 @@
+/** What a newcomer tries in the playground, on a phone. */
+
+import { readFileSync } from 'node:fs';
+import type { Browser } from 'playwright-core';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { noChromium, openPage, say, startChromium } from './start-chromium.ts';
+import { type Playground, startPlayground } from './start-playground.ts';
+
+let browser: Browser | undefined;
+let playground: Playground;
+
+beforeAll(async () => {
+  [browser, playground] = await Promise.all([startChromium(), startPlayground()]);
+}, 120_000);
+
+afterAll(() => Promise.all([browser?.close(), playground?.close()]));
+
+const patience = { timeout: 60_000 };
+const phone = { width: 390, height: 844 };
+
+it('answers the README’s first command with the README’s sample', async (context) => {
+  if (browser === undefined) return context.skip(noChromium);
+  const [, line = '', sample = ''] =
+    /playground --say '([^']+)'.*?```text\n([^`]+)\n```/s.exec(readFileSync('README.md', 'utf8')) ?? [];
+  const { page } = await openPage(browser, playground.url, phone);
+  await say(page, line);
+  const reply = await page.locator('article', { hasText: '✅' }).textContent(patience);
+  for (const each of sample.split('\n')) expect(reply).toContain(each.trim());
+}, 120_000);
+
+it('follows a key that a reviewer renames in the manifest', async (context) => {
+  if (browser === undefined) return context.skip(noChromium);
+  const { page, complaints } = await openPage(browser, playground.url, phone);
+  await say(page, '/secret new media/jellyseerr api-key');
+  await page.locator('article a', { hasText: 'Open pull request #1' }).click(patience);
+  const file = page.locator('.file', { has: page.locator('summary', { hasText: 'externalsecret.yaml' }) });
+  await file.getByRole('button', { name: 'Edit file' }).click();
+  const field = file.getByRole('textbox');
+  await field.fill((await field.inputValue()).replaceAll('api-key', 'web-token'));
+  await page.keyboard.press('Escape');
+  await file.getByRole('button', { name: 'Commit changes' }).click();
+  await file.locator('.added', { hasText: 'web-token' }).first().waitFor(patience);
+  await expect
+    .poll(() => page.locator('article', { hasText: 'web-token' }).count(), patience)
+    .toBeGreaterThan(0);
+  expect(complaints).toEqual([]);
+}, 120_000);

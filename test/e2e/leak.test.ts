@@ -91,9 +91,12 @@ it('leads from a leak to an empty list in at most ten steps, on a phone', async 
   await say(page, '/secret leaked media');
   await press(/^Rotate/);
   await press(/^Show the to-do list/);
+  // The report must not call versions deleted that are kept for the untested database password.
+  const report = page.locator('.replies article', { hasText: 'Leak report' });
+  expect(await report.textContent(patience)).toContain('(v4). Sonarr accepted');
   await doOutside(page, 'Revoke at the vendor');
   await press(/^I revoked claim-token/);
-  await press(/^Set claim-token/);
+  await press(/^Set claim-token in/);
   await enterValue(page, 'claim-token');
   await finished('media/plex');
   await doOutside(page, 'Change in the database');

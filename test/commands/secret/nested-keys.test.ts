@@ -3,7 +3,7 @@ import { KeyName, VaultPath } from '../../../src/core/names/names.ts';
 import { SecretValue } from '../../../src/core/secret-value.ts';
 import type { SecretRead } from '../../../src/ports/secret-sync.ts';
 import { externalSecret, reads, workload } from '../../support/fake-cluster.ts';
-import { canary, type Harness, openHarness } from '../../support/harness.ts';
+import { canary, type Harness, openHarness, shownText } from '../../support/harness.ts';
 import { wordsOf, writesBesideLeakRecords } from '../../support/read-card.ts';
 
 const call = { signal: new AbortController().signal, requestId: 'test' };
@@ -122,7 +122,7 @@ describe('secrets with structure', () => {
     });
     expect(card.state).toBe('warning');
     expect(wordsOf(card)).toContain('/secret policy wiki/wiki smtp.user --location vault-only');
-    expect(wordsOf(card)).toContain('1 unsupported key in wiki/wiki');
+    expect(shownText(card)).toContain('1 unsupported key in wiki/wiki');
   });
 
   test('only a nested key adds a field to the journal, so older releases can read all others', async () => {

@@ -82,7 +82,7 @@ test.each([
   expect(shownText(await harness.ask('secret leaked shop')).replaceAll('\n  ', '\n')).toContain(expected);
   const card = await harness.ask('secret leaked shop --confirm');
   expect(card.state).toBe('warning');
-  expect(wordsOf(card)).toContain(expected);
+  expect(shownText(card).replaceAll('\n  ', '\n')).toContain(expected);
   expect(reportOf(harness)).toContain(expected);
   expect((await harness.ask('secret rotate shop/web,media/jellyfin --confirm')).state).toBe('success');
 });
@@ -196,8 +196,8 @@ describe('the result', () => {
   test('shows the count and one step with its button, and keeps the others in the details', async () => {
     const card = await withVendorKeys().ask('secret leaked shop --confirm');
     expect(card.title).toContain('2 items still need attention');
-    expect(JSON.stringify(card.lines)).toContain('shop/mail');
-    expect(JSON.stringify(card.lines)).not.toContain('shop/pay');
+    expect(wordsOf(card)).toContain('shop/mail');
+    expect(wordsOf(card)).not.toContain('shop/pay');
     expect(JSON.stringify(card.details)).toContain('shop/pay');
     expect(card.actions?.[0]).toEqual({ label: 'Set token', command: 'secret set shop/mail token' });
   });
@@ -221,6 +221,7 @@ describe('the result', () => {
     harness.cluster.add(externalSecret('shop/zine', ['shop/zine#token']));
     const card = await harness.ask('secret leaked shop --confirm');
     expect(card.title).toContain('Replaced 2 leaked values in “shop” (1 unverified)');
-    expect(JSON.stringify(card.lines)).toContain('The verified values’ old versions were deleted');
+    expect(wordsOf(card)).toContain('found no workload that uses Secret shop/zine');
+    expect(wordsOf(card)).toContain('The verified values’ old versions were deleted');
   });
 });

@@ -272,8 +272,14 @@ function openWork(
     return { lines: all, details: [], actions: [] };
   const items = openGroups(manual, state).flatMap((group) => group.items);
   const actions = manualStepActions(state, manual[0]);
-  return items.length > 1
-    ? { lines: ['Next step:', ...bulletLines(items.slice(0, 1))], details: all, actions }
+  // A value that was written but not verified is never hidden.
+  const shown = Math.max(1, manual.length - state.left.length);
+  return items.length > shown
+    ? {
+        lines: [plural(shown, 'Next step:', 'Next steps:'), ...bulletLines(items.slice(0, shown))],
+        details: all,
+        actions,
+      }
     : { lines: all, details: [], actions };
 }
 

@@ -23,12 +23,14 @@ import { type Secrets, secretsIn } from '../permissions/visible-secrets.ts';
 import { isFleetOfOne, type ViewName, viewField } from '../ports/fleet.ts';
 import { checkArguments } from './arguments/check.ts';
 import { findChoices } from './arguments/choices.ts';
-import { parseCommand, resolveArguments } from './arguments/parse.ts';
+import { type ParseOptions, parseCommand, resolveArguments } from './arguments/parse.ts';
+import type { IsQuoted } from './arguments/parse-words.ts';
 import { typedName } from './arguments/schemas.ts';
+import { suggestJoinedName } from './arguments/split-name.ts';
 import { hasUnknownKey, noteTypedValues, type Requester, typedValueCard } from './arguments/typed-values.ts';
 import { type Command, isJournaled, isReadOnly } from './command.ts';
 import type { Dispatcher, DispatchRequest, ParseResult } from './dispatcher-interface.ts';
-import { errorButtons, refusedCard } from './error-cards.ts';
+import { errorButtons, mayRunSomewhere, refusedCard } from './error-cards.ts';
 import { type OperationSnapshot, operationFacts } from './facts/operations.ts';
 import { visibleFacts } from './facts/visible.ts';
 import { findNamedSecret } from './find-named-secret.ts';
@@ -74,11 +76,7 @@ export function createDispatcher(options: DispatchOptions): Dispatcher {
   return {
     commands: options.commands,
     parse: (words, actor, isQuoted, commandNames) =>
-      refuseFormIfForbidden(
-        options,
-        actor,
-        parseCommand({ ...parseOptions, commandNames }, words, actor, isQuoted),
-      ),
+      parseLine(options, { ...parseOptions, commandNames, actor }, words, isQuoted),
     parseFields: (command, rawArgs, actor) =>
       refuseFormIfForbidden(options, actor, resolveArguments(parseOptions, command, rawArgs, actor)),
     choices: (request) => findChoices(request, options),
@@ -153,6 +151,23 @@ export function createDispatcher(options: DispatchOptions): Dispatcher {
       return { ...answer, card: withDryRunButtons(card, options.commands) };
     },
   };
+}
+
+/** Only Slack gets suggestions for a name, because scripts rely on the error code of a missing secret. */
+function parseLine(
+  options: DispatchOptions,
+  request: ParseOptions & Requester,
+  words: readonly string[],
+  isQuoted: IsQuoted | undefined,
+): ParseResult {
+  const { actor } = request;
+  const parsed = refuseFormIfForbidden(options, actor, parseCommand(request, words, actor, isQuoted));
+  if (actor.surface !== 'slack') return parsed;
+  const quoted = words.filter((_, index) => isQuoted?.(index));
+  const parse = (other: readonly string[]): ParseResult =>
+    parseCommand(request, other, actor, (index) => quoted.includes(other[index] ?? ''));
+  const mayRun = (command: Command): boolean => mayRunSomewhere(options, actor, command);
+  return suggestJoinedName({ ...request, parse, mayRun }, words, parsed) ?? parsed;
 }
 
 function secretLookups(options: DispatchOptions): Omit<Requester, 'actor'> {

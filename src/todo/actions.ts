@@ -179,10 +179,12 @@ export function buttonsOf(items: readonly WorkItem[]): ReadonlyMap<WorkItem, Act
 const maxActions = 3;
 
 export function nextActions(items: readonly WorkItem[]): readonly Action[] {
-  return uniqueBy(
-    [...buttonsOf(distinctProblems(items).slice(0, maxActions)).values()],
-    (each) => each.command.line,
+  // The bot delivers nothing from a path while its server may lack a password in it.
+  const held = new Set(items.filter(({ kind }) => kind === 'password-not-set').map(({ path }) => path));
+  const possible = distinctProblems(items).filter(
+    ({ kind, path }) => kind === 'password-not-set' || !held.has(path),
   );
+  return uniqueBy([...buttonsOf(possible.slice(0, maxActions)).values()], (each) => each.command.line);
 }
 
 /** Opens the form that asks for the reason. */

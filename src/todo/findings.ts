@@ -64,6 +64,15 @@ export function findOverdueKeys(subject: Subject, now: number): readonly WorkFin
   );
 }
 
+/** Removing the policy of the whole secret would also silence its other keys. */
+function withoutStop({ obstacle, ...found }: WorkFinding): WorkFinding {
+  const step = isFutilePolicy(found) ? { ...found, next: 'rotate' as const } : found;
+  // The command asks whether it is one.
+  return obstacle === undefined || obstacle.code === 'suspected-encryption-key'
+    ? step
+    : { ...step, obstacle };
+}
+
 function overdueFinding(subject: Subject, policy: RotationPolicy): WorkFinding {
   const { key, due, countsFrom } = policy;
   const withStepFor = (name: string | undefined): WorkFinding =>
@@ -79,7 +88,9 @@ function overdueFinding(subject: Subject, policy: RotationPolicy): WorkFinding {
     .filter((each) =>
       countsFrom?.type === 'oldest-key' ? each.key === countsFrom.key : each.location !== 'not-secret',
     )
-    .map((each) => ({ ...withStepFor(each.key), ...(all.length > 1 && { dueKeys: [each.key] }) }));
+    .map((each) =>
+      all.length > 1 ? { ...withoutStop(withStepFor(each.key)), dueKeys: [each.key] } : withStepFor(each.key),
+    );
   const possible = choices.filter(({ obstacle }) => obstacle === undefined);
   return (
     possible.find(({ next }) => next === 'rotate') ?? possible[0] ?? choices[0] ?? withStepFor(undefined)

@@ -1,8 +1,11 @@
 /** Keeps a to-do item from offering a step that the bot would refuse. */
 
 import { KeyName, type VaultPath } from '../core/names/names.ts';
+import { looksLikeEncryptionKey } from '../products/refused-names.ts';
 import type { Refusal, RefusalCode } from '../refusals/refusal.ts';
-import { findKnownRefusal } from '../secrets/checks/known-refusals.ts';
+import { findKnownRefusal, type KnownKey } from '../secrets/checks/known-refusals.ts';
+import { keysOfEntry } from '../secrets/keys/issuer-entries.ts';
+import { isConfirmedRotatable } from '../secrets/metadata/locations.ts';
 import type { Subject, WorkFinding } from './item.ts';
 import { targetOf } from './target.ts';
 
@@ -32,13 +35,24 @@ export function withWorkingStep(subject: Subject, found: WorkFinding, name = fou
     policy !== undefined && isGone(subject, key)
       ? { code: 'key-removed', target, keys: [key] }
       : findKnownRefusal(known, next);
-  if (first === undefined) return found;
+  if (first === undefined) return policy && next === 'rotate' ? withSuspicion(known, found) : found;
   if (ofOneCommand.includes(first.code)) {
     const other = next === 'set' ? 'rotate' : 'set';
     const obstacle = findKnownRefusal(known, other);
     return { ...found, next: other, ...(obstacle && { obstacle }) };
   }
   return { ...found, obstacle: first, ...(policy && permanent.includes(first.code) && { next: 'inspect' }) };
+}
+
+/** Age alone is no reason to suggest replacing what may be an encryption key. */
+function withSuspicion({ target, key, metadata, issuers }: KnownKey, found: WorkFinding): WorkFinding {
+  const isSuspected =
+    looksLikeEncryptionKey(key, []) &&
+    !isConfirmedRotatable(metadata, key) &&
+    !issuers.flatMap(keysOfEntry).includes(key);
+  return isSuspected
+    ? { ...found, next: 'inspect', obstacle: { code: 'suspected-encryption-key', target, key } }
+    : found;
 }
 
 /** The bot can generate the first value of a key that an ExternalSecret asks for. */

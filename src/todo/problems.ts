@@ -74,10 +74,21 @@ export function distinctProblems<Item extends Related>(items: readonly Item[]): 
   const undone = new Set(
     items.filter((each) => each.kind === 'rotation-undone' && !each.dismissal).map(valueOf),
   );
+  const overdue = Map.groupBy(
+    items.filter((each) => each.kind === 'overdue' && each.key && !each.dismissal),
+    ({ path }) => path,
+  );
+  // The policy of a whole secret can ask for a key that also has its own.
+  const isDueTwice = ({ kind, key, path, dueKeys, dismissal }: Related): boolean =>
+    kind === 'overdue' &&
+    !key &&
+    !dismissal &&
+    (overdue.get(path) ?? []).some((each) => dueKeys?.includes(each.key ?? '') ?? true);
   const isCovered = (item: Related): boolean =>
+    isDueTwice(item) ||
     (agingKinds.includes(item.kind) && !item.dismissal && leaked.has(valueOf(item))) ||
     (item.kind === 'overdue' && undone.has(valueOf(item)));
-  if (blockers.size + leaked.size + undone.size === 0) return items;
+  if (blockers.size + leaked.size + undone.size + overdue.size === 0) return items;
   return items.filter((item) => {
     const { kind, key, path, dismissal, isBeingChecked } = item;
     if (isCovered(item)) return false;

@@ -43,6 +43,11 @@ export function describeWork(item: WorkItem, now: number): Text {
   ].flat();
 }
 
+/** For a message whose title already says what is wrong. */
+export function describeReplacement(item: WorkItem): Text {
+  return ['Replace it.', describeChangeElsewhere(item) ?? [], describeObstacle(item)].flat();
+}
+
 function describeObstacle(item: WorkItem): Text {
   const { obstacle, next, target } = item;
   const pinned = findPinnedVersion(item);
@@ -50,7 +55,8 @@ function describeObstacle(item: WorkItem): Text {
     return ` It is pinned to v${pinned}, so remove remoteRef.version in Git, then ${next} it.`;
   if (obstacle === undefined) return [];
   const error = new RefusalError(obstacle, `changing ${target}`);
-  return formatMarkup(` ${capitalise(error.problem)}.${isFutilePolicy(item) ? '' : ` ${error.next}`}`);
+  const hasAdvice = !isFutilePolicy(item) || obstacle.code === 'suspected-encryption-key';
+  return formatMarkup(` ${capitalise(error.problem)}.${hasAdvice ? ` ${error.next}` : ''}`);
 }
 
 function describeChangeElsewhere({ isSetInApp, isShared, next, doubt }: WorkItem): string | undefined {

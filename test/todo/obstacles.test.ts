@@ -1,6 +1,7 @@
 /** An overdue key's button is one that the bot accepts. */
 
 import { expect, test } from 'vitest';
+import { reminderCard } from '../../src/todo/reminder/cards.ts';
 import { externalSecret } from '../support/fake-cluster.ts';
 import { admin, canary, openHarness, shownText } from '../support/harness.ts';
 
@@ -58,4 +59,43 @@ test('an encryption key’s button stops the reminder', async () => {
   expect(shownText(card)).toContain('encryption');
   await harness.ask(card.actions![0]!.command);
   expect(shownText(await harness.ask('secret todo apps'))).not.toContain('apps/web');
+});
+
+test('a suspected encryption key with two policies has one button, which stops the reminder', async () => {
+  const harness = withOverdue({});
+  harness.vault.put(
+    'apps/n8n',
+    { 'encryption-key': canary },
+    {
+      'chatelaine-every': 'encryption-key=30d,*=30d|each-key',
+      'chatelaine-rotated': 'encryption-key=2020-01-01T00:00:00Z|U1',
+    },
+  );
+  harness.cluster.add(externalSecret('apps/n8n', ['apps/n8n']));
+  const { actions = [] } = await harness.ask('secret todo apps/n8n');
+  expect(actions.map(({ command }) => command.line)).toEqual([
+    'secret policy apps/n8n encryption-key --every never',
+  ]);
+});
+
+test('the reminder gives the schedule a day to rotate a key', () => {
+  const due = '2030-01-01T06:00:00Z';
+  const policy = { days: 30, last: '', due, autoBy: admin.id };
+  const item = {
+    kind: 'overdue',
+    next: 'rotate',
+    target: 'apps/web',
+    path: 'apps/web',
+    readers: [],
+    occurrence: due,
+    date: due,
+    policy,
+  } as const;
+  expect(reminderCard([item], Date.parse('2030-01-01T09:00:00Z'))).toBeUndefined();
+  expect(reminderCard([item], Date.parse('2030-01-02T09:00:00Z'))).toBeDefined();
+});
+
+test('marking a pinned key as Vault-only doesn’t offer to rotate it', async () => {
+  const card = await withOverdue({}, '2').ask('secret policy apps/web a --location vault-only');
+  expect(card).toMatchObject({ state: 'success', actions: [] });
 });

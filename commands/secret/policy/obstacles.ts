@@ -1,4 +1,4 @@
-/** Finds out whether the schedule could keep the promise of `--auto`. */
+/** Finds out whether the schedule could keep the promise of `--auto`, or a Rotate button its own. */
 
 import { capitalise, formatMarkup, type Text } from '../../../src/core/cards/card.ts';
 import type { KeyName, VaultPath } from '../../../src/core/names/names.ts';
@@ -9,7 +9,8 @@ import { waitingItem } from '../../../src/rotation/batch/item.ts';
 import type { PlannedRole } from '../../../src/rotation/batch/selection.ts';
 import { type ItemRotation, isRoleItem } from '../../../src/rotation/batch/state.ts';
 import { forecast } from '../../../src/rotation/schedule/forecast.ts';
-import { splitByIssuer } from '../../../src/secrets/keys/issuer-entries.ts';
+import { findKnownRefusal, type KnownKey } from '../../../src/secrets/checks/known-refusals.ts';
+import { issuerEntriesAt, splitByIssuer } from '../../../src/secrets/keys/issuer-entries.ts';
 
 /**
  * The refusals that last until someone changes a manifest or the path's setup. Those about a key's location are left to
@@ -75,4 +76,19 @@ export function obstacleLines(obstacles: readonly Obstacle[]): readonly Text[] {
 
 export function blockedTitle(what: string): string {
   return `Saved the schedule, but ${what} can’t be rotated yet`;
+}
+
+export function isKnownToBeRefused(
+  context: CommandContext,
+  secret: Pick<KnownKey, 'target' | 'path' | 'metadata' | 'existing'>,
+  keys: readonly KeyName[],
+): boolean {
+  const { vault, secretSync } = context;
+  const known = {
+    ...secret,
+    mount: vault.mount,
+    readers: secretSync.readersOf(secret.path),
+    issuers: issuerEntriesAt(context, secret.path),
+  };
+  return keys.some((key) => findKnownRefusal({ ...known, key }, 'rotate') !== undefined);
 }

@@ -36,7 +36,13 @@ import {
 } from './changes.ts';
 import type { Confirmation } from './confirmation.ts';
 import { assumedMountSteps } from './mounts.ts';
-import { blockedTitle, findObstacles, type Obstacle, obstacleLines } from './obstacles.ts';
+import {
+  blockedTitle,
+  findObstacles,
+  isKnownToBeRefused,
+  type Obstacle,
+  obstacleLines,
+} from './obstacles.ts';
 
 export interface PolicyRequest extends Omit<PathChange, 'path' | 'tree' | 'metadata'> {
   readonly target: string;
@@ -111,6 +117,9 @@ export async function changeOneSecret(context: CommandContext, request: PolicyRe
     shared,
     obstacles,
   );
+  const saved = { target: secret.name, path, metadata: changed, existing: findLeaves(tree).names };
+  const mayRotate =
+    location === 'vault-only' && obstacles.length === 0 && !isKnownToBeRefused(context, saved, keys);
   const rotate = botCommand('secret rotate', {
     target: secret.name,
     properties: keys,
@@ -120,8 +129,7 @@ export async function changeOneSecret(context: CommandContext, request: PolicyRe
     outcome,
     card: {
       ...card,
-      actions:
-        location === 'vault-only' && obstacles.length === 0 ? [{ label: 'Rotate', command: rotate }] : [],
+      actions: mayRotate ? [{ label: 'Rotate', command: rotate }] : [],
     },
   };
 }

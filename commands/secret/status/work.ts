@@ -82,12 +82,12 @@ function itemLines(items: readonly WorkItem[], now: number): readonly Text[] {
   ];
 }
 
-/** Until someone confirms that the old value is gone, a sync would only repeat its last result. */
+/** A sync is refused while a password may not be set, and only repeats its result until an old value is confirmed gone. */
 function isFutileSync({ command }: Action, open: readonly WorkItem[]): boolean {
   const blocker = findBlocker(open);
   return (
     command.name === 'secret sync' &&
-    blocker?.next === 'revoke' &&
+    (blocker?.next === 'revoke' || blocker?.kind === 'password-not-set') &&
     open.every(({ path }) => path === blocker.path)
   );
 }

@@ -4,14 +4,23 @@ import { botCommand } from '../../core/cards/bot-command.ts';
 import type { Card } from '../../core/cards/card.ts';
 import { daysUntil, describeExpiryDate } from '../../core/expiry-date.ts';
 import { count } from '../../core/text.ts';
-import { describeAge } from '../../core/time.ts';
+import { dayMs, describeAge } from '../../core/time.ts';
 import { warningDays } from '../../secrets/key-state/open-work.ts';
 import { nextActions } from '../actions.ts';
 import { workCard } from '../cards.ts';
 import type { WorkItem } from '../items.ts';
-import { workSubject } from '../wording.ts';
+import { distinctProblems } from '../problems.ts';
+import { describeReplacement, workSubject } from '../wording.ts';
 
-export function reminderCard(items: readonly WorkItem[], now: number): Card | undefined {
+/** The schedule runs once a day, so it may not have had its turn yet. */
+function isLeftToSchedule({ kind, policy, obstacle }: WorkItem, now: number): boolean {
+  return (
+    kind === 'overdue' && !obstacle && policy?.autoBy !== undefined && now - Date.parse(policy.due) < dayMs
+  );
+}
+
+export function reminderCard(all: readonly WorkItem[], now: number): Card | undefined {
+  const items = distinctProblems(all).filter((each) => !isLeftToSchedule(each, now));
   if (items.length === 0) return undefined;
   // The table has no room to say why a key can't be rotated.
   return items.every(({ kind, obstacle }) => kind === 'overdue' && obstacle === undefined)
@@ -30,11 +39,14 @@ export function expiryWarningCard(all: readonly WorkItem[], now: number, lastDat
     );
   const [first, second] = items;
   if (first === undefined) return undefined;
-  const title =
-    second === undefined && !first.isUncertain && !first.isReplaced
-      ? `${workSubject(first)} ${describeExpiryDate(first.date ?? '', now)}`
-      : `Check the expiry of ${count(items.length, 'value')}`;
-  return { ...workCard(items, now), title };
+  const card = workCard(items, now);
+  if (second !== undefined || first.isUncertain || first.isReplaced)
+    return { ...card, title: `Check the expiry of ${count(items.length, 'value')}` };
+  return {
+    ...card,
+    title: `${workSubject(first)} ${describeExpiryDate(first.date ?? '', now)}`,
+    lines: [describeReplacement(first)],
+  };
 }
 
 export function withGaps(card: Card, unreadable: number, unreachableClusters: readonly string[] = []): Card {

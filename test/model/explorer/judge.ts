@@ -20,7 +20,7 @@ import { isUnchecked, type Key, path } from './worlds.ts';
 
 export interface Violation {
   /** 0 stands for an internal error, work that never ends, or a healthy change that fails. */
-  readonly rule: 0 | 1 | 2 | 3 | 4 | 5 | 6 | 7 | 8;
+  readonly rule: 0 | 1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9;
   readonly kind: string;
   /** The value that it is about, or the error. */
   readonly about: string;
@@ -51,6 +51,7 @@ export function judge(played: Played): Violation[] {
     ...internalErrors(played),
     ...healthyChangeSucceeds(played),
     ...freezeHolds(played),
+    ...played.refusedOffers,
     ...outageIsNoRefusal(played),
     ...[...played.messages, played.report ?? []].flat().flatMap((card) => findRepetition(card)),
     ...[played.todo ?? [], played.status ?? []].flat().flatMap((card) => findRepetition(card, true)),

@@ -14,6 +14,7 @@ import { firstKeyId, hostOf, type Installation, vaultHost } from './installation
 import { Jobs, type WorkerJob } from './jobs.ts';
 import type { CommandMove, Fault, Move, Outside } from './moves.ts';
 import { answerAsVault, routeRequestsTo } from './network.ts';
+import { asksForKey, findRefusedOffers, type RefusedOffer } from './offers.ts';
 import { setSeed } from './random.ts';
 import { type Login, retire, Servers, user, works } from './servers.ts';
 import { type Data, isDelivered, isGone, newestData, readableVersions, type State } from './state.ts';
@@ -43,6 +44,7 @@ export interface Played {
   readonly todo: Report | undefined;
   /** Only asked for if a pod lacks the newest version. */
   readonly status: Report | undefined;
+  readonly refusedOffers: readonly RefusedOffer[];
 }
 
 /** Version 1 has been in use for a month. Every key has its location, and those that can be rotated are scheduled. */
@@ -117,7 +119,15 @@ export async function play(installation: Installation, before: State, move: Move
     isDelivered(state) || isGone(state)
       ? undefined
       : await stage.finish(stage.bot.run(`secret status ${path}`, 'status'));
+  stage.input = 'Offered-0123456789';
+  const refusedOffers = await findRefusedOffers(
+    installation.world,
+    todo,
+    [asksForKey(report) ? undefined : (report ?? messages.at(-1)), status],
+    (line) => stage.finish(stage.bot.run(line, line)),
+  );
   return {
+    refusedOffers,
     world: installation.world,
     move,
     before,

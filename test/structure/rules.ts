@@ -124,7 +124,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   'src/operations': writing,
   'src/catalog': reading,
   'src/todo': reading,
-  'src/rotation': rotating,
+  'src/rotation': [...rotating, 'src/freeze'],
   'src/rollback': rotating,
   'src/overview': [...foundation, ...features],
   'src/certificates': foundation,

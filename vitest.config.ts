@@ -14,7 +14,7 @@ const scenarios = ['bot', 'compat', 'contract', 'crash', 'e2e', 'playground', 's
 /** These scenarios cover the main job end to end, so `npm test` runs them. */
 const mainJob = ['test/bot/rotate.test.ts', 'test/bot/rollback.test.ts'];
 
-const slow = globSync([...scenarios, 'test/model/explorer.test.ts'], {
+const slow = globSync([...scenarios, 'test/model/{explorer,year}.test.ts'], {
   cwd: import.meta.dirname,
   exclude: mainJob,
 });

@@ -196,17 +196,17 @@ export class AppCluster extends FakeCluster {
   override async pods(scope): Promise<readonly Pod[]> {
     const { pods, second } = this.#state.cluster;
     const all = [
-      ...pods.map((each) => describePod(each, 'web', this.#world.isMountedServer)),
+      ...pods.map((each) => describePod(each, 'web', { isMounted: this.#world.isMountedServer })),
       ...(second ? [describePod(second, secondApp)] : []),
     ];
     return all.filter(({ owner }) => owner?.name === (scope.name ?? owner?.name));
   }
 }
 
-function describePod(
+export function describePod(
   { generation, restartMark, createdAt, phase }: AppPod,
   name: string,
-  isMounted = false,
+  { secret = 'web', isMounted = false } = {},
 ): Pod {
   const lastExit = {
     exitCode: 1,
@@ -229,7 +229,7 @@ function describePod(
     readinessSince: phase === 'ready' ? createdAt + startMs : createdAt,
     containers: [
       container({
-        references: [{ secret: 'web', readAt: isMounted ? 'always' : 'container-start' }],
+        references: [{ secret, readAt: isMounted ? 'always' : 'container-start' }],
         ...run,
       }),
     ],

@@ -22,13 +22,20 @@ process.once('exit', () => rmSync(files, { recursive: true }));
 export type Installation = ReturnType<typeof install>;
 
 export function install(world: World, limits: { readonly rotationsPerDay?: number } = {}) {
+  const issuers = world.keys.filter(({ issuer }) => issuer !== undefined).map(issuerOf);
+  const checks = world.keys.filter(({ check }) => check !== undefined).map(checkOf);
+  return { world, limits, ...installWorker(checks, issuers) };
+}
+
+export function installWorker(
+  checks: readonly object[],
+  issuers: readonly ReturnType<typeof issuerOf>[] = [],
+) {
   const directory = mkdtempSync(join(files, 'worker-'));
   const file = (name: string, text: string) => {
     writeFileSync(join(directory, name), text);
     return join(directory, name);
   };
-  const issuers = world.keys.filter(({ issuer }) => issuer !== undefined).map(issuerOf);
-  const checks = world.keys.filter(({ check }) => check !== undefined).map(checkOf);
   const vault = { name: location.vault, address: `http://${vaultHost}`, auth: { kubernetes: {} } };
   const configuration = Configuration.parse({ vault, worker: { checks, issuers } });
   const vaults = [
@@ -37,8 +44,6 @@ export function install(world: World, limits: { readonly rotationsPerDay?: numbe
   const located = <T extends object>(all: readonly T[]) => all.map((each) => ({ ...each, ...location }));
   const [issuer] = issuers;
   return {
-    world,
-    limits,
     target: {
       name: location.vault,
       issuerEntries: issuerEntriesIn(configuration, location),

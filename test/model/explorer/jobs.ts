@@ -53,14 +53,17 @@ export class Jobs {
 
   #create({ metadata, spec }: Manifest): WorkerJob {
     if (this.all.has(metadata.name)) throw fault('kubernetes-conflict');
-    const { annotations } = (spec['template'] as { metadata: { annotations: Record<string, string> } })
-      .metadata;
+    const template = spec['template'] as { metadata: { annotations: Record<string, string> } } | undefined;
+    const annotations = template?.metadata.annotations ?? {};
     // As in the chart, the annotation `login.chatelaine.dev/version` becomes the variable LOGIN_VERSION.
     const variableOf = (name: string) =>
       name.replace('.chatelaine.dev/', '_').replaceAll('-', '_').toUpperCase();
     const job: WorkerJob = {
       metadata,
-      command: Object.keys(annotations)[0]?.split('.')[0] ?? '',
+      // A Job without parameters is the self-test of its CronJob.
+      command:
+        Object.keys(annotations)[0]?.split('.')[0] ??
+        (metadata.name.startsWith('login') ? 'login' : 'restore'),
       parameters: Object.fromEntries(
         Object.entries(annotations).map(([name, text]) => [variableOf(name), text]),
       ),

@@ -125,7 +125,7 @@ export class Servers {
   }
 }
 
-function valueIn(authorization = ''): string {
+export function valueIn(authorization = ''): string {
   const [scheme, text = ''] = authorization.split(' ');
   return scheme === 'Basic' ? atob(text).slice(user.length + 1) : text;
 }

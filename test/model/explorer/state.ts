@@ -2,6 +2,7 @@
 
 import type { Keys } from '../../../playground/issuers/garage.ts';
 import type { KvEntry } from '../../../playground/vault/kv-store.ts';
+import { closedLabel } from '../../../src/engine/records/records.ts';
 import type { Lease } from '../../../src/ports/leases.ts';
 
 export type Data = Readonly<Record<string, string>>;
@@ -117,4 +118,12 @@ export function servingPods({ cluster }: State): AppPod[] {
 export function nameOf({ history }: State, key: string, value: string | undefined): string {
   const index = history.findIndex((data) => data[key]?.trim() === value?.trim());
   return `${key}@${index < 0 ? 'unknown' : `v${index + 1}`}`;
+}
+
+export function isClosed({ labels }: Lease): boolean {
+  return closedLabel in labels;
+}
+
+export function hasOpenJournal(leases: Iterable<Lease>): boolean {
+  return [...leases].some((each) => each.name.startsWith('op-') && !isClosed(each));
 }

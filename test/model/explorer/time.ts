@@ -51,6 +51,11 @@ export function setTime(time: number): void {
   [now, timers] = [time, []];
 }
 
+/** Moves the clock without running a timer. Each periodic task then runs once, however many turns it has missed. */
+export function skipTo(time: number): void {
+  now = Math.max(now, time);
+}
+
 /** Runs the timers in order. Returns false if the condition doesn't hold within `milliseconds`. */
 export async function passTime(milliseconds: number, isDone = () => false): Promise<boolean> {
   const end = now + milliseconds;
@@ -61,7 +66,7 @@ export async function passTime(milliseconds: number, isDone = () => false): Prom
       return false;
     }
     timers.shift();
-    now = timer.due;
+    now = Math.max(now, timer.due);
     timer.run();
   }
   return true;

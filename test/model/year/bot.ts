@@ -1,0 +1,130 @@
+/** One pod of the real bot, with its commands, its operations and all background watchers. */
+
+import { randomBytes, randomUUID } from 'node:crypto';
+import { commands } from '../../../commands/index.ts';
+import { operationKinds } from '../../../src/app/assemble.ts';
+import { startConfiguredWatch } from '../../../src/app/watchers/options.ts';
+import { Configuration } from '../../../src/config/schema/schema.ts';
+import { silentLog } from '../../../src/core/log.ts';
+import { dayMs } from '../../../src/core/time.ts';
+import { createDispatcher } from '../../../src/dispatcher/dispatcher.ts';
+import { createOperations } from '../../../src/engine/operations.ts';
+import { createGates } from '../../../src/freeze/gate.ts';
+import { Freezes } from '../../../src/freeze/store.ts';
+import { createWorker } from '../../../src/integrations/worker/worker.ts';
+import { handleSetValues } from '../../../src/operations/set/set.ts';
+import { permissionsFrom } from '../../../src/permissions/check-permission.ts';
+import { permissionNames } from '../../../src/permissions/permissions.ts';
+import { approvedValues, createFirstValueCheck } from '../../../src/proposals/first-values.ts';
+import { Confirmations } from '../../../src/recovery/confirmations.ts';
+import { PendingValues } from '../../../src/secrets/values/pending.ts';
+import { createRequestStore } from '../../../src/web/one-time-links.ts';
+import { FakeCertificates } from '../../support/fake-certificates.ts';
+import { clusterPorts, objectName } from '../../support/fake-cluster.ts';
+import { FakeFlux } from '../../support/fake-flux.ts';
+import { onlyView } from '../../support/fleet-of-one.ts';
+import { admin, grant } from '../../support/harness.ts';
+import { recordsIn } from '../../support/records.ts';
+import { vaultHost } from '../explorer/installation.ts';
+import { clock } from '../explorer/time.ts';
+import type { Homelab } from './homelab.ts';
+
+/** The defaults, except that it polls less often, and that its leadership outlasts a skipped hour. */
+export const configuration = {
+  ...Configuration.parse({
+    vault: { address: `http://${vaultHost}`, auth: { kubernetes: {} } },
+    alerts: { channel: 'C0ALERTS00', pollSeconds: 10 },
+  }),
+  operations: { leaseSeconds: dayMs / 1000 },
+};
+
+export function startBot({ vault, cluster, leases, jobs, worker, channel, errors }: Homelab) {
+  const { limits: settings, alerts } = configuration;
+  const log = {
+    ...silentLog,
+    error: (fields, text) => void errors.push(`${text}: ${JSON.stringify(fields)}`),
+  };
+  const ports = { ...clusterPorts(cluster), deployer: new FakeFlux() };
+  const job = {
+    cronJob: objectName('chatelaine-worker/worker'),
+    purpose: 'worker',
+    policy: 'worker-job-only',
+  } as const;
+  const home = onlyView({
+    ...ports,
+    vault,
+    certificates: new FakeCertificates(),
+    permissions: permissionsFrom([grant(0, admin.id, permissionNames, ['*'], ['**'])], ports),
+    worker:
+      worker && createWorker({ ...job, api: jobs.api, clock, pollMs: 4000 }, { ...worker.target, vault }),
+  });
+  const records = recordsIn(leases, { clock, log });
+  const shared = {
+    ...home,
+    records,
+    clock,
+    log,
+    settings,
+    freezes: new Freezes({ records, clock }),
+    pendingValues: new PendingValues(),
+    holder: randomUUID(),
+  };
+  const operations = createOperations({
+    ...shared,
+    ...operationKinds({
+      ...shared,
+      random: randomBytes,
+      schedule: { hours: { ...alerts!.autoRotation, zone: 'UTC' }, mention: [] },
+      rollback: { hasWorker: worker !== undefined, isAutomatic: true, settings },
+    }),
+    createGate: createGates(shared),
+    surface: channel,
+    leaseSeconds: 60,
+    takesOver: true,
+  });
+  const valueRequests = createRequestStore({
+    ...shared,
+    randomBytes,
+    publicUrl: 'https://secrets.example.org',
+  });
+  const dispatcher = createDispatcher({
+    ...shared,
+    commands,
+    operations,
+    alerts,
+    valueRequests,
+    inspectors: [],
+    peopleInVault: {},
+    recovery: {
+      confirmations: new Confirmations(records, clock),
+      shareHolders: [admin],
+      maxAgeMs: dayMs,
+      docsUrl: '',
+    },
+  });
+  const watch = startConfiguredWatch(
+    { loaded: { configuration }, clock, log },
+    { ...shared, dispatcher, operations, home, kubernetes: ports },
+    {
+      threads: channel,
+      cards: channel,
+      isConnected: () => true,
+      checkMember: async () => admin,
+      refreshHomes: async () => undefined,
+    },
+  );
+  return {
+    dispatcher,
+    valueRequests,
+    takeValues: handleSetValues({
+      ...shared,
+      operations,
+      approved: (call) => approvedValues({}, call),
+      assertApproved: createFirstValueCheck({}),
+    }),
+    async close() {
+      await watch.close();
+      await operations.close();
+    },
+  };
+}

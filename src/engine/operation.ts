@@ -292,6 +292,7 @@ export interface StartRequest {
 }
 
 export interface FinalState extends Pick<OperationStatus, 'fault'> {
+  readonly messageRef?: MessageRef | undefined;
   /** Differs from the kind that was started if a successor has taken over. */
   readonly kind: string;
   readonly state: unknown;

@@ -297,7 +297,7 @@ export function createOperations(options: OperationsOptions): RunningOperations 
     try {
       const { card, shown, ...final } = await runOperation(options, operation, journal, call);
       if (journal.entry.watch !== undefined) await startWatch(journal, call);
-      request.onFinalState?.(final);
+      request.onFinalState?.({ ...final, messageRef: journal.entry.messageRef });
       if (shown) return card;
       throw cardRefused(card);
     } catch (error) {

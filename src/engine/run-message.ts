@@ -8,7 +8,7 @@ import type { Clock } from '../core/clock.ts';
 import { describeUnknown, isTransient } from '../core/errors.ts';
 import type { Log, LogFields } from '../core/log.ts';
 import { withRequestNotes } from '../core/request-notes.ts';
-import type { OperationSurface } from '../ports/surface.ts';
+import { type OperationSurface, outsideRoutineThread } from '../ports/surface.ts';
 import { type JournalEntry, readJournalState } from './journal/entry.ts';
 import type { Journal } from './journal/journal.ts';
 import type { AutomaticRollback, Operation, OperationStatus, View } from './operation.ts';
@@ -96,15 +96,21 @@ export class RunMessage {
     await removeUnsavedCard(this.#cardOptions(), this.#journal, this.#run.shutdownCall);
   }
 
-  async showLast(card: Card, call: Call): Promise<boolean> {
+  /**
+   * A card in a routine thread is also posted in the channel, unless it is green. The copy has a name, so a correction
+   * edits it. `earlier` is the card that this one corrects.
+   */
+  async showLast(card: Card, call: Call, earlier = card): Promise<boolean> {
     await this.#firstCard;
     await this.#awaitEarlierCard(call);
-    return showLastCard(
-      { ...this.#cardOptions(), fence: this.#onlyWhileHeld() },
-      this.#journal.entry,
-      card,
-      call,
-    );
+    const options = { ...this.#cardOptions(), fence: this.#onlyWhileHeld() };
+    const { entry, id } = this.#journal;
+    const isShown = await showLastCard(options, entry, card, call);
+    const channel = outsideRoutineThread(entry.replyTo);
+    if (channel === undefined || (isShown && card.state === 'success' && earlier.state === 'success'))
+      return isShown;
+    const copy = { replyTo: channel, continues: `${entry.continues ?? id} in the channel` };
+    return (await showLastCard(options, copy, card, call)) || isShown;
   }
 
   /**
@@ -139,7 +145,7 @@ export class RunMessage {
    */
   async correct(earlier: number, shown: Card | undefined): Promise<void> {
     const card = this.card();
-    await this.showLast(card, this.#run.call);
+    await this.showLast(card, this.#run.call, shown);
     if (card.state === shown?.state && plainText(card.title) === plainText(shown.title)) return;
     const name = earlier === 0 ? 'was corrected' : `was corrected, ${earlier + 1}`;
     await this.#reply(notificationOf(card, this.#journal.entry.actor), name);

@@ -17,6 +17,25 @@ export type ReplyTarget = Readonly<Record<string, string>>;
 /** What the surface needs to find a message again (Slack: channel and ts). Stored in journals. */
 export type MessageRef = Readonly<Record<string, string>>;
 
+/**
+ * Returns a target in a message's thread, for work that nobody needs to read about if it succeeds. Undefined if the
+ * message isn't in the channel of `place`.
+ */
+export function inRoutineThread(place: ReplyTarget, { channel, ts }: MessageRef): ReplyTarget | undefined {
+  return ts !== undefined && channel === place['channel']
+    ? { ...place, thread: ts, routine: 'true' }
+    : undefined;
+}
+
+/** The reverse of `inRoutineThread`. Undefined for any other target. */
+export function outsideRoutineThread({
+  routine,
+  thread: _thread,
+  ...place
+}: ReplyTarget): ReplyTarget | undefined {
+  return routine === undefined ? undefined : place;
+}
+
 /** Posts and edits the cards (messages) that show the progress of operations. */
 export interface Surface {
   /**

@@ -27,6 +27,7 @@ import { type ProposalServices, servicesInView } from '../../proposals/services.
 import { secretsAwaitingValues } from '../../proposals/stored-proposals.ts';
 import { viewOfRecord } from '../../proposals/views.ts';
 import type { ViewOptions } from '../../proposals/watch/options.ts';
+import { inMonthlyThread } from '../../rotation/schedule/monthly-thread.ts';
 import { withReportedProblems } from '../../rotation/schedule/reported.ts';
 import { type ScheduledOutcome, startDueRotations } from '../../rotation/schedule/schedule.ts';
 import { findMissingKeys } from '../../secrets/keys/missing.ts';
@@ -243,7 +244,7 @@ async function rotateDue(
       {
         ...openStoredView(home.fleet, view),
         ...store,
-        operations,
+        operations: inMonthlyThread({ ...store, operations }, night),
         freezes,
         actor,
         requestId,

@@ -274,8 +274,8 @@ function troubleshootingLine(
 }
 
 /** Says how many key holders are needed. `people` is the number of configured holders. A sole holder may well have every key. */
-function describeHoldersNeeded({ unseal }: BrokenReplica, people: number): string {
-  const left = (unseal?.needed ?? 1) - (unseal?.given ?? 0);
+function describeHoldersNeeded(replica: BrokenReplica, people: number): string {
+  const left = (replica.unseal?.needed ?? 1) - keysEntered(replica);
   if (people === 0) {
     return left === 1
       ? 'One key holder must run this command'

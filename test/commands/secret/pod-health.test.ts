@@ -166,3 +166,10 @@ test('the Home tab names a failing app only to users who can see its secret', as
   );
   expect(JSON.stringify(await home(harness, mediaPerson))).not.toContain('paperless');
 });
+
+test('status names the cause of refused pods', async () => {
+  const harness = openHarness();
+  harness.cluster.run({ ...workload('media/sonarr'), creationRefusal: 'quota' });
+  harness.cluster.pods = async () => [];
+  expect(shownText(await harness.ask('secret status media/sonarr'))).toMatch(/ResourceQuota\s+is\s+full/);
+});

@@ -361,3 +361,11 @@ describe('a rollout', () => {
     });
   });
 });
+
+test('keeps the cause of refused pods, but not the message', () => {
+  const message = 'pods "CANARY" is forbidden: exceeded quota: team';
+  const conditions = [{ type: 'ReplicaFailure', status: 'True', reason: 'FailedCreate', message }];
+  const summary = workload('Deployment', 'web', { status: { observedGeneration: 2, conditions } });
+  expect(timedOutRollout(summary.rollout, 2)).toMatchObject({ creationRefusal: 'quota' });
+  expect(JSON.stringify(summary)).not.toContain('CANARY');
+});

@@ -2,7 +2,7 @@
 
 import { settleAll } from '../../core/async/promises.ts';
 import { afterDelivery } from '../../delivery/after-delivery.ts';
-import { isVerifiedEverywhere } from '../../delivery/inventory.ts';
+import { deliveryInventory, isVerifiedEverywhere } from '../../delivery/inventory.ts';
 import { restartClusters, syncFirstCluster } from '../../delivery/pipeline.ts';
 import { waitForPlannedClusters } from '../../delivery/plan/loading-clusters.ts';
 import { type DeliveryState, isBroken, isFailingConsumer } from '../../delivery/state.ts';
@@ -24,6 +24,7 @@ import { retractVerifiedVersion } from '../../secrets/metadata/record-version.ts
 import { recordVerified, recordVersion } from '../../secrets/write/record.ts';
 import type { VersionState } from '../../secrets/write/state.ts';
 import { writeValues } from '../../secrets/write/write-step.ts';
+import { isSuccess } from '../../verdict/verdict.ts';
 
 /**
  * `write` produces the version. `moreMetadata` is stored together with the version's author. engine/run.ts checks the
@@ -92,8 +93,19 @@ async function verify(context: StepContext<VersionState>): Promise<void> {
   if (isVerifiedEverywhere(state)) await recordVerified(context).then(() => finishLeaks(context));
   else if (isBroken(state))
     await retractVerifiedVersion(context, { path: state.path, version: state.write.version });
+  else if (leavesNothingToDeliver(state)) await recordVerified(context);
   // An open holder of a single key is that key's.
   else if (state.properties.length > 1) await recordVerified(context, false);
+}
+
+/** Whether nothing reads the written keys, and the other keys can't be waiting for an earlier write. */
+function leavesNothingToDeliver(state: VersionState): boolean {
+  const { readers, before, lastProvenVersion } = state;
+  return (
+    readers.length === 0 &&
+    (before === 1 || before === lastProvenVersion) &&
+    isSuccess(deliveryInventory(state))
+  );
 }
 
 export function writeOf({ state: { path, properties } }: StepContext<VersionState>): VaultWrite {

@@ -17,7 +17,16 @@ import { answerAsVault, routeRequestsTo } from './network.ts';
 import { asksForKey, findRefusedOffers, type RefusedOffer } from './offers.ts';
 import { setSeed } from './random.ts';
 import { type Login, retire, Servers, user, works } from './servers.ts';
-import { type Data, isDelivered, isGone, newestData, readableVersions, type State } from './state.ts';
+import {
+  type Data,
+  hasOpenJournal,
+  isClosed,
+  isDelivered,
+  isGone,
+  newestData,
+  readableVersions,
+  type State,
+} from './state.ts';
 import { after, clock, passTime, setTime } from './time.ts';
 import { type Key, path, type World } from './worlds.ts';
 
@@ -240,7 +249,7 @@ class Stage implements Surroundings {
     const line = ['secret', verb, path, ...words, ...file].join(' ');
     const report = await this.finish(this.bot.run(line, `move-${state.moves}`), () => this.#wasKilled);
     if (this.#wasKilled) this.bot = startBot(this, 'successor');
-    const isIdle = () => [...this.leases.stored.values()].every((each) => !isJournal(each) || isClosed(each));
+    const isIdle = () => !hasOpenJournal(this.leases.stored.values());
     if (!(await passTime(30 * minuteMs, isIdle))) this.errors.push('an operation never ended');
     if (fault === 'frozen') await this.#runAside('secret thaw');
     // If the bot doesn't take a value, the person changes the server back.
@@ -256,7 +265,7 @@ class Stage implements Surroundings {
   /** A person runs the command that the bot shows, unless it has refused the undo. */
   #undoByHand(version: number): void {
     after(10_000, () => {
-      const isWaiting = [...this.leases.stored.values()].some((each) => isJournal(each) && !isClosed(each));
+      const isWaiting = hasOpenJournal(this.leases.stored.values());
       if (isWaiting) this.#actOutside({ what: 'rollback', version });
     });
   }
@@ -341,8 +350,3 @@ class Stage implements Surroundings {
     return Object.assign(this.#state, { leases, now: clock.now() });
   }
 }
-
-const isJournal = ({ name }: State['leases'][number]) => name.startsWith('op-');
-
-const isClosed = ({ annotations }: State['leases'][number]) =>
-  annotations['chatelaine.dev/record']?.includes('"phase":"closed"') === true;

@@ -39,7 +39,7 @@ export async function playYear({ hasWorker, answers }: (typeof variants)['silent
     )
       troubled.add(monthOf(time));
     if (new Date(time).getUTCHours() === readingHour) await user?.answer();
-    if ((time - yearStart) % (7 * dayMs) === 0) sizes.push(measure(lab));
+    if ((time - yearStart) % (7 * dayMs) === 0) sizes.push(await measure(lab));
   }
   await lab.finish(lab.bot.close());
   const { messages } = lab.channel;

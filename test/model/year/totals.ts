@@ -1,14 +1,19 @@
 /** Judges what adds up over the year: the messages of each month, and the size of records, metadata and memory. */
 
+import { setTimeout as realPause } from 'node:timers/promises';
 import { isInChannel, type Message } from './channel.ts';
 import type { Homelab } from './homelab.ts';
 import type { Violation } from './judge.ts';
 
-export type Sizes = ReturnType<typeof measure>;
+export type Sizes = Awaited<ReturnType<typeof measure>>;
 
 /** In bytes, except for the number of Leases. */
-export function measure({ leases, vault }: Homelab) {
-  globalThis.gc!();
+export async function measure({ leases, vault }: Homelab) {
+  // Abort signals are released by finalizers, which run between two collections.
+  for (let round = 0; round < 2; round += 1) {
+    globalThis.gc!();
+    await realPause(20);
+  }
   const metadata = [...vault.secrets.values()].map(({ custom }) => JSON.stringify(custom).length);
   return {
     leases: leases.stored.size,

@@ -193,6 +193,7 @@ describe('a new key for an existing secret', () => {
 
   test('lets the path be rotated while Flux is suspended, and keeps the newer verification', async () => {
     const harness = openGitHarness();
+    harness.cluster.add(externalSecret('home/homarr', ['home/homarr']));
     const resumed = Promise.withResolvers<void>();
     harness.flux.held = resumed.promise;
     harness.flux.delay = { what: 'it is suspended', needsPerson: true };

@@ -2,9 +2,12 @@
 
 import { z } from 'zod';
 import { botCommand } from '../../src/core/cards/bot-command.ts';
+import type { Card } from '../../src/core/cards/card.ts';
 import { ChatelaineError } from '../../src/core/errors.ts';
-import { planSettings } from '../../src/core/plan.ts';
-import { defineCommand } from '../../src/dispatcher/command.ts';
+import { noteSteps, planSettings } from '../../src/core/plan.ts';
+import { type CommandContext, defineCommand } from '../../src/dispatcher/command.ts';
+import { restartLines } from '../../src/incidents/data/cards.ts';
+import { readOpenLosses, saveConfirmation } from '../../src/incidents/data/open-losses.ts';
 import { aboutVault } from '../../src/incidents/named-vault.ts';
 import { shownVaultName } from '../../src/ports/fleet.ts';
 import { noteProblem } from '../../src/recovery/confirmation-note.ts';
@@ -13,7 +16,7 @@ import { confirmationTexts } from '../../src/recovery/readiness.ts';
 import { type SelectedVault, selectVaults, vaultArgument } from './select-vaults.ts';
 
 const schema = z.object({
-  item: z.enum(confirmable).meta({
+  item: z.enum([...confirmable, 'data']).meta({
     title: 'Check',
     description: 'The check that you completed',
     meanings: {
@@ -22,6 +25,7 @@ const schema = z.object({
       'age-key': 'a backup of the age key can decrypt the secrets in Git',
       'root-token': 'the root token has been revoked',
       'audit-device': 'an audit device is enabled, and its log is retained',
+      data: 'after a data loss, Vault has every value that you need',
     },
   }),
   note: z.string().max(200).optional().meta({
@@ -45,6 +49,7 @@ export const confirm = defineCommand({
   summary: 'Mark a disaster recovery check as done',
   details: [
     'Some items on the disaster recovery checklist must be checked manually. Use this command to record that you have completed one of them. For example, if you hold an unseal key, confirm the “shares” check to record that you still have your key.',
+    'After an alert that Vault has lost data, confirm “data” to resume syncs and scheduled rotations.',
     'Never put a key or token in --note. This command works even while changes are frozen.',
   ],
   guide: 'snapshots.md',
@@ -61,13 +66,13 @@ export const confirm = defineCommand({
   positional: ['item'],
   async handler(context, { item, note, vault: typed }) {
     const { actor, recovery, fleet, call } = context;
-    const [{ name, recordName: vault }] = selectVaults(
-      context,
-      'confirm',
-      typed ?? shownVaultName(fleet, fleet.main.vault),
-    ) as [SelectedVault];
+    const [selected] = selectVaults(context, 'confirm', typed ?? shownVaultName(fleet, fleet.main.vault)) as [
+      SelectedVault,
+    ];
+    const { name, recordName: vault } = selected;
     const problem = note === undefined ? undefined : noteProblem(note);
     if (problem !== undefined) throw noteRefused(problem);
+    if (item === 'data') return { card: aboutVault(name, await confirmData(context, selected, note)) };
     const holders = recovery.shareHolders;
     if (item === 'shares' && holders.length > 0 && !holders.some(({ id }) => id === actor.id))
       throw notAShareHolder();
@@ -87,6 +92,37 @@ export const confirm = defineCommand({
     };
   },
 });
+
+const dataWarning =
+  'Only continue if Vault has every value that you need. The next sync replaces the values in the Kubernetes Secrets with those in Vault.';
+
+async function confirmData(
+  context: CommandContext,
+  { name, recordName, views }: SelectedVault,
+  note: string | undefined,
+): Promise<Card> {
+  const { records, actor, call } = context;
+  const loss = (await readOpenLosses(records, call)).find(({ instance }) => instance === recordName);
+  if (loss === undefined) {
+    context.reviewPlan([]);
+    return { state: 'info', title: 'Nothing to confirm', lines: ['No alert about lost data is open.'] };
+  }
+  // The incident is part of the plan's ID, so an old preview can't confirm a later loss.
+  const settings = planSettings({ incident: loss.incident.number, note });
+  context.reviewPlan([
+    { action: 'save-record', name: 'data', vault: name, settings },
+    ...noteSteps('data', [dataWarning]),
+  ]);
+  await saveConfirmation(records, loss, { by: actor, note }, call);
+  return {
+    state: 'success',
+    title: 'Confirmed: Vault’s data is complete',
+    lines: [
+      'Chatelaine will resume syncs and scheduled rotations.',
+      ...restartLines(views.flatMap(({ secretSync }) => secretSync.syncHealth())),
+    ],
+  };
+}
 
 function noteRefused(problem: string): ChatelaineError {
   return refusal(

@@ -58,6 +58,9 @@ const wording = {
   'read-by-vault': () =>
     'The Vault server’s own pods read this value. If Vault needs it to start or unseal, as with an HSM’s PIN, it will stay sealed with the old value inside. Keep a copy of the old value elsewhere until Vault has restarted.',
 
+  'data-lost': () =>
+    'Vault may have lost data, so the Kubernetes Secrets may have the only copies of some values. A sync overwrites every key of a Secret. See docs/runbooks/restore.md.',
+
   // These name the problems, as clauses.
   undeliverable: (problems) =>
     `A new value likely can’t be delivered while ${listInProse(problems)}, as seen at the start of this command.`,
@@ -88,7 +91,7 @@ export type AddNote = (code: NoteCode, ...names: Names) => void;
 const maxNames = 10;
 
 /** Collects the notes of one request, with one entry for each code. */
-export function collectNotes(): { readonly add: AddNote; list(): readonly StoredNote[] } {
+export function collectNotes(): { readonly add: AddNote; readonly list: () => readonly StoredNote[] } {
   const byCode = new Map<NoteCode, ReadonlySet<string>>();
   return {
     add: (code, ...names) => void byCode.set(code, new Set([...(byCode.get(code) ?? []), ...names])),

@@ -10,6 +10,7 @@ import type { ClusterName } from '../core/names/names.ts';
 import type { SnapshotStatus } from '../ports/snapshots.ts';
 import { type SyncProblem, storeGroupOf } from '../ports/sync-health.ts';
 import { type ClusterObservation, type ClusterState, updateClusters } from './cluster/incidents.ts';
+import { type DataObservation, type DataState, updateData } from './data/incidents.ts';
 import { clusterOfFailure, withQualifiedMembers, withUnreachableFailures } from './failure/clusters.ts';
 import { type FailureState, updateFailures } from './failure/incidents.ts';
 import type { ObservedFailures } from './failure/observe.ts';
@@ -33,6 +34,7 @@ import { type SnapshotRules, type SnapshotState, updateSnapshots } from './snaps
 /** For each kind of incident: what is stored, what its observer returns, and its time limits. */
 export interface Kinds {
   seals: { state: SealState; seen: Observation; rules: IncidentRules };
+  data: { state: DataState; seen: DataObservation; rules: IncidentRules };
   sync: { state: LinkIncidents; seen: readonly ObservedSync[]; rules: IncidentRules };
   failures: { state: FailureState; seen: ObservedFailures; rules: IncidentRules };
   certificates: { state: LinkIncidents; seen: readonly ObservedCertificate[]; rules: IncidentRules };
@@ -46,6 +48,8 @@ export type IncidentKind = keyof Kinds;
 export interface Chain {
   /** By the Vault's name. A Vault is absent until this pod has polled it as the leader. */
   readonly vaults: ReadonlyMap<string, { readonly state: SealState; readonly isFailing: boolean }>;
+  /** Whether a Vault may have lost data. Its alert then asks people to stop External Secrets. */
+  readonly hasDataLoss: boolean;
   readonly sync: LinkIncidents;
   /** By the mount's ID. `failing` is undefined while it is unknown. */
   readonly mounts: ReadonlyMap<
@@ -69,6 +73,7 @@ interface Check<K extends IncidentKind> extends Decision<K> {
 const decisions: { readonly [K in IncidentKind]: (check: Check<K>, chain: Chain) => Decision<K> } = {
   // Vault is the first link, so nothing holds its alert back.
   seals: ({ state, seen, rules }) => ({ state: updateSeals(state, seen, rules) }),
+  data: ({ state, seen, at }) => ({ state: updateData(state, seen, at) }),
   sync: decideSync,
   failures: decideFailures,
   // The other kinds are no part of the chain.
@@ -109,6 +114,8 @@ function decideSync(check: Check<'sync'>, chain: Chain): Decision<'sync'> {
     const outage = vaultOutage(chain, mount.vault);
     const { state, failing } = chain.mounts.get(mount.id) ?? {};
     const hasOtherAlert = (problem: SyncProblem): boolean => {
+      // Repairing External Secrets or a store would let a sync overwrite the only copies.
+      if (chain.hasDataLoss) return true;
       // A Vault that hangs holds up the refreshes, and one that is down fails the stores.
       if (problem.code !== 'store-not-ready') return problem.code === 'overdue' && outage === 'everything';
       if (outage === 'everything' || (outage === 'login' && problem.login.method === 'kubernetes'))

@@ -28,6 +28,7 @@ export class Monitor<K extends IncidentKind> {
   readonly #options: MonitorOptions<K>;
   #seen: Kinds[K]['seen'] | undefined;
   #sightings: Sightings | undefined;
+  #checking: Promise<void> | undefined;
 
   constructor(options: MonitorOptions<K>) {
     this.#options = options;
@@ -40,7 +41,7 @@ export class Monitor<K extends IncidentKind> {
       ...this.#options,
       name: `${subject} monitoring`,
       isLeader: () => this.isRunning(),
-      work: (call) => this.#check(call),
+      work: (call) => this.check(call),
       forget: () => {
         [this.#seen, this.#sightings] = [undefined, undefined];
         forget?.();
@@ -56,6 +57,14 @@ export class Monitor<K extends IncidentKind> {
   /** The latest observation. Undefined unless this pod is monitoring. */
   get seen(): Kinds[K]['seen'] | undefined {
     return this.isRunning() ? this.#seen : undefined;
+  }
+
+  /** Observes and decides once, or joins the check that is running. */
+  check(call: Call): Promise<void> {
+    this.#checking ??= this.#check(call).finally(() => {
+      this.#checking = undefined;
+    });
+    return this.#checking;
   }
 
   async #check(call: Call): Promise<void> {

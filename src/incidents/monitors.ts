@@ -10,6 +10,10 @@ import type { Vault } from '../ports/vault.ts';
 import { clusterCard, duplicateClusterCard } from './cluster/cards.ts';
 import { clusterRecord } from './cluster/incidents.ts';
 import { observeOutages } from './cluster/observe.ts';
+import { dataCard, duplicateDataCard, noAllClearCard } from './data/cards.ts';
+import { DataGuard, dataCheckTimeoutMs } from './data/guard.ts';
+import { dataRecord } from './data/incidents.ts';
+import { type DataMount, DataObserver } from './data/observe.ts';
 import { duplicateFailureCard, failureCard } from './failure/cards.ts';
 import { failureRecord } from './failure/incidents.ts';
 import { FailureObserver, type FailureSources } from './failure/observe.ts';
@@ -46,7 +50,7 @@ export interface MonitoredVault extends VaultSources {
   readonly instance: string | undefined;
   /** The unseal key holders. */
   readonly mention: readonly Actor[];
-  readonly mounts: readonly ChangeSource[];
+  readonly mounts: readonly (ChangeSource & DataMount)[];
 }
 
 export interface Observed<K extends 'seals' | 'failures'> {
@@ -57,6 +61,7 @@ export interface Observed<K extends 'seals' | 'failures'> {
 export function monitorSeals(
   options: SharedMonitorOptions,
   vault: MonitoredVault,
+  data: DataGuard,
   symptoms: () => readonly string[],
 ): Observed<'seals'> {
   const { mention, cluster } = vault;
@@ -72,17 +77,26 @@ export function monitorSeals(
     everyMs: options.pollMs,
     isFixedRate: true,
     timeoutMs: undefined,
-    observe: (call, state) => observer.observe(call, state, symptoms()),
+    observe: async (call, state) => data.review(await observer.observe(call, state, symptoms()), call),
     forget: () => observer.forget(),
     record: { ...sealRecord, instance: vault.instance },
     reconcile: reconcileSeals,
     storedForm: { write: hideFaultIncident, read: restoreFaultIncident },
     cards: {
       incident: (state, incident) =>
-        named(sealCard(state, incident, { ...wording, unreachable: cluster.health().unreachable })),
+        named(
+          data.isLost && incident.calmSince !== undefined
+            ? noAllClearCard
+            : sealCard(state, incident, { ...wording, unreachable: cluster.health().unreachable }),
+        ),
       complete: (card, incident, call) =>
-        withInterruptedChanges(card, pastSealOutage(incident), vault.mounts, call),
-      entry: (entry, state, at) => named(sealEntryCard(entry, state, { ...wording, at })),
+        withInterruptedChanges(card, data.isLost ? undefined : pastSealOutage(incident), vault.mounts, call),
+      entry: (entry, state, at) =>
+        named(
+          data.isLost && entry.state === 'success'
+            ? noAllClearCard
+            : sealEntryCard(entry, state, { ...wording, at }),
+        ),
       duplicate: (incident) => named(duplicateSealCard(incident)),
     },
     onDecided(...states) {
@@ -93,6 +107,28 @@ export function monitorSeals(
     },
   });
   return { monitor, observer };
+}
+
+export function monitorData(options: SharedMonitorOptions, vault: MonitoredVault): DataGuard {
+  const { mounts, instance, shownName } = vault;
+  const observer = new DataObserver({ ...options, mounts, instance });
+  const health = () => mounts.flatMap(({ secretSync }) => secretSync.syncHealth());
+  const monitor = new Monitor({
+    ...withClusterTiming(options),
+    kind: 'data',
+    subject: 'Vault data',
+    // The all-clear after a seal waits for this monitor.
+    runsAlone: true,
+    timeoutMs: dataCheckTimeoutMs,
+    observe: (call, state) => observer.observe(call, state),
+    forget: () => observer.forget(),
+    record: { ...dataRecord, instance },
+    cards: {
+      incident: (_, incident) => aboutVault(shownName, dataCard(incident, health(), vault)),
+      duplicate: duplicateDataCard,
+    },
+  });
+  return new DataGuard(monitor, observer, options.clock);
 }
 
 export function monitorSync(

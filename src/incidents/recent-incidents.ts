@@ -3,6 +3,7 @@
 import type { Call } from '../core/async/call.ts';
 import type { RecordKind, RecordStore } from '../engine/records/records.ts';
 import { clusterRecord } from './cluster/incidents.ts';
+import { dataRecord } from './data/incidents.ts';
 import { failureRecord } from './failure/incidents.ts';
 import { incidentHistory, uniqueIncidents } from './history.ts';
 import type { Incidents } from './incident.ts';
@@ -14,6 +15,7 @@ type StoredIncidents = Incidents & { readonly faultIncidents?: Incidents['incide
 
 const kinds: readonly { readonly record: RecordKind<StoredIncidents>; readonly subject: string }[] = [
   { record: sealRecord, subject: 'Vault or one of its nodes' },
+  { record: dataRecord, subject: 'data that Vault may have lost' },
   { record: linkRecord, subject: 'External Secrets, a secret store or Vault’s TLS certificate' },
   { record: failureRecord, subject: 'failing ExternalSecrets' },
   { record: clusterRecord, subject: 'an unavailable cluster' },

@@ -90,6 +90,8 @@ export interface SyncHealth {
   readonly isBehind: boolean;
   /** Whether the bot sees an available pod of the controller. */
   readonly hasController: boolean;
+  /** The Deployments of the controller. */
+  readonly controllers?: readonly { readonly namespace: Namespace; readonly name: ResourceName }[];
 }
 
 /** The `SyncFailure.group` of the failures that a store causes. Incidents are stored under it, so it must not change. */
@@ -192,11 +194,24 @@ export function syncAdvice(problem: SyncProblem): readonly Inline[] {
       shell`kubectl logs ${deployment} --tail=50`,
     ];
   return isScaledDown
-    ? [
-        'Its Deployment is scaled to zero. Correct that in Git, or run ',
-        shell`kubectl scale ${deployment} --replicas=1`,
-      ]
+    ? ['Its Deployment is scaled to zero. Correct that in Git, or run ', scaleCommand(deployment, 1)]
     : ['Its Deployment has no available pod. Find out why: ', shell`kubectl describe ${deployment}`];
+}
+
+/** Returns a line for each Deployment of the controller. */
+export function scaleControllerCommands(
+  { cluster, controllers = [] }: Pick<SyncHealth, 'cluster' | 'controllers'>,
+  replicas: 0 | 1,
+): readonly (readonly Inline[])[] {
+  const scale = (name: string, namespace: Namespace): ShellCommand =>
+    scaleCommand(shell`deployment/${name}${inClusterFlags(cluster, namespace)}`, replicas);
+  if (controllers.length > 0) return controllers.map(({ name, namespace }) => [scale(name, namespace)]);
+  const usual = Namespace.parse('external-secrets');
+  return [['Chatelaine can’t find its Deployment. With the usual names, run ', scale(usual, usual)]];
+}
+
+function scaleCommand(deployment: ShellCommand, replicas: 0 | 1): ShellCommand {
+  return shell`kubectl scale ${deployment} --replicas=${replicas}`;
 }
 
 function inClusterFlags(cluster: ClusterName | undefined, namespace: Namespace | undefined): ShellCommand {

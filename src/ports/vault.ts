@@ -293,6 +293,8 @@ export interface Replica {
   /** Whether the server is Vault or OpenBao. Absent until the bot has identified the server. */
   readonly product?: VaultProduct;
   readonly clusterName?: string;
+  /** Changes when Vault is initialised again. A sealed node doesn't report it. */
+  readonly clusterId?: string;
   /**
    * The unseal progress of a sealed node that uses unseal keys: how many were entered, how many are required, and how
    * many exist.

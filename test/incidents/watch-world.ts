@@ -38,6 +38,9 @@ export interface WatchWorld {
   certificate?: ExpiringCertificate | undefined;
   /** How old an earlier result could be, for each check of Vault's requests. */
   readonly faultMaxAges: (number | undefined)[];
+  metadata(path: string): Promise<unknown>;
+  /** If set, the pods that start afterwards find a scheduled rotation due, and run it with this. */
+  rotate?: () => Promise<string>;
   slackDown: boolean;
   /** Slack waits for this before it accepts a new message. */
   slackGate: Promise<void>;
@@ -80,6 +83,12 @@ export class AbsentLeases implements Leases {
   }
 }
 
+class AlwaysDue extends MetadataCache {
+  override async overdue() {
+    return { checked: 1, unreadable: 0, overdue: [{ autoBy: 'U0ADA0001' }] };
+  }
+}
+
 export interface WatchWorldOptions {
   /** Replaces the mock Vault. */
   readonly watched?: Pick<Vault, 'replicas'>;
@@ -109,6 +118,7 @@ export async function startWatchWorld(options: WatchWorldOptions = {}): Promise<
     messages,
     cluster,
     faultMaxAges: [],
+    metadata: () => Promise.reject(fault('vault-missing')),
     slackDown: false,
     slackGate: Promise.resolve(),
     slackAsked: 0,
@@ -133,6 +143,8 @@ export async function startWatchWorld(options: WatchWorldOptions = {}): Promise<
           fleet: layoutOfOne,
           optionsOf: () => ({
             vault: {
+              mount: adapter.vault.mount,
+              metadata: (path) => world.metadata(path),
               replicas: (call) => (watched ?? adapter.vault).replicas(call),
               async fault(_call, maxAgeMs) {
                 world.faultMaxAges.push(maxAgeMs);
@@ -147,7 +159,12 @@ export async function startWatchWorld(options: WatchWorldOptions = {}): Promise<
               'awaitSync',
             ]),
             missingKeys: async () => ['api-key', 'token'],
-            metadataCache: new MetadataCache({
+            nightly: world.rotate && {
+              hours: { from: 0, to: 24, zone: 'UTC' },
+              rotate: world.rotate,
+              checkIntervalMs: pollMs,
+            },
+            metadataCache: new (world.rotate ? AlwaysDue : MetadataCache)({
               vault: adapter.vault,
               clock: systemClock,
               records: recordsIn(reached),

@@ -71,7 +71,7 @@ export const commandCases: Readonly<Record<string, CommandCase>> = {
   'kubectl logs -n ${} ${} --tail=50': { fill: [['default', 'asked']] },
   'kubectl logs ${} --tail=50': { fill: [['deployment/chatelaine -n chatelaine']] },
   'kubectl describe ${}': { fill: [['deployment/chatelaine -n chatelaine'], ['clustersecretstore vault']] },
-  'kubectl scale ${} --replicas=1': { runBy: 'test/real/outages.test.ts' },
+  'kubectl scale ${} --replicas=${}': { runBy: 'test/real/outages.test.ts' },
   'kubectl describe pod -n ${} ${}': { fill: [['default', 'asked']] },
   'kubectl delete pod -n ${} ${}': { fill: [['default', 'asked']] },
   'kubectl get pvc -n ${}': { fill: [['chatelaine']] },

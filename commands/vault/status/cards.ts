@@ -27,6 +27,11 @@ import {
 } from './health.ts';
 
 export function vaultStatusCard(vaultStatus: VaultStatus): Card {
+  // After a loss, the other advice, such as starting External Secrets, could overwrite the only copies.
+  return { ...healthCard(vaultStatus), ...(isAvailable(vaultStatus) && vaultStatus.dataLoss) };
+}
+
+function healthCard(vaultStatus: VaultStatus): Card {
   const { replicas, raft, session, stores, secrets, staleCacheNotes, fault, certificate, now } = vaultStatus;
   const isDown = !isAvailable(vaultStatus);
   const addresses = new Map(replicas.map(({ name, address }) => [name, address]));

@@ -1,5 +1,6 @@
 /** Decides whether Vault and each of its nodes are healthy. */
 
+import type { Card } from '../../../src/core/cards/card.ts';
 import { describeOutage } from '../../../src/incidents/seal/wording.ts';
 import type { Store, SyncedSecret } from '../../../src/ports/secret-sync.ts';
 import type { SyncOutage } from '../../../src/ports/sync-health.ts';
@@ -27,8 +28,10 @@ export function isHealthy({
   fault,
   outages,
   secrets,
+  dataLoss,
 }: VaultStatus): boolean {
   return (
+    dataLoss === undefined &&
     replicas.every(isUp) &&
     replicas.some(({ state }) => state === 'active') &&
     fault === undefined &&
@@ -57,6 +60,8 @@ export interface VaultStatus {
   readonly staleCacheNotes: readonly string[];
   /** The clusters that use this Vault, but that the bot can't watch right now. */
   readonly unreachable?: readonly string[] | undefined;
+  /** What to do, while Vault may have lost data. */
+  readonly dataLoss?: Card | undefined;
   readonly now: number;
 }
 

@@ -10,6 +10,8 @@ import { type CommandContext, defineCommand } from '../../../src/dispatcher/comm
 import { uncheckedSources } from '../../../src/dispatcher/facts/queries.ts';
 import { reportFreezes } from '../../../src/dispatcher/signed-state.ts';
 import type { View } from '../../../src/engine/operation.ts';
+import { lossCard } from '../../../src/incidents/data/cards.ts';
+import { readKnownLosses } from '../../../src/incidents/data/open-losses.ts';
 import { resyncPortOf } from '../../../src/incidents/resync/mounts.ts';
 import { anythingIn } from '../../../src/permissions/freeze-scope.ts';
 import { secretsIn } from '../../../src/permissions/visible-secrets.ts';
@@ -81,13 +83,18 @@ interface ReadStatus extends SelectedVault {
 
 async function readStatus(
   selected: SelectedVault,
-  { actor, clock, call }: CommandContext,
+  { actor, clock, call, records, noSigningKey }: CommandContext,
 ): Promise<ReadStatus> {
   const { views } = selected;
   const [{ vault, permissions }] = views;
   const cluster = joinHealth(views);
   const isInVisibleCluster = clusterFilter(views, actor);
-  const [{ replicas, fault }, raft] = await Promise.all([readNodes(vault, call), vault.raft(call)]);
+  const [{ replicas, fault }, raft, losses] = await Promise.all([
+    readNodes(vault, call),
+    vault.raft(call),
+    readKnownLosses({ records, call, noSigningKey }),
+  ]);
+  const { incident } = losses.find(({ instance }) => instance === selected.recordName) ?? {};
   const loaded = selected.views.filter((view) => view.cluster.health().ready).map((view) => view.secretSync);
   const secretSync = loaded.length === 0 ? undefined : resyncPortOf(loaded);
   const isVisible = ({ namespace }: Pick<Store, 'namespace'>): boolean =>
@@ -107,6 +114,13 @@ async function readStatus(
     secrets: secretSync?.externalSecrets().filter(isInVisibleCluster) ?? [],
     staleCacheNotes: staleCacheLines(cluster),
     unreachable: cluster.health().unreachable,
+    dataLoss:
+      incident &&
+      lossCard(
+        incident.loss,
+        views.flatMap((view) => view.secretSync.syncHealth()).filter(isInVisibleCluster),
+        selected.name,
+      ),
     now: clock.now(),
   };
   return {

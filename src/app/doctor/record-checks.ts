@@ -5,6 +5,8 @@ import type { Operation } from '../../engine/operation.ts';
 import { announcedFreezes } from '../../freeze/announced-freezes.ts';
 import { freezeRecord } from '../../freeze/state.ts';
 import { clusterRecord } from '../../incidents/cluster/incidents.ts';
+import { dataRecord } from '../../incidents/data/incidents.ts';
+import { dataConfirmation } from '../../incidents/data/open-losses.ts';
 import { failureRecord } from '../../incidents/failure/incidents.ts';
 import { incidentHistory } from '../../incidents/history.ts';
 import { linkRecord } from '../../incidents/link/incidents.ts';
@@ -29,6 +31,8 @@ export function recordChecks(operations: readonly Operation[] | undefined): read
     checkOf(announcedFreezes),
     checkOf(clusterRecord),
     checkOf(confirmationRecords),
+    checkOf(dataConfirmation),
+    checkOf(dataRecord),
     checkOf(deletedPathKind),
     checkOf(failureRecord),
     checkOf(freezeRecord),

@@ -5,6 +5,7 @@ import { findUnfinishedChanges } from '../../catalog/unfinished-changes.ts';
 import { type AnnounceOptions, announceFreezes } from '../../freeze/announce.ts';
 import type { FreezeStatus } from '../../freeze/state.ts';
 import { unavailableClusters } from '../../incidents/cluster/observe.ts';
+import type { DataMount } from '../../incidents/data/observe.ts';
 import type { Chain } from '../../incidents/decide.ts';
 import { clusterOfFailure } from '../../incidents/failure/clusters.ts';
 import type { FailureSources } from '../../incidents/failure/observe.ts';
@@ -16,6 +17,7 @@ import {
   type MonitoredVault,
   monitorCertificates,
   monitorClusters,
+  monitorData,
   monitorFailures,
   monitorSeals,
   monitorSnapshots,
@@ -34,13 +36,16 @@ import { type Readings, unlessQuiet, type Watcher } from './watcher.ts';
 
 /** The options that differ between mounts. */
 export interface MountOptions
-  extends Pick<MonitoredVault, 'vault' | 'cluster'>,
+  extends Pick<MonitoredVault, 'cluster'>,
     Pick<ReminderOptions, 'metadataCache'>,
     Pick<FailureSources, 'missingKeys' | 'reportsFailure'> {
+  readonly vault: MonitoredVault['vault'] & DataMount['vault'];
   readonly secretSync: ResyncOptions['secretSync'] & FailureSources['secretSync'] & SyncSources['secretSync'];
   /** The settings for scheduled rotation. Absent if no hours are configured for it. */
-  readonly nightly?: Pick<ScheduledRotationOptions, 'hours' | 'rotate'>;
+  readonly nightly?: Nightly;
 }
+
+type Nightly = Pick<ScheduledRotationOptions, 'hours' | 'rotate'>;
 
 export interface AlertOptions
   extends Omit<SharedMonitorOptions, 'rules' | 'chain'>,
@@ -61,7 +66,9 @@ export interface AlertOptions
   optionsOf(mount: FleetMount): MountOptions;
 }
 
-interface WatchedMount extends AlertOptions, MountOptions, ChangeSource {
+type CatalogQueries = ChangeSource & Pick<DataMount, 'cachedPaths'>;
+
+interface WatchedMount extends AlertOptions, MountOptions, CatalogQueries {
   readonly id: string;
   readonly vaultName: string;
   /** Keeps the records of this mount's watchers apart from those of other mounts. Undefined for the main mount. */
@@ -75,12 +82,17 @@ export function watchAlerts(options: AlertOptions): Watcher {
   const monitors = createMonitors(options, mounts);
   const { seals, sync, failures, certificates, snapshots, clusters } = monitors;
   const observed = [...seals, ...failures];
-  const all = [...observed.map(({ monitor }) => monitor), sync, certificates, snapshots, clusters].filter(
-    (each) => each !== undefined,
-  );
+  const all = [
+    ...observed.map(({ monitor }) => monitor),
+    ...seals.map(({ data }) => data.monitor),
+    sync,
+    certificates,
+    snapshots,
+    clusters,
+  ].filter((each) => each !== undefined);
   const counts = options.countsWork === true ? mounts.map((mount) => new WorkCount(mount)) : [];
   const [nightly, ...laterNightly] = mounts.flatMap((each) =>
-    each.nightly ? [{ ...each, ...each.nightly }] : [],
+    each.nightly ? [{ ...each, ...unlessDataIsLost(each.nightly, each, monitors) }] : [],
   );
   return {
     loops: () => [
@@ -110,6 +122,15 @@ export function watchAlerts(options: AlertOptions): Watcher {
 
 type Monitors = ReturnType<typeof createMonitors>;
 
+function unlessDataIsLost(nightly: Nightly, { vaultName }: WatchedMount, { seals }: Monitors): Nightly {
+  const { data } = seals.find(({ vault }) => vault.name === vaultName) ?? {};
+  return {
+    ...nightly,
+    rotate: async (due, by, night, call) =>
+      (await data?.verify(call)) ? nightly.rotate(due, by, night, call) : 'stopped',
+  };
+}
+
 function createMonitors(options: AlertOptions, mounts: readonly WatchedMount[]) {
   const { fleet, failingMs: graceMs, stableMs } = options;
   const shared = { ...options, home: fleet.home, rules: { graceMs, stableMs }, chain };
@@ -124,8 +145,9 @@ function createMonitors(options: AlertOptions, mounts: readonly WatchedMount[]) 
       instance: otherVaultName(fleet, { vault: name }),
       shownName: shownVaultName(fleet, name),
     };
-    const { monitor, observer } = monitorSeals(shared, vault, () => symptomsOf(name, sync, own));
-    return { vault, monitor, observer, resync: new ResyncLoop(vault, monitor.store) };
+    const data = monitorData(shared, vault);
+    const { monitor, observer } = monitorSeals(shared, vault, data, () => symptomsOf(name, sync, own));
+    return { vault, monitor, observer, data, resync: new ResyncLoop({ ...vault, data }, monitor.store) };
   });
   function chain(): Chain {
     const known = seals.filter(({ monitor }) => monitor.store.isLeader() && monitor.seen !== undefined);
@@ -136,6 +158,7 @@ function createMonitors(options: AlertOptions, mounts: readonly WatchedMount[]) 
           { state: monitor.store.state, isFailing: observer.evidence.isFailing() },
         ]),
       ),
+      hasDataLoss: seals.some(({ data }) => data.isLost),
       sync: sync.store.state,
       mounts: new Map(
         failures.map(({ mount, monitor, observer }) => [
@@ -170,7 +193,7 @@ function watchedMounts(options: AlertOptions): readonly WatchedMount[] {
     return {
       ...options,
       ...own,
-      ...changesIn(own),
+      ...catalogQueries(own),
       id,
       vaultName: mount.vault,
       home: fleet.home,
@@ -183,8 +206,23 @@ function watchedMounts(options: AlertOptions): readonly WatchedMount[] {
 /** An all-clear waits this long for Vault's metadata. A later edit adds the rest. */
 const metadataWaitMs = 500;
 
-function changesIn({ cluster, secretSync, metadataCache }: MountOptions): ChangeSource {
+function catalogQueries({ vault, cluster, secretSync, metadataCache }: MountOptions): CatalogQueries {
   return {
+    async cachedPaths(call) {
+      if (!cluster.health().ready) return [];
+      const { paths } = await metadataCache.catalog(secretSync.externalSecrets(), call, {
+        isOffline: true,
+        maxAgeMs: Number.POSITIVE_INFINITY,
+      });
+      // The getter unpacks the metadata of one path at a time.
+      return paths.map(({ path, facts }) => ({
+        mount: vault.mount,
+        path,
+        get metadata() {
+          return facts.metadata;
+        },
+      }));
+    },
     async interruptedBy(outage, call) {
       if (!cluster.health().ready) return { targets: [], isComplete: false };
       const secrets = secretSync.externalSecrets().filter(outage.affects);

@@ -61,6 +61,7 @@ async function fetchReplica(
     ...replica,
     version,
     clusterName,
+    clusterId: seal.cluster_id,
     unsealKey: unsealKeyOf(seal),
     ...replicaState(seal, leaderResponse),
   };

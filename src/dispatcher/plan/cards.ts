@@ -19,6 +19,11 @@ const headings = {
     title: 'This may not do what you expect. Run it anyway?',
     label: 'Run anyway',
   },
+  'data-lost': {
+    state: 'warning',
+    title: 'This may overwrite the only copy of a value. Run it anyway?',
+    label: 'Run anyway',
+  },
   undeliverable: {
     state: 'warning',
     title: 'The new value may not reach its apps. Change it anyway?',

@@ -2,12 +2,16 @@
 
 import type { PlanAction, PlanStep } from '../../core/plan.ts';
 import type { StoredNote } from '../../core/request-notes.ts';
+import { readKnownLosses } from '../../incidents/data/open-losses.ts';
+import type { Command, CommandContext } from '../command.ts';
 
 /** The code of such a note. */
-export type Hazard = 'undeliverable';
+export type Hazard = 'data-lost' | 'undeliverable';
 
 /** An undo has none of these steps. */
 const newValues: readonly PlanAction[] = ['write', 'rotate-role', 'create-user'];
+
+const overwrites: readonly PlanAction[] = [...newValues, 'restore', 'sync'];
 
 export function findHazard(
   command: string,
@@ -15,6 +19,17 @@ export function findHazard(
   notes: readonly StoredNote[],
 ): Hazard | undefined {
   const has = (hazard: Hazard): boolean => notes.some(({ code }) => code === hazard);
+  if (has('data-lost') && steps.some(({ action }) => overwrites.includes(action))) return 'data-lost';
   const canWait = command !== 'secret leaked' && steps.some(({ action }) => newValues.includes(action));
   return canWait && has('undeliverable') ? 'undeliverable' : undefined;
+}
+
+/** Warns a command that can force a sync, while its Vault may have lost data. */
+export async function noteDataLoss(context: CommandContext, { permission }: Command): Promise<void> {
+  if (permission !== 'rotate' && permission !== 'set' && permission !== 'sync') return;
+  const { fleet, targetVault, stages, addNote } = context;
+  const only = stages === undefined ? targetVault : undefined;
+  const losses = await readKnownLosses(context);
+  if (losses.some(({ instance = fleet.main.vault }) => (only ?? instance) === instance))
+    addNote?.('data-lost');
 }

@@ -14,7 +14,7 @@ import type { DispatchRequest } from '../dispatcher-interface.ts';
 import { typedCommand } from '../help.ts';
 import { describeSurprise, type PlanOccasion, planCard } from './cards.ts';
 import { isDryRun, unknownPlan } from './flags.ts';
-import { findHazard } from './hazards.ts';
+import { findHazard, noteDataLoss } from './hazards.ts';
 import { answerActions, saveAnswers } from './mounts.ts';
 import { readOnlyContext } from './read-only.ts';
 import { assertWorkNotFrozen, stepsOfWork } from './steps.ts';
@@ -48,6 +48,7 @@ interface Request extends Pick<DispatchRequest, 'command' | 'rawArgs' | 'replyTo
 /** Runs a command's handler. A dry run takes the same path as a real run, up to the first change. */
 export async function runReviewed(given: CommandContext, typed: Request, args: unknown): Promise<Answer> {
   if (isReadOnly(typed.command)) return typed.command.run(given, args);
+  await noteDataLoss(given, typed.command);
   const routed = withInputKept(given);
   const request = await takeAnswer(routed, typed, args);
   const { command, rawArgs } = request;
@@ -142,10 +143,11 @@ function withReview(context: CommandContext, request: Request): CommandContext {
   return { ...context, reviewPlan, reviewWork, inView: (view) => withReview(context.inView(view), request) };
 }
 
-/** Scripts and agents can't answer a question, and only a new value, a schedule or a deletion can bring a surprise. */
-function mayAsk({ command: { permission, asksAboutMounts }, rawArgs, replyTo }: Request): boolean {
+/** Scripts and agents can't answer a question, and only a new value, a schedule, a deletion or lost data can bring a surprise. */
+function mayAsk({ command: { permission, asksAboutMounts }, rawArgs, replyTo, notes }: Request): boolean {
   const changesValues = permission === 'rotate' || permission === 'set' || rawArgs['deleteLeaked'] === true;
-  const maySurprise = changesValues || asksAboutMounts?.(rawArgs) === true;
+  const maySurprise =
+    changesValues || notes().some(({ code }) => code === 'data-lost') || asksAboutMounts?.(rawArgs) === true;
   return maySurprise && replyTo['surface'] === 'slack' && rawArgs['confirm'] !== true;
 }
 

@@ -34,6 +34,8 @@ export interface ResyncOptions {
   readonly clock: Clock;
   readonly log: Log;
   readonly pollMs: number;
+  /** A sync from a Vault with other data could overwrite the only copy of a value. */
+  readonly data: { readonly isIntact: boolean; readonly isLost: boolean };
   readonly resyncTimings?: Partial<ResyncTimings>;
 }
 
@@ -55,8 +57,8 @@ export interface ResyncTimings {
  * time and verifies each. It triggers both by setting annotations, whose values are derived from the incident. A pod
  * that takes over therefore sets the same values, and triggers nothing twice.
  *
- * A resync stops when Vault is sealed again or another pod becomes the leader. It writes no secret, and needs neither
- * Slack nor Vault.
+ * A resync stops when Vault is sealed again or another pod becomes the leader. It writes no secret, and doesn't need
+ * Slack.
  */
 export class ResyncLoop {
   readonly #options: ResyncOptions;
@@ -84,6 +86,7 @@ export class ResyncLoop {
     const open = findOpenIncident(this.#incidents.state);
     if (open?.resync === undefined || open.resync.endedAt !== undefined) return undefined;
     if (!this.#incidents.isLeader() || !this.#options.cluster.health().ready) return undefined;
+    if (!this.#options.data.isIntact) return undefined;
     return { number: open.number, failedSince: earliestEffectOf(open), resync: open.resync };
   }
 
@@ -105,6 +108,7 @@ export class ResyncLoop {
     while (!signal.aborted) {
       const seen = this.#incidents.state;
       if (!this.#incidents.isLeader() || findOpenIncident(seen)?.resync?.since !== resync.since) return;
+      if (this.#options.data.isLost) return;
       await this.#incidents.waitForChange(seen, this.#options.pollMs, signal);
     }
   }

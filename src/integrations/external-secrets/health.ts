@@ -71,9 +71,19 @@ export class OperatorHealth {
     const limit = now - (now - lastRefresh > stalledMs ? stalledMs : backlogMs);
     const overdue = firstDue < limit ? secrets.filter((each) => this.#scheduleOf(each).dueAt < limit) : [];
     const outages = this.#outages(secrets, overdue, lastRefresh).filter((each) => each.secrets.length > 0);
-    const hasController = this.#deploymentsOf('controller').some(({ available }) => available > 0);
+    const controllers = this.#deploymentsOf('controller');
+    const hasController = controllers.some(({ available }) => available > 0);
     const isBehind = firstDue < now - stalledMs;
-    return [{ outages, lastRefresh, expectsRefresh: Number.isFinite(firstDue), isBehind, hasController }];
+    return [
+      {
+        outages,
+        lastRefresh,
+        expectsRefresh: Number.isFinite(firstDue),
+        isBehind,
+        hasController,
+        controllers,
+      },
+    ];
   }
 
   /** If all Deployments of a part have been deleted, returns the last one that this process saw, without pods. */

@@ -137,7 +137,7 @@ export async function planVersion(context: VersionContext, request: VersionReque
     ...planLoginChecks(context, { ...facts, action, isRestore, destroysPrevious }),
     destroysPrevious: destroysPrevious || undefined,
     ...(!isRestore && planForKeys(context, request, { metadata, keys, created })),
-    ...(mode === 'none' && { skipsRestart: true as const }),
+    ...restartFields(mode),
     lastProvenVersion: readVerifiedVersion(metadata),
     ...(hasNoEarlierWrite(metadata) && { hasNoEarlierWrite: true as const }),
   };
@@ -197,6 +197,10 @@ function planForKeys(
     ...(loginChecksAt(context, path, created).length > 0 && { created }),
     ...(finishesLeak === true && planLeakedVersions(context, [{ path, metadata, written: keys }])),
   };
+}
+
+function restartFields(mode: RestartMode): Pick<VersionState, 'skipsRestart'> {
+  return mode === 'none' ? { skipsRestart: true } : {};
 }
 
 function hasNoEarlierWrite(metadata: PathMetadata): boolean {

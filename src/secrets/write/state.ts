@@ -32,6 +32,7 @@ export interface VersionState extends DeliveryState, Pick<ValueWrite, 'issued' |
   readonly write: WriteProgress;
   readonly lastProvenVersion?: number | undefined;
   readonly hasNoEarlierWrite?: true | undefined;
+  readonly skipsRestart?: true | undefined;
   readonly destroysPrevious?: boolean | undefined;
   readonly dropsWorking?: DroppedVersion | undefined;
   readonly confirms?: KeyName[] | undefined;

@@ -5,7 +5,7 @@ import { storedCommand } from '../../../core/cards/message.ts';
 import { shell } from '../../../core/cards/shell-command.ts';
 import { clauseOf } from '../../../core/reasons/phrase.ts';
 import { describeReason } from '../../../core/reasons/reason.ts';
-import { explainSyncFailure } from '../../../core/reasons/sync-failures.ts';
+import { explainSyncFailure, type SyncFailureCause } from '../../../core/reasons/sync-failures.ts';
 import type { SyncFailure } from '../../../ports/secret-sync.ts';
 import { loginAdvice, type StoreLogin, storeAdvice, storeGroupOf } from '../../../ports/sync-health.ts';
 import type { SecretSummary } from '../external-secret.ts';
@@ -52,6 +52,11 @@ function withStoreAdvice(
     : failure;
 }
 
+const valueErrors: ReadonlySet<SyncFailureCause | undefined> = new Set([
+  'template-failed',
+  'decoding-failed',
+] as const);
+
 function failureOf(secret: SecretSummary, warning: Warning | undefined): SyncFailure {
   const { name, ready } = secret;
   const base = { ...name, since: ready.since };
@@ -77,7 +82,7 @@ function failureOf(secret: SecretSummary, warning: Warning | undefined): SyncFai
   return {
     ...base,
     ...flags,
-    ...((cause === 'template-failed' || cause === 'decoding-failed') && { rejectsValue: true }),
+    ...(valueErrors.has(cause) && { rejectsValue: true }),
     description: clauseOf(phrase),
     ...(fix !== undefined && { fix }),
     group: causedByVault ? describeStore(secret) : failureGroup(cause ?? 'unrecognised'),

@@ -1,0 +1,93 @@
+/** The cards for a Vault that may have lost data. */
+
+import { botCommand } from '../../core/cards/bot-command.ts';
+import type { Action, Card, Inline, Text } from '../../core/cards/card.ts';
+import type { Actor } from '../../core/names/names.ts';
+import { uniqueBy } from '../../core/unique-by.ts';
+import { type SyncHealth, scaleControllerCommands } from '../../ports/sync-health.ts';
+import { duplicateCard, lateLine } from '../cards.ts';
+import { isoTime } from '../incident.ts';
+import { type DataIncident, type DataLoss, resumedTitle } from './incidents.ts';
+import { fullPath } from './versions.ts';
+
+const statusAction: Action = { label: 'Vault status', command: botCommand('vault status') };
+
+const titles: Readonly<Record<DataLoss['code'], string>> = {
+  'other-cluster': 'Vault was replaced or initialised again, and may have lost its data',
+  'older-data': 'Vault has lost recent changes',
+};
+
+/** Threat: a forged incident names the Deployment to stop. So the commands come from `health`, which isn't stored. */
+export function dataCard(
+  incident: DataIncident,
+  health: readonly SyncHealth[],
+  { mention, shownName }: { readonly mention: readonly Actor[]; readonly shownName: string | undefined },
+): Card {
+  const { loss, number, since, confirmedBy } = incident;
+  const details = [[`Incident ${number}, first seen `, { time: since }, '.'], ...lateLine(incident)];
+  if (confirmedBy !== undefined)
+    return {
+      state: 'info',
+      title: resumedTitle,
+      lines: [[{ person: confirmedBy }, ' confirmed Vault’s data.'], ...restartLines(health)],
+      actions: [statusAction],
+      details: [describeLoss(loss), ...details],
+    };
+  const card = lossCard(loss, health, shownName);
+  const people = mention.flatMap((person): Inline[] => [{ person }, ' ']);
+  return {
+    ...card,
+    isLoud: true,
+    lines: [[...people, ...describeLoss(loss)], ...(card.lines ?? [])],
+    details,
+  };
+}
+
+/** Names no path, so that anyone may see it. */
+export function lossCard({ code }: DataLoss, health: readonly SyncHealth[], vault: string | undefined): Card {
+  const confirmCommand = botCommand('vault confirm', { item: 'data', vault });
+  return {
+    state: 'failure',
+    title: titles[code],
+    lines: [
+      'The Kubernetes Secrets may have the only copies, and a sync can overwrite or delete them. Stop External Secrets now, and keep Flux or Argo CD from starting it again:',
+      ...scaleLines(health, 0),
+      [
+        'Then follow docs/runbooks/restore.md. Chatelaine starts no resync or scheduled rotation until someone runs ',
+        confirmCommand,
+      ],
+    ],
+    actions: [{ label: 'Resume syncs', command: confirmCommand.with({ plan: 'ask' }) }],
+  };
+}
+
+export function restartLines(health: readonly SyncHealth[]): readonly Text[] {
+  return ['If you stopped External Secrets, start it again:', ...scaleLines(health, 1)];
+}
+
+function scaleLines(health: readonly SyncHealth[], replicas: 0 | 1): readonly Text[] {
+  const clusters = health.length === 0 ? [{}] : uniqueBy(health, ({ cluster = '' }) => cluster);
+  return clusters.flatMap((each) => scaleControllerCommands(each, replicas));
+}
+
+function describeLoss(loss: DataLoss): readonly Inline[] {
+  if (loss.code === 'other-cluster') return ['Vault’s cluster ID changed.'];
+  const { lost } = loss;
+  return [
+    `Version ${lost.version} of ${fullPath(lost)}, written `,
+    { time: isoTime(lost.at) },
+    ', went missing. The likely cause is a restore of an older snapshot.',
+  ];
+}
+
+/** Takes the place of an outage's all-clear. */
+export const noAllClearCard: Card = {
+  state: 'warning',
+  title: 'Vault is up, but may have lost data',
+  lines: ['Chatelaine hasn’t resynced anything. A separate alert says what to do.'],
+  actions: [statusAction],
+};
+
+export function duplicateDataCard(incident: DataIncident): Card {
+  return duplicateCard(incident, statusAction);
+}

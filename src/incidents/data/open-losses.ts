@@ -1,0 +1,89 @@
+/** Tells any process which Vaults may have lost data, and stores a person's word that the bot may go on. */
+
+import { z } from 'zod';
+import { type Call, within } from '../../core/async/call.ts';
+import { isRecoverable } from '../../core/async/interruption.ts';
+import { StoredActor } from '../../core/names/names.ts';
+import type { RecordKind, RecordStore } from '../../engine/records/records.ts';
+import { isFromTerminal } from '../../engine/records/signature.ts';
+import { timestamp } from '../incident.ts';
+import { type DataIncident, dataRecord, findOpenLoss } from './incidents.ts';
+
+/** `since` identifies the incident, so that a confirmation never covers a later one. */
+const DataConfirmation = z.strictObject({
+  since: timestamp,
+  by: StoredActor,
+  note: z.string().max(200).optional(),
+});
+
+type DataConfirmation = z.infer<typeof DataConfirmation>;
+
+/** It is apart from the incident, which only the leader writes, and which the CLI can't sign. */
+export const dataConfirmation: RecordKind<DataConfirmation> = {
+  role: 'data-confirmation',
+  schema: DataConfirmation,
+  replacesUnsigned: true,
+  terminalMaySign: ({ by }, signer) => isFromTerminal({ actor: by }, signer),
+};
+
+export interface OpenLoss {
+  /** The Vault's name. Undefined for the main Vault. */
+  readonly instance: string | undefined;
+  readonly incident: DataIncident;
+}
+
+/** Throws Kubernetes errors. */
+export async function readOpenLosses(records: RecordStore, call: Call): Promise<readonly OpenLoss[]> {
+  const found = (await records.of(dataRecord).list(call)).map(async ({ record, lease }) => {
+    const incident = findOpenLoss(record);
+    const loss = incident && {
+      incident,
+      instance: lease.name.slice(dataRecord.role.length + 1) || undefined,
+    };
+    return loss === undefined || (await readConfirmation(records, loss, call)) ? [] : [loss];
+  });
+  return (await Promise.all(found)).flat();
+}
+
+const readTimeoutMs = 5_000;
+
+/** For callers that also read the freezes, and so already report Leases that can't be read. */
+export async function readKnownLosses({
+  records,
+  call,
+  noSigningKey,
+}: {
+  readonly records: RecordStore;
+  readonly call: Call;
+  readonly noSigningKey?: unknown;
+}): Promise<readonly OpenLoss[]> {
+  if (noSigningKey !== undefined) return [];
+  return within(call, readTimeoutMs, 'reading incidents', (limited) =>
+    readOpenLosses(records, limited),
+  ).catch((error: unknown) => {
+    if (!isRecoverable(error, call)) throw error;
+    return [];
+  });
+}
+
+export async function readConfirmation(
+  records: RecordStore,
+  { instance, incident }: OpenLoss,
+  call: Call,
+): Promise<DataConfirmation | undefined> {
+  const { record } = (await records.of({ ...dataConfirmation, instance }).get(call)) ?? {};
+  return record?.since === incident.since ? record : undefined;
+}
+
+/** Safe to repeat. Throws Kubernetes errors. */
+export async function saveConfirmation(
+  records: RecordStore,
+  { instance, incident: { since } }: OpenLoss,
+  { by, note }: Omit<DataConfirmation, 'since'>,
+  call: Call,
+): Promise<void> {
+  const stored = records.of({ ...dataConfirmation, instance });
+  const confirmation = DataConfirmation.parse({ since, by: { ...by, name: by.name.slice(0, 120) }, note });
+  while ((await stored.save(await stored.get(call), confirmation, call)) === undefined)
+    call.signal.throwIfAborted();
+}

@@ -9,6 +9,7 @@ import type { StepContext } from '../engine/operation.ts';
 import { clusterKind } from '../ports/other-holders.ts';
 import { uniqueHolders } from './other-holders.ts';
 import { mayRestart, skipRestart } from './plan/restart-decision.ts';
+import { hasSwitched } from './pods/servers.ts';
 import {
   type DeliveryState,
   hasFailure,
@@ -69,6 +70,7 @@ function narrow<State extends DeliveryState>(
       ...state,
       readers: state.readers.filter(isInCluster),
       consumers: state.consumers.filter(isInCluster),
+      hasSwitchedElsewhere: state.consumers.some((each) => !isInCluster(each) && hasSwitched(each)),
     }),
     write: ({ readers, consumers }, change) => ({
       ...change,

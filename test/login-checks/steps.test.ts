@@ -76,7 +76,7 @@ describe('a server that accepts the new value and refuses the old one', () => {
 });
 
 describe('a server that keeps its old value', () => {
-  test('is red, and gets the old value back', async () => {
+  test('is orange, and gets the old value back', async () => {
     const { harness, logins } = open('ignores');
     const card = await harness.ask(rotate);
     expect(card).toMatchObject({

@@ -7,6 +7,7 @@ import type { Reason } from '../../core/reasons/reason.ts';
 import type { Pod } from '../../ports/pods.ts';
 import type { Workloads } from '../../ports/workloads.ts';
 import { type ConsumerProgress, type DeliveryState, formatWorkload } from '../state.ts';
+import { hasSwitched } from './servers.ts';
 
 /** Reads the cache. Returns undefined while that is loading, as it may be after a takeover. */
 export function findCreationRefusal(
@@ -29,6 +30,11 @@ export function hasNoPods(pods: readonly Pod[]): boolean {
   return pods.every(({ phase }) => phase === 'evicted');
 }
 
+interface OtherWorkloads extends Pick<DeliveryState, 'consumers'> {
+  /** Set by `splitByCluster`, which hides the workloads of other clusters. Never stored. */
+  readonly hasSwitchedElsewhere?: boolean;
+}
+
 interface Observation {
   readonly pods: readonly Pod[];
   readonly serving: number;
@@ -40,18 +46,14 @@ interface Observation {
  * another workload has switched to the new one.
  */
 export function notCreatedReason(
-  { consumers }: Pick<DeliveryState, 'consumers'>,
+  { consumers, hasSwitchedElsewhere = false }: OtherWorkloads,
   { before }: ConsumerProgress,
   { pods, serving, refusal }: Observation,
 ): Reason {
   const failure = { code: 'pods-not-created', serving, before: before?.health } as const;
   if (refusal === undefined) return failure;
   if (hasNoPods(pods)) return { ...failure, refusal, excuse: 'no-pod' };
-  return serving === 0 || consumers.some(hasSwitched)
+  return serving === 0 || hasSwitchedElsewhere || consumers.some(hasSwitched)
     ? { ...failure, refusal }
     : { code: 'pods-refused', refusal };
-}
-
-function hasSwitched({ state, reason }: ConsumerProgress): boolean {
-  return state === 'ready' || reason?.code === 'settling';
 }

@@ -40,9 +40,14 @@ export class ServerRestarts {
 function outcomeOf(server: ConsumerProgress): ServersOutcome | undefined {
   const { by, state, outdated } = server;
   if (by === 'nobody') return outdated === true ? 'stale' : 'switched';
-  if (state === 'ready' || state === 'gone') return 'switched';
-  if (!isUnfinished(server)) return servesUnverified(server) ? 'switched' : 'stale';
-  return isServing(server) ? 'switched' : undefined;
+  if (state === 'gone' || hasSwitched(server)) return 'switched';
+  return isUnfinished(server) ? undefined : 'stale';
+}
+
+/** Whether a restarted workload's new pods serve, even if they aren't verified yet. */
+export function hasSwitched(consumer: ConsumerProgress): boolean {
+  if (consumer.state === 'ready') return true;
+  return isUnfinished(consumer) ? isServing(consumer) : servesUnverified(consumer);
 }
 
 /** Whether the wait ran out although new pods are ready. Those refuse every client that isn't restarted. */

@@ -1,5 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { notCreatedReason } from '../../../src/delivery/pods/not-created.ts';
+import { splitByCluster } from '../../../src/delivery/rollout-order.ts';
 import { isBrokenByChange } from '../../../src/rollback/conditions.ts';
 import { FakeWorker } from '../../support/fake-worker.ts';
 import { openHarness } from '../../support/harness.ts';
@@ -41,4 +42,24 @@ test.each([
     { pods, serving, refusal: 'quota' },
   );
   expect(isBrokenByChange({ state: 'failed', reason })).toBe(expected);
+});
+
+test.each([
+  ['staging:shop', 'ready', undefined, true],
+  ['staging:shop', 'skipped', undefined, false],
+  ['prod:shop', 'late', { code: 'still-rolling-out' }, true],
+  ['prod:shop', 'working', { code: 'old-pod-running', isTerminating: true }, true],
+])('a server in %s that is %s (%j) justifies an undo in prod: %s', (namespace, state, reason, expected) => {
+  const client = { namespace: 'prod:shop', state: 'working', before: { health: 'healthy' } };
+  const [, prod] = splitByCluster({
+    fleet: { clusters: ['staging', 'prod'] },
+    view: {},
+    state: {
+      readers: [{ namespace: 'staging:shop' }, { namespace: 'prod:shop' }],
+      consumers: [{ namespace, state, reason }, client],
+      databaseUsers: [],
+    },
+  });
+  const found = notCreatedReason(prod.context.state, client, { pods: [pod()], serving: 1, refusal: 'quota' });
+  expect(isBrokenByChange({ state: 'failed', reason: found })).toBe(expected);
 });

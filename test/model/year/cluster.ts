@@ -82,7 +82,7 @@ export class HomelabCluster extends FakeCluster {
 
   #read({ name, keys, isPinned }: Secret): Data {
     const { data } = this.#store.read(name, isPinned ? 1 : undefined)!;
-    return Object.fromEntries(Object.keys(keys).map((key) => [key, data![key] as string]));
+    return Object.fromEntries(Object.keys(keys).map((key) => [key, data[key] as string]));
   }
 
   override async failures() {

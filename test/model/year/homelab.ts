@@ -105,7 +105,7 @@ export class Homelab {
   /** Lets time pass until the work is done. */
   async finish<T>(work: Promise<T>): Promise<T> {
     let isDone = false;
-    void Promise.allSettled([work]).then(() => {
+    void Promise.allSettled([work]).finally(() => {
       isDone = true;
     });
     if (!(await passTime(3 * hourMs, () => isDone))) throw new Error('The work never ended.');

@@ -52,7 +52,7 @@ export class User {
     const last = channel.messages.findLast(({ answers }) => answers === line);
     if (last === undefined || last.isPrivate) return;
     const path = line.split(' ')[2]!;
-    vault.overwrite(path, vault.store.read(path, vault.store.entry(path)!.current - 1)!.data!);
+    vault.overwrite(path, vault.store.read(path, vault.store.entry(path)!.current - 1)!.data);
   }
 
   async #enterValues({ links }: Card): Promise<void> {

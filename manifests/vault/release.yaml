@@ -55,6 +55,7 @@ spec:
         raft:
           enabled: true
           setNodeId: true
+          # The bot adds about 550 MB a month to the audit log. The kubelet rotates it. See docs/init.md#the-audit-log.
           config: |
             ui = true
             listener "tcp" {

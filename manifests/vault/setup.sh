@@ -2,10 +2,10 @@
 # Configures a new Vault or OpenBao for Chatelaine and External Secrets. Set BAO_ADDR or VAULT_ADDR, log in as an admin,
 # and run it. It is safe to run again. It uses the `bao` CLI if that is installed, and `vault` otherwise. Set BAO=vault
 # to override this.
-# Don't run it on a Vault that is already in use: it overwrites the Kubernetes auth configuration, the external-secrets
-# role and the settings of the kv mount. Use `chatelaine init vault` instead.
+# It replaces the policies and roles of the bot and the worker. It leaves any other existing mount, policy or role
+# alone, and prints what differs. To follow your chart values instead of the defaults, use `chatelaine init vault`.
 #
-# If Vault runs outside the cluster, set:
+# If Vault runs outside the cluster, set these. They replace an existing Kubernetes auth configuration.
 #   KUBERNETES_HOST       the API server's URL
 #   KUBERNETES_CA         the path of its CA certificate
 #   REVIEWER_JWT          a token for the ServiceAccount in token-reviewer.yaml
@@ -21,26 +21,66 @@ set -eu
 cd "$(dirname "$0")"
 if [ -n "${BAO:-}" ]; then bao=$BAO; elif command -v bao >/dev/null; then bao=bao; else bao=vault; fi
 
+# Stops the script if Vault gives no clear answer, so that an error can't lead to an overwrite.
+exists() {
+  found=$("$bao" read -format=table "$1" 2>&1) && return
+  case $found in *'No value found'*) return 1 ;; esac
+  echo "$found" >&2
+  exit 1
+}
+
+# Takes a path and FIELD=VALUE pairs. If the path exists, it only prints the fields that differ.
+create() {
+  exists "$1" || { "$bao" write "$@"; return; }
+  path=$1
+  shift
+  for pair; do
+    actual=$(echo "$found" | sed -n "s/^${pair%%=*}  *//p" | tr -d '[]')
+    [ "$actual" = "${pair#*=}" ] || echo "Kept $path: ${pair%%=*} is ${actual:-not set}, instead of ${pair#*=}."
+  done
+}
+
+create_policy() {
+  exists "sys/policies/acl/$1" || { "$bao" policy write "$1" "$1.hcl"; return; }
+  [ "$("$bao" policy read "$1" | rules)" = "$(rules <"$1.hcl")" ] || echo "Kept the policy $1, which differs from $1.hcl."
+}
+rules() { sed '/^ *#/d' | tr -d ' \n'; }
+
 # cas_required rejects any write that doesn't name the version that it replaces.
-"$bao" secrets list -format=json | grep -q '"kv/"' || "$bao" secrets enable -path=kv -version=2 kv
-"$bao" write kv/config cas_required=true
 # Vault permanently drops versions beyond max_versions. An attacker with the bot's token could push out the good
-# versions by writing bad ones. A high limit and the quota make that slow. A higher existing limit is kept.
-[ "$("$bao" read -field=max_versions kv/config)" -ge 500 ] || "$bao" write kv/config max_versions=500
-"$bao" read sys/quotas/rate-limit/kv-data >/dev/null 2>&1 ||
-  "$bao" write sys/quotas/rate-limit/kv-data path='kv/data/*' rate="${KV_REQUESTS_PER_HOUR:-6000}" interval=1h ||
-  echo 'Could not create the rate limit quota. You can ignore this if kv/data/* already has one.' >&2
+# versions by writing bad ones. A high limit and the quota make that slow.
+quota=sys/quotas/rate-limit/kv-data
+rate=${KV_REQUESTS_PER_HOUR:-6000}
+if ! "$bao" secrets list -format=json | grep -q '"kv/"'; then
+  "$bao" secrets enable -path=kv -version=2 kv
+  # A new mount rejects requests for a moment.
+  for _ in 1 2 3 4 5; do "$bao" read kv/config >/dev/null 2>&1 && break || sleep 1; done
+  "$bao" write kv/config cas_required=true max_versions=500
+  "$bao" read "$quota" >/dev/null 2>&1 || "$bao" write "$quota" path='kv/data/*' rate="$rate" interval=1h ||
+    echo 'Could not create the rate limit quota. You can ignore this if kv/data/* already has one.' >&2
+elif versions=$("$bao" read -field=max_versions kv/config 2>/dev/null); then
+  [ "$versions" -ge 500 ] ||
+    echo "Kept kv/config: it keeps fewer than 500 versions. To raise that: $bao write kv/config max_versions=500"
+  [ "$("$bao" read -field=cas_required kv/config)" = true ] ||
+    echo "Kept kv/config: check-and-set is optional. If every writer uses it: $bao write kv/config cas_required=true"
+  "$bao" read "$quota" >/dev/null 2>&1 ||
+    echo "Kept kv/ without the quota kv-data. To add it: $bao write $quota path='kv/data/*' rate=$rate interval=1h"
+else
+  echo 'Kept the mount kv/, but could not read its settings. Chatelaine needs a KV v2 mount.'
+fi
 
 "$bao" policy write chatelaine chatelaine.hcl
-"$bao" policy write external-secrets external-secrets.hcl
-"$bao" policy write vault-snapshots vault-snapshots.hcl
+create_policy external-secrets
+create_policy vault-snapshots
 
 "$bao" auth list -format=json | grep -q '"kubernetes/"' || "$bao" auth enable kubernetes
 if [ -n "${REVIEWER_JWT:-}" ]; then
   "$bao" write auth/kubernetes/config kubernetes_host="$KUBERNETES_HOST" kubernetes_ca_cert=@"$KUBERNETES_CA" \
     token_reviewer_jwt="$REVIEWER_JWT" disable_local_ca_jwt=true
+elif [ -n "${KUBERNETES_HOST:-}" ]; then
+  "$bao" write auth/kubernetes/config kubernetes_host="$KUBERNETES_HOST"
 else
-  "$bao" write auth/kubernetes/config kubernetes_host="${KUBERNETES_HOST:-https://kubernetes.default.svc}"
+  create auth/kubernetes/config kubernetes_host=https://kubernetes.default.svc
 fi
 
 # Bind only this role to the bot's ServiceAccount. The bot could log in to any other role that is bound to it. The
@@ -49,11 +89,11 @@ fi
   bound_service_account_names="${BOT_ACCOUNT:-chatelaine}" \
   bound_service_account_namespaces="${BOT_NAMESPACE:-chatelaine}" audience=vault \
   token_policies=chatelaine token_no_default_policy=true token_ttl=15m token_max_ttl=8h
-"$bao" write auth/kubernetes/role/external-secrets \
+create auth/kubernetes/role/external-secrets \
   bound_service_account_names=external-secrets bound_service_account_namespaces=external-secrets audience=vault \
   token_policies=external-secrets token_ttl=15m token_max_ttl=8h
 # A batch token can't be renewed and isn't stored in Vault.
-"$bao" write auth/kubernetes/role/vault-snapshots \
+create auth/kubernetes/role/vault-snapshots \
   bound_service_account_names=vault-snapshots bound_service_account_namespaces=vault-snapshots audience=vault \
   token_policies=vault-snapshots token_no_default_policy=true token_type=batch token_ttl=20m
 if [ "${WORKER:-}" = true ]; then

@@ -247,7 +247,12 @@ async function finishSetup(options: InitOptions, { survey, chosen, known, worker
     vaultSetup:
       isRunning && worker.lists === undefined
         ? ('done' as const)
-        : await offerVaultSetup({ ...options, login: ports.vault }, known, namespace),
+        : await offerVaultSetup(
+            { ...options, login: ports.vault },
+            known,
+            namespace,
+            chosen.installation?.values,
+          ),
   };
 }
 

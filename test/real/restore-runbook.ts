@@ -15,10 +15,13 @@ interface Restore {
   readonly folder: string;
 }
 
-/** Runs the runbook's shell blocks in order, and returns their output. */
+/** Runs the runbook's shell blocks that need only Vault, in order, and returns their output. */
 export async function followRestoreRunbook({ lost, nodes, snapshot, folder }: Restore): Promise<string> {
   const page = await readFile(join(import.meta.dirname, '../../docs/runbooks/restore.md'), 'utf8');
-  const script = [...page.matchAll(/^```sh\n(.*?)^```$/gms)].map(([, block]) => block).join('\n');
+  const script = [...page.matchAll(/^```sh\n(.*?)^```$/gms)]
+    .map(([, block = '']) => block)
+    .filter((block) => !/kubectl|recover-values/.test(block))
+    .join('\n');
   const env = {
     PATH: process.env['PATH'] ?? '',
     HOME: folder,

@@ -4,6 +4,7 @@ import type { Configuration } from '../../config/schema/schema.ts';
 import type { Call } from '../../core/async/call.ts';
 import { isKnownError } from '../../core/errors.ts';
 import type { Namespace } from '../../core/names/names.ts';
+import type { PlainMap } from '../../proposals/manifests/yaml.ts';
 import type { Prompt } from '../interview/prompt.ts';
 import { type ConfiguredVault, vaultTargetOf } from './target.ts';
 
@@ -25,6 +26,7 @@ export async function offerVaultSetup(
   }: { readonly prompt: Prompt; readonly login: VaultLogin | undefined; readonly call: Call },
   configuration: Configuration | undefined,
   namespace: Namespace,
+  values: PlainMap | undefined,
 ): Promise<VaultSetupState> {
   if (login === undefined || configuration === undefined) return 'skipped';
   try {
@@ -35,7 +37,9 @@ export async function offerVaultSetup(
       default: prompt.isInteractive,
     });
     if (!isWanted) return 'skipped';
-    return (await login.setUp(vaultTargetOf(configuration, namespace), call)) ? 'done' : 'unfinished';
+    return (await login.setUp(vaultTargetOf(configuration, namespace, { values }), call))
+      ? 'done'
+      : 'unfinished';
   } catch (error) {
     if (!isKnownError(error)) throw error;
     prompt.say('', `✗ Couldn’t finish setting up Vault: ${error.problem}. ${error.next}`);

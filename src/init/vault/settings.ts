@@ -17,7 +17,18 @@ export interface VaultSettings {
   product(call: Call): Promise<VaultProduct | undefined>;
 }
 
-export interface VaultSetupTarget {
+export interface ChartSettings {
+  /** The audience of the tokens that the pods log in with. Default: vault. */
+  readonly audience?: string | undefined;
+  /** The bot's ServiceAccount. Default: chatelaine. */
+  readonly account?: string | undefined;
+  /** The snapshot Job's role. Absent if the chart takes no snapshots of this Vault. */
+  readonly snapshots?: { readonly name: string; readonly account: string; readonly namespace: string };
+  /** The keys of the values that were ignored, such as those with a Flux variable. */
+  readonly unreadValues?: readonly string[];
+}
+
+export interface VaultSetupTarget extends ChartSettings {
   /** Set if these are the defaults in place of an installation's own settings, so they must not replace a policy or role. */
   readonly keepsExisting?: true;
   readonly mount: string;
@@ -47,4 +58,11 @@ export interface RequiredSetting {
   readonly body: Readonly<Record<string, unknown>>;
   /** Returns one line for each change to the existing setting. Empty if the setting is already correct. */
   readonly differences: (found: Readonly<Record<string, unknown>>) => readonly string[];
+  /** Absent if the setting's name shows that it belongs to the bot. */
+  readonly ownership?: (found: Readonly<Record<string, unknown>>) => Ownership;
+  /** The path of the role that this policy is for. If that role is kept, the policy isn't needed. */
+  readonly onlyFor?: string;
 }
+
+/** `shared` and `taken` belong to someone else. A shared setting may also work for the bot, and a taken one can't. */
+export type Ownership = 'own' | 'shared' | 'taken';

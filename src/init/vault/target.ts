@@ -10,6 +10,7 @@ import { quoted } from '../../core/cards/message.ts';
 import { ChatelaineError } from '../../core/errors.ts';
 import { Namespace } from '../../core/names/names.ts';
 import { oneLine } from '../../core/sanitize.ts';
+import type { PlainMap } from '../../proposals/manifests/yaml.ts';
 import type { Checkout } from '../checkout.ts';
 import { resolveVariables } from '../flux/variables.ts';
 import type { Prompt } from '../interview/prompt.ts';
@@ -17,6 +18,7 @@ import { releaseName } from '../release.ts';
 import { askLocation } from '../site/choose.ts';
 import { findInstallations, findReleases, type Installation } from '../site/installations.ts';
 import { refuseHiddenInstallation, refuseUnreadValues } from '../site/unread.ts';
+import { readChartSettings } from './chart-values.ts';
 import type { VaultSetupTarget } from './settings.ts';
 
 export interface ConfiguredVault extends VaultSetupTarget {
@@ -48,8 +50,11 @@ export async function findVaultTarget(
         ])
       : found[0];
   refuseUnreadValues(files, installation);
-  const configuration = await readVaultSettings(prompt, installation);
-  const target = vaultTargetOf(configuration, installation?.namespace ?? Namespace.parse(releaseName), name);
+  const { configuration, values } = await readVaultSettings(prompt, installation);
+  const target = vaultTargetOf(configuration, installation?.namespace ?? Namespace.parse(releaseName), {
+    name,
+    values,
+  });
   return renamed === undefined ? target : { ...target, keepsExisting: true };
 }
 
@@ -64,7 +69,7 @@ function describeRenamed({ path, otherName = '' }: Installation): readonly strin
 async function readVaultSettings(
   prompt: Prompt,
   installation: Installation | undefined,
-): Promise<Configuration> {
+): Promise<{ readonly configuration: Configuration; readonly values: PlainMap }> {
   const variables = await resolveVariables(prompt, installation);
   if (!variables.isVaultKnown) {
     throw new ChatelaineError({
@@ -75,18 +80,22 @@ async function readVaultSettings(
       next: 'Run init vault in a terminal, without --yes, and enter the values.',
     });
   }
-  return variables.complete(installation?.configuration ?? installation?.fromOtherValues ?? {});
+  return {
+    configuration: variables.complete(installation?.configuration ?? installation?.fromOtherValues ?? {}),
+    values: variables.fill(installation?.values ?? {}),
+  };
 }
 
 export function vaultTargetOf(
   configuration: Configuration,
   namespace: Namespace,
-  name?: string,
+  { name, values = {} }: { readonly name?: string | undefined; readonly values?: PlainMap | undefined } = {},
 ): ConfiguredVault {
   const vaults = allVaults(configuration);
   const vault = selectVault(vaults, name);
   const kubernetes = 'kubernetes' in vault.auth ? vault.auth.kubernetes : { mount: 'kubernetes' };
   return {
+    ...readChartSettings(values, vault === vaults[0]),
     namespace,
     mount: vault.mount,
     otherMounts: vault.otherMounts,

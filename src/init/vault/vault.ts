@@ -1,7 +1,8 @@
 /** Runs `chatelaine init vault`, which configures Vault for the bot. */
 
+import { matchesGlob } from 'node:path/posix';
 import type { Call } from '../../core/async/call.ts';
-import { renderShellCommand, shell } from '../../core/cards/shell-command.ts';
+import { renderShellCommand, shell, type VaultProduct } from '../../core/cards/shell-command.ts';
 import { amendError, isKnownError } from '../../core/errors.ts';
 import { issuerCronJob } from '../../ports/issuer-job.ts';
 import { checksCronJob, checksLabel } from '../../ports/login-job.ts';
@@ -10,7 +11,8 @@ import { textOf } from '../../proposals/manifests/yaml.ts';
 import type { Prompt } from '../interview/prompt.ts';
 import { releaseName } from '../release.ts';
 import { authCommands, planKubernetesAuth } from './auth.ts';
-import type { RequiredSetting, VaultSettings, VaultSetupTarget } from './settings.ts';
+import { snapshotsName } from './chart-values.ts';
+import type { Ownership, RequiredSetting, VaultSettings, VaultSetupTarget } from './settings.ts';
 
 /**
  * Returns the policy in manifests/vault/chatelaine.hcl, which explains each rule, for the given mounts. It grants
@@ -100,21 +102,40 @@ function policySetting(name: string, purpose: string, policy: string): RequiredS
 
 interface Role {
   readonly name: string;
-  readonly owner: 'bot' | 'worker' | 'issuer';
+  readonly owner: 'bot' | 'worker' | 'issuer' | 'snapshot Job';
   readonly account: string;
   readonly namespace: string;
   readonly policy: string;
   readonly token: Readonly<Record<string, string>>;
 }
 
+/** A role belongs to the bot if it grants what `init vault` would, or if only the bot's own pods can use it. */
+function roleOwnership(
+  { owner, account, namespace, policy }: Role,
+  found: Readonly<Record<string, unknown>>,
+): Ownership {
+  if (normaliseSetting(found['token_policies']) === policy && found['token_no_default_policy'] === true)
+    return 'own';
+  const accounts = normaliseSetting(found['bound_service_account_names']);
+  const namespaces = normaliseSetting(found['bound_service_account_namespaces']);
+  // Another snapshot tool may use the same names as the chart.
+  if (owner !== 'snapshot Job' && accounts === account && namespaces === namespace) return 'own';
+  const admits = (list: string, name: string): boolean =>
+    list.split(',').some((each) => matchesGlob(name, each));
+  const admitsNamespace =
+    admits(namespaces, namespace) || Boolean(found['bound_service_account_namespace_selector']);
+  return admits(accounts, account) && admitsNamespace ? 'shared' : 'taken';
+}
+
 function roleSetting(
-  login: string,
-  { name, owner, account, namespace, policy, token }: Role,
+  { login, audience = 'vault' }: Pick<VaultSetupTarget, 'login' | 'audience'>,
+  required: Role,
 ): RequiredSetting {
+  const { name, owner, account, namespace, policy, token } = required;
   const role = {
     bound_service_account_names: account,
     bound_service_account_namespaces: namespace,
-    audience: 'vault',
+    audience,
     token_policies: policy,
     token_no_default_policy: true,
     ...token,
@@ -125,6 +146,7 @@ function roleSetting(
     command: shell`bao write auth/${login}/role/${name} ${fields.join(' ')}`,
     path: `auth/${login}/role/${name}`,
     body: role,
+    ...(!name.startsWith(releaseName) && { ownership: (found) => roleOwnership(required, found) }),
     differences: (found) =>
       Object.entries(role).flatMap(([key, wanted]) => {
         const [actual, expected] = [normaliseSetting(found[key]), normaliseSetting(wanted)];
@@ -140,6 +162,7 @@ const workerToken = { token_type: 'batch', token_ttl: '2m' };
 function workerSettings({
   worker,
   login,
+  audience,
   mount,
   otherMounts = [],
 }: VaultSetupTarget): readonly RequiredSetting[] {
@@ -151,14 +174,17 @@ function workerSettings({
       'lets the worker read and overwrite secrets, to restore a version',
       workerPolicyFor([mount, ...otherMounts]),
     ),
-    roleSetting(login, {
-      name: worker.role,
-      owner: 'worker',
-      account: restoreCronJob,
-      namespace: worker.namespace,
-      policy,
-      token: workerToken,
-    }),
+    roleSetting(
+      { login, audience },
+      {
+        name: worker.role,
+        owner: 'worker',
+        account: restoreCronJob,
+        namespace: worker.namespace,
+        policy,
+        token: workerToken,
+      },
+    ),
   ];
 }
 
@@ -178,6 +204,7 @@ path "${mount}/metadata/${path}" {
 export function issuerVaultSettings({
   worker,
   login,
+  audience,
   issuerEntries = [],
 }: VaultSetupTarget): readonly RequiredSetting[] {
   if (worker === undefined) return [];
@@ -189,14 +216,17 @@ export function issuerVaultSettings({
     const account = issuerCronJob(issuer);
     return [
       policySetting(name, purpose, [...new Set(rules)].join('\n')),
-      roleSetting(login, {
-        name,
-        owner: 'issuer',
-        account,
-        namespace: worker.namespace,
-        policy: name,
-        token: workerToken,
-      }),
+      roleSetting(
+        { login, audience },
+        {
+          name,
+          owner: 'issuer',
+          account,
+          namespace: worker.namespace,
+          policy: name,
+          token: workerToken,
+        },
+      ),
     ];
   });
 }
@@ -205,6 +235,7 @@ export function issuerVaultSettings({
 export function checkVaultSettings({
   worker,
   login,
+  audience,
   checkedPaths = [],
 }: VaultSetupTarget): readonly RequiredSetting[] {
   if (worker === undefined || checkedPaths.length === 0) return [];
@@ -212,27 +243,77 @@ export function checkVaultSettings({
   const rules = new Set(checkedPaths.map(({ mount, path }) => issuerRules(mount, path, false)));
   return [
     policySetting(name, 'lets the login checks read only their own paths', [...rules].join('\n')),
-    roleSetting(login, {
-      name,
-      owner: 'worker',
-      account: checksCronJob,
-      namespace: worker.namespace,
-      policy: name,
-      token: workerToken,
-    }),
+    roleSetting(
+      { login, audience },
+      {
+        name,
+        owner: 'worker',
+        account: checksCronJob,
+        namespace: worker.namespace,
+        policy: name,
+        token: workerToken,
+      },
+    ),
+  ];
+}
+
+/** The snapshot Job always logs in at this mount, in the root namespace. */
+const snapshotLogin = 'kubernetes';
+
+function sharesSnapshotLogin({ login, vaultNamespace }: VaultSetupTarget): boolean {
+  return login === snapshotLogin && vaultNamespace === undefined;
+}
+
+/** The snapshot Job's role, and the policy in manifests/vault/vault-snapshots.hcl. */
+function snapshotSettings({ snapshots, audience }: VaultSetupTarget): readonly RequiredSetting[] {
+  if (snapshots === undefined) return [];
+  const path = 'sys/storage/raft/snapshot';
+  const token = { token_type: 'batch', token_ttl: '20m' };
+  const role = roleSetting(
+    { login: snapshotLogin, audience },
+    { ...snapshots, owner: 'snapshot Job', policy: snapshotsName, token },
+  );
+  const policy = policySetting(
+    snapshotsName,
+    'can take a snapshot, but not restore one',
+    `path "${path}" {\n  capabilities = ["read"]\n}`,
+  );
+  return [
+    role,
+    {
+      ...policy,
+      onlyFor: role.path,
+      ownership: (found) => (textOf(found['policy']).includes(path) ? 'shared' : 'taken'),
+    },
+  ];
+}
+
+/** Describes the parts of the chart's values that the user has to set up. */
+function describeOmissions(target: VaultSetupTarget): readonly string[] {
+  const unread = (target.unreadValues ?? []).map(
+    (key) =>
+      `▲ Ignoring the chart value ${key}, which has a variable or an unusual character. Check the roles that depend on it yourself.`,
+  );
+  if (target.snapshots === undefined || sharesSnapshotLogin(target)) return unread;
+  return [
+    ...unread,
+    `▲ Unlike the bot, the snapshot Job logs in at ${snapshotLogin}/ in the root namespace. Unless its role exists, set up Kubernetes auth for this cluster there, and run:`,
+    ...snapshotSettings(target).map(({ command }) => renderShellCommand(command)),
+    '',
   ];
 }
 
 function requiredSettings(target: VaultSetupTarget): readonly RequiredSetting[] {
-  const { mount, otherMounts, login, role: name = releaseName, namespace } = target;
+  const { mount, otherMounts, role: name = releaseName, account = releaseName, namespace } = target;
   const policy = 'chatelaine';
   const token = { token_ttl: '15m', token_max_ttl: '8h' };
   return [
     policySetting(policy, 'can write secrets, but not read them', policyFor(mount, otherMounts)),
-    roleSetting(login, { name, owner: 'bot', account: releaseName, namespace, policy, token }),
+    roleSetting(target, { name, owner: 'bot', account, namespace, policy, token }),
     ...workerSettings(target),
     ...issuerVaultSettings(target),
     ...checkVaultSettings(target),
+    ...(sharesSnapshotLogin(target) ? snapshotSettings(target) : []),
     ...(target.vaultNamespace === undefined ? headerSettings() : []),
   ];
 }
@@ -268,7 +349,12 @@ function normalisePolicy(policy: string): string {
   return policy.replace(/^\s*(?:#|\/\/).*$/gm, '').replace(/\s+/g, '');
 }
 
-const durationsBySeconds: Readonly<Record<string, string>> = { '120': '2m', '900': '15m', '28800': '8h' };
+const durationsBySeconds: Readonly<Record<string, string>> = {
+  '120': '2m',
+  '900': '15m',
+  '1200': '20m',
+  '28800': '8h',
+};
 
 /**
  * Normalises a role field for comparison. Vault returns lists and seconds for fields that were written as names and
@@ -296,7 +382,8 @@ export async function setUpVault(options: VaultSetupOptions): Promise<boolean> {
   const { prompt, settings, target, call } = options;
   const { say } = prompt;
   const all = requiredSettings(target);
-  say(...describeNamespace(target));
+  const omissions = describeOmissions(target);
+  say(...omissions, ...describeNamespace(target));
   if (settings === undefined) {
     say(
       'Run these commands as a Vault or OpenBao admin:',
@@ -316,7 +403,8 @@ export async function setUpVault(options: VaultSetupOptions): Promise<boolean> {
   }
   const auth = await planKubernetesAuth(settings, target, call);
   say(...auth.missing.map(({ what }) => `  + ${what}`));
-  const missing = [...auth.missing, ...(await reportDifferences(all, settings, options))];
+  const { changes, kept } = await reportDifferences(all, settings, options);
+  const missing = [...auth.missing, ...changes];
   if (missing.length > 0 && !(await confirmAndApply(missing, settings, options))) return false;
   if (auth.manualCommand !== undefined) {
     say(
@@ -328,7 +416,14 @@ export async function setUpVault(options: VaultSetupOptions): Promise<boolean> {
     );
     return false;
   }
-  if (missing.length === 0 && target.keepsExisting)
+  if ([...kept.values()].includes('taken')) {
+    say(
+      '',
+      '✗ Vault isn’t fully set up. Choose an unused role name in the chart’s values, or replace the setting marked ✗. Then run init vault again.',
+    );
+    return false;
+  }
+  if (missing.length === 0 && (target.keepsExisting || kept.size > 0 || omissions.length > 0))
     say('', '▲ Nothing was changed in Vault. Check the policy and the role yourself.');
   else if (missing.length === 0) say('', '✓ Vault is already set up for Chatelaine.');
   return true;
@@ -384,27 +479,62 @@ function describeSetting(
   return [`  ${differences.length === 0 ? '✓' : '~'} ${what}`, ...differences.map((each) => `      ${each}`)];
 }
 
+type KeepReason = Exclude<Ownership, 'own'> | 'unreadable' | 'renamed';
+
+const keepReasons: Readonly<Record<KeepReason, string>> = {
+  renamed: 'your release may depend on it',
+  unreadable: 'your token can’t read it, and another client may depend on it',
+  shared: 'another client may depend on it',
+  taken: 'it belongs to another client, and Chatelaine can’t use it',
+};
+
+function reasonToKeep(
+  target: VaultSetupTarget,
+  setting: RequiredSetting,
+  found: Readonly<Record<string, unknown>> | 'denied' | undefined,
+): KeepReason | undefined {
+  if (found === undefined || (found !== 'denied' && setting.differences(found).length === 0))
+    return undefined;
+  if (!mayReplace(target, setting)) return 'renamed';
+  if (setting.ownership === undefined) return undefined;
+  const ownership = found === 'denied' ? 'unreadable' : setting.ownership(found);
+  return ownership === 'own' ? undefined : ownership;
+}
+
+function describeKept(
+  { path, command }: RequiredSetting,
+  reason: KeepReason,
+  product: VaultProduct | undefined,
+): readonly string[] {
+  const line = `  ${reason === 'taken' ? '✗' : '▲'} Keeping ${path} as it is, because ${keepReasons[reason]}.`;
+  return reason === 'renamed'
+    ? [line]
+    : [line, '    If nothing else uses it, you can replace it:', renderShellCommand(command, product)];
+}
+
 async function reportDifferences(
   all: readonly RequiredSetting[],
   settings: VaultSettings,
   { prompt, target, call }: VaultSetupOptions,
-): Promise<readonly RequiredSetting[]> {
-  const missing: RequiredSetting[] = [];
+): Promise<{ readonly changes: readonly RequiredSetting[]; readonly kept: ReadonlyMap<string, KeepReason> }> {
+  const changes: RequiredSetting[] = [];
+  const kept = new Map<string, KeepReason>();
   for (const setting of all) {
+    if (kept.has(setting.onlyFor ?? '')) continue;
     const read = await settings.read(setting.path, call).catch((error: unknown) => {
       if (isKnownError(error, 'vault-denied')) return 'denied' as const;
       throw error;
     });
-    // Treat an unreadable setting as missing: the user may still have permission to write it.
-    const found = read === 'denied' ? undefined : read;
-    const differences = found === undefined ? [] : setting.differences(found);
-    const isCorrect = found !== undefined && differences.length === 0;
-    if (read !== undefined && !isCorrect && !mayReplace(target, setting)) {
-      prompt.say(`  ▲ Keeping ${setting.path} as it is, because your release may depend on it.`);
+    const reason = reasonToKeep(target, setting, read);
+    if (reason !== undefined) {
+      kept.set(setting.path, reason);
+      prompt.say(...describeKept(setting, reason, await settings.product(call)));
       continue;
     }
-    prompt.say(...describeSetting(setting, found && differences));
-    if (!isCorrect) missing.push(setting);
+    // Treat an unreadable setting as missing: the user may still have permission to write it.
+    const differences = read === 'denied' ? undefined : read && setting.differences(read);
+    prompt.say(...describeSetting(setting, differences));
+    if (differences?.length !== 0) changes.push(setting);
   }
-  return missing;
+  return { changes, kept };
 }

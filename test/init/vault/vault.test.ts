@@ -194,3 +194,54 @@ test('trusts the CA in VAULT_CACERT, and says what was applied before a failure'
   expect(partial).toContain('Applied 1 of 4 changes in Vault.');
   expect(partial).not.toContain('Nothing was changed');
 });
+
+async function initWith(values: object, options: { words: string[] } = asRoot()) {
+  const own = await openLaptop(world, { files: { 'chatelaine-values.yaml': stringify(values) } });
+  onTestFinished(() => own.remove());
+  return own.init({ 'Apply the changes': 'yes' }, options);
+}
+
+test('follows the chart’s values for snapshots, the audience and the ServiceAccount', async () => {
+  const { code } = await initWith({
+    vaultAudience: 'bao',
+    fullnameOverride: 'bot',
+    snapshots: { enabled: true, role: 'raft' },
+    config: { recovery: { snapshots: { namespace: 'backups', cronJob: 'nightly' } } },
+  });
+  expect(code).toBe(0);
+  expect(await setting('auth/kubernetes/role/raft')).toMatchObject({
+    bound_service_account_names: ['nightly'],
+    bound_service_account_namespaces: ['backups'],
+    audience: 'bao',
+  });
+  expect(await setting('auth/kubernetes/role/chatelaine')).toMatchObject({
+    bound_service_account_names: ['bot'],
+    audience: 'bao',
+  });
+});
+
+test.each([
+  ['the bot', 'other', 1, { config: { vault: { auth: { kubernetes: { role: 'theirs' } } } } }],
+  ['snapshots', 'other', 1, { snapshots: { enabled: true, role: 'theirs' } }],
+  ['snapshots', 'vault-*', 0, { snapshots: { enabled: true, role: 'theirs' } }],
+])('keeps another client’s role that is named for %s and bound to %s', async (_what, bound, code, values) => {
+  const path = 'auth/kubernetes/role/theirs';
+  await setting(path, {
+    bound_service_account_names: bound,
+    bound_service_account_namespaces: bound,
+    token_policies: 'read',
+  });
+  const before = await setting(path);
+  expect(await initWith(values)).toMatchObject({ code, text: expect.stringContaining(`Keeping ${path}`) });
+  expect(await setting(path)).toEqual(before);
+});
+
+test.each([
+  ['Ignoring the chart value snapshots.role', { snapshots: { enabled: true, role: '../config' } }],
+  [
+    'the snapshot Job logs in at kubernetes/',
+    { snapshots: { enabled: true }, config: { vault: { namespace: 'team' } } },
+  ],
+])('names what it can’t set up: %s', async (note, values) => {
+  expect((await initWith(values, { words })).text).toContain(note);
+});

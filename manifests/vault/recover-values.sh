@@ -1,0 +1,133 @@
+#!/bin/sh
+# Recovers the values that only Kubernetes Secrets still have, after Vault has lost data. See docs/runbooks/restore.md.
+#
+#   save     copies each ExternalSecret's Secret to NAME-before-restore, in the same namespace
+#   compare  lists the keys whose saved value isn't in Vault
+#   write    writes those keys to Vault, as a new version. Exits with 1 if you have to check any yourself.
+#   verify   exits with 1 unless every Secret has synced since `save`, and still has its saved values
+#
+# It needs kubectl and jq. For `compare` and `write`, set VAULT_ADDR, and log in as an admin. Optional:
+#   CLI        bao (default) or vault
+#   STORE_URL  the `server` of this Vault's stores, if your stores have several
+# Values only pass through pipes and shell variables. They are never printed, saved to disk or passed to a program as
+# arguments.
+set -eu
+cli=${CLI:-bao}
+case ${1:-} in save | compare | write | verify) ;; *)
+  echo 'Usage: recover-values.sh save|compare|write|verify' >&2
+  exit 2
+  ;;
+esac
+
+# Takes JSON, and jq's arguments. An error from jq could quote a value, so it is hidden.
+query() {
+  input=$1
+  shift
+  printf '%s\n' "$input" | jq -rc "$@" 2>/dev/null || { echo 'jq failed. Install version 1.6 or later.' >&2; exit 1; }
+}
+
+objects=$(kubectl get externalsecrets,secretstores,clustersecretstores,secrets --all-namespaces -o json)
+readers=$(query "$objects" '
+  INDEX(.items[]; [.kind, .metadata.namespace, .metadata.name]) as $all
+  | def find($kind; $namespace; $name): $all[[$kind, $namespace, $name] | tostring];
+  [.items[] | select(.kind == "ExternalSecret")
+    | .metadata.namespace as $namespace | (.spec.target.name // .metadata.name) as $name
+    | (.spec.secretStoreRef.kind // "SecretStore") as $kind
+    | find($kind; if $kind == "SecretStore" then $namespace else null end; .spec.secretStoreRef.name).spec.provider as $provider
+    | { $namespace, $name, id: "\($namespace)/\($name)", spec, syncedAt: .status.refreshTime, $provider,
+        store: ($provider.vault // $provider.openBao),
+        live: find("Secret"; $namespace; $name), saved: find("Secret"; $namespace; "\($name)-before-restore") }]')
+
+if [ "$1" = save ]; then
+  copies=$(query "$readers" 'unique_by(.id)[] | select(.live and .saved == null)
+    | { apiVersion: "v1", kind: "Secret", data: .live.data,
+        metadata: { namespace, name: "\(.name)-before-restore", labels: { "chatelaine.dev/before-restore": "true" } } }')
+  [ -z "$copies" ] || printf '%s\n' "$copies" | kubectl create -f -
+  # Either one could have the only copy of a value.
+  conflicts=$(query "$readers" '.[] | select(.saved and .live and .saved.data != .live.data)
+    | "\(.id) differs from its copy of \(.saved.metadata.creationTimestamp). If that copy is from an earlier restore, delete it, and save again."')
+  echo "${conflicts:-Every Secret has a copy.}"
+  [ -z "$conflicts" ]
+  exit
+fi
+
+if [ "$1" = verify ]; then
+  problems=$(query "$readers" '.[] | select(.saved or .live) | . as $reader
+    | if .saved == null then "\(.id) has no saved copy"
+      elif .syncedAt <= .saved.metadata.creationTimestamp and .spec.refreshPolicy != "CreatedOnce"
+      then "\(.id) has not synced yet"
+      else .saved.data // {} | to_entries[] | select(.value != $reader.live.data[.key])
+        | "\($reader.id): \(.key) differs from its saved copy" end')
+  echo "${problems:-Every Secret has its saved values.}"
+  [ -z "$problems" ]
+  exit
+fi
+
+readers=$(query "$readers" 'map(select((.saved or .live) and (.store or .provider == null))
+  | select(.store == null or .store.server == (env.STORE_URL // .store.server)))')
+servers=$(query "$readers" 'map(.store.server // empty) | unique | join(" ")')
+case $servers in
+'') echo 'No Secret comes from this Vault. Check your kubectl context, and STORE_URL if you set it.' >&2; exit 1 ;;
+*' '*) echo "Set STORE_URL, and run this once for each URL that leads to this Vault: $servers" >&2; exit 1 ;;
+esac
+
+# Traces each key of a Secret to its key in Vault. An entry has no path if its value may have been transformed.
+entries=$(query "$readers" '
+  def isPlain: .version == null and (.decodingStrategy // "None") == "None" and .metadataPolicy != "Fetch";
+  def variable($key): .spec.target.template as $template
+    | if ($template.templateFrom | length) > 0 then empty
+      elif $template.data[$key] then $template.data[$key] | capture("\\A{{-? *\\.(?<name>\\w+) *-?}}\\z").name
+      elif ($template.data | length) == 0 or $template.mergePolicy == "Merge" then $key
+      else empty end;
+  def source($name): (.spec.data // [] | map(select(.secretKey == $name)) | last) as $entry
+    | if $entry then $entry | select(.sourceRef == null).remoteRef | select(isPlain and .property)
+      else .spec | select((.dataFrom | length) == 1 and (.target.creationPolicy // "" | endswith("Merge") | not))
+        | .dataFrom[0] | select(keys == ["extract"]).extract | select(isPlain and .property == null) | .property = $name end;
+  def dataPath($key): (.store.path // "" | rtrimstr("/")) as $path
+    | if .provider.openBao then "\(if $path == "" then "kv" else $path end)/data/\($key)"
+      else (if $path == "" then $key | split("/")[0] else $path end) as $mount
+        | "\($mount)/data/\(if $key | startswith("\($mount)/") then $key | ltrimstr("\($mount)/") | ltrimstr("data/") else $key end)" end;
+  [.[] | . as $reader | (.saved // .live).data // {} | to_entries[] | . as { $key, $value } | $reader
+    | select(.spec.target.template.data[$key] // "{{" | contains("{{"))
+    | { from: "\($key) in Secret \(.id)", syncedAt: ([.syncedAt, .saved.metadata.creationTimestamp // empty] | min) } + (
+      (select(.store and .store.version != "v1" and (.store.namespace // "") == (env.VAULT_NAMESPACE // ""))
+        | select(($value | @base64d | @base64) == $value)
+        | source(variable($key)) as $source
+        | { path: dataPath($source.key | ltrimstr("/")), key: $source.property, value: ($value | @base64d) }
+        | select(.path | test("\\A\\w[\\w.@+=~-]*(/\\w[\\w.@+=~-]*)+\\z"))) // {})]')
+
+unchecked=$(query "$entries" '.[] | select(.path == null) | "Check \(.from): it is not a plain copy of one key in Vault"')
+[ -z "$unchecked" ] || echo "$unchecked"
+paths=$(query "$entries" 'map(.path // empty) | unique[]')
+for path in $paths; do
+  method=patch
+  stored=$("$cli" read -format=json "$path" 2>/dev/null) || {
+    error=$("$cli" read "$path" 2>&1 >/dev/null) || true
+    case $error in
+    *'No value found'*) stored='{}' method=write ;;
+    *) echo "Could not read $path. $error" >&2; exit 1 ;;
+    esac
+  }
+  plan=$(query "[$stored, $entries]" --arg path "$path" '.[0].data as { $data, $metadata }
+    | [.[1][] | select(.path == $path and ($data[.key] == null or .value != ($data[.key] | tostring)))]
+    | group_by(.key) | map((map(.value) | unique | length) as $count | (map(.from) | join(", ")) as $from
+      | max_by(.syncedAt) | .from = $from | .doubt = (
+        if $count > 1 then "the Secrets have different values"
+        elif $metadata and $data == null then "the secret is deleted in Vault"
+        elif .syncedAt < $metadata.created_time[:19] then "Vault was written after the last sync"
+        elif $data[.key] == null and (.key | test("\\A[\\w-]+\\z") | not) then "the key may be nested"
+        elif $data[.key] != null and ($data[.key] | type) != "string" then "the value in Vault is not a string"
+        else null end))
+    | { doubts: map(select(.doubt)), changes: map(select(.doubt == null)), cas: ($metadata.version // 0) }')
+  doubts=$(query "$plan" '.doubts[] | "Check \(.from) against \(.key) in \(.path): \(.doubt)"')
+  [ -z "$doubts" ] || { echo "$doubts"; unchecked=$doubts; }
+  body=$(query "$plan" 'select(.changes != []) | { options: { cas }, data: (.changes | from_entries) }')
+  verb='Would write'
+  if [ "$1" = write ] && [ -n "$body" ]; then
+    printf %s "$body" | "$cli" "$method" "$path" - >/dev/null
+    verb=Wrote
+  fi
+  query "$plan" --arg verb "$verb" '.changes[] | "\($verb) \(.key) in \(.path), from \(.from)"'
+done
+echo 'All other keys match Vault.'
+[ "$1" = compare ] || [ -z "$unchecked" ]

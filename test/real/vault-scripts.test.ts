@@ -1,0 +1,176 @@
+/* Runs the scripts in manifests/vault, and `init vault`, against a Vault that is already in use. kubectl is a mock. */
+import { spawnSync } from 'node:child_process';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { startWorld } from '../../playground/world.ts';
+import { openLaptop } from '../init/run-init.ts';
+import { installedProgram } from '../servers/locate.ts';
+import { openProcesses, type Processes } from '../servers/processes.ts';
+import { until } from '../servers/until.ts';
+import { startHashicorpVault, type Vault } from '../servers/vault.ts';
+import { type VaultCall, vaultCall } from './support.ts';
+
+const withJq = test.skipIf(installedProgram('jq') === undefined);
+
+let processes: Processes;
+let vault: Vault;
+let asRoot: VaultCall;
+
+beforeAll(async () => {
+  processes = await openProcesses();
+  vault = await startHashicorpVault(processes);
+  asRoot = vaultCall(vault.address, vault.rootToken);
+  await asRoot('POST', 'sys/mounts/kv', { type: 'kv', options: { version: '2' } });
+  await until(async () => (await asRoot('GET', 'kv/config')).status === 200, { what: 'the mount' });
+  const kubectl = '#!/bin/sh\nif [ "$1" = get ]; then cat ~/objects.json; else cat > ~/created.json; fi\n';
+  writeFileSync(join(processes.folder, 'kubectl'), kubectl, { mode: 0o755 });
+});
+afterAll(() => processes?.stop());
+
+const read = async (path: string) => (await asRoot('GET', path)).body.data;
+const login = () => ({ VAULT_ADDR: vault.address, VAULT_TOKEN: vault.rootToken });
+
+function run(script: string, ...args: string[]) {
+  const { folder } = processes;
+  const env = {
+    ...login(),
+    PATH: `${folder}:${process.env['PATH']}`,
+    HOME: folder,
+    BAO: vault.program,
+    CLI: vault.program,
+  };
+  const file = join(import.meta.dirname, '../../manifests/vault', script);
+  const { status, stdout, stderr } = spawnSync('sh', [file, ...args], { env, encoding: 'utf8' });
+  return { status, text: stdout + stderr };
+}
+
+test('init vault and setup.sh agree on the snapshot role, and keep the settings of other clients', async () => {
+  const theirs = {
+    'auth/kubernetes/config': { kubernetes_host: 'https://127.0.0.1:1', disable_local_ca_jwt: true },
+    'auth/kubernetes/role/external-secrets': {
+      bound_service_account_names: 'eso',
+      bound_service_account_namespaces: 'eso',
+    },
+    'sys/policies/acl/external-secrets': { policy: 'path "team/*" { capabilities = ["read"] }' },
+    'kv/config': { max_versions: 20 },
+  };
+  await asRoot('POST', 'sys/auth/kubernetes', { type: 'kubernetes' });
+  for (const [path, body] of Object.entries(theirs))
+    expect((await asRoot('POST', path, body)).status).toBeLessThan(300);
+  const readAll = () => Promise.all([...Object.keys(theirs), 'sys/quotas/rate-limit/kv-data'].map(read));
+  const before = await readAll();
+  const world = await startWorld({ rateLimits: false });
+  onTestFinished(() => world.close());
+  const laptop = await openLaptop(world, {
+    files: { 'chatelaine-values.yaml': 'snapshots: { enabled: true }' },
+  });
+  onTestFinished(() => laptop.remove());
+  const init = () => laptop.init({ 'Apply the changes': 'yes' }, { words: ['vault'], env: login() });
+  expect((await init()).code).toBe(0);
+
+  const { status, text } = run('setup.sh');
+  expect(status, text).toBe(0);
+  expect(text).toMatch(/Kept auth\/kubernetes\/role\/external-secrets: audience is .*, instead of vault/);
+  expect(text).toContain('write kv/config max_versions=500');
+  expect(text).not.toContain('vault-snapshots');
+  expect(await readAll()).toEqual(before);
+  expect((await init()).text).toContain('✓ Vault is already set up');
+});
+
+function secret(name: string, values: Record<string, string>) {
+  const data = Object.fromEntries(Object.entries(values).map(([key, value]) => [key, btoa(value)]));
+  return {
+    kind: 'Secret',
+    metadata: { namespace: 'apps', name, creationTimestamp: '2020-01-01T00:00:00Z' },
+    data,
+  };
+}
+
+function synced(name: string, spec: object, values: Record<string, string>, year = 2999) {
+  const secretStoreRef = { kind: 'ClusterSecretStore', name: 'vault' };
+  const status = { refreshTime: `${year}-01-01T00:00:00Z` };
+  return [
+    {
+      kind: 'ExternalSecret',
+      metadata: { namespace: 'apps', name },
+      spec: { secretStoreRef, ...spec },
+      status,
+    },
+    secret(name, values),
+  ];
+}
+
+function recover(action: string, objects: readonly object[]) {
+  const provider = { vault: { server: vault.address, path: 'kv' } };
+  const items = [{ kind: 'ClusterSecretStore', metadata: { name: 'vault' }, spec: { provider } }, ...objects];
+  writeFileSync(join(processes.folder, 'objects.json'), JSON.stringify({ items }));
+  return run('recover-values.sh', action);
+}
+
+const reading = (property: string, more = {}) => ({
+  data: [{ secretKey: 'key', remoteRef: { key: 'kv/data/app', property, ...more } }],
+});
+const template = (key: string) => ({ target: { template: { data: { key } } } });
+
+withJq('recover-values.sh writes only the values that are newer plain copies', async () => {
+  const old = Object.fromEntries(
+    ['rotated', 'renamed', 'built', 'pinned', 'stale', 'contested', 'unread'].map((key) => [
+      key,
+      'canary-old',
+    ]),
+  );
+  await asRoot('POST', 'kv/data/app', { data: old });
+  const key = 'canary-"new"\\n $x\n';
+  const objects = [
+    ...synced('rotated', reading('rotated'), { key }),
+    ...synced('renamed', { dataFrom: [{ extract: { key: 'app' } }], ...template('{{ .renamed }}') }, { key }),
+    ...synced('added', { dataFrom: [{ extract: { key: 'added' } }] }, { key }),
+    ...synced('built', { ...reading('built'), ...template('user:{{ .key }}') }, { key }),
+    ...synced('pinned', reading('pinned', { version: '1' }), { key }),
+    ...synced('stale', reading('stale'), { key }, 2019),
+    ...synced('saved', reading('superseded'), { key: 'canary-old' }),
+    secret('saved-before-restore', { key }),
+    ...synced('one', reading('contested'), { key }),
+    ...synced('two', reading('contested'), { key: 'canary-other' }),
+  ];
+  expect(recover('compare', objects).text).toContain('Would write rotated in kv/data/app');
+  expect((await read('kv/data/app')).data).toEqual(old);
+  const { status, text } = recover('write', objects);
+  expect(status).toBe(1);
+  expect(text).not.toContain('canary');
+  expect(text.match(/(?<=^Check key in Secret apps\/)\w+/gm)).toEqual([
+    'built',
+    'pinned',
+    'one',
+    'stale',
+    'saved',
+  ]);
+  expect((await read('kv/data/app')).data).toEqual({ ...old, rotated: key, renamed: key });
+  expect((await read('kv/data/added')).data).toEqual({ key });
+  expect(recover('write', objects.slice(0, 2))).toEqual({ status: 0, text: 'All other keys match Vault.\n' });
+});
+
+withJq('recover-values.sh saves each Secret, and reports an earlier copy instead of replacing it', () => {
+  const objects = [
+    ...['a', 'b'].flatMap((name) => synced(name, reading(name), { key: name })),
+    secret('a-before-restore', {}),
+  ];
+  expect(recover('save', objects)).toEqual({
+    status: 1,
+    text: expect.stringMatching(/^apps\/a differs from its copy/),
+  });
+  expect(JSON.parse(readFileSync(join(processes.folder, 'created.json'), 'utf8'))).toMatchObject({
+    metadata: { name: 'b-before-restore' },
+    data: { key: btoa('b') },
+  });
+});
+
+withJq.each([
+  ['Every Secret has its saved values.', 0, 'new', 2999],
+  ['apps/a: key differs from its saved copy', 1, 'old', 2999],
+  ['apps/a has not synced yet', 1, 'new', 2019],
+])('recover-values.sh verifies: %s', (line, status, key, year) => {
+  const objects = [...synced('a', reading('a'), { key }, year), secret('a-before-restore', { key: 'new' })];
+  expect(recover('verify', objects)).toEqual({ status, text: `${line}\n` });
+});

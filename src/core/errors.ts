@@ -187,7 +187,7 @@ export function isUserError(error: unknown): boolean {
 }
 
 /** Another system was briefly unavailable, busy or failing, or one attempt took too long. */
-const transientCodes: readonly ErrorCode[] = [
+export const transientCodes: readonly ErrorCode[] = [
   'vault-unreachable',
   'vault-no-answer',
   'vault-sealed',

@@ -124,6 +124,14 @@ const stopReminder: NextStep = {
   }),
 };
 
+/** For the policies that can't be met. Leaves out one that also covers other keys. */
+export function stopReminderActions(items: readonly WorkItem[]): readonly Action[] {
+  return distinctProblems(items)
+    .filter(({ policy, obstacle, dueKeys }) => policy && obstacle && dueKeys === undefined)
+    .slice(0, maxActions)
+    .map((item) => stopReminder.action(item));
+}
+
 function nextStepOf(item: WorkItem): NextStep {
   const { kind, next, missingKeys } = item;
   if (item.loss !== undefined) return recoverLost;

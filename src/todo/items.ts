@@ -130,10 +130,10 @@ export function byUrgency(a: WorkItem, b: WorkItem): number {
 
 const ranks = new Map(workKinds.map((kind, index) => [kind, index]));
 
-/** An overdue key that can't be rotated would otherwise stay the oldest, and keep the reminder's only button. */
+/** An overdue key that can't be rotated comes last, or it would keep the button of an item that can be done. */
 function rankOf({ kind, rank, obstacle, next }: WorkItem): number {
   const isStuck = kind === 'overdue' && obstacle !== undefined && next !== 'inspect';
-  return rank ?? (ranks.get(kind) ?? 0) + (isStuck ? 0.25 : 0);
+  return rank ?? (isStuck ? ranks.size : (ranks.get(kind) ?? 0));
 }
 
 /**

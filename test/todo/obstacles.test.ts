@@ -1,6 +1,7 @@
 /** An overdue key's button is one that the bot accepts. */
 
 import { expect, test } from 'vitest';
+import { byUrgency } from '../../src/todo/items.ts';
 import { reminderCard } from '../../src/todo/reminder/cards.ts';
 import { externalSecret } from '../support/fake-cluster.ts';
 import { admin, canary, openHarness, shownText } from '../support/harness.ts';
@@ -50,6 +51,26 @@ test.each([
   const card = await withOverdue({}, version).ask('secret todo apps');
   expect(card.actions![0]!.command.name).toBe(name);
   expect(shownText(card).includes('pinned')).toBe(version !== '0');
+});
+
+test('the status of an overdue, pinned key names the pin, and offers to stop the reminder', async () => {
+  const card = await withOverdue({ 'chatelaine-every': `a=30d|${admin.id}` }, '2').ask(
+    'secret status apps/web',
+  );
+  expect(shownText(card)).toContain('remoteRef.version');
+  expect(shownText(card)).not.toContain('automatically');
+  expect(card.actions![0]!.command.line).toBe('secret policy apps/web a --every never');
+});
+
+test('an overdue key that can’t be rotated comes after a paused schedule', () => {
+  const item = { target: 'apps/web', path: 'apps/web', readers: [], occurrence: '' };
+  const obstacle = { code: 'no-reader-updates', readers: [], hidden: 0 } as const;
+  expect(
+    byUrgency(
+      { ...item, kind: 'overdue', next: 'rotate', obstacle },
+      { ...item, kind: 'paused', next: 'resume' },
+    ),
+  ).toBeGreaterThan(0);
 });
 
 test('an encryption key’s button stops the reminder', async () => {

@@ -265,7 +265,8 @@ function dueField(policy: RotationPolicy, now: number): Field {
   const { key, days, by, due, isPaused, autoBy } = policy;
   const left = Date.parse(due) - now;
   const when = left > 0 ? `due in ${describeDuration(left)}` : `overdue for ${describeDuration(-left)}`;
-  const mode = autoBy === undefined ? 'Reminder only' : 'Rotates automatically';
+  const automatic = left > 0 ? 'Rotates automatically' : 'The schedule hasn’t rotated it yet';
+  const mode = autoBy === undefined ? 'Reminder only' : automatic;
   const who = by === undefined ? '' : ` by ${by}`;
   return {
     label: key === undefined ? 'Rotation' : `Rotation of ${key}`,

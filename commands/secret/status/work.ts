@@ -12,7 +12,7 @@ import { issuerEntriesAt } from '../../../src/secrets/keys/issuer-entries.ts';
 import { historyOf } from '../../../src/secrets/metadata/history.ts';
 import { readValueRecords } from '../../../src/secrets/metadata/values/records.ts';
 import { readRenewalLink } from '../../../src/secrets/metadata/values/renewal-links.ts';
-import { dismissAction, mayWorkOn, nextActions } from '../../../src/todo/actions.ts';
+import { dismissAction, mayWorkOn, nextActions, stopReminderActions } from '../../../src/todo/actions.ts';
 import { workLines } from '../../../src/todo/cards.ts';
 import type { WorkItem } from '../../../src/todo/items.ts';
 import { kindsOfWork, type WorkKind } from '../../../src/todo/kinds.ts';
@@ -36,12 +36,15 @@ export function withWork(
     : ['overdue', 'paused', 'sync-failing', 'undelivered'];
   // An undelivered item with a key is about its old value, which the card doesn't describe.
   const items = open.filter(
-    ({ kind, key }) => !described.includes(kind) || (kind === 'undelivered' && key !== undefined),
+    ({ kind, key, obstacle }) =>
+      !described.includes(kind) || obstacle !== undefined || (kind === 'undelivered' && key !== undefined),
   );
   const gaps = isGreen && secret.paths.some((path) => catalog.unread.has(path)) ? gapLines(catalog) : [];
   const steps = nextActions(
     items.filter((each) => mayWorkOn(context, each) && each.next !== 'inspect' && !each.obstacle),
   );
+  const stops = stopReminderActions(items.filter((each) => mayWorkOn(context, each, 'policy')));
+  const others = actions.filter((each) => !isFutileSync(each, open));
   const links = renewalLinks([...items, ...catalog.paths.flatMap(linksOf)]);
   return {
     ...card,
@@ -57,7 +60,7 @@ export function withWork(
     details: [...details, ...catalog.paths.flatMap(revocationLines), ...workLines(dismissed, now)],
     actions: [
       ...steps.filter(({ command }) => !actions.some((each) => each.command.line === command.line)),
-      ...actions.filter((each) => !isFutileSync(each, open)),
+      ...(card.state === 'failure' ? [...others, ...stops] : [...stops, ...others]),
       ...items
         .slice(0, 1)
         .filter((each) => mayWorkOn(context, each, 'policy'))

@@ -16,6 +16,7 @@ import { openHomes } from '../../overview/home/open-homes.ts';
 import { deletedPathKind } from '../../proposals/deleted-paths.ts';
 import { proposalKind } from '../../proposals/proposal.ts';
 import { confirmationRecords } from '../../recovery/confirmations.ts';
+import { monthlyThread } from '../../rotation/schedule/monthly-thread.ts';
 import { scheduleProblems } from '../../rotation/schedule/reported.ts';
 import { lastScheduledRun } from '../../rotation/schedule/schedule.ts';
 import { leakedObjects } from '../../secrets/leaked-objects.ts';
@@ -41,6 +42,7 @@ export function recordChecks(operations: readonly Operation[] | undefined): read
     checkOf(lastReminder),
     checkOf(leakedObjects),
     checkOf(linkRecord),
+    checkOf(monthlyThread),
     checkOf(openHomes),
     checkOf(proposalKind),
     checkOf(rolePolicies),

@@ -3,6 +3,7 @@
 import { isRecoverable } from '../../core/async/interruption.ts';
 import type { ChatelaineError } from '../../core/errors.ts';
 import type { PlanContext } from '../../delivery/plan/context.ts';
+import { RefusalError } from '../../refusals/refusal-error.ts';
 import { planScheduledItem } from '../batch/item.ts';
 import type { PlannedRotation } from '../batch/running.ts';
 import { type ItemRotation, isRoleItem } from '../batch/state.ts';
@@ -12,6 +13,10 @@ export interface Forecast {
   readonly item: ItemRotation;
   readonly plan?: PlannedRotation;
   readonly error?: ChatelaineError;
+}
+
+export function isUndeliverable({ error }: Forecast): boolean {
+  return error instanceof RefusalError && error.refusal.code === 'undeliverable';
 }
 
 /** Splits off the keys that are refused on their own, so that they don't hold up the rest of their path. */

@@ -3,6 +3,7 @@
 import { z } from 'zod';
 import { type OverdueRotation, preferredReader } from '../../catalog/metadata-cache.ts';
 import type { Call } from '../../core/async/call.ts';
+import { transientCodes } from '../../core/errors.ts';
 import { KeyName, VaultPath } from '../../core/names/names.ts';
 import { type DailyHours, isWithin, localTime } from '../../core/time.ts';
 import { planContextOf } from '../../delivery/plan/context.ts';
@@ -200,7 +201,8 @@ async function runBatch(
     if (final.kind !== batchType.kind) return;
     const batch = BatchState.parse(final.state);
     if (problemItems(batch).size === 0) outcome = 'continue';
-    reported.addFailure(findUnforeseenFailures(batch, selected), clock.now());
+    const isOutage = transientCodes.some((code) => code === final.fault?.code);
+    if (!isOutage) reported.addFailure(findUnforeseenFailures(batch, selected), clock.now());
   };
   const rotations = selected.map(({ item }) => item);
   await start({ ...context, onFinalState }, batchType, { ...state, rotations, ...clusterFields(context) });

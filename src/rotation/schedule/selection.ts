@@ -1,6 +1,7 @@
 /** Selects what a night's batch contains: the values that can be rotated, and the problems that are news. */
 
 import type { OverdueRotation } from '../../catalog/metadata-cache.ts';
+import { isRecoverable } from '../../core/async/interruption.ts';
 import { isTransient } from '../../core/errors.ts';
 import type { PlanContext } from '../../delivery/plan/context.ts';
 import { touchedByChild } from '../../engine/child.ts';
@@ -8,9 +9,10 @@ import { findBlockingFreeze } from '../../freeze/state.ts';
 import type { Freezes } from '../../freeze/store.ts';
 import { touchedInClusters } from '../../freeze/touched-clusters.ts';
 import { RefusalError } from '../../refusals/refusal-error.ts';
+import { findFailingKeys } from '../../secrets/metadata/unverified-writes.ts';
 import type { PlannedRotation } from '../batch/running.ts';
 import { type ItemRotation, isRoleItem, maxScheduledPaths, vaultPathOfItem } from '../batch/state.ts';
-import { type Forecast, forecast } from './forecast.ts';
+import { type Forecast, forecast, isUndeliverable } from './forecast.ts';
 import type { ReportedProblems } from './reported.ts';
 
 type SelectionContext = PlanContext & { readonly freezes: Freezes };
@@ -20,7 +22,6 @@ export interface Candidate {
   readonly values: readonly OverdueRotation[];
   /** Identifies why the batch will skip the item. */
   readonly cause?: string | undefined;
-  readonly isFrozen?: boolean;
 }
 
 /** The skipped items come first, so that the batch reports them even if it stops early. */
@@ -33,49 +34,59 @@ export async function selectForTonight(
   const selected: Candidate[] = [];
   for (const item of items) {
     if (selected.length >= maxScheduledPaths) break;
-    for (const each of await forecast(context, item)) {
-      const candidate = await candidateOf(context, each, due);
-      if (!isOldNews(candidate, each, reported)) selected.push(candidate);
+    const rest = await withoutFailingKeys(context, item);
+    const forecasts = rest === undefined ? [] : await forecast(context, rest);
+    // An outage or a failing sync has its own alert, and a freeze was announced.
+    if (forecasts.some(isUndeliverable)) continue;
+    for (const each of forecasts) {
+      const candidate = candidateOf(each, due);
+      if (!isOldNews(candidate, each, reported) && !(await isFrozen(context, each.plan)))
+        selected.push(candidate);
     }
   }
   return selected.toSorted((a, b) => Number(!a.cause) - Number(!b.cause)).slice(0, maxScheduledPaths);
 }
 
-function isOldNews(
-  { values, cause, isFrozen }: Candidate,
-  { error }: Forecast,
-  reported: ReportedProblems,
-): boolean {
+/**
+ * Leaves out the keys whose last value broke an app. That was reported and is on the to-do list, and more writes would
+ * push out the version that worked. A rotation at an issuer can be the repair, so it goes ahead.
+ */
+async function withoutFailingKeys(
+  { vault, call }: SelectionContext,
+  item: ItemRotation,
+): Promise<ItemRotation | undefined> {
+  if (isRoleItem(item) || item.credentials) return item;
+  try {
+    const failing = findFailingKeys(await vault.metadata(item.path, call));
+    const properties = item.properties.filter((key) => !failing.includes(key));
+    return properties.length === 0 ? undefined : { ...item, properties };
+  } catch (error) {
+    if (!isRecoverable(error, call)) throw error;
+    // Planning reads the same metadata, and reports the error.
+    return item;
+  }
+}
+
+function isOldNews({ values, cause }: Candidate, { error }: Forecast, reported: ReportedProblems): boolean {
   if (cause === undefined) return false;
-  // A freeze is one problem, however many values become due during it.
-  if (isFrozen) return reported.hasCause(cause) || (error !== undefined && reported.has(values));
   // An outage hides whether the reported problem is still there.
   return reported.has(values, isTransient(error) ? undefined : cause);
 }
 
-async function candidateOf(
-  context: SelectionContext,
-  { item, plan, error }: Forecast,
-  due: readonly OverdueRotation[],
-): Promise<Candidate> {
+function candidateOf({ item, error }: Forecast, due: readonly OverdueRotation[]): Candidate {
   const values = due.filter(
     ({ path, key }) =>
       path === vaultPathOfItem(item) && (isRoleItem(item) || item.properties.some((each) => each === key)),
   );
-  const freeze = await identifyFreeze(context, plan);
-  if (freeze !== undefined) return { item, values, cause: freeze, isFrozen: true };
   return { item, values, cause: error instanceof RefusalError ? error.refusal.code : error?.code };
 }
 
 /** Without a plan, this only finds a freeze of everything, which stops the batch before it can report a refusal. */
-async function identifyFreeze(
-  context: SelectionContext,
-  plan: PlannedRotation | undefined,
-): Promise<string | undefined> {
+async function isFrozen(context: SelectionContext, plan: PlannedRotation | undefined): Promise<boolean> {
   const freeze = findBlockingFreeze(
     await context.freezes.readRecent(),
     () => touchedInClusters(plan ? touchedByChild(plan.kind.operation, plan.state) : [], context),
     context.fleet.clusters,
   );
-  return freeze && ('rejected' in freeze ? 'frozen' : `frozen ${freeze.scope} ${freeze.since}`);
+  return freeze !== undefined;
 }

@@ -39,6 +39,18 @@ export function findUnverifiedWrites({
   return keys && { baseVersion, keys };
 }
 
+/** The pending keys whose last write by the bot made a workload fail. */
+export function findFailingKeys(
+  metadata: Pick<SecretMetadata, 'currentVersion' | 'custom'>,
+): readonly KeyName[] {
+  const newestFirst = [...readChanges(metadata)].toSorted(([a], [b]) => b - a).map(([, change]) => change);
+  return findPendingKeys(metadata).filter(
+    (key) =>
+      newestFirst.find(({ keys, keyCount }) => keys.includes(key) || keys.length < keyCount)?.outcome ===
+      'failing',
+  );
+}
+
 /** The keys whose last write by the bot hasn't reached all their holders, even if someone else has written since. */
 export function findPendingKeys(
   metadata: Pick<SecretMetadata, 'currentVersion' | 'custom'>,

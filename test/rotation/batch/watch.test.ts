@@ -155,3 +155,22 @@ test.each([
     expect.stringMatching(/@robin @kim .*Deployment media\/a crashes.*exit code 1/s),
   ]);
 });
+
+test('the schedule leaves a key that crashed its app alone until it is delivered', async () => {
+  const unwatched = { ...settings, watchSeconds: 0 };
+  const harness = withApps({ settings: unwatched });
+  let isFixed = false;
+  changePods(harness, 'a', () => !isFixed && harness.cluster.restarted.length > 0);
+  const due = [{ path: 'media/a', key: 'token', names: ['media/a'], days: 1, last: '', due: '' }];
+  const night = (number: number) =>
+    startDueRotations({ ...nightContext(harness, number), settings: unwatched }, due);
+  await night(0);
+  const posted = harness.messages.length;
+  await night(40);
+  expect(harness.messages).toHaveLength(posted);
+  expect(versionCounts(harness)).toEqual([2, 1, 1]);
+  isFixed = true;
+  await harness.ask('secret sync media/a');
+  await night(41);
+  expect(versionCounts(harness)).toEqual([3, 1, 1]);
+});

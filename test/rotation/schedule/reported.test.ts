@@ -3,7 +3,7 @@
 import { expect, test } from 'vitest';
 import { ChatelaineError } from '../../../src/core/errors.ts';
 import { startDueRotations } from '../../../src/rotation/schedule/schedule.ts';
-import { externalSecret } from '../../support/fake-cluster.ts';
+import { externalSecret, objectName } from '../../support/fake-cluster.ts';
 import { canary, nightContext, openHarness, shownText } from '../../support/harness.ts';
 
 function withApp(locations = 'a=vault-only,b=vault-only') {
@@ -49,13 +49,33 @@ test('a refused key doesn’t hold up the rest of its path', async () => {
   expect(await night(2)).toBe('');
 });
 
-test.each(['', 'apps'])('a freeze of “%s” is reported once, although more keys become due', async (scope) => {
+test.each(['', 'apps'])('the schedule waits silently during a freeze of “%s”', async (scope) => {
   const { harness, night, versions } = withApp();
   await harness.ask(`secret freeze ${scope} --reason holidays`);
-  expect(await night(1)).toMatch(/apps\/web.*frozen/s);
   expect(await night(2, ['a', 'b'])).toBe('');
   await harness.ask(`secret thaw ${scope}`);
   await night(3, ['a', 'b']);
+  expect(versions()).toBe(2);
+});
+
+test('during an outage, the whole path waits silently, even a key that nothing reads', async () => {
+  const { harness, night, versions } = withApp();
+  harness.cluster.add(externalSecret('apps/web', ['apps/web#a']));
+  harness.cluster.outages = [{ problem: { code: 'controller-down' }, secrets: [objectName('apps/web')] }];
+  expect([await night(1, ['a', 'b']), versions()]).toEqual(['', 1]);
+  harness.cluster.outages = [];
+  await night(2, ['a', 'b']);
+  expect(versions()).toBe(2);
+});
+
+test('a rotation that an outage interrupted is retried the next night', async () => {
+  const { harness, night, versions } = withApp();
+  const details = { activity: 'writing', problem: 'no connection', state: '', next: '' };
+  harness.vault.fails.set('patch', new ChatelaineError({ code: 'vault-no-answer', ...details }));
+  await night(1);
+  expect(versions()).toBe(1);
+  harness.vault.fails.clear();
+  await night(2);
   expect(versions()).toBe(2);
 });
 

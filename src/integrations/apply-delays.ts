@@ -43,14 +43,18 @@ export class ApplyDelays {
     const { clock, failureGraceMs } = this.#timing;
     if (this.#current?.state !== state) this.#current = { state, since: clock.monotonic() };
     const lastedMs = clock.monotonic() - this.#current.since;
-    // Once a delay has been reported, the user is looking at an outdated report, which should be replaced sooner.
-    const isUrgent = state === 'blocked' || (state === 'pending' && this.#reported !== undefined);
-    if (lastedMs < failureGraceMs * (isUrgent ? 1 : slowFactor)) return false;
+    if (lastedMs < this.#graceMs(state)) return false;
     const needsPerson =
       state === 'blocked' || (state === 'unanswered' && lastedMs >= failureGraceMs * stoppedFactor);
     const report = `${needsPerson} ${what}`;
     if (state !== 'unconfirmed' && report !== this.#reported) await this.#onDelay?.({ what, needsPerson });
     this.#reported = report;
     return true;
+  }
+
+  #graceMs(state: Delay['state']): number {
+    // Once a delay has been reported, the user is looking at an outdated report, which should be replaced sooner.
+    const isUrgent = state === 'blocked' || (state === 'pending' && this.#reported !== undefined);
+    return this.#timing.failureGraceMs * (isUrgent ? 1 : slowFactor);
   }
 }

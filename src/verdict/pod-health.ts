@@ -127,18 +127,19 @@ function crashOf(
   if (lastExit === undefined || (isInit && lastExit.exitCode === 0)) return undefined;
   const cause = lastExit.isOutOfMemory ? 'out-of-memory' : 'crash';
   if (runningSince === undefined || isInit || lastExit.finishedAt >= since) return cause;
-  // A single SIGKILL comes from outside the app, as in a power cut, so there is no loop to outlive.
-  const wasKilledOnce = cause === 'crash' && lastExit.exitCode === killedExitCode && restartCount === 1;
-  if (wasKilledOnce && now - runningSince >= settleMs) return undefined;
-  return hasRecovered(lastExit, now - runningSince, settleMs) ? undefined : cause;
+  return hasRecovered(lastExit, restartCount, now - runningSince, settleMs) ? undefined : cause;
 }
 
 /** A crashing container is running again after each back-off. It has recovered once it clearly outlives its last run. */
 function hasRecovered(
-  { startedAt, finishedAt }: NonNullable<Container['lastExit']>,
+  { startedAt, finishedAt, exitCode, isOutOfMemory }: NonNullable<Container['lastExit']>,
+  restartCount: Container['restartCount'],
   runningMs: number,
   settleMs: number,
 ): boolean {
+  // A single SIGKILL comes from outside the app, as in a power cut, so there is no loop to outlive.
+  const wasKilledOnce = !isOutOfMemory && exitCode === killedExitCode && restartCount === 1;
+  if (wasKilledOnce && runningMs >= settleMs) return true;
   const lastRunMs = finishedAt - startedAt;
   const isInCrashLoop = lastRunMs < crashLoopResetMs && runningMs < Math.max(settleMs, 2 * lastRunMs);
   return !isInCrashLoop;

@@ -30,15 +30,7 @@ export function listCard(listing: Listing, notes: readonly Text[], actions: read
   const { all, shown, health, coverage, cluster, unmanaged } = listing;
   const { title, lines, isWarning } =
     activeFilters(listing.request).length === 0 ? summarise(listing) : summariseMatches(listing);
-  // The filters are about dates, which only an unreadable Vault affects.
-  const others =
-    activeFilters(listing.request).length > 0
-      ? []
-      : [
-          ...health.faults,
-          ...health.syncOutages.map(({ problem }) => capitalise(describeSyncProblem(problem))),
-        ];
-  const [outage] = [...health.outages.values(), ...others];
+  const [outage] = outageTitles(listing);
   const card: Card = {
     state: isWarning ? 'warning' : 'info',
     title,
@@ -65,6 +57,16 @@ export function listCard(listing: Listing, notes: readonly Text[], actions: read
   return outage === undefined
     ? card
     : withOutage(card, outage, title, health.outages.size === 0 ? actions : []);
+}
+
+function outageTitles({ health, request }: Listing): readonly string[] {
+  // The filters are about dates, which only an unreadable Vault affects.
+  if (activeFilters(request).length > 0) return [...health.outages.values()];
+  return [
+    ...health.outages.values(),
+    ...health.faults,
+    ...health.syncOutages.map(({ problem }) => capitalise(describeSyncProblem(problem))),
+  ];
 }
 
 /** A policy from an earlier release can leave a key older than its interval, without being overdue. */

@@ -1,5 +1,6 @@
 /** Finds out which secrets of `secret list` don't sync, or have a failing workload. */
 
+import { waitAtMost } from '../../../src/core/async/promises.ts';
 import { formatObjectName } from '../../../src/core/names/names.ts';
 import type { CommandContext } from '../../../src/dispatcher/command.ts';
 import { describeOutage } from '../../../src/incidents/seal/wording.ts';
@@ -55,14 +56,17 @@ export function isFailing(secret: SyncedSecret, { failing }: Health): boolean {
   return secret.ready.status !== 'True' || failing.has(formatObjectName(secret));
 }
 
+/** The list comes from caches, so it doesn't wait for a hanging Vault. The check goes on, and the next list has its result. */
+const faultWaitMs = 1_000;
+
 /** Describes each Vault that is sealed, unreachable or failing. Names it if there are several. */
 async function findOutages(mounts: readonly MountSecrets[]): Promise<Pick<Health, 'outages' | 'faults'>> {
   const vaults = new Map(mounts.map(({ context }) => [context.view.vault, context]));
   const outages = await Promise.all(
-    [...vaults].map(async ([name, { vault, call, fleet }]) => {
+    [...vaults].map(async ([name, { vault, call, clock, fleet }]) => {
       const nodes = await vault.replicas(call);
       const hasLeader = nodes.some(({ state }) => state === 'active');
-      const fault = hasLeader ? await vault.fault(call) : undefined;
+      const fault = hasLeader ? await waitAtMost(clock, faultWaitMs, vault.fault(call)) : undefined;
       // The CLI knows no nodes if it has no address for Vault. The bot's own login says nothing about the syncs.
       const outage = nodes.length === 0 || isLoginFault(fault) ? undefined : describeOutage(nodes, fault);
       const hasOthers = fleet.mounts.some((each) => each.vault !== name);

@@ -173,13 +173,18 @@ export class WorkloadIndex {
     });
   }
 
-  #toWorkload(summary: WorkloadSummary, secret: ResourceName): Workload {
-    const { workload, replicas, rollout } = summary;
+  #referencesTo(summary: WorkloadSummary, secret: ResourceName): readonly SecretReference[] {
     const references: SecretReference[] = summary.references
       .filter((each) => each.secret === secret)
       .map(({ secret: _secret, isUnmounted: _isUnmounted, ...reference }) => reference);
-    const account = this.#accounts.get(`${workload.namespace}/${summary.imagePullAccount ?? ''}`);
+    const account = this.#accounts.get(`${summary.workload.namespace}/${summary.imagePullAccount ?? ''}`);
     if (account?.pullSecrets.includes(secret) === true) references.push({ use: 'image pull' });
+    return references;
+  }
+
+  #toWorkload(summary: WorkloadSummary, secret: ResourceName): Workload {
+    const { workload, replicas, rollout } = summary;
+    const references = this.#referencesTo(summary, secret);
     return {
       ...workload,
       uses: secretUses.filter((use) => references.some((each) => each.use === use)),

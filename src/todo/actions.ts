@@ -133,13 +133,15 @@ export function stopReminderActions(items: readonly WorkItem[]): readonly Action
 }
 
 function nextStepOf(item: WorkItem): NextStep {
-  const { kind, next, missingKeys } = item;
   if (item.loss !== undefined) return recoverLost;
   if (item.obstacle !== undefined) return isFutilePolicy(item) ? stopReminder : nextSteps.inspect;
-  if (missingKeys !== undefined) return generateMissing;
+  return item.missingKeys === undefined ? stepForKind(item) : generateMissing;
+}
+
+function stepForKind({ kind, next, isByHand }: WorkItem): NextStep {
   if (kind === 'password-not-set' && next === 'inspect') return undoPassword;
   if (kind === 'revocation' && next === 'inspect') return nextSteps.revoke;
-  return kind === 'old-credential' && next === 'revoke' && !item.isByHand ? revokeAtIssuer : nextSteps[next];
+  return kind === 'old-credential' && next === 'revoke' && !isByHand ? revokeAtIssuer : nextSteps[next];
 }
 
 function argumentsToReplace(item: WorkItem): ReturnType<typeof argumentsOf> {

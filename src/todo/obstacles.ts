@@ -25,17 +25,28 @@ const permanent: readonly RefusalCode[] = ['encryption-key', 'half-of-key-pair',
 export function withWorkingStep(subject: Subject, found: WorkFinding, name = found.key): WorkFinding {
   const { next, policy } = found;
   if (next !== 'rotate' && next !== 'set') return found;
-  const { facts, mount = '', readers, issuers = [] } = subject;
-  const key = KeyName.safeParse(name).data;
-  if (facts === undefined || key === undefined) return found;
-  const [path, target] = [subject.path as VaultPath, targetOf(subject, key)];
-  const existing = facts.keys.map((each) => each.key);
-  const known = { mount, path, target, key, readers, issuers, existing, metadata: facts.metadata };
+  const known = knownKeyOf(subject, name);
+  if (known === undefined) return found;
+  const { target, key } = known;
   const first: Refusal | undefined =
     policy !== undefined && isGone(subject, key)
       ? { code: 'key-removed', target, keys: [key] }
       : findKnownRefusal(known, next);
-  if (first === undefined) return policy && next === 'rotate' ? withSuspicion(known, found) : found;
+  if (first !== undefined) return withRefusal(known, found, first);
+  return policy && next === 'rotate' ? withSuspicion(known, found) : found;
+}
+
+function knownKeyOf(subject: Subject, name: string | undefined): KnownKey | undefined {
+  const { facts, mount = '', readers, issuers = [] } = subject;
+  const key = KeyName.safeParse(name).data;
+  if (facts === undefined || key === undefined) return undefined;
+  const [path, target] = [subject.path as VaultPath, targetOf(subject, key)];
+  const existing = facts.keys.map((each) => each.key);
+  return { mount, path, target, key, readers, issuers, existing, metadata: facts.metadata };
+}
+
+function withRefusal(known: KnownKey, found: WorkFinding, first: Refusal): WorkFinding {
+  const { next, policy } = found;
   if (ofOneCommand.includes(first.code)) {
     const other = next === 'set' ? 'rotate' : 'set';
     const obstacle = findKnownRefusal(known, other);

@@ -113,9 +113,8 @@ export async function changeOneSecret(context: CommandContext, request: PolicyRe
   const { outcome, ...card } = describeChange(
     context,
     secret.name,
-    { ...change, changed, confirmation },
+    { ...change, changed, confirmation, obstacles },
     shared,
-    obstacles,
   );
   const saved = { target: secret.name, path, metadata: changed, existing: findLeaves(tree).names };
   const mayRotate =
@@ -137,12 +136,15 @@ export async function changeOneSecret(context: CommandContext, request: PolicyRe
 function describeChange(
   context: CommandContext,
   name: string,
-  change: PathChange & { readonly changed: SecretMetadata; readonly confirmation: Confirmation | undefined },
+  change: PathChange & {
+    readonly changed: SecretMetadata;
+    readonly confirmation: Confirmation | undefined;
+    readonly obstacles: readonly Obstacle[];
+  },
   shared: SharedDatabases | undefined,
-  obstacles: readonly Obstacle[],
 ): Card & Pick<Answer, 'outcome'> {
   const { vault, clock } = context;
-  const { path, tree, metadata, keys, location, every, auto } = change;
+  const { path, tree, metadata, keys, location, every, auto, obstacles } = change;
   const unknown = keys.filter((key) => !hasKey(tree, key));
   const isWhole = keys.length === 0;
   const blocked = obstacles.flatMap((each) => each.keys ?? []);

@@ -43,8 +43,6 @@ export function withWork(
   const steps = nextActions(
     items.filter((each) => mayWorkOn(context, each) && each.next !== 'inspect' && !each.obstacle),
   );
-  const stops = stopReminderActions(items.filter((each) => mayWorkOn(context, each, 'policy')));
-  const others = actions.filter((each) => !isFutileSync(each, open));
   const links = renewalLinks([...items, ...catalog.paths.flatMap(linksOf)]);
   return {
     ...card,
@@ -60,7 +58,7 @@ export function withWork(
     details: [...details, ...catalog.paths.flatMap(revocationLines), ...workLines(dismissed, now)],
     actions: [
       ...steps.filter(({ command }) => !actions.some((each) => each.command.line === command.line)),
-      ...(card.state === 'failure' ? [...others, ...stops] : [...stops, ...others]),
+      ...cardActions(context, card, open),
       ...items
         .slice(0, 1)
         .filter((each) => mayWorkOn(context, each, 'policy'))
@@ -68,6 +66,17 @@ export function withWork(
     ],
     ...(links.length > 0 && { links }),
   };
+}
+
+/** Adds the buttons that stop a reminder. They come first, unless something is failing. */
+function cardActions(
+  context: CommandContext,
+  { state, actions = [] }: Card,
+  open: readonly WorkItem[],
+): readonly Action[] {
+  const stops = stopReminderActions(open.filter((each) => mayWorkOn(context, each, 'policy')));
+  const others = actions.filter((each) => !isFutileSync(each, open));
+  return state === 'failure' ? [...others, ...stops] : [...stops, ...others];
 }
 
 /** An undelivered version is only among the items if the card has found that version everywhere. */
@@ -105,7 +114,7 @@ export function whileBeingChecked(card: Card, { open }: WorkList): Card {
 
 /** The most urgent warning becomes the title, unless the card already has bad news. */
 function headline({ state }: Card, items: readonly WorkItem[]): Partial<Card> {
-  const worst = items.find(({ kind }) => kindsOfWork[kind].isWarning);
+  const worst = items.find(({ kind, obstacle }) => kindsOfWork[kind].isWarning || obstacle !== undefined);
   if (worst === undefined || state === 'failure' || state === 'warning') return {};
   return { state: 'warning', title: `${workSubject(worst)} needs attention: ${workLabel(worst)}` };
 }

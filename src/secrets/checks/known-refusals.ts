@@ -46,7 +46,14 @@ function checkKey(known: KnownKey, action: WriteAction): Refusal | undefined {
     findStructuredKeys(structure, [key], action).get(key);
   if (refusal !== undefined) return refusal;
   if (isGenerated) return checkNotParsed(structure, key) ?? checkGeneratable(known, location);
-  return action === 'set' && entry?.method === 'apply' && existing.includes(entry.secretKey)
+  return action === 'set' ? checkNotApplied(known, entry) : undefined;
+}
+
+function checkNotApplied(
+  { target, key, existing }: KnownKey,
+  entry: IssuerEntry | undefined,
+): Refusal | undefined {
+  return entry?.method === 'apply' && existing.includes(entry.secretKey)
     ? { code: 'managed-by-issuer', target, key, issuer: entry.issuer }
     : undefined;
 }

@@ -4,13 +4,13 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { startConfiguredWatch } from '../../../src/app/watchers/options.ts';
 import { ChatelaineError } from '../../../src/core/errors.ts';
 import { silentLog } from '../../../src/core/log.ts';
+import { lastScheduledRun } from '../../../src/rotation/schedule/schedule.ts';
 import { fastClock } from '../../support/fast-clock.ts';
-import { admin, keepingSurface, openHarness, shownText } from '../../support/harness.ts';
+import { admin, keepingSurface, nightContext, openHarness, shownText } from '../../support/harness.ts';
 import { recordsIn } from '../../support/records.ts';
 
 /** Starts the watchers with one overdue key that `admin` scheduled. Resolves when the night's result is posted. */
-async function runNight(checkMember) {
-  const harness = openHarness();
+async function runNight(checkMember, harness = openHarness()) {
   harness.vault.put(
     'media/jellyfin',
     { 'api-key': 'old' },
@@ -37,7 +37,7 @@ async function runNight(checkMember) {
       mention: [],
       reminders: { day: 'monday', hour: 9, zone: 'UTC' },
       autoRotation: { from: 0, to: 24 },
-      pollSeconds: 3600,
+      pollSeconds: 10,
       calmSeconds: 3600,
       failingSeconds: 3600,
     },
@@ -73,9 +73,16 @@ test('the schedule of a member rotates the overdue key', async () => {
   expect(writes).not.toEqual([]);
 });
 
-test('the schedule of a deactivated user rotates nothing, and posts the reason', async () => {
+test('the schedule of a deactivated user rotates nothing, and posts the reason once', async () => {
   const wrong = 'only full members can use Chatelaine';
+  const harness = openHarness();
+  const { records, call } = nightContext(harness);
+  const claims = records.of(lastScheduledRun);
+  let nights = 0;
   const night = await runNight(async () => {
+    nights += 1;
+    // Without its claim, the night runs again.
+    await claims.save(await claims.get(call), '2020-01-01', call);
     throw new ChatelaineError({
       code: 'not-permitted',
       activity: 'checking',
@@ -83,6 +90,8 @@ test('the schedule of a deactivated user rotates nothing, and posts the reason',
       state: '',
       next: '',
     });
-  });
+  }, harness);
+  await vi.waitUntil(() => nights >= 3, { timeout: 20_000 });
+  expect(harness.messages.flat().filter((card) => shownText(card).includes('full members'))).toHaveLength(1);
   expect(night).toEqual({ state: 'failure', writes: [] });
 });

@@ -1,20 +1,11 @@
 /** What a batch does if an app's pods change after they were verified. */
 
 import { describe, expect, test } from 'vitest';
-import { systemClock } from '../../../src/core/clock.ts';
 import type { Pod } from '../../../src/ports/pods.ts';
 import { startDueRotations } from '../../../src/rotation/schedule/schedule.ts';
 import { exitCodeOf, reportAnswer } from '../../../src/terminal/result.ts';
 import { externalSecret, workload } from '../../support/fake-cluster.ts';
-import { layoutOfOne } from '../../support/fleet-of-one.ts';
-import {
-  admin,
-  canary,
-  type Harness,
-  mediaPerson,
-  nightContext,
-  openHarness,
-} from '../../support/harness.ts';
+import { canary, type Harness, mediaPerson, nightContext, openHarness } from '../../support/harness.ts';
 import { container, pod } from '../../support/pods.ts';
 import { wordsOf } from '../../support/read-card.ts';
 import { addUsersInTurn } from '../../support/users-in-turn.ts';

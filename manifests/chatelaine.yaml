@@ -655,8 +655,11 @@ spec:
                 # The root file system is read-only.
                 - { name: HOME, value: /tmp }
               resources:
-                requests: { cpu: 25m, memory: 64Mi }
-                limits: { memory: 256Mi }
+                limits:
+                  memory: 256Mi
+                requests:
+                  cpu: 25m
+                  memory: 64Mi
               securityContext:
                 allowPrivilegeEscalation: false
                 capabilities:

@@ -333,8 +333,11 @@ spec:
                 - name: ISSUER_SETTINGS
                   value: '{"credentialDirectory":"/var/run/secrets/issuer","entries":[{"idKey":"access-key-id","identity":"backups","mount":"kv","path":"storage/backups","secretKey":"secret-access-key","vault":"vault"}],"name":"garage","secretName":"garage-admin","type":"garage","url":"http://garage.storage.svc:3903"}'
               resources:
-                requests: { cpu: 25m, memory: 64Mi }
-                limits: { memory: 256Mi }
+                limits:
+                  memory: 256Mi
+                requests:
+                  cpu: 25m
+                  memory: 64Mi
               securityContext:
                 allowPrivilegeEscalation: false
                 capabilities:

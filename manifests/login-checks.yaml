@@ -337,8 +337,11 @@ spec:
                 - name: LOGIN_CHECKS_FILE
                   value: /etc/checks/checks.json
               resources:
-                requests: { cpu: 25m, memory: 64Mi }
-                limits: { memory: 256Mi }
+                limits:
+                  memory: 256Mi
+                requests:
+                  cpu: 25m
+                  memory: 64Mi
               securityContext:
                 allowPrivilegeEscalation: false
                 capabilities:

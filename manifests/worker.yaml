@@ -353,8 +353,11 @@ spec:
                     fieldRef:
                       fieldPath: metadata.annotations['restore.chatelaine.dev/version']
               resources:
-                requests: { cpu: 25m, memory: 64Mi }
-                limits: { memory: 256Mi }
+                limits:
+                  memory: 256Mi
+                requests:
+                  cpu: 25m
+                  memory: 64Mi
               securityContext:
                 allowPrivilegeEscalation: false
                 capabilities:

@@ -34,6 +34,7 @@ const Snapshots = z.strictObject({
   schedule: text.min(1),
   keepCount: z.int().min(1).max(10_000),
   keepDays: z.int().min(1).max(10_000),
+  resources: object.optional(),
   volume: z.strictObject({
     existingClaim: text,
     storageClassName: text,
@@ -62,6 +63,7 @@ export const ChartValues = z.strictObject({
       enabled: z.boolean(),
       caCertificates: text.optional(),
       proxySecret: text.optional(),
+      resources: object.optional(),
       issuers: z.array(issuerSchema().meta(issuerRules)).max(20).optional(),
       checks: z.array(checkSchema().meta(checkRules)).max(maxChecks).optional(),
     })

@@ -103,6 +103,17 @@ describe('a server’s own password', () => {
     expect(check?.user).toBe('postgres');
   });
 
+  test.each([
+    ['postgres:17', 'postgresql', { CUSTOM_USER: 'shop', CUSTOM_DB: 'shop', CUSTOM_PASSWORD: own }],
+    ['cloudpirates/image-minio', 's3', { MINIO_ROOT_USER: 'shop', MINIO_ROOT_PASSWORD: own }],
+  ])('is found in CloudPirates’ chart for %s', async (image, type, variables) => {
+    const { check } = await findingIn([
+      secret('shop/shop', ['password']),
+      workload('shop/store', container(image, variables)),
+    ]);
+    expect(check).toMatchObject({ type, user: 'shop' });
+  });
+
   test('of MySQL gets no issuer, because that only supports MariaDB', async () => {
     const server = container('mysql:8', { MYSQL_USER: 'shop', MYSQL_PASSWORD: own });
     expect((await findingIn([secret('shop/shop', ['password']), workload('shop/sql', server)])).class).toBe(

@@ -134,3 +134,26 @@ test.each<[string, unknown, RegExp]>([
   const loadWithoutHelm = () => load(JSON.stringify({ ...readAsInit(values), limits: undefined }));
   expect(loadWithoutHelm).toThrow(said);
 });
+
+test('resources reach every container of every Job, and keep the other defaults', async () => {
+  const custom = { ...garage, type: 'custom', image: 'issuer:1', command: ['issue'] };
+  const { objects } = await render({
+    ...withWorker({ checks: [check], issuers: [custom], resources: { limits: { cpu: '500m' } } }),
+    snapshots: {
+      enabled: true,
+      address: 'http://vault.security.svc:8200',
+      volume: { existingClaim: 'nas' },
+      resources: { limits: { cpu: 1, memory: '1Gi' } },
+    },
+  });
+  const containers = objects
+    .filter((each) => each?.kind === 'CronJob')
+    .map(({ spec }) => spec.jobTemplate.spec.template.spec)
+    .flatMap((pod) => [...pod.containers, ...(pod.initContainers ?? [])])
+    .map(
+      ({ name, resources: { requests, limits } }) => `${name} ${requests.cpu} ${limits.cpu} ${limits.memory}`,
+    );
+  expect(new Set(containers)).toEqual(
+    new Set(['take-snapshot 25m 1 1Gi', 'worker 25m 500m 256Mi', 'issuer 25m 500m 512Mi']),
+  );
+});

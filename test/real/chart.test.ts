@@ -565,7 +565,15 @@ describe('in a cluster with rules of its own', () => {
   });
 
   test('the admission policies still accept the bot’s copies of both Jobs, and nothing else', async () => {
-    const cronJobs = (await install(release)).filter(({ kind }) => kind === 'CronJob');
+    // The API server rewrites these quantities.
+    const resources = { limits: { cpu: 0.5, memory: '1024Mi' } };
+    const { worker, snapshots } = strictCluster;
+    const values = {
+      ...strictCluster,
+      worker: { ...worker, resources },
+      snapshots: { ...snapshots, resources },
+    };
+    const cronJobs = (await install({ ...release, values })).filter(({ kind }) => kind === 'CronJob');
     const { status } = await admin.need(
       'POST',
       '/api/v1/namespaces/strict/serviceaccounts/chatelaine/token',

@@ -35,7 +35,7 @@ export interface RaftVault extends Vault {
   /** The nodes that report themselves as unsealed standbys. */
   standbys(): Promise<readonly Replica[]>;
   /**
-   * Seals the active node through the API. A standby rejects that request, so it is restarted instead, which is also
+   * Seals the active node through the API. A standby may reject that request, so it is restarted, which is also
    * how standbys become sealed in practice.
    */
   seal(replica: Replica): Promise<void>;

@@ -22,8 +22,7 @@ initContainers:
       - { name: {{ $name }}, value: {{ $value | default "" | replace "$" "$$" | quote }} }
       {{- end }}
     resources:
-      requests: { cpu: 25m, memory: 64Mi }
-      limits: { memory: 512Mi }
+      {{- include "chatelaine.jobResources" (list "512Mi" $root.Values.worker.resources) | nindent 6 }}
     securityContext:
       {{- include "chatelaine.securityContext" $root | nindent 6 }}
     volumeMounts:

@@ -234,3 +234,9 @@ spec:
       - { apiGroups: [batch], apiVersions: ['*'], operations: [CREATE], resources: [jobs] }
   validationActions: [Deny]
 {{- end }}
+
+{{/* The resources of a Job's container. Takes a list: its default memory limit, and the user's `resources`. */}}
+{{- define "chatelaine.jobResources" -}}
+{{- $defaults := dict "requests" (dict "cpu" "25m" "memory" "64Mi") "limits" (dict "memory" (first .)) -}}
+{{- toYaml (mergeOverwrite $defaults (last . | default dict)) -}}
+{{- end }}

@@ -154,8 +154,7 @@ spec:
                 {{- toYaml . | nindent 16 }}
                 {{- end }}
               resources:
-                requests: { cpu: 25m, memory: 64Mi }
-                limits: { memory: 256Mi }
+                {{- include "chatelaine.jobResources" (list "256Mi" $root.Values.worker.resources) | nindent 16 }}
               securityContext:
                 {{- include "chatelaine.securityContext" $root | nindent 16 }}
               volumeMounts:

@@ -423,10 +423,14 @@ export async function setUpVault(options: VaultSetupOptions): Promise<boolean> {
     );
     return false;
   }
-  if (missing.length === 0 && (target.keepsExisting || kept.size > 0 || omissions.length > 0))
-    say('', '▲ Nothing was changed in Vault. Check the policy and the role yourself.');
-  else if (missing.length === 0) say('', '✓ Vault is already set up for Chatelaine.');
+  if (missing.length === 0) say('', describeUnchanged(target, kept.size + omissions.length > 0));
   return true;
+}
+
+function describeUnchanged({ keepsExisting }: VaultSetupTarget, hasWarnings: boolean): string {
+  return keepsExisting || hasWarnings
+    ? '▲ Nothing was changed in Vault. Check the policy and the role yourself.'
+    : '✓ Vault is already set up for Chatelaine.';
 }
 
 async function confirmAndApply(

@@ -119,13 +119,16 @@ function databaseLogin({ createSecret }: Server, client: string, statements: rea
   ];
 }
 
+/** Bitnami's chart sets POSTGRES_POSTGRES_PASSWORD only if POSTGRES_PASSWORD belongs to another user. */
+const bitnamiPassword = `\${POSTGRES_POSTGRES_PASSWORD:-$(cat "$POSTGRES_POSTGRES_PASSWORD_FILE" 2>/dev/null || printf %s "${variableOrFile('POSTGRES_PASSWORD')}")}`;
+
 /** Logs in as the superuser: with the variables that the server's own image has, or else with a prompt. */
 function psql(server: Server): string {
   const flags = '-d postgres -1 -v ON_ERROR_STOP=1 -f -';
   const exec = execInServer(server);
   if (exec === undefined) return `psql ${hostFlags(server, '-p')} -U postgres ${flags}`;
   const login = server.isBitnami
-    ? `PGPASSWORD=${variableOrFile('POSTGRES_POSTGRES_PASSWORD')} psql -U postgres`
+    ? `PGPASSWORD=${bitnamiPassword} psql -U postgres`
     : 'PGPASSWORD=$POSTGRES_PASSWORD psql -U "${POSTGRES_USER:-postgres}"';
   return `${exec} sh -c '${login} ${flags}'`;
 }

@@ -5,7 +5,11 @@ import { adminLogin, type Product, type ServerKind } from '../product.ts';
 const postgresql: ServerKind = {
   type: 'postgresql',
   port: 5432,
-  logins: [adminLogin(/^POSTGRES_PASSWORD$/, 'postgres', /^POSTGRES_USER$/)],
+  logins: [
+    adminLogin(/^POSTGRES_PASSWORD$/, 'postgres', /^POSTGRES_USER$/),
+    // CloudPirates' chart creates this user with an init script.
+    { password: /^CUSTOM_PASSWORD$/, user: /^CUSTOM_USER$/, database: /^CUSTOM_DB$/ },
+  ],
 };
 
 const mariadb: ServerKind = {
@@ -200,7 +204,7 @@ export const dataStores: readonly Product[] = [
   },
   {
     name: 'MinIO',
-    image: /(?:^|\/)minio$/,
+    image: /(?:^|\/)(?:image-)?minio$/,
     keys: { served: 'ROOT_PASSWORD' },
     tokens: { page: 'Access Keys' },
     mountedValue: 'once',

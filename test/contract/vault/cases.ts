@@ -603,7 +603,7 @@ const server: readonly ContractCase[] = [
         as: 'nobody',
         ask: 'GET sys/leader',
         status: 200,
-        answer: { ha_enabled: expect.any(Boolean), is_self: expect.any(Boolean) },
+        answer: { ha_enabled: expect.any(Boolean) },
       },
       {
         as: 'nobody',

@@ -1,16 +1,25 @@
 import { execFileSync } from 'node:child_process';
-import { expect, test } from 'vitest';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
 import { completeConfiguration } from '../../../src/init/configuration.ts';
 import { adminSteps } from '../../../src/init/worker/admin-steps.ts';
 import { noWorkerChoice } from '../../../src/init/worker/offer.ts';
 import type { SecretCreator } from '../../../src/ports/survey.ts';
+import { client, container, databaseLogin, findingsIn, service, workload } from '../../discovery/cluster.ts';
 
-async function stepsFor(issuer: object, user: string, state: 'free' | 'exists' = 'free') {
+async function stepsFor(
+  issuer: object,
+  user: string,
+  state: 'free' | 'exists' = 'free',
+  choice = noWorkerChoice,
+) {
   const entries = [{ path: 'docs/wiki', key: 'password', user }];
   const issuers = [{ name: 'db', secretName: 'db-admin', ...issuer, entries }];
   const { worker } = completeConfiguration({ worker: { issuers } });
   const secrets = { probe: async () => state } as unknown as SecretCreator;
-  return adminSteps(worker, noWorkerChoice, secrets, {
+  return adminSteps(worker, choice, secrets, {
     signal: new AbortController().signal,
     requestId: 'r',
   });
@@ -41,4 +50,25 @@ test.each([postgresql, { type: 'mariadb', url: 'mariadb://maria.db.svc' }])(
 
 test('an issuer that has its Secret needs no step', async () => {
   expect(await stepsFor(postgresql, 'wiki', 'exists')).toEqual([]);
+});
+
+test.each([
+  { POSTGRES_PASSWORD: 'right' },
+  { POSTGRES_PASSWORD_FILE: 'file' },
+  { POSTGRES_POSTGRES_PASSWORD: 'right', POSTGRES_PASSWORD: 'wrong' },
+  { POSTGRES_POSTGRES_PASSWORD_FILE: 'file', POSTGRES_PASSWORD: 'wrong' },
+])('finds the superuser’s password in Bitnami’s image with %j', async (variables) => {
+  const findings = await findingsIn([
+    workload('data/sql', container('bitnami/postgresql', {})),
+    service('data/sql', 'sql', { 5432: 5432 }),
+    ...client(databaseLogin),
+  ]);
+  const issuer = { ...postgresql, url: 'postgresql://sql.data.svc:5432/postgres' };
+  const [step = ''] = await stepsFor(issuer, 'wiki', 'free', { ...noWorkerChoice, findings });
+  const cwd = mkdtempSync(join(tmpdir(), 'admin-steps-'));
+  onTestFinished(() => rmSync(cwd, { recursive: true }));
+  writeFileSync(join(cwd, 'file'), 'right');
+  const script = `psql() { printf %s "$PGPASSWORD"; }; ${/sh -c '(.*)'/.exec(step)?.[1]}`;
+  const env = { PATH: process.env['PATH'], ...variables };
+  expect(execFileSync('sh', ['-c', script], { cwd, env, encoding: 'utf8' })).toBe('right');
 });

@@ -48,8 +48,7 @@ spec:
                 # The root file system is read-only.
                 - { name: HOME, value: /tmp }
               resources:
-                requests: { cpu: 25m, memory: 64Mi }
-                limits: { memory: 256Mi }
+                {{- include "chatelaine.jobResources" (list "256Mi" $.Values.snapshots.resources) | nindent 16 }}
               securityContext:
                 {{- include "chatelaine.securityContext" $ | nindent 16 }}
               volumeMounts:

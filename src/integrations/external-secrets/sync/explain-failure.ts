@@ -46,7 +46,8 @@ const knownFailures: readonly (Explanation & { readonly pattern: RegExp })[] = [
     lacksValue: true,
   },
   {
-    pattern: /Secret does not exist/i,
+    // The second text comes from the openBao provider.
+    pattern: /Secret does not exist|secret not found: at /i,
     cause: 'path-missing',
     lacksValue: true,
   },

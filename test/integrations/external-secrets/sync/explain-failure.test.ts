@@ -23,6 +23,7 @@ describe('the message of an Event', () => {
       `${reading}cannot read secret data from Vault: ${url}Code: 429. Errors:\n\n* request path "kv/data/app": rate limit quota exceeded`,
       'Vault is rate limiting External Secrets',
     ],
+    [`${reading}secret not found: at kv/data/media/typo`, 'the secret does not exist'],
     [`${reading}Secret does not exist`, 'the secret does not exist'],
     [`${reading}cannot find secret data for key: "api-key"`, 'a required key is missing in Vault'],
     [`${reading}ClusterSecretStore "vault" is not ready`, 'the secret store is not ready'],

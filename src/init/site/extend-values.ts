@@ -13,7 +13,7 @@ import {
 import type { Checkout } from '../checkout.ts';
 import { compactStyle } from '../compact-yaml.ts';
 import { growYaml, isBlockMap } from './grow-yaml.ts';
-import { type Installation, isEnabled } from './installations.ts';
+import { type Installation, isFeatureEnabled } from './installations.ts';
 import type { SitePlan } from './site.ts';
 
 /** The sections with settings that refer to the admins. They are completed by the run that adds the admins. */
@@ -95,7 +95,7 @@ function withWorkerValue(
 }
 
 function workerValue({ values: { worker } }: Installation, lists: PlainMap): PlainMap {
-  return { ...(isRecord(worker) && worker), ...(!isEnabled(worker) && { enabled: true }), ...lists };
+  return { ...(isRecord(worker) && worker), ...(!isFeatureEnabled(worker) && { enabled: true }), ...lists };
 }
 
 /** The chart refuses to install a worker that can't verify Vault. */

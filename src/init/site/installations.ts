@@ -119,7 +119,7 @@ function isForRemoteCluster({ plain }: BuiltObject): boolean {
 }
 
 /** Takes a chart value such as `worker`. Helm reads YAML 1.1, which has more words for `true`. */
-export function isEnabled(feature: unknown): boolean {
+export function isFeatureEnabled(feature: unknown): boolean {
   const value = valueAt(feature, 'enabled');
   return value === true || (typeof value === 'string' && /^(?:y|yes|on)$/i.test(value));
 }
@@ -160,7 +160,7 @@ function takesOtherValues(parent: unknown): boolean {
 
 function settings(values: unknown, namespace: unknown) {
   const configuration = valueAt(values, 'config');
-  const hasWorker = isEnabled(valueAt(values, 'worker'));
+  const hasWorker = isFeatureEnabled(valueAt(values, 'worker'));
   const lists = ['issuers', 'checks'].flatMap((name) => {
     const list = hasWorker ? valueAt(values, 'worker', name) : undefined;
     return list ? [[name, list] as const] : [];

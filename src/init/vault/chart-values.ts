@@ -2,7 +2,7 @@
 
 import { type PlainMap, valueAt } from '../../proposals/manifests/yaml.ts';
 import { releaseName } from '../release.ts';
-import { isEnabled } from '../site/installations.ts';
+import { isFeatureEnabled } from '../site/installations.ts';
 import type { ChartSettings } from './settings.ts';
 
 /** The chart's default for the snapshot Job's namespace, ServiceAccount and role. It is also the policy's name. */
@@ -29,7 +29,7 @@ export function readChartSettings(values: PlainMap, isMainVault: boolean): Chart
   };
   if (!isMainVault) return common;
   if (typeof valueAt(values, 'snapshots', 'enabled') === 'string') read('snapshots.enabled', 'no');
-  if (!isEnabled(values['snapshots'])) return common;
+  if (!isFeatureEnabled(values['snapshots'])) return common;
   const name = read('snapshots.role', snapshotsName);
   const account = read('config.recovery.snapshots.cronJob', snapshotsName);
   const namespace = read('config.recovery.snapshots.namespace', snapshotsName);

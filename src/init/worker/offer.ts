@@ -19,7 +19,7 @@ import { issuerTypes } from '../../ports/issuer-types.ts';
 import { mapsIn, type PlainMap } from '../../proposals/manifests/yaml.ts';
 import type { Variables } from '../flux/variables.ts';
 import type { Prompt } from '../interview/prompt.ts';
-import { isEnabled } from '../site/installations.ts';
+import { isFeatureEnabled } from '../site/installations.ts';
 import { completeEntries, describeLeftOut } from './questions.ts';
 
 export interface WorkerOffer {
@@ -66,7 +66,7 @@ export async function offerWorker(offer: WorkerOffer): Promise<WorkerChoice> {
     offer,
     withoutExisting(findings, existing).filter(({ check, issuer }) => check ?? issuer),
   );
-  const isEnabled = isEnabled(current);
+  const isEnabled = isFeatureEnabled(current);
   const unchanged = { ...noWorkerChoice, findings };
   if ((isEnabled && open.length === 0) || !(await isWanted(offer, open))) return unchanged;
   const { completed, confirmed } = await completeEntries({ prompt, isClusterPartial }, open);
@@ -148,7 +148,7 @@ const cost =
  */
 function mayAsk({ prompt, current }: WorkerOffer): boolean {
   if (current === undefined) return true;
-  const isTurnedOff = 'enabled' in current && !isEnabled(current);
+  const isTurnedOff = 'enabled' in current && !isFeatureEnabled(current);
   return prompt.hasAnswer('worker') ? !isTurnedOff : prompt.hasPerson;
 }
 
@@ -161,7 +161,7 @@ async function isWanted(offer: WorkerOffer, open: readonly KeyFinding[]): Promis
     ...(checks === 0 ? [] : [`test ${count(checks, 'key')} with a login`]),
     ...(issuers === 0 ? [] : [`change ${count(issuers, 'key')} at the server`]),
   ];
-  const isEnabled = isEnabled(current);
+  const isEnabled = isFeatureEnabled(current);
   return prompt.confirm({
     key: 'worker',
     ask: isEnabled

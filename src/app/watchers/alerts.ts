@@ -122,12 +122,15 @@ export function watchAlerts(options: AlertOptions): Watcher {
 
 type Monitors = ReturnType<typeof createMonitors>;
 
-function unlessDataIsLost(nightly: Nightly, { vaultName }: WatchedMount, { seals }: Monitors): Nightly {
+function unlessDataIsLost(nightly: Nightly, { vaultName, log }: WatchedMount, { seals }: Monitors): Nightly {
   const { data } = seals.find(({ vault }) => vault.name === vaultName) ?? {};
   return {
     ...nightly,
-    rotate: async (due, by, night, call) =>
-      (await data?.verify(call)) ? nightly.rotate(due, by, night, call) : 'stopped',
+    async rotate(due, by, night, call) {
+      if (await data?.verify(call)) return nightly.rotate(due, by, night, call);
+      log.warn({ reason: 'Vault isn’t known to have the same data' }, 'nothing was rotated at night');
+      return 'stopped';
+    },
   };
 }
 

@@ -36,7 +36,7 @@ export class DataGuard {
 
   /** Asks Vault now, instead of relying on the last probe. */
   async verify(call: Call): Promise<boolean> {
-    this.#observer.doubt();
+    this.#observer.requestComparison();
     await waitUntil(
       { clock: this.#clock, call },
       { intervalMs: 1_000, timeoutMs: dataCheckTimeoutMs },

@@ -1,5 +1,6 @@
 /** Observes whether one Vault is still the same cluster, and still has the newest versions that the bot has seen. */
 
+import { isDeepStrictEqual } from 'node:util';
 import type { Call } from '../../core/async/call.ts';
 import { isRecoverable } from '../../core/async/interruption.ts';
 import { mapConcurrently } from '../../core/async/map-concurrently.ts';
@@ -57,8 +58,9 @@ const maxSynced = 20;
 
 export class DataObserver {
   readonly #sources: DataSources;
-  /** The cluster ID of each active node. */
-  #active: readonly (string | undefined)[] = [];
+  /** The last poll. `ids` are the cluster IDs of the active nodes, or else of the standbys. */
+  #nodes: { readonly hasActive: boolean; readonly ids: readonly string[] } | undefined;
+  #isRequested = false;
   /** Counts the events after which Vault may have other data. A comparison clears those from before its start. */
   #doubts = 1;
   #clearedDoubts = 0;
@@ -75,21 +77,25 @@ export class DataObserver {
     return this.#clearedDoubts < this.#doubts;
   }
 
-  /** Makes the next check compare every version. */
-  doubt(): void {
+  /** Makes the next check compare every version, even if the bot sees no active node. */
+  requestComparison(): void {
     this.#doubts += 1;
+    this.#isRequested = true;
   }
 
   /** Takes each poll of the nodes. */
   noteNodes({ replicas, evidence }: Pick<Observation, 'replicas' | 'evidence'>): void {
-    const active = replicas.filter(({ state }) => state === 'active').map(({ clusterId }) => clusterId);
-    if (active.length === 0 || typeof evidence === 'object' || active[0] !== this.#active[0]) this.doubt();
-    this.#active = active;
+    const active = replicas.filter(({ state }) => state === 'active');
+    const hasActive = active.length > 0;
+    const ids = (hasActive ? active : replicas).flatMap(({ clusterId }) => clusterId ?? []);
+    const nodes = { hasActive, hasFault: typeof evidence === 'object', ids };
+    if (!isDeepStrictEqual(nodes, this.#nodes)) this.#doubts += 1;
+    this.#nodes = nodes;
   }
 
   forget(): void {
-    [this.#active, this.#secrets] = [[], []];
-    this.doubt();
+    [this.#nodes, this.#secrets] = [undefined, []];
+    this.#doubts += 1;
   }
 
   async observe(call: Call, state: DataState): Promise<DataObservation | undefined> {
@@ -100,14 +106,18 @@ export class DataObserver {
       const confirmation = await readConfirmation(records, { instance, incident }, call);
       return confirmation && { code: 'confirmed', by: confirmation.by };
     }
-    if (this.#active.length === 0) return undefined;
-    const ids = this.#active.filter((each) => each !== undefined);
+    const nodes = this.#nodes;
+    return nodes && (nodes.hasActive || this.#isRequested) ? this.#judge(state, nodes.ids, call) : undefined;
+  }
+
+  async #judge(state: DataState, ids: readonly string[], call: Call): Promise<DataObservation> {
     const clusterId = state.clusterId ?? ids[0];
     if (ids.length > 0 && ids.every((each) => each !== clusterId)) return { code: 'other-cluster' };
     const doubts = this.#doubts;
     const found = await this.#compare(state.versions, call);
     if ('lost' in found) return { code: 'older-data', ...found };
     this.#clearedDoubts = doubts;
+    this.#isRequested &&= this.isInDoubt;
     return { code: 'intact', clusterId, ...found };
   }
 
@@ -126,7 +136,7 @@ export class DataObserver {
     let paths = [...(this.isInDoubt ? seen : seen.slice(0, Number(isProbeDue))), ...fresh];
     let readings = await this.#read(paths, call);
     if (seen.some((each) => ['deleted', 'rolled-back'].includes(fateOf(each, readings)))) {
-      this.doubt();
+      this.#doubts += 1;
       await clock.sleep(standbyLagMs, call.signal);
       paths = [...seen, ...fresh];
       readings = await this.#read(paths, call);

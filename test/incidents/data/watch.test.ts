@@ -140,12 +140,13 @@ test('a confirmation doesn’t cover a later loss', async () => {
 });
 
 test.each([
-  ['runs', 'first', 1],
-  ['waits after a loss', 'second', 0],
-])('the schedule %s', async (_what, clusterId, expected) => {
+  ['runs', {}, 1],
+  ['runs if no node can be polled', { state: 'unreachable', clusterId: undefined }, 1],
+  ['waits after a loss', { clusterId: 'second' }, 0],
+])('the schedule %s', async (_what, node, expected) => {
   const t = await open();
   await t.watch.close();
-  t.node.clusterId = clusterId;
+  Object.assign(t.node, node);
   let runs = 0;
   t.world.rotate = async () => {
     runs += 1;

@@ -3,6 +3,7 @@
 # Nobody has to unseal Vault after a restart. In return, anyone who can read Secrets in this namespace, or who has both
 # the age key and the Git repository, can decrypt every snapshot and volume. To use an external KMS instead, configure
 # `seal "awskms"` or similar.
+# If Vault is already initialised, this starts a seal migration: see docs/runbooks/sealed-vault.md#seal-migration.
 #
 # Create a SOPS-encrypted Secret named `vault-seal` with two keys:
 #   key       32 random bytes, under `data`: openssl rand 32 | base64 -w0

@@ -61,6 +61,9 @@ const wording = {
   'data-lost': () =>
     'Vault may have lost data, so the Kubernetes Secrets may have the only copies of some values. A sync overwrites every key of a Secret. See docs/runbooks/restore.md.',
 
+  'stale-reads': () =>
+    'If OpenBao has several nodes, a sync may read a stale value from a standby, and Chatelaine can’t detect that. List the nodes in vault.replicas, or point your stores at the active node.',
+
   // These name the problems, as clauses.
   undeliverable: (problems) =>
     `A new value likely can’t be delivered while ${listInProse(problems)}, as seen at the start of this command.`,

@@ -38,6 +38,7 @@ import { describeOmittedStores, sharesVault } from './stores/mounts.ts';
 import {
   describeCluster,
   describeStore,
+  describeUnreadyRoutes,
   describeVault,
   emptySurvey,
   findClusterBlockers,
@@ -58,6 +59,8 @@ export interface InitPorts {
   vaultPods(address: string, call: Call): Promise<readonly VaultPod[]>;
   /** Returns the URL of the Service for the active node, if it can replace this one. */
   activeService(address: string, call: Call): Promise<string | undefined>;
+  /** Those of the URLs whose Service routes to pods that aren't ready. Undefined if Services can't be listed. */
+  unreadyRoutes(urls: readonly string[], call: Call): Promise<readonly string[] | undefined>;
   /** Finds the checks and issuers for the keys that these stores read. */
   discover(
     stores: readonly VaultStore[],
@@ -320,10 +323,13 @@ async function findVault({ prompt, ports, call }: InitOptions, survey: ClusterSu
     ...(store === undefined ? [] : describeStore(store, survey.stores)),
     ...describeVault(replicas, vaultAddress),
   );
-  if (active !== undefined)
-    prompt.say(
-      `  ▲ ${vaultAddress} may also route to sealed nodes. A new installation uses ${active}, and so should your stores`,
+  if (active !== undefined) prompt.say(`  ✓ A new installation reaches the active node at ${active}`);
+  if (replicas.length > 1) {
+    const urls = [vaultAddress, ...survey.stores.map(({ server }) => trimEndSlashes(server))].filter((url) =>
+      isSameVault(url, vaultAddress),
     );
+    for (const line of describeUnreadyRoutes(await ports.unreadyRoutes(urls, call))) prompt.say(line);
+  }
   return { store, vaultAddress: active ?? vaultAddress, replicas };
 }
 

@@ -2,6 +2,7 @@
 
 import { count, plural } from '../core/text.ts';
 import type { ClusterSurvey, VaultPod, VaultStore } from '../ports/survey.ts';
+import { readyPodsOnly } from '../ports/vault-nodes.ts';
 import { countPaths, findOtherMounts } from './stores/mounts.ts';
 
 /** The survey used when the cluster is unreachable. */
@@ -107,4 +108,15 @@ function describeReplicas(replicas: readonly VaultPod[]): string {
       return `${name}${where} (${state}${how})`;
     })
     .join('; ');
+}
+
+/** `urls` is undefined if the Services couldn't be listed. */
+export function describeUnreadyRoutes(urls: readonly string[] | undefined): readonly string[] {
+  const problems = urls?.map((url) => `${url} also routes`) ?? [
+    'Vault’s Services couldn’t be listed, and may route',
+  ];
+  return problems.map(
+    (problem) =>
+      `  ▲ ${problem} to pods that aren’t ready, so one lost node can stall syncs. Set ${readyPodsOnly} in the Vault chart’s values`,
+  );
 }

@@ -21,6 +21,7 @@ import { surveyArgoCd } from './argo-cd/survey.ts';
 import { findUnsupportedSync, hasVaultSecretsOperator } from './external-secrets/api-support.ts';
 import { readExternalSecret } from './external-secrets/external-secret.ts';
 import { readStoreAuthority } from './external-secrets/stores/authority.ts';
+import { findUnreadyRoutes } from './external-secrets/stores/services.ts';
 import { listStores, withReads } from './external-secrets/survey.ts';
 import { fluxDeployments } from './flux/deployments.ts';
 import { readFluxStatus } from './flux/status.ts';
@@ -56,6 +57,8 @@ export interface Surveyor {
    */
   vaultPods(address: string, call: Call): Promise<readonly VaultPod[]>;
   activeService(address: string, call: Call): Promise<string | undefined>;
+  /** Those of the URLs whose Service routes to pods that aren't ready. Undefined if Services can't be listed. */
+  unreadyRoutes(urls: readonly string[], call: Call): Promise<readonly string[] | undefined>;
   storeAuthority(store: VaultStore, call: Call): Promise<string | undefined>;
   /** Whether a Deployment has an available pod. False if the Deployment can't be read. */
   isRunning(deployment: ObjectName, call: Call): Promise<boolean>;
@@ -92,6 +95,7 @@ export function openSurveyor({ access, env, version, clock, log, isReadOnly }: S
     },
     vaultPods: (address, call) => findVaultPods({ send, connection, clock }, address, call),
     activeService: (address, call) => findActiveService(send, address, call),
+    unreadyRoutes: (urls, call) => findUnreadyRoutes(api, urls, call),
     storeAuthority: (store, call) => readStoreAuthority(send, store, call),
     isRunning: (deployment, call) => isRunning(api, deployment, call),
     close: () => connection.close(),

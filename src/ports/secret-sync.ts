@@ -366,6 +366,8 @@ export interface StoreName {
 }
 
 export interface Store extends StoreName {
+  /** The URL at which it reads Vault. */
+  readonly server?: string | undefined;
   /** Set if it has `version: v1`. */
   readonly isKvV1?: true;
   readonly ready: ReadyCondition;

@@ -118,3 +118,20 @@ export function mayBeActive(replicas: readonly Pick<Replica, 'state'>[]): boolea
   const standby = replicas.filter(({ state }) => state === 'standby').length;
   return hidden > 0 && hidden + standby > replicas.length / 2;
 }
+
+/**
+ * Whether a node answers reads itself while it is a standby, as OpenBao 2.5 and later do. HashiCorp Vault does so
+ * only in its Enterprise edition, which the bot doesn't detect, so the result is always false for Vault.
+ */
+export function standbyServesReads({ product, version = '' }: Replica): boolean {
+  if (product === 'hashicorp') return false;
+  const [major = 0, minor = 0] = version.split('.').map(Number);
+  return major > 2 || (major === 2 && minor >= 5);
+}
+
+/** Whether the bot knows only one address, behind which there may be standbys that serve reads. */
+export function mayHideReadingStandbys([only, ...others]: readonly Replica[]): boolean {
+  if (only === undefined || others.length > 0) return false;
+  const isPod = podTarget(only.address)?.name.startsWith('svc/') === false;
+  return !isPod && standbyServesReads(only);
+}

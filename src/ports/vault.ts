@@ -248,11 +248,13 @@ export function describeMaxVersions({
  * The command that a key holder runs to unseal a Vault node. If the URL names a pod, the command runs in that pod,
  * because few machines can reach that URL from outside. The unseal key is typed at the prompt.
  */
-export function unsealCommand(address: string): ShellCommand {
+export function unsealCommand(address: string, { isMigrating }: Pick<Replica, 'isMigrating'>): ShellCommand {
   const target = podTarget(address);
-  return target === undefined
-    ? shell`bao operator unseal -address=${address}`
-    : shell`kubectl exec -n ${target.namespace} -it ${target.name} -- bao operator unseal`;
+  const command =
+    target === undefined
+      ? shell`bao operator unseal -address=${address}`
+      : shell`kubectl exec -n ${target.namespace} -it ${target.name} -- bao operator unseal`;
+  return isMigrating ? shell`${command} -migrate` : command;
 }
 
 /** The pod (`vault-0`) or the Service (`svc/vault`) that an address within the cluster names. */
@@ -304,6 +306,12 @@ export interface Replica {
   readonly unsealKey?: string;
   /** Set if the node is `sealed` only because the bot's namespace is. It is the path of that namespace. */
   readonly sealedNamespace?: string;
+  /** Set if the node is sealed until it gets the old seal's keys with `-migrate`. It has no `unsealKey` until then. */
+  readonly isMigrating?: boolean;
+  /** Whether a standby has lost its connection to the active node. Absent if that isn't known. */
+  readonly isCutOff?: boolean;
+  /** The last entry of an unsealed node's Raft log. */
+  readonly raftIndex?: number;
   /** Why the node is unreachable. */
   readonly why?: string;
   /** Set if the node is unreachable because of its TLS certificate. */

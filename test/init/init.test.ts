@@ -142,6 +142,21 @@ describe('in a repository with a directory per app', () => {
     expect(configuration.grants.map(reachesEveryPath)).toEqual([true, true]);
   });
 
+  test('names the chart value if the store’s Service routes to pods that aren’t ready', async ({
+    onTestFinished,
+  }) => {
+    world.kubernetes.put({
+      apiVersion: 'v1',
+      kind: 'Service',
+      metadata: { namespace: 'security', name: 'vault-active' },
+      spec: { publishNotReadyAddresses: true },
+    });
+    onTestFinished(() => void world.kubernetes.remove('Service', 'security', 'vault-active'));
+    const { text } = await (await open()).init(replies());
+    expect(text).toContain('vault-active.security.svc:8200 also routes');
+    expect(text).toContain('server.service.publishNotReadyAddresses');
+  });
+
   test('encrypts the tokens according to .sops.yaml, and never shows them', async () => {
     const laptop = await open();
     const { text } = await laptop.init(replies());

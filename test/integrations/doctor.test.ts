@@ -426,3 +426,39 @@ describe('RBAC rules', () => {
     expect(rule('authorization.k8s.io', 'selfsubjectrulesreviews', 'create')).toEqual([]);
   });
 });
+
+describe('the notes about the URL that a store uses', () => {
+  async function notesFor(
+    publishNotReadyAddresses: boolean,
+    replicas: readonly Replica[],
+  ): Promise<readonly string[]> {
+    const cluster = await startCluster({ objects });
+    cluster.standIn.put({
+      apiVersion: 'v1',
+      kind: 'Service',
+      metadata: { name: 'vault', namespace: 'security' },
+      spec: { publishNotReadyAddresses },
+    });
+    const found = await inspect(cluster, replicas, 'External Secrets');
+    return found.filter(({ state }) => state === 'note').map(({ what }) => what);
+  }
+
+  test('name a Service that routes to pods that aren’t ready', async () => {
+    expect(await notesFor(true, vaults)).toEqual([
+      'a store uses http://vault.security.svc:8200, which also routes to dead or sealed nodes',
+    ]);
+    expect(await notesFor(false, vaults)).toEqual([]);
+  });
+
+  test('mention stale reads if OpenBao’s nodes aren’t listed', async () => {
+    const only: Replica = {
+      name: 'vault',
+      address: 'http://vault.security.svc:8200',
+      state: 'active',
+      version: '2.6.2',
+    };
+    expect(await notesFor(false, [only])).toEqual([
+      'ClusterSecretStore vault may read stale data from a standby node',
+    ]);
+  });
+});

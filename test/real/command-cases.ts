@@ -79,6 +79,10 @@ export const commandCases: Readonly<Record<string, CommandCase>> = {
     fill: [['chatelaine', 'deploy/chatelaine']],
     fails: noNode,
   },
+  'kubectl exec -n ${} -it ${} -- bao operator raft join ${}': {
+    fill: [['chatelaine', 'deploy/chatelaine', 'http://vault-0.vault-internal:8200']],
+    fails: noNode,
+  },
   'kubectl exec -n ${} -it ${} -- bao operator unseal': {
     fill: [['chatelaine', 'deploy/chatelaine']],
     fails: noNode,

@@ -8,7 +8,7 @@ import { joinNames } from '../../../src/incidents/incident.ts';
 import { expiryLine } from '../../../src/incidents/link/cards.ts';
 import { instructions, lastCheckLines } from '../../../src/incidents/seal/cards.ts';
 import { nextRefreshes } from '../../../src/incidents/seal/next-refreshes.ts';
-import { needsUnsealKeys } from '../../../src/incidents/seal/state.ts';
+import { isWorking, needsUnsealKeys } from '../../../src/incidents/seal/state.ts';
 import { describeImpact, describeOutage, describeProblem } from '../../../src/incidents/seal/wording.ts';
 import type { Store, SyncedSecret } from '../../../src/ports/secret-sync.ts';
 import { formatStoreName, readsFromStore } from '../../../src/ports/stores.ts';
@@ -21,7 +21,6 @@ import {
   isAvailable,
   isBroken,
   isHealthy,
-  isUp,
   peerOf,
   type VaultStatus,
 } from './health.ts';
@@ -35,7 +34,7 @@ function healthCard(vaultStatus: VaultStatus): Card {
   const { replicas, raft, session, stores, secrets, staleCacheNotes, fault, certificate, now } = vaultStatus;
   const isDown = !isAvailable(vaultStatus);
   const addresses = new Map(replicas.map(({ name, address }) => [name, address]));
-  const isComplete = replicas.every(isUp) && describeOutage(replicas, fault) === undefined;
+  const isComplete = replicas.every(isWorking) && describeOutage(replicas, fault) === undefined;
   return {
     state: stateOf(vaultStatus),
     title: titleOf(vaultStatus),

@@ -1,6 +1,7 @@
 /** Decides whether Vault and each of its nodes are healthy. */
 
 import type { Card } from '../../../src/core/cards/card.ts';
+import { isWorking } from '../../../src/incidents/seal/state.ts';
 import { describeOutage } from '../../../src/incidents/seal/wording.ts';
 import type { Store, SyncedSecret } from '../../../src/ports/secret-sync.ts';
 import type { SyncOutage } from '../../../src/ports/sync-health.ts';
@@ -32,7 +33,7 @@ export function isHealthy({
 }: VaultStatus): boolean {
   return (
     dataLoss === undefined &&
-    replicas.every(isUp) &&
+    replicas.every(isWorking) &&
     replicas.some(({ state }) => state === 'active') &&
     fault === undefined &&
     outages.length === 0 &&
@@ -65,10 +66,6 @@ export interface VaultStatus {
   readonly now: number;
 }
 
-export function isUp({ state }: Replica): boolean {
-  return state === 'active' || state === 'standby';
-}
-
 /** Finds the peers that couldn't replace a lost leader, and the nodes that aren't Raft peers. */
 export function findRaftProblems(
   raft: RaftStatus,
@@ -81,7 +78,7 @@ export function findRaftProblems(
     nonVoters: peers.filter(({ role }) => role === 'non-voter'),
     lagging: peers.filter(({ healthy }) => !healthy),
     outsiders: replicas.filter(
-      (each) => areNamesKnown && isUp(each) && peerOf(each.name, raft) === undefined,
+      (each) => areNamesKnown && isWorking(each) && peerOf(each.name, raft) === undefined,
     ),
   };
 }

@@ -7,13 +7,13 @@ import { joinNames } from '../../../src/incidents/incident.ts';
 import { instructions } from '../../../src/incidents/seal/cards.ts';
 import { needsUnsealKeys } from '../../../src/incidents/seal/state.ts';
 import {
-  autoUnsealLine,
   describeOutage,
   describeProblem,
   describeReplica,
   describeShares,
 } from '../../../src/incidents/seal/wording.ts';
 import { type Replica, unsealCommand } from '../../../src/ports/vault.ts';
+import { migrationAdvice } from '../../../src/ports/vault-nodes.ts';
 
 export function isSealed({ state }: Replica): boolean {
   return state === 'sealed';
@@ -24,11 +24,26 @@ function stateOf(all: readonly Replica[]): Card['state'] {
   return describeOutage(all) === undefined ? 'warning' : 'failure';
 }
 
+function adviceFor(replicas: readonly Replica[]): readonly Text[] {
+  return instructions(replicas, [], {
+    addresses: new Map(replicas.map(({ name, address }) => [name, address])),
+  });
+}
+
+/** Explains nodes that have a problem, but aren't known to be sealed. */
+function problemLines(requested: readonly Replica[], all: readonly Replica[]): readonly Text[] {
+  const isSilent = requested.some(({ state }) => state === 'unreachable');
+  return [
+    ...(isSilent ? ['Chatelaine can’t tell whether a node is sealed until that node responds.'] : []),
+    ...adviceFor(all),
+  ];
+}
+
 export function autoUnsealCard(replicas: readonly Replica[], all: readonly Replica[]): Card {
   return {
     state: stateOf(all),
     title: `${describeProblem({ replicas })} despite auto-unseal`,
-    lines: [autoUnsealLine(replicas) ?? []].flat(),
+    lines: adviceFor(replicas),
     actions: [checkAgainButton],
   };
 }
@@ -56,14 +71,14 @@ export function nothingToUnseal(requested: readonly Replica[], all: readonly Rep
     return {
       state: 'warning',
       title: 'Vault is unsealed, but has no leader',
-      lines: instructions(all, [], { addresses: new Map(all.map((each) => [each.name, each.address])) }),
+      lines: adviceFor(all),
       actions: [{ label: 'Vault status', command: botCommand('vault status') }],
     };
   return {
     state: problem === '' && others === '' ? 'success' : 'warning',
     title: problem === '' ? `${name} is unsealed` : problem,
     lines: [
-      ...(problem === '' ? [] : ['Chatelaine can’t tell whether a node is sealed until that node responds.']),
+      ...(problem === '' ? [] : problemLines(requested, all)),
       ...requested.map((each) => `${describeReplica(each)}.`),
       ...(others === '' ? [] : [`Other nodes: ${others}.`]),
     ],
@@ -78,10 +93,11 @@ export function guideCard(replicas: readonly Replica[], all: readonly Replica[])
     state: stateOf(all),
     title: `${names} ${plural(sealed.length, 'needs', 'need')} to be unsealed`,
     lines: [
+      ...(sealed.some(({ isMigrating }) => isMigrating) ? [migrationAdvice] : []),
       `Ask the key holders to run the following ${plural(sealed.length, 'command', 'commands')} and enter their unseal key at the prompt:`,
       ...sealed.map((replica): Text => {
         const shares = describeShares(replica);
-        return [`${replica.name}${shares && ` (${shares})`}: `, unsealCommand(replica.address)];
+        return [`${replica.name}${shares && ` (${shares})`}: `, unsealCommand(replica.address, replica)];
       }),
       'A node is unsealed once enough keys have been entered. Never pass a key as an argument or paste it into a chat.',
     ],

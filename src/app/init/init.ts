@@ -66,6 +66,7 @@ export async function runInit(options: InstallOptions, words: readonly string[])
     survey: async (call) => (await cluster()).survey(call),
     vaultPods: async (address, call) => (await cluster()).vaultPods(address, call),
     activeService: async (address, call) => (await cluster()).activeService(address, call),
+    unreadyRoutes: async (urls, call) => (await cluster()).unreadyRoutes(urls, call),
     async discover(stores, namespace, call) {
       const vault = openVaultSettings(options, namespace);
       const found = {

@@ -4,7 +4,7 @@ import { setImmediate } from 'node:timers/promises';
 import { z } from 'zod';
 import type { Call } from '../../core/async/call.ts';
 import { isKnownError } from '../../core/errors.ts';
-import { undefinedIfMissing } from './api.ts';
+import { type KubernetesApi, undefinedIfMissing } from './api.ts';
 import { type RequestSummary, unexpectedResponse } from './errors.ts';
 import type { Send } from './request.ts';
 import { describeResource, pathOf, type ResourceKind } from './resources.ts';
@@ -48,6 +48,20 @@ export async function listAll<T>(
     }
   }
   return { resourceVersion, items };
+}
+
+export async function listInNamespace(
+  api: KubernetesApi,
+  where: { readonly kind: ResourceKind; readonly namespace: string },
+  call: Call,
+): Promise<readonly unknown[]> {
+  const activity = `listing the ${where.kind}s in ${where.namespace}`;
+  const objects: unknown[] = [];
+  const pages = listPages({ verb: 'list', where, activity }, (query) =>
+    api.get(where, activity, call, query),
+  );
+  for await (const { items } of pages) objects.push(...(items ?? []));
+  return objects;
 }
 
 type FetchPage = (query: Readonly<Record<string, string>>) => Promise<unknown>;

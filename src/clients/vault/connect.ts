@@ -22,6 +22,7 @@ import { createBotClient, type RequestAsBot } from './bot-client.ts';
 import { ServerCertificates } from './certificates.ts';
 import { readDynamicRole, readStaticRole } from './database-roles.ts';
 import { createVaultDoctorCheck, type VaultDoctorOptions } from './doctor/doctor.ts';
+import { checkForwarding } from './forwarding.ts';
 import { HealthCheck } from './health-check.ts';
 import { mountMaxVersionsReader } from './mount-config.ts';
 import { readOnlyRequests } from './own-token.ts';
@@ -116,7 +117,9 @@ export function connectVault(options: VaultOptions): VaultAdapter {
     await detector.detect(address, call.signal);
     return response;
   };
-  const serving = new ServingCheck({ address, namespace, transport, clock });
+  const serving = new ServingCheck({ address, namespace, transport, clock }, (signal) =>
+    health.failsWrites(signal),
+  );
   return adapterFor(options.mount, {
     options,
     address,
@@ -185,7 +188,8 @@ function adapterFor(mount: VaultMount, login: Connection): VaultAdapter {
     accessTicket: (role, person, ticket, call) => getAccessTicket(kv.send, { ...role, person, ticket }, call),
     accessLogins: (role, call) => listAccessLogins(kv.send, role, call),
     accessEnd: (role, login, call) => getAccessEnd(kv.send, { ...role, login }, call),
-    replicas: async (call) => serving.apply(await fetchNodes(call), call.signal),
+    replicas: async (call) =>
+      serving.apply(await checkForwarding(await fetchNodes(call), connection, call.signal), call.signal),
     fault: ({ signal }, maxAgeMs) => health.fault(signal, maxAgeMs),
     expiringCertificate: () => certificates.expiring(),
     raft: (call) => readRaft(kv, call),

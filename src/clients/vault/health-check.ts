@@ -1,6 +1,6 @@
 /** Finds out whether a Vault that has an active node does its work, with as few audited requests as possible. */
 
-import { untilAborted } from '../../core/async/promises.ts';
+import { untilAborted, waitAtMost } from '../../core/async/promises.ts';
 import { type ChatelaineError, isKnownError } from '../../core/errors.ts';
 import type { VaultFault } from '../../ports/vault.ts';
 import { type HttpResponse, NoResponse, withTimeout } from '../http.ts';
@@ -14,6 +14,9 @@ import type { Session } from './session.ts';
 const trustMs = { write: 20_000, login: 180_000 };
 
 const requestTimeoutMs = 6_000;
+
+/** How long a poll of the nodes waits for a write, and how soon it tries a failed one again. */
+const pollWrite = { waitMs: 500, retryMs: 5_000 };
 
 export interface HealthCheckOptions extends Pick<ServingOptions, 'address' | 'namespace'> {
   readonly connection: VaultConnection;
@@ -31,6 +34,7 @@ export class HealthCheck {
   #wroteAt = Number.NEGATIVE_INFINITY;
   #loggedInAt = Number.NEGATIVE_INFINITY;
   #connectedAt: number;
+  #failsWrites = false;
   #failed: { readonly fault: VaultFault; readonly at: number } | undefined;
   #pending: Promise<VaultFault | undefined> | undefined;
 
@@ -69,6 +73,13 @@ export class HealthCheck {
     return untilAborted(this.#pending, signal);
   }
 
+  /** Whether Vault failed the last write or login, as opposed to refusing it. A slow check counts for the next call. */
+  async failsWrites(signal: AbortSignal): Promise<boolean> {
+    const check = this.fault(signal, this.#failsWrites ? pollWrite.retryMs : undefined);
+    await waitAtMost(this.#options.connection.clock, pollWrite.waitMs, check);
+    return this.#failsWrites;
+  }
+
   /** An open connection outlives its certificate, so only a new one shows what other clients get. */
   #refreshConnections(maxAgeMs: number): void {
     const { usesTls, connection } = this.#options;
@@ -80,7 +91,7 @@ export class HealthCheck {
   async #check(testsLogin: boolean): Promise<VaultFault | undefined> {
     const fault = await this.#findFault(testsLogin);
     this.#failed = fault && { fault, at: this.#now() };
-    if (fault === undefined) this.#wroteAt = this.#now();
+    if (fault === undefined) [this.#wroteAt, this.#failsWrites] = [this.#now(), false];
     return fault;
   }
 
@@ -123,6 +134,7 @@ export class HealthCheck {
 
   /** A request that needs neither a login nor storage tells whether Vault fails altogether, or only as `cause` says. */
   async #explain({ problem, status }: Failure, cause: VaultFault['cause']): Promise<VaultFault> {
+    this.#failsWrites = status === undefined ? cause === 'writes-failing' : status >= 500;
     if (status === 429) return { cause: 'rate-limited', why: problem };
     const { connection, address, namespace } = this.#options;
     return this.#limited(async (signal) => {

@@ -62,7 +62,7 @@ async function fetchReplica(
     version,
     clusterName,
     clusterId: seal.cluster_id,
-    unsealKey: unsealKeyOf(seal),
+    unsealKey: seal.sealed && seal.migration ? undefined : unsealKeyOf(seal),
     ...replicaState(seal, leaderResponse),
   };
 }
@@ -70,17 +70,24 @@ async function fetchReplica(
 function replicaState(
   seal: z.infer<typeof SealStatus>,
   leaderResponse: HttpResponse,
-): Pick<Replica, 'state' | 'unseal' | 'why'> {
+): Pick<Replica, 'state' | 'unseal' | 'isMigrating' | 'raftIndex' | 'why'> {
   if (!seal.initialized) return { state: 'uninitialised' };
-  // With auto-unseal, leave out the unseal progress. Vault's numbers then refer to recovery keys, which can't unseal
-  // it.
-  if (seal.sealed && seal.recovery_seal) return { state: 'sealed' };
-  if (seal.sealed) return { state: 'sealed', unseal: { given: seal.progress, needed: seal.t, of: seal.n } };
+  if (seal.sealed) return { state: 'sealed', ...keysAwaited(seal) };
   const leader = Leader.safeParse(leaderResponse.body).data;
   if (leaderResponse.status !== 200 || leader === undefined) {
     return { state: 'unreachable', why: 'is unsealed, but didn’t report whether it is active' };
   }
-  return { state: leader.is_self || !leader.ha_enabled ? 'active' : 'standby' };
+  return {
+    state: leader.is_self || !leader.ha_enabled ? 'active' : 'standby',
+    raftIndex: leader.raft_committed_index,
+  };
+}
+
+function keysAwaited(seal: z.infer<typeof SealStatus>): Pick<Replica, 'unseal' | 'isMigrating'> {
+  const unseal = { given: seal.progress, needed: seal.t, of: seal.n };
+  if (seal.migration) return { unseal, isMigrating: true };
+  // With auto-unseal, Vault's numbers refer to recovery keys, which can't unseal it.
+  return seal.recovery_seal ? {} : { unseal };
 }
 
 const unsealKeys: Readonly<Record<string, string>> = {

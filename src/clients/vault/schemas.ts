@@ -83,10 +83,15 @@ export const SealStatus = z.object({
   cluster_id: z.string().min(1).max(128).optional().catch(undefined),
   type: z.string().max(64).catch(''),
   recovery_seal: z.boolean().catch(false),
+  migration: z.boolean().catch(false),
 });
 
 /** OpenBao 2.6 and later omit `is_self` when it is false. */
-export const Leader = z.object({ ha_enabled: z.boolean(), is_self: z.boolean().default(false) });
+export const Leader = z.object({
+  ha_enabled: z.boolean(),
+  is_self: z.boolean().default(false),
+  raft_committed_index: z.number().positive().optional().catch(undefined),
+});
 
 /** The body of Vault's error responses, which distinguishes them from a proxy's. */
 export const ErrorBody = z.object({ errors: z.array(z.string()) });

@@ -2,6 +2,7 @@
 
 import { trimEndSlashes } from '../../core/text.ts';
 import type { Replica } from '../../ports/vault.ts';
+import { standbyServesReads } from '../../ports/vault-health.ts';
 import { type HttpResponse, NoResponse, withTimeout } from '../http.ts';
 import { isFromVault, isNamespaceSealed, isSealed } from './errors.ts';
 import { replicaTimeoutMs } from './replicas.ts';
@@ -26,9 +27,11 @@ export interface ServingOptions extends Pick<VaultConnection, 'transport' | 'clo
  */
 export class ServingCheck {
   readonly #options: ServingOptions;
+  readonly #failsWrites: (signal: AbortSignal) => Promise<boolean>;
   #servedAt = Number.NEGATIVE_INFINITY;
 
-  constructor(options: ServingOptions) {
+  constructor(options: ServingOptions, failsWrites: (signal: AbortSignal) => Promise<boolean>) {
+    this.#failsWrites = failsWrites;
     this.#options = options;
   }
 
@@ -52,7 +55,12 @@ export class ServingCheck {
         isUnsealed(each) ? { ...each, state: 'sealed', sealedNamespace: namespace } : each,
       );
     if (!isInDoubt || answer !== 'served') return replicas;
-    return replicas.map(({ unseal: _unseal, why: _why, ...each }) => ({ ...each, state: 'active' }));
+    // A standby that serves reads answers the probe even without a leader, so only a write shows that there is one.
+    if (replicas.some(standbyServesReads) && (await this.#failsWrites(signal))) return replicas;
+    return replicas.map(({ unseal: _unseal, isMigrating: _isMigrating, why: _why, ...each }) => ({
+      ...each,
+      state: 'active',
+    }));
   }
 
   async #answer(mayReuse: boolean, caller: AbortSignal): Promise<Answer> {

@@ -1,6 +1,7 @@
-/** Decides whether two URLs lead to the same Vault. */
+/** Tells where Vault URLs lead. */
 
 import { trimEndSlashes } from '../text.ts';
+import { Namespace } from './names.ts';
 
 /**
  * Compares two URLs, ignoring the host's letter case, the scheme's default port and a trailing slash. The forms of a
@@ -12,6 +13,18 @@ export function isSameVault(one: string, other: string): boolean {
   if (a === undefined || b === undefined || a.rest !== b.rest) return false;
   // Outside Kubernetes, `vault-standby.example.com` may be a separate Vault, such as a disaster recovery site.
   return a.isService || b.isService ? withoutRole(a.host) === withoutRole(b.host) : a.host === b.host;
+}
+
+/** The Vault and OpenBao charts name the Service of the active node `…-active`. */
+export function isActiveService(url: string): boolean {
+  return /\bactive\b/.test(parseAddress(url)?.host ?? '');
+}
+
+/** The Service that a URL names, if its host has the form of one. */
+export function serviceOf(url: string): { readonly name: string; readonly namespace: Namespace } | undefined {
+  const [name = '', place, ...rest] = parseAddress(url)?.host.split('.') ?? [];
+  const namespace = Namespace.safeParse(place).data;
+  return namespace === undefined || rest.length > 0 ? undefined : { name, namespace };
 }
 
 interface Address {

@@ -17,6 +17,7 @@ import { isDryRun, unknownPlan } from './flags.ts';
 import { findHazard, noteDataLoss } from './hazards.ts';
 import { answerActions, saveAnswers } from './mounts.ts';
 import { readOnlyContext } from './read-only.ts';
+import { noteStaleReads } from './stale-reads.ts';
 import { assertWorkNotFrozen, stepsOfWork } from './steps.ts';
 import { findSurprises, planId, questionsIn, shownPlan } from './summary.ts';
 
@@ -138,6 +139,7 @@ function withReview(context: CommandContext, request: Request): CommandContext {
     const steps = await stepsOfWork(context, work);
     if (occasionToShow(context, request, steps) === undefined) return;
     await assertWorkNotFrozen(context, work);
+    await noteStaleReads(context, steps);
     reviewPlan(steps);
   };
   return { ...context, reviewPlan, reviewWork, inView: (view) => withReview(context.inView(view), request) };
@@ -193,6 +195,7 @@ async function completePreview(context: CommandContext, request: Request, answer
   if (confirmation === undefined && !isDryRun(rawArgs)) return answer;
   const steps = answer.plan ?? (planned && (await stepsOfWork(context, planned)));
   if (steps === undefined) return answer;
+  await noteStaleReads(context, steps);
   if (isDryRun(rawArgs)) return planAnswer(context, steps, 'dry-run', { command: confirmation?.command });
   const withAnswers = { ...card, actions: [...actions, ...answerActions(context, request, steps)] };
   return withPlanId({ ...answer, card: withAnswers }, steps, context);

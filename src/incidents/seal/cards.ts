@@ -20,6 +20,14 @@ import {
   logAdvice,
   noLeaderAdvice,
 } from '../../ports/vault-health.ts';
+import {
+  cannotJoinAdvice,
+  cutOffAdvice,
+  deadNodeAdvice,
+  initCommand,
+  joinAdvice,
+  migrationAdvice,
+} from '../../ports/vault-nodes.ts';
 import { duplicateCard, lateLine, timelineCard } from '../cards.ts';
 import { type Entry, joinNames } from '../incident.ts';
 import { isFullyResynced, isNothingToResync } from '../resync/progress.ts';
@@ -29,7 +37,14 @@ import {
   stillFailingLines,
   stillFailingTitle,
 } from '../resync/wording.ts';
-import { needsUnsealKeys, type Resync, type SealIncident, type SealState, type SecretsDue } from './state.ts';
+import {
+  isWorking,
+  needsUnsealKeys,
+  type Resync,
+  type SealIncident,
+  type SealState,
+  type SecretsDue,
+} from './state.ts';
 import {
   autoUnsealLine,
   describeImpact,
@@ -145,11 +160,13 @@ function describeConsequences(state: SealState, { since, severity, due }: SealIn
 function describeRedundancy({ replicas, leaderlessSince }: SealState): string {
   if (leaderlessSince !== undefined)
     return 'The other nodes are likely electing a leader, which usually takes seconds.';
-  const up = replicas.filter(({ state }) => state === 'active' || state === 'standby').length;
+  const up = replicas.filter(isWorking).length;
   const spare = up - Math.floor(replicas.length / 2) - 1;
   if (spare < 0) return 'Vault is still serving secrets.';
+  // A standby that can't forward requests may still have its vote.
+  const cannot = replicas.some(({ isCutOff }) => isCutOff) ? 'may not' : 'can’t';
   return spare === 0
-    ? 'Vault is still serving secrets, but can’t tolerate another node failure.'
+    ? `Vault is still serving secrets, but ${cannot} tolerate another node failure.`
     : `Vault is still serving secrets, and can tolerate the loss of ${spare} more of its nodes.`;
 }
 
@@ -168,21 +185,61 @@ export function instructions(
     ];
   }
   if (sealedNamespaceOf(replicas) !== undefined) return [[...names, unsealNamespaceAdvice]];
+  return [
+    ...(unsealLines(replicas, { names, people: people.length }, addresses) ??
+      adviceWithoutKeys(replicas, names, addresses)),
+    ...deadNodeLines(replicas, addresses),
+  ];
+}
+
+/** Returns undefined if no node is waiting for unseal keys. */
+function unsealLines(
+  replicas: readonly BrokenReplica[],
+  { names, people }: { readonly names: readonly Inline[]; readonly people: number },
+  addresses: SealCardOptions['addresses'],
+): readonly Text[] | undefined {
   const [first, ...others] = replicas
     .filter(needsUnsealKeys)
     .toSorted((a, b) => keysEntered(b) - keysEntered(a));
-  if (first !== undefined) {
-    const address = addresses.get(first.name);
-    const where =
-      others.length === 0
-        ? `to unseal ${first.name}`
-        : `to unseal ${first.name}, then do the same for each of the other nodes`;
-    return [
-      [...names, `${describeHoldersNeeded(first, people.length)} ${where}:`],
-      [address === undefined ? botCommand('vault unseal') : unsealCommand(address)],
-    ];
-  }
-  return adviceWithoutKeys(replicas, names, addresses);
+  if (first === undefined) return undefined;
+  const address = addresses.get(first.name);
+  const then = others.length === 0 ? '' : ', then do the same for each of the other nodes';
+  return [
+    ...(first.isMigrating ? [migrationAdvice] : []),
+    [...names, `${describeHoldersNeeded(first, people)} to unseal ${first.name}${then}:`],
+    [address === undefined ? botCommand('vault unseal') : unsealCommand(address, first)],
+  ];
+}
+
+function deadNodeLines(
+  replicas: readonly BrokenReplica[],
+  addresses: SealCardOptions['addresses'],
+): readonly Text[] {
+  const hasSilentPod = replicas.some(
+    ({ name, state, certificate }) =>
+      state === 'unreachable' &&
+      certificate === undefined &&
+      podTarget(addresses.get(name) ?? '') !== undefined,
+  );
+  return hasSilentPod && replicas.some(({ state }) => state === 'active') ? [deadNodeAdvice] : [];
+}
+
+/** The advice for nodes that respond, but aren't part of the cluster. */
+function rejoinLines(
+  replicas: readonly BrokenReplica[],
+  addresses: SealCardOptions['addresses'],
+): readonly (readonly Inline[])[] {
+  const leader = addresses.get(replicas.find(({ state }) => state === 'active')?.name ?? '');
+  if (leader === undefined)
+    return replicas.some(({ state }) => state === 'uninitialised') ? [[cannotJoinAdvice]] : [];
+  const cutOff = replicas.find(({ isCutOff }) => isCutOff);
+  return [
+    ...replicas.flatMap(({ name, state }) => {
+      const address = addresses.get(name);
+      return state === 'uninitialised' && address !== undefined ? [joinAdvice(name, address, leader)] : [];
+    }),
+    ...(cutOff === undefined ? [] : [[`${cutOffAdvice} `, ...logAdvice(addresses.get(cutOff.name))]]),
+  ];
 }
 
 /** The advice if no node is waiting for unseal keys. */
@@ -199,7 +256,10 @@ function adviceWithoutKeys(
   if (key !== undefined)
     return [[...names, key], ...exitLines(replicas), ...restartLines(replicas, addresses)];
   if (replicas.every(({ state }) => state === 'uninitialised')) return emptyStorageLines(names, addresses);
-  return [[...names, ...troubleshootingLine(replicas, addresses)], ...exitLines(replicas)];
+  const rejoin = rejoinLines(replicas, addresses);
+  const isExplained = rejoin.length > 0 && !replicas.some(({ state }) => state === 'unreachable');
+  const [first = [], ...rest] = isExplained ? rejoin : [troubleshootingLine(replicas, addresses), ...rejoin];
+  return [[...names, ...first], ...rest, ...exitLines(replicas)];
 }
 
 /** A Raft node exits when a write to its disk fails, so the bot sees that only as a node that doesn't answer. */
@@ -240,16 +300,20 @@ function emptyStorageLines(
   names: readonly Inline[],
   addresses: SealCardOptions['addresses'],
 ): readonly Text[] {
-  const pod = podTarget([...addresses.values()][0] ?? '');
+  const [address = ''] = addresses.values();
+  const pod = podTarget(address);
   const last = 'or restore a snapshot.';
   if (pod === undefined)
     return [
       [...names, 'Vault’s storage is empty. Initialise it only if this is a new installation.'],
       `If Vault held secrets before, don’t initialise it. Instead, reattach its old volumes, ${last}`,
     ];
-  const initialise = shell`kubectl exec -n ${pod.namespace} -it ${pod.name} -- bao operator init`;
   return [
-    [...names, 'Vault’s storage is empty. Initialise it only if this is a new installation: ', initialise],
+    [
+      ...names,
+      'Vault’s storage is empty. Initialise it only if this is a new installation: ',
+      initCommand(address),
+    ],
     [
       'If Vault held secrets before, don’t initialise it. Instead, reattach its old volumes (',
       shell`kubectl get pvc -n ${pod.namespace}`,
@@ -292,7 +356,7 @@ function describeHoldersNeeded(replica: BrokenReplica, people: number): string {
 
 type BrokenReplica = Pick<
   Replica,
-  'name' | 'state' | 'unseal' | 'unsealKey' | 'sealedNamespace' | 'certificate'
+  'name' | 'state' | 'unseal' | 'unsealKey' | 'sealedNamespace' | 'certificate' | 'isMigrating' | 'isCutOff'
 >;
 
 function keysEntered({ unseal }: BrokenReplica): number {

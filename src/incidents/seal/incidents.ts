@@ -10,7 +10,14 @@ import { addEntry, addRateLimitedEntry, earliest, isoTime, newIncident } from '.
 import { newResync } from '../resync/progress.ts';
 import type { ServiceEvidence } from './evidence.ts';
 import { isRoutine } from './routine.ts';
-import { findOpenIncident, ObservedReplica, SealIncident, SealState, SecretsDue } from './state.ts';
+import {
+  findOpenIncident,
+  isWorking,
+  ObservedReplica,
+  SealIncident,
+  SealState,
+  SecretsDue,
+} from './state.ts';
 import { restoreFaultIncident } from './stored-faults.ts';
 import { describeChange, describeOutage, describeProblem, describeShares, servedAgain } from './wording.ts';
 
@@ -85,15 +92,12 @@ function observeVault(before: SealState, observation: Observation): SealState {
   return { ...rest, replicas, ...(fault && { fault }) };
 }
 
-function observeReplica(
-  { replicas }: SealState,
-  { name, state, unseal, unsealKey, sealedNamespace, why, certificate }: Replica,
-  at: string,
-): ObservedReplica {
+function observeReplica({ replicas }: SealState, replica: Replica, at: string): ObservedReplica {
+  const { name, state, unseal, unsealKey } = replica;
   const before = replicas.find((each) => each.name === name);
   // Keep the last known auto-unseal key. A node that can't reach that key doesn't start, and so can't report which key
   // it uses.
-  const key = unsealKey ?? before?.unsealKey;
+  const key = state === 'unreachable' ? (unsealKey ?? before?.unsealKey) : unsealKey;
   return {
     name,
     state,
@@ -101,6 +105,20 @@ function observeReplica(
     unseal,
     unsealKey: key,
     ...downtimeOf({ state, unsealKey: key }, before, at),
+    ...causesOf(replica),
+  };
+}
+
+function causesOf({
+  isMigrating,
+  isCutOff,
+  certificate,
+  sealedNamespace,
+  why,
+}: Replica): Partial<ObservedReplica> {
+  return {
+    ...(isMigrating && { isMigrating }),
+    ...(isCutOff && { isCutOff }),
     ...(certificate && { certificate }),
     ...(sealedNamespace === undefined ? {} : { sealedNamespace: sealedNamespace.slice(0, 300) }),
     ...(why === undefined ? {} : { why: why.slice(0, 300) }),
@@ -131,15 +149,15 @@ function severityOf(
 ): Severity | undefined {
   if (fault !== undefined) return 'emergency';
   const unsealed = replicas.filter(({ state }) => state === 'active' || state === 'standby').length;
-  const allUnsealed = unsealed === replicas.length;
-  if (leaderlessSince === undefined) return allUnsealed ? undefined : 'warning';
+  const allWork = replicas.every(isWorking);
+  if (leaderlessSince === undefined) return allWork ? undefined : 'warning';
   // Vault has no quorum, or is still without a leader after an outage.
   if (unsealed <= replicas.length / 2 || findOpenIncident(before)?.severity === 'emergency')
     return 'emergency';
   if (at - Date.parse(leaderlessSince) >= electionMs) return 'emergency';
   // If all nodes are unsealed, ignore the first poll that finds no leader: it may have run in the middle of a leader
   // change.
-  return allUnsealed && before.leaderlessSince === undefined ? undefined : 'warning';
+  return allWork && before.leaderlessSince === undefined ? undefined : 'warning';
 }
 
 function startIncident(
@@ -214,7 +232,7 @@ function describeReturn({ fault }: SealState): string {
 }
 
 function countDownNodes({ replicas }: SealState): number {
-  return replicas.filter(({ state }) => state !== 'active' && state !== 'standby').length;
+  return replicas.filter((node) => !isWorking(node)).length;
 }
 
 function changeOutcome(

@@ -6,6 +6,7 @@ import { describeDuration } from '../../core/time.ts';
 import type { Cluster } from '../../ports/cluster.ts';
 import type { SecretSync } from '../../ports/secret-sync.ts';
 import type { Replica, Vault } from '../../ports/vault.ts';
+import { CutOffStandbys } from './cut-off.ts';
 import { debounceReplicas, emptyPollHistory } from './debounce.ts';
 import { type ServiceEvidence, VaultEvidence } from './evidence.ts';
 import type { Observation } from './incidents.ts';
@@ -38,6 +39,7 @@ export class VaultObserver {
   readonly addresses = new Map<string, string>();
   readonly evidence: VaultEvidence;
   readonly #options: VaultSources;
+  readonly #cutOff = new CutOffStandbys();
   #history = emptyPollHistory;
   #symptoms: ReadonlySet<string> = new Set();
   /** Whether the last poll had an answer from every node, and found that Vault serves requests. */
@@ -74,7 +76,7 @@ export class VaultObserver {
     this.#wasWorking = unconfirmed.length === 0 && evidence === 'working';
     return {
       at: clock.now(),
-      replicas,
+      replicas: this.#cutOff.confirm(replicas, state.replicas, clock.monotonic()),
       unconfirmed,
       evidence,
       found: !this.#hasSeenHealthy,
@@ -85,6 +87,7 @@ export class VaultObserver {
   forget(): void {
     [this.#history, this.#wasWorking, this.#hasSeenHealthy] = [emptyPollHistory, false, false];
     this.evidence.reset(true);
+    this.#cutOff.forget();
   }
 
   /** Set if the polls have stalled. It makes this pod unready. */

@@ -1,6 +1,6 @@
 /** Recognises the interruptions that Vault ends on its own: a change of leader, and a restart with auto-unseal. */
 
-import type { ObservedReplica, SealState } from './state.ts';
+import { isWorking, type ObservedReplica, type SealState } from './state.ts';
 
 /** With Raft's default timings, an election can take 15 seconds. */
 const maxLeaderlessMs = 30_000;
@@ -15,7 +15,7 @@ const maxSealedMs = 15_000;
 export function isRoutine({ replicas, leaderlessSince, fault }: SealState, at: number): boolean {
   const isWithin = (since: string | undefined, ms: number): boolean =>
     since === undefined || at - Date.parse(since) < ms;
-  const down = replicas.filter(({ state }) => state !== 'active' && state !== 'standby');
+  const down = replicas.filter((node) => !isWorking(node));
   const isServingOrElecting = leaderlessSince === undefined || down.length < replicas.length / 2;
   const isRestarting = (node: ObservedReplica): boolean => {
     if (node.unsealKey === undefined || !isWithin(node.downSince, maxRestartMs)) return false;

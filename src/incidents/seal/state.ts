@@ -14,6 +14,8 @@ export const ObservedReplica = z.strictObject({
   since: timestamp,
   unseal: z.strictObject({ given: z.int(), needed: z.int(), of: z.int() }).optional(),
   unsealKey: z.string().max(100).optional(),
+  isMigrating: z.boolean().optional(),
+  isCutOff: z.boolean().optional(),
   sealedNamespace: shortText.optional(),
   why: shortText.optional(),
   certificate: z.enum(['expired', 'untrusted']).optional(),
@@ -106,6 +108,11 @@ export type ReplicaState = ObservedReplica['state'];
 export const initialSealState: SealState = { last: 0, replicas: [], incidents: [] };
 
 export const sealRecord = { role: 'incident-seals', schema: SealState, empty: initialSealState };
+
+/** Whether the node is unsealed, and not known to be cut off from the leader. */
+export function isWorking({ state, isCutOff }: Pick<Replica, 'state' | 'isCutOff'>): boolean {
+  return state === 'active' || (state === 'standby' && isCutOff !== true);
+}
 
 /** Whether the node is waiting for unseal keys. A node with auto-unseal doesn't accept them. */
 export function needsUnsealKeys({ state, unsealKey, sealedNamespace }: UnsealableReplica): boolean {

@@ -25,9 +25,11 @@ export function describeChange(
   outcome?: string,
 ): Pick<Entry, 'title' | 'line'> | undefined {
   const changes = after.replicas.flatMap((replica) => {
-    const previousState = before.replicas.find(({ name }) => name === replica.name)?.state;
+    const previous = before.replicas.find(({ name }) => name === replica.name);
     const change =
-      previousState === replica.state ? undefined : describeReplicaChange(replica, previousState);
+      previous?.state === replica.state
+        ? describeConnectionChange(replica, previous)
+        : describeReplicaChange(replica, previous?.state);
     return change === undefined ? [] : [{ name: replica.name, change }];
   });
   const title = [...Map.groupBy(changes, ({ change: [one] }) => one).values()]
@@ -39,6 +41,16 @@ export function describeChange(
     .slice(0, 290);
   if (outcome === undefined) return title === '' ? undefined : { title };
   return title === '' ? { title: outcome } : { title: outcome, line: `${title}.` };
+}
+
+const cutOffWords = ['is cut off from the leader', 'are cut off from the leader'] as const;
+
+function describeConnectionChange(
+  { isCutOff }: ObservedReplica,
+  previous: ObservedReplica,
+): readonly [one: string, several: string] | undefined {
+  if (isCutOff === previous.isCutOff) return undefined;
+  return isCutOff ? cutOffWords : ['has reconnected to the leader', 'have reconnected to the leader'];
 }
 
 /** Describes a node's change, in the singular and the plural. */
@@ -65,7 +77,10 @@ function describeReplicaChange(
 }
 
 interface ReplicaStates {
-  readonly replicas: readonly Pick<ObservedReplica, 'name' | 'state' | 'sealedNamespace' | 'certificate'>[];
+  readonly replicas: readonly Pick<
+    ObservedReplica,
+    'name' | 'state' | 'sealedNamespace' | 'certificate' | 'isCutOff'
+  >[];
 }
 
 const problemWords: readonly (readonly [ReplicaState, string, string])[] = [
@@ -75,14 +90,16 @@ const problemWords: readonly (readonly [ReplicaState, string, string])[] = [
 ];
 
 /**
- * Returns text like `vault-0 and vault-1 are sealed, vault-2 can’t be reached`, or nothing if all nodes are unsealed.
+ * Returns text like `vault-0 and vault-1 are sealed, vault-2 can’t be reached`, or nothing if all nodes work.
  */
 export function describeProblem({ replicas }: ReplicaStates): string {
-  return problemWords
-    .flatMap(([state, one, many]) => {
-      const names = namesInState(replicas, state);
-      return names.length === 0 ? [] : [`${joinNames(names)} ${names.length === 1 ? one : many}`];
-    })
+  const cutOff = replicas.filter(({ isCutOff }) => isCutOff).map(({ name }) => name);
+  return [
+    ...problemWords.map(([state, ...words]) => ({ names: namesInState(replicas, state), words })),
+    { names: cutOff, words: cutOffWords },
+  ]
+    .filter(({ names }) => names.length > 0)
+    .map(({ names, words }) => `${joinNames(names)} ${words[names.length === 1 ? 0 : 1]}`)
     .join(', ');
 }
 

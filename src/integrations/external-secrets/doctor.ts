@@ -6,6 +6,7 @@ import { isRecoverable } from '../../core/async/interruption.ts';
 import { botCommand } from '../../core/cards/bot-command.ts';
 import type { Text } from '../../core/cards/card.ts';
 import { formatObjectName } from '../../core/names/names.ts';
+import { isActiveService } from '../../core/names/vault-address.ts';
 import { count } from '../../core/text.ts';
 import { type DoctorCheck, type Finding, findingsFor, listSome } from '../../ports/doctor.ts';
 import type { SyncFailure } from '../../ports/secret-sync.ts';
@@ -16,10 +17,12 @@ import {
   syncAdvice,
 } from '../../ports/sync-health.ts';
 import type { Replica } from '../../ports/vault.ts';
+import { serviceAdvice } from '../../ports/vault-nodes.ts';
 import { externalSecretsGroup, findUnsupportedSync } from './api-support.ts';
 import { inspectOperatorVersion } from './operator-version.ts';
 import { checkStores, type FleetExpectations, readStores } from './stores/checks.ts';
-import type { VaultIdentity } from './stores/stores.ts';
+import { findUnreadyRoutes } from './stores/services.ts';
+import { pointsAtMount, type StoreSummary, type VaultIdentity } from './stores/stores.ts';
 
 const findings = findingsFor('External Secrets');
 
@@ -51,7 +54,8 @@ export function createExternalSecretsCheck(options: ExternalSecretsCheckOptions)
         const served = await inspectServed(options.api, call);
         if (served.some(({ state }) => state === 'error')) return served;
         const stores = await readStores(options.api, call);
-        const storeResults = checkStores(stores, options, await options.replicas(call));
+        const replicas = await options.replicas(call);
+        const storeResults = checkStores(stores, options, replicas);
         const failures = await inspectFailures(options, call);
         const version = await inspectOperatorVersion(options.api, call);
         return [
@@ -59,6 +63,7 @@ export function createExternalSecretsCheck(options: ExternalSecretsCheckOptions)
           ...(await inspectOperator(options, call)),
           ...version,
           ...storeResults,
+          ...(replicas.length > 1 ? await inspectServices(options, stores, call) : []),
           ...failures,
           ...checkUnsupported(options),
         ];
@@ -68,6 +73,33 @@ export function createExternalSecretsCheck(options: ExternalSecretsCheckOptions)
       }
     },
   };
+}
+
+/** Checks the Services through which the stores reach a Vault that has several nodes. */
+async function inspectServices(
+  { api, vault }: ExternalSecretsCheckOptions,
+  stores: readonly StoreSummary[],
+  call: Call,
+): Promise<readonly Finding[]> {
+  const urls = stores
+    .filter((store) => pointsAtMount(store, vault))
+    .flatMap((store) => store.vault?.server ?? []);
+  const routes = await findUnreadyRoutes(api, urls, call);
+  if (routes === undefined)
+    return [
+      findings.unknown(
+        'whether the stores’ Services route to Vault pods that aren’t ready',
+        'the Services couldn’t be listed',
+        serviceAdvice,
+      ),
+    ];
+  return routes.map((url) =>
+    findings.note(
+      `a store uses ${url}, which also routes to ${isActiveService(url) ? 'a dead leader' : 'dead or sealed nodes'}`,
+      'its Service has publishNotReadyAddresses: true',
+      serviceAdvice,
+    ),
+  );
 }
 
 async function inspectServed(api: KubernetesApi, call: Call): Promise<readonly Finding[]> {

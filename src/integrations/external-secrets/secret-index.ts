@@ -483,6 +483,7 @@ export class SecretIndex {
         name,
         ready,
         namespace,
+        server: vault?.server,
         ...(allows && { allows }),
         ...(vault?.version === 'v1' && { isKvV1: true as const }),
       }))

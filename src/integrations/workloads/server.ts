@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import type { KubernetesApi } from '../../clients/kubernetes/api.ts';
 import { listOf } from '../../clients/kubernetes/fields.ts';
-import { listPages } from '../../clients/kubernetes/list.ts';
+import { listInNamespace } from '../../clients/kubernetes/list.ts';
 import type { Call } from '../../core/async/call.ts';
 import { isRecoverable } from '../../core/async/interruption.ts';
 import type { SecretUser, ServerAddress, WorkloadName } from '../../ports/workloads.ts';
@@ -128,12 +128,5 @@ function selects(selector: Service['spec']['selector'], labels: z.infer<typeof L
 }
 
 async function listServices(api: KubernetesApi, namespace: string, call: Call): Promise<readonly Service[]> {
-  const where = { kind: 'Service', namespace } as const;
-  const activity = `listing the Services in ${namespace}`;
-  const services: Service[] = [];
-  const pages = listPages({ verb: 'list', where, activity }, (query) =>
-    api.get(where, activity, call, query),
-  );
-  for await (const { items } of pages) services.push(...Service.array().parse(items ?? []));
-  return services;
+  return Service.array().parse(await listInNamespace(api, { kind: 'Service', namespace }, call));
 }

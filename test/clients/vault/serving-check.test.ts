@@ -1,4 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest';
+import { startHttpStandIn } from '../../../playground/http-stand-in.ts';
 import type { HttpResponse, Request, Transport } from '../../../src/clients/http.ts';
 import { checkReplicas } from '../../../src/clients/vault/doctor/replicas.ts';
 import { responseError } from '../../../src/clients/vault/errors.ts';
@@ -44,7 +45,7 @@ function checkWith(respond: (connection: number, request: Request) => HttpRespon
     send: async (request: Request) => respond(connection, request),
     reconnect: () => (connection += 1),
   } as unknown as Transport;
-  const check = new ServingCheck({ address, namespace, transport, clock: systemClock });
+  const check = new ServingCheck({ address, namespace, transport, clock: systemClock }, async () => false);
   return (replica: Replica) => check.apply([replica], call().signal);
 }
 
@@ -84,3 +85,21 @@ test('a write to a sealed namespace has changed nothing', () => {
     state: 'Nothing was changed.',
   });
 });
+
+test.each([
+  ['2.6.2', 500, 'standby'],
+  ['2.6.2', 403, 'active'],
+  ['2.4.0', 500, 'active'],
+])(
+  'a standby of OpenBao %s that answers reads, and writes with HTTP %i, counts as %s',
+  async (version, status, state) => {
+    const body = { initialized: true, sealed: false, t: 3, n: 5, progress: 0, ha_enabled: true, version };
+    const standby = await startHttpStandIn('standby', ({ method }) =>
+      method === 'GET' ? { status: 200, body } : { status, body: { errors: ['failed'] } },
+    );
+    const client = await openWorld({ vault: { address: standby.url, replicas: [] } });
+    onTestFinished(() => client.close().then(() => standby.close()));
+    await client.adapter.vault.fault(call());
+    expect(await client.adapter.vault.replicas(call())).toMatchObject([{ state }]);
+  },
+);

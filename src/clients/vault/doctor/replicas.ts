@@ -2,12 +2,18 @@
 
 import { botCommand } from '../../../core/cards/bot-command.ts';
 import type { Text } from '../../../core/cards/card.ts';
-import { shell } from '../../../core/cards/shell-command.ts';
 import { trimEndSlashes } from '../../../core/text.ts';
 import { checkClock } from '../../../ports/clock-skew.ts';
 import { type Finding, findingsFor } from '../../../ports/doctor.ts';
-import { type Replica, unsealNamespaceAdvice } from '../../../ports/vault.ts';
+import { type Replica, unsealCommand, unsealNamespaceAdvice } from '../../../ports/vault.ts';
 import { certificateAdvice, noLeaderAdvice } from '../../../ports/vault-health.ts';
+import {
+  cannotJoinAdvice,
+  cutOffAdvice,
+  initCommand,
+  joinAdvice,
+  migrationAdvice,
+} from '../../../ports/vault-nodes.ts';
 import type { ReplicaAddress } from '../replicas.ts';
 import type { VaultConnection } from '../request.ts';
 
@@ -49,7 +55,7 @@ export function checkReplicas(replicas: readonly Replica[]): readonly Finding[] 
   }
   const active = replicas.find(({ state }) => state === 'active');
   const serving = active !== undefined;
-  const each = replicas.flatMap((replica) => checkReplica(replica, active));
+  const each = replicas.flatMap((replica) => checkReplica(replica, replicas));
   const first = serving
     ? findings.ok('a Vault node is active', `${active.name} at ${active.address}`)
     : findings.error(
@@ -65,38 +71,42 @@ function outageAdvice(replicas: readonly Replica[]): Text {
   return ['Run ', botCommand('vault status'), ' to see each node’s state and what to do.'];
 }
 
-function checkReplica(replica: Replica, active: Replica | undefined): readonly Finding[] {
-  const { name, address, state, unseal, unsealKey, why } = replica;
-  const report = active === undefined ? findings.error : findings.warning;
-  if (state === 'sealed' && unsealKey !== undefined) {
-    const fix = `This node auto-unseals with its ${unsealKey}. Check that key and the log of ${name}, then restart ${name}.`;
-    return [report(`${name} is sealed`, `reported by ${address}`, fix)];
-  }
+function checkReplica(replica: Replica, all: readonly Replica[]): readonly Finding[] {
+  const { name, address, state, unseal, isCutOff, why } = replica;
+  const report = all.some((each) => each.state === 'active') ? findings.warning : findings.error;
   if (state === 'sealed') {
     const progress = unseal === undefined ? '' : `, ${unseal.given} of ${unseal.needed} unseal keys entered`;
-    const command = shell`bao operator unseal -address=${address}`;
-    return [
-      report(`${name} is sealed`, `reported by ${address}${progress}`, [
-        'Ask each key holder to run: ',
-        command,
-      ]),
-    ];
+    return [report(`${name} is sealed`, `reported by ${address}${progress}`, unsealAdvice(replica))];
   }
-  if (state === 'uninitialised') {
-    return [
-      report(`${name} is not initialised`, `reported by ${address}`, [
-        active === undefined
-          ? shell`bao operator init -address=${address}`
-          : shell`bao operator raft join -address=${address} ${active.address}`,
-      ]),
-    ];
-  }
+  if (state === 'uninitialised')
+    return [report(`${name} is not initialised`, `reported by ${address}`, emptyNodeAdvice(replica, all))];
+  if (isCutOff)
+    return [findings.note(`${name} is cut off from the leader`, `reported by ${address}`, cutOffAdvice)];
   if (state === 'unreachable') {
     return [
       report(`${name} can't be reached`, `${address} ${why ?? 'didn’t respond'}`, reachAdvice(replica)),
     ];
   }
   return [];
+}
+
+function unsealAdvice({ name, address, unsealKey, isMigrating }: Replica): Text {
+  if (unsealKey !== undefined)
+    return `This node auto-unseals with its ${unsealKey}. Check that key and the log of ${name}, then restart ${name}.`;
+  return [
+    `${isMigrating ? `${migrationAdvice} ` : ''}Ask each key holder to run: `,
+    unsealCommand(address, { isMigrating }),
+  ];
+}
+
+function emptyNodeAdvice({ name, address }: Replica, all: readonly Replica[]): Text {
+  const active = all.find(({ state }) => state === 'active');
+  if (active !== undefined) return joinAdvice(name, address, active.address);
+  if (all.some(({ state }) => state !== 'uninitialised')) return cannotJoinAdvice;
+  return [
+    'If Vault held secrets before, follow docs/runbooks/restore.md. For a new installation, initialise one node only: ',
+    initCommand(all[0]?.address ?? address),
+  ];
 }
 
 function reachAdvice({ certificate }: Replica): string {

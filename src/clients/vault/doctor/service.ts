@@ -1,8 +1,8 @@
 /** Checks whether the Kubernetes Service in front of Vault routes requests to sealed nodes. */
 
-import type { Text } from '../../../core/cards/card.ts';
 import { type Finding, findingsFor } from '../../../ports/doctor.ts';
 import type { Replica } from '../../../ports/vault.ts';
+import { serviceAdvice } from '../../../ports/vault-nodes.ts';
 import { withTimeout } from '../../http.ts';
 import type { VaultConnection } from '../request.ts';
 import { SealStatus } from '../schemas.ts';
@@ -17,15 +17,9 @@ const probes = 12;
 
 const timeoutMs = 2_000;
 
-const fix: Text = [
-  'Set ',
-  { code: 'server.service.publishNotReadyAddresses: false' },
-  ' in the Vault chart’s values, or point vault.address and your stores at the active Service, such as vault-active. Otherwise, External Secrets syncs fail at random while any node is sealed.',
-];
-
 /**
  * Warns if the Service sends requests to sealed nodes, as the `vault` Service of the Vault and OpenBao charts does by
- * default. The bot can't read Services, so it opens several connections and sees which nodes answer. That works only
+ * default. It may be a load balancer, so this opens several connections and sees which nodes answer. That works only
  * while a node is sealed.
  */
 export async function inspectService(
@@ -39,13 +33,13 @@ export async function inspectService(
     if (replicas.length < 2 || !isPlainService(address)) return [];
     const evidence =
       'the Vault chart’s Service does so by default, but this can only be tested while a node is sealed';
-    return [findings.unknown(`whether ${address} routes to sealed nodes`, evidence, fix)];
+    return [findings.unknown(`whether ${address} routes to sealed nodes`, evidence, serviceAdvice)];
   }
   const answers = await probeSeals(address, connection, signal);
   const sealed = answers.filter(Boolean).length;
   if (sealed === 0 || sealed === answers.length) return [];
   const evidence = `${sealed} of ${answers.length} new connections reached a sealed node`;
-  return [findings.warning(`${address} routes requests to sealed nodes`, evidence, fix)];
+  return [findings.warning(`${address} routes requests to sealed nodes`, evidence, serviceAdvice)];
 }
 
 function isPlainService(address: string): boolean {

@@ -1,8 +1,10 @@
 /** Checks whether External Secrets may read outdated values from a Vault standby. */
 
 import { describeResource } from '../../../clients/kubernetes/resources.ts';
+import { isActiveService } from '../../../core/names/vault-address.ts';
 import { type Finding, findingsFor } from '../../../ports/doctor.ts';
 import type { Replica } from '../../../ports/vault.ts';
+import { mayHideReadingStandbys, standbyServesReads } from '../../../ports/vault-health.ts';
 import { type StoreSummary, storeResource } from './stores.ts';
 
 const findings = findingsFor('External Secrets');
@@ -30,8 +32,17 @@ export function checkStandbyReads(
     const pinned =
       replicas.length > 1 ? replicas.find(({ address }) => sameHost(address, server)) : undefined;
     if (pinned !== undefined) return [checkPinned(client, pinned)];
+    if (isActiveService(server)) return [];
+    if (mayHideReadingStandbys(replicas))
+      return [
+        findings.note(
+          `${what} may read stale data from a standby node`,
+          `OpenBao’s standbys serve reads, and the bot doesn’t know the nodes behind ${server}`,
+          'If OpenBao has several nodes, list them in vault.replicas, or route this URL only to the active node. Otherwise, a rotation can succeed while a Secret keeps the old value until its next refresh.',
+        ),
+      ];
     const answering = replicas.filter(standbyServesReads);
-    if (replicas.length < 2 || answering.length === 0 || isActiveService(server)) return [];
+    if (replicas.length < 2 || answering.length === 0) return [];
     return [
       findings.warning(
         `${what} may read stale data from a standby node`,
@@ -40,11 +51,6 @@ export function checkStandbyReads(
       ),
     ];
   });
-}
-
-/** The Vault and OpenBao charts name the Service of the active node `…-active`. */
-export function isActiveService(server: string): boolean {
-  return /\bactive\b/.test(hostOf(server));
 }
 
 function sameHost(one: string, other: string): boolean {
@@ -62,14 +68,4 @@ function checkPinned({ what }: VaultClient, { name, state, address }: Replica): 
   return state === 'active'
     ? findings.warning(`${what} points at a single Vault node`, evidence, fix)
     : findings.error(`${what} points at a Vault node that is not active`, evidence, fix);
-}
-
-/**
- * Whether a node answers reads itself while it is a standby, as OpenBao 2.5 and later do. HashiCorp Vault does so
- * only in its Enterprise edition, which the bot doesn't detect, so the result is always false for Vault.
- */
-export function standbyServesReads({ product, version = '' }: Replica): boolean {
-  if (product === 'hashicorp') return false;
-  const [major = 0, minor = 0] = version.split('.').map(Number);
-  return major > 2 || (major === 2 && minor >= 5);
 }

@@ -2,10 +2,11 @@
 
 import type { Call } from '../../../core/async/call.ts';
 import { waitUntil } from '../../../core/async/poll.ts';
+import { isActiveService } from '../../../core/names/vault-address.ts';
 import type { SyncDoubt } from '../../../core/reasons/external-secrets.ts';
 import type { Replica, Replication } from '../../../ports/vault.ts';
+import { standbyServesReads } from '../../../ports/vault-health.ts';
 import type { SecretSummary } from '../external-secret.ts';
-import { isActiveService, standbyServesReads } from '../stores/standby-reads.ts';
 import type { SyncContext } from './context.ts';
 
 /** How often to poll the standbys, and for how long at most. A healthy standby is only a few milliseconds behind. */

@@ -7,6 +7,13 @@ import { admin, canary, type Harness, mediaPerson, openHarness, stranger } from 
 import { wordsOf } from '../../../support/read-card.ts';
 
 describe('secret list', () => {
+  test('doesn’t wait for a Vault that hangs', async () => {
+    const harness = openHarness();
+    const check = vi.spyOn(harness.vault, 'fault').mockReturnValue(Promise.withResolvers<never>().promise);
+    expect((await harness.ask('secret list')).title).toBe('1 of 8 secrets isn’t syncing');
+    expect(check).toHaveBeenCalled();
+  });
+
   test('lists the secrets that the user can see, failing ones first', async () => {
     const card = await openHarness().ask('secret list');
     expect(card.title).toBe('1 of 8 secrets isn’t syncing');

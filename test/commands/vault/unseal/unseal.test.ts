@@ -63,6 +63,7 @@ describe('vault unseal', () => {
     expect(shownText(await harness.ask('vault unseal'))).toMatchInlineSnapshot(`
       "▲ vault-1 can’t be reached
         Chatelaine can’t tell whether a node is sealed until that node responds.
+        If this lasts more than 10 minutes, a Vault admin should investigate, starting with the Vault logs.
         vault-0 is active.
         vault-1 can’t be reached: it refused the connection.
         Check again: /vault unseal
@@ -89,6 +90,7 @@ describe('vault unseal', () => {
     expect(shownText(await harness.ask('vault unseal'))).toMatchInlineSnapshot(`
       "▲ vault-1 is sealed despite auto-unseal
         Unseal keys won’t help, because Vault auto-unseals. Unless it was stopped or sealed on purpose, vault-1 likely can’t use the transit key.
+        Check the Vault log for the cause, fix it, then restart Vault.
         Check again: /vault unseal
         Request ID
       "

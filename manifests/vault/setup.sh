@@ -75,8 +75,8 @@ create_policy vault-snapshots
 
 "$bao" auth list -format=json | grep -q '"kubernetes/"' || "$bao" auth enable kubernetes
 if [ -n "${REVIEWER_JWT:-}" ]; then
-  "$bao" write auth/kubernetes/config kubernetes_host="$KUBERNETES_HOST" kubernetes_ca_cert=@"$KUBERNETES_CA" \
-    token_reviewer_jwt="$REVIEWER_JWT" disable_local_ca_jwt=true
+  printf %s "$REVIEWER_JWT" | "$bao" write auth/kubernetes/config kubernetes_host="$KUBERNETES_HOST" \
+    kubernetes_ca_cert=@"$KUBERNETES_CA" token_reviewer_jwt=- disable_local_ca_jwt=true
 elif [ -n "${KUBERNETES_HOST:-}" ]; then
   "$bao" write auth/kubernetes/config kubernetes_host="$KUBERNETES_HOST"
 else

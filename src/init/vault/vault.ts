@@ -120,11 +120,21 @@ function roleOwnership(
   const namespaces = normaliseSetting(found['bound_service_account_namespaces']);
   // Another snapshot tool may use the same names as the chart.
   if (owner !== 'snapshot Job' && accounts === account && namespaces === namespace) return 'own';
-  const admits = (list: string, name: string): boolean =>
-    list.split(',').some((each) => matchesGlob(name, each));
+  return admitsAccount({ account, namespace }, found) ? 'shared' : 'taken';
+}
+
+function admitsAccount(
+  { account, namespace }: Pick<Role, 'account' | 'namespace'>,
+  found: Readonly<Record<string, unknown>>,
+): boolean {
+  const admits = (field: string, name: string): boolean =>
+    normaliseSetting(found[field])
+      .split(',')
+      .some((each) => matchesGlob(name, each));
   const admitsNamespace =
-    admits(namespaces, namespace) || Boolean(found['bound_service_account_namespace_selector']);
-  return admits(accounts, account) && admitsNamespace ? 'shared' : 'taken';
+    admits('bound_service_account_namespaces', namespace) ||
+    Boolean(found['bound_service_account_namespace_selector']);
+  return admits('bound_service_account_names', account) && admitsNamespace;
 }
 
 function roleSetting(
@@ -265,7 +275,7 @@ function sharesSnapshotLogin({ login, vaultNamespace }: VaultSetupTarget): boole
 }
 
 /** The snapshot Job's role, and the policy in manifests/vault/vault-snapshots.hcl. */
-function snapshotSettings({ snapshots, audience }: VaultSetupTarget): readonly RequiredSetting[] {
+function snapshotSettings({ snapshots, audience = 'vault' }: VaultSetupTarget): readonly RequiredSetting[] {
   if (snapshots === undefined) return [];
   const path = 'sys/storage/raft/snapshot';
   const token = { token_type: 'batch', token_ttl: '20m' };
@@ -278,12 +288,17 @@ function snapshotSettings({ snapshots, audience }: VaultSetupTarget): readonly R
     'can take a snapshot, but not restore one',
     `path "${path}" {\n  capabilities = ["read"]\n}`,
   );
+  const canLogIn = (found: Readonly<Record<string, unknown>>): boolean =>
+    admitsAccount(snapshots, found) && ['', audience].includes(textOf(found['audience']));
+  // A wildcard may cover the path.
+  const mayGrant = (rules: string): boolean => rules.includes(path) || /[*+]/.test(rules);
   return [
-    role,
+    // A role that works is kept, even if someone has adjusted it, for example to give a large snapshot more time.
+    { ...role, ownership: (found) => (canLogIn(found) ? 'shared' : (role.ownership?.(found) ?? 'own')) },
     {
       ...policy,
       onlyFor: role.path,
-      ownership: (found) => (textOf(found['policy']).includes(path) ? 'shared' : 'taken'),
+      ownership: (found) => (mayGrant(textOf(found['policy'])) ? 'shared' : 'taken'),
     },
   ];
 }

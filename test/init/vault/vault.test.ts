@@ -245,3 +245,16 @@ test.each([
 ])('names what it can’t set up: %s', async (note, values) => {
   expect((await initWith(values, { words })).text).toContain(note);
 });
+
+test('keeps a snapshot role that works, although someone has adjusted it', async () => {
+  const values = { snapshots: { enabled: true, role: 'slow' } };
+  const path = 'auth/kubernetes/role/slow';
+  await setting(path, {
+    bound_service_account_names: 'vault-snapshots',
+    bound_service_account_namespaces: 'vault-snapshots',
+    token_policies: 'vault-snapshots',
+    token_no_default_policy: true,
+    token_ttl: '2h',
+  });
+  expect(await initWith(values)).toMatchObject({ code: 0, text: expect.stringContaining(`Keeping ${path}`) });
+});

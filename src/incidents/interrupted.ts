@@ -72,14 +72,14 @@ export async function withInterruptedChanges(
   if (outage === undefined) return card;
   const found = await Promise.all(mounts.map((mount) => mount.interruptedBy(outage, call)));
   const targets = [...new Set(found.flatMap((each) => each.targets))].toSorted();
-  const { state, lines = [], actions = [], details = [] } = card;
+  const { state, lines = [], actions = [] } = card;
   const unchecked = [
     'Couldn’t check every secret for interrupted changes. To find them, run ',
     botCommand('secret todo'),
   ];
   const checked = found.every(({ isComplete }) => isComplete)
     ? card
-    : { ...card, details: [...details, unchecked] };
+    : { ...card, lines: [...lines, unchecked] };
   if (targets.length === 0) return checked;
   const finish = (target: string): Action => ({
     label: targets.length === 1 ? 'Finish the change' : `Finish ${target}`,
@@ -90,7 +90,7 @@ export async function withInterruptedChanges(
     state: state === 'success' ? 'warning' : state,
     lines: [
       `The outage interrupted ${plural(targets.length, 'a change', 'changes')} to ${listNames(targets, 10)}. Some apps may have the new value while others still have the old one.`,
-      ...lines,
+      ...(checked.lines ?? []),
     ],
     actions: [
       ...targets.slice(0, maxButtons).map(finish),

@@ -158,6 +158,8 @@ export class Person {
     // A final title doesn't always name the secret, but the first one does.
     const shown = JSON.stringify([first, last]);
     if (!isOwn && !names.some((name) => shown.includes(name))) return undefined;
+    // During an outage, the bot asks first. The user then tries again later.
+    if (last.text.includes('may not reach its apps')) return 'refused';
     const state = stateOf(last.text);
     // An undo waits for the rollback, and then goes on.
     return what === 'undo' && state === 'waiting' ? undefined : answers[state];

@@ -42,10 +42,8 @@ export interface MountOptions
   readonly vault: MonitoredVault['vault'] & DataMount['vault'];
   readonly secretSync: ResyncOptions['secretSync'] & FailureSources['secretSync'] & SyncSources['secretSync'];
   /** The settings for scheduled rotation. Absent if no hours are configured for it. */
-  readonly nightly?: Nightly;
+  readonly nightly?: Pick<ScheduledRotationOptions, 'hours' | 'rotate'>;
 }
-
-type Nightly = Pick<ScheduledRotationOptions, 'hours' | 'rotate'>;
 
 export interface AlertOptions
   extends Omit<SharedMonitorOptions, 'rules' | 'chain'>,
@@ -91,9 +89,10 @@ export function watchAlerts(options: AlertOptions): Watcher {
     clusters,
   ].filter((each) => each !== undefined);
   const counts = options.countsWork === true ? mounts.map((mount) => new WorkCount(mount)) : [];
-  const [nightly, ...laterNightly] = mounts.flatMap((each) =>
-    each.nightly ? [{ ...each, ...unlessDataIsLost(each.nightly, each, monitors) }] : [],
-  );
+  const [nightly, ...laterNightly] = mounts.flatMap((each) => {
+    const { data } = seals.find(({ vault }) => vault.name === each.vaultName) ?? {};
+    return each.nightly && data ? [{ ...each, ...each.nightly, data }] : [];
+  });
   return {
     loops: () => [
       ...all.flatMap((each) => each.loops()),
@@ -121,18 +120,6 @@ export function watchAlerts(options: AlertOptions): Watcher {
 }
 
 type Monitors = ReturnType<typeof createMonitors>;
-
-function unlessDataIsLost(nightly: Nightly, { vaultName, log }: WatchedMount, { seals }: Monitors): Nightly {
-  const { data } = seals.find(({ vault }) => vault.name === vaultName) ?? {};
-  return {
-    ...nightly,
-    async rotate(due, by, night, call) {
-      if (await data?.verify(call)) return nightly.rotate(due, by, night, call);
-      log.warn({ reason: 'Vault isn’t known to have the same data' }, 'nothing was rotated at night');
-      return 'stopped';
-    },
-  };
-}
 
 function createMonitors(options: AlertOptions, mounts: readonly WatchedMount[]) {
   const { fleet, failingMs: graceMs, stableMs } = options;

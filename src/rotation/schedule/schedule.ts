@@ -47,6 +47,8 @@ export interface ScheduledRotationOptions
     night: string,
     call: Call,
   ) => Promise<ScheduledOutcome>;
+  /** Checks that Vault still has the data that the bot has seen. */
+  readonly data?: { verify(call: Call): Promise<boolean> };
   readonly checkIntervalMs?: number;
 }
 
@@ -86,7 +88,10 @@ export function runScheduledRotations(
       const batches: (() => Promise<ScheduledOutcome>)[] = [];
       for (const mount of [options, ...later]) {
         const due = Map.groupBy(await claimDueRotations(mount, tonight, call), ({ autoBy }) => autoBy ?? '');
-        for (const [by, rotations] of due) batches.push(() => mount.rotate(rotations, by, tonight, call));
+        for (const [by, rotations] of due)
+          batches.push(async () =>
+            (await hasSameData(mount, call)) ? mount.rotate(rotations, by, tonight, call) : 'stopped',
+          );
       }
       for (const rotate of batches) {
         if (night() === undefined || !isLeader() || (await rotate()) === 'stopped') return;
@@ -95,22 +100,31 @@ export function runScheduledRotations(
   });
 }
 
+async function hasSameData({ data, log }: ScheduledRotationOptions, call: Call): Promise<boolean> {
+  if (data === undefined || (await data.verify(call))) return true;
+  log.warn({ reason: 'Vault may have lost data, or can’t be checked' }, 'scheduled rotations are waiting');
+  return false;
+}
+
 /**
- * Claims the night and returns its rotations. Returns none if the night is already claimed, or if the cluster or
- * Vault can't be read yet.
+ * Claims the night and returns its rotations. Returns none if the night is already claimed, if the cluster or
+ * Vault can't be read yet, or if Vault may have lost data.
  */
 async function claimDueRotations(
-  { records, metadataCache, cluster, secretSync, instance, skipsRoles }: ScheduledRotationOptions,
+  options: ScheduledRotationOptions,
   night: string,
   call: Call,
 ): Promise<readonly OverdueRotation[]> {
+  const { records, metadataCache, cluster, secretSync, instance, skipsRoles } = options;
   // Rotate nothing while a cluster is unavailable. The new value wouldn't be delivered there, and nobody is watching
   // who could finish the rotation later.
   if (!isFullyVisible(cluster)) return [];
   const nights = records.of({ ...lastScheduledRun, instance });
   const last = await nights.get(call);
+  const { record, rejected } = last ?? {};
   // An unreadable record may be another release's claim on this night.
-  if (last?.record === night || last?.rejected?.problem === 'unreadable') return [];
+  if (record === night || rejected?.problem === 'unreadable') return [];
+  if (!(await hasSameData(options, call))) return [];
   // Another bot pod may have changed a policy since it was cached.
   const { overdue, checked, unreadable } = await metadataCache.overdue(secretSync.externalSecrets(), call, {
     maxAgeMs: 0,

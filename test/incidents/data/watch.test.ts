@@ -142,7 +142,7 @@ test('a confirmation doesn’t cover a later loss', async () => {
 test.each([
   ['runs', {}, 1],
   ['runs if no node can be polled', { state: 'unreachable', clusterId: undefined }, 1],
-  ['waits after a loss', { clusterId: 'second' }, 0],
+  ['leaves the night unclaimed after a loss', { clusterId: 'second' }, 0],
 ])('the schedule %s', async (_what, node, expected) => {
   const t = await open();
   await t.watch.close();
@@ -153,8 +153,8 @@ test.each([
     return 'continue';
   };
   t.world.startReplica('second');
-  await expect.poll(() => t.harness.leases.stored.has('auto-rotations')).toBe(true);
   await t.keepPolling();
   await t.keepPolling();
   await expect.poll(() => runs).toBe(expected);
+  expect(t.harness.leases.stored.has('auto-rotations')).toBe(expected > 0);
 });

@@ -59,6 +59,8 @@ test('the status of an overdue, pinned key names the pin, and offers to stop the
   );
   expect(shownText(card)).toContain('remoteRef.version');
   expect(shownText(card)).not.toContain('automatically');
+  // A warning would change the result of `--exit-code`.
+  expect(card.title).not.toContain('needs attention');
   expect(card.actions![0]!.command.line).toBe('secret policy apps/web a --every never');
 });
 

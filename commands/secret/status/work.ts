@@ -114,7 +114,7 @@ export function whileBeingChecked(card: Card, { open }: WorkList): Card {
 
 /** The most urgent warning becomes the title, unless the card already has bad news. */
 function headline({ state }: Card, items: readonly WorkItem[]): Partial<Card> {
-  const worst = items.find(({ kind, obstacle }) => kindsOfWork[kind].isWarning || obstacle !== undefined);
+  const worst = items.find(({ kind }) => kindsOfWork[kind].isWarning);
   if (worst === undefined || state === 'failure' || state === 'warning') return {};
   return { state: 'warning', title: `${workSubject(worst)} needs attention: ${workLabel(worst)}` };
 }

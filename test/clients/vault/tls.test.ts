@@ -67,7 +67,7 @@ test('trusts the configured CA, and reuses connections', async () => {
 });
 
 test('refuses a certificate from an unknown authority', async () => {
-  world = await openWorld({ vault: { address } });
+  world = await openWorld({ vault: { address, replicas: [] } });
   const fault = await faultOf(world.adapter.vault.metadata(jellyfin, call()), 'vault-unreachable');
   expect(fault.problem).toMatch(
     /^Vault presented an untrusted certificate \([A-Z_]+\), so the request wasn’t sent$/,
@@ -76,7 +76,7 @@ test('refuses a certificate from an unknown authority', async () => {
 });
 
 test('refuses a certificate for another name', async () => {
-  world = await openWorld({ vault: { address: `https://127.0.0.1:${port}`, caFile } });
+  world = await openWorld({ vault: { address: `https://127.0.0.1:${port}`, caFile, replicas: [] } });
   const fault = await faultOf(world.adapter.vault.metadata(jellyfin, call()), 'vault-unreachable');
   expect(fault.problem).toContain('an untrusted certificate');
   expect(world.received).toEqual([]);

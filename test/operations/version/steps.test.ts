@@ -6,7 +6,12 @@ const workload = { kind: 'Deployment', namespace: 'media', name: 'jellyfin', by:
 
 test.each([
   ['everything has the value', { readers: [reader], consumers: [workload] }, 1],
-  ['nothing reads the value', { readers: [] }, 0],
+  ['nothing reads the value, after an unverified version', { readers: [], before: 3 }, 0],
+  [
+    'only an unverifiable holder has the value',
+    { readers: [], before: 1, others: [{ state: 'unverifiable' }] },
+    0,
+  ],
   ['an ExternalSecret failed', { readers: [reader, { ...reader, state: 'failed' }] }, 0],
   ['a database lacks the value', { readers: [reader], databaseUsers: [{ state: 'late' }] }, 0],
   ['a workload is not ready', { readers: [reader], consumers: [{ ...workload, state: 'late' }] }, 0],

@@ -28,6 +28,7 @@ import {
 import { firstMounts } from '../../incidents/named-vault.ts';
 import { resyncPortOf } from '../../incidents/resync/mounts.ts';
 import { ResyncLoop, type ResyncOptions } from '../../incidents/resync/resync.ts';
+import { isResyncOutstanding } from '../../incidents/seal/state.ts';
 import { type FleetLayout, type FleetMount, otherVaultName, shownVaultName } from '../../ports/fleet.ts';
 import { runScheduledRotations, type ScheduledRotationOptions } from '../../rotation/schedule/schedule.ts';
 import { WorkCount, workReadings } from '../../todo/count.ts';
@@ -97,7 +98,13 @@ export function watchAlerts(options: AlertOptions): Watcher {
     loops: () => [
       ...all.flatMap((each) => each.loops()),
       ...seals.map(({ resync }) => resync.loop()),
-      ...mounts.map((mount) => remindOfOpenWork({ ...mount, role: unlessQuiet(role, options.isQuiet) })),
+      ...mounts.map((mount) =>
+        remindOfOpenWork({
+          ...mount,
+          secretSync: withoutSealFailures(mount, monitors),
+          role: unlessQuiet(role, options.isQuiet),
+        }),
+      ),
       ...(nightly === undefined ? [] : [runScheduledRotations(nightly, ...laterNightly)]),
       announceFreezes(options),
       ...counts.map((each) => each.loop()),
@@ -115,6 +122,22 @@ export function watchAlerts(options: AlertOptions): Watcher {
     }),
     async flush(signal) {
       await Promise.all(all.map(({ store }) => store.flush(signal)));
+    },
+  };
+}
+
+/** A reminder that an outage has delayed would otherwise list every sync that is about to recover. */
+function withoutSealFailures(
+  { secretSync, vaultName }: WatchedMount,
+  { seals }: Monitors,
+): ReminderOptions['secretSync'] {
+  return {
+    externalSecrets: () => secretSync.externalSecrets(),
+    async failures(call) {
+      const hasAlert = seals.some(
+        ({ vault, monitor }) => vault.name === vaultName && isResyncOutstanding(monitor.store.state),
+      );
+      return (await secretSync.failures(call)).filter(({ bySeal }) => !(hasAlert && bySeal));
     },
   };
 }

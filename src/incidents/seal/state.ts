@@ -103,6 +103,12 @@ export function findOpenIncident({ incidents }: SealState): SealIncident | undef
   return last?.endedAt === undefined ? last : undefined;
 }
 
+/** Whether Vault is down, or was and the ExternalSecrets haven't been resynced yet. */
+export function isResyncOutstanding(state: SealState): boolean {
+  const open = findOpenIncident(state);
+  return open?.worst === 'emergency' && open.resync?.endedAt === undefined;
+}
+
 export type ReplicaState = ObservedReplica['state'];
 
 export const initialSealState: SealState = { last: 0, replicas: [], incidents: [] };

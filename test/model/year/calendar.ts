@@ -50,8 +50,8 @@ const upgrade = (start: string): Event => ({
 /** No pod is replaced after June, so that a leak of memory has half a year to show. */
 export const events: readonly Event[] = [
   upgrade('01-09T18'),
-  seal('01-20T01', 4),
-  upgrade('01-20T03'),
+  seal('01-11T08', 2),
+  upgrade('01-11T09'),
   stoppedController('02-02T01', 5),
   {
     ...during('03-20T15'),
@@ -70,7 +70,7 @@ export const events: readonly Event[] = [
     end: (lab) => lab.run('secret thaw', 'typed'),
   },
   upgrade('06-20T18'),
-  seal('10-11T08', 3),
+  seal('10-01T01', 3),
 ];
 
 /** An event lasts until the hour after its end, in which the bot reports the recovery. */

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { buildSync } from 'esbuild';
 import { renderCard } from '../../../src/slack/render/render.ts';
 import { weeklySlot } from '../../../src/todo/reminder/slot.ts';
+import { admin } from '../../support/harness.ts';
 import { events } from './calendar.ts';
 import { isInChannel, type Message } from './channel.ts';
 
@@ -20,6 +21,8 @@ article.aside { padding-left: 0.75rem; border-left: 3px solid #8886; }`;
 const script = `
 import { drawBlocks } from './blocks.js';
 import { h } from './dom.js';
+import { state } from './state.js';
+state.world = { people: [${JSON.stringify(admin)}], channels: [] };
 const entry = ({ note, blocks = [], isAside }) =>
   h('article', { class: isAside ? 'aside' : '' }, h('p', { class: 'hint' }, note), ...drawBlocks(blocks, async () => {}));
 for (const { id, title, entries } of JSON.parse(document.getElementById('weeks').textContent))

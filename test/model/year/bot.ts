@@ -29,11 +29,12 @@ import { vaultHost } from '../explorer/installation.ts';
 import { clock } from '../explorer/time.ts';
 import type { Homelab } from './homelab.ts';
 
-/** The defaults, except that it polls less often, and that its leadership outlasts a skipped hour. */
+/** The defaults, except that it polls less, and that its leadership outlasts a skipped hour. */
 export const configuration = {
   ...Configuration.parse({
     vault: { address: `http://${vaultHost}`, auth: { kubernetes: {} } },
     alerts: { channel: 'C0ALERTS00', pollSeconds: 10 },
+    limits: { watchSeconds: 30 },
   }),
   operations: { leaseSeconds: dayMs / 1000 },
 };

@@ -51,6 +51,8 @@ export const policies: readonly string[] = [
   'secret policy media/* --every 30d --auto',
   'secret policy home/* --every 90d --auto',
   'secret policy monitoring/* --every 1y',
+  // A path's history has 50 versions, which a monthly rotation takes four years to fill.
+  'secret policy home/memos session-secret --every 3d --auto',
   'secret policy home/n8n --every 180d',
   `secret policy ${expiringToken} api-token --expires 50d`,
 ];

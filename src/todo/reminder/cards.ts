@@ -19,8 +19,15 @@ function isLeftToSchedule({ kind, policy, obstacle }: WorkItem, now: number): bo
   );
 }
 
+function followsUndo({ kind, policy }: WorkItem): boolean {
+  return kind === 'rotation-undone' || policy?.isPaused === true;
+}
+
+/** Work after an undo comes last, because its button only helps once someone has repaired the app. */
 export function reminderCard(all: readonly WorkItem[], now: number): Card | undefined {
-  const items = distinctProblems(all).filter((each) => !isLeftToSchedule(each, now));
+  const items = distinctProblems(all)
+    .filter((each) => !isLeftToSchedule(each, now))
+    .toSorted((a, b) => Number(followsUndo(a)) - Number(followsUndo(b)));
   if (items.length === 0) return undefined;
   // The table has no room to say why a key can't be rotated.
   return items.every(({ kind, obstacle }) => kind === 'overdue' && obstacle === undefined)

@@ -85,8 +85,9 @@ export function versionCard(fullState: VersionState, status: OperationStatus, wo
 export function rollBackAction(
   { target, path }: Pick<VersionState, 'target' | 'path'>,
   label = 'Undo',
+  version?: number,
 ): Action {
-  return { label, command: botCommand('secret undo', { target, path }) };
+  return { label, command: botCommand('secret undo', { target, path, version }) };
 }
 
 function noWayBackLines({ destroysPrevious, dropsWorking, write }: VersionState): readonly Text[] {
@@ -97,8 +98,13 @@ function noWayBackLines({ destroysPrevious, dropsWorking, write }: VersionState)
 }
 
 function rollBackActions(state: VersionState): readonly Action[] {
+  // `undo` doesn't choose a version that a check has refused, even if there is no other.
+  // A made-up control stands in for such a value.
+  const hasNoDefault =
+    state.before === 1 &&
+    state.loginChecks?.some(({ before, control }) => before === 'refused' || control === 'made-up');
   return state.before > 0 && state.restores === undefined && !state.destroysPrevious
-    ? [rollBackAction(state)]
+    ? [rollBackAction(state, 'Undo', hasNoDefault ? state.before : undefined)]
     : [];
 }
 

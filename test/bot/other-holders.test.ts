@@ -99,7 +99,7 @@ test('a leak is not resolved while a Secret has no known user, as when a Helm ch
   await addSecret('vectors/db', {}, [deployment('vectors/db', podUsing('copied-by-helm'))]);
   const { text } = await world.say('/secret leaked vectors --location vault-only --confirm');
   expect(text).not.toContain('✅');
-  expect(text).toMatch(/Secret vectors\/db: Chatelaine found no workload/);
+  expect(text).toMatch(/found no workload that uses Secret vectors\/db/);
   expect(world.vault.versions('vectors/db').map(({ state }) => state)).toEqual(['live', 'live']);
 });
 

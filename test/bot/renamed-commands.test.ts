@@ -61,6 +61,8 @@ test('a command in a freeze reason stays as it was typed', async () => {
 
 test('a command in the reason for a rotation stays as it was typed', async () => {
   const reason = 'see /vault status or `/secret list`';
+  // Slack would ask first, because an earlier test has left the ExternalSecret failing.
+  await ask(world, '/keys sync media/jellyfin');
   const { text } = await ask(world, `/keys rotate media/jellyfin api-key --reason "${reason}"`);
   expect(text).toContain('see /vault status or ˋ/secret listˋ');
 });

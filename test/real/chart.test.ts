@@ -322,9 +322,18 @@ test('an app’s issuer needs no admin Secret, and checks the keys that have no 
   expect(JSON.parse(checks)).toMatchObject([gitea, { ...gitea, path: 'git/renovate', user: 'renovate' }]);
 });
 
+/** The API server rewrites these quantities. */
+const jobResources = { limits: { cpu: 0.5, memory: '1024Mi' } };
+
+const limitedJobs = {
+  ...strictCluster,
+  worker: { ...strictCluster.worker, resources: jobResources },
+  snapshots: { ...strictCluster.snapshots, resources: jobResources },
+};
+
 test('covers every chart value', async () => {
   const values: unknown = parse(await readFile(join(chart, 'values.yaml'), 'utf8'));
-  const tried = [...Object.values(cases), strictCluster].flatMap((each) => pathsOf(each));
+  const tried = [...Object.values(cases), limitedJobs].flatMap((each) => pathsOf(each));
   const untried = pathsOf(values).filter((path) => !tried.some((each) => `${each}/`.startsWith(`${path}/`)));
   expect(untried).toEqual([]);
 });
@@ -565,15 +574,9 @@ describe('in a cluster with rules of its own', () => {
   });
 
   test('the admission policies still accept the bot’s copies of both Jobs, and nothing else', async () => {
-    // The API server rewrites these quantities.
-    const resources = { limits: { cpu: 0.5, memory: '1024Mi' } };
-    const { worker, snapshots } = strictCluster;
-    const values = {
-      ...strictCluster,
-      worker: { ...worker, resources },
-      snapshots: { ...snapshots, resources },
-    };
-    const cronJobs = (await install({ ...release, values })).filter(({ kind }) => kind === 'CronJob');
+    const cronJobs = (await install({ ...release, values: limitedJobs })).filter(
+      ({ kind }) => kind === 'CronJob',
+    );
     const { status } = await admin.need(
       'POST',
       '/api/v1/namespaces/strict/serviceaccounts/chatelaine/token',

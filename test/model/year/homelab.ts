@@ -48,6 +48,10 @@ export class Homelab {
       const data = Object.fromEntries(keys.map((key) => [key, randomUUID()]));
       store.write(secret.name, { data, cas: 0, who: 'setup', at: clock.now() - ageInDays(secret) * dayMs });
     }
+    // The fake would search a year's writes for each path.
+    const writes = new Map<string, number>();
+    this.vault.writeCount = (path) => writes.get(path) ?? 0;
+    store.onChange(({ path, who }) => who === 'bot' && writes.set(path, (writes.get(path) ?? 0) + 1));
     this.cluster = new HomelabCluster(store);
     this.worker = hasWorker ? installWorker(checks) : undefined;
     this.jobs = new Jobs(this.worker?.env ?? {});

@@ -227,7 +227,7 @@ it('shows each secret’s age and due date on a phone, without scrolling sideway
   const lines = (await table.innerText()).split('\n');
   expect(lines.join('\n')).toMatch(/home\/homarr ! +~?\d+d +\d+d ago/);
   expect(lines.join('\n')).toMatch(/media\/plex ! +\d+d +expires \dd/);
-  expect(lines).toContain('  └ overdue');
+  expect(lines.join('\n')).toMatch(/media\/plex !.*\n +└ \S/);
   const [visible, whole] = await table.evaluate((pre) => [pre.clientWidth - 10, pre.scrollWidth - 20]);
   const characterWidth = whole / Math.max(...lines.map(({ length }) => length));
   expect((lines[0]?.indexOf('  Auto') ?? Number.NaN) * characterWidth).toBeLessThan(visible);

@@ -151,7 +151,7 @@ describe('in a repository with a directory per app', () => {
       metadata: { namespace: 'security', name: 'vault-active' },
       spec: { publishNotReadyAddresses: true },
     });
-    onTestFinished(() => void world.kubernetes.remove('Service', 'security', 'vault-active'));
+    onTestFinished(() => world.kubernetes.remove('Service', 'security', 'vault-active'));
     const { text } = await (await open()).init(replies());
     expect(text).toContain('vault-active.security.svc:8200 also routes');
     expect(text).toContain('server.service.publishNotReadyAddresses');

@@ -26,8 +26,10 @@ import {
 } from './health.ts';
 
 export function vaultStatusCard(vaultStatus: VaultStatus): Card {
+  const [card, { dataLoss }] = [healthCard(vaultStatus), vaultStatus];
   // After a loss, the other advice, such as starting External Secrets, could overwrite the only copies.
-  return { ...healthCard(vaultStatus), ...(isAvailable(vaultStatus) && vaultStatus.dataLoss) };
+  if (dataLoss === undefined || isAvailable(vaultStatus)) return { ...card, ...dataLoss };
+  return { ...card, lines: [...(dataLoss.lines ?? []), ...(card.lines ?? [])] };
 }
 
 function healthCard(vaultStatus: VaultStatus): Card {

@@ -61,6 +61,8 @@ export class DataObserver {
   /** The last poll. `ids` are the cluster IDs of the active nodes, or else of the standbys. */
   #nodes: { readonly hasActive: boolean; readonly ids: readonly string[] } | undefined;
   #isRequested = false;
+  /** Whether a poll has found every node uninitialised, which shows a loss even if no earlier cluster ID is known. */
+  #wasEmpty = false;
   /** Counts the events after which Vault may have other data. A comparison clears those from before its start. */
   #doubts = 1;
   #clearedDoubts = 0;
@@ -91,10 +93,11 @@ export class DataObserver {
     const nodes = { hasActive, hasFault: typeof evidence === 'object', ids };
     if (!isDeepStrictEqual(nodes, this.#nodes)) this.#doubts += 1;
     this.#nodes = nodes;
+    this.#wasEmpty ||= replicas.length > 0 && replicas.every(({ state }) => state === 'uninitialised');
   }
 
   forget(): void {
-    [this.#nodes, this.#secrets] = [undefined, []];
+    [this.#nodes, this.#secrets, this.#wasEmpty] = [undefined, [], false];
     this.#doubts += 1;
   }
 
@@ -102,7 +105,7 @@ export class DataObserver {
     const { records, instance } = this.#sources;
     const incident = findOpenLoss(state);
     if (incident !== undefined) {
-      this.#secrets = [];
+      [this.#secrets, this.#wasEmpty] = [[], false];
       const confirmation = await readConfirmation(records, { instance, incident }, call);
       return confirmation && { code: 'confirmed', by: confirmation.by };
     }
@@ -113,12 +116,22 @@ export class DataObserver {
   async #judge(state: DataState, ids: readonly string[], call: Call): Promise<DataObservation> {
     const clusterId = state.clusterId ?? ids[0];
     if (ids.length > 0 && ids.every((each) => each !== clusterId)) return { code: 'other-cluster' };
+    if (state.clusterId === undefined && this.#wasEmpty && this.#hasServedSecrets())
+      return { code: 'other-cluster' };
     const doubts = this.#doubts;
     const found = await this.#compare(state.versions, call);
     if ('lost' in found) return { code: 'older-data', ...found };
     this.#clearedDoubts = doubts;
     this.#isRequested &&= this.isInDoubt;
     return { code: 'intact', clusterId, ...found };
+  }
+
+  #hasServedSecrets(): boolean {
+    return this.#sources.mounts.some(
+      ({ cluster, secretSync }) =>
+        cluster.health().ready &&
+        secretSync.externalSecrets().some(({ refreshTime }) => refreshTime !== undefined),
+    );
   }
 
   async #compare(

@@ -8,14 +8,20 @@ import { says, startWatchWorld } from '../watch-world.ts';
 const path = 'media/jellyfin';
 
 /** A watch and a dispatcher that share their Leases and Vault's data. */
-async function open() {
+async function open(nodeFields = {}) {
   const all = ['read', 'rotate', 'sync', 'policy', 'confirm'];
   const harness = openHarness({ grants: [grant(8, shell.id, all, ['*']), grant(9, admin.id, all, ['*'])] });
   harness.vault.overwrite(path, { 'api-key': 'newer' });
   const cluster = new FakeCluster();
   const secret = externalSecret(path, [`${path}#api-key`], { syncedResourceVersion: '1-a' });
   cluster.add(secret);
-  const node = { name: 'vault-0', address: 'http://vault', state: 'active', clusterId: 'first' };
+  const node = {
+    name: 'vault-0',
+    address: 'http://vault',
+    state: 'active',
+    clusterId: 'first',
+    ...nodeFields,
+  };
   let polls = 0;
   const replicas = async () => {
     polls += 1;
@@ -111,6 +117,10 @@ test('a restore while the bot is stopped is noticed, and commands then ask or wa
 
   const sync = `secret sync ${path}`;
   expect((await harness.ask('vault status')).title).toBe('Vault has lost recent changes');
+  const { seen } = harness.vault;
+  harness.vault.seen = seen.map((each) => ({ ...each, state: 'sealed' }));
+  expect(wordsOf(await harness.ask('vault status'))).toMatch(/Stop External Secrets.*unseal/s);
+  harness.vault.seen = seen;
   const { command, rawArgs } = harness.read(sync, admin);
   const request = {
     command,
@@ -158,3 +168,18 @@ test.each([
   await expect.poll(() => runs).toBe(expected);
   expect(t.harness.leases.stored.has('auto-rotations')).toBe(expected > 0);
 });
+
+test.each([
+  ['2026-01-01T00:00:00Z', 'other-cluster'],
+  [undefined, 'second'],
+])(
+  'without an earlier cluster ID, an empty Vault is a loss only if it had served a sync: %s',
+  async (refreshTime, record) => {
+    const t = await open({ clusterId: undefined });
+    t.cluster.add(externalSecret(path, [`${path}#api-key`], { refreshTime }));
+    t.node.state = 'uninitialised';
+    await t.keepPolling();
+    Object.assign(t.node, { state: 'active', clusterId: 'second' });
+    await expect.poll(t.stored).toContain(record);
+  },
+);

@@ -2,7 +2,7 @@
 
 import type { OverdueRotation } from '../../catalog/metadata-cache.ts';
 import { isRecoverable } from '../../core/async/interruption.ts';
-import { isTransient } from '../../core/errors.ts';
+import { isTransient, transientCodes } from '../../core/errors.ts';
 import type { PlanContext } from '../../delivery/plan/context.ts';
 import { touchedByChild } from '../../engine/child.ts';
 import { findBlockingFreeze } from '../../freeze/state.ts';
@@ -44,7 +44,13 @@ export async function selectForTonight(
         selected.push(candidate);
     }
   }
-  return selected.toSorted((a, b) => Number(!a.cause) - Number(!b.cause)).slice(0, maxScheduledPaths);
+  return selected.toSorted((a, b) => turnOf(a) - turnOf(b)).slice(0, maxScheduledPaths);
+}
+
+/** An outage stops the batch, so the refusals come before it. */
+function turnOf({ cause }: Candidate): number {
+  if (cause === undefined) return 2;
+  return transientCodes.some((code) => code === cause) ? 1 : 0;
 }
 
 /**

@@ -282,7 +282,8 @@ function restartLines(
 ): readonly Text[] {
   const pods = replicas
     .filter(({ state }) => state === 'sealed' || state === 'unreachable')
-    .flatMap(({ name }) => podTarget(addresses.get(name) ?? '') ?? []);
+    .flatMap(({ name }) => podTarget(addresses.get(name) ?? '') ?? [])
+    .filter(({ name }) => !name.startsWith('svc/'));
   const [first] = pods;
   if (first === undefined) return ['Check the Vault log for the cause, fix it, then restart Vault.'];
   const names = pods.map(({ name }) => name).join(' ');

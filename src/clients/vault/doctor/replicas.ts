@@ -104,7 +104,7 @@ function emptyNodeAdvice({ name, address }: Replica, all: readonly Replica[]): T
   if (active !== undefined) return joinAdvice(name, address, active.address);
   if (all.some(({ state }) => state !== 'uninitialised')) return cannotJoinAdvice;
   return [
-    'If Vault held secrets before, follow docs/runbooks/restore.md. For a new installation, initialise one node only: ',
+    'If another node has data, follow docs/runbooks/lost-node.md. If none has, but Vault held secrets before, follow docs/runbooks/restore.md. For a new installation, initialise one node only: ',
     initCommand(all[0]?.address ?? address),
   ];
 }

@@ -27,7 +27,8 @@ COPY --from=build /src/dist/ /app/
 USER 0
 RUN ["/nodejs/bin/node", "/src/scripts/write-code-cache.ts", "/app"]
 
-FROM gcr.io/distroless/nodejs24-debian13:nonroot@sha256:b8cec4b2f2126ff7bd034ec9ac207ffb3272667dfdc48376e3b035d3270549ba
+# Some versions of Podman and Buildah pick the wrong platform for a later stage unless it names one.
+FROM --platform=$TARGETPLATFORM gcr.io/distroless/nodejs24-debian13:nonroot@sha256:b8cec4b2f2126ff7bd034ec9ac207ffb3272667dfdc48376e3b035d3270549ba
 WORKDIR /app
 COPY --from=cache /app/ ./
 # For `chatelaine docs`, which looks next to the bundle's directory, as in the npm package.

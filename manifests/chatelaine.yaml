@@ -525,7 +525,7 @@ spec:
               app.kubernetes.io/instance: chatelaine
       containers:
         - name: chatelaine
-          image: "chatelaine:0.4.0"
+          image: "chatelaine:0.5.0"
           imagePullPolicy: IfNotPresent
           args: [--config, /etc/chatelaine/chatelaine.yaml]
           ports:

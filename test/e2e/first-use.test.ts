@@ -1,6 +1,8 @@
 /** What a newcomer tries in the playground, on a phone. */
 
+import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
+import { promisify } from 'node:util';
 import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { noChromium, openPage, say, startChromium } from './start-chromium.ts';
@@ -17,6 +19,15 @@ afterAll(() => Promise.all([browser?.close(), playground?.close()]));
 
 const patience = { timeout: 60_000 };
 const phone = { width: 390, height: 844 };
+
+it('classifies the playground’s keys as in the README’s sample', async () => {
+  const sample = /secret classify .*\n(.+), …/.exec(readFileSync('README.md', 'utf8'))?.[1] ?? 'no sample';
+  const env = { KUBECONFIG: /KUBECONFIG=(\S+)/.exec(playground.greeting)?.[1] ?? '/dev/null' };
+  const { stdout } = await promisify(execFile)(process.execPath, ['src/main.ts', 'secret', 'classify'], {
+    env,
+  });
+  expect(stdout.replaceAll(/\s+/g, ' ')).toContain(sample);
+});
 
 it('answers the README’s first command with the README’s sample', async (context) => {
   if (browser === undefined) return context.skip(noChromium);

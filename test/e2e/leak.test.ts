@@ -1,8 +1,8 @@
 /** Follows the bot's buttons in Chromium from a leak in the playground to an empty to-do list. */
 
-import type { Browser, Locator, Page } from 'playwright-core';
+import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
-import { noChromium, openPage, say, startChromium } from './start-chromium.ts';
+import { enterValue, messages, noChromium, openPage, say, startChromium } from './start-chromium.ts';
 import { startPlayground } from './start-playground.ts';
 
 let browser: Browser | undefined;
@@ -27,8 +27,6 @@ const leaked = {
   sonarr: 3,
 };
 
-const messages = (page: Page): Locator => page.locator('article:not(.replies article)');
-
 /** On a phone, the side panel covers the conversation. */
 async function behindTheScenes<T>(page: Page, act: () => Promise<T>): Promise<T> {
   const toggle = page.getByRole('button', { name: 'Behind the scenes' });
@@ -44,15 +42,6 @@ function doOutside(page: Page, task: string): Promise<void> {
     await button.click();
     await button.waitFor({ state: 'detached' });
   });
-}
-
-async function enterValue(page: Page, key: string): Promise<void> {
-  const link = messages(page).filter({ hasText: key }).getByRole('link', { name: 'Open the one-time page' });
-  const [tab] = await Promise.all([page.context().waitForEvent('page'), link.last().click()]);
-  await tab.getByLabel(`Value of ${key}`, { exact: true }).fill(`a-new-value-of-${key}-91c4`);
-  await tab.keyboard.press('Enter');
-  await tab.getByRole('heading', { name: /was written/ }).waitFor();
-  await tab.close();
 }
 
 function readableVersions(page: Page, path: string): Promise<readonly number[]> {

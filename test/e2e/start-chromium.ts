@@ -82,6 +82,19 @@ export async function say(page: Page, text: string): Promise<void> {
   await page.locator('#send').click();
 }
 
+/** The messages in the channel, without their threads. */
+export const messages = (page: Page): Locator => page.locator('article:not(.replies article)');
+
+/** Follows the newest link to the key’s one-time page, and submits a value. */
+export async function enterValue(page: Page, key: string): Promise<void> {
+  const link = messages(page).filter({ hasText: key }).getByRole('link', { name: 'Open the one-time page' });
+  const [tab] = await Promise.all([page.context().waitForEvent('page'), link.last().click()]);
+  await tab.getByLabel(`Value of ${key}`, { exact: true }).fill(`a-new-value-of-${key}-91c4`);
+  await tab.keyboard.press('Enter');
+  await tab.getByRole('heading', { name: /was written/ }).waitFor();
+  await tab.close();
+}
+
 /** Takes a screenshot for the docs if SCREENSHOTS=1 is set. */
 export async function takePicture(what: Page | Locator, name: string): Promise<void> {
   if (!takesPictures) return;

@@ -4,6 +4,8 @@ import { once } from 'node:events';
 export interface Playground {
   /** The URL of the playground page. */
   readonly url: string;
+  /** What the playground printed when it started. */
+  readonly greeting: string;
   close(): Promise<void>;
 }
 
@@ -13,7 +15,7 @@ export async function startPlayground(...flags: readonly string[]): Promise<Play
     stdio: ['ignore', 'pipe', 'pipe'],
   });
   return {
-    url: await addressOf(child),
+    ...(await addressOf(child)),
     async close() {
       if (child.exitCode !== null) return;
       const ended = once(child, 'exit');
@@ -23,13 +25,13 @@ export async function startPlayground(...flags: readonly string[]): Promise<Play
   };
 }
 
-function addressOf(child: ChildProcess): Promise<string> {
+function addressOf(child: ChildProcess): Promise<Pick<Playground, 'url' | 'greeting'>> {
   return new Promise((resolve, reject) => {
     let output = '';
     const hear = (chunk: Buffer): void => {
       output += chunk.toString('utf8');
       const found = /http:\/\/127\.0\.0\.1:\d+/.exec(output)?.[0];
-      if (found !== undefined) resolve(found);
+      if (found !== undefined) resolve({ url: found, greeting: output });
     };
     child.stdout?.on('data', hear);
     child.stderr?.on('data', (chunk: Buffer) => {

@@ -1,0 +1,51 @@
+/** Follows docs/everyday.md in the playground: types its commands, presses its buttons and expects its samples. */
+
+import { readFileSync } from 'node:fs';
+import type { Page } from 'playwright-core';
+import { expect, it, onTestFinished } from 'vitest';
+import { enterValue, messages, noChromium, openPage, say, startChromium } from './start-chromium.ts';
+import { startPlayground } from './start-playground.ts';
+
+const instruction =
+  /^(?<command>\/secret .+)|```text\n(?<sample>[^`]+)```|(?:[Pp]ress|then) \*(?<button>[^*…]+)…?\*|select \*\*(?<account>\w+)/gm;
+
+/** The replies that a reader waits for, but that the page doesn't show. */
+const unshownReplies: Readonly<Record<string, RegExp>> = {
+  '/secret policy media/sonarr SONARR_API_KEY --every 90d --auto': /✅ .* automatically every 90 days/,
+  '/secret rotate media/jellyfin api-key': /✅ Rotated api-key in media\/jellyfin/,
+  'I revoked': /✅ .*revo/,
+  Approve: /approved by ada/,
+  'Run this plan': /Deleted .*v1/,
+};
+
+async function press(page: Page, label: string): Promise<void> {
+  if (label === 'Open the one-time page') return enterValue(page, 'claim-token');
+  const name = new RegExp(`^${label}`);
+  await page.getByRole('button', { name }).or(page.getByRole('link', { name })).last().click();
+}
+
+it('the everyday page works from top to bottom, and leaves nothing to do in media', async (context) => {
+  const browser = await startChromium();
+  if (browser === undefined) return context.skip(noChromium);
+  onTestFinished(() => browser.close());
+  const playground = await startPlayground();
+  onTestFinished(() => playground.close());
+  const { page, complaints } = await openPage(browser, playground.url);
+  const conversation = async (): Promise<string> => (await messages(page).allTextContents()).join('\n');
+  const steps = [...readFileSync('docs/everyday.md', 'utf8').matchAll(instruction)];
+  expect(steps.length).toBeGreaterThan(20);
+
+  for (const { groups: { command, sample, button, account } = {} } of steps) {
+    if (command !== undefined) await say(page, command);
+    if (button !== undefined) await press(page, button);
+    if (account !== undefined) await page.getByRole('radio', { name: account, exact: true }).check();
+    for (const line of sample?.trim().split('\n') ?? [])
+      await expect.poll(conversation).toContain(line.trim());
+    const reply = unshownReplies[command ?? button ?? ''];
+    if (reply !== undefined) await expect.poll(conversation).toMatch(reply);
+  }
+
+  expect(await conversation()).not.toContain('🔴');
+  expect(await messages(page).last().textContent()).not.toContain('media/');
+  expect(complaints).toEqual([]);
+}, 300_000);

@@ -12,7 +12,7 @@ import { formatWorkload } from '../../../src/delivery/state.ts';
 import { coverageLines, distinctWorkloads } from '../../../src/overview/failing-workloads.ts';
 import { describePlace } from '../../../src/permissions/freeze-scope.ts';
 import { staleCacheLines } from '../../../src/ports/cluster.ts';
-import { describeSyncProblem } from '../../../src/ports/sync-health.ts';
+import { describeSyncProblem, isAboutWebhook } from '../../../src/ports/sync-health.ts';
 import { describePolicyStart } from '../../../src/rotation/schedule/policy-cards.ts';
 import type { Value } from '../../../src/secrets/metadata/history.ts';
 import { needsRotation } from '../../../src/secrets/metadata/locations.ts';
@@ -35,6 +35,7 @@ export function listCard(listing: Listing, notes: readonly Text[], actions: read
     state: isWarning ? 'warning' : 'info',
     title,
     lines: [
+      ...webhookLines(listing),
       ...lines,
       ...notes,
       ...laterStartLines(listing),
@@ -65,8 +66,20 @@ function outageTitles({ health, request }: Listing): readonly string[] {
   return [
     ...health.outages.values(),
     ...health.faults,
-    ...health.syncOutages.map(({ problem }) => capitalise(describeSyncProblem(problem))),
+    ...health.syncOutages
+      .filter(({ problem }) => !isAboutWebhook(problem))
+      .map(({ problem }) => capitalise(describeSyncProblem(problem))),
   ];
+}
+
+/** Secrets keep refreshing without the webhook, so their statuses are current, and `--exit-code` must not fail. */
+function webhookLines({ health }: Listing): readonly string[] {
+  return health.syncOutages
+    .filter(({ problem }) => isAboutWebhook(problem))
+    .map(
+      ({ problem }) =>
+        `${capitalise(describeSyncProblem(problem))}, so a new value likely has to wait for the next refresh.`,
+    );
 }
 
 /** A policy from an earlier release can leave a key older than its interval, without being overdue. */

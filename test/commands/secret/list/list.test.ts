@@ -78,6 +78,16 @@ describe('secret list', () => {
     expect((await harness.ask('secret list home')).title).toBe('All 4 secrets in home are Ready');
   });
 
+  test('only mentions a stopped webhook, because the secrets still refresh', async () => {
+    const harness = openHarness();
+    harness.cluster.outages = [
+      { problem: { code: 'webhook-down' }, secrets: [{ namespace: 'media', name: 'sonarr' }] },
+    ];
+    const card = await harness.ask('secret list media');
+    expect(card.state).toBe('info');
+    expect(card.lines?.[0]).toContain('The External Secrets webhook isn’t running');
+  });
+
   test('shows a state below its row in Slack', async () => {
     expect(JSON.stringify(renderCard(await openHarness().ask('secret list')))).toContain(
       '0\\n  └ SecretSyncedError\\n',

@@ -41,6 +41,16 @@ const incidentalFields = new Set([
   'url',
   'user',
   'options',
+  'tokenFile',
+  'identity',
+  'initialId',
+  'caCertificates',
+  'image',
+  'command',
+  'request',
+  'change',
+  'accepted',
+  'refused',
 ]);
 
 function variablesIn(value: unknown, ignoredFields?: ReadonlySet<string>): readonly string[] {

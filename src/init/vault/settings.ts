@@ -62,6 +62,8 @@ export interface RequiredSetting {
   readonly ownership?: (found: Readonly<Record<string, unknown>>) => Ownership;
   /** The path of the role that this policy is for. If that role is kept, the policy isn't needed. */
   readonly onlyFor?: string;
+  /** The bot works without the snapshot Job's settings, so one that can't be applied is only a warning. */
+  readonly isForSnapshots?: true;
 }
 
 /** `shared` and `taken` belong to someone else. A shared setting may also work for the bot, and a taken one can't. */

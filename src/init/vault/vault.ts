@@ -294,9 +294,14 @@ function snapshotSettings({ snapshots, audience = 'vault' }: VaultSetupTarget): 
   const mayGrant = (rules: string): boolean => rules.includes(path) || /[*+]/.test(rules);
   return [
     // A role that works is kept, even if someone has adjusted it, for example to give a large snapshot more time.
-    { ...role, ownership: (found) => (canLogIn(found) ? 'shared' : (role.ownership?.(found) ?? 'own')) },
+    {
+      ...role,
+      isForSnapshots: true,
+      ownership: (found) => (canLogIn(found) ? 'shared' : (role.ownership?.(found) ?? 'own')),
+    },
     {
       ...policy,
+      isForSnapshots: true,
       onlyFor: role.path,
       ownership: (found) => (mayGrant(textOf(found['policy'])) ? 'shared' : 'taken'),
     },
@@ -391,7 +396,7 @@ export interface VaultSetupOptions {
 /**
  * Shows the Vault settings that Chatelaine needs and how they differ from the current ones, and applies them if the
  * user confirms. It never changes the mount, other roles, or an auth method that is already configured. Returns false
- * if the user has no token or declines, or if a manual step remains.
+ * if the bot or the worker still lacks a setting, or if the user has no token.
  */
 export async function setUpVault(options: VaultSetupOptions): Promise<boolean> {
   const { prompt, settings, target, call } = options;
@@ -420,7 +425,8 @@ export async function setUpVault(options: VaultSetupOptions): Promise<boolean> {
   say(...auth.missing.map(({ what }) => `  + ${what}`));
   const { changes, kept } = await reportDifferences(all, settings, options);
   const missing = [...auth.missing, ...changes];
-  if (missing.length > 0 && !(await confirmAndApply(missing, settings, options))) return false;
+  const unapplied = missing.length === 0 ? [] : await confirmAndApply(missing, settings, options);
+  if (!areForSnapshots(unapplied)) return false;
   if (auth.manualCommand !== undefined) {
     say(
       '',
@@ -431,15 +437,25 @@ export async function setUpVault(options: VaultSetupOptions): Promise<boolean> {
     );
     return false;
   }
-  if ([...kept.values()].includes('taken')) {
+  const taken = all.filter(({ path }) => kept.get(path) === 'taken');
+  if (!areForSnapshots(taken)) {
     say(
       '',
       '✗ Vault isn’t fully set up. Choose an unused role name in the chart’s values, or replace the setting marked ✗. Then run init vault again.',
     );
     return false;
   }
-  if (missing.length === 0) say('', describeUnchanged(target, kept.size + omissions.length > 0));
+  if (unapplied.length + taken.length > 0)
+    say(
+      '',
+      '▲ Vault is set up for the bot, but snapshots will fail until their Job has the role and the policy above.',
+    );
+  else if (missing.length === 0) say('', describeUnchanged(target, kept.size + omissions.length > 0));
   return true;
+}
+
+function areForSnapshots(settings: readonly RequiredSetting[]): boolean {
+  return settings.every(({ isForSnapshots }) => isForSnapshots);
 }
 
 function describeUnchanged({ keepsExisting }: VaultSetupTarget, hasWarnings: boolean): string {
@@ -448,11 +464,12 @@ function describeUnchanged({ keepsExisting }: VaultSetupTarget, hasWarnings: boo
     : '✓ Vault is already set up for Chatelaine.';
 }
 
+/** Returns the settings that weren't applied. */
 async function confirmAndApply(
   missing: readonly RequiredSetting[],
   settings: VaultSettings,
   options: VaultSetupOptions,
-): Promise<boolean> {
+): Promise<readonly RequiredSetting[]> {
   const { prompt } = options;
   const { say } = prompt;
   const product = await settings.product(options.call);
@@ -462,27 +479,52 @@ async function confirmAndApply(
     '',
     ...missing.map(({ command }) => renderShellCommand(command, product)),
   );
-  const isConfirmed = await prompt.confirm({
-    key: 'vaultWrite',
-    ask: 'Apply the changes now, using your Vault token?',
-    hint: 'Secrets, secrets engines, other roles and configured auth methods are not changed.',
-    default: false,
-  });
+  const isConfirmed = await prompt
+    .confirm({
+      key: 'vaultWrite',
+      ask: 'Apply the changes now, using your Vault token?',
+      hint: 'Secrets, secrets engines, other roles and configured auth methods are not changed.',
+      default: false,
+    })
+    .catch((error: unknown) => {
+      // A script that checks a working installation has no input for this question.
+      const hasNoInput = isKnownError(error, 'stopping') && !prompt.hasPerson && !options.call.signal.aborted;
+      if (hasNoInput && areForSnapshots(missing)) return false;
+      throw error;
+    });
   if (!isConfirmed) {
     say('', 'Nothing was changed in Vault.');
-    return false;
+    return missing;
   }
-  for (const [done, { what, path, body }] of missing.entries()) {
-    await settings.write(path, body, options.call).catch((error: unknown) => {
+  return applySettings(missing, settings, options);
+}
+
+/** Returns the snapshot Job's settings that the token can't write. Throws for any other failure. */
+async function applySettings(
+  missing: readonly RequiredSetting[],
+  settings: VaultSettings,
+  { prompt: { say }, call }: VaultSetupOptions,
+): Promise<readonly RequiredSetting[]> {
+  const denied: RequiredSetting[] = [];
+  for (const [index, setting] of missing.entries()) {
+    const { what, path, body, isForSnapshots } = setting;
+    await settings.write(path, body, call).catch((error: unknown) => {
+      if (isForSnapshots && isKnownError(error, 'vault-denied')) {
+        denied.push(setting);
+        return;
+      }
+      const done = index - denied.length;
       if (done === 0 || !isKnownError(error)) throw error;
       const doubt = error.outcomeUnknown === true ? ', and possibly this one' : '';
       throw amendError(error, {
         state: `Applied ${done} of ${missing.length} changes in Vault${doubt}. It is safe to run init vault again.`,
       });
     });
-    say(`  ✓ ${what}`);
+    say(
+      denied.includes(setting) ? `  ▲ Your token doesn’t have permission to write ${path}.` : `  ✓ ${what}`,
+    );
   }
-  return true;
+  return denied;
 }
 
 function mayReplace({ keepsExisting }: VaultSetupTarget, { path }: RequiredSetting): boolean {

@@ -195,10 +195,10 @@ test('trusts the CA in VAULT_CACERT, and says what was applied before a failure'
   expect(partial).not.toContain('Nothing was changed');
 });
 
-async function initWith(values: object, options: { words: string[] } = asRoot()) {
+async function initWith(values: object, options: { words: string[] } = asRoot(), reply = 'yes') {
   const own = await openLaptop(world, { files: { 'chatelaine-values.yaml': stringify(values) } });
   onTestFinished(() => own.remove());
-  return own.init({ 'Apply the changes': 'yes' }, options);
+  return own.init({ 'Apply the changes': reply }, options);
 }
 
 test('follows the chart’s values for snapshots, the audience and the ServiceAccount', async () => {
@@ -222,7 +222,7 @@ test('follows the chart’s values for snapshots, the audience and the ServiceAc
 
 test.each([
   ['the bot', 'other', 1, { config: { vault: { auth: { kubernetes: { role: 'theirs' } } } } }],
-  ['snapshots', 'other', 1, { snapshots: { enabled: true, role: 'theirs' } }],
+  ['snapshots', 'other', 0, { snapshots: { enabled: true, role: 'theirs' } }],
   ['snapshots', 'vault-*', 0, { snapshots: { enabled: true, role: 'theirs' } }],
 ])('keeps another client’s role that is named for %s and bound to %s', async (_what, bound, code, values) => {
   const path = 'auth/kubernetes/role/theirs';
@@ -257,4 +257,33 @@ test('keeps a snapshot role that works, although someone has adjusted it', async
     token_ttl: '2h',
   });
   expect(await initWith(values)).toMatchObject({ code: 0, text: expect.stringContaining(`Keeping ${path}`) });
+});
+
+test('a missing snapshot role is only a warning if the bot has its own', async () => {
+  await initWith({});
+  const values = { snapshots: { enabled: true, role: 'missing' } };
+  const warned = { code: 0, text: expect.stringContaining('snapshots will fail') };
+  expect(await initWith(values, { ...asRoot(), words: ['vault', '--yes'] })).toMatchObject(warned);
+  expect(await initWith(values, asRoot(), 'Ctrl-D')).toMatchObject(warned);
+
+  await setting('sys/policies/acl/auditor', { policy: 'path "*" {\n  capabilities = ["read", "sudo"]\n}' });
+  const env = { BAO_ADDR: world.vault.url, BAO_TOKEN: world.vault.tokenFor(['auditor']) };
+  expect(await initWith(values, { words, env })).toMatchObject(warned);
+});
+
+test('a Flux variable that no policy depends on needs no value', async () => {
+  const entries = [{ path: 'dns/a', key: 'token', idKey: 'id', user: 'dns' }];
+  const issuer = { name: 'own', type: 'custom', image: `\${REGISTRY}/issuer:1`, command: ['issue'], entries };
+  const release = {
+    apiVersion: 'helm.toolkit.fluxcd.io/v2',
+    kind: 'HelmRelease',
+    metadata: { name: 'chatelaine', namespace: 'chatelaine' },
+    spec: {
+      chart: { spec: { chart: 'chatelaine' } },
+      values: { worker: { enabled: true, issuers: [issuer] } },
+    },
+  };
+  const own = await openLaptop(world, { files: { 'apps/chatelaine/helmrelease.yaml': stringify(release) } });
+  onTestFinished(() => own.remove());
+  expect((await own.init({}, { words: ['vault', '--yes'] })).text).toContain('role/chatelaine-restore-own ');
 });

@@ -101,6 +101,13 @@ const incidents = [
   `vault confirm restore-drill --note "snapshot 2026-03-01_0200.snap"`,
 ];
 
+const singleKeysAndMounts = [
+  'secret leaked media/sonarr SONARR_API_KEY --confirm',
+  `secret leaked shop/tenants --key ${uuid} --confirm`,
+  'secret rotate home/home-assistant recorder-key --rereads',
+  'secret policy home/home-assistant --no-rereads',
+];
+
 export const outcomeLines: readonly string[] = [
   ...queries,
   ...leaks,
@@ -108,6 +115,7 @@ export const outcomeLines: readonly string[] = [
   ...policies,
   ...pullRequests,
   ...incidents,
+  ...singleKeysAndMounts,
 ];
 
 /** They run in the world of `startDefaultsWorld`. The other lines for Gitea rely on its `policy` line. */

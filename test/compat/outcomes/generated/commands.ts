@@ -11,6 +11,15 @@ export interface CommandForm {
   readonly next?: readonly string[];
   /** Set if it has little to do unless another command ran first. */
   readonly isFollowUp?: true;
+  /** The first release that accepts its lines. Default: all do. */
+  readonly since?: string;
+}
+
+/** An earlier release would only refuse the other forms, which leaves nothing to compare. */
+export function formsKnownTo(version: string): readonly CommandForm[] {
+  return commandForms.filter(
+    ({ since = version }) => since.localeCompare(version, 'en', { numeric: true }) <= 0,
+  );
 }
 
 const afterWrite = ['undo', 'sync', 'status', 'todo', 'leaked', 'history', 'revoke'];
@@ -150,4 +159,22 @@ export const commandForms: readonly CommandForm[] = [
   { name: 'uses', weight: 1, lines: ['secret uses {secret} {key}'] },
   { name: 'classify', weight: 1, lines: ['secret classify {namespace}'] },
   { name: 'vault', weight: 1, lines: ['vault status --exit-code'] },
+  {
+    name: 'leaked, one key',
+    since: '0.5.0',
+    weight: 3,
+    lines: ['secret leaked {secret} {key} --confirm', 'secret leaked {secret} --confirm --key {key}'],
+    next: ['set', 'todo', 'revoked'],
+  },
+  {
+    name: 'policy for a workload',
+    since: '0.5.0',
+    weight: 1,
+    lines: [
+      'secret policy {secret} --rereads',
+      'secret policy {secret} --no-rereads',
+      'secret policy {secret} --workload deployment/preview --variable {key} --own-value',
+    ],
+    next: ['rotate', 'set'],
+  },
 ];

@@ -3,6 +3,7 @@ import { parseArgs } from 'node:util';
 import { z } from 'zod';
 import { repositoryRoot } from '../../support/releases.ts';
 import { openBuild } from './builds.ts';
+import { formsKnownTo } from './commands.ts';
 import { type Difference, differencesOf } from './differences.ts';
 import { explain, historyOf } from './explain.ts';
 import { reasons } from './reasons.ts';
@@ -68,16 +69,18 @@ const deadline = Date.now() + options.minutes * 60_000;
 const describe = (sequence: Sequence): string =>
   `${sequence.number}. ${historyOf({ sequence, step: sequence.steps.length })}`;
 
+const earlier = openBuild(options.earlier[0]);
 const sample = generateSequences(
   options.seed,
   replay === undefined ? options.sequences : Math.max(...replay),
+  formsKnownTo(earlier.version),
 );
 if (options.list) {
   for (const sequence of sample) console.log(describe(sequence));
   process.exit(0);
 }
 
-const [earlier, later] = [openBuild(options.earlier[0]), openBuild(options.new)];
+const later = openBuild(options.new);
 // A build that is compared with itself must run twice.
 const isFresh = options.fresh || replay !== undefined || earlier.digest === later.digest;
 const differences: Difference[] = [];

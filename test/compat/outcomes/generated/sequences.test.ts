@@ -1,7 +1,7 @@
 /* The sample is repeatable, and its start already covers every command and feature. */
 import { expect, test } from 'vitest';
 import { listCommands } from '../../support/product.ts';
-import { commandForms } from './commands.ts';
+import { commandForms, formsKnownTo } from './commands.ts';
 import { generateSequences, type Sequence } from './sequences.ts';
 import { subjects, worldNames } from './subjects.ts';
 
@@ -34,6 +34,14 @@ test('the first 30 sequences have every world and trait', () => {
 test('a secret is only used in the worlds that have it', () => {
   const misplaced = start.filter(({ world, subject }) => subject.worlds?.includes(world) === false);
   expect(misplaced).toEqual([]);
+});
+
+test.each([
+  ['0.4.0', false],
+  ['0.5.0', true],
+  ['0.10.0', true],
+])('release %s gets the forms of 0.5.0: %s', (version, expected) => {
+  expect(formsKnownTo(version).some(({ since }) => since === '0.5.0')).toBe(expected);
 });
 
 test('every usual next command exists', () => {

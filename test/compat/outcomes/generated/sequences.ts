@@ -17,16 +17,23 @@ type Choose = <T>(items: readonly T[]) => T;
 const candidatesPerSequence = 150;
 
 /** Each sequence is the one among some random candidates that adds the most for its cost. */
-export function* generateSequences(seed: string, size: number): Generator<Sequence, undefined> {
+export function* generateSequences(
+  seed: string,
+  size: number,
+  forms: readonly CommandForm[] = commandForms,
+): Generator<Sequence, undefined> {
   const random = seededRandom(seed);
   const pick: Choose = (items) => items[Buffer.from(random(4)).readUInt32BE() % items.length] as never;
+  const weightedForms = forms.flatMap((form) => Array.from({ length: form.weight }, () => form));
   const uses = new Map<string, number>();
   // Starting a world costs about as much as two commands.
   const scoreOf = (sequence: Sequence): number =>
     [...featuresOf(sequence)].reduce((sum, [name, worth]) => sum + worth / 8 ** (uses.get(name) ?? 0), 0) /
     (sequence.steps.length + 2);
   for (let number = 1; number <= size; number += 1) {
-    const candidates = Array.from({ length: candidatesPerSequence }, () => drawSequence(number, pick));
+    const candidates = Array.from({ length: candidatesPerSequence }, () =>
+      drawSequence(number, weightedForms, pick),
+    );
     const scores = candidates.map(scoreOf);
     const best = candidates[scores.indexOf(Math.max(...scores))] as Sequence;
     for (const name of featuresOf(best).keys()) uses.set(name, (uses.get(name) ?? 0) + 1);
@@ -58,9 +65,7 @@ function featuresOf({ world, subject, key, steps }: Sequence): ReadonlyMap<strin
   return features;
 }
 
-const weightedForms = commandForms.flatMap((form) => Array.from({ length: form.weight }, () => form));
-
-function drawSequence(number: number, pick: Choose): Sequence {
+function drawSequence(number: number, weightedForms: readonly CommandForm[], pick: Choose): Sequence {
   // Most installations have no worker.
   const world = pick([...worldNames, 'flux' as const]);
   const subject = pick(subjects.filter(({ worlds }) => worlds?.includes(world) ?? true));

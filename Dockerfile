@@ -32,6 +32,7 @@ FROM --platform=$TARGETPLATFORM gcr.io/distroless/nodejs24-debian13:nonroot@sha2
 WORKDIR /app
 COPY --from=cache /app/ ./
 # For `chatelaine docs`, which looks next to the bundle's directory, as in the npm package.
+COPY README.md SECURITY.md CHANGELOG.md /
 COPY docs /docs
 COPY manifests /manifests
 ENV NODE_ENV=production CHATELAINE_CONFIG=/etc/chatelaine/chatelaine.yaml

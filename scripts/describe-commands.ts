@@ -17,6 +17,8 @@ export function commandsPage(): string {
   );
   return `# Commands
 
+This page lists every command with its arguments, flags and permission.
+
 In Slack, type a command with a leading slash, such as \`/secret list\`. [In a terminal](interfaces.md#the-cli), the same command is
 \`chatelaine secret list\`. Add \`--output json\` for machine-readable output.
 

@@ -348,7 +348,7 @@ function inline(value: unknown): string {
 export function configurationPage(): string {
   return `# Configuration
 
-Chatelaine is a Slack bot and CLI that manages Kubernetes secrets stored in Vault. It reads its configuration from one YAML file. Pass the file's path with
+This page lists every configuration key. Chatelaine reads its configuration from one YAML file. Pass the file's path with
 \`--config FILE\` or the \`CHATELAINE_CONFIG\` environment variable. The default is \`chatelaine.yaml\` in the working directory.
 
 The file contains no secrets. For each token or other credential, you specify the file or environment variable that contains it.

@@ -41,7 +41,7 @@ import {
 import { completionScript } from './terminal/completion/script.ts';
 import { exitCodeFlagProblem } from './terminal/exit-code-flag.ts';
 import { answerWithoutConfiguration, findHelp, previewRequest } from './terminal/help.ts';
-import { readManual } from './terminal/manual.ts';
+import { lookUpManual } from './terminal/manual.ts';
 import { serveMcp } from './terminal/mcp/mcp.ts';
 import { openProcessOutput } from './terminal/process-output.ts';
 import { openProgress } from './terminal/progress.ts';
@@ -176,8 +176,9 @@ async function printNames(options: CliOptions): Promise<number> {
 }
 
 function printManual({ words }: CliOptions): number {
-  if (words.length > 1) return printUsageError('specify one page or file', 'docs');
-  const text = readManual(ownFolder, words[0]);
+  if (words.length > (words[0] === 'secret' || words[0] === 'vault' ? 2 : 1))
+    return printUsageError('specify one page, file or command', 'docs');
+  const text = lookUpManual(ownFolder, commands, words);
   if (text === undefined)
     return printError('there is no such page or file. For a list, run: chatelaine docs', exitCodes.failed);
   // Unlike `write`, this adds no footnote for each file that the text mentions.

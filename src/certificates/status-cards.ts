@@ -20,7 +20,7 @@ export async function showCertificate(context: RequestContext, certificate: Cert
     state: certificate.issuing.now ? 'info' : good ? 'success' : 'warning',
     title: titleOf(certificate, name, left),
     fields: [
-      { label: 'Issuer', value: issuer },
+      { label: 'Issued by', value: issuer },
       { label: 'Names', value: certificate.dnsNames.join(', ') || 'none' },
       { label: 'Secret', value: `${certificate.namespace}/${certificate.secret}` },
       ...timeFields(certificate),

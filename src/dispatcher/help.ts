@@ -4,6 +4,7 @@ import { BotCommand, botCommand, commandFromLine } from '../core/cards/bot-comma
 import { type Card, capitalise } from '../core/cards/card.ts';
 import { withShownName } from '../core/cards/command-names.ts';
 import { commandExample } from '../core/cards/message.ts';
+import { guideLine } from '../core/cards/packaged-files.ts';
 import { argumentName, type FormField, fieldsOf } from './arguments/fields.ts';
 import type { RawArguments } from './arguments/raw.ts';
 import type { Command } from './command.ts';
@@ -89,7 +90,7 @@ function explainChoices(field: FormField): readonly string[] {
 
 /** Returns the command's description, followed by a reference to its guide. */
 export function helpParagraphs({ details = [], guide }: Command): readonly string[] {
-  return guide === undefined ? details : [...details, `For more information, see docs/${guide}.`];
+  return guide === undefined ? details : [...details, guideLine(guide)];
 }
 
 /** Returns the usage line, without the optional flags: `/secret rotate SECRET [KEYS…] [flags]`. */

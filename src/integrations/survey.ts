@@ -134,7 +134,7 @@ async function survey({ api, send, server }: SurveyClient, call: Call): Promise<
       [],
     ),
     orUnseen('External Secrets stores', listStores(send, call), []),
-    orUnseen('Certificate issuers', list('ClusterIssuer', nameOf), []),
+    orUnseen('cert-manager ClusterIssuers', list('ClusterIssuer', nameOf), []),
     orUnseen('CronJobs', list('CronJob', readSnapshotJob), []),
     orUnseen(
       'Admission policies',

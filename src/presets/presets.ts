@@ -221,7 +221,7 @@ const presets = {
     path: '/application/o/token/',
     form: { grant_type: 'authorization_code', ...clientFields },
   }),
-  'dex-oidc': oidc('Dex client secret. `url` is the issuer URL.', { path: '/token' }),
+  'dex-oidc': oidc('Dex client secret. `url` is the provider’s base URL.', { path: '/token' }),
   // With a code, Gitea gives the same error to any secret.
   'gitea-oidc': oidc(
     'Gitea OAuth2 client secret',

@@ -1,4 +1,4 @@
-/** Words the steps for replacing a value that only its issuer can create. */
+/** Words the steps for replacing a value that only its vendor can create. */
 
 import { z } from 'zod';
 import type { Inline, Link, Text } from '../core/cards/card.ts';
@@ -18,7 +18,7 @@ export function replacementSteps(origin: ValueOrigin | undefined, enter: readonl
   return [creationStep(origin), ['2. ', ...enter], revocationStep];
 }
 
-export function creationStep({ issuer = 'the issuer', page }: ValueOrigin): string {
+export function creationStep({ issuer = 'the vendor', page }: ValueOrigin): string {
   return `1. Get a new value from ${issuer}${page === undefined ? '' : ` (${page})`}.`;
 }
 

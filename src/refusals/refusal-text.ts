@@ -200,7 +200,7 @@ const texts: { readonly [Code in RefusalCode]: (parameters: RefusalParameters[Co
       : notAutomatic(
           { target, key },
           'It was issued by a third party, which would not accept a generated value.',
-          say`Get a new value from the issuer, then enter it: ${suggest('secret set', { target, properties: [key] })}.`,
+          say`Get a new value from the vendor, then enter it: ${suggest('secret set', { target, properties: [key] })}.`,
         ),
   'managed-by-issuer': ({ target, key, issuer }) => ({
     problem: `\`${key}\` has to be changed at its issuer, ${issuer}`,

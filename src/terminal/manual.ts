@@ -2,12 +2,35 @@
 
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join, relative, sep } from 'node:path';
+import { commandNamed } from '../dispatcher/arguments/parse.ts';
+import type { Command } from '../dispatcher/command.ts';
+import { findHelp } from './help.ts';
+
+const rootPages = ['README.md', 'SECURITY.md', 'CHANGELOG.md'];
+
+/** The pages that a new user needs, in order. The others are reference. */
+const firstPages = ['README.md', 'docs/install.md', 'docs/everyday.md'];
 
 /** A page that was merged away stays as a pointer, because installed bots refer to it. Lists leave it out. */
 const stubStart = 'Moved to [';
 
 /** These anchors keep old links working in a browser, and are only noise in a terminal. */
 const formerHeadings = /<a id="[\w-]+"><\/a>/g;
+
+/** Finds a file, or else the page for a command such as `rotate`. A command without a page gets its help. */
+export function lookUpManual(
+  packageRoot: string,
+  commands: readonly Command[],
+  words: readonly string[],
+): string | undefined {
+  const file = words.length > 1 ? undefined : readManual(packageRoot, words[0]);
+  if (file !== undefined) return file;
+  const [command] = [words, ['secret', ...words], ['vault', ...words]].flatMap(
+    (name) => commandNamed(commands, name) ?? [],
+  );
+  if (command?.guide !== undefined) return readManual(packageRoot, command.guide);
+  return findHelp(commands, [...(command?.name.split(' ') ?? words), '--help']);
+}
 
 /**
  * Returns the text of a file, or the files of a directory. Undefined if there is neither.
@@ -18,13 +41,34 @@ export function readManual(packageRoot: string, typed = 'docs'): string | undefi
   const files = ['docs', 'manifests'].flatMap((folder) => listTextFiles(packageRoot, folder));
   const name = typed.replace(/#.*|\/$/, '');
   const spellings = [name, `docs/${name}`, `docs/${name}.md`, portable(relative(packageRoot, name))];
-  const file = spellings.find((each) => files.includes(each));
+  const inRoot = rootPages.filter((page) => existsSync(join(packageRoot, page)));
+  const file =
+    spellings.find((each) => files.includes(each)) ??
+    inRoot.find((page) =>
+      [page, `../${page}`, page.replace('.md', '')].some((each) => each.toLowerCase() === name.toLowerCase()),
+    );
   const read = (path: string): string => readFileSync(join(packageRoot, path), 'utf8');
   if (file !== undefined) return read(file).replaceAll(formerHeadings, '');
   const inside = files
     .filter((each) => spellings.some((folder) => each.startsWith(`${folder}/`)))
-    .filter((each) => !read(each).startsWith(stubStart));
-  return inside.length === 0 ? undefined : `${inside.toSorted().join('\n')}\n`;
+    .filter((each) => !read(each).startsWith(stubStart))
+    .toSorted();
+  if (inside.length === 0) return undefined;
+  const width = Math.max(...inside.map((path) => path.length));
+  const list = (paths: readonly string[]): string =>
+    paths.map((path) => `${`${path.padEnd(width)}  ${titleOf(path, read(path))}`.trimEnd()}\n`).join('');
+  if (name !== 'docs') return list(inside);
+  const all = [...inside, ...inRoot];
+  return [
+    `Start here:\n${list(firstPages.filter((page) => all.includes(page)))}`,
+    `Reference:\n${list(all.filter((page) => !firstPages.includes(page)))}`,
+    'To print a page, name it or a command, as in: chatelaine docs rotate\n',
+  ].join('\n');
+}
+
+/** Manifests are listed by their paths alone. */
+function titleOf(path: string, text: string): string {
+  return path.startsWith('manifests/') ? '' : (/^# (.+)/.exec(text)?.[1] ?? '');
 }
 
 function listTextFiles(packageRoot: string, folder: string): readonly string[] {

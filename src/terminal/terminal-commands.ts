@@ -210,10 +210,19 @@ export const terminalCommands: readonly CommandSpec[] = [
     name: 'docs',
     summary: 'Print a page of the manual, or a sample manifest',
     arguments: [
-      { name: 'NAME', description: 'Page, file or directory (default: list the pages)', required: false },
+      {
+        name: 'NAME',
+        description: 'Page, command, file or directory (default: list the pages)',
+        required: false,
+      },
     ],
     flags: [helpFlag],
-    examples: ['chatelaine docs rotation', 'chatelaine docs manifests/vault/setup.sh'],
+    examples: [
+      'chatelaine docs everyday',
+      'chatelaine docs rotate',
+      'chatelaine docs security',
+      'chatelaine docs manifests/vault/setup.sh',
+    ],
   },
   {
     name: 'completion',

@@ -155,10 +155,10 @@ const doubts: Readonly<Record<NonNullable<KeyWork['doubt']>, string>> = {
 
 function describeRevocation(what: string, { next, version }: LocatedFinding): string {
   const old = `the old value of ${what} (v${version})`;
-  if (next === 'revoke') return `Revoke ${old} at its issuer. Its replacement is verified.`;
+  if (next === 'revoke') return `Revoke ${old} at its vendor. Its replacement is verified.`;
   return next === 'sync'
     ? `Don’t revoke ${old} yet. ${notVerified}`
-    : `Revoke ${old} at its issuer, unless it has been put back.`;
+    : `Revoke ${old} at its vendor, unless it has been put back.`;
 }
 
 function findLeakedPassword({ role, leakedAt: date }: Subject): readonly WorkFinding[] {

@@ -114,7 +114,7 @@ test('a healthy cluster has no problems, and the inspection changes nothing', as
     'ClusterSecretStore vault is Ready',
     'no ExternalSecrets are failing',
     'no GitOps controller was found in this cluster',
-    'all certificates and their issuers are Ready',
+    'all certificates and their cert-manager Issuers are Ready',
   ]);
   const unknown = found.filter(({ state }) => state === 'unknown');
   expect(unknown.map(({ what }) => what)).toEqual([

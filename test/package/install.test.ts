@@ -115,6 +115,10 @@ describe.concurrent.each([
     expect((await chatelaine('--version')).stdout).toBe(`chatelaine ${version}\n`);
   });
 
+  test('prints SECURITY.md', async () => {
+    expect((await chatelaine('docs', 'SECURITY.md')).stdout).toMatch(/^# Security/);
+  });
+
   test.each(conversations)('the README’s `%s` ends with a finished, green message', async (command) => {
     const { stdout, stderr } = await runInShell(name, command);
     expect(stderr).toBe('');

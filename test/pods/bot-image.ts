@@ -1,7 +1,7 @@
 /** Builds an image of the bot with the layout and settings of the Dockerfile's last stage. */
 
 import { randomBytes } from 'node:crypto';
-import { cp, readFile } from 'node:fs/promises';
+import { cp, glob, readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { addProgram, type ImageConfig, importImage } from '../servers/pods/images.ts';
 import { buildBundle } from '../support/bundle.ts';
@@ -14,8 +14,9 @@ export async function importBotImage(): Promise<{ readonly repository: string; r
   await importImage(`${image.repository}:${image.tag}`, await readLastStage(), async (root) => {
     await addProgram(root, process.execPath, '/nodejs/bin/node');
     await cp(dirname(bundle.program), join(root, 'app'), { recursive: true });
-    for (const folder of ['docs', 'manifests'])
-      await cp(join(import.meta.dirname, '..', '..', folder), join(root, folder), { recursive: true });
+    const cwd = join(import.meta.dirname, '..', '..');
+    for await (const name of glob(['*.md', 'docs', 'manifests'], { cwd }))
+      await cp(join(cwd, name), join(root, name), { recursive: true });
   });
   await bundle.remove();
   return image;

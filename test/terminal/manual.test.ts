@@ -1,10 +1,12 @@
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { commands } from '../../commands/index.ts';
 import { plainText } from '../../src/core/cards/card.ts';
 import { packagedFilesNote } from '../../src/core/cards/packaged-files.ts';
+import { planCard } from '../../src/dispatcher/plan/cards.ts';
 import { renderCard, renderDetails } from '../../src/slack/render/render.ts';
-import { readManual } from '../../src/terminal/manual.ts';
+import { lookUpManual, readManual } from '../../src/terminal/manual.ts';
 import { toolResult } from '../../src/terminal/mcp/tools.ts';
 import { reportUsage } from '../../src/terminal/result.ts';
 
@@ -18,8 +20,41 @@ test.each(['install', 'docs/install.md#prerequisites', join(root, 'docs/install.
 );
 
 test('lists the pages, or a directory', () => {
-  expect(readManual(root)).toContain('\ndocs/install.md\n');
+  expect(readManual(root)).toMatch(/\ndocs\/everyday.md +Everyday use\n\nReference:\n/);
+  expect(readManual(root)).toMatch(/^SECURITY.md +Security$/m);
   expect(readManual(root, 'manifests/slack/')).toContain('manifests/slack/app-manifest.yaml\n');
+});
+
+test.each([
+  ['rotate', '# Rotating secrets'],
+  ['secret undo', '# History and undo'],
+  ['mark-revoked', '# Expiry, revocation'],
+  ['unseal', '# Vault is sealed'],
+  ['status', '# Status'],
+  ['vault status', 'chatelaine vault status'],
+  ['playground', 'chatelaine playground [flags]'],
+  ['security', '# Security'],
+  ['SECURITY.md', '# Security'],
+  ['../SECURITY.md#the-worker', '# Security'],
+])('finds %s', (name, expected) => {
+  expect(lookUpManual(root, commands, name.split(' '))).toContain(expected);
+});
+
+test('the image has the listed pages that are outside docs', () => {
+  const pages = readManual(root)?.match(/^\w+\.md/gm) ?? [];
+  expect(readFileSync(join(root, 'Dockerfile'), 'utf8')).toContain(`COPY ${pages.join(' ')} /\n`);
+  for (const page of pages) expect(readFileSync(join(root, '.dockerignore'), 'utf8')).toContain(`!${page}\n`);
+});
+
+test('a question links to its rule', () => {
+  const options = {
+    occasion: 'surprising',
+    surprises: [{ code: 'read-by-vault' }],
+    command: undefined,
+  } as const;
+  expect(planCard({ id: '', steps: [], hiddenSteps: 0 }, options).details).toEqual([
+    'For more information, see docs/special-cases.md#values-that-vault-itself-reads.',
+  ]);
 });
 
 test('prints a page that has moved, but doesn’t list it', () => {
@@ -34,7 +69,7 @@ test('leaves out the anchors of former headings', () => {
 test.each(['nothing', 'package.json', 'docs/../package.json', '../README', join(root, 'LICENSE')])(
   'doesn’t print %s',
   (name) => {
-    expect(readManual(root, name)).toBeUndefined();
+    expect(lookUpManual(root, commands, [name])).toBeUndefined();
   },
 );
 

@@ -104,7 +104,7 @@ export async function closeDestroyedPath(
     card: {
       state: 'success',
       title: ['Recorded that ', { person: actor }, ` revoked ${listKeys(keys)} in ${mount}/${path}`],
-      lines: ['Chatelaine can’t verify this with the issuer.'],
+      lines: ['Chatelaine can’t verify this with the vendor or server.'],
       actions: [showAllWork],
     },
     facts: () => ({ secret: target }),

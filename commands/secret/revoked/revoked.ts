@@ -255,7 +255,9 @@ async function runTests(
 }
 
 function describeProof(isConfirmed: boolean): string {
-  return isConfirmed ? 'A login test confirmed this.' : 'Chatelaine can’t verify this with the issuer.';
+  return isConfirmed
+    ? 'A login test confirmed this.'
+    : 'Chatelaine can’t verify this with the vendor or server.';
 }
 
 function stillAccepted(target: string, working: readonly ValueRecord[], work: readonly Text[]): Card {

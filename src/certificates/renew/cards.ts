@@ -49,7 +49,7 @@ function stepOf({ progress, revision }: RenewState): Step {
     case 'renewed':
       return { text: `cert-manager issued revision ${progress.revision}, ${before}`, state: 'done' };
     case 'failed':
-      return { text: `the issuer did not issue it (${progress.reason})`, state: 'failed' };
+      return { text: `cert-manager did not issue it (${progress.reason})`, state: 'failed' };
     case 'late':
       return { text: progress.what, state: 'unverifiable' };
     case 'gone':

@@ -57,7 +57,7 @@ function assertPauseIsOver(certificate: Certificate, age: number, pauseMs: numbe
   // Allow the renewal if the age is negative: the clocks disagree then, so the real age is unknown.
   if (!(age >= 0 && age < pauseMs)) return;
   const problem = `the certificate was last requested ${describeDuration(age)} ago, and the minimum interval between renewals is ${describeDuration(pauseMs)}`;
-  const next = 'Wait before you try again, because issuers rate-limit frequent requests.';
+  const next = 'Wait before you try again, because certificate authorities rate-limit frequent requests.';
   throw refusal(certificate, 'limit-reached', problem, next);
 }
 
@@ -78,7 +78,7 @@ function assertIssuerReady(certificate: Certificate, issuers: readonly Issuer[])
   if (issuer === undefined || (issuer !== 'missing' && issuer.ready.status === 'True')) return;
   const why =
     issuer === 'missing' ? 'doesn’t exist' : `is not Ready (${issuer.ready.reason || 'no status yet'})`;
-  const problem = `the certificate’s issuer, ${describeIssuer(certificate)}, ${why}`;
-  const next = 'Fix the issuer first. The current certificate stays in use in the meantime.';
+  const problem = `the certificate’s cert-manager Issuer, ${describeIssuer(certificate)}, ${why}`;
+  const next = 'Fix that Issuer first. The current certificate stays in use in the meantime.';
   throw refusal(certificate, 'not-rotatable', problem, next);
 }

@@ -26,7 +26,7 @@ export const AlertsSection = z.strictObject({
     .prefault({})
     .meta({
       description:
-        'Schedule for the weekly reminder of overdue rotations. Nothing is sent if no rotation is overdue.',
+        'Schedule for the weekly reminder of the to-do list: leaks, failing syncs, expiring values, overdue rotations and other open work. Nothing is sent if the list is empty.',
     }),
   autoRotation: z
     .strictObject({

@@ -15,7 +15,7 @@ export const secretSource = z
     ],
     { error: 'must be `file: /path` or `env: NAME`, not the secret itself' },
   )
-  .meta({ description: 'Location of the secret: `file: /path` or `env: NAME`' });
+  .meta({ description: 'Source of the secret: `file: /path` or `env: NAME`' });
 
 export type SecretSource = z.infer<typeof secretSource>;
 

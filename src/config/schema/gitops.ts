@@ -69,11 +69,11 @@ export const Gitops = z
         kind: z
           .enum(['ClusterIssuer', 'Issuer'])
           .default('ClusterIssuer')
-          .meta({ description: 'Kind of the issuer' }),
+          .meta({ description: 'Kind of the cert-manager resource' }),
         name: ObjectName,
       })
       .optional()
-      .meta({ description: 'Default issuer for new Certificates' }),
+      .meta({ description: 'Default cert-manager Issuer or ClusterIssuer for new Certificates' }),
   })
   .prefault({})
   .meta({ description: 'Settings for the manifests that the bot generates' });

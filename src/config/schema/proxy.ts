@@ -8,7 +8,7 @@ export const ProxySection = z.strictObject({
     description: 'URL of the proxy, such as `http://proxy.example.org:3128`. It must support `CONNECT`.',
   }),
   credentials: secretSource.optional().meta({
-    description: 'Location of `USERNAME:PASSWORD` for the proxy: `file: /path` or `env: NAME`.',
+    description: 'Source of `USERNAME:PASSWORD` for the proxy: `file: /path` or `env: NAME`.',
   }),
   for: z
     .array(z.enum(['slack', 'git', 'vault', 'issuers']))

@@ -9,6 +9,11 @@ import type { Text } from './card.ts';
 const packagedFile =
   /(?<![\w/.-])(?:docs\/(?:runbooks\/)?[a-z-]+\.md|manifests\/(?:vault\/(?:setup\.sh|token-reviewer\.yaml|chatelaine[a-z-]*\.hcl)|slack\/app-manifest\.yaml|flux\/app\/helmrelease\.yaml|external-secrets\/cluster-secret-store\.yaml|chart\/templates))(?![\w/-])/g;
 
+/** `guide` is a page in `docs`, with an optional anchor. */
+export function guideLine(guide: string): string {
+  return `For more information, see docs/${guide}.`;
+}
+
 /** Returns one line, or none if the text refers to no such file. */
 export function packagedFilesNote(text: string): readonly Text[] {
   const [first, ...others] = new Set(text.match(packagedFile));

@@ -2,6 +2,7 @@
 
 import type { BotCommand } from '../../core/cards/bot-command.ts';
 import { type Action, type Card, formatMarkup, storedMentions, type Text } from '../../core/cards/card.ts';
+import { guideLine } from '../../core/cards/packaged-files.ts';
 import { noWayBack, type PlanAction, type PlanKey, type PlanStep, planActions } from '../../core/plan.ts';
 import { count, listInProse, nameOrCount, plural, quoteIfWord } from '../../core/text.ts';
 import type { ShownPlan, Surprise } from './summary.ts';
@@ -31,6 +32,20 @@ const headings = {
   },
 } as const;
 
+/** The sections of the reference that explain why the bot asks. */
+const rules: Readonly<Partial<Record<Surprise['code'], { readonly guide: string }>>> = {
+  'mounted-file': { guide: 'rotation.md#mounted-files' },
+  'server-not-restarted': { guide: 'rotation.md#servers' },
+  'no-way-back': { guide: 'special-cases.md#paths-that-keep-one-version' },
+  'read-by-vault': { guide: 'special-cases.md#values-that-vault-itself-reads' },
+  'key-caution': { guide: 'special-cases.md#known-keys' },
+  'password-hash': { guide: 'special-cases.md#password-hashes' },
+  'drops-working-version': { guide: 'login-checks.md#what-a-test-counts-for' },
+  'first-start-password': { guide: 'login-checks.md#without-a-check' },
+  'deletes-needed-version': { guide: 'todo.md#deleting-leaked-versions' },
+  'other-clusters': { guide: 'clusters.md#shared-vault-paths' },
+};
+
 /** Why a plan is shown instead of run. */
 export type PlanOccasion = keyof typeof headings;
 
@@ -58,6 +73,7 @@ export function planCard(
   const emptyLine = isBlocked
     ? 'Chatelaine couldn’t plan any change, for the reasons below.'
     : 'The command wouldn’t change anything.';
+  const guides = new Set(surprises.flatMap(({ code }) => rules[code]?.guide ?? []));
   return {
     state: isBlocked ? 'warning' : state,
     title,
@@ -71,6 +87,7 @@ export function planCard(
       ...warnings.flatMap((action) => warningLines(action, steps)),
     ],
     fields: changes.map((step) => ({ label: planActions[step.action].label, value: describeStep(step) })),
+    ...(guides.size > 0 && { details: [...guides].map(guideLine) }),
     actions: command === undefined ? [] : [...answers, { label, command, confirms: true }],
   };
 }

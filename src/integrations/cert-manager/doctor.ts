@@ -31,7 +31,7 @@ export function createCertificatesCheck(certificates: Certificates, clock: Clock
         const evidence = count(list.certificates.length, 'Certificate');
         return found.length > 0
           ? found
-          : [findings.ok('all certificates and their issuers are Ready', evidence)];
+          : [findings.ok('all certificates and their cert-manager Issuers are Ready', evidence)];
       } catch (error) {
         if (!isRecoverable(error, call)) throw error;
         return [findings.fromError('unknown', error)];
@@ -45,7 +45,7 @@ async function checkIssuers(certificates: Certificates, call: Call): Promise<rea
   if (failing.length === 0) return [];
   return [
     findings.warning(
-      'some issuers are not Ready, so they can’t renew certificates',
+      'some cert-manager Issuers are not Ready, so they can’t renew certificates',
       listSome(failing.map(({ kind, name, ready }) => `${kind} ${name} (${ready.reason})`)),
       [shell`kubectl describe clusterissuers,issuers -A`],
     ),

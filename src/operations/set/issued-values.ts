@@ -92,7 +92,7 @@ function withAdvice(card: Card, state: SetState, revocable: readonly KeyName[]):
     ...(ready.length === 0
       ? []
       : [
-          `You can now revoke the old value of ${listKeys(ready)} at its issuer, unless you entered the same value again.`,
+          `You can now revoke the old value of ${listKeys(ready)} at its vendor, unless you entered the same value again.`,
         ]),
     ...(isSaved ? [...dailyTestLines(state, revocable), ...expiryLines(state)] : []),
   ];

@@ -108,7 +108,7 @@ function noteList({ plan }: ProposalFacts): readonly string[] {
 
 const encryptedCheck = 'the file is encrypted only to your own age recipients';
 
-const certificateCheck = 'you control the DNS names, and the issuer is correct';
+const certificateCheck = 'you control the DNS names, and the cert-manager Issuer is correct';
 
 const checksByChange: Readonly<Record<ProposalFacts['change'], readonly string[]>> = {
   new: ['the app expects this Secret name in this namespace', 'the Vault path belongs to this app'],

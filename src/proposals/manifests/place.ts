@@ -267,6 +267,6 @@ async function freePath(survey: Survey, preferred: string, { name }: PlainObject
     code: 'manifest-exists',
     activity: `choosing a file name in ${survey.folder}`,
     problem: `${preferred} already exists, and the alternative file names are also taken`,
-    next: 'Set gitops.paths in the configuration to a different location.',
+    next: 'Set gitops.paths in the configuration to a different directory.',
   });
 }

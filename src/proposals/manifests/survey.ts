@@ -297,7 +297,7 @@ export function checkPlace({ kustomization, namespace, folder }: Survey, target:
       code: 'manifest-refused',
       activity,
       problem: `everything in ${folder} is deployed to the namespace ${namespace}, not ${target.namespace}`,
-      next: 'Create the secret in the namespace that the directory is deployed to, or set gitops.paths in the configuration to a different location.',
+      next: 'Create the secret in the namespace that the directory is deployed to, or set gitops.paths in the configuration to a different directory.',
     });
   }
   if (kustomization === undefined) return;
@@ -308,7 +308,7 @@ export function checkPlace({ kustomization, namespace, folder }: Survey, target:
       code: 'manifest-refused',
       activity,
       problem: `the ${renaming} setting in ${kustomization.path} would rename the new resource`,
-      next: 'Set gitops.paths in the configuration to a different location, or write the manifest yourself.',
+      next: 'Set gitops.paths in the configuration to a different directory, or write the manifest yourself.',
     });
   }
 }

@@ -177,7 +177,7 @@ async function listCertificates({ certificates, call, view }: RequestContext): P
     .filter((each) => isInFocus(view, each))
     .map((certificate) => {
       const name = formatFullName(view, certificate);
-      const next = `Check that its \`privateKey.rotationPolicy\` is \`Always\`, then run ${commandExample('secret rotate', { target: name })}. The old certificate stays valid until it expires or its issuer revokes it.`;
+      const next = `Check that its \`privateKey.rotationPolicy\` is \`Always\`, then run ${commandExample('secret rotate', { target: name })}. The old certificate stays valid until it expires or is revoked.`;
       const what = `The private key of Certificate ${name}`;
       return { ...certificate, kind: 'certificate', entry: { cause: 'certificate', what, next } };
     });

@@ -25,7 +25,7 @@ describe('the status of a certificate', () => {
 
   test('shows issuer, names, Secret and times', async () => {
     const text = shownText(await harness().ask('secret status media/web-tls'));
-    expect(text).toMatch(/Issuer +ClusterIssuer letsencrypt \(acme\), Ready/);
+    expect(text).toMatch(/Issued by +ClusterIssuer letsencrypt \(acme\), Ready/);
     expect(text).toMatch(/Names +web.example.org/);
     expect(text).toMatch(/Secret +media\/web-tls/);
     expect(text).toMatch(/Expires +\d{4}-/);

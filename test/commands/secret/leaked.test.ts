@@ -116,7 +116,7 @@ describe('secret leaked', () => {
       Needs manual action:
       • media/jellyfin: Couldn’t fully verify the new value. This value is also used by 3 resources in namespaces that you don’t have access to. Chatelaine couldn’t verify 1 of them, so ask an admin to check the secret’s status. The old versions are still readable.
       • “token” in media/sonarr: This value might also be stored outside Vault. If it isn’t, allow it to be rotated by running /secret policy media/sonarr token --location vault-only. If a third party issued it, revoke it there first. Ask @platform-admins for help.
-      • The private key of Certificate media/web: Check that its privateKey.rotationPolicy is Always, then run /secret rotate media/web. The old certificate stays valid until it expires or its issuer revokes it.
+      • The private key of Certificate media/web: Check that its privateKey.rotationPolicy is Always, then run /secret rotate media/web. The old certificate stays valid until it expires or is revoked.
       Can’t be updated or verified:
       • 1 other resource: You don’t have access to everything in this scope. Ask an admin to run the same command.
       Only this cluster was checked. You still need to review any Secrets that were created by hand or by Helm, and any Vault paths that no ExternalSecret uses. An old value was only tested if its key has a login check or an issuer. Sessions and tokens that were made with it may still work."

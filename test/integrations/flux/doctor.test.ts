@@ -120,7 +120,7 @@ test('reports failing issuers and expired certificates', async () => {
     ],
   });
   expect(await wordsOf(cluster, 'Certificates')).toEqual([
-    'warning: some issuers are not Ready, so they can’t renew certificates (ClusterIssuer home (ErrGetKeyPair))',
+    'warning: some cert-manager Issuers are not Ready, so they can’t renew certificates (ClusterIssuer home (ErrGetKeyPair))',
     'warning: some certificates are not Ready or have expired (media/web)',
   ]);
 });

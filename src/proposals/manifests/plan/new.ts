@@ -277,7 +277,7 @@ function noIssuer(target: PlainObjectName): Error {
   return planRefused({
     code: 'bad-argument',
     activity: `proposing the Certificate ${formatObjectName(target)}`,
-    problem: 'no issuer was given, and no default is configured',
-    next: 'Specify an issuer, or set gitops.issuer in the configuration.',
+    problem: 'no cert-manager Issuer was given, and no default is configured',
+    next: 'Specify a cert-manager Issuer, or set gitops.issuer in the configuration.',
   });
 }

@@ -86,7 +86,7 @@ describe('a new Certificate', () => {
       manifests({ issuer: undefined }).newCertificate(snapshotOf({}), certificate('a.example.org')),
     ).rejects.toMatchObject({
       code: 'bad-argument',
-      next: 'Specify an issuer, or set gitops.issuer in the configuration.',
+      next: 'Specify a cert-manager Issuer, or set gitops.issuer in the configuration.',
     });
   });
 });

@@ -19,6 +19,7 @@ import type { Signer } from '../engine/records/signature.ts';
 import { mountViews, openStoredView } from '../engine/views.ts';
 import { createGates } from '../freeze/gate.ts';
 import { Freezes } from '../freeze/store.ts';
+import { createDataChecks } from '../incidents/data/hold.ts';
 import type { KubernetesAdapter } from '../integrations/connect.ts';
 import { restoreOperation } from '../operations/restore/restore.ts';
 import type { OwnLoginRestore } from '../operations/restore/write.ts';
@@ -141,6 +142,7 @@ export async function assemble(
     ...shared,
     records,
     createGate: createGates(shared),
+    createDataCheck: createDataChecks({ records, clock }),
     surface: surfaceWithVaultCli(surface, connections.productOf),
     kinds,
     rollback,

@@ -19,6 +19,7 @@ export const errorCodes = [
   'value-leaks',
   'already-at-work',
   'frozen',
+  'data-lost',
   'asked-too-long-ago',
   'cancelled',
   // Vault
@@ -200,7 +201,7 @@ export const transientCodes: readonly ErrorCode[] = [
 ];
 
 /**
- * Whether an error is likely to go away by itself. Every wait and retry checks this, and continues until its own
+ * Whether an error is likely to be temporary. Every wait and retry checks this, and continues until its own
  * timeout. A write that failed with `vault-no-answer` may have succeeded, so check before you repeat it.
  */
 export function isTransient(error: unknown): error is ChatelaineError {

@@ -73,6 +73,8 @@ export interface Operation<State extends z.ZodObject = z.ZodObject, Delivery = u
    * operation with 'no secret' is never stopped by a freeze.
    */
   readonly touches: 'no secret' | ((state: z.infer<State>) => Touched);
+  /** Set if it neither changes nor delivers a value in Vault, so that it may continue after Vault has lost data. */
+  readonly ignoresLostData?: true;
   /**
    * Whether the operation hasn't started its real work yet. A pending operation expires an hour after the request,
    * for example if no pod was running, because the requester no longer expects it. Without this method, an operation
@@ -459,7 +461,25 @@ export interface Gate {
  * throws lease-lost if another pod may have taken over, and the gate calls it on every check. Threat: a paused pod
  * wakes up right before a change, and makes it after another pod has taken over.
  */
-export type CreateGate = (touches: () => Touched, assertHeld: () => void, view?: View) => Gate;
+export type CreateGate = (
+  touches: () => Touched,
+  assertHeld: () => void,
+  view?: View,
+  checkData?: DataCheck,
+) => Gate;
+
+/** Throws data-lost if Vault may have lost data, and Kubernetes errors. */
+export type DataCheck = (call: Call) => Promise<void>;
+
+/** `journal` is absent for a background task. */
+export type CreateDataCheck = (
+  view: View,
+  journal?: {
+    readonly startedAt: string;
+    readonly takenOver: number;
+    readonly notes?: readonly StoredNote[] | undefined;
+  },
+) => DataCheck;
 
 /** A freeze check that always passes, for operations that change no secret. */
 export const openGate: Gate = {

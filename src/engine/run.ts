@@ -16,7 +16,9 @@ import { type JournalEntry, readJournalState } from './journal/entry.ts';
 import type { Journal } from './journal/journal.ts';
 import { acquireLocks, releaseLocks } from './locks.ts';
 import {
+  type CreateDataCheck,
   type CreateGate,
+  type DataCheck,
   type EndedOperation,
   type FinalState,
   type Gate,
@@ -38,6 +40,7 @@ const maxCorrections = 10;
 
 export interface RunOptions extends RunMessageOptions {
   readonly createGate: CreateGate;
+  readonly createDataCheck?: CreateDataCheck;
   /** Whether this process takes over the operations of dead pods, and watches ended ones. The CLI doesn't. */
   readonly takesOver: boolean;
   readonly onEnd?: (ended: EndedOperation) => void;
@@ -123,6 +126,8 @@ class OperationRun {
   #state: State;
   /** Whether a newer release has added fields to the stored state. */
   readonly #hasUnknownFields: boolean;
+  /** By the name of the Vault. All gates share them. */
+  readonly #dataChecks = new Map<string, DataCheck | undefined>();
   #heldLocks: JournalEntry['locks'];
 
   constructor(options: RunOptions, operation: Operation, journal: Journal, shutdownCall: Call) {
@@ -170,7 +175,15 @@ class OperationRun {
   }
 
   #createGate(touches: () => Touched, view = this.#unguardedView): Gate {
-    return this.#options.createGate(touches, () => this.#journal.assertHeld(), view);
+    const { vault } = view.view;
+    if (!this.#dataChecks.has(vault) && this.#operation.ignoresLostData !== true)
+      this.#dataChecks.set(vault, this.#options.createDataCheck?.(view, this.#journal.entry));
+    return this.#options.createGate(
+      touches,
+      () => this.#journal.assertHeld(),
+      view,
+      this.#dataChecks.get(vault),
+    );
   }
 
   async #moveTo(view: ViewName, change: Partial<State>): Promise<StepContext<State>> {

@@ -33,12 +33,13 @@ const maxWaitsForCluster = 20;
  * last error.
  */
 export function createGates({ freezes, permissions, clock }: GateOptions): CreateGate {
-  return (touches, assertHeld, view) => {
+  return (touches, assertHeld, view, checkData = async () => undefined) => {
     const touched = (): Touched => touchedInClusters(touches(), view);
     async function pass(call: Call): Promise<void> {
       for (let attempt = 1; ; attempt += 1) {
         call.signal.throwIfAborted();
         try {
+          await checkData(call);
           // The result is at most a second old.
           const freeze = findBlockingFreeze(await freezes.readRecent(), touched, view?.fleet.clusters ?? []);
           if (freeze !== undefined && 'unreachable' in freeze && attempt < maxWaitsForCluster) {

@@ -62,7 +62,7 @@ export function pastLinkOutage({
 
 const maxButtons = 4;
 
-/** Each button shows the plan of a sync first, which then runs with the grants of whoever pressed it. */
+/** Each button shows the plan of a sync first, which then runs with the grants of the user who pressed it. */
 export async function withInterruptedChanges(
   card: Card,
   outage: PastOutage | undefined,

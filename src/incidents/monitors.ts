@@ -109,7 +109,14 @@ export function monitorSeals(
   return { monitor, observer };
 }
 
-export function monitorData(options: SharedMonitorOptions, vault: MonitoredVault): DataGuard {
+/** Pass `nodes` if no seal monitor polls them. */
+export function monitorData(
+  options: SharedMonitorOptions & Pick<MonitorOptions<'data'>, 'mustWait'>,
+  vault: Pick<MonitoredVault, 'instance' | 'shownName' | 'mention'> & {
+    readonly mounts: readonly DataMount[];
+  },
+  nodes?: Pick<Vault, 'replicas'>,
+): DataGuard {
   const { mounts, instance, shownName } = vault;
   const observer = new DataObserver({ ...options, mounts, instance });
   const health = () => mounts.flatMap(({ secretSync }) => secretSync.syncHealth());
@@ -120,7 +127,14 @@ export function monitorData(options: SharedMonitorOptions, vault: MonitoredVault
     // The all-clear after a seal waits for this monitor.
     runsAlone: true,
     timeoutMs: dataCheckTimeoutMs,
-    observe: (call, state) => observer.observe(call, state),
+    async observe(call, state) {
+      if (nodes !== undefined)
+        observer.noteNodes({ replicas: await nodes.replicas(call), evidence: 'unknown' });
+      return observer.observe(call, state);
+    },
+    onDecided(before, after) {
+      if (after.last > before.last) options.log.warn({ name: shownName }, 'Vault may have lost data');
+    },
     forget: () => observer.forget(),
     record: { ...dataRecord, instance },
     cards: {

@@ -15,7 +15,7 @@ interface Timing {
   readonly pollMs: number;
 }
 
-/** A delay that may end by itself is reported only after this multiple of `failureGraceMs`. */
+/** A delay that may be temporary is reported only after this multiple of `failureGraceMs`. */
 const slowFactor = 8;
 
 /** After this multiple of `failureGraceMs`, a queue is unlikely to explain an unanswered request. */

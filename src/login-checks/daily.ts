@@ -182,7 +182,7 @@ export class DailyLoginTest {
           .pass(call);
         return false;
       } catch (error) {
-        if (!isKnownError(error, 'frozen')) throw error;
+        if (!isKnownError(error, 'frozen', 'data-lost')) throw error;
         return true;
       }
     };

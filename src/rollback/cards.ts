@@ -166,7 +166,7 @@ function notRestoredLines(item: RollbackItem, all: readonly RollbackItem[]): rea
     return [notRolledBackLine(item, describeObstacle(obstacle)), ...choiceLines(item)];
   if (fault === undefined) return [];
   const line = notRolledBackLine(item, fault.problem);
-  if (fault.code === 'frozen') return [line, adviceLine(fault)];
+  if (fault.code === 'frozen' || fault.code === 'data-lost') return [line, adviceLine(fault)];
   return [line, ...manualLines(item, all)];
 }
 

@@ -8,6 +8,7 @@ import type { Namespace } from '../../src/core/names/names.ts';
 import { fillSecretPath, type SecretPathTemplate } from '../../src/core/names/path-templates.ts';
 import type { Random } from '../../src/core/secret-value.ts';
 import type { Role } from '../../src/engine/leader-election.ts';
+import { createDataChecks } from '../../src/incidents/data/hold.ts';
 import type { Grant } from '../../src/permissions/permissions.ts';
 import { deletedPathRecords } from '../../src/proposals/deleted-paths.ts';
 import { type Proposals, proposalRecords } from '../../src/proposals/proposal.ts';
@@ -210,6 +211,7 @@ export function openGitHarness(options: GitHarnessOptions = {}): GitHarness {
     secretSync: harness.cluster,
     deployer: through('deployer', harness.flux),
     freezes: harness.freezes,
+    createDataCheck: createDataChecks({ records: recordsIn(harness.leases), clock: systemClock }),
     conflictMs: 0,
     role: options.role ?? (() => 'leader'),
     isQuiet: options.isQuiet,

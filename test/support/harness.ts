@@ -17,6 +17,7 @@ import { createOperations, type RunningOperations } from '../../src/engine/opera
 import type { RecordStore } from '../../src/engine/records/records.ts';
 import { createGates } from '../../src/freeze/gate.ts';
 import { Freezes } from '../../src/freeze/store.ts';
+import { createDataChecks } from '../../src/incidents/data/hold.ts';
 import type { OwnLoginRestore } from '../../src/operations/restore/write.ts';
 import { handleSetValues } from '../../src/operations/set/set.ts';
 import { permissionsFrom } from '../../src/permissions/check-permission.ts';
@@ -87,7 +88,7 @@ const grants = [
 /** How many times as fast as real time the clock runs, to shorten the pauses between retries. */
 const haste = 20;
 
-const clock = fastClock(haste);
+export const clock = fastClock(haste);
 
 const settings: Settings = {
   rotationsPerDay: 5,
@@ -154,6 +155,8 @@ export function openHarness(
     readonly schedule?: Schedule;
     /** Whether the bot watches ended operations and resumes others. By default, only a second instance does. */
     readonly watches?: boolean;
+    /** Whether operations stop after lost data. This reads a Lease every second. */
+    readonly checksData?: boolean;
     readonly worker?: FakeWorker;
     /** The setting `rollback.automatic`. Default: true. */
     readonly isRollbackAutomatic?: boolean;
@@ -195,6 +198,7 @@ export function openHarness(
   const operations = createOperations({
     records,
     createGate: createGates({ freezes, permissions, clock }),
+    createDataCheck: options.checksData ? createDataChecks({ records, clock }) : undefined,
     ...onlyView({
       gitHost,
       vault: through('vault', vault),

@@ -3,12 +3,15 @@
 import { waitAtMost } from '../../../src/core/async/promises.ts';
 import { formatObjectName } from '../../../src/core/names/names.ts';
 import type { CommandContext } from '../../../src/dispatcher/command.ts';
+import { lossTitles } from '../../../src/incidents/data/cards.ts';
+import { type OpenLoss, readKnownLosses } from '../../../src/incidents/data/open-losses.ts';
 import { describeOutage } from '../../../src/incidents/seal/wording.ts';
 import {
   joinSurveys,
   surveyWorkloads,
   type WorkloadSurvey,
 } from '../../../src/overview/failing-workloads.ts';
+import { shownVaultName } from '../../../src/ports/fleet.ts';
 import type { SyncedSecret } from '../../../src/ports/secret-sync.ts';
 import { joinOutages, outagesAmong, type SyncOutage } from '../../../src/ports/sync-health.ts';
 import { isLoginFault } from '../../../src/ports/vault-health.ts';
@@ -31,16 +34,21 @@ export interface Health {
 }
 
 export async function readHealth(
-  { gitops, call }: CommandContext,
+  { gitops, call, records, noSigningKey }: CommandContext,
   { all, mounts }: Pick<ListSources, 'all' | 'mounts'>,
 ): Promise<Health> {
   const notReady = all.filter(({ ready }) => ready.status !== 'True').map(formatObjectName);
   const awaiting = notReady.length === 0 ? new Set() : await secretsAwaitingValues(gitops, call);
   // Ask Vault directly whether it is sealed. The ExternalSecrets may still be Ready, because External Secrets
   // notices only at their next refresh, up to an hour later.
-  const [vaults, survey] = await Promise.all([findOutages(mounts), surveyMounts(mounts)]);
+  const [vaults, survey, losses] = await Promise.all([
+    findOutages(mounts),
+    surveyMounts(mounts),
+    readKnownLosses({ records, call, noSigningKey }),
+  ]);
   return {
     ...vaults,
+    faults: [...losses.flatMap((each) => describeLoss(each, mounts)), ...vaults.faults],
     syncOutages: outagesAmong(
       joinOutages(mounts.flatMap(({ context }) => context.secretSync.syncHealth())),
       all.filter(({ ready }) => ready.status === 'True'),
@@ -56,7 +64,7 @@ export function isFailing(secret: SyncedSecret, { failing }: Health): boolean {
   return secret.ready.status !== 'True' || failing.has(formatObjectName(secret));
 }
 
-/** The list comes from caches, so it doesn't wait for a hanging Vault. The check goes on, and the next list has its result. */
+/** The list comes from caches, so it doesn't wait for a hanging Vault. The check continues, and the next list has its result. */
 const faultWaitMs = 1_000;
 
 /** Describes each Vault that is sealed, unreachable or failing. Names it if there are several. */
@@ -82,6 +90,14 @@ async function findOutages(mounts: readonly MountSecrets[]): Promise<Pick<Health
     outages: new Map(down.map(({ name, title }) => [name, title])),
     faults: failing.map(({ title }) => title),
   };
+}
+
+/** Leaves out a Vault that isn't listed. */
+function describeLoss({ instance, incident }: OpenLoss, mounts: readonly MountSecrets[]): readonly string[] {
+  const listed = mounts.find(({ context: { view, fleet } }) => view.vault === (instance ?? fleet.main.vault));
+  if (listed === undefined) return [];
+  const name = shownVaultName(listed.context.fleet, listed.context.view.vault);
+  return [`${name === undefined ? '' : `${name}: `}${lossTitles[incident.loss.code]}`];
 }
 
 async function surveyMounts(mounts: readonly MountSecrets[]): Promise<WorkloadSurvey> {

@@ -12,6 +12,7 @@ import type { Call } from '../../core/async/call.ts';
 import { createStoredRecordInspector } from '../../engine/doctor.ts';
 import type { Operation } from '../../engine/operation.ts';
 import type { RecordStore } from '../../engine/records/records.ts';
+import { createDataLossCheck } from '../../incidents/data/doctor.ts';
 import type { KubernetesAdapter } from '../../integrations/connect.ts';
 import { createOldRecordDoctorCheck } from '../../migration/doctor.ts';
 import { permissionsFrom } from '../../permissions/check-permission.ts';
@@ -80,7 +81,12 @@ export function createDoctorChecks(
       ? singleClusterChecks(configuration.vault, parts, awaitingValues)
       : fleetChecks(configuration, fleet, awaitingValues)),
     ...issuerChecks(configuration, connectionsOf(parts), clock),
-    ...(records === undefined ? [] : [createStoredRecordInspector(records, recordChecks(parts.kinds))]),
+    ...(records === undefined
+      ? []
+      : [
+          createStoredRecordInspector(records, recordChecks(parts.kinds)),
+          createDataLossCheck(records, layout),
+        ]),
     ...(records === undefined || kubernetes === undefined
       ? []
       : [createOldRecordDoctorCheck(records, permissionsFrom(loaded.grants, kubernetes))]),

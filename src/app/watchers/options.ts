@@ -15,6 +15,7 @@ import type { RecordStore } from '../../engine/records/records.ts';
 import { openStoredView } from '../../engine/views.ts';
 import { createGates } from '../../freeze/gate.ts';
 import type { Freezes } from '../../freeze/store.ts';
+import { createDataChecks } from '../../incidents/data/hold.ts';
 import type { KubernetesAdapter } from '../../integrations/connect.ts';
 import type { DeletionOptions } from '../../operations/revocation/delete-disabled.ts';
 import { listSome } from '../../ports/doctor.ts';
@@ -70,20 +71,28 @@ export function startConfiguredWatch(options: StartOptions, parts: WatchParts, s
   const { operations } = loaded.configuration;
   const alerts = alertOptions(options, parts, surfaces);
   const proposals = proposalOptions(options, parts, surfaces.cards);
+  const createDataCheck = createDataChecks({ records: parts.records, clock });
   const tasks: DeletionOptions = {
     fleet: parts.home.fleet,
-    createGate: ({ permissions }) => createGates({ freezes: parts.freezes, permissions, clock }),
+    createGate: (view) => (touches, assertHeld) =>
+      createGates({ freezes: parts.freezes, permissions: view.permissions, clock })(
+        touches,
+        assertHeld,
+        view,
+        createDataCheck(view),
+      ),
     clock,
     log,
   };
   const isReady = (): boolean => surfaces.isConnected() && parts.kubernetes.cluster.health().ready;
   // Without a channel, only an installation that greets its admins sends them a direct message.
   const [admin] = loaded.configuration.welcome ? usersWith('inspect', loaded.configuration) : [];
+  const place = alerts?.place ?? (admin === undefined ? undefined : { surface: 'slack', user: admin });
   const newEntries = new NewEntryWatch({
     ...tasks,
     records: parts.records,
     surface: surfaces.cards,
-    place: alerts?.place ?? (admin === undefined ? undefined : { surface: 'slack', user: admin }),
+    place,
     isFromInit: loaded.configuration.welcome,
     isReady,
   });
@@ -96,6 +105,7 @@ export function startConfiguredWatch(options: StartOptions, parts: WatchParts, s
     clock,
     log,
     alerts,
+    lostData: { fleet: parts.home.fleet, surface: surfaces.threads, place },
     proposals,
     deletions: tasks,
     loginTests: {
@@ -305,7 +315,7 @@ const requestPollMs = 1_000;
 
 function proposalOptions(
   { loaded, clock, log }: StartOptions,
-  { gitops, gitHost, operations, freezes, home }: WatchParts,
+  { gitops, gitHost, operations, freezes, home, records }: WatchParts,
   surface: ThreadedSurface,
 ): WatchOptions['proposals'] {
   const { git, limits } = loaded.configuration;
@@ -331,6 +341,7 @@ function proposalOptions(
     gitHost,
     surface,
     freezes,
+    createDataCheck: createDataChecks({ records, clock }),
     conflictMs,
     pollMs: git.pollSeconds * 1000,
     ...(git.webhook === undefined ? {} : { requestPollMs }),

@@ -16,6 +16,7 @@ import { remindDeletedPaths } from '../../proposals/watch/destroy-reminder.ts';
 import type { ProposalWatchOptions } from '../../proposals/watch/options.ts';
 import { ProposalWatch } from '../../proposals/watch/watch.ts';
 import { type AlertOptions, watchAlerts } from './alerts.ts';
+import { type LostDataOptions, watchForLostData } from './lost-data.ts';
 import type { NewEntryWatch } from './new-entries/watch.ts';
 import { type Readings, unlessQuiet, type Watcher } from './watcher.ts';
 import { type WelcomeOptions, welcomeAdmins } from './welcome.ts';
@@ -34,6 +35,8 @@ export interface WatchOptions extends LeadershipOptions {
   readonly records: RecordStore;
   /** Absent if there is no channel for alerts. */
   readonly alerts?: Omit<AlertOptions, 'role' | 'isQuiet' | 'records'>;
+  /** Only used without `alerts`, which include it. */
+  readonly lostData?: Pick<LostDataOptions, 'fleet' | 'surface' | 'place'>;
   /** Absent if there is no Git host. */
   readonly proposals?: Omit<ProposalWatchOptions, 'role' | 'isQuiet' | 'surface' | 'vault'> & {
     readonly surface: ThreadedSurface;
@@ -55,14 +58,14 @@ const closeTimeoutMs = 2_000;
  * `problems`.
  */
 export function startWatch(options: WatchOptions): Watch {
-  const { records, alerts, proposals, quietHours, refreshHomes, welcome, clock } = options;
+  const { proposals, quietHours, refreshHomes, welcome, clock } = options;
   const leadership = new Leadership(options);
   const role = () => leadership.role();
   const isQuiet = () => quietHours !== undefined && isWithin(clock.now(), quietHours);
   // Two tests of a new check at once would count two refused logins as one.
   const mayTestDaily = () => role() === 'leader' && options.newEntries?.hasTested() !== false;
   const watching = [
-    ...(alerts === undefined ? [] : [watchAlerts({ ...alerts, records, role, isQuiet })]),
+    ...incidentWatchers(options, role, isQuiet),
     ...(proposals === undefined
       ? []
       : [
@@ -104,6 +107,16 @@ export function startWatch(options: WatchOptions): Watch {
       await leadership.stepDown(AbortSignal.timeout(closeTimeoutMs));
     },
   };
+}
+
+function incidentWatchers(
+  { alerts, lostData, records, clock, log }: WatchOptions,
+  role: () => Role,
+  isQuiet: () => boolean,
+): readonly Watcher[] {
+  const shared = { records, role, isQuiet };
+  if (alerts !== undefined) return [watchAlerts({ ...alerts, ...shared })];
+  return lostData === undefined ? [] : [watchForLostData({ ...lostData, ...shared, clock, log })];
 }
 
 function mergeReadings(watching: readonly { readings(): Readings }[]): Readings {

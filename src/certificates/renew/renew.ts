@@ -57,6 +57,7 @@ export const renew = defineOperation({
   planSteps: (state, viewer) => [
     { action: 'renew', ...stepObject({ ...state, kind: 'Certificate' }, viewer), secret: state.secret },
   ],
+  ignoresLostData: true,
   touches: (state) => [state.namespace, formatObjectName(state)],
   steps: [
     { name: 'ask', run: requestRenewal },

@@ -8,9 +8,9 @@
 import { type ChatelaineError, isKnownError } from '../errors.ts';
 import type { Call } from './call.ts';
 
-/** Whether the work must end: its call was aborted, its lease was lost, changes are frozen, or the pod is stopping. */
+/** Whether the work must end: its call was aborted, its lease was lost, changes are frozen or on hold, or the pod is stopping. */
 export function isInterruption(error: unknown, { signal }: Pick<Call, 'signal'>): boolean {
-  return signal.aborted || isKnownError(error, 'lease-lost', 'frozen', 'stopping');
+  return signal.aborted || isKnownError(error, 'lease-lost', 'frozen', 'data-lost', 'stopping');
 }
 
 /**

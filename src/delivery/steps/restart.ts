@@ -110,7 +110,7 @@ export async function restartConsumers(
       } catch (error) {
         peers.report(name, undefined);
         servers.interrupt(consumer);
-        if (isKnownError(error, 'frozen')) show(consumer);
+        if (isKnownError(error, 'frozen', 'data-lost')) show(consumer);
         throw error;
       }
     }),

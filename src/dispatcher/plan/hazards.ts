@@ -26,7 +26,7 @@ export function findHazard(
 
 /** Warns a command that can force a sync, while its Vault may have lost data. */
 export async function noteDataLoss(context: CommandContext, { permission }: Command): Promise<void> {
-  if (permission !== 'rotate' && permission !== 'set' && permission !== 'sync') return;
+  if (!['rotate', 'set', 'sync', 'propose'].some((each) => each === permission)) return;
   const { fleet, targetVault, stages, addNote } = context;
   const only = stages === undefined ? targetVault : undefined;
   const losses = await readKnownLosses(context);

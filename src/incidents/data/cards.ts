@@ -1,6 +1,6 @@
 /** The cards for a Vault that may have lost data. */
 
-import { botCommand } from '../../core/cards/bot-command.ts';
+import { type BotCommand, botCommand } from '../../core/cards/bot-command.ts';
 import type { Action, Card, Inline, Text } from '../../core/cards/card.ts';
 import type { Actor } from '../../core/names/names.ts';
 import { uniqueBy } from '../../core/unique-by.ts';
@@ -12,7 +12,7 @@ import { fullPath } from './versions.ts';
 
 const statusAction: Action = { label: 'Vault status', command: botCommand('vault status') };
 
-const titles: Readonly<Record<DataLoss['code'], string>> = {
+export const lossTitles: Readonly<Record<DataLoss['code'], string>> = {
   'other-cluster': 'Vault was replaced or initialised again, and may have lost its data',
   'older-data': 'Vault has lost recent changes',
 };
@@ -45,10 +45,10 @@ export function dataCard(
 
 /** Names no path, so that anyone may see it. */
 export function lossCard({ code }: DataLoss, health: readonly SyncHealth[], vault: string | undefined): Card {
-  const confirmCommand = botCommand('vault confirm', { item: 'data', vault });
+  const confirmCommand = confirmDataCommand(vault);
   return {
     state: 'failure',
-    title: titles[code],
+    title: lossTitles[code],
     lines: [
       'The Kubernetes Secrets may have the only copies, and a sync can overwrite or delete them. Stop External Secrets now, and keep Flux or Argo CD from starting it again:',
       ...scaleLines(health, 0),
@@ -59,6 +59,10 @@ export function lossCard({ code }: DataLoss, health: readonly SyncHealth[], vaul
     ],
     actions: [{ label: 'Resume syncs', command: confirmCommand.with({ plan: 'ask' }) }],
   };
+}
+
+export function confirmDataCommand(vault: string | undefined): BotCommand {
+  return botCommand('vault confirm', { item: 'data', vault });
 }
 
 export function restartLines(health: readonly SyncHealth[]): readonly Text[] {

@@ -113,6 +113,23 @@ export class DataObserver {
     return nodes && (nodes.hasActive || this.#isRequested) ? this.#judge(state, nodes.ids, call) : undefined;
   }
 
+  /** For an observer that is used once. It makes the monitor's routine check, so the monitor will find the same loss. */
+  probe(
+    replicas: Observation['replicas'],
+    state: DataState,
+    call: Call,
+  ): Promise<DataObservation | undefined> {
+    this.noteNodes({ replicas, evidence: 'unknown' });
+    [this.#clearedDoubts, this.#secrets] = [this.#doubts, this.#currentSecrets()];
+    return this.observe(call, state);
+  }
+
+  #currentSecrets(): readonly (readonly SyncedSecret[])[] {
+    return this.#sources.mounts.map(({ cluster, secretSync }) =>
+      cluster.health().ready ? secretSync.externalSecrets() : [],
+    );
+  }
+
   async #judge(state: DataState, ids: readonly string[], call: Call): Promise<DataObservation> {
     const clusterId = state.clusterId ?? ids[0];
     if (ids.length > 0 && ids.every((each) => each !== clusterId)) return { code: 'other-cluster' };
@@ -138,11 +155,9 @@ export class DataObserver {
     seen: readonly SeenVersion[],
     call: Call,
   ): Promise<{ readonly lost: SeenVersion } | { readonly versions: SeenVersion[] }> {
-    const { clock, mounts } = this.#sources;
+    const { clock } = this.#sources;
     const now = clock.monotonic();
-    const secrets = mounts.map(({ cluster, secretSync }) =>
-      cluster.health().ready ? secretSync.externalSecrets() : [],
-    );
+    const secrets = this.#currentSecrets();
     const fresh = [...this.#justSynced(secrets), ...(await this.#newerInCache(seen, call))];
     // A new version must not replace the evidence of a restore that came before it.
     const isProbeDue = fresh.length > 0 || now - this.#probedAt >= probeIntervalMs;

@@ -1,4 +1,4 @@
-/** Tells any process which Vaults may have lost data, and stores a person's word that the bot may go on. */
+/** Tells any process which Vaults may have lost data, and stores a person's confirmation that the bot may resume. */
 
 import { z } from 'zod';
 import { type Call, within } from '../../core/async/call.ts';

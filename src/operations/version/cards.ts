@@ -2,7 +2,7 @@
 
 import { botCommand } from '../../core/cards/bot-command.ts';
 import { type Action, type Card, capitalise, type Step, sentence, type Text } from '../../core/cards/card.ts';
-import { errorLines } from '../../core/cards/error-card.ts';
+import { adviceLine, errorLines } from '../../core/cards/error-card.ts';
 import { formatObjectName } from '../../core/names/names.ts';
 import { nameOrCount, plural } from '../../core/text.ts';
 import { adviceLines, canSync, syncAction } from '../../delivery/cards/advice.ts';
@@ -169,11 +169,24 @@ function versionName({ write, before }: VersionState): string {
   return `v${write.version ?? before + 1}`;
 }
 
+function dataLostCard(state: VersionState, fault: StopReason): Conclusion {
+  return {
+    state: 'warning',
+    title: `Stopped changing ${describeSubject(state)}, because ${fault.problem}`,
+    lines: [
+      `Version ${state.write.version} was written, but may be gone from Vault.`,
+      ...[describeLockOut(state) ?? []].flat(),
+      adviceLine(fault),
+    ],
+  };
+}
+
 /** Describes a stopped operation. After an error, the most important fact is whether Vault has a new version. */
 function stoppedCard(state: VersionState, fault: StopReason, wording: VersionWording): Conclusion {
   const subject = describeSubject(state);
   const status = { label: 'Status', command: botCommand('secret status', { target: state.target }) };
   if (state.write.version !== undefined) {
+    if (fault.code === 'data-lost') return { ...dataLostCard(state, fault), actions: [status] };
     const isFrozen = fault.code === 'frozen';
     const failing = describeFailing(state.consumers, describeKeys(state));
     return {

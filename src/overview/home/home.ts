@@ -12,6 +12,7 @@ import type { RecordListing, RecordStore } from '../../engine/records/records.ts
 import { mountViews, requireSomewhere } from '../../engine/views.ts';
 import type { Freezes } from '../../freeze/store.ts';
 import { type FreezeViewer, maySeeFreeze } from '../../freeze/visible-freezes.ts';
+import { type OpenLoss, readKnownLosses } from '../../incidents/data/open-losses.ts';
 import { describeOutage } from '../../incidents/seal/wording.ts';
 import { describeWritesFirst } from '../../permissions/freeze-scope.ts';
 import type { Permission } from '../../permissions/permissions.ts';
@@ -48,6 +49,7 @@ export class HomePages implements Homes {
   readonly #options: HomeOptions;
   readonly #openPages: OpenHomePages;
   readonly #mounts: readonly HomeMount[];
+  readonly #losses: SharedRead<readonly OpenLoss[]>;
   readonly #proposals: SharedRead<RecordListing<ProposalRecord>>;
 
   constructor(options: HomeOptions) {
@@ -55,6 +57,7 @@ export class HomePages implements Homes {
     this.#options = options;
     this.#openPages = new OpenHomePages(records, clock);
     this.#mounts = homeMounts(options);
+    this.#losses = shareRead(clock, (call) => readKnownLosses({ records, call }));
     this.#proposals = shareRead(clock, (call) => scanProposals(gitops, call));
   }
 
@@ -76,7 +79,10 @@ export class HomePages implements Homes {
     const reading = readHomeWork({ ...this.#options, actor }, mounts, this.#options.clock.now(), call);
     const [vault = [], ...rest] = await Promise.all(
       [
-        vaultCards(readable).then((cards) => [...unavailableClusterCards(readable), ...cards]),
+        this.#losses().then(async (losses) => [
+          ...unavailableClusterCards(readable),
+          ...(await vaultCards(readable, losses)),
+        ]),
         syncCards(actor, mounts),
         reading.then(failingSyncCards),
         workloadCards(actor, mounts),

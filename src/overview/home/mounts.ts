@@ -11,11 +11,13 @@ import type { HealthLimits } from '../../delivery/observe-pods.ts';
 import type { View } from '../../engine/operation.ts';
 import { mountViews } from '../../engine/views.ts';
 import { unavailableClusters } from '../../incidents/cluster/observe.ts';
+import { lossTitles } from '../../incidents/data/cards.ts';
+import type { OpenLoss } from '../../incidents/data/open-losses.ts';
 import { expiryLine } from '../../incidents/link/cards.ts';
 import { aboutVault } from '../../incidents/named-vault.ts';
 import { describeImpact, describeOutage, describeProblem } from '../../incidents/seal/wording.ts';
 import { secretsIn } from '../../permissions/visible-secrets.ts';
-import { shownVaultName } from '../../ports/fleet.ts';
+import { otherVaultName, shownVaultName } from '../../ports/fleet.ts';
 import type { SyncFailure } from '../../ports/secret-sync.ts';
 import {
   describeSyncImpact,
@@ -72,16 +74,29 @@ export function homeMounts(options: HomeMountOptions): readonly HomeMount[] {
 }
 
 /** One card for each Vault, or one for all of them if they are all healthy. */
-export async function vaultCards(mounts: readonly HomeMount[]): Promise<readonly Card[]> {
+export async function vaultCards(
+  mounts: readonly HomeMount[],
+  losses: readonly OpenLoss[],
+): Promise<readonly Card[]> {
   const vaults = uniqueBy(mounts, (mount) => mount.vaultName);
   const cards = await Promise.all(
-    vaults.map(async (mount) => aboutVault(mount.vaultName, await vaultCard(mount))),
+    vaults.map(async (mount) =>
+      aboutVault(mount.vaultName, dataLossCard(mount, losses) ?? (await vaultCard(mount))),
+    ),
   );
   if (cards.length < 2 || cards.some(({ state }) => state !== 'success')) return cards;
   return [{ state: 'success', title: 'All Vault servers are healthy', actions }];
 }
 
 const actions = [{ label: 'Vault status', command: botCommand('vault status') }];
+
+function dataLossCard({ view: { fleet, view } }: HomeMount, losses: readonly OpenLoss[]): Card | undefined {
+  const { incident } = losses.find(({ instance }) => instance === otherVaultName(fleet, view)) ?? {};
+  const lines = [
+    'The Kubernetes Secrets may have the only copies. Automatic syncs and rotations are on hold.',
+  ];
+  return incident && { state: 'failure', title: lossTitles[incident.loss.code], lines, actions };
+}
 
 /** Returns why Vault doesn't work, as the alert says it. */
 async function readOutage(

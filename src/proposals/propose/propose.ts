@@ -72,6 +72,7 @@ export function proposeOperation(gitops: ProposalServices | undefined): Deliveri
     card: proposeCard,
     deliveries: () => [],
     planSteps: stepsOfProposal,
+    ignoresLostData: true,
     touches: touchedByProposal,
     check: checkProposer,
     lastingCard,

@@ -6,7 +6,7 @@
  */
 
 import { isDeepStrictEqual } from 'node:util';
-import { describeUnknown } from '../../core/errors.ts';
+import { describeUnknown, isKnownError } from '../../core/errors.ts';
 import { start } from '../../engine/start.ts';
 import { applyType, stateAfterMerge } from '../apply/apply.ts';
 import { type ProposalPhase, type ProposalPhases, phaseOfProposal } from '../phase.ts';
@@ -19,7 +19,7 @@ import { awaitPullRequest } from './phases/editing.ts';
 import { awaitApprovedMerge } from './phases/merged.ts';
 import { followOpenPullRequest } from './phases/open.ts';
 import { finishReplacing } from './rebase.ts';
-import { frozenProposalCard } from './waiting-cards.ts';
+import { dataLostCard, frozenProposalCard } from './waiting-cards.ts';
 
 interface PhaseRow<Phase> {
   /** Checks once. Returns the proposal if the wait is over, or undefined to be called again at the next poll. */
@@ -38,8 +38,11 @@ const phases: { readonly [Name in keyof ProposalPhases]: PhaseRow<ProposalPhase<
     waitFor: awaitApprovedMerge,
     next: (context, { commit }) => runPhase(context, { name: 'awaiting-values', commit }),
   },
-  // Vault must be available, and have the values that people enter.
-  'awaiting-values': { waitFor: awaitValues, next: startApply },
+  // Vault must be available, and have its data and the values that people enter.
+  'awaiting-values': {
+    waitFor: async (context, phase) => ((await isOnHold(context)) ? undefined : awaitValues(context, phase)),
+    next: startApply,
+  },
   applying: {
     waitFor: awaitSlowApply,
     next: ({ gitops, stored, call }) => gitops.proposals.forget(stored, call),
@@ -77,6 +80,25 @@ async function runPhase<Name extends keyof ProposalPhases>(
   // An edit can move the proposal to another mount. It then continues at the next poll, with that mount's clients.
   if (stored !== undefined && isDeepStrictEqual(stored.record.view, context.stored.record.view))
     await next({ ...context, stored }, phase);
+}
+
+/** Says so on the card if Vault may have lost data. */
+async function isOnHold({
+  stored: { record },
+  createDataCheck,
+  ports,
+  messages,
+  call,
+}: PhaseContext): Promise<boolean> {
+  if (record.object.kind !== 'ExternalSecret' && record.path === undefined) return false;
+  try {
+    await createDataCheck(ports)(call);
+    return false;
+  } catch (error) {
+    if (!isKnownError(error, 'data-lost')) throw error;
+    await messages.show(record, dataLostCard(record.progress, error), call);
+    return true;
+  }
 }
 
 /**

@@ -3,7 +3,7 @@
 import type { Clock } from '../../core/clock.ts';
 import type { Log } from '../../core/log.ts';
 import type { Role } from '../../engine/leader-election.ts';
-import type { Operations, View } from '../../engine/operation.ts';
+import type { CreateDataCheck, Operations, View } from '../../engine/operation.ts';
 import { type BlockingFreeze, findBlockingFreeze } from '../../freeze/state.ts';
 import type { Freezes } from '../../freeze/store.ts';
 import { type ChangeView, readerNames, touchedInClusters } from '../../freeze/touched-clusters.ts';
@@ -31,6 +31,7 @@ export interface ProposalWatchOptions {
   readonly secretSync: Pick<SecretSync, 'externalSecret' | 'definingObjects'>;
   readonly deployer: Deployer;
   readonly freezes: Pick<Freezes, 'readRecent'>;
+  readonly createDataCheck: CreateDataCheck;
   /** Tells which clusters a proposal affects. Without it, the freeze of any cluster applies. */
   readonly changeView?: ChangeView | undefined;
   /** Returns the clients for a proposal's cluster and mount. Undefined if either is no longer configured. */

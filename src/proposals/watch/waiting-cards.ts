@@ -1,7 +1,9 @@
 /** The cards of a proposal that is waiting, or that was closed while it waited. */
 
 import { type Action, type Card, capitalise, formatMarkup, type Text } from '../../core/cards/card.ts';
+import { adviceLine } from '../../core/cards/error-card.ts';
 import { quoted } from '../../core/cards/message.ts';
+import type { ChatelaineError } from '../../core/errors.ts';
 import { thawCommand, unreadableRemedy } from '../../freeze/frozen-error.ts';
 import type { BlockingFreeze } from '../../freeze/state.ts';
 import { describeWritesFirst } from '../../permissions/freeze-scope.ts';
@@ -100,6 +102,14 @@ export function frozenProposalCard(progress: ProposalProgress, freeze: BlockingF
     state: 'warning',
     title: `${describeProposed(progress)}: ${progress.closed === true ? 'closed' : 'merged'}, waiting for the freeze to be lifted`,
     lines: freezeLines(freeze),
+  });
+}
+
+export function dataLostCard(progress: ProposalProgress, error: ChatelaineError): Card {
+  return proposalCard(progress, {
+    state: 'warning',
+    title: `${describeProposed(progress)}: merged, but on hold because ${error.problem}`,
+    lines: [adviceLine(error), 'Chatelaine will then continue.'],
   });
 }
 

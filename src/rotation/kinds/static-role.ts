@@ -190,7 +190,7 @@ async function requestRotation(context: StepContext<StaticRoleState>): Promise<v
   try {
     await vault.rotateRole(state.role, call);
   } catch (error) {
-    const isRefused = isKnownError(error, 'vault-denied', 'vault-missing', 'frozen');
+    const isRefused = isKnownError(error, 'vault-denied', 'vault-missing', 'frozen', 'data-lost');
     if (isRefused && isFirst) await context.save({ rotation: { state: 'waiting' } });
     if (isRefused || !isRecoverable(error, call)) throw error;
   }

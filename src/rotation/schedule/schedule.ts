@@ -215,7 +215,7 @@ async function runBatch(
     if (final.kind !== batchType.kind) return;
     const batch = BatchState.parse(final.state);
     if (problemItems(batch).size === 0) outcome = 'continue';
-    const isOutage = transientCodes.some((code) => code === final.fault?.code);
+    const isOutage = [...transientCodes, 'data-lost'].some((code) => code === final.fault?.code);
     if (!isOutage) reported.addFailure(findUnforeseenFailures(batch, selected), clock.now());
   };
   const rotations = selected.map(({ item }) => item);

@@ -25,7 +25,7 @@ export interface KnownKey extends ReadPath {
   readonly issuers: readonly IssuerEntry[];
 }
 
-/** Leaves out the refusals that end by themselves, and those that the command turns into a question. */
+/** Leaves out temporary refusals, and those that the command turns into a question. */
 export function findKnownRefusal(known: KnownKey, action: WriteAction): Refusal | undefined {
   return (
     checkKey(known, action) ??

@@ -117,6 +117,7 @@ test('a restore while the bot is stopped is noticed, and commands then ask or wa
 
   const sync = `secret sync ${path}`;
   expect((await harness.ask('vault status')).title).toBe('Vault has lost recent changes');
+  expect((await harness.ask('secret list')).title).toContain('Vault has lost recent changes');
   const { seen } = harness.vault;
   harness.vault.seen = seen.map((each) => ({ ...each, state: 'sealed' }));
   expect(wordsOf(await harness.ask('vault status'))).toMatch(/Stop External Secrets.*unseal/s);

@@ -1,0 +1,46 @@
+/** Watches each Vault for lost data in an installation that has no alerts channel. */
+
+import { uniqueBy } from '../../core/unique-by.ts';
+import type { Fleet } from '../../engine/operation.ts';
+import { mountViews } from '../../engine/views.ts';
+import { dataMountsOf } from '../../incidents/data/hold.ts';
+import { linkRecord } from '../../incidents/link/incidents.ts';
+import { monitorData, type SharedMonitorOptions } from '../../incidents/monitors.ts';
+import { otherVaultName, shownVaultName } from '../../ports/fleet.ts';
+import type { ReplyTarget } from '../../ports/surface.ts';
+import type { Watcher } from './watcher.ts';
+
+export interface LostDataOptions
+  extends Pick<SharedMonitorOptions, 'records' | 'surface' | 'role' | 'isQuiet' | 'clock' | 'log'> {
+  readonly fleet: Fleet;
+  /** Without it, the incident is only stored and logged. */
+  readonly place: ReplyTarget | undefined;
+}
+
+export function watchForLostData({ fleet, place, ...options }: LostDataOptions): Watcher {
+  const shared = {
+    ...options,
+    place: place ?? {},
+    mustWait: () => place === undefined,
+    pollMs: 2_000,
+    rules: { graceMs: 60_000, stableMs: 0 },
+    chain: () => ({ vaults: new Map(), mounts: new Map(), hasDataLoss: false, sync: linkRecord.empty }),
+  };
+  const monitors = uniqueBy(mountViews(fleet), ({ view }) => view.vault).map((view) => {
+    const vault = {
+      mounts: dataMountsOf(view),
+      instance: otherVaultName(fleet, view.view),
+      shownName: shownVaultName(fleet, view.view.vault),
+      mention: [],
+    };
+    return monitorData(shared, vault, view.vault).monitor;
+  });
+  return {
+    loops: () => monitors.flatMap((each) => each.loops()),
+    problems: () => monitors.flatMap(({ store }) => store.problems()),
+    readings: () => ({}),
+    async flush(signal) {
+      await Promise.all(monitors.map(({ store }) => store.flush(signal)));
+    },
+  };
+}

@@ -7,6 +7,7 @@ import type { Consumer } from '../permissions/visible-secrets.ts';
 import type { SyncedSecret } from '../ports/secret-sync.ts';
 import { credentialsPath, type SecretMetadata, type StaticRole } from '../ports/vault.ts';
 import { type ActiveUser, isActiveUserVerified } from './active-user.ts';
+import { hadStaleRead } from './metadata/changes.ts';
 import type { Dated } from './metadata/dates.ts';
 import { readSeenSecrets } from './metadata/seen-secrets.ts';
 import { findPendingKeys, findUnverifiedWrites } from './metadata/unverified-writes.ts';
@@ -23,6 +24,8 @@ export interface NewestValue extends Pick<RestartRules, 'isOtherLogin'> {
   readonly isWrittenByBot: boolean;
   /** The restart annotation of a workload that was restarted for this value. */
   readonly mark?: string | undefined;
+  /** Set if a sync may have read an older value from a standby, so that neither it nor a restart shows anything. */
+  readonly hadStaleRead?: true;
   /** Whether the path has never had another version. */
   readonly isOnlyVersion?: boolean;
   /** Whether the value was verified in every workload. */
@@ -74,7 +77,7 @@ function describeVersion(path: VaultPath, metadata: VersionMetadata): NewestVers
     writtenAt: versions.find((each) => each.version === version)?.createdTime ?? updatedTime,
     isWrittenByBot: record !== undefined,
     isOnlyVersion: version === 1,
-    mark: record?.operation,
+    ...(hadStaleRead(metadata, version) ? { hadStaleRead: true } : { mark: record?.operation }),
     isProven: readVerifiedVersion(metadata) === version,
     isProvenIn: partlyVerified?.version === version ? partlyVerified.covers : undefined,
     seenBefore: readSeenSecrets(metadata),
@@ -121,6 +124,10 @@ export function newestDynamicCredentials({ namespace, name, refreshTime = '' }: 
 
 export function wasVerified({ namespace }: SyncedSecret, { isProven, isProvenIn }: NewestValue): boolean {
   return isProven || isProvenIn?.(namespace) === true;
+}
+
+export function mayHaveReadStale(reader: SyncedSecret, newest: NewestValue): boolean {
+  return newest.hadStaleRead === true && newest.isReadBy(reader) && !wasVerified(reader, newest);
 }
 
 /** Whether an ExternalSecret has read the newest value since it was written. Compares whole seconds. */

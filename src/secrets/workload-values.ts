@@ -72,7 +72,12 @@ function hasVersion(consumer: ObservedConsumer, newest: NewestValue): Answer {
   if (isReconciled(workload.kind)) return hasApplied(consumer, newest);
   if (pods === undefined || 'code' in pods) return hasRead(reader, newest) ? 'unknown' : 'no';
   const answers = pods.map((pod) => podHasVersion(pod, consumer, newest));
-  return (['no', 'unknown'] as const).find((each) => answers.includes(each)) ?? 'yes';
+  return (['no', 'unknown'] as const).find((each) => answers.includes(each)) ?? unlessStale(consumer, newest);
+}
+
+/** Only a restart by the bot ends the doubt after a stale read, so other workloads are judged by their start time. */
+function unlessStale(consumer: Consumer, { hadStaleRead }: NewestValue): Answer {
+  return hadStaleRead && !isRestartedByHand(consumer) ? 'unknown' : 'yes';
 }
 
 function isUnverifiable({ restartedBy }: Workload): boolean {

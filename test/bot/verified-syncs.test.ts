@@ -28,6 +28,16 @@ test('a rotation through a store that standbys may serve is verified only if the
   const spec = { secretStoreRef: { kind: 'ClusterSecretStore', name: 'any-node' } };
   await addSecret('media/current', spec);
   await addSecret('media/lagging', spec);
+  const template = {
+    metadata: { labels: { app: 'lagging' } },
+    spec: { containers: [{ name: 'app', envFrom: [{ secretRef: { name: 'lagging' } }] }] },
+  };
+  world.kubernetes.put({
+    apiVersion: 'apps/v1',
+    kind: 'Deployment',
+    metadata: { namespace: 'media', name: 'lagging' },
+    spec: { replicas: 1, selector: { matchLabels: template.metadata.labels }, template },
+  });
   expect(await rotate('media/current')).toContain('✅');
 
   world.vault.faults.standbyLag = 1;
@@ -37,6 +47,16 @@ test('a rotation through a store that standbys may serve is verified only if the
   const text = await rotate('media/lagging');
   expect(text).toContain('may have read the old value from an OpenBao standby');
   expect(text).not.toContain('✅');
+
+  world.vault.faults.standbyLag = 0;
+  const status = async () => (await world.say('/secret status media/lagging')).text;
+  const podTemplate = () =>
+    JSON.stringify(world.kubernetes.object('Deployment', 'media', 'lagging').spec.template);
+  const before = podTemplate();
+  expect(await status()).toContain('may have read the old value from an OpenBao standby');
+  expect((await world.say('/secret sync media/lagging')).text).toContain('✅');
+  expect(podTemplate()).not.toBe(before);
+  expect(await status()).toContain('✅');
 });
 
 test('a rotation is verified although the ExternalSecret pins another path', async () => {

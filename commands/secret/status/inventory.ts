@@ -24,7 +24,12 @@ import { staleCacheLinesBesideHolders } from '../../../src/ports/cluster.ts';
 import type { SyncedSecret } from '../../../src/ports/secret-sync.ts';
 import { isReconciled } from '../../../src/ports/workloads.ts';
 import { currentLocations } from '../../../src/secrets/current-locations.ts';
-import { hasRead, type NewestValue, type NewestVersion } from '../../../src/secrets/newest-value.ts';
+import {
+  hasRead,
+  mayHaveReadStale,
+  type NewestValue,
+  type NewestVersion,
+} from '../../../src/secrets/newest-value.ts';
 import { withReading } from '../../../src/secrets/reading/reading.ts';
 import { predictVersionEffects } from '../../../src/secrets/version-effects.ts';
 import { isBehind, mayHaveReloaded } from '../../../src/secrets/workload-values.ts';
@@ -118,6 +123,8 @@ function readerState(
   if (pinned.length > 0) return { state: 'stale', reason: { code: 'version-pinned', versions: pinned } };
   if (newest.some((version) => !hasRead(reader, version))) return { state: 'stale' };
   if (!canCompare || reader.ready.status !== 'True') return { state: 'unverifiable' };
+  if (newest.some((each) => mayHaveReadStale(reader, each)))
+    return { state: 'unverifiable', reason: { code: 'standby-read', unconfirmed: [] } };
   const [reason = doubt] = reader.unverifiable;
   return reason === undefined ? { state: 'verified' } : { state: 'unverifiable', reason };
 }

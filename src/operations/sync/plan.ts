@@ -105,7 +105,7 @@ export async function planSync(
     // If a Kustomization's version is unknown, reconcile it, because an extra reconcile is harmless. That wouldn't
     // work for a HelmRelease, which Flux upgrades only if its values have changed.
     if (updates === 'on-request' && versionFor(each, 'unknown') !== undefined) return true;
-    return mode === 'all' && isRestartable(each);
+    return (mode === 'all' || versionFor(each, 'unknown')?.hadStaleRead === true) && isRestartable(each);
   };
   // If the user named a cluster, the ExternalSecrets in other clusters aren't synced. Treat one as up to date if its
   // status and its workloads already show the newest values, as `/secret status` does.

@@ -19,7 +19,7 @@ import { defineOperation, type StepContext } from '../../engine/operation.ts';
 import { confirmation } from '../../secrets/key-state/record.ts';
 import { finishLeaks } from '../../secrets/leaks/finish.ts';
 import { recordVerifiedSwitch } from '../../secrets/metadata/record-user-pair.ts';
-import { recordVerifiedVersion } from '../../secrets/metadata/record-version.ts';
+import { recordStaleRead, recordVerifiedVersion } from '../../secrets/metadata/record-version.ts';
 import { findDeliveredKeys } from '../../secrets/write/delivered-keys.ts';
 import { testAtIssuer } from '../set/test-at-issuer.ts';
 import { restartAndTest, syncAndTest } from '../version/steps.ts';
@@ -117,6 +117,7 @@ async function recordKeys(context: StepContext<SyncState>): Promise<void> {
   const { state } = context;
   if (isBroken(state)) return;
   for (const { path, version, undelivered = [], confirms = [] } of state.versions) {
+    await recordStaleRead(context, state.readers, { path, version });
     const planning = inspectionContextOf(context, state);
     const keys = await findDeliveredKeys(planning, state, { path, keys: undelivered }, state.unknown).catch(
       (error: unknown) => {

@@ -20,7 +20,7 @@ import type { MetadataPatch, SecretValues } from '../../ports/vault.ts';
 import { finishLeaks } from '../../secrets/leaks/finish.ts';
 import type { VersionChange } from '../../secrets/metadata/changes.ts';
 import type { StoredEntries } from '../../secrets/metadata/lists.ts';
-import { retractVerifiedVersion } from '../../secrets/metadata/record-version.ts';
+import { recordStaleRead, retractVerifiedVersion } from '../../secrets/metadata/record-version.ts';
 import { recordVerified, recordVersion } from '../../secrets/write/record.ts';
 import type { VersionState } from '../../secrets/write/state.ts';
 import { writeValues } from '../../secrets/write/write-step.ts';
@@ -90,6 +90,7 @@ export function restartUnlessUndone(cluster: StepContext<VersionState>): Promise
 
 async function verify(context: StepContext<VersionState>): Promise<void> {
   const { state } = context;
+  await recordStaleRead(context, state.readers, { path: state.path, version: state.write.version });
   if (isVerifiedEverywhere(state)) await recordVerified(context).then(() => finishLeaks(context));
   else if (isBroken(state))
     await retractVerifiedVersion(context, { path: state.path, version: state.write.version });

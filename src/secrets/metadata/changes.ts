@@ -20,7 +20,7 @@ const ActorId = z
   .catch(undefined);
 
 const VersionChange = z.object({
-  /** A person asks for an `undo`. The bot starts a `rollback` by itself. */
+  /** A person asks for an `undo`. The bot starts a `rollback` automatically. */
   action: z.enum(['create', 'rotate', 'set', 'undo', 'rollback']),
   outcome: z.enum(['verified', 'unverified', 'failing']).catch('unverified'),
   /** Leaves out the names that didn't fit. */
@@ -97,6 +97,18 @@ export function failedChangePatch({ custom }: StoredEntries, version: number): M
   return setOutcome(entries, version, 'failing') ? fittingPatch(custom, entries) : {};
 }
 
+/** Records that a standby may have served an older version to a sync. `readChanges` reports that as unverified. */
+export function staleReadPatch({ custom }: StoredEntries, version: number): MetadataPatch {
+  if (readChanges({ custom }).get(version)?.outcome !== 'unverified') return {};
+  const entries = readEntries(custom, changesKey);
+  setOutcome(entries, version, 'stale');
+  return fittingPatch(custom, entries);
+}
+
+export function hadStaleRead({ custom }: StoredEntries, version: number): boolean {
+  return new URLSearchParams(entriesWithVerified(custom).get(`v${version}`)).get('outcome') === 'stale';
+}
+
 /** Verifying a version only moves the path's mark, which needs no read. The next write copies the mark into this list. */
 function entriesWithVerified(custom: CustomMetadata): Map<string, string> {
   const entries = readEntries(custom, changesKey);
@@ -109,7 +121,7 @@ function entriesWithVerified(custom: CustomMetadata): Map<string, string> {
 function setOutcome(
   entries: Map<string, string>,
   version: number,
-  outcome: VersionChange['outcome'],
+  outcome: VersionChange['outcome'] | 'stale',
 ): boolean {
   const text = entries.get(`v${version}`);
   if (text === undefined) return false;

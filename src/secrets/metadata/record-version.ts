@@ -4,10 +4,11 @@ import { isInterruption, isRecoverableOrFrozen } from '../../core/async/interrup
 import { retryWhileUnavailable } from '../../core/async/retry.ts';
 import { describeUnknown, isKnownError, isTransient } from '../../core/errors.ts';
 import { type KeyName, VaultPath } from '../../core/names/names.ts';
+import type { ReaderProgress } from '../../delivery/state.ts';
 import type { StepContext } from '../../engine/operation.ts';
 import type { MetadataChange, MetadataPatch, SecretMetadata } from '../../ports/vault.ts';
 import { WriteProgress } from '../write/write-step.ts';
-import { changePatch, failedChangePatch, type VersionChange } from './changes.ts';
+import { changePatch, failedChangePatch, staleReadPatch, type VersionChange } from './changes.ts';
 import { writtenDatesPatch } from './dates.ts';
 import { deliveredKeysPatch, retractedKeysPatch } from './delivered-keys.ts';
 import { historyOf } from './history.ts';
@@ -167,6 +168,22 @@ export async function retractVerifiedVersion(
   } catch (error) {
     if (!isRecoverableOrFrozen(error, context.call)) throw error;
     context.log.warn({ path, reason: describeUnknown(error) }, 'verified version not retracted');
+  }
+}
+
+/** After a read from a lagging standby, the cluster looks up to date, so only this record tells `status` and `sync`. */
+export async function recordStaleRead(
+  context: Pick<StepContext<never>, 'vault' | 'within' | 'call' | 'log'>,
+  readers: readonly ReaderProgress[],
+  { path, version }: { readonly path: VaultPath; readonly version?: number | undefined },
+): Promise<void> {
+  if (version === undefined || !readers.some(({ reason }) => reason?.code === 'standby-read')) return;
+  const call = context.within(retractTimeoutMs);
+  try {
+    await updateHistory({ vault: context.vault, call }, path, (each) => staleReadPatch(each, version));
+  } catch (error) {
+    if (!isRecoverableOrFrozen(error, context.call)) throw error;
+    context.log.warn({ path, reason: describeUnknown(error) }, 'possible stale read not recorded');
   }
 }
 

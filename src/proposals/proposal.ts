@@ -321,6 +321,8 @@ export const ApplyState = z.strictObject({
   isUnread: z.boolean().optional(),
   /** Whether no workload references the Secret yet. */
   isUnused: z.boolean().optional(),
+  /** When a removal's pull request was opened. Absent in journals from earlier releases. */
+  requestedAt: z.iso.datetime().optional(),
   /** The merge commit. */
   commit: CommitId,
   readers: z.array(ReaderProgress),

@@ -120,6 +120,11 @@ describe('removing a secret', () => {
       'it is still referenced by home/late',
     ],
     [
+      'someone has written to it since',
+      ({ vault }: GitHarness) => vault.overwrite('media/plex', { claim: 'y' }),
+      'v8 was written after the removal was requested. If nothing needs that value, delete the path in Vault yourself',
+    ],
+    [
       'a file that may refer to it can’t be read',
       (harness: GitHarness) =>
         harness.gitHost.put('kubernetes/chart.yaml', 'key: {{ .Values.folder }}/plex\n'),

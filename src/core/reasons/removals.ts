@@ -29,6 +29,11 @@ const uses = {
     { names, branch: text },
     (use) => `${use.names.join(', ')} on ${use.branch} can’t be read, and may refer to it`,
   ),
+  'written-since': withParameters(
+    { version: z.int() },
+    ({ version }) =>
+      `v${version} was written after the removal was requested. If nothing needs that value, delete the path in Vault yourself`,
+  ),
   'search-incomplete': 'the repository couldn’t be searched completely, and may refer to it',
 };
 

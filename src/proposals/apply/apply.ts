@@ -140,12 +140,15 @@ function areAllReadersVerified({ state, secretSync }: ApplyContext, path: VaultP
 
 /** The state in which the operation starts for a change that is in Git at `commit`. */
 export function stateAfterMerge(
-  { progress, object, path, sources }: ProposalRecord | ProposeState,
+  proposal: ProposalRecord | ProposeState,
   commit: CommitId,
   { applyMs, syncMs, settleMs }: Pick<ApplyState, 'applyMs' | 'syncMs' | 'settleMs'>,
 ): ApplyState {
+  const { progress, object, path, sources } = proposal;
+  const removal = progress.change === 'remove' &&
+    'openedAt' in proposal && { requestedAt: proposal.openedAt };
   const limits = { syncMs, rolloutMs: 0, settleMs, applyMs };
-  return { progress, object, path, sources, commit, readers: [], consumers: [], ...limits };
+  return { progress, object, path, sources, commit, readers: [], consumers: [], ...limits, ...removal };
 }
 
 type ApplyRequest = StartContext &

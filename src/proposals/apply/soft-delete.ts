@@ -9,6 +9,7 @@ import { dayMs } from '../../core/time.ts';
 import { otherHolder } from '../../delivery/inventory.ts';
 import { findOtherHolders } from '../../delivery/other-holders.ts';
 import { viewField } from '../../ports/fleet.ts';
+import type { SecretMetadata } from '../../ports/vault.ts';
 import { nameHolders } from '../../verdict/inventory-cards.ts';
 import { snapshotAt } from '../plan/repository.ts';
 import { type ApplyContext, type StepProgress, unverifiedStep } from '../proposal.ts';
@@ -35,14 +36,15 @@ export async function softDelete(
     const use =
       (await findUseInCluster(context, path, call)) ?? (await findUseInGit(context, gitops, path, call));
     if (use !== undefined) return unverifiedStep('unverifiable', { code: 'path-in-use', where, use });
-    const { currentVersion } = await retryWhileUnavailable(context.clock, call, () =>
+    const metadata = await retryWhileUnavailable(context.clock, call, () =>
       context.vault.metadata(path, call),
     );
+    const { currentVersion } = metadata;
     const versions = Array.from({ length: currentVersion }, (_, index) => index + 1);
     const lateUse = await retryWhileUnavailable(context.clock, call, async () => {
       // Check the cluster again right before deleting. An ExternalSecret may have started to read the path while the
       // repository was searched or Vault was unavailable.
-      const inUse = await findUseInCluster(context, path, call);
+      const inUse = (await findUseInCluster(context, path, call)) ?? findLaterWrite(context, metadata);
       if (inUse === undefined) await context.vault.deleteVersions(path, versions, call);
       return inUse;
     });
@@ -56,6 +58,17 @@ export async function softDelete(
     if (error.code === 'vault-missing') return { state: 'done', text: `${where} is already gone from Vault` };
     return unverifiedStep('failed', { code: 'delete-failed', where, error: error.problem });
   }
+}
+
+/** The review and the deployer can each take weeks, and nobody has agreed to delete a value from that time. */
+function findLaterWrite(
+  { state }: ApplyContext,
+  { currentVersion: version, versions }: SecretMetadata,
+): PathUse | undefined {
+  const { createdTime = '' } = versions.find((each) => each.version === version) ?? {};
+  return Date.parse(createdTime) > Date.parse(state.requestedAt ?? '')
+    ? { code: 'written-since', version }
+    : undefined;
 }
 
 async function findUseInCluster(

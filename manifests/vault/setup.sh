@@ -3,7 +3,8 @@
 # and run it. It is safe to run again. It uses the `bao` CLI if that is installed, and `vault` otherwise. Set BAO=vault
 # to override this.
 # It replaces the policies and roles of the bot and the worker. It leaves any other existing mount, policy or role
-# alone, and prints what differs. To follow your chart values instead of the defaults, use `chatelaine init vault`.
+# alone, and prints what differs or can't be read. To follow your chart values instead of the defaults, use
+# `chatelaine init vault`.
 #
 # If Vault runs outside the cluster, set these. They replace an existing Kubernetes auth configuration.
 #   KUBERNETES_HOST       the API server's URL
@@ -21,17 +22,21 @@ set -eu
 cd "$(dirname "$0")"
 if [ -n "${BAO:-}" ]; then bao=$BAO; elif command -v bao >/dev/null; then bao=bao; else bao=vault; fi
 
-# Stops the script if Vault gives no clear answer, so that an error can't lead to an overwrite.
-exists() {
+# Sets $state to present, absent or unknown. Only an absent path is written, so that an error can't lead to an overwrite.
+look_up() {
+  state=present
   found=$("$bao" read -format=table "$1" 2>&1) && return
-  case $found in *'No value found'*) return 1 ;; esac
-  echo "$found" >&2
-  exit 1
+  state=absent
+  case $found in *'No value found'*) return ;; esac
+  state=unknown
+  echo "Skipped $1, because it could not be read. If it is missing, run this script again with a token that can read it."
 }
 
 # Takes a path and FIELD=VALUE pairs. If the path exists, it only prints the fields that differ.
 create() {
-  exists "$1" || { "$bao" write "$@"; return; }
+  look_up "$1"
+  [ "$state" != absent ] || "$bao" write "$@"
+  [ "$state" = present ] || return 0
   path=$1
   shift
   for pair; do
@@ -41,7 +46,9 @@ create() {
 }
 
 create_policy() {
-  exists "sys/policies/acl/$1" || { "$bao" policy write "$1" "$1.hcl"; return; }
+  look_up "sys/policies/acl/$1"
+  [ "$state" != absent ] || "$bao" policy write "$1" "$1.hcl"
+  [ "$state" = present ] || return 0
   [ "$("$bao" policy read "$1" | rules)" = "$(rules <"$1.hcl")" ] || echo "Kept the policy $1, which differs from $1.hcl."
 }
 rules() { sed '/^ *#/d' | tr -d ' \n'; }

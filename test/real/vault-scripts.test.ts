@@ -31,10 +31,11 @@ afterAll(() => processes?.stop());
 const read = async (path: string) => (await asRoot('GET', path)).body.data;
 const login = () => ({ VAULT_ADDR: vault.address, VAULT_TOKEN: vault.rootToken });
 
-function run(script: string, ...args: string[]) {
+function run(script: string, args: string[] = [], token = vault.rootToken) {
   const { folder } = processes;
   const env = {
     ...login(),
+    VAULT_TOKEN: token,
     PATH: `${folder}:${process.env['PATH']}`,
     HOME: folder,
     BAO: vault.program,
@@ -76,6 +77,20 @@ test('init vault and setup.sh agree on the snapshot role, and keep the settings 
   expect(text).not.toContain('vault-snapshots');
   expect(await readAll()).toEqual(before);
   expect((await init()).text).toContain('✓ Vault is already set up');
+
+  const unreadable = ['auth/kubernetes/*', 'sys/policies/acl/*'].map(
+    (path) => `path "${path}" { capabilities = ["create", "update"] }`,
+  );
+  const policy = ['path "*" { capabilities = ["create", "read", "update", "sudo"] }', ...unreadable].join(
+    '\n',
+  );
+  await asRoot('POST', 'sys/policies/acl/blind', { policy });
+  const { auth } = (await asRoot('POST', 'auth/token/create', { policies: ['blind'] })).body;
+  expect(run('setup.sh', [], auth.client_token)).toEqual({
+    status: 0,
+    text: expect.stringContaining('Skipped auth/kubernetes/role/external-secrets'),
+  });
+  expect(await readAll()).toEqual(before);
 });
 
 function secret(name: string, values: Record<string, string>) {
@@ -105,7 +120,7 @@ function recover(action: string, objects: readonly object[]) {
   const provider = { vault: { server: vault.address, path: 'kv' } };
   const items = [{ kind: 'ClusterSecretStore', metadata: { name: 'vault' }, spec: { provider } }, ...objects];
   writeFileSync(join(processes.folder, 'objects.json'), JSON.stringify({ items }));
-  return run('recover-values.sh', action);
+  return run('recover-values.sh', [action]);
 }
 
 const reading = (property: string, more = {}) => ({

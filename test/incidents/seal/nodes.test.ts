@@ -5,7 +5,7 @@ import { checkForwarding } from '../../../src/clients/vault/forwarding.ts';
 import { fetchReplicas } from '../../../src/clients/vault/replicas.ts';
 import { plainText } from '../../../src/core/cards/card.ts';
 import { systemClock } from '../../../src/core/clock.ts';
-import { sealCard } from '../../../src/incidents/seal/cards.ts';
+import { instructions, sealCard } from '../../../src/incidents/seal/cards.ts';
 import { CutOffStandbys } from '../../../src/incidents/seal/cut-off.ts';
 import { updateSeals } from '../../../src/incidents/seal/incidents.ts';
 import { initialSealState, SealState } from '../../../src/incidents/seal/state.ts';
@@ -131,4 +131,12 @@ describe('a standby that is cut off', () => {
   ])('is not confused with one that %s', (_, polls) => {
     expect(watch(polls).incidents).toEqual([]);
   });
+});
+
+test('after a failed auto-unseal, a Service isn’t named as a pod to delete', () => {
+  const sealed = { name: 'vault', state: 'sealed', unsealKey: 'transit key' };
+  const addresses = new Map([['vault', 'http://vault.security.svc:8200']]);
+  expect(instructions([sealed], [], { addresses }).map((line) => plainText(line))).toContain(
+    'Check the Vault log for the cause, fix it, then restart Vault.',
+  );
 });

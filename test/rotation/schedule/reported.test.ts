@@ -4,6 +4,7 @@ import { expect, test } from 'vitest';
 import { ChatelaineError } from '../../../src/core/errors.ts';
 import { startDueRotations } from '../../../src/rotation/schedule/schedule.ts';
 import { externalSecret, objectName } from '../../support/fake-cluster.ts';
+import { fault } from '../../support/fake-vault.ts';
 import { canary, nightContext, openHarness, shownText } from '../../support/harness.ts';
 
 function withApp(locations = 'a=vault-only,b=vault-only') {
@@ -33,6 +34,29 @@ test('a refusal is reported once, and the key is rotated as soon as it is lifted
   declare();
   await night(31);
   expect(versions()).toBe(2);
+});
+
+test('refusals come first, then the paths that an outage hides, then the rotations', async () => {
+  const { harness } = withApp('a=shared');
+  const { vault, cluster } = harness;
+  const others = ['apps/fine', 'apps/hidden'];
+  for (const path of others) {
+    vault.put(path, { a: canary }, { 'chatelaine-locations': 'a=vault-only' }, 1);
+    cluster.add(externalSecret(path, [path]));
+  }
+  const metadata = vault.metadata.bind(vault);
+  vault.metadata = (path) =>
+    path === 'apps/hidden' ? Promise.reject(fault('vault-sealed')) : metadata(path);
+  const due = [...others, 'apps/web'].map((path) => ({
+    path,
+    key: 'a',
+    names: [path],
+    days: 30,
+    last: '',
+    due: '',
+  }));
+  await startDueRotations(nightContext(harness, 1), due);
+  expect(JSON.stringify(harness.messages[0][0].steps)).toMatch(/apps\/web.*apps\/hidden.*apps\/fine/);
 });
 
 test('another cause is news', async () => {

@@ -73,7 +73,7 @@ export class HealthCheck {
     return untilAborted(this.#pending, signal);
   }
 
-  /** Whether Vault failed the last write or login, as opposed to refusing it. A slow check counts for the next call. */
+  /** Whether Vault failed the last write, or else login, as opposed to refusing it. A slow check counts for the next call. */
   async failsWrites(signal: AbortSignal): Promise<boolean> {
     const check = this.fault(signal, this.#failsWrites ? pollWrite.retryMs : undefined);
     await waitAtMost(this.#options.connection.clock, pollWrite.waitMs, check);
@@ -101,15 +101,15 @@ export class HealthCheck {
     const began = this.#now();
     const noToken = await this.#errorOf((signal) => session.token(signal));
     if (noToken !== undefined) return this.#explain(noToken, loginCause);
-    const probe = { isAccepted: false };
+    const probe: { result?: Awaited<ReturnType<Session['probe']>> } = {};
     const notStored = await this.#errorOf(async (signal) => {
       // A second attempt keeps a single lost connection from being shown as an outage.
-      probe.isAccepted = await session.probe(signal).catch(() => session.probe(signal));
+      probe.result = await session.probe(signal).catch(() => session.probe(signal));
     });
     if (notStored !== undefined) return this.#explain(notStored, 'writes-failing');
-    if (probe.isAccepted && (!testsLogin || session.loggedInAt >= began)) return undefined;
+    if (probe.result !== 'refused' && (!testsLogin || session.loggedInAt >= began)) return undefined;
     const refused = await this.#errorOf((signal) => this.#logIn(signal));
-    return refused && this.#explain(refused, loginCause);
+    return refused && this.#explain(refused, loginCause, probe.result === 'stored');
   }
 
   async #logIn(signal: AbortSignal): Promise<void> {
@@ -133,8 +133,12 @@ export class HealthCheck {
   }
 
   /** A request that needs neither a login nor storage tells whether Vault fails altogether, or only as `cause` says. */
-  async #explain({ problem, status }: Failure, cause: VaultFault['cause']): Promise<VaultFault> {
-    this.#failsWrites = status === undefined ? cause === 'writes-failing' : status >= 500;
+  async #explain(
+    { problem, status }: Failure,
+    cause: VaultFault['cause'],
+    hasStored = false,
+  ): Promise<VaultFault> {
+    this.#failsWrites = !hasStored && (status === undefined ? cause === 'writes-failing' : status >= 500);
     if (status === 429) return { cause: 'rate-limited', why: problem };
     const { connection, address, namespace } = this.#options;
     return this.#limited(async (signal) => {

@@ -114,18 +114,18 @@ export class Session {
 
   /**
    * Makes Vault store something, by renewing the token. Only looks up a token that can't be renewed, or that is a
-   * person's. Returns false if Vault no longer accepts the token. Throws unless Vault answers.
+   * person's. Throws unless Vault answers.
    */
-  async probe(signal: AbortSignal): Promise<boolean> {
+  async probe(signal: AbortSignal): Promise<'stored' | 'read' | 'refused'> {
     const issued = this.#activeToken();
-    if (issued === undefined) return false;
+    if (issued === undefined) return 'refused';
     const mayRenew = issued.renewable && this.#auth.kind !== 'own-token' && this.#notRenewed !== issued;
-    if (mayRenew && (await renewToken(this.#connection, issued, signal)) !== undefined) return true;
+    if (mayRenew && (await renewToken(this.#connection, issued, signal)) !== undefined) return 'stored';
     this.#notRenewed = issued;
-    if ((await lookUpToken(this.#connection, issued.token, signal)) !== undefined) return true;
+    if ((await lookUpToken(this.#connection, issued.token, signal)) !== undefined) return 'read';
     // The next request logs in again.
     if (this.#issued === issued) this.#issued = undefined;
-    return false;
+    return 'refused';
   }
 
   /** Stops renewing, and revokes the token if the session logged in to get it. */

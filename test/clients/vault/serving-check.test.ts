@@ -103,3 +103,35 @@ test.each([
     expect(await client.adapter.vault.replicas(call())).toMatchObject([{ state }]);
   },
 );
+
+test.each([
+  ['stores a renewal', true, 'active'],
+  ['only looks up the token', false, 'standby'],
+])('after a failed login, a readable standby that %s', async (_what, renewable, state) => {
+  const auth = { client_token: 'token', accessor: 'a', lease_duration: 900, renewable, policies: [] };
+  const data = { ttl: 900, renewable, policies: [] };
+  const body = {
+    initialized: true,
+    sealed: false,
+    t: 3,
+    n: 5,
+    progress: 0,
+    ha_enabled: true,
+    version: '2.6.2',
+    auth,
+    data,
+  };
+  let failsLogins = false;
+  const standby = await startHttpStandIn('standby', ({ url }) =>
+    failsLogins && url.endsWith('/login')
+      ? { status: 500, body: { errors: ['failed'] } }
+      : { status: 200, body },
+  );
+  const client = await openWorld({ vault: { address: standby.url, replicas: [] } });
+  onTestFinished(() => client.close().then(() => standby.close()));
+  const { vault } = client.adapter;
+  expect(await vault.fault(call())).toBeUndefined();
+  failsLogins = true;
+  expect(await vault.fault(call(), 0)).toMatchObject({ cause: 'login-refused' });
+  expect(await vault.replicas(call())).toMatchObject([{ state }]);
+});

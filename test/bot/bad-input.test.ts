@@ -28,7 +28,7 @@ function effects(): readonly string[] {
       .filter(
         ({ url, body }) =>
           !url.includes('/leases') ||
-          !/"chatelaine.dev\/role":"(leader|incident|reminders|journal)"/.test(body),
+          !/"chatelaine.dev\/role":"(leader|incident|incident-data|reminders|journal)"/.test(body),
       )
       .map(({ method, server, url }) => `${method} ${server} ${url}`)
   );

@@ -5,7 +5,8 @@ import { appName, clusterSeed, vaultSeed } from '../bench/seed-rotations.ts';
 import { startBotWorld } from '../support/bot-world.ts';
 
 /** Reduces a request to its method and resource. Returns nothing for requests that depend on timing. */
-function summarize({ method, url, server }: Received): readonly string[] {
+function summarize({ method, url, server, headers, body }: Received): readonly string[] {
+  if (headers['x-chatelaine-request'] === 'leader' || (url + body).includes('incident-data')) return [];
   if (server === 'slack' || /watch=|labelSelector=|\/sys\/|freeze|leader/.test(url)) return [];
   const resource = /\/(?:v1\/kv|namespaces\/[^/]+)\/(\w+)(\/op)?/.exec(url);
   return resource === null ? [] : [`${method} ${resource[2] === undefined ? resource[1] : 'journal'}`];

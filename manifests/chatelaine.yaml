@@ -208,6 +208,7 @@ data:
     #   FOLDER      a directory on a volume that is independent of Vault's
     #   KEEP_COUNT  the number of recent snapshots to keep, whatever their age
     #   KEEP_DAYS   newer snapshots are always kept, so that frequent requests can't push out good ones
+    #   AUTH_MOUNT  the Kubernetes auth mount in the root namespace (default: kubernetes)
     #   BAO         the CLI: bao (default) or vault
     #   CLI_FOLDER  a directory for a copy of the CLI, if one is needed
     set -eu
@@ -217,7 +218,7 @@ data:
     export BAO_ADDR="$ADDRESS" VAULT_ADDR="$ADDRESS"
     
     # Keep both tokens out of the process list: one is read from a file, the other from the environment.
-    login() { "$bao" write -field=token auth/kubernetes/login role="${ROLE:-vault-snapshots}" jwt=@"$jwt"; }
+    login() { "$bao" write -field=token "auth/${AUTH_MOUNT:-kubernetes}/login" role="${ROLE:-vault-snapshots}" jwt=@"$jwt"; }
     token=$(login) || {
       status=$?
       [ "$status" -eq 126 ] || exit "$status"

@@ -31,6 +31,7 @@ const Snapshots = z.strictObject({
   image: text.min(1),
   program: z.enum(['bao', 'vault']),
   role: text.min(1),
+  authMount: text.optional(),
   schedule: text.min(1),
   keepCount: z.int().min(1).max(10_000),
   keepDays: z.int().min(1).max(10_000),

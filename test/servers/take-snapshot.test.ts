@@ -151,3 +151,12 @@ test('runs a copy of a CLI that the kernel refuses to start because of its file 
   await writeFile(cli, (await readFile(cli, 'utf8')).replace('set -eu', `[ "$0" != ${cli} ] || exit 126`));
   expect((await take({ CLI_FOLDER: folder })).stdout).toContain('took vault-');
 });
+
+test.each([
+  ['', 'kubernetes'],
+  ['k8s/prod', 'k8s/prod'],
+])('with AUTH_MOUNT=%s, logs in at %s', async (given, mount) => {
+  await standIn(whole);
+  await take({ AUTH_MOUNT: given });
+  expect(await readFile(join(folder, 'calls'), 'utf8')).toContain(` auth/${mount}/login `);
+});

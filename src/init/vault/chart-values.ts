@@ -10,6 +10,8 @@ export const snapshotsName = 'vault-snapshots';
 
 const plainName = /^\w[\w.-]{0,252}$/;
 
+const plainPath = /^\w[\w.-]{0,99}(?:\/\w[\w.-]{0,99}){0,4}$/;
+
 const plainAudience = /^\w[\w.:/@-]{0,252}$/;
 
 /** Threat: the values end up in API paths and in commands that an admin pastes, so only plain names are used. */
@@ -33,5 +35,8 @@ export function readChartSettings(values: PlainMap, isMainVault: boolean): Chart
   const name = read('snapshots.role', snapshotsName);
   const account = read('config.recovery.snapshots.cronJob', snapshotsName);
   const namespace = read('config.recovery.snapshots.namespace', snapshotsName);
-  return name && account && namespace ? { ...common, snapshots: { name, account, namespace } } : common;
+  const login = read('snapshots.authMount', 'kubernetes', plainPath);
+  return name && account && namespace && login
+    ? { ...common, snapshots: { login, name, account, namespace } }
+    : common;
 }

@@ -23,7 +23,12 @@ export interface ChartSettings {
   /** The bot's ServiceAccount. Default: chatelaine. */
   readonly account?: string | undefined;
   /** The snapshot Job's role. Absent if the chart takes no snapshots of this Vault. */
-  readonly snapshots?: { readonly name: string; readonly account: string; readonly namespace: string };
+  readonly snapshots?: {
+    readonly login: string;
+    readonly name: string;
+    readonly account: string;
+    readonly namespace: string;
+  };
   /** The keys of the values that were ignored, such as those with a Flux variable. */
   readonly unreadValues?: readonly string[];
 }

@@ -267,11 +267,9 @@ export function checkVaultSettings({
   ];
 }
 
-/** The snapshot Job always logs in at this mount, in the root namespace. */
-const snapshotLogin = 'kubernetes';
-
-function sharesSnapshotLogin({ login, vaultNamespace }: VaultSetupTarget): boolean {
-  return login === snapshotLogin && vaultNamespace === undefined;
+/** Another mount may belong to another cluster. Only the root namespace has snapshots. */
+function sharesSnapshotLogin({ login, vaultNamespace, snapshots }: VaultSetupTarget): boolean {
+  return login === snapshots?.login && vaultNamespace === undefined;
 }
 
 /** The snapshot Job's role, and the policy in manifests/vault/vault-snapshots.hcl. */
@@ -280,7 +278,7 @@ function snapshotSettings({ snapshots, audience = 'vault' }: VaultSetupTarget): 
   const path = 'sys/storage/raft/snapshot';
   const token = { token_type: 'batch', token_ttl: '20m' };
   const role = roleSetting(
-    { login: snapshotLogin, audience },
+    { login: snapshots.login, audience },
     { ...snapshots, owner: 'snapshot Job', policy: snapshotsName, token },
   );
   const policy = policySetting(
@@ -317,8 +315,13 @@ function describeOmissions(target: VaultSetupTarget): readonly string[] {
   if (target.snapshots === undefined || sharesSnapshotLogin(target)) return unread;
   return [
     ...unread,
-    `▲ Unlike the bot, the snapshot Job logs in at ${snapshotLogin}/ in the root namespace. Unless its role exists, set up Kubernetes auth for this cluster there, and run:`,
+    `▲ Unlike the bot, the snapshot Job logs in at ${target.snapshots.login}/ in the root namespace. Unless its role exists, set up Kubernetes auth for this cluster there, and run:`,
     ...snapshotSettings(target).map(({ command }) => renderShellCommand(command)),
+    ...(target.vaultNamespace === undefined
+      ? [
+          `To use the bot’s auth mount instead, set the chart value snapshots.authMount to ${target.login}, and run this command again.`,
+        ]
+      : []),
     '',
   ];
 }

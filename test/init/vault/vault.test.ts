@@ -287,3 +287,26 @@ test('a Flux variable that no policy depends on needs no value', async () => {
   onTestFinished(() => own.remove());
   expect((await own.init({}, { words: ['vault', '--yes'] })).text).toContain('role/chatelaine-restore-own ');
 });
+
+test.each([
+  ['', 'kubernetes', true],
+  ['prod', 'prod', false],
+])('with snapshots.authMount “%s”, the role is at %s', async (authMount, mount, isAdvised) => {
+  const config = { vault: { auth: { kubernetes: { mount: 'prod' } } } };
+  const { text } = await initWith({ snapshots: { enabled: true, authMount }, config }, { words });
+  expect(text).toContain(`auth/${mount}/role/vault-snapshots`);
+  expect(text.includes('snapshots.authMount to prod')).toBe(isAdvised);
+});
+
+test.each([
+  ['sys/storage/*', '▲'],
+  ['sys/+/raft/snapshot', '▲'],
+  ['sys/health', '✗'],
+])('keeps a snapshot policy for %s, and marks it %s', async (granted, mark) => {
+  const path = 'sys/policies/acl/vault-snapshots';
+  const policy = `path "${granted}" { capabilities = ["read"] }`;
+  await setting(path, { policy });
+  const role = granted.replaceAll(/\W/g, '');
+  expect((await initWith({ snapshots: { enabled: true, role } })).text).toContain(`${mark} Keeping ${path}`);
+  expect(await setting(path)).toMatchObject({ policy });
+});

@@ -42,6 +42,9 @@ spec:
                 - { name: ADDRESS, value: {{ required "snapshots.address is required: the URL of the active Vault node, such as http://vault-active.NAMESPACE.svc:8200" $.Values.snapshots.address }} }
                 - { name: BAO, value: {{ $.Values.snapshots.program }} }
                 - { name: ROLE, value: {{ $.Values.snapshots.role }} }
+                {{- with $.Values.snapshots.authMount }}
+                - { name: AUTH_MOUNT, value: {{ . | quote }} }
+                {{- end }}
                 - { name: FOLDER, value: /snapshots }
                 - { name: KEEP_COUNT, value: {{ $.Values.snapshots.keepCount | quote }} }
                 - { name: KEEP_DAYS, value: {{ $.Values.snapshots.keepDays | quote }} }

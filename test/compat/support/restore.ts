@@ -1,7 +1,7 @@
 /* Puts the stored data of a release back into the mock servers, as an upgraded bot would find it. */
 import type { KubeObject } from '../../../playground/kubernetes/api/kube-object.ts';
 import type { World } from '../../../playground/world.ts';
-import { hasRecord, signatureAnnotation, signatureFor, withAnnotation } from './leases.ts';
+import { hasRecord, roleOf, signatureAnnotation, signatureFor, withAnnotation } from './leases.ts';
 import type { MessageSample, Release } from './releases.ts';
 
 export class Restorer {
@@ -57,6 +57,8 @@ export class Restorer {
 
   /** The API server assigns a new uid, so the record is signed again. */
   lease(frozen: KubeObject): void {
+    // It identifies the Vault that was frozen, so the bot would rightly take this mock for another one.
+    if (roleOf(frozen) === 'incident-data') return;
     const { kubernetes } = this.#world;
     const { name, namespace, labels, annotations } = frozen.metadata;
     const created = kubernetes.put(

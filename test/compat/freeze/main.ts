@@ -13,7 +13,7 @@ import type { JsonSchema } from '../support/json-schema.ts';
 import { roleOf } from '../support/leases.ts';
 import { describeMetrics } from '../support/metrics.ts';
 import { locksByOperation, namesWritten, recordLeases } from '../support/observations.ts';
-import { collectRecordFormats, listOperations, version } from '../support/product.ts';
+import { collectRecordFormats, listOperations, unsampledFormats, version } from '../support/product.ts';
 import {
   type ClustersSample,
   type McpTool,
@@ -105,7 +105,7 @@ async function freezeStoredData(program: Bundle, withClusters: readonly string[]
     await installation.run('/secret leaked network/envoy-gateway --confirm', people.admin);
     const isStored = (role: string): boolean => installation.leases().some((lease) => roleOf(lease) === role);
     setControllerRunning(world.kubernetes, false);
-    for (const role of formats.keys())
+    for (const role of formats.keys().filter((each) => !unsampledFormats().has(each)))
       await eventually(`the scenario to store a ${role} record`, () => isStored(role));
     save('about', { version, frozenAt: new Date().toISOString(), keys });
     save('stored/leases', stored.sampleLeases(installation));

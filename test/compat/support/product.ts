@@ -12,7 +12,10 @@ import { parseCommand } from '../../../src/dispatcher/arguments/parse.ts';
 import { journals } from '../../../src/engine/journal/entry.ts';
 import { type RecordKind, RecordStore } from '../../../src/engine/records/records.ts';
 import { fromStored, storedNamesOf, toStored } from '../../../src/engine/records/stored-names.ts';
+import { dataConfirmation } from '../../../src/incidents/data/open-losses.ts';
 import type { Lease } from '../../../src/ports/leases.ts';
+import { monthlyThread } from '../../../src/rotation/schedule/monthly-thread.ts';
+import { scheduleProblems } from '../../../src/rotation/schedule/reported.ts';
 import { PendingValues } from '../../../src/secrets/values/pending.ts';
 import { FakeLeases } from '../../support/fake-leases.ts';
 import { recordsIn } from '../../support/records.ts';
@@ -119,7 +122,7 @@ export interface RecordFormat {
  * private to their feature, so they can't be imported.
  */
 export function collectRecordFormats(): { formats: ReadonlyMap<string, RecordFormat>; stop(): void } {
-  const formats = new Map([[journals.role, formatOf(journals)]]);
+  const formats = new Map([[journals.role, formatOf(journals)], ...unsampledFormats()]);
   const original = RecordStore.prototype.of;
   RecordStore.prototype.of = function (this: RecordStore, kind: RecordKind<unknown>) {
     if (!formats.has(kind.role)) formats.set(kind.role, formatOf(kind));
@@ -131,6 +134,15 @@ export function collectRecordFormats(): { formats: ReadonlyMap<string, RecordFor
       RecordStore.prototype.of = original;
     },
   };
+}
+
+/** The records that only a scheduled rotation or a data loss writes. A release has their schemas, but no sample. */
+export function unsampledFormats(): ReadonlyMap<string, RecordFormat> {
+  return new Map([
+    [dataConfirmation.role, formatOf(dataConfirmation)],
+    [monthlyThread.role, formatOf(monthlyThread)],
+    [scheduleProblems.role, formatOf(scheduleProblems)],
+  ]);
 }
 
 function formatOf<T>(kind: RecordKind<T>): RecordFormat {

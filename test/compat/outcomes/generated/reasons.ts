@@ -14,7 +14,7 @@ export const reasons: readonly Reason[] = [
     kind: 'failed',
     why: 'A deliberate override kept a change unverified, and a leak open.',
     until: '0.4.0',
-    history: /secret \w+ shop\b[^;]*$/,
+    history: /secret (?:rotate|set|sync|undo|status|leaked) shop\b[^;]*$/,
     changes: anyOf(
       /exitCode: [13] → 0/,
       /result\.outcome: (?:partial|failed) → done/,
@@ -35,7 +35,7 @@ export const reasons: readonly Reason[] = [
     why: 'A deliberate override kept a change on the to-do list.',
     until: '0.4.0',
     history: /secret (?:rotate|set) shop\b.*; secret todo\b[^;]*$/,
-    changes: /^result\.todo\[\]: undelivered → \(none\)$/,
+    changes: anyOf(/result\.todo\[\]: undelivered → \(none\)/, /exitCode: 3 → 0/),
   },
   {
     kind: 'reported-something-false',
@@ -47,10 +47,25 @@ export const reasons: readonly Reason[] = [
   {
     kind: 'listed-exception',
     changelog: 'A leaked version stays readable until its replacement is',
-    why: 'Running pods don’t prove an entered value, or one that someone else wrote, so its old versions stay.',
+    why: 'Running pods don’t prove an entered value, so its old versions stay.',
     until: '0.4.0',
-    history: /secret leaked /,
+    history: /secret leaked .*; secret set [^;]*$/,
     changes: /^deletions\[\]: deleted → \(none\)$/,
+  },
+  {
+    kind: 'listed-exception',
+    changelog: 'A leaked version stays readable until its replacement is',
+    why: 'Someone else’s write may have replaced the path’s shared or external key, so the versions before it stay.',
+    until: '0.4.0',
+    history: /secret leaked (?:media\/sonarr|finance\/ledger) --confirm[^;]*$/,
+    changes: /^deletions\[\]: deleted → \(none\)$/,
+  },
+  {
+    kind: 'only-adds',
+    why: 'A to-do item says that a pinned version blocks its rotation.',
+    until: '0.4.0',
+    history: /secret (?:todo|list|status) media\b[^;]*$/,
+    changes: /^result\.todo\[\]\.blockedBy: \(none\) → no-reader-updates$/,
   },
   {
     kind: 'reported-something-false',

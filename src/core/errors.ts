@@ -107,6 +107,8 @@ export interface ErrorDetails {
   readonly cluster?: string;
   /** The pages on which the user can follow `next`. */
   readonly links?: readonly { readonly label: string; readonly url: string }[];
+  /** The page or section in `docs` that explains the rule behind the error. */
+  readonly guide?: string;
 }
 
 /**
@@ -131,6 +133,7 @@ export class ChatelaineError extends Error implements ErrorDetails {
   readonly retryAt?: number;
   readonly cluster?: string;
   readonly links?: ErrorDetails['links'];
+  readonly guide?: string;
 
   constructor(fault: ErrorDetails) {
     super(`${fault.activity}: ${fault.problem}`);
@@ -149,6 +152,7 @@ export class ChatelaineError extends Error implements ErrorDetails {
     if (fault.retryAt !== undefined) this.retryAt = fault.retryAt;
     if (fault.cluster !== undefined) this.cluster = fault.cluster;
     if (fault.links?.length) this.links = fault.links;
+    if (fault.guide !== undefined) this.guide = fault.guide;
   }
 }
 
@@ -165,6 +169,7 @@ export function amendError(error: ChatelaineError, change: Partial<ErrorDetails>
     ...details,
     cluster: error.cluster,
     links: error.links,
+    guide: error.guide,
     next: adviceOf(error),
     ...change,
   });

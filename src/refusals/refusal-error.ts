@@ -1,6 +1,7 @@
 /** The error that reports a refusal. */
 
 import { ChatelaineError } from '../core/errors.ts';
+import { guideFor } from './guides.ts';
 import type { Refusal } from './refusal.ts';
 import { describeRefusal } from './refusal-text.ts';
 
@@ -9,7 +10,13 @@ export class RefusalError extends ChatelaineError {
 
   /** `activity` is the action in progress, such as `rotating media/jellyfin`. */
   constructor(refusal: Refusal, activity: string) {
-    super({ code: 'not-rotatable', activity, state: 'Nothing was changed.', ...describeRefusal(refusal) });
+    super({
+      code: 'not-rotatable',
+      activity,
+      state: 'Nothing was changed.',
+      guide: guideFor(refusal.code),
+      ...describeRefusal(refusal),
+    });
     this.refusal = refusal;
   }
 }

@@ -102,6 +102,11 @@ test('the README links to every page of the manual, and CONTRIBUTING.md to those
   expect(current.filter((name) => !listOf(name).includes(`(docs/${name})`))).toEqual([]);
 });
 
+test('every page opens with a paragraph that introduces it', () => {
+  const current = pagesBelow('docs').filter((page) => movedTo(page.slice('docs/'.length)) === undefined);
+  expect(current.filter((page) => !/^# .+\n\n(?!#|\||```)/.test(fileText(page)))).toEqual([]);
+});
+
 /** Returns the link of a page that only points to another one. */
 function movedTo(page: string): string | undefined {
   return /^Moved to \[.+\]\((.+)\)/.exec(fileText(`docs/${page}`))?.[1];

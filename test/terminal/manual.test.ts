@@ -3,8 +3,11 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { commands } from '../../commands/index.ts';
 import { plainText } from '../../src/core/cards/card.ts';
+import { errorCard } from '../../src/core/cards/error-card.ts';
 import { packagedFilesNote } from '../../src/core/cards/packaged-files.ts';
+import { amendError } from '../../src/core/errors.ts';
 import { planCard } from '../../src/dispatcher/plan/cards.ts';
+import { RefusalError } from '../../src/refusals/refusal-error.ts';
 import { renderCard, renderDetails } from '../../src/slack/render/render.ts';
 import { lookUpManual, readManual } from '../../src/terminal/manual.ts';
 import { toolResult } from '../../src/terminal/mcp/tools.ts';
@@ -44,6 +47,13 @@ test('the image has the listed pages that are outside docs', () => {
   const pages = readManual(root)?.match(/^\w+\.md/gm) ?? [];
   expect(readFileSync(join(root, 'Dockerfile'), 'utf8')).toContain(`COPY ${pages.join(' ')} /\n`);
   for (const page of pages) expect(readFileSync(join(root, '.dockerignore'), 'utf8')).toContain(`!${page}\n`);
+});
+
+test('a refusal links to its rule', () => {
+  const error = new RefusalError({ code: 'password-decoded', reader: 'media/web' }, 'rotating');
+  expect(errorCard(amendError(error, {})).details).toEqual([
+    'For more information, see docs/special-cases.md#decoded-values.',
+  ]);
 });
 
 test('a question links to its rule', () => {

@@ -10,6 +10,7 @@ import {
   storedMentions,
   type Text,
 } from './card.ts';
+import { guideLine } from './packaged-files.ts';
 
 /** An error, or the parts of an error that a record stores. */
 type ErrorText = Pick<ChatelaineError, 'problem' | 'state' | 'next'> & {
@@ -40,6 +41,7 @@ export function errorCard(error: ChatelaineError, requestId?: string, notDone?: 
     lines: title === undefined ? [formatMarkup(state), adviceLine(error)] : errorLines(error),
     requestId,
     ...(error.links && { links: error.links }),
+    ...(error.guide !== undefined && { details: [guideLine(error.guide)] }),
   };
 }
 

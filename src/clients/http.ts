@@ -151,6 +151,7 @@ export class Transport {
   readonly #tls: TlsSettings;
   readonly #proxy: HttpProxy | undefined;
   #agent: Dispatcher;
+  #isClosed = false;
 
   /** A string is the same as `{ ca }`. */
   constructor(tls: TlsSettings | string = {}, proxy?: HttpProxy) {
@@ -185,6 +186,7 @@ export class Transport {
    * keep-alive connection to a sealed Vault node would keep sending every request to that node.
    */
   reconnect(): void {
+    if (this.#isClosed) return;
     const old = this.#agent;
     this.#agent = this.#open();
     old.close().catch(() => undefined);
@@ -192,6 +194,7 @@ export class Transport {
 
   /** Closes all connections, including those with requests in progress. */
   async close(): Promise<void> {
+    this.#isClosed = true;
     await this.#agent.destroy();
   }
 }

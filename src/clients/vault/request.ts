@@ -2,6 +2,7 @@
 
 import nodeVault from 'node-vault';
 import type { Clock } from '../../core/clock.ts';
+import type { ChatelaineError } from '../../core/errors.ts';
 import type { VaultMount, VaultPath } from '../../core/names/names.ts';
 import { exchange, type HttpResponse, isServerError, type NoResponse, type Transport } from '../http.ts';
 import { isRedirect, isSealed, noResponseError, type RequestInfo } from './errors.ts';
@@ -96,7 +97,11 @@ export function sendRequest(
     timeoutMs,
     isRepeatable: request.method === 'GET' || info.isRepeatable === true,
     isTransient,
-    toFault: (error: NoResponse) => noResponseError(info, error),
+    toFault(error: NoResponse): ChatelaineError {
+      // A dead node closes no connection, so each idle one would make another request time out.
+      if (error.isSent) transport.reconnect();
+      return noResponseError(info, error);
+    },
   };
   return exchange(options, caller, async (signal) => {
     for (let attempt = 1; ; attempt += 1) {

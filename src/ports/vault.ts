@@ -360,7 +360,7 @@ export type RaftStatus =
   | { readonly state: 'unknown'; readonly why: string };
 
 export interface RaftPeer {
-  /** The Raft node ID, which the Vault chart sets to the pod's name. */
+  /** The Raft node ID, or the pod's name if the ID is random. */
   readonly name: string;
   readonly role: 'leader' | 'voter' | 'non-voter';
   /** Whether Vault's autopilot considers the peer healthy. */

@@ -15,6 +15,7 @@ export const raftPath = 'sys/storage/raft/autopilot/state';
 
 const Server = z.object({
   name: z.string().max(128),
+  address: z.string().catch(''),
   status: z.enum(['leader', 'voter', 'non-voter']).catch('non-voter'),
   healthy: z.boolean(),
   last_index: z.number().nonnegative(),
@@ -77,11 +78,16 @@ function toRaftStatus({ leader, failure_tolerance, servers }: z.infer<typeof Sta
   return { state: 'known', mayLose: failure_tolerance, peers };
 }
 
-/** Names the peer by its node ID, which is the pod name if Vault was installed with its Helm chart. */
+/** Unless the Vault chart has `setNodeId`, a node's ID is random, and only its address has the pod's name. */
+function nameOf(id: string, address: string): string {
+  const pod = /^[a-z][a-z\d-]{0,58}-\d{1,3}(?=\.)/.exec(address)?.[0];
+  return pod !== undefined && z.guid().safeParse(id).success ? pod : id;
+}
+
 function toPeer(id: string, server: z.infer<typeof Server>, newest: number): RaftPeer {
   const silentMs = parseDuration(server.last_contact);
   return {
-    name: id,
+    name: nameOf(id, server.address),
     role: server.status,
     healthy: server.healthy,
     entriesBehind: Math.max(0, newest - server.last_index),

@@ -43,6 +43,16 @@ describe('the Raft state', () => {
     });
   });
 
+  const random = '51be338e-5bbe-0e84-1c4a-04553f8f1d41';
+  test.each([
+    [random, 'vault-1.vault-internal:8201', 'vault-1'],
+    [random, '10.0.0.1:8201', random],
+    ['attic', 'vault-1.vault-internal:8201', 'attic'],
+  ])('names the peer %s at %s as %s', async (id, address, name) => {
+    const data = { failure_tolerance: 0, leader: id, servers: { [id]: server({ address }) } };
+    expect(await read(200, { data })).toMatchObject({ peers: [{ name }] });
+  });
+
   test.each([
     [400, { errors: ['raft storage is not in use'] }, 'Vault doesn’t use Raft storage'],
     [404, { errors: ['1 error occurred:\n\t* unsupported path\n\n'] }, 'Vault doesn’t use Raft storage'],

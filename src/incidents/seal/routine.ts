@@ -5,8 +5,8 @@ import { isWorking, type ObservedReplica, type SealState } from './state.ts';
 /** With Raft's default timings, an election can take 15 seconds. */
 const maxLeaderlessMs = 30_000;
 
-/** How long a pod may take to be scheduled, get its volume and start. */
-const maxRestartMs = 3 * 60_000;
+/** How long a pod may take to be scheduled, get its volume and start. A failed auto-unseal must be announced within two minutes. */
+const maxRestartMs = 90_000;
 
 /** A node with auto-unseal reports that it is sealed while it starts or stops. */
 const maxSealedMs = 15_000;

@@ -92,12 +92,12 @@ describe('with auto-unseal', () => {
     const polls: Poll[] = [
       [0, 'ASS'],
       [1, 'ASU'],
-      [170, 'ASE'],
-      [175, 'AUS'],
-      [300, 'ASS'],
-      [301, 'USS'],
-      [320, 'UAS'],
-      [400, 'SAS'],
+      [80, 'ASE'],
+      [85, 'AUS'],
+      [170, 'ASS'],
+      [171, 'USS'],
+      [190, 'UAS'],
+      [250, 'SAS'],
     ];
     expect(after(polls, key).incidents).toEqual([]);
   });
@@ -107,16 +107,16 @@ describe('with auto-unseal', () => {
       'a node that doesn’t return',
       [
         [0, 'ASU'],
-        [181, 'ASU'],
+        [91, 'ASU'],
       ],
     ],
     [
       'a node that keeps restarting',
       [
         [0, 'ASU'],
-        [100, 'ASE'],
-        [101, 'ASU'],
-        [181, 'ASU'],
+        [50, 'ASE'],
+        [51, 'ASU'],
+        [91, 'ASU'],
       ],
     ],
     [

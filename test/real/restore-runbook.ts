@@ -29,6 +29,7 @@ export async function followRestoreRunbook({ lost, nodes, snapshot, folder }: Re
     VAULT_0: nodes[0].address,
     VAULT_1: nodes[1].address,
     VAULT_2: nodes[2].address,
+    JOIN_URL: nodes[0].address,
     SNAPSHOT: snapshot,
     ADMIN_TOKEN: lost.rootToken,
   };

@@ -62,7 +62,7 @@ export default defineConfig({
           ...onMocks,
           name: 'unit',
           include: ['test/**/*.test.ts'],
-          exclude: ['test/{real,pods,bench,package}/**', ...slow],
+          exclude: ['test/{real,pods,reference,bench,package}/**', ...slow],
         },
       },
       { extends: true, test: { ...onMocks, name: 'scenarios', include: slow } },
@@ -95,6 +95,15 @@ export default defineConfig({
       {
         extends: true,
         test: { name: 'tutorial', include: ['test/pods/tutorial/*.test.ts'], testTimeout: 900_000 },
+      },
+      {
+        extends: true,
+        test: {
+          name: 'reference',
+          include: ['test/reference/*.test.ts'],
+          testTimeout: 1_200_000,
+          hookTimeout: 1_200_000,
+        },
       },
     ],
   },

@@ -64,7 +64,7 @@ function chosen(names: readonly string[]): readonly Target[] {
       `no server is called ${unknown}; there are ${targets.map(({ name }) => name).join(', ')}`,
     );
   }
-  return names.length === 0 ? targets : targets.filter(({ name }) => names.includes(name));
+  return targets.filter(({ name, isOptional }) => (names.length === 0 ? !isOptional : names.includes(name)));
 }
 
 /** Installs the targets that conda-forge has. A target that fails to install is left for the Go build. */

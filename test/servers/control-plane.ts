@@ -16,6 +16,7 @@ import { until } from './until.ts';
  * there, so the cluster needs no kube-proxy.
  */
 export const serviceAddress = '10.0.0.1';
+export const serviceRange = '10.0.0.0/24';
 
 /** A Kubernetes API server with etcd and the controllers that rollouts need. It starts no kubelet. */
 export interface ControlPlane {
@@ -36,22 +37,43 @@ export const auditedUser = {
   log: 'audit.log',
 };
 
-/** Starts etcd, kube-apiserver and kube-controller-manager. Resolves when the API server is ready. */
-export async function startControlPlane(processes: Processes, forPods = false): Promise<ControlPlane> {
+/**
+ * Starts etcd, kube-apiserver and kube-controller-manager. Resolves when the API server is ready. A cluster with
+ * kube-proxy passes `nodeAddress`: the API server then listens there, Services get endpoints, and claims get volumes.
+ */
+export async function startControlPlane(
+  processes: Processes,
+  forPods = false,
+  nodeAddress?: string,
+): Promise<ControlPlane> {
+  const hasProxy = nodeAddress !== undefined;
   const [client, peer] = [await freePort(), await freePort()];
-  const [host, port] = forPods ? [serviceAddress, 443] : ['127.0.0.1', await freePort()];
+  const [host, port] = forPods
+    ? [nodeAddress ?? serviceAddress, hasProxy ? 6443 : 443]
+    : ['127.0.0.1', await freePort()];
   const store = await startEtcd(processes, client, peer);
   const adminToken = randomBytes(16).toString('hex');
-  const { cert: ca, key } = makeCertificate(host);
+  const { cert: ca, key } = makeCertificate(host, {
+    otherNames: hasProxy ? [serviceAddress, 'kubernetes.default.svc'] : [],
+  });
   const caFile = join(processes.folder, 'apiserver.crt');
   await writeFile(caFile, ca);
-  const apiServer = await startApiServer(processes, { store, host, port, forPods, adminToken, caFile, key });
+  const apiServer = await startApiServer(processes, {
+    store,
+    host,
+    port,
+    forPods,
+    hasProxy,
+    adminToken,
+    caFile,
+    key,
+  });
   const url = `https://${host}:${port}`;
   await waitUntilReady(url, { ca, adminToken, check: apiServer.check });
   const admin = kubeConfig({ url, ca, token: adminToken });
   const adminFile = join(processes.folder, 'admin.kubeconfig');
   await writeFile(adminFile, admin.exportConfig(), { mode: 0o600 });
-  await startControllerManager(processes, adminFile, forPods);
+  await startControllerManager(processes, adminFile, { forPods, hasProxy });
   return { url, ca, caFile, admin, adminToken, adminFile };
 }
 
@@ -94,6 +116,7 @@ interface ApiServer {
   readonly host: string;
   readonly port: number;
   readonly forPods: boolean;
+  readonly hasProxy: boolean;
   readonly adminToken: string;
   /**
    * The serving certificate and its key. The API server would otherwise generate RSA keys, which are slow to create
@@ -105,7 +128,7 @@ interface ApiServer {
 
 async function startApiServer(
   processes: Processes,
-  { store, host, port, forPods, adminToken, caFile, key }: ApiServer,
+  { store, host, port, forPods, hasProxy, adminToken, caFile, key }: ApiServer,
 ): Promise<Running> {
   const keys = generateKeyPairSync('ec', {
     namedCurve: 'P-256',
@@ -138,7 +161,7 @@ async function startApiServer(
       `--bind-address=${host}`,
       `--advertise-address=${host}`,
       `--secure-port=${port}`,
-      '--service-cluster-ip-range=10.0.0.0/24',
+      `--service-cluster-ip-range=${serviceRange}`,
       '--authorization-mode=RBAC',
       // Each plugin waits for a controller that doesn't run: one that removes a new node's taint, or one that writes a
       // root CA ConfigMap into each namespace.
@@ -150,7 +173,7 @@ async function startApiServer(
       `--token-auth-file=${file('tokens.csv')}`,
       `--audit-policy-file=${file('audit.json')}`,
       `--audit-log-path=${file(auditedUser.log)}`,
-      '--endpoint-reconciler-type=none',
+      `--endpoint-reconciler-type=${hasProxy ? 'lease' : 'none'}`,
       // This feature adds overhead to every request, and no test client needs throttling.
       '--enable-priority-and-fairness=false',
     ],
@@ -174,7 +197,7 @@ async function waitUntilReady(
 async function startControllerManager(
   processes: Processes,
   kubeconfig: string,
-  forPods: boolean,
+  { forPods, hasProxy }: Pick<ApiServer, 'forPods' | 'hasProxy'>,
 ): Promise<void> {
   const controllers = [
     'deployment-controller',
@@ -192,6 +215,9 @@ async function startControllerManager(
           'cronjob-controller',
           'resourcequota-controller',
         ]
+      : []),
+    ...(hasProxy
+      ? ['endpoints-controller', 'endpointslice-controller', 'persistentvolume-binder-controller']
       : []),
   ];
   processes.start({

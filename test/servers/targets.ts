@@ -42,6 +42,8 @@ export interface Target {
   readonly filesVariable?: string;
   /** The duration of a cold build on two cores, shown as an estimate. */
   readonly minutes: number;
+  /** `npm run servers` only prepares the target if it is named, because `.ci/run` doesn't need it. */
+  readonly isOptional?: true;
 }
 
 const strip = '-s -w';
@@ -421,5 +423,28 @@ export const targets: readonly Target[] = [
     ],
     files: [],
     minutes: 0,
+  },
+  {
+    name: 'coredns',
+    version: '1.8.4',
+    conda: ['coredns=1.8.4'],
+    programs: [{ name: 'coredns', variable: 'CHATELAINE_TEST_COREDNS' }],
+    files: [],
+    minutes: 0,
+    isOptional: true,
+  },
+  {
+    name: 'network-policies',
+    version: '2.1.0',
+    module: {
+      path: 'github.com/cloudnativelabs/kube-router/v2',
+      version: 'v2.1.0',
+      sum: 'h1:xWsptKtmZ44L+NjwFKoFAFlVdxCz8fka9A/eYJe95Ok=',
+    },
+    ldflags: strip,
+    programs: [{ name: 'network-policies', variable: 'CHATELAINE_TEST_NETWORK_POLICIES' }],
+    files: [],
+    minutes: 1,
+    isOptional: true,
   },
 ];

@@ -26,9 +26,9 @@ export async function startVault(processes: Processes, configuration: string, ho
 }
 
 /** Starts HashiCorp Vault in memory with the audit log that manifests/ requires. Resolves when it is unsealed. */
-export async function startHashicorpVault(processes: Processes): Promise<Vault> {
+export async function startHashicorpVault(processes: Processes, host?: string): Promise<Vault> {
   const program = await programPath('vault');
-  const vault = await startDev(processes, { name: 'vault', program, args: [] });
+  const vault = await startDev(processes, { name: 'vault', program, host, args: [] });
   // HashiCorp Vault can't enable an audit device from a configuration file, whereas OpenBao allows no other way.
   const body = JSON.stringify({ type: 'file', options: { file_path: 'stdout' } });
   const headers = { 'x-vault-token': rootToken };

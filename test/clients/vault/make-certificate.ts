@@ -5,6 +5,7 @@ export interface CertificateOptions {
   /** The start and the end of its validity, in days from now. */
   readonly days?: readonly [from: number, to: number];
   readonly isAuthority?: boolean;
+  readonly otherNames?: readonly string[];
   /** Default: it is self-signed. */
   readonly issuer?: { readonly name: string; readonly key: string };
 }
@@ -12,7 +13,7 @@ export interface CertificateOptions {
 /** A certificate for one name or address and its key, both PEM, created for this run. */
 export function makeCertificate(
   name: string,
-  { days: [from, to] = [-1, 1], isAuthority = false, issuer }: CertificateOptions = {},
+  { days: [from, to] = [-1, 1], isAuthority = false, otherNames = [], issuer }: CertificateOptions = {},
 ): { readonly cert: string; readonly key: string } {
   const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   const algorithm = sequence(oid('2a8648ce3d040302'));
@@ -20,7 +21,9 @@ export function makeCertificate(
     ? [sequence(oid('551d13'), der(0x04, sequence(der(0x01, Buffer.from([255])))))]
     : [];
   const names = sequence(
-    isIPv4(name) ? der(0x87, Buffer.from(name.split('.').map(Number))) : der(0x82, Buffer.from(name)),
+    ...[name, ...otherNames].map((each) =>
+      isIPv4(each) ? der(0x87, Buffer.from(each.split('.').map(Number))) : der(0x82, Buffer.from(each)),
+    ),
   );
   const facts = sequence(
     der(0xa0, integer(2)),

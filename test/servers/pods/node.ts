@@ -96,7 +96,7 @@ export async function startKubelet(processes: Processes, kubeconfig: string, api
       localStorageCapacityIsolation: false,
       makeIPTablesUtilChains: false,
       resolvConf: '',
-      // Nothing answers there unless a test calls `serveServices`.
+      // Nothing answers there unless a test starts a DNS server.
       clusterDNS: [podNetwork.gateway],
       clusterDomain: 'cluster.local',
       volumePluginDir: join(processes.folder, 'volume-plugins'),

@@ -6,10 +6,7 @@ import { join } from 'node:path';
 import { namespaces } from './requirements.ts';
 import { installRuntime } from './runtime.ts';
 
-/**
- * Installs what is missing, starts the cluster, runs the command, and returns its exit code. When the first process of
- * a PID namespace ends, the kernel kills all others, and their mounts and network go with them.
- */
+/** Starts the cluster, runs the command, and returns its exit code. */
 export async function runWithPods(command: readonly string[]): Promise<number> {
   const servers = [
     'kubernetes',
@@ -28,6 +25,14 @@ export async function runWithPods(command: readonly string[]): Promise<number> {
     'seaweedfs',
     'minio',
   ];
+  return runInSandbox(servers, [join(import.meta.dirname, 'inside.ts'), ...command]);
+}
+
+/**
+ * Installs what is missing, and runs a Node.js script in new namespaces. The script must call `isolate` first. When the
+ * first process of a PID namespace ends, the kernel kills all others, and their mounts and network go with them.
+ */
+export async function runInSandbox(servers: readonly string[], script: readonly string[]): Promise<number> {
   execFileSync(process.execPath, [join(import.meta.dirname, '..', 'build.ts'), ...servers], {
     stdio: 'inherit',
   });
@@ -36,7 +41,7 @@ export async function runWithPods(command: readonly string[]): Promise<number> {
   const unshare = ['--pdeathsig', 'KILL', 'unshare', ...namespaces, '--kill-child'];
   // The first process is a shell, because it has to reap orphans, and Node.js doesn't.
   const first = ['sh', '-c', '"$@"; exit $?', 'sandbox'];
-  const inside = [process.execPath, join(import.meta.dirname, 'inside.ts'), ...command];
+  const inside = [process.execPath, ...script];
   const [code] = await once(
     spawn('setpriv', [...unshare, ...first, ...inside], { stdio: 'inherit' }),
     'exit',

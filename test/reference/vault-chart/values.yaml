@@ -1,0 +1,3 @@
+# ../vault.ts sets the other values.
+server:
+  service: { publishNotReadyAddresses: true }

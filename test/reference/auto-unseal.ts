@@ -1,6 +1,5 @@
 /** Tests a migration to auto-unseal with another Vault's transit key, and the loss of that key. */
 
-import { expect } from 'vitest';
 import { podNetwork } from '../servers/pods/isolate.ts';
 import { until } from '../servers/until.ts';
 import { startHashicorpVault } from '../servers/vault.ts';

@@ -67,20 +67,6 @@ export const reasons: readonly Reason[] = [
     history: /secret (?:todo|list|status) media\b[^;]*$/,
     changes: /^result\.todo\[\]\.blockedBy: \(none\) → no-reader-updates$/,
   },
-  {
-    kind: 'reported-something-false',
-    why: '`classify` called known keys unknown, and an app’s token safe to rotate.',
-    until: '0.4.0',
-    history: /secret classify [^;]*$/,
-    changes: /^result\.(?:classification\[\]\.(?:class|evidence|warnings)|unclassified\[\]\.suggestion)\b/,
-  },
-  {
-    kind: 'only-adds',
-    why: 'A plan warns of a vendor’s token that is declared as vault-only.',
-    until: '0.4.0',
-    history: /secret policy [^;]*--location vault-only.*; secret (?:rotate|leaked) [^;]*$/,
-    changes: /^result\.plan\.steps\[\]: \(none\) → note$/,
-  },
 ];
 
 function anyOf(...patterns: readonly RegExp[]): RegExp {

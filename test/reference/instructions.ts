@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { expect } from 'vitest';
 import type { Setup } from './setup.ts';
 import type { Alerts } from './slack.ts';
+import { urlOf } from './vault.ts';
 
 /** Reads a runbook as a user of HashiCorp Vault in the namespace `security` does. */
 export async function readRunbook(name: string): Promise<string> {
@@ -33,6 +34,8 @@ export async function enterKeys(
 }
 
 export async function unsealAsTold(setup: Setup, alerts: Alerts, node: string): Promise<void> {
+  // A pod that is shutting down is sealed too, so the alert can be earlier than its successor.
+  await urlOf(setup, node);
   const start = new RegExp(`kubectl exec .*${node} .*operator unseal`);
   await enterKeys(setup, commandIn(await alerts.matching(start), start));
 }

@@ -42,7 +42,10 @@ export function emptyScopeError(scope: FreezeScope, keysIn?: FreezeScope): Chate
     activity: `selecting the secrets in ${scope}`,
     problem: `none of the secrets that you can access match ${quoteIfWord(scope)}${keysIn === undefined ? '' : `, and ${keysIn} has no key of that name in Vault`}`,
     state: 'Nothing was changed.',
-    next: say`Specify a namespace, a secret, a Vault path or a pattern such as \`media/*\`. To see your secrets, run ${suggest('secret list')}.`,
+    next:
+      keysIn !== undefined
+        ? say`Check the spelling. To see your secrets and their keys, run ${suggest('secret classify')}.`
+        : say`Specify a namespace, a secret, a Vault path or a pattern such as \`media/*\`. To see your secrets, run ${suggest('secret list')}.`,
   });
 }
 

@@ -179,6 +179,6 @@ function missingKeysError(scope: string, keys: readonly KeyName[]): ChatelaineEr
     activity: `selecting the secrets in ${scope}`,
     problem: `Vault has no key named ${listKeys(keys)} for ${scope}`,
     state: 'Nothing was changed.',
-    next: say`Use the key’s name in Vault, or leave out --key to report everything. To see the keys, run ${suggest('secret list')}.`,
+    next: say`Use the key’s name in Vault, or leave out --key to report everything. To see the keys, run ${suggest('secret classify')}.`,
   });
 }

@@ -3,7 +3,7 @@
 import { uniqueBy } from '../core/unique-by.ts';
 import { type IssuerType, issuerTypes, maxIssuerEntries, maxIssuers } from '../ports/issuer-types.ts';
 import { maxChecks } from '../ports/login-job.ts';
-import type { LoginType } from '../presets/presets.ts';
+import { type LoginType, loginPresets } from '../presets/presets.ts';
 import type { EntryProposal, KeyFinding } from './finding.ts';
 
 interface ListedKey {
@@ -117,16 +117,23 @@ export interface EntryOptions {
   readonly existing: ExistingEntries;
   /** Only asked about complete proposals that need a confirmation. */
   readonly isConfirmed: (proposal: EntryProposal, finding: KeyFinding) => boolean;
+  /** Proposals to leave out, even if they need no confirmation. */
+  readonly declined?: ReadonlySet<EntryProposal>;
 }
 
 export function buildEntries(
   findings: readonly KeyFinding[],
-  { existing, isConfirmed }: EntryOptions,
+  { existing, isConfirmed, declined }: EntryOptions,
 ): NewEntries {
   const leftOut: LeftOutEntry[] = [];
   const accepts = (finding: KeyFinding, entry: LeftOutEntry['entry'], proposal: EntryProposal): boolean => {
     const isComplete = proposal.missing.length === 0;
-    if (isComplete && (proposal.confirm.length === 0 || isConfirmed(proposal, finding))) return true;
+    if (
+      isComplete &&
+      !declined?.has(proposal) &&
+      (proposal.confirm.length === 0 || isConfirmed(proposal, finding))
+    )
+      return true;
     leftOut.push({ finding, entry, reason: isComplete ? 'unconfirmed' : 'incomplete' });
     return false;
   };
@@ -192,6 +199,15 @@ function defined<Fields extends object>(
 function optionsOf(fields: Readonly<Record<string, string | undefined>>): Pick<CheckEntry, 'options'> {
   const options = defined(fields) as Readonly<Record<string, string>>;
   return Object.keys(options).length === 0 ? {} : { options };
+}
+
+/** Where the worker would connect. A vendor's entry has no URL, because its preset does. */
+export function addressOf(proposal: EntryProposal): string | undefined {
+  const { type } = proposal;
+  return (
+    checkUrlOf(proposal) ??
+    (Object.hasOwn(loginPresets, type) ? loginPresets[type as LoginType].url : undefined)
+  );
 }
 
 export function checkUrlOf({ url, database }: EntryProposal): string | undefined {

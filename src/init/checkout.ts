@@ -198,6 +198,22 @@ export function writeFiles({ folder, files }: Checkout, changes: readonly NewFil
   for (const { path } of ordered) renameSync(temporaryPath(path), join(folder, path));
 }
 
+/**
+ * Saves a text in the clone's Git directory, where it can't be committed. An earlier, different text keeps its file.
+ * Returns the path, or undefined if it can't be written.
+ */
+export function saveUntracked({ folder }: Checkout, name: string, text: string): string | undefined {
+  for (let number = 1; ; number += 1) {
+    const path = join(gitFolder(folder), `${name}${number === 1 ? '' : `-${number}`}.txt`);
+    try {
+      if (readText(path) !== text) writeFileSync(path, text, { flag: 'wx' });
+      return path;
+    } catch (error) {
+      if (errnoCode(error) !== 'EEXIST') return undefined;
+    }
+  }
+}
+
 function errnoCode(error: unknown): string {
   const code = error instanceof Error && 'code' in error ? error.code : undefined;
   return typeof code === 'string' && /^\w{1,40}$/.test(code) ? code : 'unknown error';

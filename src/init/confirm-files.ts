@@ -8,12 +8,13 @@ import type { PlannedChange } from './site/site.ts';
 
 /**
  * Shows the planned changes, and writes them if the user confirms. Returns whether the repository is now up to date.
- * Throws config-invalid if a change would overwrite something.
+ * Throws config-invalid if a change would overwrite something. `newSecret` names a Secret that the answer also confirms.
  */
 export async function confirmAndWrite(
   prompt: Prompt,
   checkout: Checkout,
   planned: readonly PlannedChange[],
+  newSecret?: string,
 ): Promise<boolean> {
   const changes = planned.filter(({ path, text }) => checkout.files.get(path) !== text);
   refuseOverwrites(checkout, changes);
@@ -29,7 +30,10 @@ export async function confirmAndWrite(
   }
   const isWanted = await prompt.confirm({
     key: 'write',
-    ask: 'Write these files?',
+    ask:
+      newSecret === undefined
+        ? 'Write these files?'
+        : `Write these files, and create the Secret ${newSecret} in the cluster?`,
     hint: 'Nothing is committed or pushed, so you can review the changes with Git first.',
     default: true,
   });

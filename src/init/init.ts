@@ -26,8 +26,10 @@ import type { Prompt } from './interview/prompt.ts';
 import { askVaultAddress, type CredentialChecks } from './interview/questions.ts';
 import { chooseSecretPath, describeSecretFiles } from './interview/secret-path.ts';
 import { reportOutcome } from './next-steps.ts';
+import { recordNotSecret } from './not-secret.ts';
 import { refuseOverwrites } from './overwrites.ts';
 import { namespaceLabels, releaseName } from './release.ts';
+import { noReview, type Review, type ReviewOptions, reviewFindings } from './review.ts';
 import { type ChosenSite, chooseSite, readSiteContext } from './site/choose.ts';
 import { mayHideLists } from './site/installations.ts';
 import { learnSecretFiles } from './site/secret-files.ts';
@@ -45,12 +47,12 @@ import {
   isClusterReachable,
 } from './survey-report.ts';
 import { encryptTokens } from './tokens/file.ts';
-import { chooseStorage, tokensSecretOf } from './tokens/storage.ts';
+import { chooseStorage, type Tokens, type TokensStorage, tokensSecretOf } from './tokens/storage.ts';
 import { type AuthoritySources, findVaultCa, hasPrivateCa, vaultCaFile } from './vault/authority.ts';
 import { offerVaultSetup, type VaultLogin } from './vault/offer.ts';
 import { adminSteps } from './worker/admin-steps.ts';
+import { withDrafts } from './worker/drafts.ts';
 import { locationSteps } from './worker/location-steps.ts';
-import { noWorkerChoice, offerWorker, type WorkerChoice } from './worker/offer.ts';
 
 /** The external systems that `chatelaine init` uses. Only `secrets` and `vault` can change anything. */
 export interface InitPorts {
@@ -91,17 +93,20 @@ export interface InitOptions {
 
 /**
  * Inspects the cluster and its repository, asks for the remaining settings, and writes the manifests that install
- * Chatelaine. Nothing is written until the user confirms. Outside the clone, only the bot's Secret, its namespace and
- * its Vault settings are changed, and only if the user agrees. Returns whether the installation is complete.
+ * Chatelaine. Nothing is written until the user confirms. Outside the clone, only the bot's Secret, its namespace,
+ * its Vault settings and the locations of keys are changed, and only if the user agrees.
+ * Returns whether the installation is complete.
  */
 export async function initialise(options: InitOptions): Promise<boolean> {
   const { prompt, checkout, command } = options;
   prompt.say(`Inspecting your cluster and ${checkout.folder}. Nothing is written until you confirm.`, '');
+  expectUsualQuestions(options);
   const survey = await surveyCluster(options);
   const vault = await findVault(options, survey);
   const context = await readSiteContext(checkout, survey);
   const chosen = await chooseSite(prompt, context);
   const { site, installation } = chosen;
+  prompt.expect({ chart: installation === undefined, image: installation === undefined });
   prompt.say('', ...describeChoice(context, chosen));
   const variables = await resolveVariables(prompt, installation);
   const layout = await chooseLayout(prompt, context, chosen, vault.store);
@@ -112,21 +117,24 @@ export async function initialise(options: InitOptions): Promise<boolean> {
   const facts = { survey, ...vault, isStoreChosen: prompt.hasAnswer('store'), caFile, ...layout, existing };
   const collected = await collectAnswers(options, context, chosen, {
     known: variables.complete({ ...existing }),
-    offerWorker: () => askWorker(options, facts, chosen, variables),
+    review: (offersPullRequests) => askReview(options, facts, chosen, { variables, offersPullRequests }),
   });
-  const { answers, worker, tokens, storage, isRunning, secret } = collected;
+  const { answers, review, tokens, storage, isRunning, secret } = collected;
   const { configuration, known, skipped } = await configure(
-    { ...facts, ...answers, workerLists: worker.lists },
+    { ...facts, ...answers, workerLists: review.worker.lists },
     chosen,
     variables,
   );
   const additions = skipped.includes('git') ? undefined : collected.additions;
-  const plan = await withRequirements(context, site, site.plan({ chart, configuration, secret }));
+  const files = withDrafts(checkout, site.plan({ chart, configuration, secret }), review.worker.drafts);
+  const plan = await withRequirements(context, site, files);
   const unverified = await verifyPlan(context, site, plan);
   prompt.say(...describeOmissions(plan, known, survey));
-  if (!(await confirmAndWrite(prompt, checkout, plan.changes))) return false;
-  const notStored = await storeTokens(options, site, { ...collected, additions });
+  if (!(await confirmAndWrite(prompt, checkout, plan.changes, collected.newSecret))) return false;
+  const { notStored, createdSecret } = await storeTokens(options, site, { ...collected, additions });
   return reportOutcome(prompt, {
+    checkout,
+    createdSecret,
     plan,
     chart,
     command,
@@ -137,7 +145,24 @@ export async function initialise(options: InitOptions): Promise<boolean> {
     entered: [...(tokens ?? additions ?? new Map<string, unknown>()).keys()],
     lacksPaths: installation === undefined && layout.appDirectory === undefined,
     hasOwnAuthority: hasPrivateCa(vault.store),
-    ...(await finishSetup(options, { survey, chosen, known, worker, isRunning })),
+    ...(await finishSetup(options, { survey, chosen, known, review, isRunning })),
+  });
+}
+
+function expectUsualQuestions({ prompt, ports }: InitOptions): void {
+  const hasLogin = ports.vault !== undefined;
+  prompt.expect({
+    chart: true,
+    image: true,
+    botToken: true,
+    appToken: true,
+    administrators: true,
+    alerts: true,
+    worker: true,
+    review: true,
+    write: true,
+    setUpVault: hasLogin,
+    vaultWrite: hasLogin,
   });
 }
 
@@ -182,24 +207,26 @@ function withExisting(configuration: PlainMap, existing: PlainMap = {}): PlainMa
 const mergedValuesNote =
   '▲ The release also takes values from elsewhere, whose worker.checks and worker.issuers init would replace. To have init add entries, put both lists in the release itself, even if they are empty.';
 
-async function askWorker(
+async function askReview(
   { prompt, ports, checkout, call }: InitOptions,
   facts: Omit<Facts, 'administrators'>,
   chosen: ChosenSite,
-  variables: Variables,
-): Promise<WorkerChoice> {
-  if (!isReadable(chosen) || !variables.isVaultKnown) return noWorkerChoice;
+  { variables, offersPullRequests }: Pick<ReviewOptions, 'variables' | 'offersPullRequests'>,
+): Promise<Review> {
+  if (!isReadable(chosen) || !variables.isVaultKnown) return noReview;
   const { installation } = chosen;
   if (installation !== undefined && mayHideLists(installation)) {
     prompt.say('', mergedValuesNote);
-    return noWorkerChoice;
+    return noReview;
   }
   const { existing } = facts;
   const { vault } = variables.complete(
     withExisting(buildConfiguration({ ...facts, administrators: [] }), existing),
   );
   const stores = findOwnStores(prompt, facts, vault);
-  return offerWorker({
+  return reviewFindings({
+    offersPullRequests,
+    login: ports.vault,
     variables,
     prompt,
     discover: stores.length === 0 ? undefined : () => ports.discover(stores, vault.namespace, call),
@@ -233,30 +260,44 @@ interface Written {
   readonly survey: ClusterSurvey;
   readonly chosen: ChosenSite;
   readonly known: Configuration | undefined;
-  readonly worker: WorkerChoice;
+  readonly review: Review;
   readonly isRunning: boolean;
 }
 
 /** Sets up Vault, and finds out which admin logins are still to be created. */
-async function finishSetup(options: InitOptions, { survey, chosen, known, worker, isRunning }: Written) {
+async function finishSetup(options: InitOptions, written: Written) {
   const { ports, call } = options;
-  const { namespace } = chosen.site;
+  const { survey, chosen, known } = written;
+  const { worker } = written.review;
   const secrets = isClusterReachable(survey) ? ports.secrets : undefined;
   return {
-    namespace,
+    namespace: chosen.site.namespace,
     hasExtendedWorker: chosen.installation !== undefined && worker.lists !== undefined,
-    workerSteps: [...(await adminSteps(known?.worker, worker, secrets, call)), ...locationSteps(worker)],
-    // For a running bot, `/vault doctor` reports anything that was already missing in Vault.
-    vaultSetup:
-      isRunning && worker.lists === undefined
-        ? ('done' as const)
-        : await offerVaultSetup(
-            { ...options, login: ports.vault },
-            known,
-            namespace,
-            chosen.installation?.values,
-          ),
+    adminSteps: await adminSteps(known?.worker, worker, secrets, call),
+    locationSteps: locationSteps(worker),
+    ...(await changeVault(options, written)),
   };
+}
+
+/** Locations are only recorded in a Vault that the user has agreed to set up, which also shows that it is the right one. */
+async function changeVault(
+  { prompt, ports: { vault: login }, call }: InitOptions,
+  { chosen: { site, installation }, known, review, isRunning }: Written,
+) {
+  const ticked = review.notSecret.length;
+  // For a running bot, `/vault doctor` reports anything that was already missing in Vault.
+  const vaultSetup =
+    isRunning && review.worker.lists === undefined && ticked === 0
+      ? ('done' as const)
+      : await offerVaultSetup(
+          { prompt, login, notSecret: ticked, call },
+          known,
+          site.namespace,
+          installation?.values,
+        );
+  const locations = vaultSetup === 'done' && login?.locations(known?.vault.namespace);
+  const recorded = locations ? await recordNotSecret({ prompt, locations, call }, review.notSecret) : 0;
+  return { vaultSetup, notSecret: { ticked, recorded } };
 }
 
 async function chooseChart(
@@ -335,7 +376,7 @@ async function findVault({ prompt, ports, call }: InitOptions, survey: ClusterSu
 
 function describeSiteScore(score: ChosenSite['score']): readonly string[] {
   if (score === undefined || score.total < 2) return [];
-  const statement = `That location ${describeScore(score, 'app')}`;
+  const statement = `That directory ${describeScore(score, 'app')}`;
   return [isWeak(score) ? `▲ ${statement}. Check it before you commit.` : `✓ ${statement}`];
 }
 
@@ -347,7 +388,7 @@ function describeChoice(
   const lines = [
     installation !== undefined && `Found an existing installation in ${path}. Its settings will be kept.`,
     unit !== undefined &&
-      `✓ Location: ${path}, applied by the ${describeUnit(unit)} from the branch ${source?.branch}`,
+      `✓ The bot’s manifests: ${path}, applied by the ${describeUnit(unit)} from the branch ${source?.branch}`,
     ...describeSiteScore(score),
     deployer === 'Helm' &&
       installation === undefined &&
@@ -366,7 +407,7 @@ async function collectAnswers(
   options: InitOptions,
   { survey, source, units }: SiteContext,
   chosen: ChosenSite,
-  interview: Pick<InterviewOptions, 'known' | 'offerWorker'>,
+  interview: Pick<InterviewOptions, 'known' | 'review'>,
 ) {
   const { prompt, checkout, ports, call } = options;
   const { encrypter, checks } = ports;
@@ -394,7 +435,7 @@ async function collectAnswers(
   const {
     tokens: entered,
     additions,
-    worker,
+    review,
     ...answers
   } = await askUser({
     prompt,
@@ -413,7 +454,20 @@ async function collectAnswers(
     storage.kind === 'sops' && tokens !== undefined
       ? await encryptTokens(encrypter, storage.file, { namespace, values: tokens })
       : undefined;
-  return { answers, worker, tokens, additions, storage, isRunning, secret };
+  return {
+    newSecret: newSecretName(chosen.site, storage, tokens),
+    answers,
+    review,
+    tokens,
+    additions,
+    storage,
+    isRunning,
+    secret,
+  };
+}
+
+function newSecretName(site: Site, { kind }: TokensStorage, tokens: Tokens | undefined): string | undefined {
+  return kind === 'cluster' && tokens !== undefined ? formatObjectName(tokensSecretOf(site)) : undefined;
 }
 
 /**
@@ -439,7 +493,7 @@ async function storeTokens(
   { prompt, ports, call }: InitOptions,
   site: Site,
   { storage, tokens, additions }: Awaited<ReturnType<typeof collectAnswers>>,
-): Promise<readonly string[]> {
+): Promise<{ readonly notStored: readonly string[]; readonly createdSecret?: string }> {
   const secret = tokensSecretOf(site);
   const name = formatObjectName(secret);
   const added = [...(additions?.keys() ?? [])].join(', ');
@@ -447,16 +501,22 @@ async function storeTokens(
     if (storage.kind === 'cluster' && tokens !== undefined) {
       await ports.secrets.create({ ...secret, values: tokens, namespaceLabels }, call);
       prompt.say(`✓ Created the Secret ${name} in the cluster.`);
-    } else if (storage.kind === 'existing' && additions !== undefined) {
+      return { notStored: [], createdSecret: name };
+    }
+    if (storage.kind === 'existing' && additions !== undefined) {
       const kept = await ports.secrets.extend({ ...secret, values: additions }, call);
       prompt.say(...describeAdditions(name, [...additions.keys()], kept));
     }
-    return [];
+    return { notStored: [] };
   } catch (error) {
     if (!isRecoverable(error, call)) throw error;
-    return additions === undefined
-      ? [`Couldn’t create the Secret ${name}: ${error.problem}. ${error.next}`]
-      : [`Couldn’t set ${added} in the Secret ${name}: ${error.problem}. Add it yourself before you deploy.`];
+    const notStored =
+      additions === undefined
+        ? [`Couldn’t create the Secret ${name}: ${error.problem}. ${error.next}`]
+        : [
+            `Couldn’t set ${added} in the Secret ${name}: ${error.problem}. Add it yourself before you deploy.`,
+          ];
+    return { notStored };
   }
 }
 

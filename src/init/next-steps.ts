@@ -3,15 +3,22 @@
 import { checkApprovers } from '../config/doctor.ts';
 import type { Configuration } from '../config/schema/schema.ts';
 import { plainText } from '../core/cards/card.ts';
+import { count } from '../core/text.ts';
+import { sanitise } from '../terminal/render-card.ts';
 import { type Chart, isFluxBefore, skipsVerification } from './chart-source.ts';
+import { type Checkout, saveUntracked } from './checkout.ts';
 import type { Prompt } from './interview/prompt.ts';
+import { layOutLastScreen } from './last-screen.ts';
+import { describeRecorded } from './not-secret.ts';
 import { installedCli, tokensSecretName } from './release.ts';
 import type { SitePlan } from './site/site.ts';
 import type { TokensStorage } from './tokens/storage.ts';
 import { vaultCaFile } from './vault/authority.ts';
 import type { VaultSetupState } from './vault/offer.ts';
+import { countDrafts } from './worker/drafts.ts';
 
 export interface Outcome {
+  readonly checkout: Checkout;
   readonly plan: SitePlan;
   /** Undefined if the installation keeps its values where `init` can't read them. */
   readonly configuration: Configuration | undefined;
@@ -29,15 +36,19 @@ export interface Outcome {
   readonly namespace: string;
   /** Whether this run has enabled the worker of an existing installation, or added to its lists. */
   readonly hasExtendedWorker: boolean;
-  /** The commands for the issuers' admin logins, and for the locations of keys. */
-  readonly workerSteps: readonly string[];
+  /** The commands for the issuers' admin logins. */
+  readonly adminSteps: readonly string[];
+  readonly locationSteps: readonly string[];
+  readonly notSecret: { readonly ticked: number; readonly recorded: number };
+  /** The name of the Secret that this run has created in the cluster. */
+  readonly createdSecret: string | undefined;
   /** The command that runs `init` again. */
   readonly command: string;
 }
 
 /**
- * Prints the remaining steps. Returns true if no problem blocks the installation, and only routine or optional steps
- * remain.
+ * Prints the remaining steps. A person gets one screen, and a file with the rest. Returns true if no problem blocks the
+ * installation, and only routine or optional steps remain.
  */
 export function reportOutcome(prompt: Prompt, outcome: Outcome): boolean {
   const { values } = outcome.plan;
@@ -49,16 +60,58 @@ export function reportOutcome(prompt: Prompt, outcome: Outcome): boolean {
     ...missingApprovers(outcome),
   ];
   const steps = [...blockers, ...usualSteps(outcome), ...optionalSteps(outcome)];
-  prompt.say(
-    '',
-    blockers.length === 0 ? 'Next steps:' : '✗ The installation is incomplete. Remaining steps:',
+  const heading =
+    blockers.length === 0 ? 'Next steps:' : '✗ The installation is incomplete. Remaining steps:';
+  const lines = [
+    heading,
     ...steps.map((step, index) => `  ${index + 1}. ${step.replaceAll('\n', '\n     ')}`),
     '',
     `The bot’s configuration is under \`config\` in ${values.path}. See docs/configuration.md for all keys.`,
     'To use the installed bot from a terminal, run the CLI in its pod:',
     `  ${installedCli(outcome.namespace)} secret list`,
-  );
+  ];
+  const summary = summarise(outcome);
+  const file = prompt.hasPerson
+    ? saveUntracked(
+        outcome.checkout,
+        'chatelaine-next-steps',
+        `${lines.join('\n').replace(/[^\n]+/g, sanitise)}\n`,
+      )
+    : undefined;
+  if (file === undefined) prompt.say('', ...(prompt.hasPerson ? summary : []), ...lines);
+  else
+    prompt.say(
+      '',
+      ...layOutLastScreen({ summary, heading, steps: [...blockers, ...briefSteps(outcome)], file }),
+    );
   return blockers.length === 0;
+}
+
+function summarise({
+  checkout,
+  plan,
+  createdSecret,
+  vaultSetup,
+  isRunning,
+  notSecret,
+}: Outcome): readonly string[] {
+  const written =
+    plan.changes.length === 0 ? 'Changed no files' : `Wrote ${count(plan.changes.length, 'file')}`;
+  const drafts = countDrafts(checkout, plan);
+  return [
+    `✓ ${written}. The values are in ${plan.values.path}.`,
+    drafts > 0 &&
+      `▲ They have ${count(drafts, 'comment')} for incomplete entries. To fill them in, run init again.`,
+    createdSecret !== undefined && `✓ The tokens are in the Secret ${createdSecret}.`,
+    vaultSetup === 'done' && !isRunning && '✓ Vault has the policies and roles.',
+    ...describeRecorded(notSecret.recorded, notSecret.ticked),
+  ].filter((each) => each !== false);
+}
+
+function briefSteps(outcome: Outcome): readonly string[] {
+  const { length } = outcome.adminSteps;
+  const step = `Once the chart is deployed, set up ${count(length, 'admin login')} with the commands in the file below.`;
+  return usualSteps({ ...outcome, adminSteps: length === 0 ? [] : [step] });
 }
 
 function missingTokens(outcome: Outcome): readonly string[] {
@@ -124,7 +177,8 @@ function usualSteps({
   vaultSetup,
   chart,
   hasExtendedWorker,
-  workerSteps,
+  adminSteps,
+  locationSteps,
 }: Outcome): readonly string[] {
   const steps = [
     vaultSetup === 'skipped' &&
@@ -134,11 +188,12 @@ function usualSteps({
     hasExtendedWorker &&
       'If the installed chart is older than this CLI, upgrade it together with these values. See docs/upgrading.md.',
     ...(isRunning && plan.changes.length === 0 ? [] : plan.deploySteps),
-    ...workerSteps,
+    ...adminSteps,
     configuration?.git !== undefined &&
       !isRunning &&
       `Protect ${configuration.git.base}, so that only people can push or merge. Otherwise, the bot’s Git token can change what the cluster runs. See docs/git-host.md.`,
     slackStep(configuration, isRunning),
+    ...locationSteps,
   ];
   return steps.filter((each) => each !== false);
 }
@@ -156,6 +211,7 @@ function optionalSteps({ lacksPaths, configuration }: Outcome): readonly string[
     git !== undefined &&
       lacksPaths &&
       'Optional: set gitops.paths to choose where the files for new secrets go. Use a directory that is deployed to the cluster. No common directory was found for your apps. See docs/repository-layout.md.',
+    'Optional: run /secret classify in Slack, to record which keys are safe to rotate. Otherwise, the bot asks at a key’s first rotation.',
     web?.page === undefined &&
       'Optional: to enter your own values in a browser, enable the one-time page. See docs/entering-values.md.',
   ];

@@ -122,7 +122,7 @@ function table(title: string, rows: readonly Row[]): readonly string[] {
   return list(title, lines);
 }
 
-function wrap(text: string, maxLength = width): readonly string[] {
+export function wrap(text: string, maxLength = width): readonly string[] {
   const [first = '', ...words] = text.split(' ');
   const lines = [first];
   for (const word of words) {

@@ -277,7 +277,7 @@ describe('init', () => {
     );
     const { written, text } = await install();
     expect(Object.keys(written)).toContain('k8s/apps/chatelaine/chatelaine/ks.yaml');
-    expect(text).toContain('✓ That location matches 2 of your 2 apps');
+    expect(text).toContain('✓ That directory matches 2 of your 2 apps');
   });
 
   test('the bot’s HelmRelease doesn’t get the schema of another chart', async () => {

@@ -396,7 +396,7 @@ test('a key that another store’s rewrite explains isn’t listed', async () =>
   expect(findings.map(({ key }) => key)).toEqual(['SESSION_SECRET']);
 });
 
-test('init names the copy of a server’s password, instead of advising vault-only', async () => {
+test('init warns against vault-only if a server’s password has a copy', async () => {
   const server = [
     secret('cache/redis', ['password']),
     workload('cache/redis', container('bitnami/redis:8', { REDIS_PASSWORD: 'redis#password' })),
@@ -406,7 +406,7 @@ test('init names the copy of a server’s password, instead of advising vault-on
     const findings = await findingsIn(objects);
     return locationSteps({ checked: findings, findings, added: [] }).join('\n');
   };
-  expect(await stepsFor(server)).toContain('--location vault-only');
+  expect(await stepsFor(server)).toBe('');
   const steps = await stepsFor([
     ...server,
     ...client({ REDIS_HOST: 'redis.cache.svc.cluster.local', REDIS_PASSWORD: own }),
@@ -426,6 +426,6 @@ test.each([
   ]);
   const hints: string[] = [];
   const ask = async (question: { hint: string }) => hints.push(question.hint) && '';
-  await completeEntries({ prompt: { hasPerson: true, ask }, isClusterPartial: false }, findings);
+  await completeEntries({ ask }, findings, new Set(findings.flatMap(({ check }) => check ?? [])));
   expect(hints).toEqual([expect.stringContaining(hint)]);
 });

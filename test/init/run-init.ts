@@ -9,6 +9,7 @@ import { type InstallOptions, runInit } from '../../src/app/init/init.ts';
 import { ChatelaineError } from '../../src/core/errors.ts';
 import { silentLog } from '../../src/core/log.ts';
 import { fastClock } from '../support/fast-clock.ts';
+import { rowNumbers } from './row-numbers.ts';
 
 /** A person's laptop: a clone of the homelab's repository, and a kubeconfig. */
 export interface Laptop {
@@ -28,6 +29,10 @@ export interface RunOptions extends Partial<Pick<InstallOptions, 'env' | 'signal
   readonly words?: readonly string[];
   /** Whether the replies are typed in a terminal. By default, they come from a pipe. */
   readonly isTerminal?: boolean;
+  /** The labels of the rows to tick in the review list. */
+  readonly tick?: RegExp;
+  /** Awaited before each reply in a terminal. */
+  readonly onQuestion?: (question: string) => unknown;
 }
 
 export interface Ran {
@@ -83,6 +88,8 @@ async function readAll(folder: string): Promise<ReadonlyMap<string, string>> {
   return new Map((await Promise.all(read)).filter(([path]) => !path.startsWith('.git/')));
 }
 
+const review = 'Review the list';
+
 interface Session {
   readonly clone: string;
   readonly kubeconfig: string;
@@ -102,15 +109,26 @@ async function initialise(world: World, { clone, kubeconfig, replies, run }: Ses
       .trim()
       .split('\n');
     const question = /^ *✗/.test(lines[0] ?? '') ? (asked.at(-1) ?? '') : (lines[0] ?? '');
-    asked.push(question);
+    if (question.startsWith(review) && asked.at(-1) === review) {
+      // The list counts as one question. Give up if it refuses the ticks.
+      setImmediate(() => (lines.at(-2)?.includes('✗') ? input.end() : input.write('\n')));
+      return;
+    }
+    asked.push(question.startsWith(review) ? review : question);
     // Multiple replies to one question are separated by `|`.
     const found = Object.entries(replies).find(([part]) => question.includes(part))?.[1] ?? '';
     const before = asked.filter((each) => each === question).length - 1;
-    const reply = found.split('|')[before] ?? found.split('|').at(-1) ?? '';
+    const reply =
+      run.tick && asked.at(-1) === review
+        ? rowNumbers(text, run.tick)
+        : (found.split('|')[before] ?? found.split('|').at(-1) ?? '');
     // Give up if the same question keeps being asked.
     if (reply === 'Ctrl-D' || asked.length > 40) input.end();
     // A terminal discards what is typed before the question waits.
-    else if (run.isTerminal) setImmediate(() => input.write(`${reply}\n`));
+    else if (run.isTerminal)
+      void Promise.resolve(run.onQuestion?.(question)).then(() =>
+        setImmediate(() => input.write(`${reply}\n`)),
+      );
     else input.write(`${reply}\n`);
   };
   const options: InstallOptions = {

@@ -13,8 +13,8 @@ export interface NewUser {
   readonly clone: string;
   /** Runs a command in that shell and returns its output. Throws the output if the command fails. */
   type(command: string, input?: string): Promise<string>;
-  /** Like `type`, in a terminal. `reply` gets the first line of each question. */
-  converse(command: string, reply: (question: string) => string): Promise<string>;
+  /** Like `type`, in a terminal. `reply` gets the first line of each question, and the output so far. */
+  converse(command: string, reply: (question: string, output: string) => string): Promise<string>;
   /** Writes a file into the clone. */
   write(path: string, text: string): Promise<void>;
 }
@@ -71,7 +71,9 @@ export async function startNewUser(options: NewUserOptions): Promise<NewUser> {
           if (!output().endsWith('\n> ')) return;
           const asked = output().split('\n\n').at(-1) ?? '';
           // Ctrl-C ends a question that is repeated.
-          stdin.write(asked.includes('\n  ✗') ? '\u0003' : `${reply(asked.split('\n')[0] ?? '')}\r`);
+          stdin.write(
+            asked.includes('\n  ✗') ? '\u0003' : `${reply(asked.split('\n')[0] ?? '', output())}\r`,
+          );
         }),
       ),
     write: (path, text) => writeFile(join(clone, path), text),

@@ -87,7 +87,7 @@ async function install(
   await until(isSynced, { what: 'the app to have its secret', deadlineMs: 90_000 });
   const person = await personAt(prepared, slack, bundle);
   const output = await followThePage(person, { namespace: botNamespace, createSecret: true, ...answers });
-  expect(output).toContain(`✓ Location: ${location}, applied by`);
+  expect(output).toContain(`✓ The bot’s manifests: ${location}, applied by`);
   const history = await person.type('git log --patch');
   for (const token of [app.botToken, app.appToken, cluster.gitea.bot.token])
     expect(`${history}${output}`).not.toContain(token);

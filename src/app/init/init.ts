@@ -33,6 +33,7 @@ import { readOwnAddress, readOwnSetting, readOwnTls, readOwnToken } from '../con
 import { discoverKeys } from '../discover-keys.ts';
 import { type CheckOptions, createChecks } from './credential-checks.ts';
 import { keyLister } from './key-lister.ts';
+import { keyLocations } from './key-locations.ts';
 
 export interface InstallOptions extends CheckOptions {
   readonly env: Readonly<Record<string, string | undefined>>;
@@ -173,7 +174,11 @@ async function runVaultSetup(options: InstallOptions, session: Session, name?: s
 function findVaultLogin(options: InstallOptions, prompt: Prompt): InitPorts['vault'] {
   const address = URL.parse(readOwnAddress(options.env) ?? '')?.origin;
   if (address === undefined || readOwnToken(options.env) === undefined) return undefined;
-  return { address, setUp: (target, call) => setUpTarget(options, prompt, target, call) };
+  return {
+    address,
+    setUp: (target, call) => setUpTarget(options, prompt, target, call),
+    locations: (namespace) => keyLocations(() => openVaultSettings(options, namespace)),
+  };
 }
 
 async function setUpTarget(

@@ -1,16 +1,20 @@
-/** Accesses Vault's settings with a user's own token, for `chatelaine init vault`. */
+/** Accesses Vault's settings and metadata with a user's own token, for `chatelaine init`. */
 
 import { z } from 'zod';
 import type { Call } from '../../core/async/call.ts';
 import type { VaultProduct } from '../../core/cards/shell-command.ts';
 import { type Clock, systemClock } from '../../core/clock.ts';
 import { amendError, ChatelaineError, isKnownError } from '../../core/errors.ts';
+import type { VaultMount } from '../../core/names/names.ts';
 import { trimEndSlashes } from '../../core/text.ts';
+import type { Vault } from '../../ports/vault.ts';
 import { Transport } from '../http.ts';
 import type { HttpProxy } from '../proxy.ts';
 import type { TlsSettings } from '../tls.ts';
+import { annotate, type LockingKv } from './annotate.ts';
 import { type RequestInfo, responseError } from './errors.ts';
 import { ProductDetector } from './product.ts';
+import { getKeyNames, getMetadata } from './read.ts';
 import { type ApiRequest, apiPath, openClient, sendRequest } from './request.ts';
 
 export interface SettingsOptions {
@@ -44,12 +48,16 @@ export function openSettings({
     clock,
     random: Math.random,
   };
-  const send = async (info: RequestInfo, request: Pick<ApiRequest, 'method' | 'json'>, call: Call) => {
+  const send = async (
+    info: RequestInfo,
+    request: Partial<ApiRequest> & Pick<ApiRequest, 'method'>,
+    call: Call,
+  ) => {
     const headers = { 'x-vault-token': token() };
     const response = await sendRequest(
       connection,
       info,
-      { ...request, path: apiPath(info.path), headers },
+      { path: apiPath(info.path), ...request, headers },
       call.signal,
     ).catch((error: unknown) => {
       // The usual advice is about the bot's configuration, which this client doesn't use.
@@ -81,6 +89,21 @@ export function openSettings({
       const response = await send(info, { method: 'POST', json }, call);
       if (response.status === 404) throw notMountedError(info);
       if (response.status !== 200 && response.status !== 204) throw responseError(info, response);
+    },
+    /** Has no access to values. It takes no lock, because the bot's Leases may not exist yet. */
+    kv(mount: VaultMount): Pick<Vault, 'metadata' | 'keys' | 'annotate'> {
+      const kv: LockingKv = {
+        mount,
+        send,
+        clock,
+        random: connection.random,
+        lock: (_path, call, work) => work(call),
+      };
+      return {
+        metadata: (path, call) => getMetadata(kv, path, call),
+        keys: (path, call) => getKeyNames(kv, path, call),
+        annotate: (path, change, call) => annotate(kv, path, change, call),
+      };
     },
     async product(call: Call): Promise<VaultProduct | undefined> {
       const detector = new ProductDetector(connection);

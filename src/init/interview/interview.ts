@@ -8,10 +8,10 @@ import type { SecretValue } from '../../core/secret-value.ts';
 import type { GitBranch } from '../../ports/deployer.ts';
 import { type Chart, isCommit, isPublished } from '../chart-source.ts';
 import { adminGroup, type Facts, parseGitRemote } from '../configuration.ts';
+import type { Review } from '../review.ts';
 import type { Installation } from '../site/installations.ts';
 import type { Tokens, TokensStorage } from '../tokens/storage.ts';
-import type { WorkerChoice } from '../worker/offer.ts';
-import type { Prompt } from './prompt.ts';
+import { type Prompt, skipsOptional } from './prompt.ts';
 import {
   askAdministrators,
   askAlerts,
@@ -37,12 +37,12 @@ export interface InterviewOptions {
   /** The installation's configuration, with the chart's defaults. */
   readonly known: Configuration;
   readonly storage: TokensStorage['kind'];
-  readonly offerWorker: () => Promise<WorkerChoice>;
+  readonly review: (offersPullRequests: boolean) => Promise<Review>;
   readonly call: Call;
 }
 
 export interface UserAnswers extends Pick<Facts, 'administrators' | 'alerts' | 'git'> {
-  readonly worker: WorkerChoice;
+  readonly review: Review;
   /** Absent unless the user entered both Slack tokens. */
   readonly tokens?: Tokens;
   /** The Git credentials to add to a Secret that already exists. */
@@ -55,14 +55,33 @@ export interface UserAnswers extends Pick<Facts, 'administrators' | 'alerts' | '
  */
 export async function askUser(options: InterviewOptions): Promise<UserAnswers> {
   const { prompt, checks, known, storage } = options;
+  const hasAdmins = isKnown(options, 'grants') || isKnown(options, 'groups');
+  prompt.expect({
+    administrators: !hasAdmins,
+    alerts: !isKnown(options, 'alerts'),
+    pullRequests: options.installation !== undefined && !isKnown(options, 'git'),
+  });
   const slack = ['sops', 'cluster'].includes(storage) ? await askSlack(prompt, checks) : noSlack;
-  const people =
-    isKnown(options, 'grants') || isKnown(options, 'groups')
-      ? knownAdmins(known, slack.people)
-      : await askAdministrators(prompt, slack.people);
+  const people = hasAdmins ? knownAdmins(known, slack.people) : await askAdministrators(prompt, slack.people);
   const alerts = isKnown(options, 'alerts') ? known.alerts?.channel : await askAlerts(prompt);
-  const worker = await options.offerWorker();
-  return { alerts, worker, ...(await askForGit(options, people, slack.values)) };
+  return { alerts, ...(await reviewAndAskForGit(options, people, slack.values)) };
+}
+
+/** A new installation offers pull requests in the review list. A later run asks. */
+async function reviewAndAskForGit(
+  options: InterviewOptions,
+  people: readonly Person[],
+  slack: Tokens,
+): Promise<UserAnswers> {
+  const { prompt } = options;
+  const isPossible = canSetUpGit(options, people, slack);
+  const isImplied = impliesPullRequests(options);
+  const isListed = options.installation === undefined && skipsOptional(prompt, 'pullRequests');
+  const review = await options.review(isPossible && !isImplied && isListed);
+  const isWanted =
+    isPossible && (isImplied || (isListed ? review.wantsPullRequests : await askPullRequests(prompt)));
+  const proposals = isWanted ? await askProposals(options, people, options.source) : withoutProposals(people);
+  return { review, ...withTokens(proposals, slack) };
 }
 
 /** Values that `init` can't read are assumed to have every section. */
@@ -77,29 +96,23 @@ function knownAdmins(known: Configuration, members: readonly Person[]): readonly
 }
 
 /** The Git credentials are stored with the Slack tokens, so they are only asked for if that Secret will exist. */
-async function askForGit(
-  options: InterviewOptions,
-  people: readonly Person[],
-  slack: Tokens,
-): Promise<Omit<UserAnswers, 'worker'>> {
-  const isNew = slack.size > 0;
+function canSetUpGit(options: InterviewOptions, people: readonly Person[], slack: Tokens): boolean {
   const canAdd = ['existing', 'git'].includes(options.storage) && !isKnown(options, 'git');
   // Who can approve depends on the admins, so wait until they are known.
-  const isWanted =
-    (isNew || canAdd) && (people.length > 0 || isKnown(options, 'git')) && (await wantsPullRequests(options));
-  const { values, ...answers } = isWanted
-    ? await askProposals(options, people, options.source)
-    : withoutProposals(people);
-  if (isNew) return { ...answers, tokens: new Map([...slack, ...values]) };
+  return (slack.size > 0 || canAdd) && (people.length > 0 || isKnown(options, 'git'));
+}
+
+function withTokens({ values, ...answers }: Proposals, slack: Tokens): Omit<UserAnswers, 'review'> {
+  if (slack.size > 0) return { ...answers, tokens: new Map([...slack, ...values]) };
   return values.length === 0 ? answers : { ...answers, additions: new Map(values) };
 }
 
-async function wantsPullRequests(options: InterviewOptions): Promise<boolean> {
+function impliesPullRequests(options: InterviewOptions): boolean {
   const { prompt, storage, installation } = options;
   // A Secret without an installation in this repository may belong to another bot, so always ask before changing it.
   const mustAsk = prompt.hasAnswer('pullRequests') || (storage === 'existing' && installation === undefined);
   const isImplied = isKnown(options, 'git') || prompt.hasAnswer('git') || prompt.hasAnswer('gitToken');
-  return (isImplied && !mustAsk) || askPullRequests(prompt);
+  return isImplied && !mustAsk;
 }
 
 interface Proposals extends Pick<Facts, 'administrators' | 'git'> {
@@ -124,6 +137,7 @@ async function askProposals(
     );
     return withoutProposals(people);
   }
+  prompt.expect({ git: true, gitToken: true, gitAccounts: people.length > 1 });
   const remote: GitBase = { ...(await askGitHost(prompt, found)), base: source?.branch ?? 'main' };
   const git = await askGit(prompt, checks, { remote, call });
   if (git === undefined) return withoutProposals(people);
@@ -156,6 +170,7 @@ export async function askForChart(prompt: Prompt, deployer: string, known: Known
   if (isPublished({ url })) return { url, version };
   const image = await askImage(prompt);
   const tag = image.slice(image.lastIndexOf(':') + 1);
+  if (isCommit(tag) && skipsOptional(prompt, 'chartRevision')) return { url, version, image, revision: tag };
   return {
     url,
     version,

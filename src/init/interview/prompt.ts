@@ -7,13 +7,19 @@ import type { SecretSource } from '../../config/schema/fields.ts';
 import { ChatelaineError } from '../../core/errors.ts';
 import { oneLine } from '../../core/sanitize.ts';
 import { SecretValue } from '../../core/secret-value.ts';
+import { count } from '../../core/text.ts';
 import { sanitise } from '../../terminal/render-card.ts';
 import type { Answers, SecretKey, TextKey } from './answers.ts';
+import { Countdown, type Expectations, type QuestionName } from './countdown.ts';
 
 /** One question. `read` validates the input, and the question is repeated until the input is valid. */
 export interface Question<Answer> {
   /** The question's key in an answers file. A question without one may only be asked if `hasPerson` is set. */
   readonly key?: TextKey;
+  /** Places a question without a key among the others. */
+  readonly name?: QuestionName;
+  /** How many questions follow this one that `expect` doesn't know of. */
+  readonly followUps?: number;
   readonly ask: string;
   /** Tells the user where to find the answer. */
   readonly hint: string;
@@ -30,7 +36,7 @@ export interface Question<Answer> {
 export type Checked<Answer> = { readonly answer: Answer } | { readonly problem: string };
 
 /**
- * A question for a credential, which is verified with its issuer and then held in a `SecretValue`. An empty line
+ * A question for a credential, which is verified with its service and then held in a `SecretValue`. An empty line
  * skips it.
  */
 export interface SecretQuestion<Answer> extends Omit<Question<Answer>, 'key' | 'read' | 'default'> {
@@ -55,7 +61,17 @@ export interface Prompt {
   confirm(
     question: Pick<Question<boolean>, 'key' | 'ask' | 'hint'> & { readonly default: boolean },
   ): Promise<boolean>;
+  /** Updates the estimate of the questions that are left, which a person sees with each one. */
+  expect(questions: Expectations): void;
   close(): void;
+}
+
+/**
+ * Whether to skip a question that isn't needed to install. A pipe is still asked, because its replies are matched to
+ * the questions by their order.
+ */
+export function skipsOptional(prompt: Prompt, key: TextKey): boolean {
+  return prompt.hasPerson && !prompt.hasAnswer(key);
 }
 
 export interface PromptOptions {
@@ -79,10 +95,18 @@ export function openPrompt(options: PromptOptions): Prompt {
     const lines = texts.flatMap((text) => text.split('\n'));
     write(lines.map((line) => `${sanitise(line)}\n`).join(''));
   };
+  const hasPerson = !yes && options.input.isTTY === true;
+  const countdown = new Countdown();
   const present = (
-    { ask, hint }: Pick<Question<unknown>, 'ask' | 'hint'>,
+    { ask, hint, key, name = key, followUps = 0 }: Question<unknown> | SecretQuestion<unknown>,
     fallback: string | undefined,
-  ): void => say('', fallback === undefined || fallback === '' ? ask : `${ask} [${fallback}]`, `  ${hint}`);
+  ): void => {
+    say('', fallback === undefined || fallback === '' ? ask : `${ask} [${fallback}]`, `  ${hint}`);
+    const later = countdown.advance(name)?.filter((each) => !(each in answers.values));
+    if (!hasPerson || later === undefined) return;
+    const left = later.length + followUps;
+    say(left === 0 ? '  (Last question)' : `  (About ${count(left, 'question')} left after this one)`);
+  };
 
   /**
    * Returns the answer from the file, or the default if prompting is disabled. Returns undefined if the user must be
@@ -103,7 +127,8 @@ export function openPrompt(options: PromptOptions): Prompt {
   return {
     say,
     isInteractive: !yes,
-    hasPerson: !yes && options.input.isTTY === true,
+    hasPerson,
+    expect: (questions) => countdown.expect(questions),
     hasAnswer: (key) => answers.values[key] !== undefined,
     async ask(question) {
       const given = prepared(question);

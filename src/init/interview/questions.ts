@@ -262,12 +262,14 @@ async function askGitApp(
     /^[0-9]{1,20}$/.test(typed) ? { answer: typed } : { problem: 'enter a number' };
   const id = await prompt.ask({
     key: 'gitAppId',
+    followUps: 2,
     ask: 'GitHub App ID',
     hint: `Open your app at ${remote.address}/settings/apps and copy the App ID. The app needs ${describeGitPermissions('github')}.`,
     read: number,
   });
   const installation = await prompt.ask({
     key: 'gitAppInstallation',
+    followUps: 1,
     ask: 'Installation ID',
     hint: `At ${remote.address}/settings/installations, choose “Configure”. The ID is the number at the end of the URL.`,
     read: number,

@@ -7,7 +7,7 @@ import { describeScore } from '../../proposals/conventions/vault-paths.ts';
 import type { Files } from '../site/applied.ts';
 import type { SecretFiles } from '../site/secret-files.ts';
 import { learnStorePaths } from '../stores/conventions.ts';
-import type { Prompt } from './prompt.ts';
+import { type Prompt, skipsOptional } from './prompt.ts';
 
 /** Returns the value for `gitops.secretPath`. Undefined if the bot should follow each secret's neighbours. */
 export async function chooseSecretPath(
@@ -21,6 +21,7 @@ export async function chooseSecretPath(
     prompt.say(scoredLine(`Vault path for new secrets: ${template ?? pattern}`, score));
   if (!isUnsure && !prompt.hasAnswer('secretPath'))
     return score.total < 2 || template === defaultSecretPath ? undefined : template;
+  if (skipsOptional(prompt, 'secretPath')) return undefined;
   return prompt.ask<string | undefined>({
     key: 'secretPath',
     ask: 'Which Vault path should new secrets get?',

@@ -4,7 +4,7 @@ import { dirname } from 'node:path/posix';
 import { isInside } from '../../core/directories.ts';
 import { ChatelaineError, isKnownError } from '../../core/errors.ts';
 import { isWeak, type Score } from '../../core/leave-one-out.ts';
-import { formatObjectName, type Namespace } from '../../core/names/names.ts';
+import { formatObjectName, Namespace } from '../../core/names/names.ts';
 import { isServiceUrl } from '../../core/names/repository-url.ts';
 import { count, trimSlashes } from '../../core/text.ts';
 import { deployerOf, type GitBranch } from '../../ports/deployer.ts';
@@ -13,8 +13,9 @@ import { describeUnit } from '../../proposals/manifests/build-tool.ts';
 import { findArgoSites, manualArgoSite } from '../argo-cd/sites.ts';
 import type { Checkout } from '../checkout.ts';
 import { findFluxSites, guessFluxSite } from '../flux/sites.ts';
-import type { Prompt } from '../interview/prompt.ts';
+import { type Prompt, skipsOptional } from '../interview/prompt.ts';
 import { askNamespace } from '../interview/questions.ts';
+import { releaseName } from '../release.ts';
 import { isClusterReachable } from '../survey-report.ts';
 import { buildUnits, objectsInFile } from './applied.ts';
 import { existingSite } from './existing.ts';
@@ -97,8 +98,14 @@ async function chooseAnySite(prompt: Prompt, context: SiteContext): Promise<Chos
   );
 }
 
+async function chooseNamespace(prompt: Prompt): Promise<Namespace> {
+  if (!skipsOptional(prompt, 'namespace')) return askNamespace(prompt);
+  prompt.say('', `✓ Namespace: ${releaseName}. For another, set \`namespace\` in a file for --answers.`);
+  return Namespace.parse(releaseName);
+}
+
 async function chooseNewSite(prompt: Prompt, context: SiteContext): Promise<ChosenSite> {
-  const sites = await findSites(context, await askNamespace(prompt));
+  const sites = await findSites(context, await chooseNamespace(prompt));
   const choices = sites.map((site) => ({
     site,
     score: scoreSite(site, context.units),
@@ -114,7 +121,7 @@ async function chooseNewSite(prompt: Prompt, context: SiteContext): Promise<Chos
     return chooseAmong(prompt, choices, undefined);
   prompt.say(
     '',
-    `▲ Several locations fit: ${sites.map(({ path }) => path).join(', ')}. To use another, set location in your answers.`,
+    `▲ Several directories fit: ${sites.map(({ path }) => path).join(', ')}. To use another, set \`location\` in your answers.`,
     ...choices.map((choice) => `  ${choice.site.path} (${describeSite(choice)})`),
   );
   return chooseAmong(prompt, choices, best);

@@ -32,11 +32,6 @@ export function helmSite(namespace: Namespace): Site {
     apps: 0,
     plan(release) {
       const text = writeValuesFile(chartValues(release), namespace);
-      const values = text
-        .trimEnd()
-        .split('\n')
-        .slice(1)
-        .map((line) => `  ${line}`);
       return {
         changes: [{ path: helmValuesPath, text, why: 'the chart’s values, which contain no secrets' }],
         values: { path: helmValuesPath, keys: ['config'] },
@@ -44,8 +39,6 @@ export function helmSite(namespace: Namespace): Site {
           [
             'Install the chart. In the root of this repository, run:',
             ...helmCommands(release.chart, namespace),
-            `${helmValuesPath} has these values:`,
-            ...values,
           ].join('\n'),
         ],
       };

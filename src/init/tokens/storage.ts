@@ -12,7 +12,7 @@ import type { BuiltPath } from '../../proposals/manifests/built-paths.ts';
 import { objectsIn } from '../../proposals/manifests/survey.ts';
 import { textOf, valueAt } from '../../proposals/manifests/yaml.ts';
 import type { Checkout } from '../checkout.ts';
-import type { Prompt } from '../interview/prompt.ts';
+import { type Prompt, skipsOptional } from '../interview/prompt.ts';
 import { refuseInvalidYaml, refuseOverwrites } from '../overwrites.ts';
 import { tokensSecretName } from '../release.ts';
 import type { ChosenSite } from '../site/choose.ts';
@@ -78,7 +78,9 @@ export async function chooseStorage(options: StorageOptions, chosen: ChosenSite)
   }
   if (exists) return keep(prompt, secret);
   prompt.say('', `▲ The tokens can’t be stored in Git: ${file}`);
-  return offerCreation(prompt, secret, state);
+  // A new installation always has files to confirm, and that question names the Secret too.
+  const isConfirmedLater = chosen.installation === undefined && !prompt.hasAnswer('write');
+  return offerCreation(prompt, secret, isConfirmedLater, state);
 }
 
 function warnOfNewKeys(prompt: Prompt, { site, installation }: ChosenSite, state: string | undefined): void {
@@ -98,11 +100,16 @@ const obstacles = {
 async function offerCreation(
   prompt: Prompt,
   secret: PlainObjectName,
+  isConfirmedLater: boolean,
   state: 'free' | keyof typeof obstacles = 'unreachable',
 ): Promise<TokensStorage> {
   if (state !== 'free') {
     prompt.say(`✗ The Secret can’t be created in the cluster either: ${obstacles[state]}.`);
     return { kind: 'none' };
+  }
+  if (isConfirmedLater && skipsOptional(prompt, 'createSecret')) {
+    prompt.say('  They go in a Secret in the cluster, so include it in your backups.');
+    return { kind: 'cluster' };
   }
   const isWanted = await prompt.confirm({
     key: 'createSecret',

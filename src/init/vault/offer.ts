@@ -4,8 +4,10 @@ import type { Configuration } from '../../config/schema/schema.ts';
 import type { Call } from '../../core/async/call.ts';
 import { isKnownError } from '../../core/errors.ts';
 import type { Namespace } from '../../core/names/names.ts';
+import { count } from '../../core/text.ts';
 import type { PlainMap } from '../../proposals/manifests/yaml.ts';
 import type { Prompt } from '../interview/prompt.ts';
+import type { KeyLocations } from '../not-secret.ts';
 import { type ConfiguredVault, vaultTargetOf } from './target.ts';
 
 /** The Vault that the user's CLI is logged in to. */
@@ -13,17 +15,22 @@ export interface VaultLogin {
   readonly address: string;
   /** Runs `init vault`, and returns whether Vault is now set up. */
   setUp(target: ConfiguredVault, call: Call): Promise<boolean>;
+  locations(vaultNamespace: string | undefined): KeyLocations;
 }
 
 export type VaultSetupState = 'done' | 'skipped' | 'unfinished';
 
+interface VaultOffer {
+  readonly prompt: Prompt;
+  readonly login: VaultLogin | undefined;
+  /** How many keys are recorded as not secret once Vault is set up. */
+  readonly notSecret: number;
+  readonly call: Call;
+}
+
 /** Reports a failure instead of throwing it, because the files are written and the user still needs the next steps. */
 export async function offerVaultSetup(
-  {
-    prompt,
-    login,
-    call,
-  }: { readonly prompt: Prompt; readonly login: VaultLogin | undefined; readonly call: Call },
+  { prompt, login, notSecret, call }: VaultOffer,
   configuration: Configuration | undefined,
   namespace: Namespace,
   values: PlainMap | undefined,
@@ -33,7 +40,7 @@ export async function offerVaultSetup(
     const isWanted = await prompt.confirm({
       key: 'setUpVault',
       ask: `Set up the bot’s policies and roles in the Vault at ${login.address} now?`,
-      hint: `That must be the Vault that the cluster reaches at ${configuration.vault.address}. You will see the changes first.`,
+      hint: `That must be the Vault that the cluster reaches at ${configuration.vault.address}. You will see the changes first.${notSecret === 0 ? '' : ` Once Vault is set up, init records ${count(notSecret, 'key')} there as not secret.`}`,
       default: prompt.isInteractive,
     });
     if (!isWanted) return 'skipped';

@@ -13,13 +13,14 @@ import {
   type NewEntries,
   withoutExisting,
 } from '../../discovery/entries.ts';
-import type { KeyFinding } from '../../discovery/finding.ts';
+import type { EntryProposal, KeyFinding } from '../../discovery/finding.ts';
 import { summarise } from '../../discovery/wording.ts';
 import { issuerTypes } from '../../ports/issuer-types.ts';
 import { mapsIn, type PlainMap } from '../../proposals/manifests/yaml.ts';
 import type { Variables } from '../flux/variables.ts';
 import type { Prompt } from '../interview/prompt.ts';
 import { isFeatureEnabled } from '../site/installations.ts';
+import { type Draft, draftValues, withoutDrafts } from './drafts.ts';
 import { completeEntries, describeLeftOut } from './questions.ts';
 
 export interface WorkerOffer {
@@ -38,6 +39,8 @@ export interface WorkerOffer {
 export interface WorkerChoice {
   /** The complete `checks` and `issuers`. Absent if the worker's values stay as they are. */
   readonly lists?: PlainMap | undefined;
+  /** The incomplete entries. Absent if their comments stay as they are. */
+  readonly drafts?: readonly Draft[] | undefined;
   readonly added: NewEntries['issuers'];
   /** The keys that got a check. */
   readonly checked: readonly KeyFinding[];
@@ -54,23 +57,39 @@ const Lists = z.object({
   issuers: z.array(z.looseObject({ name: z.string(), type: z.string(), entries: Listed })).catch([]),
 });
 
-export async function offerWorker(offer: WorkerOffer): Promise<WorkerChoice> {
-  const { prompt, variables, current = {} } = offer;
-  const { findings, isClusterPartial } = await findKeys(offer);
-  const existing: ExistingEntries = {
-    ...Lists.parse(variables.fill(current)),
-    mount: offer.vault.mount,
-    vault: offer.vault.name,
-  };
+interface Proposed extends Omit<Discovered, 'unseen'> {
+  /** The keys that could get a new entry. Absent if the worker's values are to be left alone. */
+  readonly open: readonly KeyFinding[] | undefined;
+}
+
+function entriesIn(worker: PlainMap, { variables, vault }: WorkerOffer): ExistingEntries {
+  return { ...Lists.parse(variables.fill(worker)), mount: vault.mount, vault: vault.name };
+}
+
+export async function offerWorker(offer: WorkerOffer): Promise<Proposed> {
+  const { current = {} } = offer;
+  const found = await findKeys(offer);
   const open = withoutCommentedOut(
     offer,
-    withoutExisting(findings, existing).filter(({ check, issuer }) => check ?? issuer),
+    withoutExisting(found.findings, entriesIn(current, offer)).filter(({ check, issuer }) => check ?? issuer),
   );
-  const isEnabled = isFeatureEnabled(current);
+  // With nothing to add, there may still be outdated comments to remove.
+  const isComplete = isFeatureEnabled(current) && open.length === 0;
+  const mayEdit = isComplete ? offer.prompt.hasPerson : await isWanted(offer, open);
+  return { ...found, open: mayEdit ? open : undefined };
+}
+
+export async function addEntries(
+  offer: WorkerOffer,
+  { findings, open }: Proposed,
+  ticked: ReadonlySet<EntryProposal>,
+): Promise<WorkerChoice> {
+  const { prompt, variables, current = {} } = offer;
   const unchanged = { ...noWorkerChoice, findings };
-  if ((isEnabled && open.length === 0) || !(await isWanted(offer, open))) return unchanged;
-  const { completed, confirmed } = await completeEntries({ prompt, isClusterPartial }, open);
-  const entries = buildEntries(completed, { existing, isConfirmed: (proposal) => confirmed.has(proposal) });
+  if (open === undefined) return unchanged;
+  const existing = entriesIn(current, offer);
+  const { completed, declined } = await completeEntries(prompt, open, ticked);
+  const entries = buildEntries(completed, { existing, declined, isConfirmed: () => prompt.hasPerson });
   prompt.say(...describeLeftOut(entries.leftOut, prompt.hasPerson));
   const checks = await hideEntries(
     variables,
@@ -78,7 +97,10 @@ export async function offerWorker(offer: WorkerOffer): Promise<WorkerChoice> {
     ({ key, path }) => `the check for ${key} in ${path}`,
   );
   const issuers = await hideEntries(variables, entries.issuers, ({ name }) => `the issuer ${name}`);
-  if (isEnabled && checks.size + issuers.size === 0) return unchanged;
+  const lists = withEntries(current, { checks: [...checks.values()], issuers: [...issuers.values()] });
+  // If nothing was found, the cluster may just be unreachable.
+  const drafts = findings.length === 0 ? undefined : await draftEntries(offer, entries, lists);
+  if (isFeatureEnabled(current) && checks.size + issuers.size === 0) return { ...unchanged, drafts };
   const checked = completed.filter(
     (each) =>
       each.check !== undefined &&
@@ -87,8 +109,27 @@ export async function offerWorker(offer: WorkerOffer): Promise<WorkerChoice> {
           mount === each.mount && path === each.path && key === each.key,
       ),
   );
-  const lists = withEntries(current, { checks: [...checks.values()], issuers: [...issuers.values()] });
-  return { lists, added: [...issuers.keys()], checked, findings };
+  return { lists, drafts, added: [...issuers.keys()], checked, findings };
+}
+
+/** A comment goes into Git too, so it must not have a variable's value either. */
+async function draftEntries(
+  offer: WorkerOffer,
+  { leftOut }: NewEntries,
+  lists: PlainMap,
+): Promise<WorkerChoice['drafts']> {
+  const existing = entriesIn(lists, offer);
+  const incomplete = leftOut.filter(({ reason }) => reason === 'incomplete');
+  const drafts: Draft[] = [];
+  for (const each of incomplete) {
+    const { entry, finding } = each;
+    const draft = draftValues(each, existing);
+    const what = `the incomplete ${entry} for ${finding.key} in ${finding.path}`;
+    const values = draft && (await offer.variables.hideOrSkip(draft, what));
+    if (values !== undefined)
+      drafts.push({ entry, values: entry === 'issuer' ? withLoginGuard(values) : values });
+  }
+  return drafts.length === 0 && incomplete.length > 0 ? undefined : drafts;
 }
 
 /** Maps each entry that can go into Git to the form in which it is written. */
@@ -127,7 +168,7 @@ function withoutCommentedOut(
   { prompt, file }: WorkerOffer,
   open: readonly KeyFinding[],
 ): readonly KeyFinding[] {
-  const comments = (file.match(/^[ \t]*#.*/gm) ?? []).join('\n');
+  const comments = (withoutDrafts(file).match(/^[ \t]*#.*/gm) ?? []).join('\n');
   const items = comments.split(/#\s*- /).map((item) => new Set(item.split(/[\s#,{}'"]+/)));
   const kept = open.filter(
     ({ path, key }) => !items.some((words) => words.has('path:') && words.has(path) && words.has(key)),

@@ -1,23 +1,19 @@
-/** Asks a person to complete and confirm the proposed checks and issuers. An answers file can do neither. */
+/** Asks a person to complete the checks and issuers that they have ticked. An answers file can't do that. */
 
 import { renderShellCommand, shell } from '../../core/cards/shell-command.ts';
 import { listInProse } from '../../core/text.ts';
 import { answerProblem, applyAnswers } from '../../discovery/answers.ts';
-import { checkUrlOf, type LeftOutEntry as LeftOut } from '../../discovery/entries.ts';
+import type { LeftOutEntry as LeftOut } from '../../discovery/entries.ts';
 import type { EntryProposal, KeyFinding, OpenField } from '../../discovery/finding.ts';
-import {
-  askFor,
-  describeConfirmReason,
-  describeEvidence,
-  describeWarning,
-  fieldNames,
-} from '../../discovery/wording.ts';
+import { askFor, describeConfirmReason, describeWarning, fieldNames } from '../../discovery/wording.ts';
 import { listSome } from '../../ports/doctor.ts';
 import type { Prompt } from '../interview/prompt.ts';
+import { describeLogin, nameOf } from './rows.ts';
 
 interface Completed {
   readonly completed: readonly KeyFinding[];
-  readonly confirmed: ReadonlySet<EntryProposal>;
+  /** The proposals in `completed` that the person doesn't want, or hasn't confirmed. */
+  readonly declined: ReadonlySet<EntryProposal>;
 }
 
 /** By `OpenField.id`. An empty answer means that the question was skipped. */
@@ -25,48 +21,65 @@ type Answers = Map<string, string>;
 
 interface Asking {
   readonly prompt: Prompt;
-  /** Whether some kinds couldn't be listed, so that an operator or a PushSecret may have been missed. */
-  readonly isClusterPartial: boolean;
+  readonly ticked: ReadonlySet<EntryProposal>;
+  readonly answers: Answers;
 }
 
-export async function completeEntries(asking: Asking, findings: readonly KeyFinding[]): Promise<Completed> {
-  const { prompt } = asking;
-  const confirmed = new Set<EntryProposal>();
-  if (!prompt.hasPerson) return { completed: findings, confirmed };
-  const answers: Answers = new Map();
+const entryKinds = ['check', 'issuer'] as const;
+
+export async function completeEntries(
+  prompt: Prompt,
+  findings: readonly KeyFinding[],
+  ticked: ReadonlySet<EntryProposal>,
+): Promise<Completed> {
+  const asking: Asking = { prompt, ticked, answers: new Map() };
+  const declined = new Set<EntryProposal>();
   const completed: KeyFinding[] = [];
   for (const found of findings) {
-    const finding = await askMissing(prompt, found, answers);
+    const isOpen = tickedKinds(asking, found).some((entry) => found[entry]?.missing.length !== 0);
+    const finding = isOpen ? await askMissing(asking, found) : found;
     completed.push(finding);
-    for (const entry of ['check', 'issuer'] as const) {
-      const proposal = finding[entry];
-      if (proposal === undefined) continue;
-      // A key gets no issuer without its check.
-      if (proposal.missing.length > 0 || !(await isConfirmed(asking, finding, proposal))) break;
-      confirmed.add(proposal);
+    if (tickedKinds(asking, found).some((entry) => finding[entry] === undefined))
+      prompt.say(...finding.warnings.map((each) => `  ▲ ${describeWarning(each)}`));
+    // A key gets no issuer without its check.
+    let isWanted = true;
+    for (const entry of entryKinds) {
+      const [listed, proposal] = [found[entry], finding[entry]];
+      if (listed === undefined || proposal === undefined) continue;
+      isWanted &&= await isConfirmed(asking, finding, listed, proposal);
+      if (!isWanted) declined.add(proposal);
     }
   }
-  return { completed, confirmed };
+  return { completed, declined };
 }
 
-async function askMissing(prompt: Prompt, found: KeyFinding, answers: Answers): Promise<KeyFinding> {
+function tickedKinds({ ticked }: Asking, found: KeyFinding): readonly LeftOut['entry'][] {
+  return entryKinds.filter((entry) => found[entry] !== undefined && ticked.has(found[entry]));
+}
+
+async function askMissing(asking: Asking, found: KeyFinding): Promise<KeyFinding> {
+  const { answers } = asking;
   const finding = applyAnswers(found, new Map([...answers].filter(([, text]) => text !== '')));
-  const proposal = [finding.check, finding.issuer].find((each) => (each?.missing.length ?? 0) > 0);
+  const proposal = tickedKinds(asking, found)
+    .map((entry) => finding[entry])
+    .find((each) => (each?.missing.length ?? 0) > 0);
   const open = proposal?.missing[0];
   if (proposal === undefined || open === undefined || answers.has(open.id)) return finding;
-  answers.set(open.id, await askField(prompt, finding, proposal, open));
-  return askMissing(prompt, found, answers);
+  answers.set(open.id, await askField(asking, finding, proposal, open));
+  return askMissing(asking, found);
 }
 
 function askField(
-  prompt: Prompt,
+  { prompt, ticked, answers }: Asking,
   finding: KeyFinding,
   proposal: EntryProposal,
   open: OpenField,
 ): Promise<string> {
+  const fields = new Set([...ticked].flatMap(({ missing }) => missing.map(({ id }) => id)));
   return prompt.ask<string>({
     ask: `${askFor(finding, proposal, open)}${open.choices === undefined ? '' : ` (${open.choices.join(', ')})`}`,
     hint: hintFor(open),
+    followUps: fields.size - answers.size - 1,
     default: open.suggestion ?? '',
     read(typed) {
       if (typed === '' || typed === '-') return { answer: '' };
@@ -88,51 +101,34 @@ function hintFor({ suggestion, candidates = [], storedIn }: OpenField): string {
     : `The cluster shows several servers or addresses, such as ${listSome(candidates)}. Type the right URL, or press Enter to leave the entry out.`;
 }
 
-async function isConfirmed(asking: Asking, finding: KeyFinding, proposal: EntryProposal): Promise<boolean> {
-  const { type, user, confirm } = proposal;
-  if (confirm.length === 0) return true;
-  const isIssuer = proposal === finding.issuer;
-  const login = `${checkUrlOf(proposal) ?? type}${user === undefined ? '' : `, as the credential of ${user}`}`;
-  const hint = [
-    ...confirm.map(describeConfirmReason),
-    ...describeConnection(proposal),
-    `Read by ${listSome(finding.readers)}. Found from: ${listSome(finding.evidence.map(describeEvidence), 8)}.`,
-    ...(isIssuer ? issuerWarnings(asking, finding) : []),
-  ];
-  return asking.prompt.confirm({
-    ask: `Let the worker ${isIssuer ? 'change' : 'test'} ${nameOf(finding)} at ${login}?`,
-    hint: hint.join('\n  '),
+/** A tick only confirms the reasons that the list showed. An answer can add one, by naming a privileged user. */
+async function isConfirmed(
+  { prompt, ticked }: Asking,
+  finding: KeyFinding,
+  listed: EntryProposal,
+  proposal: EntryProposal,
+): Promise<boolean> {
+  if (!ticked.has(listed) || proposal.missing.length > 0) return false;
+  const reasons = proposal.confirm.filter((each) => !listed.confirm.includes(each));
+  if (reasons.length === 0) return true;
+  return prompt.confirm({
+    ask: `Let the worker use ${nameOf(finding)} ${describeLogin(proposal)}?`,
+    hint: reasons.map(describeConfirmReason).join('\n  '),
     default: false,
   });
 }
 
-function describeConnection({ tls, s3Url }: EntryProposal): readonly string[] {
-  const modes = {
-    'verify-full': 'The connection uses TLS.',
-    require: '▲ The connection uses TLS, but the server’s certificate isn’t verified.',
-    disable: '▲ The connection doesn’t use TLS.',
-  };
-  return [...(tls ? [modes[tls]] : []), ...(s3Url ? [`New keys are tested at ${s3Url}.`] : [])];
-}
-
-function issuerWarnings({ isClusterPartial }: Asking, { warnings }: KeyFinding): readonly string[] {
-  const unseen =
-    'You can’t list everything in the cluster, so check that no operator or PushSecret sets this key.';
-  return [...warnings.map(describeWarning), ...(isClusterPartial ? [unseen] : [])].map((each) => `▲ ${each}`);
-}
-
-function nameOf({ key, mount, path }: KeyFinding): string {
-  return `${key} in ${mount}/${path}`;
-}
-
-export function describeLeftOut(leftOut: readonly LeftOut[], hasPerson: boolean): readonly string[] {
+/** A person has just seen the incomplete and the unticked entries in the list. */
+export function describeLeftOut(all: readonly LeftOut[], hasPerson: boolean): readonly string[] {
+  const needsPerson = ({ reason }: LeftOut): boolean => reason === 'incomplete' || reason === 'unconfirmed';
+  const leftOut = all.filter((each) => !hasPerson || !needsPerson(each));
   if (leftOut.length === 0) return [];
   return [
     '',
     '▲ These were left out:',
     ...leftOut.map((each) => `  The ${each.entry} for ${nameOf(each.finding)}: ${whyLeftOut(each)}`),
-    ...(leftOut.some(({ reason }) => reason === 'incomplete' || reason === 'unconfirmed')
-      ? [`  To complete or confirm one, run init again${hasPerson ? '' : ' in a terminal, without --yes'}.`]
+    ...(leftOut.some(needsPerson)
+      ? ['  To complete or confirm one, run init again in a terminal, without --yes.']
       : []),
   ];
 }

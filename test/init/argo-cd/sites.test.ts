@@ -250,7 +250,7 @@ test('without a deployer, the values are written for the Helm CLI', async () => 
   expect(deploySteps.join()).toContain(
     'helm install chatelaine oci://registry.example.org/charts/chatelaine --version 1.2.3 --namespace keys --create-namespace --values chatelaine-values.yaml',
   );
-  expect(deploySteps.join()).toContain('address: http://vault.security.svc:8200');
+  expect(after.get('chatelaine-values.yaml')).toContain('address: http://vault.security.svc:8200');
   const again = await planSite({ files: Object.fromEntries(after) });
   expect(again).toMatchObject({ changed: [], installation: { namespace: 'keys' } });
 });

@@ -361,7 +361,7 @@ test('if two directories are equally likely, --yes takes one with a warning, and
   const flux = fluxOf(['apps', 'services']);
   const { site, said } = await plan(files, flux);
   expect(site.path).toBe('apps/chatelaine');
-  expect(said).toContain('▲ Several locations fit: apps/chatelaine, services/chatelaine.');
+  expect(said).toContain('▲ Several directories fit: apps/chatelaine, services/chatelaine.');
   expect(said).toContain('near services/mail.yaml');
   expect((await plan(files, flux, 'chatelaine', { answers: { location: '2' } })).site.path).toBe(
     'services/chatelaine',

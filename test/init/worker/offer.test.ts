@@ -1,60 +1,6 @@
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
-import { app } from '../../../playground/slack/seed.ts';
-import { startWorld, type World } from '../../../playground/world.ts';
-import { openLaptop } from '../run-init.ts';
-
-/** Deploys a workload whose variable `secret` is the key `password` of the path that has the workload's name. */
-async function deploy({ kubernetes, vault }: World, name: string, image: string, secret: string, env = {}) {
-  const metadata = { namespace: 'shop', name };
-  vault.write(`shop/${name}`, { password: 'a-value-that-init-never-sees' }, 'admin');
-  kubernetes.put({
-    apiVersion: 'external-secrets.io/v1',
-    kind: 'ExternalSecret',
-    metadata,
-    spec: {
-      secretStoreRef: { kind: 'ClusterSecretStore', name: 'vault' },
-      data: [{ secretKey: 'password', remoteRef: { key: `shop/${name}`, property: 'password' } }],
-    },
-  });
-  await expect.poll(() => kubernetes.object('Secret', 'shop', name)).toBeDefined();
-  const variables = [
-    { name: secret, valueFrom: { secretKeyRef: { name, key: 'password' } } },
-    ...Object.entries(env).map(([variable, value]) => ({ name: variable, value })),
-  ];
-  const template = {
-    metadata: { labels: { name } },
-    spec: { containers: [{ name, image, env: variables }] },
-  };
-  const spec = { selector: { matchLabels: { name } }, template };
-  kubernetes.put({ apiVersion: 'apps/v1', kind: 'Deployment', metadata, spec });
-}
-
-const database = { DB_HOST: 'db.example.org', DB_PORT: '5432', DB_TYPE: 'postgres', PGSSLMODE: 'disable' };
-
-async function open() {
-  const world = await startWorld({ rateLimits: false });
-  const laptop = await openLaptop(world);
-  onTestFinished(async () => void (await Promise.all([world.close(), laptop.remove()])));
-  world.kubernetes.put({ apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'shop' } });
-  await deploy(world, 'web', 'web:1', 'DB_PASSWORD', { ...database, DB_NAME: 'web', DB_USER: 'web' });
-  await deploy(world, 'cart', 'cart:1', 'DB_PASSWORD', { ...database, DB_NAME: 'cart' });
-  await deploy(world, 'bot', 'bot:1', 'GITHUB_TOKEN');
-  const path = 'kubernetes/apps/chatelaine/chatelaine/app/helmrelease.yaml';
-  const release = async () => (await laptop.files()).get(path) ?? '';
-  const worker = async () => parse(await release()).spec.values.worker;
-  const checked = async () =>
-    ((await worker()).checks ?? []).map((check) => check.path).filter((each) => each.startsWith('shop/'));
-  const env = {
-    BOT: app.botToken,
-    APP: app.appToken,
-    VAULT_ADDR: world.vault.url,
-    VAULT_TOKEN: world.vault.rootToken,
-  };
-  return { world, laptop, path, release, worker, checked, env };
-}
-
-const answers = { botToken: { env: 'BOT' }, appToken: { env: 'APP' }, administrators: 'ada', chart: 'acme' };
+import { answers, open, readSteps } from './shop.ts';
 
 test('--yes enables nothing unless asked, and never adds an issuer, a vendor or a guess', async () => {
   const { laptop, worker, checked, env } = await open();
@@ -83,15 +29,16 @@ test('a person completes and confirms entries, and a later run adds only what is
   const inTerminal = { env, isTerminal: true };
   const replies = {
     'Install the worker': 'yes',
-    'change password in kv/shop/web': 'yes',
     'Apply the': 'yes',
   };
-  const first = await laptop.init({ ...replies, 'User at': '-' }, inTerminal);
+  const first = await laptop.init(replies, { ...inTerminal, tick: /Change.*shop\/web/ });
   expect(first.asked).toContainEqual(
     expect.stringMatching(/^Install the worker.* test \d+ keys with a login/),
   );
-  expect(first.text).toMatch(/shop\/web at postgresql:\/\/db\.example\.org:5432.*credential of web\?/);
-  expect(first.text).toContain('▲ The connection doesn’t use TLS.');
+  expect(first.text).toMatch(
+    /\[ \] Change.*shop\/web\n +at postgresql:\/\/db\.example\.org:5432.*, as web, ▲ without TLS/,
+  );
+  expect(first.text).not.toContain('kubectl create secret');
   const [issuer] = (await worker()).issuers;
   expect(issuer).toMatchObject({
     options: { currentPassword: 'required' },
@@ -100,7 +47,9 @@ test('a person completes and confirms entries, and a later run adds only what is
   expect(await checked()).toContain('shop/web');
   expect(await checked()).not.toContain('shop/bot');
   expect(first.text).toContain(`✓ role chatelaine-restore-${issuer.name}`);
-  expect(first.text).toContain(`kubectl create secret generic -n chatelaine-worker ${issuer.secretName}`);
+  expect(await readSteps(first.text)).toContain(
+    `kubectl create secret generic -n chatelaine-worker ${issuer.secretName}`,
+  );
 
   const edited = (await release())
     .replace('      checks:\n', '      checks:\n        # Reviewed.\n')
@@ -109,17 +58,22 @@ test('a person completes and confirms entries, and a later run adds only what is
   world.kubernetes.put({ apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'chatelaine-worker' } });
   const metadata = { namespace: 'chatelaine-worker', name: issuer.secretName };
   world.kubernetes.put({ apiVersion: 'v1', kind: 'Secret', metadata });
-  const second = await laptop.init(
-    { 'User at': 'cart', 'change password in kv/shop/cart': 'yes' },
-    inTerminal,
-  );
+  const second = await laptop.init({ 'User at': 'cart' }, { ...inTerminal, tick: /shop\/cart/ });
   expect((await worker()).issuers).toMatchObject([
     { options: { currentPassword: 'required' }, entries: [{ user: 'web' }, { user: 'cart' }] },
   ]);
-  expect(second.text).not.toMatch(/^ +- |CREATE ROLE/m);
-  expect(second.text).toContain(`rolname IN ('\\''cart'\\'')`);
+  expect(second.text).not.toMatch(/^ +- +[^ #]/m);
+  expect(await readSteps(second.text)).not.toContain('CREATE ROLE');
+  expect(await readSteps(first.text)).toContain('CREATE ROLE');
+  expect(await release()).not.toMatch(/#.*shop\/cart/);
+  expect(await readSteps(second.text)).toContain(`rolname IN ('\\''cart'\\'')`);
   expect(await release()).toContain('# Reviewed.');
-  expect(first.text + second.text).not.toContain('a-value-that-init-never-sees');
+  expect(first.text + second.text + (await readSteps(first.text))).not.toContain(
+    'a-value-that-init-never-sees',
+  );
+
+  await laptop.write(path, (await release()).replace(issuer.secretName, 'another-admin'));
+  expect((await laptop.answer({}, { env })).text).toContain('kubectl create secret generic');
 });
 
 test.each([
@@ -245,4 +199,30 @@ test('an entry that is commented out stays out', async () => {
   await laptop.write(path, (await release()).replace('  values:\n', comment));
   expect((await laptop.answer({ worker: true }, { env })).text).toContain('Skipping 1 key');
   expect(await checked()).toEqual([]);
+});
+
+test('an incomplete entry is a comment, which is offered again until the user makes it their own', async () => {
+  const { laptop, path, release, env } = await open();
+  const run = async () => (await laptop.answer({ ...answers, worker: true }, { env })).text;
+  await run();
+  const written = await release();
+  const [line = '', item = ''] = /# (- .*shop\/cart.*incomplete check)/.exec(written) ?? [];
+  expect(parse(item)).toMatchObject([{ url: 'postgresql://db.example.org:5432/cart', user: 'FILL_IN' }]);
+  expect(await run()).toContain('kv/shop/cart: unknown user');
+  expect(await release()).toBe(written);
+  for (const own of [line.replace(/ +# init.*/, ''), line.replace('FILL_IN', 'cart')]) {
+    await laptop.write(path, written.replace(line, own));
+    expect(await run()).toContain('Skipping 1 key');
+    expect(await release()).toContain(own);
+  }
+});
+
+test('a tick doesn’t confirm a privileged user that is typed afterwards', async () => {
+  const { laptop, worker, checked, env } = await open();
+  await laptop.answer(answers, { env });
+  const replies = { 'Install the worker': 'yes', 'User at': 'postgres' };
+  const { asked } = await laptop.init(replies, { env, isTerminal: true, tick: /shop\/cart/ });
+  expect(asked).toContainEqual(expect.stringMatching(/^Let the worker use .* as postgres/));
+  expect(await checked()).toEqual(['shop/web']);
+  expect((await worker()).issuers).toBeUndefined();
 });

@@ -4,6 +4,8 @@ import { readFile } from 'node:fs/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { app, channels, people } from '../../../playground/slack/seed.ts';
 import { startSlack } from '../../../playground/slack/stand-in.ts';
+import { heightOf } from '../../../src/init/screen.ts';
+import { rowNumbers } from '../../init/row-numbers.ts';
 import { readInstallPage } from '../../real/new-user.ts';
 import { vaultCall } from '../../real/support.ts';
 import { serviceAddress } from '../../servers/control-plane.ts';
@@ -28,10 +30,9 @@ test('the tutorial leads to a green doctor, and to rotations that five real serv
   onTestFinished(async () => {
     await Promise.all([slack.close(), processes.stop(), cluster.adminApi.close()]);
   });
-  const [{ commands }, { vault, login }, image] = await Promise.all([
+  const [{ commands }, { vault, login }] = await Promise.all([
     readInstallPage(),
     provideVault(cluster, processes),
-    importBotImage(),
   ]);
   const apps = await openApps({ ...cluster, vault });
   const [{ person, commit }, web, secrets] = await Promise.all([
@@ -40,28 +41,36 @@ test('the tutorial leads to a green doctor, and to rotations that five real serv
     deployServers({ ...cluster, vault }),
   ]);
 
-  await lookFirst(person, cluster, vault, web.id);
+  const [image] = await Promise.all([importBotImage(commit), lookFirst(person, cluster, vault, web.id)]);
 
   // By the start of the question. Any other question gets its default.
   const replies = {
     'Where should Helm': chartUrl,
     'Which Chatelaine image': `${image.repository}:${image.tag}`,
-    'Which commit': commit,
     'Slack bot token': app.botToken,
     'Slack app-level token': app.appToken,
     'Who are the admins': 'ada',
     'Which Slack channel': channels.platform,
     'Install the worker': 'yes',
     'Name of the key in Garage': 'backups',
-    'Let the worker': 'yes',
     'Apply the changes': 'yes',
   };
-  const output = await person.converse(
-    commands.init,
-    (question) => Object.entries(replies).find(([start]) => question.startsWith(start))?.[1] ?? '',
-  );
+  const asked: string[] = [];
+  const output = await person.converse(commands.init, (question, shown) => {
+    const isList = question.startsWith('Review the list');
+    // This Enter accepts the ticks. The list counts as one question.
+    if (isList && asked.at(-1)?.startsWith('Review the list')) return '';
+    asked.push(question);
+    if (isList) return rowNumbers(shown, / in kv\//);
+    return Object.entries(replies).find(([start]) => question.startsWith(start))?.[1] ?? '';
+  });
   if (process.env['SHOW_CHAT']) console.log(output);
-  expect(output.match(/(?<=^Let the worker change )\S+/gm)?.toSorted()).toEqual([
+  expect.soft(asked.length, asked.join('\n')).toBeLessThanOrEqual(12);
+  const lastScreen = output.slice(output.lastIndexOf('✓ Wrote')).trimEnd().split('\n');
+  expect.soft(heightOf(lastScreen)).toBeLessThan(24);
+  expect.soft(lastScreen).toContain('✓ Recorded 1 key as not secret.');
+  const steps = await person.type('cat .git/chatelaine-next-steps.txt');
+  expect(output.match(/(?<=\[ \] Change )\S+/g)?.toSorted()).toEqual([
     'db-password',
     'password',
     'rabbitmq-password',
@@ -81,7 +90,7 @@ test('the tutorial leads to a green doctor, and to rotations that five real serv
     /the issuer garage failed, because the issuer’s admin Secret doesn’t exist/,
   );
   expect((await chat.notification(/Chatelaine is running/)).state).not.toBe('success');
-  const adminCommands = output.match(/(?<=its admin login\. Run:\n)(?: {5}.*\n)+/g) ?? [];
+  const adminCommands = steps.match(/(?<=its admin login\. Run:\n)(?: {5}.*\n)+/g) ?? [];
   expect(adminCommands).toHaveLength(2);
   for (const command of adminCommands) await person.type(command);
   await expect.poll(reports, patiently).toEqual([expect.stringContaining('no problems')]);
@@ -99,7 +108,10 @@ test('the tutorial leads to a green doctor, and to rotations that five real serv
   expect(await ask(commands.proven)).toMatch(
     /✅ Rotated.*accepted the new password, and refused the old one/s,
   );
-  for (const command of output.match(/\/secret policy .*/g) ?? []) expect(await ask(command)).toContain('✅');
+  // Valkey has no issuer, so its password gets a location at its first rotation.
+  expect(await ask('/secret rotate cache/valkey valkey-password --location vault-only')).toContain(
+    '✅ Rotated',
+  );
   await replaceLeaked(chat, vault, secrets);
   expect(await person.converse(commands.init, () => '')).toContain('All files are up to date');
 
@@ -109,7 +121,7 @@ test('the tutorial leads to a green doctor, and to rotations that five real serv
   expect(await person.type(`${cli} __complete -- secret status ''`)).toContain(`${web.id}\n`);
   expect(await person.type(`${cli} docs install`)).toContain('# Getting started');
 
-  expect(output).toContain(cli);
+  expect(steps).toContain(cli);
 
   const history = () => ask(`/secret history ${web.id}`);
   await expect.poll(history, { interval: 3_000, timeout: 180_000 }).toMatch(/v2: .*last verified version/);

@@ -151,11 +151,12 @@ function mayContain(setting: unknown, value: string | undefined): boolean {
 
 async function askValues(prompt: Prompt, names: readonly string[]): Promise<ReadonlyMap<string, string>> {
   const values = new Map<string, string>();
-  for (const name of prompt.hasPerson ? names : []) {
+  for (const [at, name] of (prompt.hasPerson ? names : []).entries()) {
     const value = await prompt.ask<string>({
       ask: `What is the value of the Flux variable ${name}?`,
       hint: 'It is only used to read your settings and to keep it out of new ones, and isn’t written to any file. Press Enter to skip.',
       default: '',
+      followUps: names.length - at - 1,
       read: (answer) => ({ answer }),
     });
     if (value !== '') values.set(name, value);

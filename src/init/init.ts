@@ -14,6 +14,7 @@ import type { ClusterSurvey, SecretCreator, VaultPod, VaultStore } from '../port
 import { describeScore } from '../proposals/conventions/vault-paths.ts';
 import { describeUnit } from '../proposals/manifests/build-tool.ts';
 import { isRecord, type PlainMap } from '../proposals/manifests/yaml.ts';
+import type { PackagedFiles } from '../terminal/packaged-files.ts';
 import { type Chart, platformValues } from './chart-source.ts';
 import type { Checkout } from './checkout.ts';
 import { buildConfiguration, type Facts } from './configuration.ts';
@@ -88,6 +89,7 @@ export interface InitOptions {
   readonly chart: KnownChart;
   /** The command that the user types to run `init` again. */
   readonly command: string;
+  readonly packagedFiles: PackagedFiles | undefined;
   readonly call: Call;
 }
 
@@ -134,6 +136,7 @@ export async function initialise(options: InitOptions): Promise<boolean> {
   const { notStored, createdSecret } = await storeTokens(options, site, { ...collected, additions });
   return reportOutcome(prompt, {
     checkout,
+    packagedFiles: options.packagedFiles,
     createdSecret,
     plan,
     chart,

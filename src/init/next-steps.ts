@@ -4,6 +4,7 @@ import { checkApprovers } from '../config/doctor.ts';
 import type { Configuration } from '../config/schema/schema.ts';
 import { plainText } from '../core/cards/card.ts';
 import { count } from '../core/text.ts';
+import type { PackagedFiles } from '../terminal/packaged-files.ts';
 import { sanitise } from '../terminal/render-card.ts';
 import { type Chart, isFluxBefore, skipsVerification } from './chart-source.ts';
 import { type Checkout, saveUntracked } from './checkout.ts';
@@ -19,6 +20,7 @@ import { countDrafts } from './worker/drafts.ts';
 
 export interface Outcome {
   readonly checkout: Checkout;
+  readonly packagedFiles: PackagedFiles | undefined;
   readonly plan: SitePlan;
   /** Undefined if the installation keeps its values where `init` can't read them. */
   readonly configuration: Configuration | undefined;
@@ -71,13 +73,7 @@ export function reportOutcome(prompt: Prompt, outcome: Outcome): boolean {
     `  ${installedCli(outcome.namespace)} secret list`,
   ];
   const summary = summarise(outcome);
-  const file = prompt.hasPerson
-    ? saveUntracked(
-        outcome.checkout,
-        'chatelaine-next-steps',
-        `${lines.join('\n').replace(/[^\n]+/g, sanitise)}\n`,
-      )
-    : undefined;
+  const file = prompt.hasPerson ? saveSteps(outcome, lines) : undefined;
   if (file === undefined) prompt.say('', ...(prompt.hasPerson ? summary : []), ...lines);
   else
     prompt.say(
@@ -85,6 +81,13 @@ export function reportOutcome(prompt: Prompt, outcome: Outcome): boolean {
       ...layOutLastScreen({ summary, heading, steps: [...blockers, ...briefSteps(outcome)], file }),
     );
   return blockers.length === 0;
+}
+
+/** The file also takes the note on where the docs are, which would otherwise follow the last screen. */
+function saveSteps({ checkout, packagedFiles }: Outcome, lines: readonly string[]): string | undefined {
+  const text = lines.join('\n').replace(/[^\n]+/g, sanitise);
+  packagedFiles?.collect(text);
+  return saveUntracked(checkout, 'chatelaine-next-steps', `${text}\n${packagedFiles?.footnote() ?? ''}`);
 }
 
 function summarise({

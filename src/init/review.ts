@@ -1,7 +1,7 @@
 /** Shows everything that `init` has found as one list, and returns what the person chose. */
 
 import type { KeyFinding } from '../discovery/finding.ts';
-import { askChecklist, type Row } from './interview/checklist.ts';
+import { askChecklist, type Row, startChecklist } from './interview/checklist.ts';
 import type { Prompt } from './interview/prompt.ts';
 import { findUnrecorded } from './not-secret.ts';
 import type { VaultLogin } from './vault/offer.ts';
@@ -44,13 +44,12 @@ export async function reviewFindings(options: ReviewOptions): Promise<Review> {
     isShown && locations ? await findUnrecorded({ prompt, locations, call }, proposed.findings) : [];
   const settings = plain.map(notSecretRow);
   const rows = [...entries, ...settings, ...optional];
-  const ticked =
-    isShown && rows.length > 0
-      ? await askChecklist(prompt, rows)
-      : new Set(rows.filter(({ startsTicked }) => startsTicked));
-  const chosen = new Set(entries.filter((row) => ticked.has(row)).map(({ proposal }) => proposal));
+  const { ticked, edited } =
+    isShown && rows.length > 0 ? await askChecklist(prompt, rows) : startChecklist(rows);
+  const proposalsIn = (chosen: ReadonlySet<Row>) =>
+    new Set(entries.filter((row) => chosen.has(row)).map(({ proposal }) => proposal));
   return {
-    worker: await addEntries(options, proposed, chosen),
+    worker: await addEntries(options, proposed, { ticked: proposalsIn(ticked), edited: proposalsIn(edited) }),
     notSecret: settings.filter((row) => ticked.has(row)).map(({ finding }) => finding),
     wantsPullRequests: ticked.has(pullRequestsRow),
   };

@@ -11,7 +11,7 @@ const workerAdvice: Partial<Readonly<Record<WorkerFailure, string>>> = {
   'vault-login': setUpVault,
   'vault-denied': setUpVault,
   'admin-missing':
-    'Run `chatelaine init` in your repository, which prints the commands that create the Secret.',
+    'Run `chatelaine init` in your repository, which gives you the commands that create the Secret.',
   'issuer-unreachable': checkAddress,
   'issuer-tls': 'Set the issuer’s `caCertificates`, or `options.tls` for a database.',
   'issuer-denied': 'Give the admin login the permissions in docs/issuers.md, or correct its Secret.',

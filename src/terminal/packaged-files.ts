@@ -10,12 +10,13 @@ const reference = /(?<![\w/.-])(?:docs|manifests)(?:\/[\w-]+(?:\.\w+)*)+/g;
 export interface PackagedFiles {
   /** Remembers the package's files that the text refers to. */
   readonly collect: (text: string) => void;
-  /** Returns a note with their absolute paths, or an empty string if there are none. */
+  /** Returns a note with their absolute paths, or an empty string if there are none. Each is only noted once. */
   readonly footnote: () => string;
 }
 
 export function trackPackagedFiles(packageRoot: string): PackagedFiles {
   const found = new Set<string>();
+  const noted = new Set<string>();
   return {
     collect(text: string): void {
       for (const [name] of stripVTControlCharacters(text).matchAll(reference)) {
@@ -24,7 +25,11 @@ export function trackPackagedFiles(packageRoot: string): PackagedFiles {
       }
     },
     footnote(): string {
-      const lines = [...found].map((path) => `  ${path}\n`).join('');
+      const lines = [...found]
+        .filter((path) => !noted.has(path))
+        .map((path) => `  ${path}\n`)
+        .join('');
+      for (const path of found) noted.add(path);
       return lines === ''
         ? ''
         : `\nChatelaine’s files that are mentioned above (to print one, run chatelaine docs FILE):\n${lines}`;

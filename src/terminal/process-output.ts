@@ -1,11 +1,12 @@
 /** Connects the CLI's output to the standard streams of this process. */
 
 import { stripVTControlCharacters } from 'node:util';
-import { trackPackagedFiles } from './packaged-files.ts';
+import { type PackagedFiles, trackPackagedFiles } from './packaged-files.ts';
 import type { TerminalStyle } from './render-card.ts';
 import type { ShellFormatter } from './shell-commands.ts';
 
 export interface ProcessOutput {
+  readonly packagedFiles: PackagedFiles;
   readonly style: TerminalStyle;
   readonly write: (text: string) => void;
   readonly writeError: (text: string) => void;
@@ -32,6 +33,7 @@ export function openProcessOutput(
   };
   return {
     style: { colours, width: stdout.columns || 120, formatCommand, hasLocalTimes: true },
+    packagedFiles: files,
     write: (text) => send(stdout, text),
     writeError: (text) => send(stderr, stderr.isTTY ? text : stripVTControlCharacters(text)),
   };

@@ -426,6 +426,9 @@ test.each([
   ]);
   const hints: string[] = [];
   const ask = async (question: { hint: string }) => hints.push(question.hint) && '';
-  await completeEntries({ ask }, findings, new Set(findings.flatMap(({ check }) => check ?? [])));
+  await completeEntries({ ask }, findings, {
+    ticked: new Set(findings.flatMap(({ check }) => check ?? [])),
+    edited: new Set(),
+  });
   expect(hints).toEqual([expect.stringContaining(hint)]);
 });

@@ -7,9 +7,11 @@ import { addProgram, type ImageConfig, importImage } from '../servers/pods/image
 import { buildBundle } from '../support/bundle.ts';
 
 /** Returns the chart's `image` values. The base image can't be pulled, so this process's Node.js takes its place. */
-export async function importBotImage(): Promise<{ readonly repository: string; readonly tag: string }> {
+export async function importBotImage(
   // A cluster that is kept between runs must not reuse the image of an earlier run.
-  const image = { repository: 'images.test/chatelaine', tag: `build-${randomBytes(4).toString('hex')}` };
+  tag = `build-${randomBytes(4).toString('hex')}`,
+): Promise<{ readonly repository: string; readonly tag: string }> {
+  const image = { repository: 'images.test/chatelaine', tag };
   const bundle = await buildBundle();
   await importImage(`${image.repository}:${image.tag}`, await readLastStage(), async (root) => {
     await addProgram(root, process.execPath, '/nodejs/bin/node');

@@ -12,6 +12,8 @@ test('lists each mentioned file once, with its absolute path', () => {
     join(root, 'docs/rotation.md'),
     join(root, 'manifests/vault/setup.sh'),
   ]);
+  files.collect('See docs/rotation.md.');
+  expect(files.footnote()).toBe('');
 });
 
 test.each(['Rotated docs/wiki', 'https://example.org/docs/rotation.md', 'docs/../package.json'])(

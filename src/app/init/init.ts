@@ -26,6 +26,7 @@ import { announceVault, type ConfiguredVault, findVaultTarget } from '../../init
 import { setUpVault } from '../../init/vault/vault.ts';
 import { openSurveyor, type Surveyor } from '../../integrations/survey.ts';
 import { commandHelp } from '../../terminal/help-text.ts';
+import type { PackagedFiles } from '../../terminal/packaged-files.ts';
 import { exitCodes } from '../../terminal/result.ts';
 import { initClusterSpec, initSpec, initVaultSpec } from '../../terminal/terminal-commands.ts';
 import { findKubeconfig, resolveUserPath } from '../connect/own-kubeconfig.ts';
@@ -47,13 +48,14 @@ export interface InstallOptions extends CheckOptions {
   readonly script: string;
   /** The directory that this CLI is installed in, which may be a clone of Chatelaine. */
   readonly ownFolder: string;
+  readonly packagedFiles?: PackagedFiles;
 }
 
 /** Runs `chatelaine init` and returns its exit code. */
 export async function runInit(options: InstallOptions, words: readonly string[]): Promise<number> {
   const read = parseInitArguments(words);
   if (read === 'help' || read === 'wrong') return printHelp(options, read, words);
-  const { clock, version, signal, ownFolder } = options;
+  const { clock, version, signal, ownFolder, packagedFiles } = options;
   const checkout = readCheckout(resolve(options.folder, read.repository ?? '.'));
   const answers =
     read.answers === undefined ? noAnswers : readAnswers(resolveUserPath(options, read.answers));
@@ -97,7 +99,7 @@ export async function runInit(options: InstallOptions, words: readonly string[])
   try {
     const chart = { url: publishedChart(ownFolder), version, commit: readHeadCommit(ownFolder) };
     const command = commandLine(options, read);
-    const isDone = await initialise({ checkout, prompt, ports, chart, command, call });
+    const isDone = await initialise({ checkout, prompt, ports, chart, command, packagedFiles, call });
     return isDone ? exitCodes.done : exitCodes.failed;
   } finally {
     prompt.close();

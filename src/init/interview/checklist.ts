@@ -11,19 +11,31 @@ export interface Row {
   /** Only shown on request. */
   readonly evidence?: string;
   readonly startsTicked?: boolean;
+  readonly isEditable?: boolean;
   /** A row that must be ticked too. */
   readonly needs?: Row | undefined;
+}
+
+export interface Ticks<Item> {
+  readonly ticked: ReadonlySet<Item>;
+  /** The ticked items that the person wants to be asked about. */
+  readonly edited: ReadonlySet<Item>;
 }
 
 interface Checklist {
   readonly rows: readonly Row[];
   readonly ticked: Set<Row>;
+  readonly edited: Set<Row>;
+}
+
+export function startChecklist(rows: readonly Row[]): Checklist {
+  return { rows, ticked: new Set(rows.filter(({ startsTicked }) => startsTicked)), edited: new Set() };
 }
 
 /** Returns the rows that are ticked when the person presses Enter on an empty line. */
-export async function askChecklist(prompt: Prompt, all: readonly Row[]): Promise<ReadonlySet<Row>> {
+export async function askChecklist(prompt: Prompt, all: readonly Row[]): Promise<Ticks<Row>> {
   const rows = [...Map.groupBy(all, ({ heading }) => heading).values()].flat();
-  const list = { rows, ticked: new Set(rows.filter(({ startsTicked }) => startsTicked)) };
+  const list = startChecklist(rows);
   prompt.say(...describeRows(list, rows, []));
   for (;;) {
     const edits = await prompt.ask({
@@ -32,10 +44,14 @@ export async function askChecklist(prompt: Prompt, all: readonly Row[]): Promise
       hint: 'Type numbers to tick (1 3 5-9), -3 to untick, ?3 for evidence, ? for the list.',
       read: (typed) => (typed === '' ? checkNeeds(list) : parseEdits(typed, rows)),
     });
-    if (edits.length === 0) return list.ticked;
+    if (edits.length === 0) return list;
     for (const { action, row } of edits) {
-      if (action === 'tick') list.ticked.add(row);
-      if (action === 'untick') list.ticked.delete(row);
+      if (action === 'tick' || action === 'edit') list.ticked.add(row);
+      if (action === 'edit') list.edited.add(row);
+      if (action === 'untick') {
+        list.ticked.delete(row);
+        list.edited.delete(row);
+      }
     }
     const named = rows.filter((each) => edits.some(({ row }) => row === each));
     const explained = edits.filter(({ action }) => action === 'explain').map(({ row }) => row);
@@ -44,20 +60,26 @@ export async function askChecklist(prompt: Prompt, all: readonly Row[]): Promise
 }
 
 interface Edit {
-  readonly action: 'tick' | 'untick' | 'explain' | 'show';
+  readonly action: 'tick' | 'untick' | 'edit' | 'explain' | 'show';
   readonly row: Row;
 }
 
-const actionsByPrefix: Readonly<Record<string, Edit['action']>> = { '-': 'untick', '?': 'explain' };
+const actionsByPrefix: Readonly<Record<string, Edit['action']>> = {
+  '-': 'untick',
+  e: 'edit',
+  '?': 'explain',
+};
 
 /** One wrong word rejects the whole line, which is never quoted, because it may be a pasted token. */
 function parseEdits(typed: string, rows: readonly Row[]): Checked<readonly Edit[]> {
   if (typed === '?') return { answer: rows.map((row) => ({ action: 'show', row })) };
   const edits = typed.split(/[\s,]+/).map((word) => {
-    const [, prefix = '', from, to = from] = /^([-?]?)([1-9]\d*)(?:-(\d+))?$/.exec(word) ?? [];
+    const [, prefix = '', from, to = from] = /^([-e?]?)([1-9]\d*)(?:-(\d+))?$/.exec(word) ?? [];
     const named = Number(to) <= rows.length ? rows.slice(Number(from) - 1, Number(to)) : [];
     return named.map((row) => ({ action: actionsByPrefix[prefix] ?? 'tick', row }));
   });
+  if (edits.flat().some(({ action, row }) => action === 'edit' && !row.isEditable))
+    return { problem: 'e only works for a row with a guessed or unknown field' };
   return edits.some((each) => each.length === 0)
     ? { problem: `enter numbers or ranges within 1-${rows.length}, or press Enter to continue` }
     : { answer: edits.flat() };
@@ -86,9 +108,10 @@ function describeRows(list: Checklist, shown: readonly Row[], explained: readonl
   return blocks.flat();
 }
 
-function describeRow({ rows, ticked }: Checklist, row: Row, isExplained: boolean): readonly string[] {
+function describeRow({ rows, ticked, edited }: Checklist, row: Row, isExplained: boolean): readonly string[] {
   const { label, notes = [], needs, evidence } = row;
-  const start = `${String(rows.indexOf(row) + 1).padStart(3)} [${ticked.has(row) ? 'x' : ' '}] `;
+  const mark = edited.has(row) ? 'e' : 'x';
+  const start = `${String(rows.indexOf(row) + 1).padStart(3)} [${ticked.has(row) ? mark : ' '}] `;
   const need = needs === undefined || ticked.has(needs) ? '' : ` (needs ${rows.indexOf(needs) + 1})`;
   const more = isExplained && evidence !== undefined ? [...notes, evidence] : notes;
   return [

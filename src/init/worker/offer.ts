@@ -18,6 +18,7 @@ import { summarise } from '../../discovery/wording.ts';
 import { issuerTypes } from '../../ports/issuer-types.ts';
 import { mapsIn, type PlainMap } from '../../proposals/manifests/yaml.ts';
 import type { Variables } from '../flux/variables.ts';
+import type { Ticks } from '../interview/checklist.ts';
 import type { Prompt } from '../interview/prompt.ts';
 import { isFeatureEnabled } from '../site/installations.ts';
 import { type Draft, draftValues, withoutDrafts } from './drafts.ts';
@@ -82,13 +83,13 @@ export async function offerWorker(offer: WorkerOffer): Promise<Proposed> {
 export async function addEntries(
   offer: WorkerOffer,
   { findings, open }: Proposed,
-  ticked: ReadonlySet<EntryProposal>,
+  ticks: Ticks<EntryProposal>,
 ): Promise<WorkerChoice> {
   const { prompt, variables, current = {} } = offer;
   const unchanged = { ...noWorkerChoice, findings };
   if (open === undefined) return unchanged;
   const existing = entriesIn(current, offer);
-  const { completed, declined } = await completeEntries(prompt, open, ticked);
+  const { completed, declined } = await completeEntries(prompt, open, ticks);
   const entries = buildEntries(completed, { existing, declined, isConfirmed: () => prompt.hasPerson });
   prompt.say(...describeLeftOut(entries.leftOut, prompt.hasPerson));
   const checks = await hideEntries(

@@ -7,8 +7,9 @@ import type { LeftOutEntry as LeftOut } from '../../discovery/entries.ts';
 import type { EntryProposal, KeyFinding, OpenField } from '../../discovery/finding.ts';
 import { askFor, describeConfirmReason, describeWarning, fieldNames } from '../../discovery/wording.ts';
 import { listSome } from '../../ports/doctor.ts';
+import type { Ticks } from '../interview/checklist.ts';
 import type { Prompt } from '../interview/prompt.ts';
-import { describeLogin, nameOf } from './rows.ts';
+import { describeLogin, guessesOf, nameOf } from './rows.ts';
 
 interface Completed {
   readonly completed: readonly KeyFinding[];
@@ -30,9 +31,9 @@ const entryKinds = ['check', 'issuer'] as const;
 export async function completeEntries(
   prompt: Prompt,
   findings: readonly KeyFinding[],
-  ticked: ReadonlySet<EntryProposal>,
+  ticks: Ticks<EntryProposal>,
 ): Promise<Completed> {
-  const asking: Asking = { prompt, ticked, answers: new Map() };
+  const asking: Asking = { prompt, ticked: ticks.ticked, answers: acceptedGuesses(ticks) };
   const declined = new Set<EntryProposal>();
   const completed: KeyFinding[] = [];
   for (const found of findings) {
@@ -51,6 +52,13 @@ export async function completeEntries(
     }
   }
   return { completed, declined };
+}
+
+/** A check and its issuer share their fields, so editing one of them corrects both. */
+function acceptedGuesses({ ticked, edited }: Ticks<EntryProposal>): Answers {
+  const doubted = new Set([...edited].flatMap(({ missing }) => missing.map(({ id }) => id)));
+  const guesses = [...ticked].flatMap(guessesOf).filter(({ id }) => !doubted.has(id));
+  return new Map(guesses.map(({ id, suggestion = '' }) => [id, suggestion]));
 }
 
 function tickedKinds({ ticked }: Asking, found: KeyFinding): readonly LeftOut['entry'][] {

@@ -2,7 +2,7 @@
 
 import { listInProse } from '../../core/text.ts';
 import { addressOf } from '../../discovery/entries.ts';
-import type { EntryProposal, KeyFinding } from '../../discovery/finding.ts';
+import type { EntryProposal, KeyFinding, OpenField } from '../../discovery/finding.ts';
 import {
   describeConfirmReason,
   describeEvidence,
@@ -27,7 +27,9 @@ export function entryRows(findings: readonly KeyFinding[], isClusterPartial: boo
     return [check, issuer && { ...issuer, needs: check }].filter((each) => each !== undefined);
   });
   const rank = ({ startsTicked, proposal }: EntryRow): number =>
-    Number(!startsTicked) + Number(proposal.missing.length > 0);
+    Number(!startsTicked) +
+    Number(proposal.missing.length > 0) +
+    Number(proposal.missing.length > guessesOf(proposal).length);
   return rows.toSorted((one, other) => rank(one) - rank(other));
 }
 
@@ -35,11 +37,9 @@ function rowOf(finding: KeyFinding, proposal: EntryProposal, cautions: readonly 
   const { confirm, missing } = proposal;
   const isIssuer = proposal === finding.issuer;
   const startsTicked = confirm.length + missing.length === 0;
-  const [title, verb, warnings] = isIssuer ? ['Issuers', 'Change', finding.warnings] : ['Checks', 'Test', []];
+  const [title, verb, warnings] = isIssuer ? ['issuers', 'Change', finding.warnings] : ['checks', 'Test', []];
   const heading = [
-    missing.length === 0
-      ? `${title}.`
-      : `Incomplete ${title.toLowerCase()}. Tick one to fill it in now. The others become comments in the values, for a later run.`,
+    describeGroup(title, proposal),
     ...(startsTicked ? ['The worker logs in with the key, to see whether it works.'] : []),
     ...confirm.map(describeConfirmReason),
     ...cautions,
@@ -51,8 +51,28 @@ function rowOf(finding: KeyFinding, proposal: EntryProposal, cautions: readonly 
     notes: [describeLogin(proposal), ...warnings.map((each) => `▲ ${describeWarning(each)}`)],
     evidence: evidenceOf(finding),
     startsTicked,
+    isEditable: missing.length > 0,
     proposal,
   };
+}
+
+function describeGroup(kind: string, proposal: EntryProposal): string {
+  if (proposal.missing.length === 0) return `New ${kind}.`;
+  const offer =
+    guessesOf(proposal).length > 0
+      ? `Partly guessed ${kind}. Tick one to accept the guess, or type e and its number (e3) to correct it.`
+      : `Incomplete ${kind}. Tick one to fill it in now.`;
+  return `${offer} The others become comments in the values, for a later run.`;
+}
+
+/**
+ * Returns the missing fields if a tick can accept a guess for each, and otherwise none. An address always gets a question
+ * of its own, because any team can claim a host name with an Ingress.
+ */
+export function guessesOf({ missing }: EntryProposal): readonly OpenField[] {
+  const isShown = ({ field, suggestion }: OpenField): boolean =>
+    suggestion !== undefined && ['user', 'database', 'tls'].includes(field);
+  return missing.every(isShown) ? missing : [];
 }
 
 const tlsNotes = {
@@ -62,17 +82,20 @@ const tlsNotes = {
 };
 
 export function describeLogin(proposal: EntryProposal): string {
-  const { type, user, tls, s3Url, missing } = proposal;
-  const fields = missing.map(
-    ({ field, suggestion }) =>
-      `${fieldNames[field]}${suggestion === undefined ? '' : ` (maybe ${suggestion})`}`,
+  const guesses = guessesOf(proposal);
+  const guessed: Partial<EntryProposal> = Object.fromEntries(
+    guesses.map(({ field, suggestion }) => [field, suggestion]),
   );
+  const filled = { ...proposal, ...guessed };
+  const { type, user, tls, s3Url, missing } = filled;
+  const address = addressOf(filled);
+  const fields = missing.map(({ field }) => fieldNames[field]);
   return [
-    `at ${addressOf(proposal) ?? type}`,
+    address === undefined ? `type ${type}` : `at ${address}`,
     user && `as ${user}`,
     tls && tlsNotes[tls],
     s3Url && `testing new keys at ${s3Url}`,
-    fields.length > 0 && `unknown ${listInProse(fields)}`,
+    fields.length > 0 && `${guesses.length > 0 ? 'guessed' : 'unknown'} ${listInProse(fields)}`,
   ]
     .filter(Boolean)
     .join(', ');

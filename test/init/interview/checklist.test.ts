@@ -3,7 +3,11 @@ import { askChecklist } from '../../../src/init/interview/checklist.ts';
 
 const check = { heading: 'Checks', label: 'a', startsTicked: true, evidence: 'the evidence' };
 
-const rows = [check, { heading: 'Issuers', label: 'b', needs: check }, { heading: 'Issuers', label: 'c' }];
+const rows = [
+  check,
+  { heading: 'Issuers', label: 'b', needs: check },
+  { heading: 'Issuers', label: 'c', isEditable: true },
+];
 
 async function type(lines: string[], all = rows) {
   const said: string[] = [];
@@ -12,12 +16,14 @@ async function type(lines: string[], all = rows) {
     if (problem !== undefined) said.push(problem);
     return answer ?? ask(question);
   };
-  const ticked = await askChecklist({ ask, say: (...more) => said.push(...more) }, all);
+  const { ticked } = await askChecklist({ ask, say: (...more) => said.push(...more) }, all);
   return { labels: [...ticked].map(({ label }) => label).join(''), said };
 }
 
 test.each([
   [[''], 'a'],
+  [['e3', ''], 'ac'],
+  [['e2', ''], 'a'],
   [['2-3', ''], 'abc'],
   [['3, -1', ''], 'c'],
   [['1-3', '-2-3', '?', '?2', ''], 'a'],

@@ -52,7 +52,6 @@ test('the tutorial leads to a green doctor, and to rotations that five real serv
     'Who are the admins': 'ada',
     'Which Slack channel': channels.platform,
     'Install the worker': 'yes',
-    'Name of the key in Garage': 'backups',
     'Apply the changes': 'yes',
   };
   const asked: string[] = [];
@@ -69,6 +68,7 @@ test('the tutorial leads to a green doctor, and to rotations that five real serv
   const lastScreen = output.slice(output.lastIndexOf('✓ Wrote')).trimEnd().split('\n');
   expect.soft(heightOf(lastScreen)).toBeLessThan(24);
   expect.soft(lastScreen).toContain('✓ Recorded 1 key as not secret.');
+  expect.soft(lastScreen.at(-1)).toContain('.git/chatelaine-next-steps.txt');
   const steps = await person.type('cat .git/chatelaine-next-steps.txt');
   expect(output.match(/(?<=\[ \] Change )\S+/g)?.toSorted()).toEqual([
     'db-password',

@@ -202,7 +202,7 @@ function optionsOf(fields: Readonly<Record<string, string | undefined>>): Pick<C
 }
 
 /** Where the worker would connect. A vendor's entry has no URL, because its preset does. */
-export function addressOf(proposal: EntryProposal): string | undefined {
+export function proposedUrlOf(proposal: EntryProposal): string | undefined {
   const { type } = proposal;
   return (
     checkUrlOf(proposal) ??

@@ -25,6 +25,9 @@ export interface Draft {
 
 const placeholder = 'FILL_IN';
 
+/** Later runs and releases read this mark, so it must not change. */
+const mark = 'init:incomplete';
+
 const header = [
   `# Incomplete entries: run init again, or replace ${placeholder} and move the entry to the worker's lists.`,
   '# To decline one for good, delete the "# init" note at its end.',
@@ -51,7 +54,7 @@ export function draftValues(
 
 /** A line is only a draft while it has both the note and a placeholder. Any other comment is the user's. */
 function isDraft(line: string): boolean {
-  return /^# - \{.*\} +# init: incomplete (?:check|issuer)$/.test(line.trim()) && line.includes(placeholder);
+  return line.trimStart().startsWith('#') && line.includes(mark) && line.includes(placeholder);
 }
 
 export function withoutDrafts(text: string): string {
@@ -91,7 +94,7 @@ export function withDrafts(
 /** Threat: a name from a team's variables, which nobody has confirmed, ends the comment or is run as a Helm template. */
 function commentFor({ entry, values }: Draft): readonly string[] {
   const item = sanitise(stringify(values, { collectionStyle: 'flow', lineWidth: 0 }).trim());
-  return item.includes('{{') ? [] : [`# - ${item}  # init: incomplete ${entry}`];
+  return item.includes('{{') ? [] : [`# - ${item}  # ${mark}-${entry}`];
 }
 
 function insertAboveWorker(

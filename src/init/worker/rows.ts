@@ -1,7 +1,7 @@
 /** Describes the proposed checks and issuers as rows of the review list. */
 
 import { listInProse } from '../../core/text.ts';
-import { addressOf } from '../../discovery/entries.ts';
+import { proposedUrlOf } from '../../discovery/entries.ts';
 import type { EntryProposal, KeyFinding, OpenField } from '../../discovery/finding.ts';
 import {
   describeConfirmReason,
@@ -88,7 +88,7 @@ export function describeLogin(proposal: EntryProposal): string {
   );
   const filled = { ...proposal, ...guessed };
   const { type, user, tls, s3Url, missing } = filled;
-  const address = addressOf(filled);
+  const address = proposedUrlOf(filled);
   const fields = missing.map(({ field }) => fieldNames[field]);
   return [
     address === undefined ? `type ${type}` : `at ${address}`,

@@ -206,7 +206,7 @@ test('an incomplete entry is a comment, which is offered again until the user ma
   const run = async () => (await laptop.answer({ ...answers, worker: true }, { env })).text;
   await run();
   const written = await release();
-  const [line = '', item = ''] = /# (- .*shop\/cart.*incomplete check)/.exec(written) ?? [];
+  const [line = '', item = ''] = /# (- .*shop\/cart.*incomplete-check)/.exec(written) ?? [];
   expect(parse(item)).toMatchObject([{ url: 'postgresql://db.example.org:5432/cart', user: 'FILL_IN' }]);
   expect(await run()).toContain('kv/shop/cart: unknown user');
   expect(await release()).toBe(written);

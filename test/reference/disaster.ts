@@ -38,6 +38,9 @@ export async function disaster(setup: Setup): Promise<void> {
   await expectGreen(setup, '/vault snapshot');
 }
 
+/** Otherwise, `type` would wait for the background jobs to close their output. */
+const detached = 'exec 2>/dev/null; ';
+
 /** Runs every shell block in order, and does what the text between them says. */
 async function followRunbook(setup: Setup, page: string, emptyNodes: () => Promise<unknown>): Promise<void> {
   const { person } = setup;
@@ -50,7 +53,7 @@ async function followRunbook(setup: Setup, page: string, emptyNodes: () => Promi
     'values.sh save': (step) => type(`${commandIn(page, /chatelaine docs/)}\n${step}`),
     async 'port-forward'(step) {
       await emptyNodes();
-      await type(step);
+      await type(detached + step);
     },
     'ls /snapshots': async (step) =>
       type(`export SNAPSHOT=${(await type(step)).match(/\S+\.snap$/gm)?.at(-1)}`),
@@ -65,7 +68,7 @@ async function followRunbook(setup: Setup, page: string, emptyNodes: () => Promi
       if (!/^Threshold +1$/m.test(await type(`${commandIn(page, /"\$CLI" status/)} || true`))) return;
       await restart(setup, nodes[0]);
       await urlOf(setup, nodes[0]);
-      const reconnect = `${commandIn(page, /for .* port-forward/)}; vault read -address=$VAULT_0 sys/init`;
+      const reconnect = `${detached}${commandIn(page, /for .* port-forward/)}; vault read -address=$VAULT_0 sys/init`;
       await until(() => type(reconnect), { what: 'a new port forward', pollMs: 3_000 });
     },
     async '--replicas=1'(step) {

@@ -80,7 +80,7 @@ async function followRunbook(setup: Setup, page: string, emptyNodes: () => Promi
   for (const step of steps) {
     const [, run = type] = Object.entries(withText).find(([part]) => step.includes(part)) ?? [];
     const output = await run(step);
-    if (process.env['SHOW_CHAT']) console.log(`${step}\n${output ?? ''}`);
+    if (process.env['SHOW_CHAT']) console.log('%s', step, output ?? '');
   }
   // The runbook only needs this in a new cluster, but it must not break a login.
   await type(commandIn(page, /"\$CLI" write .* auth\/kubernetes\/config/));

@@ -54,7 +54,7 @@ export function draftValues(
 
 /** A line is only a draft while it has both the note and a placeholder. Any other comment is the user's. */
 function isDraft(line: string): boolean {
-  return line.trimStart().startsWith('#') && line.includes(mark) && line.includes(placeholder);
+  return /^\s*#\s-/.test(line) && line.includes(mark) && line.includes(placeholder);
 }
 
 export function withoutDrafts(text: string): string {

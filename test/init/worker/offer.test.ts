@@ -210,7 +210,7 @@ test('an incomplete entry is a comment, which is offered again until the user ma
   expect(parse(item)).toMatchObject([{ url: 'postgresql://db.example.org:5432/cart', user: 'FILL_IN' }]);
   expect(await run()).toContain('kv/shop/cart: unknown user');
   expect(await release()).toBe(written);
-  for (const own of [line.replace(/ +# init.*/, ''), line.replace('FILL_IN', 'cart')]) {
+  for (const own of [line.replace(/ +# init.*/, ''), line.replace('FILL_IN', 'cart'), `# ${line}`]) {
     await laptop.write(path, written.replace(line, own));
     expect(await run()).toContain('Skipping 1 key');
     expect(await release()).toContain(own);

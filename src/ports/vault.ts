@@ -362,6 +362,7 @@ export type RaftStatus =
 export interface RaftPeer {
   /** The Raft node ID, or the pod's name if the ID is random. */
   readonly name: string;
+  readonly hasRandomId?: true;
   readonly role: 'leader' | 'voter' | 'non-voter';
   /** Whether Vault's autopilot considers the peer healthy. */
   readonly healthy: boolean;

@@ -73,7 +73,9 @@ export function findRaftProblems(
 ): Readonly<Record<'nonVoters' | 'lagging', readonly RaftPeer[]> & { outsiders: readonly Replica[] }> {
   const peers = raft.state === 'unknown' ? [] : raft.peers;
   // If no configured node name matches a Raft node ID, the names just differ, and every node would look missing.
-  const areNamesKnown = replicas.some(({ name }) => peerOf(name, raft) !== undefined);
+  const areNamesKnown = peers.some(
+    (peer) => !peer.hasRandomId && replicas.some(({ name }) => name === peer.name),
+  );
   return {
     nonVoters: peers.filter(({ role }) => role === 'non-voter'),
     lagging: peers.filter(({ healthy }) => !healthy),

@@ -79,15 +79,17 @@ function toRaftStatus({ leader, failure_tolerance, servers }: z.infer<typeof Sta
 }
 
 /** Unless the Vault chart has `setNodeId`, a node's ID is random, and only its address has the pod's name. */
-function nameOf(id: string, address: string): string {
+function nameOf(id: string, address: string): Pick<RaftPeer, 'name' | 'hasRandomId'> {
   const pod = /^[a-z][a-z\d-]{0,58}-\d{1,3}(?=\.)/.exec(address)?.[0];
-  return pod !== undefined && z.guid().safeParse(id).success ? pod : id;
+  return pod !== undefined && z.guid().safeParse(id).success
+    ? { name: pod, hasRandomId: true }
+    : { name: id };
 }
 
 function toPeer(id: string, server: z.infer<typeof Server>, newest: number): RaftPeer {
   const silentMs = parseDuration(server.last_contact);
   return {
-    name: nameOf(id, server.address),
+    ...nameOf(id, server.address),
     role: server.status,
     healthy: server.healthy,
     entriesBehind: Math.max(0, newest - server.last_index),

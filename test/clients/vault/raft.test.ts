@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { findRaftProblems } from '../../../commands/vault/status/health.ts';
 import { readRaft } from '../../../src/clients/vault/raft.ts';
 import type { RaftStatus } from '../../../src/ports/vault.ts';
 import { call } from './names.ts';
@@ -51,6 +52,16 @@ describe('the Raft state', () => {
   ])('names the peer %s at %s as %s', async (id, address, name) => {
     const data = { failure_tolerance: 0, leader: id, servers: { [id]: server({ address }) } };
     expect(await read(200, { data })).toMatchObject({ peers: [{ name }] });
+  });
+
+  test('doesn’t make a node an outsider because the configuration numbers the pods differently', async () => {
+    const servers = {
+      [random]: server({ address: 'vault-0.vault-internal:8201' }),
+      [random.replace('5', '6')]: server({ address: 'vault-1.vault-internal:8201' }),
+    };
+    const raft = await read(200, { data: { failure_tolerance: 0, leader: random, servers } });
+    const replicas = ['vault-1', 'vault-2'].map((name) => ({ name, state: 'standby' }));
+    expect(findRaftProblems(raft, replicas).outsiders).toEqual([]);
   });
 
   test.each([

@@ -320,7 +320,9 @@ describe('without a deployer, and without Kubernetes auth for the bot', () => {
     const endpoints = '/api/v1/namespaces/security/endpoints';
     await adminApi.need('POST', endpoints, { metadata: { name: 'safe-active' } });
     const run = (namespace: string) =>
-      generateManifests(person, { store: 'safe', namespace, createSecret: true });
+      generateManifests(person, { store: 'safe', namespace, createSecret: true }).then(() =>
+        person.type('cat chatelaine-values.yaml'),
+      );
     expect(await run('first')).not.toContain('safe-active');
     await person.type('rm chatelaine-values.yaml');
     await adminApi.patch('merge', `${endpoints}/safe-active`, {

@@ -50,7 +50,7 @@ import {
 import { encryptTokens } from './tokens/file.ts';
 import { chooseStorage, type Tokens, type TokensStorage, tokensSecretOf } from './tokens/storage.ts';
 import { type AuthoritySources, findVaultCa, hasPrivateCa, vaultCaFile } from './vault/authority.ts';
-import { offerVaultSetup, type VaultLogin } from './vault/offer.ts';
+import { mayWriteToVault, offerVaultSetup, type VaultLogin } from './vault/offer.ts';
 import { adminSteps } from './worker/admin-steps.ts';
 import { withDrafts } from './worker/drafts.ts';
 import { locationSteps } from './worker/location-steps.ts';
@@ -298,7 +298,8 @@ async function changeVault(
           site.namespace,
           installation?.values,
         );
-  const locations = vaultSetup === 'done' && login?.locations(known?.vault.namespace);
+  const locations =
+    ticked > 0 && (await mayWriteToVault(prompt, vaultSetup)) && login?.locations(known?.vault.namespace);
   const recorded = locations ? await recordNotSecret({ prompt, locations, call }, review.notSecret) : 0;
   return { vaultSetup, notSecret: { ticked, recorded } };
 }

@@ -30,6 +30,7 @@ test('a cluster with over 100 keys takes eleven questions, and ends with one scr
   expect(code, text).toBe(0);
   expect(text).toMatch(/Found 1\d\d keys/);
   expect(asked).toHaveLength(11);
+  expect(text).toContain('tag it with the full commit SHA');
   expect(asked).toContainEqual(expect.stringContaining('and create the Secret chatelaine/chatelaine-tokens'));
   expect([...new Set(text.match(/(?<=About )\d+|Last(?= question)/g))].join(' ')).toBe(
     '10 9 8 7 6 5 4 3 2 1 Last',
@@ -104,6 +105,29 @@ describe('keys that aren’t secret', () => {
       expect(recorded()).toBeUndefined();
     },
   );
+
+  test('no to the snapshot Job’s settings records none, and claims no roles', async () => {
+    const { laptop, path, release, recorded, run } = await openMail();
+    await laptop.init(replies, { ...run, tick: undefined });
+    await laptop.write(
+      path,
+      (await release()).replace('  values:\n', '$&    snapshots: { enabled: true }\n'),
+    );
+    const { code, text } = await laptop.init({ 'Apply the changes': 'no' }, run);
+    expect(code, text).toBe(0);
+    expect(recorded()).toBeUndefined();
+    expect(text).not.toContain('✓ Vault has the policies');
+  });
+
+  test('in a Vault that is already set up, vaultWrite still decides', async () => {
+    const { laptop, recorded, run } = await openMail();
+    await laptop.init(replies, { ...run, tick: undefined });
+    for (const vaultWrite of [false, true]) {
+      await laptop.write('../one.yaml', JSON.stringify({ vaultWrite }));
+      expect((await laptop.init({}, { ...run, words: ['--answers', '../one.yaml'] })).code).toBe(0);
+      expect(recorded() !== undefined).toBe(vaultWrite);
+    }
+  });
 
   test.each([[['--yes']], [[]]])(
     'a complete answers file with %j asks nothing, and records none',

@@ -23,7 +23,7 @@ import { type InitPorts, initialise } from '../../init/init.ts';
 import { noAnswers, readAnswers } from '../../init/interview/answers.ts';
 import { openPrompt, type Prompt, type PromptOptions } from '../../init/interview/prompt.ts';
 import { announceVault, type ConfiguredVault, findVaultTarget } from '../../init/vault/target.ts';
-import { setUpVault } from '../../init/vault/vault.ts';
+import { setUpVault, type VaultSetupResult } from '../../init/vault/vault.ts';
 import { openSurveyor, type Surveyor } from '../../integrations/survey.ts';
 import { commandHelp } from '../../terminal/help-text.ts';
 import type { PackagedFiles } from '../../terminal/packaged-files.ts';
@@ -167,7 +167,9 @@ async function runVaultSetup(options: InstallOptions, session: Session, name?: s
   const { checkout, prompt, call } = session;
   try {
     const target = await findVaultTarget(prompt, checkout, name);
-    return (await setUpTarget(options, prompt, target, call)) ? exitCodes.done : exitCodes.failed;
+    return (await setUpTarget(options, prompt, target, call)) === 'unfinished'
+      ? exitCodes.failed
+      : exitCodes.done;
   } finally {
     prompt.close();
   }
@@ -188,7 +190,7 @@ async function setUpTarget(
   prompt: Prompt,
   target: ConfiguredVault,
   call: Call,
-): Promise<boolean> {
+): Promise<VaultSetupResult> {
   announceVault(prompt, target, readOwnAddress(options.env));
   const settings = openVaultSettings(options, target.vaultNamespace);
   try {

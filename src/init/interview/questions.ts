@@ -335,7 +335,7 @@ export function askImage(prompt: Prompt): Promise<string> {
   return prompt.ask<string>({
     key: 'image',
     ask: 'Which Chatelaine image should the chart use?',
-    hint: 'Build it with `npm run image`, and push it to a registry that your nodes can reach. Example: registry.example.org/chatelaine:0.1.0',
+    hint: 'Build it with `npm run image`, tag it with the full commit SHA, and push it to a registry that your nodes can reach. Example: registry.example.org/chatelaine:COMMIT_SHA',
     read: (typed) =>
       /^[a-z0-9][a-z0-9.:/_-]{0,200}:[\w][\w.-]{0,127}$/.test(typed)
         ? { answer: typed }

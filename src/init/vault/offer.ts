@@ -9,16 +9,23 @@ import type { PlainMap } from '../../proposals/manifests/yaml.ts';
 import type { Prompt } from '../interview/prompt.ts';
 import type { KeyLocations } from '../not-secret.ts';
 import { type ConfiguredVault, vaultTargetOf } from './target.ts';
+import { type VaultSetupResult, vaultWriteQuestion } from './vault.ts';
 
 /** The Vault that the user's CLI is logged in to. */
 export interface VaultLogin {
   readonly address: string;
-  /** Runs `init vault`, and returns whether Vault is now set up. */
-  setUp(target: ConfiguredVault, call: Call): Promise<boolean>;
+  /** Runs `init vault`. */
+  setUp(target: ConfiguredVault, call: Call): Promise<VaultSetupResult>;
   locations(vaultNamespace: string | undefined): KeyLocations;
 }
 
-export type VaultSetupState = 'done' | 'skipped' | 'unfinished';
+export type VaultSetupState = VaultSetupResult | 'skipped';
+
+/** A Vault that needs no changes isn't asked about, so the answers file may still forbid writing to it. */
+export async function mayWriteToVault(prompt: Prompt, state: VaultSetupState): Promise<boolean> {
+  if (state !== 'done' && state !== 'snapshots-failed') return false;
+  return !prompt.hasAnswer('vaultWrite') || (await prompt.confirm(vaultWriteQuestion));
+}
 
 interface VaultOffer {
   readonly prompt: Prompt;
@@ -44,9 +51,7 @@ export async function offerVaultSetup(
       default: prompt.isInteractive,
     });
     if (!isWanted) return 'skipped';
-    return (await login.setUp(vaultTargetOf(configuration, namespace, { values }), call))
-      ? 'done'
-      : 'unfinished';
+    return await login.setUp(vaultTargetOf(configuration, namespace, { values }), call);
   } catch (error) {
     if (!isKnownError(error)) throw error;
     prompt.say('', `✗ Couldn’t finish setting up Vault: ${error.problem}. ${error.next}`);

@@ -397,11 +397,16 @@ export interface VaultSetupOptions {
 }
 
 /**
- * Shows the Vault settings that Chatelaine needs and how they differ from the current ones, and applies them if the
- * user confirms. It never changes the mount, other roles, or an auth method that is already configured. Returns false
- * if the bot or the worker still lacks a setting, or if the user has no token.
+ * unfinished: the bot or the worker still lacks a setting, or the user has no token. In the last two cases, only the
+ * snapshot Job lacks one.
  */
-export async function setUpVault(options: VaultSetupOptions): Promise<boolean> {
+export type VaultSetupResult = 'done' | 'unfinished' | 'snapshots-declined' | 'snapshots-failed';
+
+/**
+ * Shows the Vault settings that Chatelaine needs and how they differ from the current ones, and applies them if the
+ * user confirms. It never changes the mount, other roles, or an auth method that is already configured.
+ */
+export async function setUpVault(options: VaultSetupOptions): Promise<VaultSetupResult> {
   const { prompt, settings, target, call } = options;
   const { say } = prompt;
   const all = requiredSettings(target);
@@ -422,14 +427,15 @@ export async function setUpVault(options: VaultSetupOptions): Promise<boolean> {
       'If you use HashiCorp Vault, run the same commands with the vault CLI.',
       'If you set BAO_ADDR and BAO_TOKEN (or VAULT_ADDR and VAULT_TOKEN), init vault shows what is missing, and can apply it for you.',
     );
-    return false;
+    return 'unfinished';
   }
   const auth = await planKubernetesAuth(settings, target, call);
   say(...auth.missing.map(({ what }) => `  + ${what}`));
   const { changes, kept } = await reportDifferences(all, settings, options);
   const missing = [...auth.missing, ...changes];
-  const unapplied = missing.length === 0 ? [] : await confirmAndApply(missing, settings, options);
-  if (!areForSnapshots(unapplied)) return false;
+  const isDeclined = missing.length > 0 && !(await confirmChanges(missing, settings, options));
+  const unapplied = isDeclined ? missing : await applySettings(missing, settings, options);
+  if (!areForSnapshots(unapplied)) return 'unfinished';
   if (auth.manualCommand !== undefined) {
     say(
       '',
@@ -438,7 +444,7 @@ export async function setUpVault(options: VaultSetupOptions): Promise<boolean> {
       '',
       renderShellCommand(auth.manualCommand, await settings.product(call)),
     );
-    return false;
+    return 'unfinished';
   }
   const taken = all.filter(({ path }) => kept.get(path) === 'taken');
   if (!areForSnapshots(taken)) {
@@ -446,15 +452,17 @@ export async function setUpVault(options: VaultSetupOptions): Promise<boolean> {
       '',
       '✗ Vault isn’t fully set up. Choose an unused role name in the chart’s values, or replace the setting marked ✗. Then run init vault again.',
     );
-    return false;
+    return 'unfinished';
   }
-  if (unapplied.length + taken.length > 0)
+  if (unapplied.length + taken.length > 0) {
     say(
       '',
       '▲ Vault is set up for the bot, but snapshots will fail until their Job has the role and the policy above.',
     );
-  else if (missing.length === 0) say('', describeUnchanged(target, kept.size + omissions.length > 0));
-  return true;
+    return isDeclined ? 'snapshots-declined' : 'snapshots-failed';
+  }
+  if (missing.length === 0) say('', describeUnchanged(target, kept.size + omissions.length > 0));
+  return 'done';
 }
 
 function areForSnapshots(settings: readonly RequiredSetting[]): boolean {
@@ -467,12 +475,18 @@ function describeUnchanged({ keepsExisting }: VaultSetupTarget, hasWarnings: boo
     : '✓ Vault is already set up for Chatelaine.';
 }
 
-/** Returns the settings that weren't applied. */
-async function confirmAndApply(
+export const vaultWriteQuestion = {
+  key: 'vaultWrite',
+  ask: 'Apply the changes now, using your Vault token?',
+  hint: 'Secrets, secrets engines, other roles and configured auth methods are not changed.',
+  default: false,
+} as const;
+
+async function confirmChanges(
   missing: readonly RequiredSetting[],
   settings: VaultSettings,
   options: VaultSetupOptions,
-): Promise<readonly RequiredSetting[]> {
+): Promise<boolean> {
   const { prompt } = options;
   const { say } = prompt;
   const product = await settings.product(options.call);
@@ -482,24 +496,14 @@ async function confirmAndApply(
     '',
     ...missing.map(({ command }) => renderShellCommand(command, product)),
   );
-  const isConfirmed = await prompt
-    .confirm({
-      key: 'vaultWrite',
-      ask: 'Apply the changes now, using your Vault token?',
-      hint: 'Secrets, secrets engines, other roles and configured auth methods are not changed.',
-      default: false,
-    })
-    .catch((error: unknown) => {
-      // A script that checks a working installation has no input for this question.
-      const hasNoInput = isKnownError(error, 'stopping') && !prompt.hasPerson && !options.call.signal.aborted;
-      if (hasNoInput && areForSnapshots(missing)) return false;
-      throw error;
-    });
-  if (!isConfirmed) {
-    say('', 'Nothing was changed in Vault.');
-    return missing;
-  }
-  return applySettings(missing, settings, options);
+  const isConfirmed = await prompt.confirm(vaultWriteQuestion).catch((error: unknown) => {
+    // A script that checks a working installation has no input for this question.
+    const hasNoInput = isKnownError(error, 'stopping') && !prompt.hasPerson && !options.call.signal.aborted;
+    if (hasNoInput && areForSnapshots(missing)) return false;
+    throw error;
+  });
+  if (!isConfirmed) say('', 'Nothing was changed in Vault.');
+  return isConfirmed;
 }
 
 /** Returns the snapshot Job's settings that the token can't write. Throws for any other failure. */

@@ -1,7 +1,16 @@
 /** Keeps the incomplete checks and issuers as comments in the chart's values. */
 
+import { createHash } from 'node:crypto';
 import { stringify } from 'yaml';
-import { buildEntries, type ExistingEntries, type LeftOutEntry } from '../../discovery/entries.ts';
+import {
+  buildEntries,
+  type CheckEntry,
+  type ExistingEntries,
+  type IssuerValues,
+  type LeftOutEntry,
+} from '../../discovery/entries.ts';
+import type { ConfirmReason } from '../../discovery/finding.ts';
+import { describeConfirmReason } from '../../discovery/wording.ts';
 import {
   detectEol,
   findPair,
@@ -21,11 +30,12 @@ import type { SitePlan, ValuesLocation } from '../site/site.ts';
 export interface Draft {
   readonly entry: LeftOutEntry['entry'];
   readonly values: PlainMap;
+  readonly reasons: readonly ConfirmReason[];
 }
 
 const placeholder = 'FILL_IN';
 
-/** Later runs and releases read this mark, so it must not change. */
+/** Later runs and releases read this mark and the checksum after it, so they must not change. */
 const mark = 'init:incomplete';
 
 const header = [
@@ -33,11 +43,30 @@ const header = [
   '# To decline one for good, delete the "# init" note at its end.',
 ];
 
+/** Two issuers only share a name if they are known to be at the same server. `file` is the text of the values. */
+export function buildDrafts(
+  incomplete: readonly LeftOutEntry[],
+  existing: ExistingEntries,
+  file: string,
+): readonly (Draft & Pick<LeftOutEntry, 'finding'>)[] {
+  const reserve = (name: string) => ({ name, type: '', entries: [] });
+  const edited = userComments(file).match(/(?<=\bname:\s)[\w-]+/g) ?? [];
+  const issuers = [...(existing.issuers ?? []), ...edited.map(reserve)];
+  return incomplete.flatMap((each) => {
+    const { finding, entry } = each;
+    const values = draftValues(each, { ...existing, issuers });
+    if (values === undefined) return [];
+    if ('name' in values)
+      issuers.push(values.url?.includes(placeholder) ? reserve(values.name) : { ...values, entries: [] });
+    return { finding, entry, values: { ...values }, reasons: finding[entry]?.confirm ?? [] };
+  });
+}
+
 /** Returns the entry as it would be written, with a placeholder in each missing field. */
-export function draftValues(
+function draftValues(
   { finding, entry }: LeftOutEntry,
   existing: ExistingEntries,
-): PlainMap | undefined {
+): CheckEntry | IssuerValues | undefined {
   const blanks = (finding[entry]?.missing ?? []).map(({ field, choices }) => [
     field,
     choices === undefined ? placeholder : `${placeholder} ${choices.join(' or ')}`,
@@ -52,9 +81,19 @@ export function draftValues(
   return values && { ...values, ...(type !== undefined && { type }) };
 }
 
-/** A line is only a draft while it has both the note and a placeholder. Any other comment is the user's. */
+function withChecksum(comment: string): string {
+  return `${comment} (${createHash('sha256').update(comment).digest('hex').slice(0, 8)})`;
+}
+
+/** A line is only a draft while it is as `init` wrote it. Any other comment is the user's. */
 function isDraft(line: string): boolean {
-  return /^\s*#\s-/.test(line) && line.includes(mark) && line.includes(placeholder);
+  const comment = line.trim();
+  return comment.includes(mark) && comment === withChecksum(comment.slice(0, comment.lastIndexOf(' ')));
+}
+
+/** An edited draft is returned without its note, whose words could be mistaken for a key. */
+export function userComments(text: string): string {
+  return (withoutDrafts(text).match(/^[ \t]*#.*/gm) ?? []).map((line) => line.split(mark)[0]).join('\n');
 }
 
 export function withoutDrafts(text: string): string {
@@ -92,9 +131,10 @@ export function withDrafts(
 }
 
 /** Threat: a name from a team's variables, which nobody has confirmed, ends the comment or is run as a Helm template. */
-function commentFor({ entry, values }: Draft): readonly string[] {
+function commentFor({ entry, values, reasons }: Draft): readonly string[] {
   const item = sanitise(stringify(values, { collectionStyle: 'flow', lineWidth: 0 }).trim());
-  return item.includes('{{') ? [] : [`# - ${item}  # ${mark}-${entry}`];
+  const note = [`${mark}-${entry}`, ...reasons.map(describeConfirmReason)].join(' ');
+  return item.includes('{{') ? [] : [withChecksum(`# - ${item}  # ${note}`)];
 }
 
 function insertAboveWorker(

@@ -21,7 +21,7 @@ import type { Variables } from '../flux/variables.ts';
 import type { Ticks } from '../interview/checklist.ts';
 import type { Prompt } from '../interview/prompt.ts';
 import { isFeatureEnabled } from '../site/installations.ts';
-import { type Draft, draftValues, withoutDrafts } from './drafts.ts';
+import { buildDrafts, type Draft, userComments } from './drafts.ts';
 import { completeEntries, describeLeftOut } from './questions.ts';
 
 export interface WorkerOffer {
@@ -119,16 +119,13 @@ async function draftEntries(
   { leftOut }: NewEntries,
   lists: PlainMap,
 ): Promise<WorkerChoice['drafts']> {
-  const existing = entriesIn(lists, offer);
   const incomplete = leftOut.filter(({ reason }) => reason === 'incomplete');
   const drafts: Draft[] = [];
-  for (const each of incomplete) {
-    const { entry, finding } = each;
-    const draft = draftValues(each, existing);
-    const what = `the incomplete ${entry} for ${finding.key} in ${finding.path}`;
-    const values = draft && (await offer.variables.hideOrSkip(draft, what));
+  for (const { finding, ...draft } of buildDrafts(incomplete, entriesIn(lists, offer), offer.file)) {
+    const what = `the incomplete ${draft.entry} for ${finding.key} in ${finding.path}`;
+    const values = await offer.variables.hideOrSkip(draft.values, what);
     if (values !== undefined)
-      drafts.push({ entry, values: entry === 'issuer' ? withLoginGuard(values) : values });
+      drafts.push({ ...draft, values: draft.entry === 'issuer' ? withLoginGuard(values) : values });
   }
   return drafts.length === 0 && incomplete.length > 0 ? undefined : drafts;
 }
@@ -169,11 +166,17 @@ function withoutCommentedOut(
   { prompt, file }: WorkerOffer,
   open: readonly KeyFinding[],
 ): readonly KeyFinding[] {
-  const comments = (withoutDrafts(file).match(/^[ \t]*#.*/gm) ?? []).join('\n');
-  const items = comments.split(/#\s*- /).map((item) => new Set(item.split(/[\s#,{}'"]+/)));
-  const kept = open.filter(
-    ({ path, key }) => !items.some((words) => words.has('path:') && words.has(path) && words.has(key)),
-  );
+  const items = userComments(file)
+    .split(/#\s*- /)
+    .map((item) => new Set(item.split(/[\s#,{}'"]+/)));
+  const kept = open.flatMap((finding) => {
+    const { path, key, check } = finding;
+    const own = items.filter((words) => words.has('path:') && words.has(path) && words.has(key));
+    if (own.length === 0) return finding;
+    // An issuer needs its check, but a check needs no issuer.
+    const isOnlyIssuer = own.every((words) => words.has('entries:'));
+    return isOnlyIssuer && check !== undefined ? { ...finding, issuer: undefined } : [];
+  });
   if (kept.length < open.length)
     prompt.say(
       `  Skipping ${count(open.length - kept.length, 'key')} that you have commented out in the values.`,

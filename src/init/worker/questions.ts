@@ -9,7 +9,7 @@ import { askFor, describeConfirmReason, describeWarning, fieldNames } from '../.
 import { listSome } from '../../ports/doctor.ts';
 import type { Ticks } from '../interview/checklist.ts';
 import type { Prompt } from '../interview/prompt.ts';
-import { describeLogin, guessesOf, nameOf } from './rows.ts';
+import { describeLogin, guessesOf, nameOf, withGuesses } from './rows.ts';
 
 interface Completed {
   readonly completed: readonly KeyFinding[];
@@ -45,9 +45,9 @@ export async function completeEntries(
     // A key gets no issuer without its check.
     let isWanted = true;
     for (const entry of entryKinds) {
-      const [listed, proposal] = [found[entry], finding[entry]];
-      if (listed === undefined || proposal === undefined) continue;
-      isWanted &&= await isConfirmed(asking, finding, listed, proposal);
+      const proposal = finding[entry];
+      if (proposal === undefined) continue;
+      isWanted &&= await isConfirmed(asking, found, finding, entry);
       if (!isWanted) declined.add(proposal);
     }
   }
@@ -109,15 +109,20 @@ function hintFor({ suggestion, candidates = [], storedIn }: OpenField): string {
     : `The cluster shows several servers or addresses, such as ${listSome(candidates)}. Type the right URL, or press Enter to leave the entry out.`;
 }
 
-/** A tick only confirms the reasons that the list showed. An answer can add one, by naming a privileged user. */
+/** A tick confirms nothing for an address that was still open, and no privileged user but the one that the row showed. */
 async function isConfirmed(
   { prompt, ticked }: Asking,
+  found: KeyFinding,
   finding: KeyFinding,
-  listed: EntryProposal,
-  proposal: EntryProposal,
+  entry: LeftOut['entry'],
 ): Promise<boolean> {
-  if (!ticked.has(listed) || proposal.missing.length > 0) return false;
-  const reasons = proposal.confirm.filter((each) => !listed.confirm.includes(each));
+  const [listed, proposal] = [found[entry], finding[entry]];
+  if (listed === undefined || !ticked.has(listed) || proposal?.missing.length !== 0) return false;
+  const shown = withGuesses(found, listed)[entry] ?? listed;
+  const confirmed = shown.missing.some(({ field }) => field === 'url')
+    ? []
+    : shown.confirm.filter((each) => each !== 'privileged-user' || shown.user === proposal.user);
+  const reasons = proposal.confirm.filter((each) => !confirmed.includes(each));
   if (reasons.length === 0) return true;
   return prompt.confirm({
     ask: `Let the worker use ${nameOf(finding)} ${describeLogin(proposal)}?`,

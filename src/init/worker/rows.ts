@@ -1,6 +1,7 @@
 /** Describes the proposed checks and issuers as rows of the review list. */
 
 import { listInProse } from '../../core/text.ts';
+import { applyAnswers } from '../../discovery/answers.ts';
 import { proposedUrlOf } from '../../discovery/entries.ts';
 import type { EntryProposal, KeyFinding, OpenField } from '../../discovery/finding.ts';
 import {
@@ -34,10 +35,12 @@ export function entryRows(findings: readonly KeyFinding[], isClusterPartial: boo
 }
 
 function rowOf(finding: KeyFinding, proposal: EntryProposal, cautions: readonly string[] = []): EntryRow {
-  const { confirm, missing } = proposal;
+  const { missing } = proposal;
   const isIssuer = proposal === finding.issuer;
+  const guessed = withGuesses(finding, proposal);
+  const { confirm } = (isIssuer ? guessed.issuer : guessed.check) ?? proposal;
   const startsTicked = confirm.length + missing.length === 0;
-  const [title, verb, warnings] = isIssuer ? ['issuers', 'Change', finding.warnings] : ['checks', 'Test', []];
+  const [title, verb, warnings] = isIssuer ? ['issuers', 'Change', guessed.warnings] : ['checks', 'Test', []];
   const heading = [
     describeGroup(title, proposal),
     ...(startsTicked ? ['The worker logs in with the key, to see whether it works.'] : []),
@@ -48,7 +51,11 @@ function rowOf(finding: KeyFinding, proposal: EntryProposal, cautions: readonly 
   return {
     heading: heading.join(' '),
     label: `${verb} ${nameOf(finding)}${readers}`,
-    notes: [describeLogin(proposal), ...warnings.map((each) => `▲ ${describeWarning(each)}`)],
+    notes: [
+      describeLogin(proposal),
+      ...guessesOf(proposal).flatMap(describeStored),
+      ...warnings.map((each) => `▲ ${describeWarning(each)}`),
+    ],
     evidence: evidenceOf(finding),
     startsTicked,
     isEditable: missing.length > 0,
@@ -75,6 +82,20 @@ export function guessesOf({ missing }: EntryProposal): readonly OpenField[] {
   return missing.every(isShown) ? missing : [];
 }
 
+/** Returns the finding as it will be once a tick has accepted the guesses of this proposal. */
+export function withGuesses(finding: KeyFinding, proposal: EntryProposal): KeyFinding {
+  return applyAnswers(
+    finding,
+    new Map(guessesOf(proposal).map(({ id, suggestion = '' }) => [id, suggestion])),
+  );
+}
+
+function describeStored({ field, storedIn }: OpenField): readonly string[] {
+  return storedIn === undefined
+    ? []
+    : [`▲ The real ${fieldNames[field]} is in Vault, as ${nameOf(storedIn)}. Check the guess.`];
+}
+
 const tlsNotes = {
   'verify-full': 'with TLS',
   require: '▲ with an unverified certificate',
@@ -82,20 +103,23 @@ const tlsNotes = {
 };
 
 export function describeLogin(proposal: EntryProposal): string {
-  const guesses = guessesOf(proposal);
+  const guesses = proposal.missing.filter(({ suggestion }) => suggestion !== undefined);
   const guessed: Partial<EntryProposal> = Object.fromEntries(
     guesses.map(({ field, suggestion }) => [field, suggestion]),
   );
   const filled = { ...proposal, ...guessed };
   const { type, user, tls, s3Url, missing } = filled;
   const address = proposedUrlOf(filled);
-  const fields = missing.map(({ field }) => fieldNames[field]);
+  const unknown = missing.filter((each) => !guesses.includes(each));
+  const list = (fields: readonly OpenField[]): string =>
+    listInProse(fields.map(({ field }) => fieldNames[field]));
   return [
     address === undefined ? `type ${type}` : `at ${address}`,
     user && `as ${user}`,
     tls && tlsNotes[tls],
     s3Url && `testing new keys at ${s3Url}`,
-    fields.length > 0 && `${guesses.length > 0 ? 'guessed' : 'unknown'} ${listInProse(fields)}`,
+    guesses.length > 0 && `guessed ${list(guesses)}`,
+    unknown.length > 0 && `unknown ${list(unknown)}`,
   ]
     .filter(Boolean)
     .join(', ');
@@ -105,6 +129,6 @@ export function evidenceOf({ readers, evidence }: KeyFinding): string {
   return `Read by ${listSome(readers)}. Found from: ${listSome(evidence.map(describeEvidence), 8)}.`;
 }
 
-export function nameOf({ key, mount, path }: KeyFinding): string {
+export function nameOf({ key, mount, path }: Readonly<Record<'key' | 'mount' | 'path', string>>): string {
   return `${key} in ${mount}/${path}`;
 }

@@ -10,7 +10,7 @@ async function run(stored: Record<string, Record<string, unknown>>, address: str
   const lines: string[] = [];
   const written: string[] = [];
   const prompt = { say: (...more: string[]) => lines.push(...more), confirm: async () => isConfirmed };
-  const isDone = await setUpVault({
+  const result = await setUpVault({
     prompt: prompt as unknown as Prompt,
     target: { mount: 'kv', login: 'kubernetes', namespace: 'chatelaine' as Namespace, address },
     settings: {
@@ -20,7 +20,11 @@ async function run(stored: Record<string, Record<string, unknown>>, address: str
     },
     call: { signal: new AbortController().signal, requestId: 'test' },
   });
-  return { isDone, text: lines.join('\n'), written: written.filter((path) => path.includes('auth/')) };
+  return {
+    isDone: result !== 'unfinished',
+    text: lines.join('\n'),
+    written: written.filter((path) => path.includes('auth/')),
+  };
 }
 
 test('enables and configures Kubernetes auth before it creates the role, but only after confirmation', async () => {

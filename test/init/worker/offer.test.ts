@@ -53,7 +53,7 @@ test('a person completes and confirms entries, and a later run adds only what is
 
   const edited = (await release())
     .replace('      checks:\n', '      checks:\n        # Reviewed.\n')
-    .replace(/ +currentPassword.*\n/, '');
+    .replace(/^ +currentPassword.*\n/m, '');
   await laptop.write(path, edited);
   world.kubernetes.put({ apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'chatelaine-worker' } });
   const metadata = { namespace: 'chatelaine-worker', name: issuer.secretName };

@@ -13,3 +13,23 @@ test.each([
   const { completed } = await completeEntries(prompt, [{ check, warnings: [] }], { ticked, edited });
   expect(completed[0].check[field]).toBe(expected);
 });
+
+test.each([
+  ['an address that was asked for is confirmed', 'url', 'http://guessed', false, 'which provider'],
+  ['a tick confirms a privileged guess', 'user', 'root', false, undefined],
+  ['another privileged user than the guess is confirmed', 'user', 'root', true, 'privileged user'],
+])('%s', async (_, field, suggestion, isEdited, reason) => {
+  const check = { type: 'oidc', confirm: ['guessed-server'], missing: [{ id: field, field, suggestion }] };
+  const hints = [];
+  const prompt = {
+    ask: async () => (isEdited ? 'admin' : suggestion),
+    async confirm({ hint }) {
+      hints.push(hint);
+      return false;
+    },
+  };
+  const ticks = { ticked: new Set([check]), edited: new Set(isEdited ? [check] : []) };
+  const { declined } = await completeEntries(prompt, [{ check, warnings: [] }], ticks);
+  expect(hints).toEqual(reason ? [expect.stringContaining(reason)] : []);
+  expect(declined.size).toBe(hints.length);
+});

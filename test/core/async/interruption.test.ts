@@ -13,8 +13,8 @@ const errorWith = (code: ErrorCode) =>
 const codesWhere = (matches: (error: unknown) => boolean) =>
   errorCodes.filter((code) => matches(errorWith(code)));
 
-test('a freeze, a shutdown and a lost lease interrupt; every other known error is recoverable', () => {
-  const interruptions = ['frozen', 'stopping', 'lease-lost'];
+test('a freeze, lost data, a shutdown and a lost lease interrupt; every other known error is recoverable', () => {
+  const interruptions = ['frozen', 'data-lost', 'stopping', 'lease-lost'];
   expect(codesWhere((error) => isInterruption(error, running))).toEqual(interruptions);
   expect(codesWhere((error) => !isRecoverable(error, running))).toEqual(interruptions);
 });

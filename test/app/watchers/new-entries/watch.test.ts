@@ -44,7 +44,7 @@ test('new and changed entries are reported once, and each failure gets its fix',
   expect(await doctor()).toContain('no recent test of SONARR_API_KEY in kv/sonarr');
 
   await deploy({ issuers: [{ ...issuer.settings, secretName: 'late' }] });
-  await expect.poll(() => reports()[1]).toMatch(/admin Secret doesn’t exist.*prints the commands/s);
+  await expect.poll(() => reports()[1]).toMatch(/admin Secret doesn’t exist.*gives you the commands/s);
   // The next leader continues in the same message.
   await deploy({ issuers: [{ ...issuer.settings, secretName: 'late' }] });
   const metadata = { namespace: 'chatelaine-worker', name: 'late' };

@@ -22,12 +22,21 @@ set -eu
 cd "$(dirname "$0")"
 if [ -n "${BAO:-}" ]; then bao=$BAO; elif command -v bao >/dev/null; then bao=bao; else bao=vault; fi
 
+# A mount that this run has enabled is empty, even if the token can't read it.
+new_mount=
+
 # Sets $state to present, absent or unknown. Only an absent path is written, so that an error can't lead to an overwrite.
 look_up() {
+  state=absent
+  case $1 in "$new_mount"/*) return ;; esac
   state=present
   found=$("$bao" read -format=table "$1" 2>&1) && return
   state=absent
-  case $found in *'No value found'*) return ;; esac
+  case $found in
+    *'No value found'*) return ;;
+    *'Code: 403'*) ;;
+    *) printf 'Stopped, because %s could not be read:\n%s\n' "$1" "$found" >&2; exit 1 ;;
+  esac
   state=unknown
   echo "Skipped $1, because it could not be read. If it is missing, run this script again with a token that can read it."
 }
@@ -80,7 +89,10 @@ fi
 create_policy external-secrets
 create_policy vault-snapshots
 
-"$bao" auth list -format=json | grep -q '"kubernetes/"' || "$bao" auth enable kubernetes
+if ! "$bao" auth list -format=json | grep -q '"kubernetes/"'; then
+  "$bao" auth enable kubernetes
+  new_mount=auth/kubernetes
+fi
 if [ -n "${REVIEWER_JWT:-}" ]; then
   printf %s "$REVIEWER_JWT" | "$bao" write auth/kubernetes/config kubernetes_host="$KUBERNETES_HOST" \
     kubernetes_ca_cert=@"$KUBERNETES_CA" token_reviewer_jwt=- disable_local_ca_jwt=true

@@ -31,14 +31,14 @@ afterAll(() => processes?.stop());
 const read = async (path: string) => (await asRoot('GET', path)).body.data;
 const login = () => ({ VAULT_ADDR: vault.address, VAULT_TOKEN: vault.rootToken });
 
-function run(script: string, args: string[] = [], token = vault.rootToken) {
+function run(script: string, args: string[] = [], token = vault.rootToken, cli = vault.program) {
   const { folder } = processes;
   const env = {
     ...login(),
     VAULT_TOKEN: token,
     PATH: `${folder}:${process.env['PATH']}`,
     HOME: folder,
-    BAO: vault.program,
+    BAO: cli,
     CLI: vault.program,
   };
   const file = join(import.meta.dirname, '../../manifests/vault', script);
@@ -91,6 +91,26 @@ test('init vault and setup.sh agree on the snapshot role, and keep the settings 
     text: expect.stringContaining('Skipped auth/kubernetes/role/external-secrets'),
   });
   expect(await readAll()).toEqual(before);
+
+  await asRoot('DELETE', 'sys/auth/kubernetes');
+  // Outside a pod, Vault has no CA certificate of its own for Kubernetes.
+  const cli = join(processes.folder, 'outside-pod');
+  const addFlag = '[ "$1 $2" != "write auth/kubernetes/config" ] || set -- "$@" disable_local_ca_jwt=true';
+  writeFileSync(cli, `#!/bin/sh\n${addFlag}\nexec '${vault.program}' "$@"\n`, { mode: 0o755 });
+  expect(run('setup.sh', [], auth.client_token, cli).status).toBe(0);
+  expect(await read('auth/kubernetes/config')).toBeDefined();
+  expect(await read('auth/kubernetes/role/external-secrets')).toMatchObject({ audience: 'vault' });
+});
+
+test('setup.sh stops at a read that fails for another reason than a permission', () => {
+  const cli = join(processes.folder, 'failing-cli');
+  writeFileSync(cli, '#!/bin/sh\ncase "$*" in read*sys/policies/*) echo "Code: 500." >&2; exit 2 ;; esac\n', {
+    mode: 0o755,
+  });
+  expect(run('setup.sh', [], vault.rootToken, cli)).toEqual({
+    status: 1,
+    text: expect.stringContaining('Code: 500.'),
+  });
 });
 
 function secret(name: string, values: Record<string, string>) {

@@ -6,8 +6,8 @@ import type { Card } from '../../src/core/cards/card.ts';
 import { ChatelaineError } from '../../src/core/errors.ts';
 import { noteSteps, planSettings } from '../../src/core/plan.ts';
 import { type CommandContext, defineCommand } from '../../src/dispatcher/command.ts';
-import { restartLines } from '../../src/incidents/data/cards.ts';
-import { readOpenLosses, saveConfirmation } from '../../src/incidents/data/open-losses.ts';
+import { confirmDataCommand, restartLines } from '../../src/incidents/data/cards.ts';
+import { type OpenLoss, readOpenLosses, saveConfirmation } from '../../src/incidents/data/open-losses.ts';
 import { aboutVault } from '../../src/incidents/named-vault.ts';
 import { shownVaultName } from '../../src/ports/fleet.ts';
 import { noteProblem } from '../../src/recovery/confirmation-note.ts';
@@ -102,10 +102,11 @@ async function confirmData(
   note: string | undefined,
 ): Promise<Card> {
   const { records, actor, call } = context;
-  const loss = (await readOpenLosses(records, call)).find(({ instance }) => instance === recordName);
+  const losses = await readOpenLosses(records, call);
+  const loss = losses.find(({ instance }) => instance === recordName);
   if (loss === undefined) {
     context.reviewPlan([]);
-    return { state: 'info', title: 'Nothing to confirm', lines: ['No alert about lost data is open.'] };
+    return nothingToConfirmCard(context, losses);
   }
   // The incident is part of the plan's ID, so an old preview can't confirm a later loss.
   const settings = planSettings({ incident: loss.incident.number, note });
@@ -120,6 +121,23 @@ async function confirmData(
     lines: [
       'Chatelaine will resume syncs and scheduled rotations.',
       ...restartLines(views.flatMap(({ secretSync }) => secretSync.syncHealth())),
+    ],
+  };
+}
+
+function nothingToConfirmCard(context: CommandContext, losses: readonly OpenLoss[]): Card {
+  const held = selectVaults(context, 'confirm', undefined).filter(({ recordName }) =>
+    losses.some(({ instance }) => instance === recordName),
+  );
+  return {
+    state: 'info',
+    title: 'Nothing to confirm',
+    lines: [
+      `No alert about lost data is open${losses.length > 0 ? ' for this Vault' : ''}.`,
+      ...held.map(({ name }) => [
+        `The ${name} Vault is still on hold. Once its data is complete, run `,
+        confirmDataCommand(name),
+      ]),
     ],
   };
 }

@@ -19,7 +19,7 @@ import type { Signer } from '../engine/records/signature.ts';
 import { mountViews, openStoredView } from '../engine/views.ts';
 import { createGates } from '../freeze/gate.ts';
 import { Freezes } from '../freeze/store.ts';
-import { createDataChecks } from '../incidents/data/hold.ts';
+import { createDataChecks, readDataLossNotes } from '../incidents/data/hold.ts';
 import type { KubernetesAdapter } from '../integrations/connect.ts';
 import { restoreOperation } from '../operations/restore/restore.ts';
 import type { OwnLoginRestore } from '../operations/restore/write.ts';
@@ -223,6 +223,7 @@ export async function assemble(
             approved: (call) => approvedValues(view, call),
             assertApproved: createFirstValueCheck(view),
             settings: configuration.limits,
+            readNotes: (call) => readDataLossNotes(records, view, call),
             pendingValues,
           }),
         ),

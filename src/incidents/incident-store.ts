@@ -8,14 +8,21 @@ import { isKnownError } from '../core/errors.ts';
 import type { Log } from '../core/log.ts';
 import type { Role } from '../engine/leader-election.ts';
 import type { Loop } from '../engine/loops.ts';
-import type { RecordKind, RecordStore, Records, StoredRecord } from '../engine/records/records.ts';
+import type {
+  ReadRecord,
+  RecordKind,
+  RecordStore,
+  Records,
+  StoredRecord,
+} from '../engine/records/records.ts';
+import type { RejectedRecord } from '../engine/records/rejected.ts';
 import { addToHistory, maxPastIncidents, type PastIncident } from './history.ts';
 import type { Incidents } from './incident.ts';
 import { IncidentPublisher, type PublishOptions } from './publisher.ts';
 
 export interface IncidentStoreOptions<S extends Incidents> extends PublishOptions<S> {
-  /** `empty` is the initial state. */
-  readonly record: RecordKind<S> & { readonly empty: S };
+  /** `empty` is the initial state. `salvage` returns the part of a rejected record that is kept. Default: nothing. */
+  readonly record: RecordKind<S> & { readonly empty: S; readonly salvage?: (rejected: RejectedRecord) => S };
   /** Merges the states of two pods that both published incidents without knowing of each other. Default: the stored one wins. */
   readonly reconcile?: (mine: S, stored: S, role: 'leader' | 'follower') => Reconciled<S>;
   /** Converts the state to the form in which it is stored, and back. Default: it is stored as it is. */
@@ -239,31 +246,40 @@ export class IncidentStore<S extends Incidents> {
    */
   async #reconcile(role: 'leader' | 'follower', signal: AbortSignal): Promise<void> {
     const { record, reconcile = reconcileStored } = this.#options;
-    const { stored, isForeign } = await this.#load(signal);
+    const { stored, isForeign, isSalvaged } = await this.#load(signal);
     const isOurs = this.#reconciledAs !== 'follower' && !isForeign;
     this.#paused = isOurs && role === 'follower';
     if (this.#paused) return;
     const mine = this.#reconciledAs === 'follower' ? record.empty : this.#state;
     const { state, duplicates } = isOurs ? { state: mine, duplicates: [] } : reconcile(mine, stored, role);
-    this.#savedText = JSON.stringify(stored);
+    // A salvaged state has yet to be signed.
+    this.#savedText = JSON.stringify(isSalvaged ? record.empty : stored);
     this.#reconciledAs = role;
     this.update(() => state);
     for (const incident of duplicates) await this.#publisher.markDuplicate(incident, signal);
   }
 
   /** `isForeign` is true if another process has written the record since this one last read or wrote it. */
-  async #load(signal: AbortSignal): Promise<{ readonly stored: S; readonly isForeign: boolean }> {
+  async #load(
+    signal: AbortSignal,
+  ): Promise<{ readonly stored: S; readonly isForeign: boolean; readonly isSalvaged: boolean }> {
     const before = this.#stored?.lease.resourceVersion;
     const found = await this.#withTimeout(signal, (call) => this.#records.get(call));
     this.#stored = found;
     const isChanged = found !== undefined && found.lease.resourceVersion !== before;
-    // Treat an unreadable record as having no incidents. An open incident is then announced again, but a duplicate
+    // By default, treat an unreadable record as having no incidents. An open incident is then announced again, but a duplicate
     // alert is better than a missed one.
-    const stored = found?.record ?? this.#options.record.empty;
+    const stored = found === undefined ? this.#options.record.empty : this.#stateOf(found);
     return {
       stored: this.#options.storedForm?.read(stored) ?? stored,
       isForeign: isChanged && found.rejected?.problem !== 'unreadable',
+      isSalvaged: found?.rejected !== undefined && stored !== this.#options.record.empty,
     };
+  }
+
+  #stateOf(found: ReadRecord<S>): S {
+    const { empty, salvage } = this.#options.record;
+    return found.rejected === undefined ? found.record : (salvage?.(found.rejected) ?? empty);
   }
 
   async #save(signal: AbortSignal): Promise<void> {

@@ -2,6 +2,8 @@
 
 import { expect, onTestFinished, test } from 'vitest';
 import { people } from '../../playground/slack/seed.ts';
+import { labelsFor } from '../../src/engine/records/records.ts';
+import { dataRecord, updateData } from '../../src/incidents/data/incidents.ts';
 import { confirmable } from '../../src/recovery/confirmations.ts';
 import { sealVault, startFleetWorld } from '../support/fleet-world.ts';
 import { until } from '../support/until.ts';
@@ -40,6 +42,23 @@ test('commands to run by hand, and errors, name their Vault', async () => {
   const refused = await ask(world, '/secret history media/preview', { about: 'history' });
   expect(refused.text).toContain('[staging]');
   expect(buttonsOf(refused.entry).map(({ value }) => value)).toContain('vault status --vault staging');
+});
+
+test('confirming the data of the main Vault names another Vault that is on hold', async () => {
+  const world = await start();
+  const record = JSON.stringify(updateData(dataRecord.empty, { code: 'other-cluster' }, Date.now()));
+  world.kubernetes.put({
+    apiVersion: 'coordination.k8s.io/v1',
+    kind: 'Lease',
+    metadata: {
+      namespace: 'chatelaine',
+      name: 'incident-data-staging',
+      labels: labelsFor(dataRecord.role),
+      annotations: { 'chatelaine.dev/record': record },
+    },
+    spec: {},
+  });
+  expect((await world.say('/vault confirm data')).text).toContain('/vault confirm data --vault staging');
 });
 
 test('a certificate is found without its cluster', async () => {

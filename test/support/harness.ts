@@ -17,7 +17,7 @@ import { createOperations, type RunningOperations } from '../../src/engine/opera
 import type { RecordStore } from '../../src/engine/records/records.ts';
 import { createGates } from '../../src/freeze/gate.ts';
 import { Freezes } from '../../src/freeze/store.ts';
-import { createDataChecks } from '../../src/incidents/data/hold.ts';
+import { createDataChecks, readDataLossNotes } from '../../src/incidents/data/hold.ts';
 import type { OwnLoginRestore } from '../../src/operations/restore/write.ts';
 import { handleSetValues } from '../../src/operations/set/set.ts';
 import { permissionsFrom } from '../../src/permissions/check-permission.ts';
@@ -249,6 +249,7 @@ export function openHarness(
       ...view,
       settings: { ...settings, ...options.settings },
       operations,
+      readNotes: (call) => readDataLossNotes(records, view, call),
       pendingValues: hand,
       clock,
     }),

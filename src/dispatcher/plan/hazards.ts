@@ -2,7 +2,7 @@
 
 import type { PlanAction, PlanStep } from '../../core/plan.ts';
 import type { StoredNote } from '../../core/request-notes.ts';
-import { readKnownLosses } from '../../incidents/data/open-losses.ts';
+import { lossId, readKnownLosses } from '../../incidents/data/open-losses.ts';
 import type { Command, CommandContext } from '../command.ts';
 
 /** The code of such a note. */
@@ -30,6 +30,6 @@ export async function noteDataLoss(context: CommandContext, { permission }: Comm
   const { fleet, targetVault, stages, addNote } = context;
   const only = stages === undefined ? targetVault : undefined;
   const losses = await readKnownLosses(context);
-  if (losses.some(({ instance = fleet.main.vault }) => (only ?? instance) === instance))
-    addNote?.('data-lost');
+  const own = losses.filter(({ instance = fleet.main.vault }) => (only ?? instance) === instance);
+  if (own.length > 0) addNote?.('data-lost', ...own.map(lossId));
 }

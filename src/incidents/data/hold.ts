@@ -5,14 +5,15 @@ import { isRecoverable } from '../../core/async/interruption.ts';
 import { commandExample } from '../../core/cards/message.ts';
 import type { Clock } from '../../core/clock.ts';
 import { ChatelaineError } from '../../core/errors.ts';
+import type { StoredNote } from '../../core/request-notes.ts';
 import type { CreateDataCheck, View } from '../../engine/operation.ts';
-import type { RecordStore } from '../../engine/records/records.ts';
+import type { ReadRecord, RecordStore } from '../../engine/records/records.ts';
 import { mountViews } from '../../engine/views.ts';
 import { otherVaultName, shownVaultName } from '../../ports/fleet.ts';
 import { confirmDataCommand } from './cards.ts';
 import { type DataState, dataRecord, findOpenLoss } from './incidents.ts';
 import { type DataMount, DataObserver } from './observe.ts';
-import { readConfirmation } from './open-losses.ts';
+import { lossId, readConfirmation, readKnownLosses } from './open-losses.ts';
 
 interface HoldOptions {
   readonly records: RecordStore;
@@ -25,25 +26,26 @@ const trustMs = { record: 1_000, probe: 30_000 };
 const probeTimeoutMs = 8_000;
 
 /**
- * Work that has waited or was resumed can reach a restored Vault before the monitor does, so it asks Vault too. A
- * command that was started during the incident passes, because its requester was warned.
+ * Work that has waited or was resumed can reach a restored Vault before the monitor does, so it asks Vault too. Only
+ * an operation whose requester was warned about this incident passes.
  */
 export function createDataChecks(options: HoldOptions): CreateDataCheck {
   const { records, clock } = options;
   return (view, journal) => {
     const instance = otherVaultName(view.fleet, view.view);
     const startedAt = Date.parse(journal?.startedAt ?? '');
-    const wasWarned = journal?.notes?.some(({ code }) => code === 'data-lost') === true;
+    const warnedAbout = journal?.notes?.find(({ code }) => code === 'data-lost')?.names ?? [];
     const checkedAt =
       journal?.takenOver === 0 ? clock.monotonic() - (clock.now() - startedAt) : Number.NEGATIVE_INFINITY;
     let [readAt, probeAt] = [checkedAt + trustMs.record, checkedAt + trustMs.probe];
     let isHeld = false;
 
     async function mustHold(call: Call): Promise<boolean> {
-      const { record } = (await records.of({ ...dataRecord, instance }).get(call)) ?? {};
+      const stored = await records.of({ ...dataRecord, instance }).get(call);
+      const record = stored && stateOf(stored);
       const incident = record && findOpenLoss(record);
       if (incident !== undefined) {
-        if (wasWarned || startedAt > Date.parse(incident.since)) return false;
+        if (warnedAbout.includes(lossId({ instance, incident }))) return false;
         return (await readConfirmation(records, { instance, incident }, call)) === undefined;
       }
       const began = clock.monotonic();
@@ -62,6 +64,21 @@ export function createDataChecks(options: HoldOptions): CreateDataCheck {
       if (isHeld) throw dataLostError(shownVaultName(view.fleet, view.view.vault));
     };
   };
+}
+
+function stateOf(stored: ReadRecord<DataState>): DataState {
+  return stored.rejected ? dataRecord.salvage(stored.rejected) : stored.record;
+}
+
+/** Returns the warning with which a value from a form passes the hold. */
+export async function readDataLossNotes(
+  records: RecordStore,
+  { fleet, view }: View,
+  call: Call,
+): Promise<readonly StoredNote[]> {
+  return (await readKnownLosses({ records, call }))
+    .filter(({ instance }) => instance === otherVaultName(fleet, view))
+    .map((loss) => ({ code: 'data-lost', names: [lossId(loss)] }));
 }
 
 /** The mounts of a view's Vault, without the metadata cache. */

@@ -2,6 +2,8 @@
 
 import { z } from 'zod';
 import { StoredActor, VaultMount, VaultPath } from '../../core/names/names.ts';
+import type { RejectedRecord } from '../../engine/records/rejected.ts';
+import { safeParseStored } from '../../engine/records/unknown-fields.ts';
 import { addEntry, incidentFields, isoTime, newIncident } from '../incident.ts';
 
 /** A restore loses the newest writes first, so a few of those stand for all paths. */
@@ -39,7 +41,18 @@ export type DataState = z.infer<typeof DataState>;
 
 const empty: DataState = { last: 0, incidents: [], versions: [] };
 
-export const dataRecord = { role: 'incident-data', schema: DataState, empty };
+/**
+ * A restored Lease or a replaced signing key must not end the hold. Threat: the record may be forged. So this keeps
+ * only the facts that can cause a hold, and no message, thread entry or confirmation.
+ */
+function salvage(rejected: RejectedRecord): DataState {
+  const state = safeParseStored(DataState, rejected.readContent()).data ?? empty;
+  const open = findOpenLoss(state);
+  const incidents = open ? [{ ...newIncident(1, 0), since: open.since, loss: open.loss }] : [];
+  return { ...state, last: incidents.length, incidents };
+}
+
+export const dataRecord = { role: 'incident-data', schema: DataState, empty, salvage };
 
 export type DataObservation =
   | { readonly code: 'intact'; readonly clusterId: string | undefined; readonly versions: SeenVersion[] }

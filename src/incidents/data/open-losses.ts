@@ -32,9 +32,16 @@ export interface OpenLoss {
   readonly incident: DataIncident;
 }
 
+/** Names the loss in the `data-lost` note of a request, so that the warning covers no other Vault or later loss. */
+export function lossId({ instance, incident: { since } }: OpenLoss): string {
+  return instance === undefined ? since : `${instance} ${since}`;
+}
+
 /** Throws Kubernetes errors. */
 export async function readOpenLosses(records: RecordStore, call: Call): Promise<readonly OpenLoss[]> {
-  const found = (await records.of(dataRecord).list(call)).map(async ({ record, lease }) => {
+  const { readable, rejected } = await records.of(dataRecord).scan(call);
+  const salvaged = rejected.map((each) => ({ lease: each.lease, record: dataRecord.salvage(each) }));
+  const found = [...readable, ...salvaged].map(async ({ record, lease }) => {
     const incident = findOpenLoss(record);
     const loss = incident && {
       incident,

@@ -1,7 +1,9 @@
 /** The operation that delivers values that a person entered on the one-time page. */
 
 import { z } from 'zod';
+import type { Call } from '../../core/async/call.ts';
 import { KeyName, VaultPath } from '../../core/names/names.ts';
+import type { StoredNote } from '../../core/request-notes.ts';
 import type { DeliveringOperation } from '../../delivery/deliveries.ts';
 import { timeToVerifyMs } from '../../delivery/inventory.ts';
 import { defineOperation, type StepContext } from '../../engine/operation.ts';
@@ -50,6 +52,8 @@ export interface SetValuesOptions
   extends Omit<SetContext, 'actor' | 'call' | 'secrets'>,
     Pick<StartContext, 'operations' | 'storedView'> {
   readonly pendingValues: PendingValues;
+  /** Returns the warnings that the dispatcher would add to a command. */
+  readonly readNotes?: (call: Call) => Promise<readonly StoredNote[]>;
 }
 
 /**
@@ -87,10 +91,18 @@ export function handleSetValues(options: SetValuesOptions): ValueHandler {
       { ...options, actor, call, secrets },
       { ...setOptions, keys, values, expiryOf },
     );
+    const notes = (await options.readNotes?.(call)) ?? [];
     const answered: AnsweredRequest = { subject: describeSubject(state), target: state.target, request };
     const writeOutcome = pendingValues.add(id, values).then((result) => outcomeOfWrite(result, answered));
     const lock = vaultLock(vault, state.path, `setting ${state.target}`);
-    const starting = { ...options, actor, requestId, replyTo, operationId: id };
+    const starting = {
+      ...options,
+      actor,
+      requestId,
+      replyTo,
+      operationId: id,
+      confirmStart: async () => notes,
+    };
     const operationOutcome = start(starting, setType, state, [lock])
       .then((card) => outcomeOfCard(card, answered), refusedOutcome)
       .finally(() => pendingValues.drop(id));

@@ -1,6 +1,7 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { startWatch } from '../../../src/app/watchers/run.ts';
 import { silentLog } from '../../../src/core/log.ts';
+import { SecretValue } from '../../../src/core/secret-value.ts';
 import { createDataLossCheck } from '../../../src/incidents/data/doctor.ts';
 import { createDataChecks } from '../../../src/incidents/data/hold.ts';
 import { dataRecord, updateData } from '../../../src/incidents/data/incidents.ts';
@@ -12,10 +13,11 @@ import { admin, canary, clock, type Harness, openHarness, shell, shownText } fro
 import { recordsIn } from '../../support/records.ts';
 
 const path = 'media/jellyfin';
+const since = '2021-01-01T00:00:00.000Z';
 const call = { signal: new AbortController().signal, requestId: 'test' };
 
 function openLoss({ leases }: Harness, instance?: string) {
-  const state = updateData(dataRecord.empty, { code: 'other-cluster' }, clock.now() - 1);
+  const state = updateData(dataRecord.empty, { code: 'other-cluster' }, Date.parse(since));
   return recordsIn(leases)
     .of({ ...dataRecord, instance })
     .save(undefined, state, call);
@@ -37,17 +39,72 @@ function restoreSnapshot({ vault }: Harness): void {
   entry.current -= 1;
 }
 
+function watchData(leases: Harness['leases'], fleet: Harness['view']['fleet']) {
+  const watch = startWatch({
+    leases,
+    records: recordsIn(leases),
+    clock,
+    holder: 'bot',
+    durationSeconds: 600,
+    graceMs: 60_000,
+    log: silentLog,
+    lostData: { fleet },
+  });
+  onTestFinished(() => watch.close());
+  return watch;
+}
+
 const resumed = { startedAt: '2020-01-01T00:00:00Z', takenOver: 1 };
+const warnedAbout = (loss: string) => ({ ...resumed, notes: [{ code: 'data-lost', names: [loss] }] });
 
 test.each([
   ['a background task', 'data-lost', undefined],
   ['a resumed change', 'data-lost', resumed],
-  ['a command that was warned', 'passes', { ...resumed, notes: [{ code: 'data-lost', names: [] }] }],
-  ['a value entered since', 'passes', { ...resumed, startedAt: '2999-01-01T00:00:00Z' }],
+  ['unattended work that started since', 'data-lost', { ...resumed, startedAt: '2999-01-01T00:00:00Z' }],
+  ['a command that was warned', 'passes', warnedAbout(since)],
+  ['a command that was warned about another Vault', 'data-lost', warnedAbout(`other ${since}`)],
+  ['a command that was warned about an earlier loss', 'data-lost', warnedAbout(resumed.startedAt)],
 ])('during the incident, %s: %s', async (_what, expected, journal) => {
   const harness = openHarness();
   await openLoss(harness);
   expect(await checkOf(harness, journal)).toBe(expected);
+});
+
+test('a value from a form is delivered during the incident, with a warning', async () => {
+  const harness = openHarness({ checksData: true, page: true });
+  const { links } = await harness.ask('secret set home/paperless smtp-password');
+  const { request } = await harness.store.find(links[0].url.split('/').at(-1), call);
+  await openLoss(harness);
+  const patch = harness.vault.patch.bind(harness.vault);
+  harness.vault.patch = (...args) => clock.sleep(1_100, call.signal).then(() => patch(...args));
+  await harness.take({ request, values: new Map([['smtp-password', new SecretValue(canary)]]) }, call);
+  await expect.poll(() => harness.cluster.marks).toContain('home/paperless');
+  await expect.poll(() => shownText(harness.messages.at(-1).at(-1))).toContain('Vault may have lost data');
+});
+
+test('an incident whose Lease was restored holds until a person confirms', async () => {
+  const harness = openHarness();
+  const { lease } = await openLoss(harness);
+  harness.leases.stored.set(lease.name, { ...lease, uid: 'restored' });
+  expect(await checkOf(harness)).toBe('data-lost');
+  await harness.ask('vault confirm data');
+  expect(await checkOf(harness)).toBe('passes');
+});
+
+test.each([
+  ['an open incident', updateData(dataRecord.empty, { code: 'other-cluster' }, 0)],
+  ['another cluster ID', { ...dataRecord.empty, clusterId: 'first' }],
+])('the monitor reports a loss if an unsigned Lease has %s', async (_what, state) => {
+  const { leases, vault, view } = openHarness();
+  const incidents = state.incidents.map((each) => ({ ...each, messageRef: { channel: 'forged' } }));
+  await recordsIn(leases, { keys: { bot: ['replaced'], terminal: [], agent: [] } })
+    .of(dataRecord)
+    .save(undefined, { ...state, incidents }, call);
+  Object.assign(vault.seen[0], { clusterId: 'second' });
+  watchData(leases, view.fleet);
+  const signed = async () => (await recordsIn(leases).of(dataRecord).get(call)).record;
+  await expect.poll(async () => (await signed())?.incidents).toHaveLength(1);
+  expect(JSON.stringify(await signed())).not.toContain('forged');
 });
 
 test('another Vault’s incident holds nothing', async () => {
@@ -124,17 +181,7 @@ test('without an alerts channel, a loss is still noticed, and the doctor and Hom
   } = harness;
   const records = recordsIn(leases);
   Object.assign(vault.seen[0], { clusterId: 'first' });
-  const watch = startWatch({
-    leases,
-    records,
-    clock,
-    holder: 'bot',
-    durationSeconds: 600,
-    graceMs: 60_000,
-    log: silentLog,
-    lostData: { fleet },
-  });
-  onTestFinished(() => watch.close());
+  const watch = watchData(leases, fleet);
   await expect.poll(async () => (await records.of(dataRecord).get(call))?.record.clusterId).toBe('first');
   Object.assign(vault.seen[0], { clusterId: 'second' });
   await expect

@@ -128,6 +128,12 @@ export function isUpToDate({ state }: ReaderProgress): boolean {
   return state === 'live' || state === 'unverifiable';
 }
 
+/** Whether a lagging standby may have served its sync. */
+export function mayHaveReadStandby({ reason }: ReaderProgress): boolean {
+  const doubts = reason?.code === 'several-doubts' ? [reason.first, ...reason.rest] : [reason];
+  return doubts.some((each) => each?.code === 'standby-read');
+}
+
 /** Formats a workload as `Deployment media/jellyfin`. */
 export function formatWorkload(each: Pick<ConsumerProgress, 'kind' | 'namespace' | 'name'>): string {
   return `${each.kind} ${formatObjectName(each)}`;

@@ -69,15 +69,18 @@ function hasVersion(consumer: ObservedConsumer, newest: NewestValue): Answer {
   const { workload, reader, pods } = consumer;
   if (isUnverifiable(workload)) return 'unknown';
   if (wasVerified(reader, newest) || !keepsPreviousValue(workload, newest)) return 'yes';
-  if (isReconciled(workload.kind)) return hasApplied(consumer, newest);
+  if (isReconciled(workload.kind)) return unlessStale(hasApplied(consumer, newest), workload, newest);
   if (pods === undefined || 'code' in pods) return hasRead(reader, newest) ? 'unknown' : 'no';
   const answers = pods.map((pod) => podHasVersion(pod, consumer, newest));
-  return (['no', 'unknown'] as const).find((each) => answers.includes(each)) ?? unlessStale(consumer, newest);
+  return (
+    (['no', 'unknown'] as const).find((each) => answers.includes(each)) ??
+    unlessStale('yes', workload, newest)
+  );
 }
 
-/** Only a restart by the bot ends the doubt after a stale read, so other workloads are judged by their start time. */
-function unlessStale(consumer: Consumer, { hadStaleRead }: NewestValue): Answer {
-  return hadStaleRead && !isRestartedByHand(consumer) ? 'unknown' : 'yes';
+/** After a stale read, a restart shows nothing. A HelmRelease is the exception, because only changed values upgrade it. */
+function unlessStale(answer: Answer, { kind }: Workload, { hadStaleRead }: NewestValue): Answer {
+  return answer === 'yes' && hadStaleRead && reconcilerOf(kind)?.updates !== 'on-change' ? 'unknown' : answer;
 }
 
 function isUnverifiable({ restartedBy }: Workload): boolean {

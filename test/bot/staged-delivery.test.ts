@@ -1,4 +1,5 @@
 import { afterEach, describe, expect, test } from 'vitest';
+import { manifest, vaultStore } from '../integrations/cluster.ts';
 import {
   appState,
   type FleetWorld,
@@ -78,6 +79,26 @@ describe('a path that both clusters read', () => {
       { synced: true, restarts: 1 },
       { synced: true, restarts: 1 },
     ]);
+  });
+
+  test('stays unverified after a stale read until every cluster has synced again', async () => {
+    await open();
+    world.vault.write('media/lagging', { 'api-key': 'first-value-0001' }, 'setup');
+    for (const { kubernetes } of [world.staging, world.production]) {
+      kubernetes.put({ ...vaultStore, metadata: { name: 'any-node' } });
+      kubernetes.put(
+        manifest('media/lagging', { secretStoreRef: { kind: 'ClusterSecretStore', name: 'any-node' } }),
+      );
+    }
+    const status = async () =>
+      (await world.say('/secret status media/lagging')).text.match(/lagging: Ready/g);
+    await expect.poll(status, { timeout: 20_000 }).toHaveLength(2);
+    world.vault.faults.standbyLag = 1;
+    const rotated = await ask(world, '/secret rotate media/lagging api-key --location vault-only --confirm');
+    expect(rotated.text).toContain('standby');
+    world.vault.faults.standbyLag = 0;
+    expect((await ask(world, '/secret sync staging:media/lagging')).state).toBe('warning');
+    expect((await ask(world, '/secret sync media/lagging')).state).toBe('success');
   });
 
   test('is synced in one cluster, and the others are only checked', async () => {

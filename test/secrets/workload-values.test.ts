@@ -133,3 +133,14 @@ test.each([
     expect(mayHaveReloaded(consumerOf([startedAt(started)], situation), written)).toBe(expected);
   },
 );
+
+test.each([
+  ['a Kustomization', { kind: 'Kustomization', uses: ['substituteFrom'], appliedAt: iso(2 * hour) }],
+  [
+    'a pod that is restarted manually',
+    { restartedBy: { who: 'no', reason: { code: 'on-delete-strategy' } } },
+  ],
+])('after a stale read, the value of %s is unknown', (_what, app) => {
+  expect(valueOf([startedAt(2 * hour)], { app })).toBe('new');
+  expect(valueOf([startedAt(2 * hour)], { app, value: { hadStaleRead: true } })).toBe('unknown');
+});

@@ -146,7 +146,8 @@ function unlessSwitched(
     hasSettled(pods, clock, settings) &&
     findHealthProblem(pods, clock, settings) === undefined;
   // With the rotation's annotation, a restart that it has already started is only followed.
-  if (workload === undefined || isBehindAnywhere || !works) return { ...planned, mark: newest.mark };
+  if (workload === undefined || isBehindAnywhere || !works)
+    return { ...planned, mark: newest.hadStaleRead ? undefined : newest.mark };
   // As Reloader's, the workload would be expected to restart again.
   return {
     ...planned,

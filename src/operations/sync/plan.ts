@@ -36,6 +36,7 @@ import { databaseUserKey } from '../../secrets/metadata/seen-secrets.ts';
 import { findPendingKeys } from '../../secrets/metadata/unverified-writes.ts';
 import {
   hasRead,
+  mayHaveReadStale,
   type NewestValue,
   type NewestVersion,
   newestPassword,
@@ -51,7 +52,7 @@ import {
   reliesOnRereading,
 } from '../../secrets/workload-values.ts';
 import { findEnteredKeys } from '../set/test-at-issuer.ts';
-import type { SyncState } from './state.ts';
+import { resyncedSuffix, type SyncState } from './state.ts';
 
 interface SyncOptions {
   readonly mode: RestartMode;
@@ -105,7 +106,8 @@ export async function planSync(
     // If a Kustomization's version is unknown, reconcile it, because an extra reconcile is harmless. That wouldn't
     // work for a HelmRelease, which Flux upgrades only if its values have changed.
     if (updates === 'on-request' && versionFor(each, 'unknown') !== undefined) return true;
-    return (mode === 'all' || versionFor(each, 'unknown')?.hadStaleRead === true) && isRestartable(each);
+    const isStale = versions.some((version) => version.hadStaleRead && isBehind(each, version, 'unknown'));
+    return (mode === 'all' || isStale) && isRestartable(each);
   };
   // If the user named a cluster, the ExternalSecrets in other clusters aren't synced. Treat one as up to date if its
   // status and its workloads already show the newest values, as `/secret status` does.
@@ -167,11 +169,21 @@ export async function planSync(
   );
   // `--restart` is the way to deliver a value that its server may have after all.
   const delivery = mode === 'all' ? unheld : await withRestartsHeld(context, unheld, paths);
+  const markFor = (consumer: ObservedConsumer, { mark, writtenAt }: NewestValue): string | undefined => {
+    const stale = versions
+      .filter((each) => mayHaveReadStale(consumer.reader, each))
+      .map(({ version }) => version);
+    if (stale.length === 0) return mark;
+    // Pods that have the usual annotation may have started with the old value.
+    const isOnlyDoubt =
+      mode !== 'all' && !getsNewValues(consumer) && versionFor(consumer, 'no') === undefined;
+    return `${mark ?? writtenAt}~${isOnlyDoubt ? stale.join('.') + resyncedSuffix : clock.now()}`;
+  };
   const markOf = (name: string): string | undefined => {
     const found = consumers.find(({ workload }) => formatWorkload(workload) === name);
     if (found === undefined) return undefined;
     const missing = versionFor(found, 'no') ?? versionFor(found, 'unknown');
-    if (missing !== undefined) return missing.mark;
+    if (missing !== undefined) return markFor(found, missing);
     // A workload that already has the value restarts again only if its restart annotation changes. Append the time to
     // the current annotation, so that its first part still shows which value the pods have.
     const known = baseRestartMark(found.workload);
@@ -222,7 +234,10 @@ function hasSynced(reader: SyncedSecret, values: readonly NewestValue[]): boolea
   const { ready, unverifiable, reads } = reader;
   const isPinned = reads.some(({ version }) => version !== undefined);
   const isComparable = ready.status === 'True' && unverifiable.length === 0 && !isPinned;
-  return isComparable && values.every((each) => each.writtenAt !== '' && hasRead(reader, each));
+  return (
+    isComparable &&
+    values.every((each) => each.writtenAt !== '' && hasRead(reader, each) && !mayHaveReadStale(reader, each))
+  );
 }
 
 /** Whether `--restart` has an effect on the workload. */

@@ -65,3 +65,9 @@ export function unknownWorkloadsOf({ unknown }: SyncState): readonly UnknownWork
     return { kind, namespace, name } as UnknownWorkload;
   });
 }
+
+/**
+ * Ends the restart annotation of a workload that is restarted only because of an earlier stale read. It is always the
+ * same, so that further syncs don't restart the workload again.
+ */
+export const resyncedSuffix = '~resynced';

@@ -12,21 +12,32 @@ import { isVerifiedEverywhere } from '../../delivery/inventory.ts';
 import { findHealthProblem, hasSettled, listPodsOf } from '../../delivery/observe-pods.ts';
 import { prepareClusters } from '../../delivery/pipeline.ts';
 import { inspectionContextOf } from '../../delivery/plan/context.ts';
-import { formatWorkload, isBroken, isUnfinished, touchedByDelivery } from '../../delivery/state.ts';
+import { skipRestart } from '../../delivery/plan/restart-decision.ts';
+import {
+  formatWorkload,
+  isBroken,
+  isUnfinished,
+  mayHaveReadStandby,
+  touchedByDelivery,
+} from '../../delivery/state.ts';
 import { takeOverFromReloader } from '../../delivery/steps/prepare.ts';
 import { restartConsumers } from '../../delivery/steps/restart.ts';
 import { defineOperation, type StepContext } from '../../engine/operation.ts';
 import { confirmation } from '../../secrets/key-state/record.ts';
 import { finishLeaks } from '../../secrets/leaks/finish.ts';
 import { recordVerifiedSwitch } from '../../secrets/metadata/record-user-pair.ts';
-import { recordStaleRead, recordVerifiedVersion } from '../../secrets/metadata/record-version.ts';
+import {
+  clearStaleRead,
+  recordStaleRead,
+  recordVerifiedVersion,
+} from '../../secrets/metadata/record-version.ts';
 import { findDeliveredKeys } from '../../secrets/write/delivered-keys.ts';
 import { testAtIssuer } from '../set/test-at-issuer.ts';
 import { restartAndTest, syncAndTest } from '../version/steps.ts';
 import { syncCard } from './cards.ts';
 import { unhealthyWorkloads, unverifiedWorkloads } from './inventory.ts';
 import { stepsOfSync } from './plan-steps.ts';
-import { SyncState, unknownWorkloadsOf } from './state.ts';
+import { resyncedSuffix, SyncState, unknownWorkloadsOf } from './state.ts';
 
 /**
  * Forces a sync and finishes an incomplete rotation: restarts the workloads that still have an older version, then
@@ -66,8 +77,27 @@ function isAnyReloaded({ consumers }: SyncState): boolean {
 /** Reloader begins its restarts within this time. */
 const reloaderDelayMs = 5_000;
 
-function restartAfterReloader(cluster: StepContext<SyncState>): Promise<void> {
-  return waitForReloader(cluster).then(() => restartConsumers(cluster));
+async function restartAfterReloader(cluster: StepContext<SyncState>): Promise<void> {
+  for (const version of cluster.state.versions) await recordStaleRead(cluster, version);
+  skipRepeatedRestarts(cluster);
+  await waitForReloader(cluster);
+  await restartConsumers(cluster);
+}
+
+/** Another restart can't make up for a stale read while this sync may be stale too. */
+function skipRepeatedRestarts(cluster: StepContext<SyncState>): void {
+  const { readers, consumers } = cluster.state;
+  const doubted = new Set(readers.filter(mayHaveReadStandby).map(formatObjectName));
+  if (doubted.size === 0) return;
+  cluster.update({
+    consumers: consumers.map((each) =>
+      isUnfinished(each) &&
+      each.mark?.endsWith(resyncedSuffix) &&
+      each.readers.some((name) => doubted.has(name))
+        ? skipRestart(each, { code: 'secret-not-synced' })
+        : each,
+    ),
+  });
 }
 
 async function waitForReloader(context: StepContext<SyncState>): Promise<void> {
@@ -117,7 +147,8 @@ async function recordKeys(context: StepContext<SyncState>): Promise<void> {
   const { state } = context;
   if (isBroken(state)) return;
   for (const { path, version, undelivered = [], confirms = [] } of state.versions) {
-    await recordStaleRead(context, state.readers, { path, version });
+    await recordStaleRead(context, { path, version });
+    await clearStaleRead(context, { path, version });
     const planning = inspectionContextOf(context, state);
     const keys = await findDeliveredKeys(planning, state, { path, keys: undelivered }, state.unknown).catch(
       (error: unknown) => {

@@ -83,14 +83,16 @@ export function restartAndTest<State extends DeliveryState>(
 }
 
 /** `secret undo` can cancel the wait for the pods (engine/cancellation.ts). */
-export function restartUnlessUndone(cluster: StepContext<VersionState>): Promise<void> {
+export async function restartUnlessUndone(cluster: StepContext<VersionState>): Promise<void> {
   const { mount, path, write } = cluster.state;
+  await recordStaleRead(cluster, { path, version: write.version });
   return restartConsumers(cluster, waitSubject({ mount, path, version: write.version }));
 }
 
 async function verify(context: StepContext<VersionState>): Promise<void> {
   const { state } = context;
-  await recordStaleRead(context, state.readers, { path: state.path, version: state.write.version });
+  // The attempt before the restarts may have failed.
+  await recordStaleRead(context, { path: state.path, version: state.write.version });
   if (isVerifiedEverywhere(state)) await recordVerified(context).then(() => finishLeaks(context));
   else if (isBroken(state))
     await retractVerifiedVersion(context, { path: state.path, version: state.write.version });

@@ -85,10 +85,13 @@ export function changePatch(
   change: Omit<VersionChange, 'outcome' | 'keyCount'>,
 ): MetadataPatch {
   const entries = entriesWithVerified(custom);
-  if (entries.has(`v${version}`)) return {};
+  const known = entries.get(`v${version}`);
+  if (known !== undefined && known !== onlyStale) return {};
   const oldest = Math.min(...versions.map((each) => each.version));
   for (const name of entries.keys()) if (versionOf(name) < oldest) entries.delete(name);
-  return fittingPatch(custom, entries.set(`v${version}`, formatChange(change)));
+  entries.set(`v${version}`, formatChange(change));
+  if (known === onlyStale) setOutcome(entries, version, 'stale');
+  return fittingPatch(custom, entries);
 }
 
 /** Records that a workload failed with this version. Safe to repeat. */
@@ -97,11 +100,27 @@ export function failedChangePatch({ custom }: StoredEntries, version: number): M
   return setOutcome(entries, version, 'failing') ? fittingPatch(custom, entries) : {};
 }
 
-/** Records that a standby may have served an older version to a sync. `readChanges` reports that as unverified. */
-export function staleReadPatch({ custom }: StoredEntries, version: number): MetadataPatch {
-  if (readChanges({ custom }).get(version)?.outcome !== 'unverified') return {};
+/** The entry of a version that has no known change. `readChanges` leaves it out. */
+const onlyStale = 'outcome=stale';
+
+/**
+ * Records that a standby may have served an older version to a sync. `readChanges` reports that as unverified. A version
+ * from outside the bot may have been delivered long ago, so it is only marked if `isNeeded` by a workload.
+ */
+export function staleReadPatch({ custom }: StoredEntries, version: number, isNeeded: boolean): MetadataPatch {
   const entries = readEntries(custom, changesKey);
+  if (isNeeded && !entries.has(`v${version}`))
+    return fittingPatch(custom, entries.set(`v${version}`, onlyStale));
+  if (readChanges({ custom }).get(version)?.outcome !== 'unverified') return {};
   setOutcome(entries, version, 'stale');
+  return fittingPatch(custom, entries);
+}
+
+export function clearedStaleReadPatch({ custom }: StoredEntries, version: number): MetadataPatch {
+  if (!hadStaleRead({ custom }, version)) return {};
+  const entries = readEntries(custom, changesKey);
+  if (entries.get(`v${version}`) === onlyStale) entries.delete(`v${version}`);
+  else setOutcome(entries, version, 'unverified');
   return fittingPatch(custom, entries);
 }
 

@@ -4,11 +4,22 @@ import { isInterruption, isRecoverableOrFrozen } from '../../core/async/interrup
 import { retryWhileUnavailable } from '../../core/async/retry.ts';
 import { describeUnknown, isKnownError, isTransient } from '../../core/errors.ts';
 import { type KeyName, VaultPath } from '../../core/names/names.ts';
-import type { ReaderProgress } from '../../delivery/state.ts';
+import {
+  type ConsumerProgress,
+  type DeliveryState,
+  isUpToDate,
+  mayHaveReadStandby,
+} from '../../delivery/state.ts';
 import type { StepContext } from '../../engine/operation.ts';
 import type { MetadataChange, MetadataPatch, SecretMetadata } from '../../ports/vault.ts';
 import { WriteProgress } from '../write/write-step.ts';
-import { changePatch, failedChangePatch, staleReadPatch, type VersionChange } from './changes.ts';
+import {
+  changePatch,
+  clearedStaleReadPatch,
+  failedChangePatch,
+  staleReadPatch,
+  type VersionChange,
+} from './changes.ts';
 import { writtenDatesPatch } from './dates.ts';
 import { deliveredKeysPatch, retractedKeysPatch } from './delivered-keys.ts';
 import { historyOf } from './history.ts';
@@ -173,17 +184,40 @@ export async function retractVerifiedVersion(
 
 /** After a read from a lagging standby, the cluster looks up to date, so only this record tells `status` and `sync`. */
 export async function recordStaleRead(
-  context: Pick<StepContext<never>, 'vault' | 'within' | 'call' | 'log'>,
-  readers: readonly ReaderProgress[],
+  context: StepContext<DeliveryState>,
   { path, version }: { readonly path: VaultPath; readonly version?: number | undefined },
 ): Promise<void> {
-  if (version === undefined || !readers.some(({ reason }) => reason?.code === 'standby-read')) return;
-  const call = context.within(retractTimeoutMs);
+  const { readers, consumers } = context.state;
+  if (version === undefined || !readers.some(mayHaveReadStandby)) return;
+  const isNeeded = consumers.some(needsRestart);
+  await updateStaleRead(context, path, (each) => staleReadPatch(each, version, isNeeded));
+}
+
+/** Clears that record if a sync has reached every Secret without a lagging standby, and has finished its restarts. */
+export async function clearStaleRead(
+  context: StepContext<DeliveryState>,
+  { path, version }: { readonly path: VaultPath; readonly version: number },
+): Promise<void> {
+  const { readers, consumers } = context.state;
+  if (!readers.every(isUpToDate) || readers.some(mayHaveReadStandby)) return;
+  if (consumers.filter(needsRestart).every(({ state }) => state === 'ready'))
+    await updateStaleRead(context, path, (each) => clearedStaleReadPatch(each, version));
+}
+
+function needsRestart({ by, outdated }: ConsumerProgress): boolean {
+  return by !== 'nobody' || outdated === true;
+}
+
+async function updateStaleRead(
+  context: StepContext<DeliveryState>,
+  path: VaultPath,
+  change: MetadataChange,
+): Promise<void> {
   try {
-    await updateHistory({ vault: context.vault, call }, path, (each) => staleReadPatch(each, version));
+    await updateHistory({ vault: context.vault, call: context.within(retractTimeoutMs) }, path, change);
   } catch (error) {
     if (!isRecoverableOrFrozen(error, context.call)) throw error;
-    context.log.warn({ path, reason: describeUnknown(error) }, 'possible stale read not recorded');
+    context.log.warn({ path, reason: describeUnknown(error) }, 'record of a stale read not updated');
   }
 }
 

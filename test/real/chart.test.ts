@@ -208,6 +208,7 @@ const cases: Readonly<Record<string, object>> = {
       image: 'hashicorp/vault:1.19.0',
       program: 'vault',
       role: 'backups',
+      authMount: 'kubernetes-home',
       schedule: '0 3 * * *',
       keepCount: 7,
       keepDays: 30,

@@ -2,8 +2,8 @@
 
 import { Configuration } from '../../src/config/schema/schema.ts';
 import { Namespace } from '../../src/core/names/names.ts';
+import { checkVaultSettings, issuerVaultSettings } from '../../src/init/vault/required-settings.ts';
 import { vaultTargetOf } from '../../src/init/vault/target.ts';
-import { checkVaultSettings, issuerVaultSettings } from '../../src/init/vault/vault.ts';
 import type { JsonObject, Manifest } from '../kubernetes/api/kube-object.ts';
 import type { KubernetesStandIn } from '../kubernetes/stand-in.ts';
 import type { VaultStandIn } from '../vault/stand-in.ts';

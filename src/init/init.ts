@@ -1,35 +1,29 @@
 /** Runs `chatelaine init`, from surveying the cluster to writing the manifests. */
 
 import type { Configuration } from '../config/schema/schema.ts';
-import type { Call } from '../core/async/call.ts';
 import { isRecoverable } from '../core/async/interruption.ts';
 import { isWeak } from '../core/leave-one-out.ts';
-import { formatObjectName, type KeyName, type PlainObjectName } from '../core/names/names.ts';
 import { isSameVault } from '../core/names/vault-address.ts';
-import type { SecretValue } from '../core/secret-value.ts';
 import { trimEndSlashes } from '../core/text.ts';
-import type { Discovered } from '../discovery/discover.ts';
-import type { Encrypter } from '../ports/encrypter.ts';
-import type { ClusterSurvey, SecretCreator, VaultPod, VaultStore } from '../ports/survey.ts';
+import type { ClusterSurvey, VaultStore } from '../ports/survey.ts';
 import { describeScore } from '../proposals/conventions/vault-paths.ts';
 import { describeUnit } from '../proposals/manifests/build-tool.ts';
 import { isRecord, type PlainMap } from '../proposals/manifests/yaml.ts';
-import type { PackagedFiles } from '../terminal/packaged-files.ts';
 import { type Chart, platformValues } from './chart-source.ts';
-import type { Checkout } from './checkout.ts';
+import { collectAnswers, storeTokens } from './collect-answers.ts';
 import { buildConfiguration, type Facts } from './configuration.ts';
 import { confirmAndWrite } from './confirm-files.ts';
+import { finishSetup } from './finish-setup.ts';
 import { withRequirements } from './flux/requirements.ts';
 import { hasVariables, resolveVariables, type Variables } from './flux/variables.ts';
 import { chooseStore } from './interview/choose-store.ts';
-import { askForChart, askUser, type InterviewOptions, type KnownChart } from './interview/interview.ts';
+import { askForChart } from './interview/interview.ts';
 import type { Prompt } from './interview/prompt.ts';
-import { askVaultAddress, type CredentialChecks } from './interview/questions.ts';
+import { askVaultAddress } from './interview/questions.ts';
 import { chooseSecretPath, describeSecretFiles } from './interview/secret-path.ts';
 import { reportOutcome } from './next-steps.ts';
-import { recordNotSecret } from './not-secret.ts';
+import type { InitOptions } from './options.ts';
 import { refuseOverwrites } from './overwrites.ts';
-import { namespaceLabels, releaseName } from './release.ts';
 import { noReview, type Review, type ReviewOptions, reviewFindings } from './review.ts';
 import { type ChosenSite, chooseSite, readSiteContext } from './site/choose.ts';
 import { mayHideLists } from './site/installations.ts';
@@ -47,51 +41,8 @@ import {
   findClusterBlockers,
   isClusterReachable,
 } from './survey-report.ts';
-import { encryptTokens } from './tokens/file.ts';
-import { chooseStorage, type Tokens, type TokensStorage, tokensSecretOf } from './tokens/storage.ts';
-import { type AuthoritySources, findVaultCa, hasPrivateCa, vaultCaFile } from './vault/authority.ts';
-import { mayWriteToVault, offerVaultSetup, type VaultLogin } from './vault/offer.ts';
-import { adminSteps } from './worker/admin-steps.ts';
+import { findVaultCa, hasPrivateCa, vaultCaFile } from './vault/authority.ts';
 import { withDrafts } from './worker/drafts.ts';
-import { locationSteps } from './worker/location-steps.ts';
-
-/** The external systems that `chatelaine init` uses. Only `secrets` and `vault` can change anything. */
-export interface InitPorts {
-  /** Throws if the cluster can't be reached at all. */
-  survey(call: Call): Promise<ClusterSurvey>;
-  vaultPods(address: string, call: Call): Promise<readonly VaultPod[]>;
-  /** Returns the URL of the Service for the active node, if it can replace this one. */
-  activeService(address: string, call: Call): Promise<string | undefined>;
-  /** Those of the URLs whose Service routes to pods that aren't ready. Undefined if Services can't be listed. */
-  unreadyRoutes(urls: readonly string[], call: Call): Promise<readonly string[] | undefined>;
-  /** Finds the checks and issuers for the keys that these stores read. */
-  discover(
-    stores: readonly VaultStore[],
-    vaultNamespace: string | undefined,
-    call: Call,
-  ): Promise<Discovered>;
-  readonly authority: AuthoritySources;
-  /** Absent unless the user is logged in to Vault. */
-  readonly vault: VaultLogin | undefined;
-  /** Whether a Deployment has a running pod. False if that can't be determined. */
-  isRunning(deployment: PlainObjectName, call: Call): Promise<boolean>;
-  readonly secrets: SecretCreator;
-  readonly checks: CredentialChecks;
-  readonly encrypter: Encrypter;
-  /** Generates a key like `openssl rand -hex 32`. */
-  signingKey(): SecretValue;
-}
-
-export interface InitOptions {
-  readonly checkout: Checkout;
-  readonly prompt: Prompt;
-  readonly ports: InitPorts;
-  readonly chart: KnownChart;
-  /** The command that the user types to run `init` again. */
-  readonly command: string;
-  readonly packagedFiles: PackagedFiles | undefined;
-  readonly call: Call;
-}
 
 /**
  * Inspects the cluster and its repository, asks for the remaining settings, and writes the manifests that install
@@ -259,51 +210,6 @@ function findOwnStores(
   return stores;
 }
 
-interface Written {
-  readonly survey: ClusterSurvey;
-  readonly chosen: ChosenSite;
-  readonly known: Configuration | undefined;
-  readonly review: Review;
-  readonly isRunning: boolean;
-}
-
-/** Sets up Vault, and finds out which admin logins are still to be created. */
-async function finishSetup(options: InitOptions, written: Written) {
-  const { ports, call } = options;
-  const { survey, chosen, known } = written;
-  const { worker } = written.review;
-  const secrets = isClusterReachable(survey) ? ports.secrets : undefined;
-  return {
-    namespace: chosen.site.namespace,
-    hasExtendedWorker: chosen.installation !== undefined && worker.lists !== undefined,
-    adminSteps: await adminSteps(known?.worker, worker, secrets, call),
-    locationSteps: locationSteps(worker),
-    ...(await changeVault(options, written)),
-  };
-}
-
-/** Locations are only recorded in a Vault that the user has agreed to set up, which also shows that it is the right one. */
-async function changeVault(
-  { prompt, ports: { vault: login }, call }: InitOptions,
-  { chosen: { site, installation }, known, review, isRunning }: Written,
-) {
-  const ticked = review.notSecret.length;
-  // For a running bot, `/vault doctor` reports anything that was already missing in Vault.
-  const vaultSetup =
-    isRunning && review.worker.lists === undefined && ticked === 0
-      ? ('done' as const)
-      : await offerVaultSetup(
-          { prompt, login, notSecret: ticked, call },
-          known,
-          site.namespace,
-          installation?.values,
-        );
-  const locations =
-    ticked > 0 && (await mayWriteToVault(prompt, vaultSetup)) && login?.locations(known?.vault.namespace);
-  const recorded = locations ? await recordNotSecret({ prompt, locations, call }, review.notSecret) : 0;
-  return { vaultSetup, notSecret: { ticked, recorded } };
-}
-
 async function chooseChart(
   { prompt, checkout, chart, ports, call }: InitOptions,
   survey: ClusterSurvey,
@@ -404,77 +310,6 @@ function describeChoice(
 }
 
 /**
- * Decides where the tokens are stored, and asks the user for them and the other settings. In the result, `secret` is
- * the SOPS-encrypted file, if the tokens are stored in Git.
- */
-async function collectAnswers(
-  options: InitOptions,
-  { survey, source, units }: SiteContext,
-  chosen: ChosenSite,
-  interview: Pick<InterviewOptions, 'known' | 'review'>,
-) {
-  const { prompt, checkout, ports, call } = options;
-  const { encrypter, checks } = ports;
-  const { namespace } = chosen.site;
-  const secrets = isClusterReachable(survey) ? ports.secrets : undefined;
-  const isRunning = secrets !== undefined && (await ports.isRunning({ namespace, name: releaseName }, call));
-  const appliedSecrets = (survey.deployments?.appliedSecrets() ?? []).filter(
-    ({ unit: { id } }) =>
-      units.length === 0 || units.some(({ unit }) => formatObjectName(unit.id) === formatObjectName(id)),
-  );
-  const storage = await chooseStorage(
-    {
-      prompt,
-      checkout,
-      encrypter,
-      secrets,
-      appliedSecrets,
-      appliedFiles: units.flatMap(({ files }) => files),
-      isRunning,
-      call,
-    },
-    chosen,
-  );
-  const { installation } = chosen;
-  const {
-    tokens: entered,
-    additions,
-    review,
-    ...answers
-  } = await askUser({
-    prompt,
-    checks,
-    source,
-    installation,
-    storage: storage.kind,
-    ...interview,
-    call,
-  });
-  const keys = ['signing-keys', 'terminal-keys'].map(
-    (name) => [name as KeyName, ports.signingKey()] as const,
-  );
-  const tokens = entered && new Map([...entered, ...keys]);
-  const secret =
-    storage.kind === 'sops' && tokens !== undefined
-      ? await encryptTokens(encrypter, storage.file, { namespace, values: tokens })
-      : undefined;
-  return {
-    newSecret: newSecretName(chosen.site, storage, tokens),
-    answers,
-    review,
-    tokens,
-    additions,
-    storage,
-    isRunning,
-    secret,
-  };
-}
-
-function newSecretName(site: Site, { kind }: TokensStorage, tokens: Tokens | undefined): string | undefined {
-  return kind === 'cluster' && tokens !== undefined ? formatObjectName(tokensSecretOf(site)) : undefined;
-}
-
-/**
  * Checks that Flux or Argo CD would apply the planned files. Returns an instruction for the user if it wouldn't, or
  * if that can't be checked.
  */
@@ -487,51 +322,4 @@ async function verifyPlan(context: SiteContext, site: Site, plan: SitePlan): Pro
   }
   const problem = await findSiteProblem(context, site, plan);
   return problem === undefined ? [] : [`Make ${site.deployer} apply the bot’s files: ${problem}.`];
-}
-
-/**
- * Stores the tokens that belong directly in the cluster. If that fails, returns the error as a remaining step for the
- * user.
- */
-async function storeTokens(
-  { prompt, ports, call }: InitOptions,
-  site: Site,
-  { storage, tokens, additions }: Awaited<ReturnType<typeof collectAnswers>>,
-): Promise<{ readonly notStored: readonly string[]; readonly createdSecret?: string }> {
-  const secret = tokensSecretOf(site);
-  const name = formatObjectName(secret);
-  const added = [...(additions?.keys() ?? [])].join(', ');
-  try {
-    if (storage.kind === 'cluster' && tokens !== undefined) {
-      await ports.secrets.create({ ...secret, values: tokens, namespaceLabels }, call);
-      prompt.say(`✓ Created the Secret ${name} in the cluster.`);
-      return { notStored: [], createdSecret: name };
-    }
-    if (storage.kind === 'existing' && additions !== undefined) {
-      const kept = await ports.secrets.extend({ ...secret, values: additions }, call);
-      prompt.say(...describeAdditions(name, [...additions.keys()], kept));
-    }
-    return { notStored: [] };
-  } catch (error) {
-    if (!isRecoverable(error, call)) throw error;
-    const notStored =
-      additions === undefined
-        ? [`Couldn’t create the Secret ${name}: ${error.problem}. ${error.next}`]
-        : [
-            `Couldn’t set ${added} in the Secret ${name}: ${error.problem}. Add it yourself before you deploy.`,
-          ];
-    return { notStored };
-  }
-}
-
-function describeAdditions(
-  secret: string,
-  entered: readonly KeyName[],
-  kept: readonly KeyName[],
-): readonly string[] {
-  return entered.map((key) =>
-    kept.includes(key)
-      ? `▲ Kept the existing ${key} in the Secret ${secret}, and didn’t store the one that you entered. To replace it, edit the Secret yourself.`
-      : `✓ Set ${key} in the Secret ${secret}.`,
-  );
 }

@@ -11,7 +11,7 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { freePort } from '../../playground/free-port.ts';
 import { Namespace } from '../../src/core/names/names.ts';
-import { checkVaultSettings } from '../../src/init/vault/vault.ts';
+import { checkVaultSettings } from '../../src/init/vault/required-settings.ts';
 import { lockoutOf } from '../../src/presets/presets.ts';
 import { openEntry, type TestVault, uniqueName } from '../contract/issuers/entry.ts';
 import { prove, type TestCheck } from '../contract/logins/check.ts';

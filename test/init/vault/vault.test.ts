@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { stringify } from 'yaml';
 import { parsePolicy } from '../../../playground/vault/policy.ts';
 import { startWorld, type World } from '../../../playground/world.ts';
-import { policyFor } from '../../../src/init/vault/vault.ts';
+import { policyFor } from '../../../src/init/vault/required-settings.ts';
 import { makeCertificate } from '../../clients/vault/make-certificate.ts';
 import { type Laptop, openLaptop } from '../run-init.ts';
 

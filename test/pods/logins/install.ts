@@ -2,8 +2,8 @@
 
 import { Configuration } from '../../../src/config/schema/schema.ts';
 import { Namespace } from '../../../src/core/names/names.ts';
+import { checkVaultSettings } from '../../../src/init/vault/required-settings.ts';
 import { vaultTargetOf } from '../../../src/init/vault/target.ts';
-import { checkVaultSettings } from '../../../src/init/vault/vault.ts';
 import { vaultCall } from '../../real/support.ts';
 import type { PodCluster } from '../../servers/pods/pod-cluster.ts';
 

@@ -4,7 +4,7 @@ import { fitLines, screen } from '../screen.ts';
 import type { Checked, Prompt } from './prompt.ts';
 
 export interface Row {
-  /** What a tick means. Rows with the same heading are listed together. */
+  /** Explains the effect of ticking the row. Rows with the same heading are listed together. */
   readonly heading: string;
   readonly label: string;
   readonly notes?: readonly string[];

@@ -107,6 +107,8 @@ function summarise({
       `▲ They have ${count(drafts, 'comment')} for incomplete entries. To fill them in, run init again.`,
     createdSecret !== undefined && `✓ The tokens are in the Secret ${createdSecret}.`,
     vaultSetup === 'done' && !isRunning && '✓ Vault has the policies and roles.',
+    vaultSetup === 'unchecked' &&
+      '▲ Some Vault settings were kept or left out. To check them, run init vault.',
     (vaultSetup === 'snapshots-declined' || vaultSetup === 'snapshots-failed') &&
       '▲ Vault isn’t set up for snapshots. To see what is missing, run init vault.',
     ...describeRecorded(notSecret.recorded, notSecret.ticked),

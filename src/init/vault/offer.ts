@@ -23,7 +23,7 @@ export type VaultSetupState = VaultSetupResult | 'skipped';
 
 /** A Vault that needs no changes isn't asked about, so the answers file may still forbid writing to it. */
 export async function mayWriteToVault(prompt: Prompt, state: VaultSetupState): Promise<boolean> {
-  if (state !== 'done' && state !== 'snapshots-failed') return false;
+  if (state !== 'done' && state !== 'unchecked' && state !== 'snapshots-failed') return false;
   return !prompt.hasAnswer('vaultWrite') || (await prompt.confirm(vaultWriteQuestion));
 }
 

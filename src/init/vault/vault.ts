@@ -17,10 +17,16 @@ export interface VaultSetupOptions {
 }
 
 /**
- * unfinished: the bot or the worker still lacks a setting, or the user has no token. In the last two cases, only the
- * snapshot Job lacks one.
+ * unfinished: the bot or the worker still lacks a setting, or the user has no token.
+ * unchecked: a setting was kept or left out, so it may not work.
+ * snapshots-declined, snapshots-failed: only the snapshot Job lacks a setting.
  */
-export type VaultSetupResult = 'done' | 'unfinished' | 'snapshots-declined' | 'snapshots-failed';
+export type VaultSetupResult =
+  | 'done'
+  | 'unchecked'
+  | 'unfinished'
+  | 'snapshots-declined'
+  | 'snapshots-failed';
 
 /**
  * Shows the Vault settings that Chatelaine needs and how they differ from the current ones, and applies them if the
@@ -74,15 +80,18 @@ export async function setUpVault(options: VaultSetupOptions): Promise<VaultSetup
     );
     return 'unfinished';
   }
-  if (unapplied.length + taken.length > 0) {
-    say(
-      '',
-      '▲ Vault is set up for the bot, but snapshots will fail until their Job has the role and the policy above.',
-    );
-    return isDeclined ? 'snapshots-declined' : 'snapshots-failed';
-  }
-  if (missing.length === 0) say('', describeUnchanged(target, kept.size + omissions.length > 0));
-  return 'done';
+  if (unapplied.length + taken.length > 0) return warnAboutSnapshots(prompt, isDeclined);
+  const hasWarnings = kept.size + omissions.length > 0;
+  if (missing.length === 0) say('', describeUnchanged(target, hasWarnings));
+  return hasWarnings ? 'unchecked' : 'done';
+}
+
+function warnAboutSnapshots({ say }: Prompt, isDeclined: boolean): VaultSetupResult {
+  say(
+    '',
+    '▲ Vault is set up for the bot, but snapshots will fail until their Job has the role and the policy above.',
+  );
+  return isDeclined ? 'snapshots-declined' : 'snapshots-failed';
 }
 
 function areForSnapshots(settings: readonly RequiredSetting[]): boolean {

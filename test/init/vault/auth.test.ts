@@ -6,13 +6,18 @@ import { setUpVault } from '../../../src/init/vault/vault.ts';
 const inCluster = 'http://vault.security.svc:8200';
 const enabled = { 'sys/auth': { 'kubernetes/': { type: 'kubernetes' } } };
 
-async function run(stored: Record<string, Record<string, unknown>>, address: string, isConfirmed = true) {
+async function run(
+  stored: Record<string, Record<string, unknown>>,
+  address: string,
+  isConfirmed = true,
+  more = {},
+) {
   const lines: string[] = [];
   const written: string[] = [];
   const prompt = { say: (...more: string[]) => lines.push(...more), confirm: async () => isConfirmed };
   const result = await setUpVault({
     prompt: prompt as unknown as Prompt,
-    target: { mount: 'kv', login: 'kubernetes', namespace: 'chatelaine' as Namespace, address },
+    target: { mount: 'kv', login: 'kubernetes', namespace: 'chatelaine' as Namespace, address, ...more },
     settings: {
       read: async (path) => stored[path],
       write: async (path) => void written.push(path),
@@ -21,6 +26,7 @@ async function run(stored: Record<string, Record<string, unknown>>, address: str
     call: { signal: new AbortController().signal, requestId: 'test' },
   });
   return {
+    result,
     isDone: result !== 'unfinished',
     text: lines.join('\n'),
     written: written.filter((path) => path.includes('auth/')),
@@ -54,4 +60,13 @@ test('refuses a path that another kind of auth method uses', async () => {
   await expect(run({ 'sys/auth': { 'kubernetes/': { type: 'jwt' } } }, inCluster)).rejects.toMatchObject({
     problem: expect.stringContaining('requires Kubernetes auth'),
   });
+});
+
+test.each([
+  ['done', {}],
+  ['unchecked', { keepsExisting: true }],
+  ['unchecked', { unreadValues: ['vaultAudience'] }],
+])('the result is %s for the target %j', async (expected, target) => {
+  const stored = { ...enabled, 'sys/policies/acl/chatelaine': { policy: 'other rules' } };
+  expect((await run(stored, inCluster, true, target)).result).toBe(expected);
 });

@@ -1,5 +1,5 @@
 /**
- * Turns observations into the incidents that should be open. It does no I/O.
+ * Decides the incidents that depend on other kinds of incidents. It does no I/O.
  *
  * A value travels along a chain: Vault, External Secrets, a store, an ExternalSecret. A broken link also fails those
  * after it, so only the first gets an alert.
@@ -7,10 +7,7 @@
 
 import { locateName, noFocus } from '../core/names/locate.ts';
 import type { ClusterName } from '../core/names/names.ts';
-import type { SnapshotStatus } from '../ports/snapshots.ts';
 import { type SyncProblem, storeGroupOf } from '../ports/sync-health.ts';
-import { type ClusterObservation, type ClusterState, updateClusters } from './cluster/incidents.ts';
-import { type DataObservation, type DataState, updateData } from './data/incidents.ts';
 import { clusterOfFailure, withQualifiedMembers, withUnreachableFailures } from './failure/clusters.ts';
 import { type FailureState, updateFailures } from './failure/incidents.ts';
 import type { ObservedFailures } from './failure/observe.ts';
@@ -27,22 +24,8 @@ import {
 } from './link/incidents.ts';
 import { incidentPartOf, type ObservedSync } from './link/observe.ts';
 import { judgeSync } from './link/sync.ts';
-import { type Observation, updateSeals } from './seal/incidents.ts';
+import type { Decision, Sample } from './monitor.ts';
 import { findOpenIncident, type SealState } from './seal/state.ts';
-import { type SnapshotRules, type SnapshotState, updateSnapshots } from './snapshot/incidents.ts';
-
-/** For each kind of incident: what is stored, what its observer returns, and its time limits. */
-export interface Kinds {
-  seals: { state: SealState; seen: Observation; rules: IncidentRules };
-  data: { state: DataState; seen: DataObservation; rules: IncidentRules };
-  sync: { state: LinkIncidents; seen: readonly ObservedSync[]; rules: IncidentRules };
-  failures: { state: FailureState; seen: ObservedFailures; rules: IncidentRules };
-  certificates: { state: LinkIncidents; seen: readonly ObservedCertificate[]; rules: IncidentRules };
-  clusters: { state: ClusterState; seen: ClusterObservation; rules: IncidentRules };
-  snapshots: { state: SnapshotState; seen: SnapshotStatus; rules: SnapshotRules };
-}
-
-export type IncidentKind = keyof Kinds;
 
 /** The latest that is known about each link. */
 export interface Chain {
@@ -58,34 +41,9 @@ export interface Chain {
   >;
 }
 
-interface Decision<K extends IncidentKind> {
-  readonly state: Kinds[K]['state'];
-  readonly sightings?: Sightings | undefined;
-}
+type LinkSample<Seen> = Sample<LinkIncidents, Seen, Sightings>;
 
-/** A new observation, with the previous decision. `at` is in milliseconds since 1970. */
-interface Check<K extends IncidentKind> extends Decision<K> {
-  readonly seen: Kinds[K]['seen'];
-  readonly rules: Kinds[K]['rules'];
-  readonly at: number;
-}
-
-const decisions: { readonly [K in IncidentKind]: (check: Check<K>, chain: Chain) => Decision<K> } = {
-  // Vault is the first link, so nothing holds its alert back.
-  seals: ({ state, seen, rules }) => ({ state: updateSeals(state, seen, rules) }),
-  data: ({ state, seen, at }) => ({ state: updateData(state, seen, at) }),
-  sync: decideSync,
-  failures: decideFailures,
-  // The other kinds are no part of the chain.
-  certificates: decideCertificates,
-  clusters: ({ state, seen, rules }) => ({ state: updateClusters(state, seen, rules) }),
-  snapshots: ({ state, seen, rules, at }) => ({ state: updateSnapshots(state, seen, { now: at, rules }) }),
-};
-
-/** Only the kind that was just observed changes, because an old observation shows neither a problem nor its end. */
-export function decideIncidents<K extends IncidentKind>(kind: K, check: Check<K>, chain: Chain): Decision<K> {
-  return decisions[kind](check, chain);
-}
+type LinkDecision = Decision<LinkIncidents, Sightings>;
 
 /**
  * Returns the extent of a known or possible Vault outage. Returns undefined once Vault works and the resync has ended,
@@ -108,9 +66,13 @@ function isDownOrResyncing(state: SealState): boolean {
   return severity === 'emergency' || state.leaderlessSince !== undefined || isResyncing;
 }
 
-function decideSync(check: Check<'sync'>, chain: Chain): Decision<'sync'> {
-  const open = new Set(unresolvedLinks(check.state).map(({ link }) => link.part));
-  const mounts = check.seen.map((mount) => {
+export function decideSync(
+  sample: LinkSample<readonly ObservedSync[]>,
+  rules: IncidentRules,
+  chain: Chain,
+): LinkDecision {
+  const open = new Set(unresolvedLinks(sample.state).map(({ link }) => link.part));
+  const mounts = sample.seen.map((mount) => {
     const outage = vaultOutage(chain, mount.vault);
     const { state, failing } = chain.mounts.get(mount.id) ?? {};
     const hasOtherAlert = (problem: SyncProblem): boolean => {
@@ -127,10 +89,14 @@ function decideSync(check: Check<'sync'>, chain: Chain): Decision<'sync'> {
     };
     return { ...mount, failing, hasOtherAlert, isVaultDown: outage === 'everything' };
   });
-  return decideLinks(check, judgeSync(mounts, check.at));
+  return decideLinks(sample, rules, judgeSync(mounts, sample.at));
 }
 
-function decideFailures({ state, seen, rules, at }: Check<'failures'>, chain: Chain): Decision<'failures'> {
+export function decideFailures(
+  { state, seen, at }: Sample<FailureState, ObservedFailures>,
+  rules: IncidentRules,
+  chain: Chain,
+): Decision<FailureState> {
   const vault = chain.vaults.get(seen.vault);
   const hasSealIncident =
     vaultOutage(chain, seen.vault) !== undefined || (vault && findOpenIncident(vault.state)) !== undefined;
@@ -166,20 +132,27 @@ function isReported(
   );
 }
 
-function decideCertificates(check: Check<'certificates'>, chain: Chain): Decision<'certificates'> {
-  const vaults = check.seen.map((each) => ({
+export function decideCertificates(
+  sample: LinkSample<readonly ObservedCertificate[]>,
+  rules: IncidentRules,
+  chain: Chain,
+): LinkDecision {
+  const vaults = sample.seen.map((each) => ({
     ...each,
     isReachable: vaultOutage(chain, each.name) !== 'everything',
     replicas: chain.vaults.get(each.name)?.state.replicas ?? [],
   }));
-  return decideLinks(check, judgeCertificates(vaults));
+  return decideLinks(sample, rules, judgeCertificates(vaults));
 }
 
-function decideLinks(check: Omit<Check<'sync'>, 'seen'>, links: LinkObservation) {
-  const { state, rules, at } = check;
-  const sightings = addSightings(check.sightings, { ...links, at }, rules);
+function decideLinks(
+  { state, memory, at }: LinkSample<unknown>,
+  rules: IncidentRules,
+  links: LinkObservation,
+): LinkDecision {
+  const sightings = addSightings(memory, { ...links, at }, rules);
   return {
-    sightings,
+    memory: sightings,
     state: updateLinks(state, { ...links, at, sightings }, { ...rules, describe: describeLink }),
   };
 }

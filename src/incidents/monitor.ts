@@ -2,35 +2,45 @@
 
 import type { Call } from '../core/async/call.ts';
 import { everyWhileLeading, type LeaderTask, type Loop } from '../engine/loops.ts';
-import { type Chain, decideIncidents, type IncidentKind, type Kinds } from './decide.ts';
+import type { Incidents } from './incident.ts';
 import { IncidentStore, type IncidentStoreOptions } from './incident-store.ts';
-import type { Sightings } from './link/incidents.ts';
 
-export interface MonitorOptions<K extends IncidentKind>
-  extends IncidentStoreOptions<Kinds[K]['state']>,
+export interface Decision<State, Memory = undefined> {
+  readonly state: State;
+  /** Reaches this pod's next decision, and isn't stored. */
+  readonly memory?: Memory | undefined;
+}
+
+/** A new observation, with the previous decision. */
+export interface Sample<State, Seen, Memory = undefined> extends Decision<State, Memory> {
+  readonly seen: Seen;
+  /** Milliseconds since 1970. */
+  readonly at: number;
+}
+
+export interface MonitorOptions<State extends Incidents, Seen, Memory = undefined>
+  extends IncidentStoreOptions<State>,
     Pick<LeaderTask, 'everyMs' | 'timeoutMs' | 'isFixedRate' | 'forget'> {
-  readonly kind: K;
   /** Names the loops, for example "seal". */
   readonly subject: string;
-  readonly rules: Kinds[K]['rules'];
   /** Returns undefined if nothing can be seen right now, which leaves the incidents as they are. */
-  readonly observe: (call: Call, state: Kinds[K]['state']) => Promise<Kinds[K]['seen'] | undefined>;
-  /** Returns what all monitors know, from memory. */
-  readonly chain: () => Chain;
+  readonly observe: (call: Call, state: State) => Promise<Seen | undefined>;
+  /** Returns the incidents that should be open now. It does no I/O. */
+  readonly decide: (sample: Sample<State, Seen, Memory>) => Decision<State, Memory>;
   /** Whether to keep monitoring while no leader can be elected. Default: only the elected leader monitors. */
   readonly runsAlone?: boolean;
-  readonly onDecided?: (before: Kinds[K]['state'], after: Kinds[K]['state']) => void;
+  readonly onDecided?: (before: State, after: State) => void;
 }
 
 /** Each monitor has its own loop and waits for no other, so a slow cluster can't delay a seal alert. */
-export class Monitor<K extends IncidentKind> {
-  readonly store: IncidentStore<Kinds[K]['state']>;
-  readonly #options: MonitorOptions<K>;
-  #seen: Kinds[K]['seen'] | undefined;
-  #sightings: Sightings | undefined;
+export class Monitor<State extends Incidents, Seen, Memory = undefined> {
+  readonly store: IncidentStore<State>;
+  readonly #options: MonitorOptions<State, Seen, Memory>;
+  #seen: Seen | undefined;
+  #memory: Memory | undefined;
   #checking: Promise<void> | undefined;
 
-  constructor(options: MonitorOptions<K>) {
+  constructor(options: MonitorOptions<State, Seen, Memory>) {
     this.#options = options;
     this.store = new IncidentStore(options);
   }
@@ -43,7 +53,7 @@ export class Monitor<K extends IncidentKind> {
       isLeader: () => this.isRunning(),
       work: (call) => this.check(call),
       forget: () => {
-        [this.#seen, this.#sightings] = [undefined, undefined];
+        [this.#seen, this.#memory] = [undefined, undefined];
         forget?.();
       },
     });
@@ -55,7 +65,7 @@ export class Monitor<K extends IncidentKind> {
   }
 
   /** The latest observation. Undefined unless this pod is monitoring. */
-  get seen(): Kinds[K]['seen'] | undefined {
+  get seen(): Seen | undefined {
     return this.isRunning() ? this.#seen : undefined;
   }
 
@@ -68,14 +78,13 @@ export class Monitor<K extends IncidentKind> {
   }
 
   async #check(call: Call): Promise<void> {
-    const { kind, observe, chain, rules, clock, onDecided } = this.#options;
+    const { observe, decide, clock, onDecided } = this.#options;
     const seen = await observe(call, this.store.state);
     // This pod may have lost the leadership while it was waiting.
     if (seen === undefined || !this.isRunning()) return;
     const { state } = this.store;
-    const check = { state, seen, rules, at: clock.now(), sightings: this.#sightings };
-    const next = decideIncidents(kind, check, chain());
-    [this.#seen, this.#sightings] = [seen, next.sightings];
+    const next = decide({ state, seen, at: clock.now(), memory: this.#memory });
+    [this.#seen, this.#memory] = [seen, next.memory];
     this.store.update(() => next.state);
     onDecided?.(state, next.state);
   }

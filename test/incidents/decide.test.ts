@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { decideIncidents } from '../../src/incidents/decide.ts';
+import { decideFailures, decideSync } from '../../src/incidents/decide.ts';
 import { objectName } from '../support/fake-cluster.ts';
 
 const at = Date.parse('2026-11-24T12:00:00Z');
@@ -52,11 +52,14 @@ test.each([
   ['refusing the bot’s token', 'kubernetes', ['store']],
 ])('with Vault %s and a broken store login of %s, the further alerts are %j', (vault, method, expected) => {
   const syncProblems = method === undefined ? [] : [storeProblem(method)];
-  const check = { state: none, rules: { graceMs: 0, stableMs: 0 }, at };
+  const [sample, rules] = [
+    { state: none, at },
+    { graceMs: 0, stableMs: 0 },
+  ];
   const failures = { vault: 'main', failures: [failure], expected: [], syncProblems, unreachable: [] };
   const opened = {
-    store: decideIncidents('sync', { ...check, seen: syncCheck(syncProblems) }, chainWith(vault)),
-    ExternalSecret: decideIncidents('failures', { ...check, seen: failures }, chainWith(vault)),
+    store: decideSync({ ...sample, seen: syncCheck(syncProblems) }, rules, chainWith(vault)),
+    ExternalSecret: decideFailures({ ...sample, seen: failures }, rules, chainWith(vault)),
   };
   expect(Object.keys(opened).filter((link) => opened[link].state.incidents.length > 0)).toEqual(expected);
 });
@@ -69,11 +72,7 @@ test.each([
   const { state } = broken.reduce(
     (before, isBroken, seconds) => {
       const seen = syncCheck(isBroken ? [storeProblem('token')] : []);
-      return decideIncidents(
-        'sync',
-        { ...before, seen, rules, at: at + seconds * 1_000 },
-        chainWith('healthy'),
-      );
+      return decideSync({ ...before, seen, at: at + seconds * 1_000 }, rules, chainWith('healthy'));
     },
     { state: none },
   );

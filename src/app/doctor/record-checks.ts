@@ -5,14 +5,9 @@ import type { Operation } from '../../engine/operation.ts';
 import { offerMessageRecord } from '../../first-values/messages/record.ts';
 import { announcedFreezes } from '../../freeze/announced-freezes.ts';
 import { freezeRecord } from '../../freeze/state.ts';
-import { clusterRecord } from '../../incidents/cluster/incidents.ts';
-import { dataRecord } from '../../incidents/data/incidents.ts';
 import { dataConfirmation } from '../../incidents/data/open-losses.ts';
-import { failureRecord } from '../../incidents/failure/incidents.ts';
 import { incidentHistory } from '../../incidents/history.ts';
-import { linkRecord } from '../../incidents/link/incidents.ts';
-import { sealRecord } from '../../incidents/seal/state.ts';
-import { snapshotRecord } from '../../incidents/snapshot/incidents.ts';
+import { incidentRecords } from '../../incidents/records.ts';
 import { openHomes } from '../../overview/home/open-homes.ts';
 import { deletedPathKind } from '../../proposals/deleted-paths.ts';
 import { proposalKind } from '../../proposals/proposal.ts';
@@ -30,27 +25,22 @@ import { welcomedUsers } from '../watchers/welcome.ts';
 export function recordChecks(operations: readonly Operation[] | undefined): readonly RecordCheck[] {
   return [
     checkOfJournals(operations),
+    ...incidentRecords.map(({ record }) => checkOf(record)),
     checkOf(announcedFreezes),
-    checkOf(clusterRecord),
     checkOf(confirmationRecords),
     checkOf(dataConfirmation),
-    checkOf(dataRecord),
     checkOf(deletedPathKind),
-    checkOf(failureRecord),
     checkOf(freezeRecord),
     checkOf(incidentHistory),
     checkOf(lastScheduledRun),
     checkOf(lastReminder),
     checkOf(leakedObjects),
-    checkOf(linkRecord),
     checkOf(monthlyThread),
     checkOf(offerMessageRecord),
     checkOf(openHomes),
     checkOf(proposalKind),
     checkOf(rolePolicies),
     checkOf(scheduleProblems),
-    checkOf(sealRecord),
-    checkOf(snapshotRecord),
     checkOf(valueRequests),
     checkOf(welcomedUsers),
   ];

@@ -6,32 +6,26 @@ import type { View } from '../../engine/operation.ts';
 import { OfferWatch } from '../../first-values/messages/watch.ts';
 import { type AnnounceOptions, announceFreezes } from '../../freeze/announce.ts';
 import type { FreezeStatus } from '../../freeze/state.ts';
+import { monitorClusters } from '../../incidents/cluster/alert.ts';
 import { unavailableClusters } from '../../incidents/cluster/observe.ts';
+import { monitorData } from '../../incidents/data/alert.ts';
 import type { DataGuard } from '../../incidents/data/guard.ts';
 import type { DataMount } from '../../incidents/data/observe.ts';
 import type { Chain } from '../../incidents/decide.ts';
+import { monitorFailures, symptomsOf } from '../../incidents/failure/alert.ts';
 import { clusterOfFailure } from '../../incidents/failure/clusters.ts';
 import type { FailureSources } from '../../incidents/failure/observe.ts';
 import type { ChangeSource } from '../../incidents/interrupted.ts';
+import { monitorCertificates, monitorSync } from '../../incidents/link/alert.ts';
 import { unresolvedLinks } from '../../incidents/link/incidents.ts';
 import type { SyncSources } from '../../incidents/link/observe.ts';
-import {
-  type MonitoredSnapshots,
-  type MonitoredVault,
-  monitorCertificates,
-  monitorClusters,
-  monitorData,
-  monitorFailures,
-  monitorSeals,
-  monitorSnapshots,
-  monitorSync,
-  type SharedMonitorOptions,
-  symptomsOf,
-} from '../../incidents/monitors.ts';
+import type { SharedMonitorOptions } from '../../incidents/monitor-options.ts';
 import { firstMounts } from '../../incidents/named-vault.ts';
 import { resyncPortOf } from '../../incidents/resync/mounts.ts';
 import { ResyncLoop, type ResyncOptions } from '../../incidents/resync/resync.ts';
+import { type MonitoredVault, monitorSeals } from '../../incidents/seal/alert.ts';
 import { isResyncOutstanding } from '../../incidents/seal/state.ts';
+import { type MonitoredSnapshots, monitorSnapshots } from '../../incidents/snapshot/alert.ts';
 import { type FleetLayout, type FleetMount, otherVaultName, shownVaultName } from '../../ports/fleet.ts';
 import { runScheduledRotations, type ScheduledRotationOptions } from '../../rotation/schedule/schedule.ts';
 import { WorkCount, workReadings } from '../../todo/count.ts';
@@ -86,16 +80,8 @@ export function watchAlerts(options: AlertOptions): Watcher {
   const { role } = options;
   const mounts = watchedMounts(options);
   const monitors = createMonitors(options, mounts);
-  const { seals, sync, failures, certificates, snapshots, clusters } = monitors;
+  const { all, seals, failures } = monitors;
   const observed = [...seals, ...failures];
-  const all = [
-    ...observed.map(({ monitor }) => monitor),
-    ...seals.map(({ data }) => data.monitor),
-    sync,
-    certificates,
-    snapshots,
-    clusters,
-  ].filter((each) => each !== undefined);
   const offers = failures.flatMap((each) => each.offers ?? []);
   const counts = options.countsWork === true ? mounts.map((mount) => new WorkCount(mount)) : [];
   const [nightly, ...laterNightly] = mounts.flatMap((each) => {
@@ -199,16 +185,19 @@ function createMonitors(options: AlertOptions, mounts: readonly WatchedMount[]) 
     };
   }
   const [vaults, views] = [seals.map(({ vault }) => vault), mounts.map(({ cluster }) => cluster)];
-  return {
-    seals,
+  const certificates = monitorCertificates(shared, vaults);
+  const snapshots =
+    options.snapshots && monitorSnapshots(shared, options.snapshots, shownVaultName(fleet, fleet.main.vault));
+  // A new kind of alert is one more line here.
+  const all = [
+    ...[...seals, ...failures].map(({ monitor }) => monitor),
+    ...seals.map(({ data }) => data.monitor),
     sync,
-    failures,
-    certificates: monitorCertificates(shared, vaults),
-    snapshots:
-      options.snapshots &&
-      monitorSnapshots(shared, options.snapshots, shownVaultName(fleet, fleet.main.vault)),
-    clusters: fleet.clusters.length === 0 ? undefined : monitorClusters(shared, fleet.clusters, views),
-  };
+    certificates,
+    snapshots,
+    fleet.clusters.length === 0 ? undefined : monitorClusters(shared, fleet.clusters, views),
+  ].filter((each) => each !== undefined);
+  return { all, seals, sync, failures, certificates, snapshots };
 }
 
 function watchedMounts(options: AlertOptions): readonly WatchedMount[] {

@@ -3,9 +3,10 @@
 import { uniqueBy } from '../../core/unique-by.ts';
 import type { Fleet } from '../../engine/operation.ts';
 import { mountViews } from '../../engine/views.ts';
+import { monitorData } from '../../incidents/data/alert.ts';
 import { dataMountsOf } from '../../incidents/data/hold.ts';
 import { linkRecord } from '../../incidents/link/incidents.ts';
-import { monitorData, type SharedMonitorOptions } from '../../incidents/monitors.ts';
+import type { SharedMonitorOptions } from '../../incidents/monitor-options.ts';
 import { otherVaultName, shownVaultName } from '../../ports/fleet.ts';
 import type { ReplyTarget } from '../../ports/surface.ts';
 import type { Watcher } from './watcher.ts';

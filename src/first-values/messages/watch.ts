@@ -12,7 +12,7 @@ import type { View } from '../../engine/operation.ts';
 import { duplicateCard } from '../../incidents/cards.ts';
 import type { DataGuard } from '../../incidents/data/guard.ts';
 import { IncidentStore } from '../../incidents/incident-store.ts';
-import type { SharedMonitorOptions } from '../../incidents/monitors.ts';
+import type { SharedMonitorOptions } from '../../incidents/monitor-options.ts';
 import type { SyncFailure } from '../../ports/secret-sync.ts';
 import { existingKeyNames } from '../../secrets/keys/existing.ts';
 import { findLosses } from '../../secrets/lost/find.ts';

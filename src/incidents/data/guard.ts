@@ -7,7 +7,7 @@ import { waitAtMost } from '../../core/async/promises.ts';
 import type { Clock } from '../../core/clock.ts';
 import type { Monitor } from '../monitor.ts';
 import type { Observation } from '../seal/incidents.ts';
-import { findOpenLoss } from './incidents.ts';
+import { type DataObservation, type DataState, findOpenLoss } from './incidents.ts';
 import type { DataObserver } from './observe.ts';
 
 export const dataCheckTimeoutMs = 20_000;
@@ -16,11 +16,11 @@ export const dataCheckTimeoutMs = 20_000;
 const maxPollDelayMs = 1_000;
 
 export class DataGuard {
-  readonly monitor: Monitor<'data'>;
+  readonly monitor: Monitor<DataState, DataObservation>;
   readonly #observer: DataObserver;
   readonly #clock: Clock;
 
-  constructor(monitor: Monitor<'data'>, observer: DataObserver, clock: Clock) {
+  constructor(monitor: Monitor<DataState, DataObservation>, observer: DataObserver, clock: Clock) {
     this.monitor = monitor;
     this.#observer = observer;
     this.#clock = clock;

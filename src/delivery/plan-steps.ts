@@ -21,7 +21,7 @@ import {
   skipIfSecretIsStale,
   skipIfServerIsStale,
 } from './plan/restart-decision.ts';
-import { clustersInTurn } from './rollout-order.ts';
+import { clustersInRolloutOrder } from './rollout-order.ts';
 import {
   type ConsumerProgress,
   type DatabaseUserProgress,
@@ -40,11 +40,11 @@ export function stepsOfDelivery(
 ): readonly PlanStep[] {
   const { readers, databaseUsers, consumers, loginChecks = [], others = [], path } = delivery;
   const stuckServers = consumers.some(isKeptOnRequest) ? [] : consumers.filter(isStuckServer);
-  const isInTurn = clustersInTurn(delivery, viewer.view).length > 0;
-  const turnOf = (each: ConsumerProgress): string | false | undefined =>
-    isInTurn && locate(viewer.view, each).cluster;
+  const isOneAtATime = clustersInRolloutOrder(delivery, viewer.view).length > 0;
+  const rolloutClusterOf = (each: ConsumerProgress): string | false | undefined =>
+    isOneAtATime && locate(viewer.view, each).cluster;
   const isBehindStuckServer = (client: ConsumerProgress): boolean =>
-    stuckServers.some((server) => turnOf(server) === turnOf(client));
+    stuckServers.some((server) => rolloutClusterOf(server) === rolloutClusterOf(client));
   const objectOf = objectNamer(delivery, viewer);
   const updated = new Set(readers.filter(({ state }) => state !== 'skipped').map(formatObjectName));
   return [

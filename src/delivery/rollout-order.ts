@@ -33,7 +33,7 @@ export interface ClusterDelivery<State> {
  * once. Passwords go to all clusters at once, because the database stops accepting the old one, and apps in a cluster
  * that had to wait would be locked out.
  */
-export function clustersInTurn(
+export function clustersInRolloutOrder(
   { readers, databaseUsers, ignoresRolloutOrder }: DeliveryState,
   view: Focus,
   rolloutOrder: readonly ClusterName[] = [],
@@ -50,10 +50,12 @@ export function splitByCluster<State extends DeliveryState>(
 ): readonly [ClusterDelivery<State>, ...ClusterDelivery<State>[]] {
   const whole = { cluster: undefined, context };
   const { fleet, view } = context;
-  const [first = whole, ...rest] = clustersInTurn(context.state, view, fleet.clusters).map((cluster) => ({
-    cluster,
-    context: narrow(context, (each) => locate(view, each).cluster === cluster),
-  }));
+  const [first = whole, ...rest] = clustersInRolloutOrder(context.state, view, fleet.clusters).map(
+    (cluster) => ({
+      cluster,
+      context: narrow(context, (each) => locate(view, each).cluster === cluster),
+    }),
+  );
   return [first, ...rest];
 }
 

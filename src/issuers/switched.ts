@@ -133,13 +133,13 @@ function missedByDelivery(
       ),
     ...[...consumers, ...possibleConsumers].flatMap(({ workload }) => {
       const { kind, namespace, name } = workload;
-      const reason = doubtAbout(workload, planned.get(formatWorkload(workload)));
+      const reason = whyUnverified(workload, planned.get(formatWorkload(workload)));
       return reason === undefined ? [] : unverifiableHolder({ kind, namespace, name, reason });
     }),
   ];
 }
 
-function doubtAbout(workload: Workload, progress: ConsumerProgress | undefined): Reason | undefined {
+function whyUnverified(workload: Workload, progress: ConsumerProgress | undefined): Reason | undefined {
   if (workload.isUnaffected === true || !keepsPreviousValue(workload, { isOtherLogin: true }))
     return undefined;
   if (isReconciled(workload.kind)) return { code: 'passes-on-leaked-value' };

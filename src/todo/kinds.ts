@@ -99,7 +99,7 @@ const rows = {
     find: findUndelivered,
     describe(what, item) {
       const { version, isBeingChecked, key, doubt = 'untested' } = item;
-      if (key !== undefined) return `The old value of ${what} (v${version}) ${doubts[doubt]}`;
+      if (key !== undefined) return `The old value of ${what} (v${version}) ${whyItMayWork[doubt]}`;
       return isBeingChecked
         ? `Version ${version} of ${what} is still being checked.`
         : `Sync ${what}: the delivery of v${version} hasn’t been verified.`;
@@ -145,7 +145,7 @@ export const workKinds = Object.keys(rows) as readonly WorkKind[];
 const notVerified = 'Its replacement isn’t verified, so a workload may still use it.';
 
 /** Each follows the name of an old value. */
-const doubts: Readonly<Record<NonNullable<KeyWork['doubt']>, string>> = {
+const whyItMayWork: Readonly<Record<NonNullable<KeyWork['doubt']>, string>> = {
   'still-accepted':
     'is still accepted by its server. Change or remove it there, then sync to test again. If you entered the same value again, set a new one.',
   'replacement-refused':
@@ -178,7 +178,7 @@ function describeLeak(
   if (isOrphaned) return describeOrphanedLeak(what, version);
   if (role !== undefined)
     return `Rotate the database password for ${target} (role ${role.name}): it has leaked.`;
-  if (doubt !== undefined) return `The leaked value of ${what} (v${version}) ${doubts[doubt]}`;
+  if (doubt !== undefined) return `The leaked value of ${what} (v${version}) ${whyItMayWork[doubt]}`;
   if (next === 'sync') return `The old value of ${what} has leaked. ${notVerified}`;
   if (isReplaced && next !== 'revoke')
     return `Replace ${what} again: its leaked value (v${version}) may be back in use.`;

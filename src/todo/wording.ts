@@ -35,11 +35,12 @@ export function describeWork(item: WorkItem, now: number): Text {
       ` on ${on}: ${quoted(reason)}.`,
     ];
   }
-  const doubt = ' The secret has since been changed outside Chatelaine, so check which value is in use.';
+  const changedOutside =
+    ' The secret has since been changed outside Chatelaine, so check which value is in use.';
   return [
     kindsOfWork[kind].describe(workSubject(item), item, now),
     describeChangeElsewhere(item) ?? [],
-    isUncertain ? doubt : [],
+    isUncertain ? changedOutside : [],
     describeObstacle(item),
   ].flat();
 }

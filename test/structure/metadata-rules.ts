@@ -73,7 +73,7 @@ const factReaders = new Set([
   'restorableUntil',
   'stateOfValue',
   'unrevokedCredentials',
-  'valueLineageOf',
+  'readFirstVersions',
   'wasRotatedAtIssuer',
   'withOldCredentials',
 ]);

@@ -438,7 +438,7 @@ const greenWithoutVerdict = [
   'commands/secret/policy/one-secret.ts',
   'commands/secret/policy/scope.ts',
   'commands/secret/policy/changes.ts',
-  // A person's word was recorded.
+  // A person's confirmation was recorded.
   'commands/secret/dismiss.ts',
   'commands/secret/policy/own-value.ts',
   'commands/secret/policy/mounts.ts',

@@ -79,7 +79,7 @@ describe('a static role', () => {
     expect(await leaks(harness)).toEqual([]);
   });
 
-  test.each(['a person’s word', 'a rotation in Vault'])(
+  test.each(['a person’s confirmation', 'a rotation in Vault'])(
     'outlives its ExternalSecret until %s',
     async (end) => {
       const harness = withRole();

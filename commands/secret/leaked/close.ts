@@ -1,4 +1,4 @@
-/** Takes leaks off the to-do list on a person's word. */
+/** Takes leaks off the to-do list because a person confirms that they are dealt with. */
 
 import { botCommand } from '../../../src/core/cards/bot-command.ts';
 import type { Answer } from '../../../src/core/cards/card.ts';

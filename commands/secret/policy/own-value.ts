@@ -1,4 +1,4 @@
-/** `secret policy --own-value`: records or withdraws a person's word that an override is no copy of the secret. */
+/** `secret policy --own-value`: records or withdraws a person's confirmation that an override isn't a copy of the secret. */
 
 import { botCommand } from '../../../src/core/cards/bot-command.ts';
 import type { Answer } from '../../../src/core/cards/card.ts';

@@ -1,4 +1,4 @@
-/** `secret mark-revoked`: records a person's word that a value was revoked at its issuer. */
+/** `secret mark-revoked`: records a person's confirmation that a value was revoked at its issuer. */
 
 import { z } from 'zod';
 import { gapLines } from '../../../src/catalog/catalog.ts';
@@ -93,10 +93,10 @@ export const revoked = defineCommand({
     const request = { target, keys, path, withdraw };
     const found = await findSubject(context, request, version);
     const choice = { keys, version, withdraw };
-    if (!('record' in found)) return recordWord(context, existingSubject(context, found), choice);
+    if (!('record' in found)) return recordConfirmation(context, existingSubject(context, found), choice);
     return hasLostMetadata(found)
       ? closeDestroyedPath(found, request)
-      : recordWord(found.context, removedSubject(found), choice);
+      : recordConfirmation(found.context, removedSubject(found), choice);
   },
 });
 
@@ -162,18 +162,20 @@ function removedSubject({ context, record: { target, path } }: RemovedSecret): S
   };
 }
 
-async function recordWord(context: CommandContext, secret: Subject, choice: Choice): Promise<Answer> {
+async function recordConfirmation(context: CommandContext, secret: Subject, choice: Choice): Promise<Answer> {
   const { vault, secretSync, records, call, actor, clock } = context;
   const { path } = secret;
   const { withdraw } = choice;
   const metadata = await vault.metadata(path, call);
   const chosen = chooseValues(secret.name, metadata, findAwaited(context, secret, metadata), choice);
-  const word = { revoked: utcDate(clock.now()), by: actor.id };
+  const confirmation = { revoked: utcDate(clock.now()), by: actor.id };
   const issued = issuerEntriesAt(context, path).map(({ secretKey }) => secretKey);
   const changeFor =
     (values: readonly ValueRecord[]): MetadataChange =>
     (newest) =>
-      withdraw ? withdrawnRevocationPatch(newest, values, issued) : revokedPatch(newest, values, word);
+      withdraw
+        ? withdrawnRevocationPatch(newest, values, issued)
+        : revokedPatch(newest, values, confirmation);
   const tests = planRevocationTests(context, { path, metadata }, chosen);
   // A dry run must fail too if the metadata is full.
   previewHistory(metadata, changeFor(chosen));
@@ -238,7 +240,7 @@ function findNextAfterLeak(open: readonly WorkItem[], path: VaultPath): readonly
 
 type AwaitedValue = Pick<ValueRecord, 'key' | 'last'>;
 
-/** Nothing has to replace the value of a removed secret, so a person's word closes any of its leaks. */
+/** Nothing has to replace the value of a removed secret, so marking it as revoked closes any of its leaks. */
 function findAwaited(
   context: CommandContext,
   { path, isOrphaned }: Subject,
@@ -246,8 +248,8 @@ function findAwaited(
 ): readonly AwaitedValue[] {
   const setup = setupOf(context, path);
   return [
-    ...keyStatesOf(setup, metadata).flatMap(({ key, awaitingWord }) =>
-      awaitingWord.map((last) => ({ key, last })),
+    ...keyStatesOf(setup, metadata).flatMap(({ key, awaitingMarkRevoked }) =>
+      awaitingMarkRevoked.map((last) => ({ key, last })),
     ),
     ...(isOrphaned ? findUnrevokedLeaks(setup, metadata) : []).map(({ key, version }) => ({
       key,
@@ -292,14 +294,14 @@ interface Choice {
 function chooseValues(
   target: string,
   metadata: Versioned,
-  doubted: readonly AwaitedValue[],
+  awaited: readonly AwaitedValue[],
   { keys, version, withdraw }: Choice,
 ): readonly ValueRecord[] {
-  const { records, atIssuers } = withOldCredentials(metadata, doubted);
-  const isDoubted = (record: ValueRecord): boolean =>
-    doubted.some(({ key, last }) => key === record.key && valuesIn(records, last).includes(record));
+  const { records, atIssuers } = withOldCredentials(metadata, awaited);
+  const isAwaited = (record: ValueRecord): boolean =>
+    awaited.some(({ key, last }) => key === record.key && valuesIn(records, last).includes(record));
   const eligible = records.filter(({ revoked }) => (revoked !== undefined) === withdraw);
-  const pending = withdraw ? eligible : records.filter((each) => atIssuers.has(each) || isDoubted(each));
+  const pending = withdraw ? eligible : records.filter((each) => atIssuers.has(each) || isAwaited(each));
   const isOpen = (record: ValueRecord): boolean => eligible.includes(record) || pending.includes(record);
   // A version also finds a value that a rollback has put back into use since the user was asked to revoke it.
   const chosen = (version === undefined ? pending : valuesIn(records, version).filter(isOpen)).filter(

@@ -181,9 +181,9 @@ export async function planSync(
       .map(({ version }) => version);
     if (stale.length === 0) return mark;
     // Pods that have the usual annotation may have started with the old value.
-    const isOnlyDoubt =
+    const isOnlyPossiblyStale =
       mode !== 'all' && !getsNewValues(consumer) && versionFor(consumer, 'no') === undefined;
-    return `${mark ?? writtenAt}~${isOnlyDoubt ? stale.join('.') + resyncedSuffix : clock.now()}`;
+    return `${mark ?? writtenAt}~${isOnlyPossiblyStale ? stale.join('.') + resyncedSuffix : clock.now()}`;
   };
   const markOf = (name: string): string | undefined => {
     const found = consumers.find(({ workload }) => formatWorkload(workload) === name);

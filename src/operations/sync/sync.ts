@@ -89,13 +89,13 @@ async function restartAfterReloader(cluster: StepContext<SyncState>): Promise<vo
 /** Another restart can't make up for a stale read while this sync may be stale too. */
 function skipRepeatedRestarts(cluster: StepContext<SyncState>): void {
   const { readers, consumers } = cluster.state;
-  const doubted = new Set(readers.filter(mayHaveReadStandby).map(formatObjectName));
-  if (doubted.size === 0) return;
+  const mayBeStale = new Set(readers.filter(mayHaveReadStandby).map(formatObjectName));
+  if (mayBeStale.size === 0) return;
   cluster.update({
     consumers: consumers.map((each) =>
       isUnfinished(each) &&
       each.mark?.endsWith(resyncedSuffix) &&
-      each.readers.some((name) => doubted.has(name))
+      each.readers.some((name) => mayBeStale.has(name))
         ? skipRestart(each, { code: 'secret-not-synced' })
         : each,
     ),

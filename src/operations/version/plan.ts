@@ -118,9 +118,9 @@ export async function planVersion(context: VersionContext, request: VersionReque
   ]);
   const isRestore = request.isRestore === true;
   const facts = { path, keys, existing, tree, metadata, databases, unchecked, issuers };
-  const doubts = isRestore
-    ? findRestoreDoubts(context, request, metadata)
-    : await findDoubts(context, { target, action }, facts);
+  const unverifiable = isRestore
+    ? findUnverifiableAfterRestore(context, request, metadata)
+    : await findUnverifiableHolders(context, { target, action }, facts);
   const destroysPrevious = keepsOneVersion(metadata, mountLimit);
   const source = {
     type: 'kv',
@@ -135,7 +135,7 @@ export async function planVersion(context: VersionContext, request: VersionReque
   const delivery = await planChange(context, {
     target,
     source,
-    recipients: { ...recipients, databases, holders: [...holders, ...doubts] },
+    recipients: { ...recipients, databases, holders: [...holders, ...unverifiable] },
     deniedRestarts,
     request: {
       ...rules,
@@ -348,7 +348,7 @@ export async function assertCanAdd(
 }
 
 /** Finds what may keep the old value, or be unable to use the new one, whatever the pods show. */
-async function findDoubts(
+async function findUnverifiableHolders(
   context: VersionContext,
   { target, action }: { readonly target: string; readonly action: VersionRequest['action'] },
   facts: Parameters<typeof findDependents>[2] & { readonly existing: readonly KeyName[] },
@@ -363,7 +363,7 @@ async function findDoubts(
   ];
 }
 
-function findRestoreDoubts(
+function findUnverifiableAfterRestore(
   context: VersionContext,
   { secret, path, keys, restores }: VersionRequest,
   metadata: PathMetadata,

@@ -102,7 +102,7 @@ export async function verifyVersion(context: StepContext<VersionState>): Promise
   else if (isBroken(state))
     await retractVerifiedVersion(context, { path: state.path, version: state.write.version }, state);
   else if (leavesNothingToDeliver(state)) await recordVerified(context);
-  // An open holder of a single key is that key's.
+  // With several keys, some may have reached all of their holders although others haven't.
   else if (state.properties.length > 1) await recordVerified(context, false);
 }
 

@@ -124,7 +124,7 @@ export interface BatchResult {
   readonly version?: number;
   /** When the value was replaced, in ISO 8601. */
   readonly at?: string;
-  /** Set if the value was delivered, and only its login is in doubt. */
+  /** Set if the value was delivered, and only its login is unverified. */
   readonly isLoginOpen?: true;
   /** Set if leaked versions are left that only a person may delete. */
   readonly hasUnprovenVersions?: true;

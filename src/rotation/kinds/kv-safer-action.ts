@@ -19,9 +19,9 @@ export function saferAction({
     const command = botCommand('secret rotate', { target, path, properties: broken });
     return { label: 'Choose another format…', command, opensForm: true };
   }
-  const doubted = others.flatMap(({ reason }) =>
+  const unverified = others.flatMap(({ reason }) =>
     reason?.code === 'password-hash' || reason?.code === 'first-start-password' ? (reason.key ?? []) : [],
   );
-  const properties = [...new Set([...cautions.map(({ key }) => key), ...doubted])];
+  const properties = [...new Set([...cautions.map(({ key }) => key), ...unverified])];
   return properties.length === 0 ? undefined : enterValueAction({ target, path, properties });
 }

@@ -22,7 +22,7 @@ import type { UserPairState } from './user-pair.ts';
 
 export function userPairCard(fullState: UserPairState, status: OperationStatus): Card {
   const { target, user, role, old, isUndo, warnings } = fullState;
-  const isSwitching = fullState.turn !== 'waiting';
+  const isSwitching = fullState.switchState !== 'waiting';
   const card = deliveryCard(fullState, status, (state) => ({
     working: workingWording(state),
     writeSteps: [...(isUndo ? [] : [rotationStep(state)]), switchStep(state)],
@@ -98,8 +98,8 @@ function switched(state: UserPairState, { verifiedWorkloads }: Verdict): Omit<Co
   };
 }
 
-function switchStep({ turn, user }: UserPairState): Step {
-  switch (turn) {
+function switchStep({ switchState, user }: UserPairState): Step {
+  switch (switchState) {
     case 'waiting':
       return { state: 'waiting', text: `switch the Secret to ${user}` };
     case 'intended':

@@ -19,6 +19,7 @@ import { stepsOfDelivery } from '../../delivery/plan-steps.ts';
 import { otherHoldersOf } from '../../delivery/reach.ts';
 import { recheckDelivery } from '../../delivery/recheck-delivery.ts';
 import type { StepContext } from '../../engine/operation.ts';
+import { storedAs } from '../../engine/records/stored-names.ts';
 import { credentialsPath } from '../../ports/vault.ts';
 import { requireActiveUser } from '../../secrets/active-user.ts';
 import { planChange } from '../../secrets/checks/plan-change.ts';
@@ -44,7 +45,7 @@ export const UserPairState = z.strictObject({
   /** The login that was active before the switch. Its password is not changed, so running pods keep working. */
   old: z.strictObject({ role: StaticRoleState.shape.role, user: z.string() }),
   /** The progress of the switch. While it is `intended`, new pods may get either login, and both work. */
-  turn: z.enum(['waiting', 'intended', 'done']),
+  switchState: storedAs('turn', z.enum(['waiting', 'intended', 'done'])),
   warnings: z.array(z.string()).optional(),
 });
 
@@ -95,7 +96,7 @@ async function planSwitch(context: PlanContext, request: RotationRequest): Promi
     inUse: old.key,
     key: next.key,
     old: { role: old.role, user: oldStatus.user },
-    turn: 'waiting',
+    switchState: 'waiting',
     ...(warnings.length > 0 && { warnings: [...warnings] }),
   };
 }
@@ -150,7 +151,8 @@ export const userPairRotation = defineRotation({
     ],
     touches: touchedBySwitch,
     timeToVerifyMs,
-    isPending: ({ rotation, turn, isUndo }) => turn === 'waiting' && (isUndo || rotation.state === 'waiting'),
+    isPending: ({ rotation, switchState, isUndo }) =>
+      switchState === 'waiting' && (isUndo || rotation.state === 'waiting'),
     ...afterDelivery,
     steps: [
       { name: 'prepare', run: (context) => prepareClusters(context, isRoleUnchanged(context.state)) },
@@ -176,19 +178,19 @@ function touchedBySwitch(state: UserPairState): readonly string[] {
 /** Records the other login as the active one. Safe to repeat. */
 async function switchActiveUser(context: StepContext<UserPairState>): Promise<void> {
   const { state } = context;
-  if (state.turn === 'done') return;
+  if (state.switchState === 'done') return;
   // The restart annotations use this operation's ID, so that a later sync can tell which workloads have the new
   // login.
   const consumers = state.consumers.map((each) => ({ ...each, mark: undefined }));
-  await context.save({ turn: 'intended', consumers });
+  await context.save({ switchState: 'intended', consumers });
   await recordSwitch(context, { ...state, operation: context.id }, { isSwitch: true });
-  await context.save({ turn: 'done' });
+  await context.save({ switchState: 'done' });
 }
 
 function switchFacts(state: UserPairState): ResultFacts {
-  const { role, user, old, rotation, turn, isUndo } = state;
+  const { role, user, old, rotation, switchState, isUndo } = state;
   // An undo keeps both passwords. Its only write is the switch itself.
-  const write = writeStates[isUndo ? turn : rotation.state];
+  const write = writeStates[isUndo ? switchState : rotation.state];
   const switched = { ...role, type: 'static', user, previousUser: old.user, write } as const;
   return { ...deliveryFacts(state), roles: [switched] };
 }

@@ -9,7 +9,7 @@ import { otherVaultName } from '../../ports/fleet.ts';
 import type { StaticRole } from '../../ports/vault.ts';
 import { hasLeakedPassword, type LeakedObject } from '../../secrets/leaked-objects.ts';
 
-/** Deleting a role leaves its user in the database, so only a rotation in Vault or a person's word closes the leak. */
+/** Deleting a role leaves its user in the database, so only a rotation in Vault or `mark-revoked` closes the leak. */
 export async function findOrphanedRoles(
   fleet: Fleet,
   leaks: readonly LeakedObject[],

@@ -40,7 +40,7 @@ export async function selectForTonight(
     if (forecasts.some(isUndeliverable)) continue;
     for (const each of forecasts) {
       const candidate = candidateOf(each, due);
-      if (!isOldNews(candidate, each, reported) && !(await isFrozen(context, each.plan)))
+      if (!isAlreadyReported(candidate, each, reported) && !(await isFrozen(context, each.plan)))
         selected.push(candidate);
     }
   }
@@ -73,7 +73,11 @@ async function withoutFailingKeys(
   }
 }
 
-function isOldNews({ values, cause }: Candidate, { error }: Forecast, reported: ReportedProblems): boolean {
+function isAlreadyReported(
+  { values, cause }: Candidate,
+  { error }: Forecast,
+  reported: ReportedProblems,
+): boolean {
   if (cause === undefined) return false;
   // An outage hides whether the reported problem is still there.
   return reported.has(values, isTransient(error) ? undefined : cause);

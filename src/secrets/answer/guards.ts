@@ -135,7 +135,7 @@ const guards = {
       facts.isNew === true &&
       locationOf(facts) === undefined &&
       !isAppliedToDatabase(facts) &&
-      doubtFirstValue(facts),
+      objectToFirstValue(facts),
   },
   // No confirmation turns a private key into a password. Only a rotation that a person insisted on does.
   'private-key': {
@@ -162,14 +162,14 @@ const guards = {
         refusal: { code: 'password-hash', target, key },
       },
   },
-  // A login shows whether the new value works, and the delivery doubts a known admin password by itself.
+  // A login shows whether the new value works, and the delivery already reports a known admin password as unverified.
   table: {
     stops: 'nothing',
     find: (facts) =>
       facts.isNew !== true &&
       facts.hasLoginCheck !== true &&
       facts.confirmed !== 'any-value' &&
-      doubtByTable(facts),
+      objectByTable(facts),
   },
   file: {
     stops: 'nothing',
@@ -261,7 +261,7 @@ function appearanceOfNew(facts: KnownFacts): KeyReason {
   return reason.kind === 'data' && facts.isPrivateKey ? { kind: 'private-key' } : reason;
 }
 
-function doubtFirstValue(facts: KnownFacts): Finding | undefined {
+function objectToFirstValue(facts: KnownFacts): Finding | undefined {
   const reason = appearanceOfNew(facts);
   const { kind } = reason;
   if (kind === 'data') return { how: 'keep', reason };
@@ -273,7 +273,7 @@ function doubtFirstValue(facts: KnownFacts): Finding | undefined {
   );
 }
 
-function doubtByTable({ identity, isAdminPassword }: KnownFacts): Finding | undefined {
+function objectByTable({ identity, isAdminPassword }: KnownFacts): Finding | undefined {
   if (identity?.product === undefined || identity.isGuess) return undefined;
   const { kind, product } = identity;
   if (kind !== 'issued' && kind !== 'first-start') return undefined;

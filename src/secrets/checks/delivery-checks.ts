@@ -6,7 +6,7 @@ import { formatObjectName } from '../../core/names/names.ts';
 import type { PlanContext } from '../../delivery/plan/context.ts';
 import { isSetInAnyDatabase } from '../../delivery/plan/database-usage.ts';
 import { checkRegeneration } from '../../delivery/plan/regeneration.ts';
-import { clustersInTurn } from '../../delivery/rollout-order.ts';
+import { clustersInRolloutOrder } from '../../delivery/rollout-order.ts';
 import { formatWorkload, isUnfinished } from '../../delivery/state.ts';
 import { hasOnePassword } from '../../ports/issuers.ts';
 import { clusterKind } from '../../ports/other-holders.ts';
@@ -35,7 +35,7 @@ export function checkRolloutOrder(change: PlannedChange, context: PlanContext): 
   if (source.type !== 'kv' || source.isRestore || context.view.only !== undefined) return undefined;
   const unloaded = checkEarlierClustersLoaded(change, context);
   if (unloaded !== undefined) return unloaded;
-  const stages = clustersInTurn(delivery, context.view, delivery.clusters).map((cluster) =>
+  const stages = clustersInRolloutOrder(delivery, context.view, delivery.clusters).map((cluster) =>
     delivery.readers.filter((each) => locate(context.view, each).cluster === cluster),
   );
   const index = stages.findIndex((readers) => readers.every(({ state }) => state === 'skipped'));

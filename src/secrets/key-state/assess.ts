@@ -57,7 +57,7 @@ export interface KeyState
   /** The versions with the replaced values that are kept, or stay on the to-do list, until they are seen refused. */
   readonly awaitingRefusal: readonly number[];
   /** The versions with the values that `mark-revoked` can mark. */
-  readonly awaitingWord: readonly number[];
+  readonly awaitingMarkRevoked: readonly number[];
   /** Whether the value in use has leaked, and a person has to revoke it. */
   readonly needsRevoking: boolean;
   /** Whether its server has to be given a new value by a person. */
@@ -82,7 +82,7 @@ export function assess(facts: KeyFacts): KeyState {
   const { key, isVendor, test, refusals, values, currentVersion, deliveredVersion, isWrittenSince } = facts;
   const lastConfirmed = findLastConfirmed(facts);
   const login = findCurrent(facts)?.login;
-  const awaitingWord = [
+  const awaitingMarkRevoked = [
     ...values.filter((each) => each.awaitsRevocation),
     ...findWorkingLeaks(facts),
     ...(lastConfirmed && !facts.hasCheck ? [lastConfirmed] : []),
@@ -106,7 +106,7 @@ export function assess(facts: KeyFacts): KeyState {
     lastWorking: findLastWorking(facts)?.readable,
     fallback: findFallback(facts),
     ...planTests(facts),
-    awaitingWord: [...new Set(awaitingWord)].map(({ last }) => last),
+    awaitingMarkRevoked: [...new Set(awaitingMarkRevoked)].map(({ last }) => last),
     needsRevoking: values.some((each) => !isReplacedValue(each) && each.awaitsRevocation),
     isRecognised: isVendor || login === 'accepted' || login === 'refused',
     isSetInApp: isSetInApp(facts),
@@ -223,9 +223,9 @@ function versionsToTest(facts: KeyFacts, values: readonly (KnownValue | undefine
 function isNoOldValueKnownToWork(facts: KeyFacts): boolean {
   const { hasCheck, issuer, values } = facts;
   // An issuer that hasn't replaced a leaked value may have found that it doesn't work.
-  const isInDoubt =
+  const mayNotWork =
     hasCheck || isCurrentRefused(facts) || (issuer !== undefined && findCurrent(facts)?.leaked !== undefined);
-  return isInDoubt && !values.some((each) => wasWorking(each) && each.readable !== undefined);
+  return mayNotWork && !values.some((each) => wasWorking(each) && each.readable !== undefined);
 }
 
 function wasWorking(value: KnownValue): boolean {

@@ -36,7 +36,7 @@ export function findUnreplacedLeaks(setup: PathSetup, metadata: Dated): readonly
 
 /**
  * Returns the next step for a key to which someone may have copied a leaked value. The bot can't compare values, so only
- * its own write since the report ends the doubt. Then it returns undefined.
+ * its own write since the report shows that the key has a new one. After such a write, this returns undefined.
  */
 export function stepAfterCopy(
   setup: PathSetup,

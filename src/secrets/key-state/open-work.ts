@@ -139,7 +139,7 @@ export function stepToReplace(
   return { next: wasRotatedAtIssuer || (isRotatable && location !== 'external') ? 'rotate' : 'set' };
 }
 
-/** If no test can show that an old value is gone, only a person's word can. */
+/** If no test can show that an old value is gone, a person has to mark it as revoked. */
 function stepToEnd(facts: KeyFacts, value: KnownValue): KeyStep {
   if (!isTestable(facts, value)) return { next: 'revoke', doubt: 'untestable' };
   // The last confirmed value was accepted while it was in use, so only a later test shows that it still is.

@@ -20,7 +20,7 @@ export interface UseInCluster {
   readonly isSuspectedEncryptionKey?: boolean;
 }
 
-/** The stage of the current value. A person ends the doubt by calling the old values revoked. */
+/** The stage of the current value. It also counts as proven once a person marks the old values as revoked. */
 export function stageOf(facts: KeyFacts): ProofStage {
   const { test, deliveredVersion, replacements } = facts;
   if (deliveredVersion < (replacements[0]?.version ?? 1)) return 'written';

@@ -8,7 +8,7 @@ import { readLocations } from '../metadata/locations.ts';
 import { type LoginTest, readLoginTest } from '../metadata/login-tests.ts';
 import { findUnverifiedWrites } from '../metadata/unverified-writes.ts';
 import { type Evidence, readEvidence } from '../metadata/values/evidence.ts';
-import { type Lineage, valueLineageOf } from '../metadata/values/lineage.ts';
+import { type FirstVersionOf, readFirstVersions } from '../metadata/values/first-versions.ts';
 import { readVerifiedVersion } from '../metadata/versions.ts';
 import { afterLogin, afterWrite, type LoginObservation } from './evidence.ts';
 
@@ -21,7 +21,7 @@ export interface PathSetup {
 export interface KeyEvidence {
   readonly check: LoginCheck | undefined;
   readonly isVendor: boolean;
-  readonly lineage: Lineage;
+  readonly firstVersionOf: FirstVersionOf;
   readonly evidence: Evidence;
   /** The key's last test, of whichever value. */
   readonly test: LoginTest | undefined;
@@ -33,28 +33,34 @@ export function readKeyEvidence(setup: PathSetup, metadata: Dated, key: KeyName)
   const check = setup.loginChecks?.find((each) => each.key === key);
   const stored = readEvidence(metadata, key);
   if (check === undefined && stored === undefined)
-    return { check, isVendor: false, lineage: (version) => version, evidence: [], test: undefined };
-  const lineage = valueLineageOf(metadata, key);
-  const known = stored ?? earlierWrites(metadata, lineage, key);
-  if (check === undefined) return { check, isVendor: false, lineage, evidence: known, test: undefined };
+    return { check, isVendor: false, firstVersionOf: (version) => version, evidence: [], test: undefined };
+  const firstVersionOf = readFirstVersions(metadata, key);
+  const known = stored ?? earlierWrites(metadata, firstVersionOf, key);
+  if (check === undefined)
+    return { check, isVendor: false, firstVersionOf, evidence: known, test: undefined };
   return withLastTest(metadata, {
     check,
     isVendor: isAtVendor(setup, metadata, check),
-    lineage,
+    firstVersionOf,
     evidence: known,
   });
 }
 
 function withLastTest(
   metadata: Dated,
-  { check, isVendor, lineage, evidence: known }: Omit<KeyEvidence, 'test'> & { readonly check: LoginCheck },
+  {
+    check,
+    isVendor,
+    firstVersionOf,
+    evidence: known,
+  }: Omit<KeyEvidence, 'test'> & { readonly check: LoginCheck },
 ): KeyEvidence {
   const { test, refusals, isFromEarlierRelease } = readLoginTest(metadata, check) ?? {};
   const evidence =
     test && isFromEarlierRelease
-      ? afterLogin(known, lineage, earlierObservation(metadata, lineage, test), isVendor)
+      ? afterLogin(known, firstVersionOf, earlierObservation(metadata, firstVersionOf, test), isVendor)
       : known;
-  return { check, isVendor, lineage, evidence, test, refusals };
+  return { check, isVendor, firstVersionOf, evidence, test, refusals };
 }
 
 function isAtVendor({ issuers = [] }: PathSetup, metadata: Dated, { key, isExternal }: LoginCheck): boolean {
@@ -62,18 +68,18 @@ function isAtVendor({ issuers = [] }: PathSetup, metadata: Dated, { key, isExter
   return isExternal || readLocations(metadata, [key]).get(key) === 'external';
 }
 
-function earlierWrites(metadata: Dated, lineage: Lineage, key: KeyName): Evidence {
+function earlierWrites(metadata: Dated, firstVersionOf: FirstVersionOf, key: KeyName): Evidence {
   const unverified = findUnverifiedWrites(metadata);
-  return unverified?.keys.includes(key) ? afterWrite([], lineage, [unverified.baseVersion]) : [];
+  return unverified?.keys.includes(key) ? afterWrite([], firstVersionOf, [unverified.baseVersion]) : [];
 }
 
 /** Release 0.3.0 doesn't record which old version it tried. It is the previous value. */
 function earlierObservation(
   metadata: Dated,
-  lineage: Lineage,
+  firstVersionOf: FirstVersionOf,
   { version, answer, old }: LoginTest,
 ): LoginObservation {
-  const previous = lineage(version) - 1;
+  const previous = firstVersionOf(version) - 1;
   return {
     version,
     answer,

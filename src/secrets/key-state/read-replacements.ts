@@ -7,7 +7,7 @@ import type { Dated } from '../metadata/dates.ts';
 import type { StoredEntries } from '../metadata/lists.ts';
 import { readLocations } from '../metadata/locations.ts';
 import { readEvidence } from '../metadata/values/evidence.ts';
-import { valueLineageOf } from '../metadata/values/lineage.ts';
+import { readFirstVersions } from '../metadata/values/first-versions.ts';
 import { hasOutsideWrites } from '../metadata/values/records.ts';
 import { findValue } from './evidence.ts';
 import type { KeyFacts, Replacement } from './facts.ts';
@@ -19,26 +19,26 @@ export function readReplacements(
   metadata: Dated,
   { key, values, deliveredVersion }: Pick<KeyFacts, 'key' | 'values' | 'deliveredVersion'>,
 ): readonly Replacement[] {
-  const lineage = valueLineageOf(metadata, key);
+  const firstVersionOf = readFirstVersions(metadata, key);
   const changes = readChanges(metadata);
   const versions = metadata.versions
     .map(({ version }) => version)
-    .filter((version) => version > 1 && lineage(version) !== lineage(version - 1))
+    .filter((version) => version > 1 && firstVersionOf(version) !== firstVersionOf(version - 1))
     .toReversed();
   const verified = [...changes].flatMap(([version, { outcome }]) => (outcome === 'verified' ? version : []));
   return versions.map((version, index) => {
     const change = changes.get(version);
-    const [old, next = Number.POSITIVE_INFINITY] = [lineage(version - 1), versions[index - 1]];
+    const [old, next = Number.POSITIVE_INFINITY] = [firstVersionOf(version - 1), versions[index - 1]];
     return {
       version,
       ...originOf(metadata, key, version, change),
       isDelivered: [deliveredVersion, ...verified].some((each) => version <= each && each < next),
       isUnused: isUnusedIn(change, key),
       oldVersion:
-        old === lineage(metadata.currentVersion)
+        old === firstVersionOf(metadata.currentVersion)
           ? undefined
-          : findReadable(metadata, (each) => lineage(each) === old),
-      isOldRevoked: values.some(({ last, revoked }) => revoked !== undefined && lineage(last) === old),
+          : findReadable(metadata, (each) => firstVersionOf(each) === old),
+      isOldRevoked: values.some(({ last, revoked }) => revoked !== undefined && firstVersionOf(last) === old),
     };
   });
 }
@@ -68,8 +68,8 @@ function isUnusedIn(change: VersionChange | undefined, key: KeyName): boolean {
 export function findKeysAwaitingUse(metadata: Dated): readonly KeyName[] {
   return [...readChanges(metadata)].flatMap(([version, { unused = [], keys }]) =>
     (unused === 'all' ? keys : unused).filter((key) => {
-      const lineage = valueLineageOf(metadata, key);
-      return lineage(version) === lineage(metadata.currentVersion);
+      const firstVersionOf = readFirstVersions(metadata, key);
+      return firstVersionOf(version) === firstVersionOf(metadata.currentVersion);
     }),
   );
 }
@@ -84,13 +84,13 @@ export function findMissingTest(metadata: StoredEntries, version: number): Missi
   const { action, keys, restores } = change;
   const locations = readLocations(metadata, keys);
   const untested = keys.filter((key) => {
-    const lineage = valueLineageOf(metadata, key);
+    const firstVersionOf = readFirstVersions(metadata, key);
     const location = locations.get(key);
-    if (location === 'not-secret' || lineage(version) === lineage(version - 1)) return false;
+    if (location === 'not-secret' || firstVersionOf(version) === firstVersionOf(version - 1)) return false;
     const evidence = readEvidence(metadata, key);
     // A value leaves the evidence once it has been replaced and refused.
     if (evidence !== undefined)
-      return (findValue(evidence, lineage, version)?.login ?? 'accepted') !== 'accepted';
+      return (findValue(evidence, firstVersionOf, version)?.login ?? 'accepted') !== 'accepted';
     const isGenerated = action === 'rotate' || restores !== undefined;
     const issuer = action === 'rotate' && wasRotatedAtIssuer(metadata, key) ? 'issue' : undefined;
     const use = { isDelivered: true, isGenerated, isUnused: isUnusedIn(change, key) };

@@ -27,10 +27,10 @@ export function readValues(
   key: KeyName,
   all: readonly ValueRecord[],
 ): readonly KnownValue[] {
-  const { lineage, evidence } = known;
+  const { firstVersionOf, evidence } = known;
   const records = all.filter((each) => each.key === key);
   const others = evidence.filter(
-    ({ version }) => !records.some(({ last }) => lineage(last) === lineage(version)),
+    ({ version }) => !records.some(({ last }) => firstVersionOf(last) === firstVersionOf(version)),
   );
   return [
     ...records.map((each) => valueWithRecord(metadata, known, each, records)),
@@ -48,8 +48,8 @@ function valueWithRecord(
   record: ValueRecord,
   records: readonly ValueRecord[],
 ): Value {
-  const { check, lineage, evidence } = known;
-  const found = findValue(evidence, lineage, record.last);
+  const { check, firstVersionOf, evidence } = known;
+  const found = findValue(evidence, firstVersionOf, record.last);
   const value = {
     ...record,
     replacedIn: findLastReplacement(metadata, record),
@@ -57,7 +57,7 @@ function valueWithRecord(
     readable: findReadable(metadata, (version) =>
       (check ?? found) === undefined
         ? isInVersion(record, version)
-        : lineage(version) === lineage(record.last),
+        : firstVersionOf(version) === firstVersionOf(record.last),
     ),
     login: found?.login,
     isLastConfirmed: found?.isLastConfirmed === true,
@@ -99,12 +99,12 @@ export function findReadable({ versions }: Dated, holds: (version: number) => bo
 
 function valueWithoutRecord(
   metadata: Dated,
-  { lineage, isVendor }: KeyEvidence,
+  { firstVersionOf, isVendor }: KeyEvidence,
   { version, login, isLastConfirmed = false }: ValueEvidence,
   records: readonly ValueRecord[],
 ): Value {
-  const first = lineage(version);
-  const holds = (each: number): boolean => lineage(each) === first;
+  const first = firstVersionOf(version);
+  const holds = (each: number): boolean => firstVersionOf(each) === first;
   const last = metadata.versions.findLast((each) => holds(each.version))?.version ?? version;
   const isCurrent = last === metadata.currentVersion;
   // A vendor never issued a token that it refused, but another server may have taken the value later.

@@ -13,8 +13,8 @@ import { checkOfIssuer, type LoginTest, readLoginTest } from '../metadata/login-
 import { readLastRestore } from '../metadata/restores.ts';
 import { findPendingKeys, findUnverifiedWrites } from '../metadata/unverified-writes.ts';
 import { keysWithEvidence } from '../metadata/values/evidence.ts';
+import { readFirstVersions } from '../metadata/values/first-versions.ts';
 import { findLeakedVersions, hasLeaked } from '../metadata/values/hazards.ts';
-import { valueLineageOf } from '../metadata/values/lineage.ts';
 import { hasOutsideWrites, readValueRecords, versionsThatWrote } from '../metadata/values/records.ts';
 import { isIssued } from '../metadata/values/revocation.ts';
 import { readVersionRecords } from '../metadata/versions.ts';
@@ -51,11 +51,11 @@ export function readKeyFacts(
   allRecords = readValueRecords(metadata),
 ): KeyFacts {
   const known = readKeyEvidence(setup, metadata, key);
-  const { check, isVendor, lineage } = known;
+  const { check, isVendor } = known;
   const { currentVersion } = metadata;
   const issuer = setup.issuers?.find((each) => keysOfEntry(each).includes(key))?.method;
-  const originOf = issuer === undefined ? lineage : valueLineageOf(metadata, key);
-  const currentSince = originOf(currentVersion);
+  const firstVersionOf = issuer === undefined ? known.firstVersionOf : readFirstVersions(metadata, key);
+  const currentSince = firstVersionOf(currentVersion);
   const deliveredVersion = readDeliveredVersion(metadata, key);
   const values = readValues(metadata, known, key, allRecords);
   return {
@@ -69,7 +69,7 @@ export function readKeyFacts(
     currentVersion,
     liveVersions: metadata.versions.filter(({ state }) => state === 'live').map(({ version }) => version),
     currentSince,
-    previousVersion: findReadable(metadata, (version) => originOf(version) !== currentSince),
+    previousVersion: findReadable(metadata, (version) => firstVersionOf(version) !== currentSince),
     isFromOutside: isCarriedFromOutside(metadata, key, currentSince),
     hasLeakedVersions: findLeakedVersions(metadata).length > 0,
     hasLeakedIn: (version) => hasLeaked(metadata, version, key),
@@ -110,9 +110,9 @@ function findVersionBeforeOutsideWrite(
   const written = versionsThatWrote(metadata, key).at(-1);
   if (written === undefined || !hasOutsideWrites(metadata, written, metadata.currentVersion))
     return undefined;
-  const lineage = valueLineageOf(metadata, key);
-  if (lineage(written) === lineage(metadata.currentVersion)) return undefined;
-  return findReadable(metadata, (version) => lineage(version) === lineage(written));
+  const firstVersionOf = readFirstVersions(metadata, key);
+  if (firstVersionOf(written) === firstVersionOf(metadata.currentVersion)) return undefined;
+  return findReadable(metadata, (version) => firstVersionOf(version) === firstVersionOf(written));
 }
 
 /** A write of another key verifies the whole version, without testing this one. */
@@ -121,21 +121,22 @@ function isCarriedFromOutside(metadata: Dated, key: KeyName, since: number): boo
   return !isOwn && readVersionRecords(metadata).some(({ version }) => version >= since);
 }
 
-type LastTest = Pick<KeyEvidence, 'test' | 'lineage' | 'refusals'>;
+type LastTest = Pick<KeyEvidence, 'test' | 'firstVersionOf' | 'refusals'>;
 
 function lastIssuerTest({ issuers }: PathSetup, metadata: Dated, key: KeyName): LastTest {
   const entry = issuers?.find(({ secretKey }) => secretKey === key);
   const test = entry && readLoginTest(metadata, checkOfIssuer(entry))?.test;
-  return { test, lineage: test ? valueLineageOf(metadata, key) : (version) => version };
+  return { test, firstVersionOf: test ? readFirstVersions(metadata, key) : (version) => version };
 }
 
 function lastTestOf(
   metadata: Dated,
-  { test, lineage, refusals = 0 }: LastTest,
+  { test, firstVersionOf, refusals = 0 }: LastTest,
 ): Pick<KeyFacts, 'test' | 'refusals'> {
   if (test === undefined) return { test, refusals: undefined };
   const isCurrent =
-    lineage(test.version) === lineage(metadata.currentVersion) && !isRestoredSince(metadata, test);
+    firstVersionOf(test.version) === firstVersionOf(metadata.currentVersion) &&
+    !isRestoredSince(metadata, test);
   return { test: isCurrent ? test : undefined, refusals: { count: refusals, at: test.at } };
 }
 
@@ -146,8 +147,8 @@ function isRestoredSince(metadata: Dated, { version }: LoginTest): boolean {
 
 /** Whether an app that only reads the key at its first start may have another value than the one in `version`. */
 export function mayDifferFrom(setup: PathSetup, metadata: Dated, key: KeyName, version: number): boolean {
-  const lineage = valueLineageOf(metadata, key);
-  if (lineage(version) === lineage(metadata.currentVersion)) return false;
+  const firstVersionOf = readFirstVersions(metadata, key);
+  if (firstVersionOf(version) === firstVersionOf(metadata.currentVersion)) return false;
   const facts = readKeyFacts(setup, metadata, key);
   const onServer = facts.values.find(mayBeOnServer);
   // Whoever entered a value may have set it in the app too.
@@ -155,14 +156,20 @@ export function mayDifferFrom(setup: PathSetup, metadata: Dated, key: KeyName, v
     ([each, { action, keys }]) => each > version && action === 'set' && keys.includes(key),
   );
   // If every write is confirmed, the app has the current value.
-  return wasEntered || (onServer ? lineage(onServer.last) !== lineage(version) : assess(facts).isFollowed);
+  return (
+    wasEntered ||
+    (onServer ? firstVersionOf(onServer.last) !== firstVersionOf(version) : assess(facts).isFollowed)
+  );
 }
 
 /** The version since which the key has had its current value without a break. */
 export function firstVersionOfValue(metadata: Dated, key: KeyName): number {
-  const lineage = valueLineageOf(metadata, key);
+  const firstVersionOf = readFirstVersions(metadata, key);
   let version = metadata.currentVersion;
-  while (createdTimeOf(metadata, version - 1) !== undefined && lineage(version - 1) === lineage(version))
+  while (
+    createdTimeOf(metadata, version - 1) !== undefined &&
+    firstVersionOf(version - 1) === firstVersionOf(version)
+  )
     version -= 1;
   return version;
 }

@@ -13,7 +13,7 @@ import { readDeliveredVersion } from '../metadata/delivered-keys.ts';
 import { checkOfIssuer, type LoginTest, loginTestPatch } from '../metadata/login-tests.ts';
 import { combineChanges, updateHistory } from '../metadata/update.ts';
 import { type Evidence, evidencePatch, keysWithEvidence } from '../metadata/values/evidence.ts';
-import type { Lineage } from '../metadata/values/lineage.ts';
+import type { FirstVersionOf } from '../metadata/values/first-versions.ts';
 import { hasOutsideWrites, readValueRecords, type ValueRecord } from '../metadata/values/records.ts';
 import { awaitsRevocation } from '../metadata/values/revocation.ts';
 import { revokedPatch } from '../metadata/values/revoked.ts';
@@ -35,7 +35,7 @@ export interface KeyWrite {
   /** Whether a person has entered their values. */
   readonly isEntered: boolean;
   /** The keys without a check whose app may ignore a new value. */
-  readonly doubtful: readonly string[];
+  readonly mayBeIgnored: readonly string[];
   /** The answers to the replaced values, just before the write. */
   readonly tested: readonly { readonly key: KeyName; readonly before?: LoginAnswer | undefined }[];
   /** The keys that had no value before. */
@@ -44,14 +44,14 @@ export interface KeyWrite {
 
 /** Must be stored together with the version's author, which makes it safe to repeat. Throws limit-reached. */
 export function writeEvidencePatch(setup: PathSetup, stored: SecretMetadata, write: KeyWrite): MetadataPatch {
-  const { version, before, keys, doubtful } = write;
+  const { version, before, keys, mayBeIgnored } = write;
   if (before === 0 || readVersionRecords(stored).some((each) => each.version === version)) return {};
   const versions = stored.versions.filter((each) => each.version <= before);
   const metadata = { ...stored, versions, currentVersion: before };
   const followed = [
     ...(setup.loginChecks ?? []).map(({ key }) => key),
     ...keysWithEvidence(metadata),
-    ...keys.filter((key) => doubtful.includes(key)),
+    ...keys.filter((key) => mayBeIgnored.includes(key)),
   ];
   const changes = [...new Set(followed)].map(
     (key): MetadataChange =>
@@ -72,28 +72,29 @@ export function writeEvidencePatch(setup: PathSetup, stored: SecretMetadata, wri
 }
 
 function evidenceAfter(write: KeyWrite, known: KeyEvidence, metadata: Dated, key: KeyName): Evidence {
-  const { version, before, restores, keys, doubtful, tested, created } = write;
-  const { isVendor, lineage } = known;
+  const { version, before, restores, keys, mayBeIgnored, tested, created } = write;
+  const { isVendor, firstVersionOf } = known;
   // Without an entry, the key would look like one that an earlier release has replaced.
   if (created.includes(key)) return [...known.evidence, { version, login: 'untested' }];
   const answer = tested.find((each) => each.key === key)?.before;
   const all = withoutObsolete(
     metadata,
     key,
-    lineage,
-    withValueInPods(known.evidence, metadata, lineage, write),
+    firstVersionOf,
+    withValueInPods(known.evidence, metadata, firstVersionOf, write),
   );
   const evidence =
-    answer === undefined ? all : afterLogin(all, lineage, { version: before, answer }, isVendor);
+    answer === undefined ? all : afterLogin(all, firstVersionOf, { version: before, answer }, isVendor);
   const replaced = [before, ...uncertainVersions(metadata, key)];
-  if (restores === undefined) return keys.includes(key) ? afterWrite(evidence, lineage, replaced) : evidence;
-  if (lineage(restores) === lineage(before)) return evidence;
-  if (findValue(evidence, lineage, restores)?.isLastConfirmed !== true)
-    return afterWrite(evidence, lineage, replaced);
+  if (restores === undefined)
+    return keys.includes(key) ? afterWrite(evidence, firstVersionOf, replaced) : evidence;
+  if (firstVersionOf(restores) === firstVersionOf(before)) return evidence;
+  if (findValue(evidence, firstVersionOf, restores)?.isLastConfirmed !== true)
+    return afterWrite(evidence, firstVersionOf, replaced);
   // The restore brings back the last confirmed value. If the app may have taken the newer one, it is unconfirmed too.
-  return doubtful.includes(key)
-    ? afterWrite(confirmed(evidence, version), lineage, replaced)
-    : confirmed(afterWrite(evidence, lineage, replaced), version);
+  return mayBeIgnored.includes(key)
+    ? afterWrite(confirmed(evidence, version), firstVersionOf, replaced)
+    : confirmed(afterWrite(evidence, firstVersionOf, replaced), version);
 }
 
 /** A write by someone else may have left a leaked value in place, or replaced it in Vault only. */
@@ -107,23 +108,34 @@ function uncertainVersions(metadata: Dated, key: KeyName): readonly number[] {
 function withValueInPods(
   evidence: Evidence,
   metadata: Dated,
-  lineage: Lineage,
+  firstVersionOf: FirstVersionOf,
   { inPods, before }: KeyWrite,
 ): Evidence {
   const isBehind =
-    inPods !== undefined && lineage(inPods) !== lineage(before) && hasOutsideWrites(metadata, inPods, before);
-  return isBehind && findValue(evidence, lineage, inPods) === undefined
+    inPods !== undefined &&
+    firstVersionOf(inPods) !== firstVersionOf(before) &&
+    hasOutsideWrites(metadata, inPods, before);
+  return isBehind && findValue(evidence, firstVersionOf, inPods) === undefined
     ? [...evidence, { version: inPods, login: 'untested' } as const].toSorted((a, b) => a.version - b.version)
     : evidence;
 }
 
 /** Drops what can no longer matter, and names each value by its newest version, because old versions lose their records. */
-function withoutObsolete(metadata: Dated, key: KeyName, lineage: Lineage, evidence: Evidence): Evidence {
+function withoutObsolete(
+  metadata: Dated,
+  key: KeyName,
+  firstVersionOf: FirstVersionOf,
+  evidence: Evidence,
+): Evidence {
   const records = readValueRecords(metadata).filter((each) => each.key === key);
   return evidence.flatMap((value) => {
-    const holders = metadata.versions.filter(({ version }) => lineage(version) === lineage(value.version));
-    // A person's word has ended the doubt, so the next write starts a new one.
-    const isRevoked = records.some((each) => each.revoked && lineage(each.last) === lineage(value.version));
+    const holders = metadata.versions.filter(
+      ({ version }) => firstVersionOf(version) === firstVersionOf(value.version),
+    );
+    // A value that is marked as revoked can't be the last confirmed one. The next write then chooses another.
+    const isRevoked = records.some(
+      (each) => each.revoked && firstVersionOf(each.last) === firstVersionOf(value.version),
+    );
     const isLastConfirmed = value.isLastConfirmed === true && !isRevoked;
     const isLeaked =
       !isRevoked && records.some((each) => each.leaked && coversInReport(metadata, each, value.version));
@@ -204,18 +216,23 @@ export function recordIssuerTest(
 /** Changes nothing if a later version has been tested. */
 function testPatch(setup: PathSetup, metadata: SecretMetadata, given: TestedLogin): MetadataPatch {
   const known = readKeyEvidence(setup, metadata, given.check.key);
-  const { isVendor, lineage, test: last } = known;
+  const { isVendor, firstVersionOf, test: last } = known;
   const tested = discountUnprovenAcceptance(last, given);
   const { check, version, answer, at } = tested;
   const { key } = check;
   if (last !== undefined && last.version > version) return {};
   const observations = observationsOf(tested);
-  const after = observations.reduce((all, each) => afterLogin(all, lineage, each, isVendor), known.evidence);
+  const after = observations.reduce(
+    (all, each) => afterLogin(all, firstVersionOf, each, isVendor),
+    known.evidence,
+  );
   const isGone = ({ last: old }: ValueRecord): boolean =>
-    findValue(after, lineage, old) === undefined &&
+    findValue(after, firstVersionOf, old) === undefined &&
     observations.some(
       ({ answer: own, control }) =>
-        own === 'accepted' && control?.answer === 'refused' && lineage(control.version) === lineage(old),
+        own === 'accepted' &&
+        control?.answer === 'refused' &&
+        firstVersionOf(control.version) === firstVersionOf(old),
     );
   const revoked = readValueRecords(metadata).filter(
     (each) => each.key === key && each.replacedIn && awaitsRevocation(metadata, each) && isGone(each),
@@ -265,10 +282,10 @@ function observationsOf(tested: TestedLogin): readonly LoginObservation[] {
 /** Release 0.3.0 copies this answer into its own tests, where a refusal stands for the previous value. */
 function oldAnswerToStore(
   { version, old, isConfirmed }: TestedLogin,
-  { lineage, evidence, test: last }: KeyEvidence,
+  { firstVersionOf, evidence, test: last }: KeyEvidence,
 ): LoginAnswer | undefined {
-  const isSameValue = last !== undefined && lineage(last.version) === lineage(version);
+  const isSameValue = last !== undefined && firstVersionOf(last.version) === firstVersionOf(version);
   const earlier = isSameValue && !isConfirmed ? last.old : undefined;
-  const isPreviousOpen = findValue(evidence, lineage, lineage(version) - 1) !== undefined;
+  const isPreviousOpen = findValue(evidence, firstVersionOf, firstVersionOf(version) - 1) !== undefined;
   return old === undefined || (old === 'refused' && isPreviousOpen) ? earlier : old;
 }

@@ -97,7 +97,7 @@ export async function deleteAndConfirm(
   if (deletable.length === 0) return [];
   await vault.deleteVersions(path, deletable, call);
   const metadata = await vault.metadata(path, call);
-  // If this is lost, a later write outside the bot only raises a doubt too many.
+  // If this is lost, a later write outside the bot is needlessly reported as a possible restore of the leaked value.
   if (isNoneLeft(metadata))
     await updateHistory({ vault, call }, path, (each) =>
       isNoneLeft(each) ? finishedDeletionPatch(each) : {},

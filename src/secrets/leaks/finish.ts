@@ -61,7 +61,7 @@ function findOpenLeak(ports: WorkerPort, paths: readonly PlannedPath[]): Pick<De
           isExternal: readLocations(metadata, [each.key]).get(each.key) === 'external',
         })),
     )
-    // Someone else's write may have replaced the value, and the to-do list explains that doubt.
+    // Someone else's write may have replaced the value, and the to-do list says so.
     .filter(({ isUncertain }) => !isUncertain)
     .toSorted(byDateAndStep);
   return leak === undefined ? {} : { openLeak: { key: leak.key, needsRevoking: leak.next === 'revoke' } };

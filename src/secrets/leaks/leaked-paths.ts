@@ -79,7 +79,7 @@ function unreplacedKeys({ keys, unreplaced = keys }: LeakedPathRecord): readonly
   return unreplaced;
 }
 
-/** Only a person's word takes a key off the record of a path that has lost its metadata. */
+/** Only a person's confirmation takes a key off the record of a path that has lost its metadata. */
 function afterRevocation(record: LeakedPathRecord, { revoked = [], by }: TrackedPath): LeakedPathRecord {
   const keys = record.keys.filter((key) => !revoked.includes(key));
   return { ...record, keys, unreplaced: [...unreplacedKeys(record)], by };

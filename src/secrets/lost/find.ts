@@ -39,7 +39,7 @@ export function lossOf(
   return { reader, path, keys, isWholePath, isCertain: isNeeded && secretHolds === undefined };
 }
 
-/** Like `lossOf`, but leaves out a doubtful key of a readable path, because it has most likely just been added. */
+/** Like `lossOf`, but leaves out an uncertain loss in a readable path, because the key has most likely just been added. */
 export function likelyLossOf(
   reader: SyncedSecret,
   path: VaultPath,
@@ -86,7 +86,7 @@ interface VaultAccess {
   readonly call: Call;
 }
 
-/** Like `lossOf`, but a doubtful key of a readable path only counts if an earlier version has it. Vault errors propagate. */
+/** Like `lossOf`, but an uncertain loss in a readable path only counts if an earlier version has the key. Vault errors propagate. */
 export async function findLosses(
   access: VaultAccess,
   readers: readonly SyncedSecret[],
@@ -102,10 +102,10 @@ export async function findLosses(
   const isGone = existing.length === 0 && !isReadable(metadata);
   const all = lossesIf(isGone ? undefined : existing);
   const certain = all.filter(({ isCertain }) => isCertain);
-  const doubtful = all.filter(({ isCertain }) => !isCertain);
-  if (isGone || doubtful.length === 0) return { losses: [...certain, ...doubtful], metadata };
+  const uncertain = all.filter(({ isCertain }) => !isCertain);
+  if (isGone || uncertain.length === 0) return { losses: [...certain, ...uncertain], metadata };
   const earlier = await readEarlierKeys(access, path, metadata);
-  const possible = doubtful
+  const possible = uncertain
     .map((loss) => ({ ...loss, keys: loss.keys.filter((key) => includesKey(earlier, key)) }))
     .filter(({ keys }) => keys.length > 0);
   return { losses: [...certain, ...possible], metadata };

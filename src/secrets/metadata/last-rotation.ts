@@ -4,13 +4,13 @@ import type { KeyName } from '../../core/names/names.ts';
 import { readChanges } from './changes.ts';
 import type { Dated } from './dates.ts';
 import { readRecipe } from './recipes.ts';
-import { valueLineageOf } from './values/lineage.ts';
+import { readFirstVersions } from './values/first-versions.ts';
 import { hasOutsideWrites } from './values/records.ts';
 
 /** A recipe alone doesn't show this, because it stays after someone has entered a value or undone the rotation. */
 export function hasGeneratedValue(metadata: Dated, key: KeyName): boolean {
   if (readRecipe(metadata, key) === undefined) return false;
-  const version = valueLineageOf(metadata, key)(metadata.currentVersion);
+  const version = readFirstVersions(metadata, key)(metadata.currentVersion);
   const action = readChanges(metadata).get(version)?.action;
   // Early releases recorded no actions.
   return action === undefined
@@ -30,5 +30,5 @@ export function lastRotationBrokeApp(metadata: Dated, key: KeyName): boolean {
   if (change === undefined) return false;
   if (changes.get(version + 1)?.action === 'rollback') return true;
   if (change.outcome !== 'failing') return false;
-  return change.keyCount === 1 || valueLineageOf(metadata, key)(metadata.currentVersion) !== version;
+  return change.keyCount === 1 || readFirstVersions(metadata, key)(metadata.currentVersion) !== version;
 }

@@ -43,7 +43,7 @@ export interface AuthorRequest extends Pick<VersionChange, 'action' | 'reason' |
   readonly replaces?: {
     readonly version: number;
     readonly consumers: readonly PodsBefore[];
-    isDoubtful(metadata: SecretMetadata): boolean;
+    mayBeUnhealthy(metadata: SecretMetadata): boolean;
   };
   /** Returns additional changes to store in the same request, given the current metadata. */
   readonly moreMetadata?: ((metadata: SecretMetadata) => MetadataPatch) | undefined;
@@ -99,7 +99,7 @@ export async function recordAuthor(
     // A version that is being rolled back can look healthy, for example while an old pod still serves.
     ...(replaces &&
       restores === undefined &&
-      !replaces.isDoubtful(metadata) &&
+      !replaces.mayBeUnhealthy(metadata) &&
       healthyVersionPatch(metadata, replaces.version, replaces.consumers)),
     ...moreMetadata(metadata),
   });

@@ -4,15 +4,15 @@ import type { KeyName } from '../../core/names/names.ts';
 import { readChanges } from './changes.ts';
 import type { Dated } from './dates.ts';
 import { readLastRestore } from './restores.ts';
-import { valueLineageOf } from './values/lineage.ts';
+import { readFirstVersions } from './values/first-versions.ts';
 
 /** Maps each key to the version of its rotation that was undone. */
 export function findUndoneRotations(metadata: Dated): ReadonlyMap<KeyName, number> {
   if (readLastRestore(metadata) === undefined) return new Map();
   const changes = readChanges(metadata);
   const hasValueOf = (version: number, key: KeyName): boolean => {
-    const lineage = valueLineageOf(metadata, key);
-    return lineage(metadata.currentVersion) === lineage(version);
+    const firstVersionOf = readFirstVersions(metadata, key);
+    return firstVersionOf(metadata.currentVersion) === firstVersionOf(version);
   };
   return new Map(
     [...changes].flatMap(([version, { action, keys }]) =>

@@ -5,7 +5,7 @@ import type { SecretMetadata } from '../../ports/vault.ts';
 import { readChanges } from './changes.ts';
 import { readRotationTimes } from './dates.ts';
 import { readDeliveredVersion } from './delivered-keys.ts';
-import { valueLineageOf } from './values/lineage.ts';
+import { readFirstVersions } from './values/first-versions.ts';
 import { versionsThatWrote } from './values/records.ts';
 import { readVerifiedVersion, readVersionRecords } from './versions.ts';
 
@@ -64,7 +64,7 @@ export function findPendingKeys(
     if ((versionsThatWrote(metadata, key).at(-1) ?? 0) > delivered) return true;
     if (changes.some(([version, { keys }]) => version > delivered && keys.includes(key))) return true;
     if (!unverified.includes(key)) return false;
-    const lineage = valueLineageOf(metadata, key);
-    return delivered <= baseVersion || lineage(delivered) !== lineage(metadata.currentVersion);
+    const firstVersionOf = readFirstVersions(metadata, key);
+    return delivered <= baseVersion || firstVersionOf(delivered) !== firstVersionOf(metadata.currentVersion);
   });
 }

@@ -20,8 +20,8 @@ type Progress = Pick<DeliveryState, 'readers' | 'databaseUsers' | 'consumers' | 
 const nothing: Progress = { readers: [], databaseUsers: [], consumers: [] };
 
 /**
- * Returns the keys, among those that a delivery was planned for, that no open holder has. `unknown` names more open
- * workloads. A holder that can't be traced to a key counts for all of them.
+ * Returns the keys, among those that a delivery was planned for, whose holders are all verified. `unknown` names more
+ * unverified workloads. A holder that can't be traced to a key counts for all of them.
  */
 export async function findDeliveredKeys(
   context: PlanContext,
@@ -29,11 +29,11 @@ export async function findDeliveredKeys(
   { path, keys }: { readonly path: VaultPath; readonly keys: readonly KeyName[] },
   unknown: readonly string[] = [],
 ): Promise<readonly KeyName[]> {
-  const openOthers = (progress.others ?? []).filter((each) => !isSuccess([otherHolder(each)]));
+  const unverifiedOthers = (progress.others ?? []).filter((each) => !isSuccess([otherHolder(each)]));
   const holders = await Promise.all(
     keys.map(async (key) => {
       const recipients = await recipientsOfKeys(context, { path, keys: [key] });
-      const others = openOthers.length === 0 ? [] : await findOthers(context, recipients);
+      const others = unverifiedOthers.length === 0 ? [] : await findOthers(context, recipients);
       return { key, recipients, others: others.map((each) => otherHolder(each).name) };
     }),
   );
@@ -42,7 +42,7 @@ export async function findDeliveredKeys(
     const named = keys.filter((key) => other.reason && 'key' in other.reason && other.reason.key === key);
     return traced.length + named.length === 0 ? keys : [...traced.map(({ key }) => key), ...named];
   };
-  const blocked = new Set(openOthers.flatMap(keysOf));
+  const blocked = new Set(unverifiedOthers.flatMap(keysOf));
   return holders.flatMap(({ key, recipients }) => {
     const readers = recipients.readers.map(formatObjectName);
     const workloads = workloadsOf(recipients).map(({ workload }) => formatWorkload(workload));
@@ -53,8 +53,8 @@ export async function findDeliveredKeys(
       loginChecks: progress.loginChecks?.filter((each) => each.path === path && each.key === key),
     };
     const isCovered = readers.length > 0 && own.readers.length === readers.length;
-    const isOpen = blocked.has(key) || unknown.some((name) => workloads.includes(name));
-    return isCovered && !isOpen && isSuccess(deliveryInventory(own)) ? key : [];
+    const isUnverified = blocked.has(key) || unknown.some((name) => workloads.includes(name));
+    return isCovered && !isUnverified && isSuccess(deliveryInventory(own)) ? key : [];
   });
 }
 
@@ -80,11 +80,11 @@ export async function wasDeliveredToo(
   if (!isReached) return false;
   const written = { path, metadata, keys: keys ?? [] };
   const generated = written.keys.filter((each) => readRecipe(metadata, each) !== undefined);
-  const doubts = [
+  const unverifiable = [
     ...findAmbiguousPaths(context, written),
     ...findUnconfirmedHashes(context, { ...written, keys: generated }),
   ];
-  if (doubts.length > 0) return false;
+  if (unverifiable.length > 0) return false;
   const [others, operators] = await Promise.all([
     findOthers(context, recipients),
     observeOperators(

@@ -44,7 +44,7 @@ export async function recordVersion(
       version: before,
       consumers,
       // A version that a server refused wasn't healthy, whatever its pods did.
-      isDoubtful: (metadata) =>
+      mayBeUnhealthy: (metadata) =>
         loginChecks.some((each) => each.before === 'refused') ||
         keyStatesOf(setupOf(context, path), { ...metadata, currentVersion: before }).some(
           ({ isRefused, isUnconfirmed }) => isRefused || isUnconfirmed,

@@ -65,7 +65,7 @@ function evidenceOf(
     restores,
     isEntered: !isGenerated && restores === undefined,
     keys: properties.map(({ name }) => name),
-    doubtful: others.flatMap(({ reason }) => (reason?.code === 'first-start-password' ? reason.key : [])),
+    mayBeIgnored: others.flatMap(({ reason }) => (reason?.code === 'first-start-password' ? reason.key : [])),
     tested: loginChecks,
     created,
   });

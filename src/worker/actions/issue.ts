@@ -4,7 +4,7 @@ import { issueReceipt, receiptKey } from '../../ports/issuer-job.ts';
 import { hasReason, WorkerError } from '../error.ts';
 import { credentialIn, isSameSecret, withCredential } from '../issuers/credentials.ts';
 import type { IssuerCredential, ListedKey, NewCredential } from '../issuers/issuer.ts';
-import { belongsToEntry, issuedName, issuedOrigin, lineageOf } from '../issuers/names.ts';
+import { belongsToEntry, issuedName, issuedOrigin, vaultTagOf } from '../issuers/names.ts';
 import { type ReadVersion, readVersion, writeVersion } from '../versions.ts';
 import {
   type IssuerTask,
@@ -29,7 +29,7 @@ export async function issueKey(task: IssuerTask): Promise<void> {
   if (stored.version !== task.current) return confirmEarlierAttempt(task, stored);
   const model = await findModel(task, stored);
   const origin = {
-    lineage: issuedOrigin(entry, model)?.lineage ?? lineageOf(stored),
+    vaultTag: issuedOrigin(entry, model)?.vaultTag ?? vaultTagOf(stored),
     version: stored.version + 1,
     createdAt: clock.now(),
   };

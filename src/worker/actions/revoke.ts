@@ -4,7 +4,7 @@ import { workerDeadlineMs } from '../../ports/worker.ts';
 import { hasReason, WorkerError } from '../error.ts';
 import { credentialIn } from '../issuers/credentials.ts';
 import type { IssuerCredential, ListedKey } from '../issuers/issuer.ts';
-import { issuedOrigin, lineageOf } from '../issuers/names.ts';
+import { issuedOrigin, vaultTagOf } from '../issuers/names.ts';
 import type { EntrySettings } from '../issuers/settings.ts';
 import { readVersion } from '../versions.ts';
 import {
@@ -41,13 +41,13 @@ export async function revokeKeys(task: IssuerTask): Promise<void> {
   );
   inUse.set(stored.id, new WorkerError('still-in-use'));
   const replaced = await findReplaced(task, keys, inUse).catch(asObstacle);
-  const lineages = [stored, replaced.key ?? stored].map((key) => issuedOrigin(task.entry, key)?.lineage);
+  const vaultTags = [stored, replaced.key ?? stored].map((key) => issuedOrigin(task.entry, key)?.vaultTag);
   const kept = new Set([...inUse.keys(), ...(await idsNotDue(task))]);
   const targets: ListedKey[] = [];
   for (const key of keys)
     if (
       key === replaced.key ||
-      (!kept.has(key.id) && (await isObsolete(task, key, lineages, abandonedBefore)))
+      (!kept.has(key.id) && (await isObsolete(task, key, vaultTags, abandonedBefore)))
     )
       targets.push(key);
   await revoke(task, targets);
@@ -119,12 +119,13 @@ function requireRevocable(
 async function isObsolete(
   task: IssuerTask,
   key: ListedKey,
-  lineages: readonly (string | undefined)[],
+  vaultTags: readonly (string | undefined)[],
   abandonedBefore: number,
 ): Promise<boolean> {
   const { entry, action, current = 0, version = current } = task;
   const origin = issuedOrigin(entry, key);
-  if (origin === undefined || !(await isFromThisVault(task, origin, lineages))) return key.isRetired === true;
+  if (origin === undefined || !(await isFromThisVault(task, origin, vaultTags)))
+    return key.isRetired === true;
   // Check-and-set keeps a paused worker from storing a key for an existing version. For the next one, only time does.
   if (origin.version > current) return origin.createdAt < abandonedBefore;
   if (action !== 'prune') return true;
@@ -133,12 +134,12 @@ async function isObsolete(
 
 async function isFromThisVault(
   { vault, entry }: IssuerTask,
-  { lineage, version }: { readonly lineage: string; readonly version: number },
+  { vaultTag, version }: { readonly vaultTag: string; readonly version: number },
   known: readonly (string | undefined)[],
 ): Promise<boolean> {
-  if (known.includes(lineage)) return true;
+  if (known.includes(vaultTag)) return true;
   const previous = await readVersion(vault, entry, version - 1);
-  return previous !== undefined && lineageOf(previous) === lineage;
+  return previous !== undefined && vaultTagOf(previous) === vaultTag;
 }
 
 /** Vault keeps ten versions by default. */

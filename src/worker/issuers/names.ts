@@ -5,8 +5,8 @@ import type { ListedKey } from './issuer.ts';
 import type { EntrySettings } from './settings.ts';
 
 interface Origin {
-  /** See `lineageOf`. */
-  readonly lineage: string;
+  /** See `vaultTagOf`. */
+  readonly vaultTag: string;
   /** The Vault version that the key was created for. */
   readonly version: number;
   readonly createdAt: number;
@@ -17,24 +17,24 @@ export function entryTag({ vault, mount, path, secretKey }: EntrySettings): stri
 }
 
 /** For example, `backups-chatelaine-v4-5f0c2a9e71b3d648-tk9x2c-e01a`. The random end makes it unique. */
-export function issuedName(entry: EntrySettings, { lineage, version, createdAt }: Origin): string {
+export function issuedName(entry: EntrySettings, { vaultTag, version, createdAt }: Origin): string {
   const time = Math.ceil(createdAt / 1000).toString(36);
-  return `${entry.identity}-chatelaine-v${version}-${entryTag(entry)}${lineage}-${time}-${randomBytes(2).toString('hex')}`;
+  return `${entry.identity}-chatelaine-v${version}-${entryTag(entry)}${vaultTag}-${time}-${randomBytes(2).toString('hex')}`;
 }
 
 /** Returns undefined unless the worker issued the key for this entry. */
 export function issuedOrigin(entry: EntrySettings, { name }: ListedKey): Origin | undefined {
-  const [, identity, version, tag, lineage = '', time = ''] =
+  const [, identity, version, tag, vaultTag = '', time = ''] =
     /^(.+)-chatelaine-v(\d+)-(\w{8})(\w{8})-(\w+)-\w{4}$/.exec(name) ?? [];
   if (identity !== entry.identity || tag !== entryTag(entry)) return undefined;
-  return { lineage, version: Number(version), createdAt: Number.parseInt(time, 36) * 1000 };
+  return { vaultTag, version: Number(version), createdAt: Number.parseInt(time, 36) * 1000 };
 }
 
 /**
- * Starts a lineage, which each later key inherits, from the version that holds a hand-made key. Two installations may
+ * Derives a tag, which each later key inherits, from the version that holds a hand-made key. Two installations may
  * share an issuer, chart values and that key, but not this timestamp, so they don't revoke each other's keys.
  */
-export function lineageOf({ createdTime }: { readonly createdTime: string }): string {
+export function vaultTagOf({ createdTime }: { readonly createdTime: string }): string {
   return digest(createdTime);
 }
 

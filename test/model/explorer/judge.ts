@@ -182,7 +182,7 @@ function hiddenBy({ move, before, after }: Played): string[] {
     : [];
 }
 
-/** The simulated user's word closes a leak only if it is true. */
+/** The simulated user's confirmation closes a leak only if it is true. */
 function trulyRevoked(played: Played): string[] {
   const { move, world, after } = played;
   if (move.type !== 'command' || move.verb !== 'revoked') return [];

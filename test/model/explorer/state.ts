@@ -47,7 +47,7 @@ export interface LeakReport {
 /** What the judge remembers. */
 export interface Memory {
   reports: LeakReport[];
-  /** Values whose leak a person has closed on their word. */
+  /** Values whose leak a person has closed with `mark-revoked`. */
   closed: string[];
   /** Those that the person has called revoked. */
   revoked: string[];
@@ -63,7 +63,7 @@ export interface Memory {
   seenRefused: string[];
   /** The tokens that a person has revoked at their vendor, and then told the bot. */
   revokedAsTold: string[];
-  /** The to-do list's items, which say what a person's word is about. */
+  /** The to-do list's items, which say what `mark-revoked` applies to. */
   listed: { readonly key?: string; readonly version?: number; readonly asksToRevoke: boolean }[];
 }
 

@@ -106,7 +106,7 @@ describe('with every combination of facts about a replaced value and the current
     expect(
       failing(
         (each) => each.leaked && each.readable && mayWork(each),
-        (state) => state.reasonToKeep(2) !== undefined && state.awaitingWord.includes(2),
+        (state) => state.reasonToKeep(2) !== undefined && state.awaitingMarkRevoked.includes(2),
       ),
     ).toBeUndefined();
   });
@@ -466,7 +466,10 @@ test('it doesn’t start from a refused value, or from one that a person has rev
 
 test('only a person can confirm a write that no check covers', () => {
   const values = [old(2, { login: 'untested', isLastConfirmed: true })];
-  expect([true, false].map((hasCheck) => stateOf(values, { hasCheck }).awaitingWord)).toEqual([[], [2]]);
+  expect([true, false].map((hasCheck) => stateOf(values, { hasCheck }).awaitingMarkRevoked)).toEqual([
+    [],
+    [2],
+  ]);
 });
 
 test('a check has to show that it recognises a value, except at a vendor', () => {
@@ -510,7 +513,7 @@ test.each([
   ],
   ['needsRevoking', 'the token in use has leaked', [value(3, { awaitsRevocation: true })], {}, true],
   ['needsRevoking', 'only an old one has', [old(2, { awaitsRevocation: true }), working], {}, false],
-  ['awaitingWord', 'a token awaits its revocation', [old(2, { awaitsRevocation: true })], {}, [2]],
+  ['awaitingMarkRevoked', 'a token awaits its revocation', [old(2, { awaitsRevocation: true })], {}, [2]],
   ['awaitingRefusal', 'that token is in use', [value(3, { awaitsRevocation: true })], {}, []],
   [
     'awaitingRefusal',

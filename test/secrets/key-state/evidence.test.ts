@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { afterLogin, afterWrite, confirmed } from '../../../src/secrets/key-state/evidence.ts';
 
 /** Version 3 changed another key. */
-const lineage = (version) => (version === 3 ? 2 : version);
+const firstVersionOf = (version) => (version === 3 ? 2 : version);
 const show = (evidence) =>
   evidence
     .map(({ version, login, isLastConfirmed }) => `v${version} ${login}${isLastConfirmed ? '!' : ''}`)
@@ -31,29 +31,31 @@ test.each([
   ['refused', { version: 1, answer: 'refused' }, 'v1 refused!'],
   ['untested', login('accepted', 'unreachable'), 'v1 untested!, v2 accepted'],
 ])('a value that was %s, after %j', (login, observation, expected) => {
-  expect(show(afterLogin(before(login), lineage, observation, false))).toBe(expected);
+  expect(show(afterLogin(before(login), firstVersionOf, observation, false))).toBe(expected);
 });
 
 test('a vendor’s refusal counts although the token was never accepted', () => {
-  expect(show(afterLogin([], lineage, login('refused'), true))).toBe('v2 refused');
+  expect(show(afterLogin([], firstVersionOf, login('refused'), true))).toBe('v2 refused');
 });
 
 test('only the first of several unconfirmed writes sets the last confirmed value', () => {
-  expect(show(afterWrite(afterWrite([], lineage, [1]), lineage, [2]))).toBe('v1 untested!, v2 untested');
+  expect(show(afterWrite(afterWrite([], firstVersionOf, [1]), firstVersionOf, [2]))).toBe(
+    'v1 untested!, v2 untested',
+  );
 });
 
 test('a write of another key carries the value’s evidence forward', () => {
-  expect(show(afterWrite([{ version: 2, login: 'accepted' }], lineage, [3]))).toBe('v3 accepted!');
+  expect(show(afterWrite([{ version: 2, login: 'accepted' }], firstVersionOf, [3]))).toBe('v3 accepted!');
 });
 
 test('a write that may replace two values makes only the first one the last confirmed value', () => {
-  expect(show(afterWrite([], lineage, [2, 1]))).toBe('v1 untested, v2 untested!');
+  expect(show(afterWrite([], firstVersionOf, [2, 1]))).toBe('v1 untested, v2 untested!');
 });
 
 test('a value keeps the number of its newest version', () => {
-  expect(show(afterWrite([{ version: 3, login: 'accepted' }], lineage, [2]))).toBe('v3 accepted!');
+  expect(show(afterWrite([{ version: 3, login: 'accepted' }], firstVersionOf, [2]))).toBe('v3 accepted!');
 });
 
 test('a late confirmation doesn’t end the doubt about a newer write', () => {
-  expect(show(confirmed(afterWrite([], lineage, [2]), 2))).toBe('v2 untested!');
+  expect(show(confirmed(afterWrite([], firstVersionOf, [2]), 2))).toBe('v2 untested!');
 });

@@ -32,7 +32,7 @@ test('a person can close a leak whose version was deleted before its test', asyn
   expect(await todo()).toEqual([]);
 });
 
-test('a leaked value that the check already refused while it was in use needs a person’s word', async () => {
+test('a leaked value that the check already refused while it was in use has to be marked as revoked', async () => {
   const { harness, logins, todo } = open('replaces');
   logins.valid.clear();
   expect((await harness.ask(leaked)).state).toBe('warning');

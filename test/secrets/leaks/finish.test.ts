@@ -52,7 +52,7 @@ describe('mark-revoked', () => {
     expect(harness.vault.secrets.get(path).custom['chatelaine-values']).toBe(before);
   });
 
-  test('takes the person’s word if the server doesn’t answer', async () => {
+  test('accepts the person’s confirmation if the server doesn’t answer', async () => {
     const { harness, logins, todo } = await afterLeak();
     logins.nextAnswers.push('unreachable');
     expect(wordsOf(await harness.ask(markRevoked))).toContain('can’t verify this');

@@ -50,7 +50,7 @@ export function mayContain(version: number, record: ValueRecord): boolean {
 
 /**
  * Finds the keys whose replaced leak someone else may have brought back, because they wrote a version while the leaked
- * one was readable. That doubt lasts until the bot writes the key.
+ * one was readable. A key stays on this list until the bot writes the key.
  */
 export function findRestoredOutside(metadata: Dated, version: number): readonly KeyName[] {
   return readValueRecords(metadata).flatMap((record) =>

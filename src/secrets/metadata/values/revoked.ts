@@ -1,9 +1,9 @@
-/** Adds a person's word that values were revoked to a path's history, or takes it out again. */
+/** Adds a person's confirmation that values were revoked to a path's history, or takes it out again. */
 
 import type { KeyName } from '../../../core/names/names.ts';
 import type { MetadataPatch } from '../../../ports/vault.ts';
 import { credentialRecordsPatch, unrevokedCredentials } from '../credentials.ts';
-import { valueLineageOf } from './lineage.ts';
+import { readFirstVersions } from './first-versions.ts';
 import {
   isInVersion,
   readValueRecords,
@@ -16,14 +16,14 @@ import {
 export function revokedPatch(
   metadata: Versioned,
   chosen: readonly ValueRecord[],
-  word: ValueFacts,
+  confirmation: ValueFacts,
 ): MetadataPatch {
   const { records, atIssuers } = withOldCredentials(metadata, chosen);
   const revoked = findAgain(records, chosen);
   return Object.assign(
     valueRecordsPatch(
       metadata,
-      records.map((each) => (revoked.includes(each) ? { ...each, ...word } : each)),
+      records.map((each) => (revoked.includes(each) ? { ...each, ...confirmation } : each)),
     ),
     ...revoked.map((each) => credentialRecordsPatch(each.key, atIssuers.get(each) ?? [])),
   );
@@ -42,12 +42,13 @@ export function withOldCredentials(
 } {
   const records = [...readValueRecords(metadata)];
   function recordOf(key: KeyName, version: number): ValueRecord {
-    // A record also spans the values that someone else has replaced, and a word about one says nothing about another.
-    const lineage = valueLineageOf(metadata, key);
+    // A record also spans the values that someone else has replaced, and revoking one says nothing about another.
+    const firstVersionOf = readFirstVersions(metadata, key);
     const known = records.find(
       (each) =>
         each.key === key &&
-        (each.last === version || (isInVersion(each, version) && lineage(each.last) === lineage(version))),
+        (each.last === version ||
+          (isInVersion(each, version) && firstVersionOf(each.last) === firstVersionOf(version))),
     );
     const added = {
       key,

@@ -45,12 +45,12 @@ export function writtenValuesPatch({ custom }: StoredEntries, write: ValueWrite)
   const records = restores === undefined ? afterWrite(before, write) : afterRestore(before, restores);
   const hasEvidence = (record: ValueRecord): boolean =>
     readEvidence({ custom }, record.key)?.some((each) => mayBeInVersion(record, each.version)) === true;
-  const isInDoubt = (record: ValueRecord): boolean =>
+  const mayBeRestored = (record: ValueRecord): boolean =>
     isDeletionConfirmed({ custom }) && mayBeBack(before, record);
   const isNeeded = (each: ValueRecord): boolean =>
     each.last >= version - keptForVersions ||
     (each.replacedIn ?? version) > readDeliveredVersion({ custom }, each.key) ||
-    (each.leaked !== undefined && each.revoked === undefined && (hasEvidence(each) || isInDoubt(each))) ||
+    (each.leaked !== undefined && each.revoked === undefined && (hasEvidence(each) || mayBeRestored(each))) ||
     awaitsRevocation({ custom }, each);
   return valueRecordsPatch({ custom }, records.filter(isNeeded));
 }

@@ -8,10 +8,10 @@ import { readLastRestore } from '../restores.ts';
 import { readVersionRecords } from '../versions.ts';
 
 /** Maps a version to the oldest one that is known to hold the same value. */
-export type Lineage = (version: number) => number;
+export type FirstVersionOf = (version: number) => number;
 
 /** A version that someone else wrote may have changed any key, so it starts a new value. */
-export function valueLineageOf(metadata: StoredEntries, key: KeyName): Lineage {
+export function readFirstVersions(metadata: StoredEntries, key: KeyName): FirstVersionOf {
   const changes = readChanges(metadata);
   const writtenAt = new Map(
     readVersionRecords(metadata).flatMap(({ version, actor, at }) =>
@@ -37,8 +37,8 @@ export function valueLineageOf(metadata: StoredEntries, key: KeyName): Lineage {
     return keys.length === keyCount || (keyWrittenAt < at && (lastRestore?.version ?? 0) < version);
   }
 
-  return function originOf(version): number {
+  return function firstVersionOf(version): number {
     const source = copiedFrom(version);
-    return source === undefined ? version : originOf(source);
+    return source === undefined ? version : firstVersionOf(source);
   };
 }

@@ -2,6 +2,9 @@
 # separately, as if its node had lost power. Use them to roll back a bad upgrade, and Raft snapshots to restore a lost
 # cluster.
 #
+# Before you revert a volume, follow docs/runbooks/revert-volumes.md. Otherwise External Secrets overwrites your Secrets
+# with old values, including those that have leaked.
+#
 # To include a volume, set both of these labels on its claim in the Vault chart's values:
 #   recurring-job-group.longhorn.io/vault: enabled
 #   recurring-job.longhorn.io/source: enabled

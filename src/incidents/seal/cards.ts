@@ -98,6 +98,10 @@ const restoreAction: Action = { label: 'How to restore', command: botCommand('va
 
 const unsealGuideAction: Action = { label: 'How to unseal', command: botCommand('vault unseal') };
 
+/** The unseal is the last moment at which the Secrets still have the newer values. */
+const justRestoredLine =
+  'If you have just restored Vault’s volumes, stop External Secrets before you unseal: see docs/runbooks/revert-volumes.md.';
+
 function openCard(state: SealState, incident: SealIncident, options: SealCardOptions): Card {
   const { replicas, fault } = state;
   const { number, severity, suppressed, changes, due, resync } = incident;
@@ -106,6 +110,7 @@ function openCard(state: SealState, incident: SealIncident, options: SealCardOpt
     ...headingOf(state, isDown),
     lines: [
       describeConsequences(state, incident),
+      ...(replicas.length > 0 && replicas.every(needsUnsealKeys) ? [justRestoredLine] : []),
       ...instructions(replicas, isDown ? options.mention : [], { ...options, fault }),
       ...(resync === undefined || isNothingToResync(resync) ? [] : [describeResyncProgress(resync)]),
     ],

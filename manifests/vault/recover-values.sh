@@ -4,7 +4,8 @@
 #   save     copies each ExternalSecret's Secret to NAME-before-restore, in the same namespace
 #   compare  lists the keys whose saved value isn't in Vault
 #   write    writes those keys to Vault, as a new version. Exits with 1 if you have to check any yourself.
-#   verify   exits with 1 unless every Secret has synced since `save`, and still has its saved values
+#   sync     forces a sync of each ExternalSecret, unless it never refreshes, or a generator would replace a value
+#   verify   exits with 1 unless each of those has synced since `save`, and every Secret still has its saved values
 #
 # It needs kubectl and jq. For `compare` and `write`, set VAULT_ADDR, and log in as an admin. Optional:
 #   CLI        bao (default) or vault
@@ -13,8 +14,8 @@
 # arguments.
 set -eu
 cli=${CLI:-bao}
-case ${1:-} in save | compare | write | verify) ;; *)
-  echo 'Usage: recover-values.sh save|compare|write|verify' >&2
+case ${1:-} in save | compare | write | sync | verify) ;; *)
+  echo 'Usage: recover-values.sh save|compare|write|sync|verify' >&2
   exit 2
   ;;
 esac
@@ -35,7 +36,9 @@ readers=$(query "$objects" '
     | (.spec.secretStoreRef.kind // "SecretStore") as $kind
     | find($kind; if $kind == "SecretStore" then $namespace else null end; .spec.secretStoreRef.name).spec.provider as $provider
     | { $namespace, $name, id: "\($namespace)/\($name)", spec, syncedAt: .status.refreshTime, $provider,
-        store: ($provider.vault // $provider.openBao),
+        store: ($provider.vault // $provider.openBao), externalSecret: .metadata.name,
+        isSyncable: (.spec | all(.data[]?, .dataFrom[]?; .sourceRef.generatorRef == null) and .refreshPolicy != "CreatedOnce"
+          and (.refreshPolicy == "OnChange" or (.refreshInterval // "1h" | test("[1-9]")))),
         live: find("Secret"; $namespace; $name), saved: find("Secret"; $namespace; "\($name)-before-restore") }]')
 
 if [ "$1" = save ]; then
@@ -51,10 +54,20 @@ if [ "$1" = save ]; then
   exit
 fi
 
+if [ "$1" = sync ]; then
+  groups=$(query "$readers" 'map(select(.isSyncable)) | group_by(.namespace)[] | [.[0].namespace, .[].externalSecret] | join(" ")')
+  # shellcheck disable=SC2086
+  [ -z "$groups" ] || echo "$groups" | while read -r namespace names; do
+    kubectl annotate externalsecrets -n "$namespace" $names --overwrite force-sync="$(date +%s)"
+  done
+  query "$readers" '.[] | select(.isSyncable | not) | "Skipped \(.id): it uses a generator, or never refreshes"'
+  exit
+fi
+
 if [ "$1" = verify ]; then
   problems=$(query "$readers" '.[] | select(.saved or .live) | . as $reader
     | if .saved == null then "\(.id) has no saved copy"
-      elif .syncedAt <= .saved.metadata.creationTimestamp and .spec.refreshPolicy != "CreatedOnce"
+      elif .syncedAt <= .saved.metadata.creationTimestamp and .isSyncable
       then "\(.id) has not synced yet"
       else .saved.data // {} | to_entries[] | select(.value != $reader.live.data[.key])
         | "\($reader.id): \(.key) differs from its saved copy" end')
@@ -64,6 +77,7 @@ if [ "$1" = verify ]; then
 fi
 
 readers=$(query "$readers" 'map(select((.saved or .live) and (.store or .provider == null))
+  | select(any(.spec | .data[]?, .dataFrom[]?; .sourceRef.generatorRef == null))
   | select(.store == null or .store.server == (env.STORE_URL // .store.server)))')
 servers=$(query "$readers" 'map(.store.server // empty) | unique | join(" ")')
 case $servers in

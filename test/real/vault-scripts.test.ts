@@ -23,7 +23,8 @@ beforeAll(async () => {
   asRoot = vaultCall(vault.address, vault.rootToken);
   await asRoot('POST', 'sys/mounts/kv', { type: 'kv', options: { version: '2' } });
   await until(async () => (await asRoot('GET', 'kv/config')).status === 200, { what: 'the mount' });
-  const kubectl = '#!/bin/sh\nif [ "$1" = get ]; then cat ~/objects.json; else cat > ~/created.json; fi\n';
+  const kubectl =
+    '#!/bin/sh\ncase $1 in get) cat ~/objects.json ;; annotate) echo "$*" ;; *) cat > ~/created.json ;; esac\n';
   writeFileSync(join(processes.folder, 'kubectl'), kubectl, { mode: 0o755 });
 });
 afterAll(() => processes?.stop());
@@ -185,6 +186,30 @@ withJq('recover-values.sh writes only the values that are newer plain copies', a
   expect((await read('kv/data/added')).data).toEqual({ key });
   expect(recover('write', objects.slice(0, 2))).toEqual({ status: 0, text: 'All other keys match Vault.\n' });
 });
+
+withJq(
+  'recover-values.sh neither syncs nor waits for a generator, or an ExternalSecret that never refreshes',
+  () => {
+    const generator = { dataFrom: [{ sourceRef: { generatorRef: { kind: 'Password', name: 'random' } } }] };
+    const specs = {
+      generated: { ...generator, refreshPolicy: 'OnChange' },
+      mixed: { ...generator, ...reading('a') },
+      never: { ...reading('a'), refreshInterval: '0s' },
+      once: { ...reading('a'), refreshPolicy: 'CreatedOnce' },
+      changed: { ...reading('a'), refreshInterval: '0', refreshPolicy: 'OnChange' },
+      hourly: { ...reading('a'), refreshInterval: '1h0m0s' },
+    };
+    const objects = Object.entries(specs).flatMap(([name, spec]) => [
+      ...synced(name, spec, { key: 'a' }, 2019),
+      secret(`${name}-before-restore`, { key: 'a' }),
+    ]);
+    expect(recover('sync', objects).text.match(/^annotate .*=/gm)).toEqual([
+      'annotate externalsecrets -n apps changed hourly --overwrite force-sync=',
+    ]);
+    expect(recover('verify', objects).text.match(/\w+(?= has not synced)/g)).toEqual(['changed', 'hourly']);
+    expect(recover('compare', objects).text).not.toContain('apps/generated');
+  },
+);
 
 withJq('recover-values.sh saves each Secret, and reports an earlier copy instead of replacing it', () => {
   const objects = [

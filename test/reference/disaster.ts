@@ -22,7 +22,7 @@ export async function disaster(setup: Setup): Promise<void> {
   await initialise(setup);
   const alert = await later.announce(/^🔴 Vault was replaced or initialised again/);
   const runbook = await readRunbook('restore');
-  expect(commandIn(alert, /kubectl /)).toBe(commandIn(runbook, /kubectl /));
+  expect(commandIn(alert, /kubectl /)).toBe(commandIn(runbook, /kubectl scale/));
   await findRoles(setup);
   expect(alerts.all().join('\n')).not.toContain('✅');
 
@@ -71,7 +71,7 @@ async function followRunbook(setup: Setup, page: string, emptyNodes: () => Promi
       const reconnect = `${detached}${commandIn(page, /for .* port-forward/)}; vault read -address=$VAULT_0 sys/init`;
       await until(() => type(reconnect), { what: 'a new port forward', pollMs: 3_000 });
     },
-    async '--replicas=1'(step) {
+    async 'values.sh sync'(step) {
       await expectGreen(setup, commandIn(page, /\/vault confirm data/));
       await type(step);
     },

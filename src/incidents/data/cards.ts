@@ -43,6 +43,9 @@ export function dataCard(
   };
 }
 
+const migrationLine =
+  'If you meant to move to a new Vault or OpenBao, don’t restore or empty it. Check the copy with docs/runbooks/restore.md#after-a-migration instead.';
+
 /** Names no path, so that anyone may see it. */
 export function lossCard({ code }: DataLoss, health: readonly SyncHealth[], vault: string | undefined): Card {
   const confirmCommand = confirmDataCommand(vault);
@@ -56,6 +59,7 @@ export function lossCard({ code }: DataLoss, health: readonly SyncHealth[], vaul
         'Then follow docs/runbooks/restore.md. Chatelaine starts no resync or scheduled rotation until someone runs ',
         confirmCommand,
       ],
+      ...(code === 'other-cluster' ? [migrationLine] : []),
     ],
     actions: [{ label: 'Resume syncs', command: confirmCommand.with({ plan: 'ask' }) }],
   };
@@ -66,7 +70,10 @@ export function confirmDataCommand(vault: string | undefined): BotCommand {
 }
 
 export function restartLines(health: readonly SyncHealth[]): readonly Text[] {
-  return ['If you stopped External Secrets, start it again:', ...scaleLines(health, 1)];
+  return [
+    'If you stopped External Secrets, start it again with its earlier number of replicas, and resume Flux or Argo CD:',
+    ...scaleLines(health, 1),
+  ];
 }
 
 function scaleLines(health: readonly SyncHealth[], replicas: 0 | 1): readonly Text[] {

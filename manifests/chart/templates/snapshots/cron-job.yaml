@@ -48,6 +48,10 @@ spec:
                 - { name: FOLDER, value: /snapshots }
                 - { name: KEEP_COUNT, value: {{ $.Values.snapshots.keepCount | quote }} }
                 - { name: KEEP_DAYS, value: {{ $.Values.snapshots.keepDays | quote }} }
+                {{- if or $.Values.vaultCa $.Values.worker.caCertificates }}
+                # Vault's CA is next to the script. Unlike VAULT_CACERT, this also keeps the image's own CAs.
+                - { name: SSL_CERT_DIR, value: '/etc/ssl/certs:/scripts' }
+                {{- end }}
                 # The root file system is read-only.
                 - { name: HOME, value: /tmp }
               resources:

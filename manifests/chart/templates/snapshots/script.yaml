@@ -10,4 +10,7 @@ metadata:
 data:
   take-snapshot.sh: |
     {{- $.Files.Get "files/take-snapshot.sh" | nindent 4 }}
+  {{- with $.Values.vaultCa | default $.Values.worker.caCertificates }}
+  vault-ca.pem: {{ quote . }}
+  {{- end }}
 {{- end }}

@@ -70,7 +70,7 @@ describe('a bot pod that crashes', () => {
       expect(text).toContain('someone else may have written it');
     }
     if (written[0]?.who === 'b') expect(card?.state).toBe('success');
-    expect(world.rollouts.get('jellyfin')).toEqual(['request1']);
+    expect(world.cluster.restarted).toEqual(['media/jellyfin']);
     expect([...world.marks.values()]).toEqual(['request1', 'request1']);
     expect([...world.leases.keys()].filter((name) => name.startsWith('lock-'))).toEqual([]);
   });

@@ -70,7 +70,7 @@ describe('an API server outage during a rotation', () => {
     await until('a has ended it', () => phaseOf(world) === 'closed');
     expect(world.lastCards().map(({ state }) => state)).toEqual(['success']);
     expect(world.versions).toHaveLength(8);
-    expect(world.rollouts.get('jellyfin')).toEqual(['request1']);
+    expect(world.cluster.restarted).toEqual(['media/jellyfin']);
   });
 
   it('doesn’t make the message claim that nothing changed if the journal fails after the write', async () => {

@@ -2,33 +2,32 @@ import type { KvVersion } from '../../playground/vault/kv-store.ts';
 import { renew } from '../../src/certificates/renew/renew.ts';
 import type { Card } from '../../src/core/cards/card.ts';
 import { type Clock, systemClock } from '../../src/core/clock.ts';
-import { type Log, silentLog } from '../../src/core/log.ts';
-import type { KeyName, Namespace, ResourceName, VaultPath } from '../../src/core/names/names.ts';
+import type { Log } from '../../src/core/log.ts';
+import {
+  formatObjectName,
+  type KeyName,
+  type Namespace,
+  type ResourceName,
+  type VaultPath,
+} from '../../src/core/names/names.ts';
 import { type JournalEntry, journals } from '../../src/engine/journal/entry.ts';
 import type { Operation } from '../../src/engine/operation.ts';
-import { createOperations, type RunningOperations } from '../../src/engine/operations.ts';
-import { createGates } from '../../src/freeze/gate.ts';
-import { Freezes } from '../../src/freeze/store.ts';
+import type { RunningOperations } from '../../src/engine/operations.ts';
 import { sync } from '../../src/operations/sync/sync.ts';
 import { permissionsFrom } from '../../src/permissions/check-permission.ts';
-import type { Cluster } from '../../src/ports/cluster.ts';
-import type { Databases } from '../../src/ports/databases.ts';
 import type { Lease, Leases } from '../../src/ports/leases.ts';
-import type { SecretSync, SyncTicket } from '../../src/ports/secret-sync.ts';
 import type { CardChange, OperationSurface, StoredRequest } from '../../src/ports/surface.ts';
 import type { Vault } from '../../src/ports/vault.ts';
-import type { RolloutBaseline, Workloads } from '../../src/ports/workloads.ts';
 import { rotationOperations } from '../../src/rotation/kinds/kinds.ts';
 import type { KvRotationState } from '../../src/rotation/kinds/kv-state.ts';
 import { intercept } from '../support/crash-injector.ts';
+import { startEngine } from '../support/engine.ts';
 import { FakeCertificates } from '../support/fake-certificates.ts';
-import { clusterPorts } from '../support/fake-cluster.ts';
+import { clusterPorts, externalSecret, FakeCluster, workload } from '../support/fake-cluster.ts';
 import { FakeFlux } from '../support/fake-flux.ts';
 import { FakeLeases } from '../support/fake-leases.ts';
 import { FakeVault } from '../support/fake-vault.ts';
 import { fastClock } from '../support/fast-clock.ts';
-import { onlyView } from '../support/fleet-of-one.ts';
-import { pod } from '../support/pods.ts';
 import { recordsIn } from '../support/records.ts';
 
 export { fault } from '../support/fake-vault.ts';
@@ -42,14 +41,28 @@ const path = 'media/jellyfin' as VaultPath;
 /** The speed of the operations' clock. Leases use real time. */
 const haste = 20;
 
+/** The requests to the cluster that the hooks see, and their names. */
+const clusterCalls = {
+  failures: () => 'failures',
+  policyStatus: () => 'guard',
+  forceSync: (name) => `force-sync ${formatObjectName(name)}`,
+  awaitSync: ({ name }) => `await-sync ${formatObjectName(name)}`,
+  revalidateStore: () => 'look-again',
+  restart: ({ name }) => `restart ${name}`,
+  watchRollout: ({ name }) => `watch-rollout ${name}`,
+  awaitRollout: ({ workload }) => `await-rollout ${workload.name}`,
+  seenSecret: ({ user }) => `seen-secret ${user}`,
+  awaitPassword: ({ user }) => `await-password ${user}`,
+};
+
 /** The cluster, Vault and Slack that all replicas share. Their state survives a replica's crash. */
 export class World {
   readonly leasesInCluster = new FakeLeases();
   readonly leases = this.leasesInCluster.stored;
   /** For direct access. Its one secret has seven versions. */
   readonly vault = new FakeVault(Date.now);
-  readonly marks = new Map<string, string>();
-  readonly rollouts = new Map<string, string[]>();
+  readonly cluster = new FakeCluster();
+  readonly marks = this.cluster.syncMarks;
   /** Every card that each message showed, by message. */
   readonly messages = new Map<string, Card[]>();
   /** Intermediate states that a replica has handed to its surface, which may send them much later. */
@@ -60,6 +73,9 @@ export class World {
   readonly effects: string[] = [];
 
   constructor() {
+    this.cluster.add(externalSecret('media/jellyfin', ['media/jellyfin#api-key']));
+    this.cluster.run(workload('media/jellyfin'));
+    this.cluster.run(workload('media/sonarr', { restartedBy: { who: 'reloader' } }), 'jellyfin');
     this.vault.put(path, { 'api-key': 'before' });
     this.vault.store.onChange(({ what, who, version }) => {
       if (what === 'written') this.effects.push(`${who} wrote v${version}`);
@@ -127,26 +143,25 @@ export class Replica {
       ],
       { secretSync: this.#cluster(), deployer: new FakeFlux() },
     );
-    const freezes = new Freezes({ records: recordsIn(leases), clock: options.freezeClock ?? systemClock });
-    this.operations = createOperations({
+    this.operations = startEngine({
       records: recordsIn(leases),
-      createGate: createGates({ freezes, permissions, clock: systemClock }),
-      ...onlyView({
+      freezeClocks: { stale: options.freezeClock ?? systemClock, pauses: systemClock },
+      ports: {
         vault: this.#vault(),
         ...clusterPorts(this.#cluster()),
         deployer: new FakeFlux(),
         certificates: new FakeCertificates(),
         permissions,
-      }),
+      },
       surface: this.#surface(),
       clock: fastClock(haste),
-      log: options.log ?? silentLog,
+      log: options.log,
       kinds: options.kinds ?? [...rotationOperations, renew, sync],
       holder: name,
       leaseSeconds: (options.leaseSeconds ?? 0.3) * haste,
       takesOver: options.resumes ?? true,
       answer: options.answer,
-    });
+    }).operations;
   }
 
   kill(): void {
@@ -178,72 +193,21 @@ export class Replica {
     return intercept(vault, (method, _given, work) => this.#call(`vault ${method}`, work));
   }
 
-  #cluster(): Cluster & SecretSync & Workloads & Databases {
-    const { marks, rollouts, effects } = this.#world;
-    return {
-      health: () => ({ ready: true, problems: [], externalSecrets: 2 }),
-      externalSecrets: () => [],
-      externalSecret: () => undefined,
-      secretOwners: () => [],
-      namespaces: async () => [],
-      readersOf: () => [],
-      possibleReadersOf: () => [],
-      predictEffects: async () => [],
-      foreignReadersOf: () => [],
-      readersOfRole: () => [],
-      definingObjects: () => [],
-      workloadsUsing: () => [],
-      otherHolders: async () => [],
-      explainUnusedSecrets: async () => [],
-      tryRestart: async () => undefined,
-      mayReachServer: async () => true,
-      isServerAt: async () => false,
-      stores: () => [],
-      failures: () => this.#call('failures', () => []),
-      reconnect: async () => undefined,
-      policyStatus: () => this.#call('guard', () => ({ state: 'enforced' as const })),
-      forceSync: (name, mark) =>
-        this.#call(`force-sync ${name.namespace}/${name.name}`, (): SyncTicket => {
-          if (marks.get(`${name.namespace}/${name.name}`) !== mark)
-            effects.push(`${this.name} marked ${name.name}`);
-          marks.set(`${name.namespace}/${name.name}`, mark);
-          return { name, uid: 'u', mark, expected: 'after', before: 'before' };
-        }),
-      awaitSync: ({ name }) =>
-        this.#call(`await-sync ${name.namespace}/${name.name}`, () => ({ state: 'live' as const })),
-      revalidateStore: () => this.#call('look-again', () => undefined),
-      restart: (workload, mark) =>
-        this.#call(`restart ${workload.name}`, (): RolloutBaseline => {
-          const before = rollouts.get(workload.name) ?? [];
-          if (!before.includes(mark)) rollouts.set(workload.name, [...before, mark]);
-          return { workload, uid: 'u', generation: 2 };
-        }),
-      watchRollout: (workload) =>
-        this.#call(
-          `watch-rollout ${workload.name}`,
-          // Reloader starts its rollout as soon as a Secret has been synced.
-          (): RolloutBaseline => ({ workload, uid: 'u', generation: marks.size === 0 ? 2 : 3 }),
-        ),
-      pods: async (scope) => [
-        pod({
-          restartMark: 'name' in scope ? rollouts.get(scope.name)?.at(-1) : undefined,
-          revision: marks.size === 0 ? 'old' : 'new',
-        }),
-      ],
-      databasesIn: async () => [],
-      databaseUsers: async () => [],
-      passwordsSetAtStart: async () => ({
-        setByApps: [],
-        readByServers: [],
-        needManualRestart: [],
-        superuser: [],
-        readOnce: [],
-      }),
-      seenSecret: (user) => this.#call(`seen-secret ${user.user}`, () => '646'),
-      awaitPassword: (user) => this.#call(`await-password ${user.user}`, () => ({ state: 'set' as const })),
-      awaitRollout: (ticket) =>
-        this.#call(`await-rollout ${ticket.workload.name}`, () => ({ state: 'ready' as const, replicas: 1 })),
-    };
+  #cluster(): FakeCluster {
+    const { cluster, effects } = this.#world;
+    return new Proxy(cluster, {
+      get: (_, method: string) => {
+        const work = (...given) => cluster[method](...given);
+        const nameOf = clusterCalls[method];
+        if (nameOf === undefined) return typeof cluster[method] === 'function' ? work : cluster[method];
+        return (about, ...given) =>
+          this.#call(nameOf(about), () => {
+            if (method === 'forceSync' && cluster.syncMarks.get(formatObjectName(about)) !== given[0])
+              effects.push(`${this.name} marked ${about.name}`);
+            return work(about, ...given);
+          });
+      },
+    });
   }
 
   #surface(): OperationSurface {
@@ -327,7 +291,6 @@ export function rotateState(): KvRotationState {
   };
 }
 
-/** Starts that rotation on a replica. */
 /**
  * Returns a time in milliseconds that advances in step with the replicas' clock. Use it to time an outage, because on a
  * busy machine that clock falls behind real time.
@@ -336,6 +299,7 @@ export function replicaTime(): number {
   return fastClock(1).monotonic();
 }
 
+/** Starts that rotation on a replica. */
 export function startRotation(
   replica: Replica,
   id = 'request1',

@@ -152,7 +152,8 @@ describe('a freeze in the middle of a rotation', () => {
       expect(words).toContain('/secret sync media/jellyfin');
       expect(words).toContain('will sync the new value at its next refresh');
     }
-    if (!world.rollouts.has('jellyfin')) expect(words).toContain('restart Deployment media/jellyfin');
+    if (!world.cluster.restarted.includes('media/jellyfin'))
+      expect(words).toContain('restart Deployment media/jellyfin');
   }
 });
 

@@ -123,6 +123,8 @@ export class FakeCluster implements Cluster, SecretSync, Workloads, Databases {
   readonly external = new Map<string, SyncedSecret>();
   readonly workloads: { readonly workload: Workload; readonly secret: string }[] = [];
   readonly marks: string[] = [];
+  /** The force-sync annotation of each ExternalSecret. */
+  readonly syncMarks = new Map<string, string>();
   readonly restarted: string[] = [];
   /** The generated values that syncs were allowed to replace. */
   readonly regenerated: string[] = [];
@@ -335,6 +337,7 @@ export class FakeCluster implements Cluster, SecretSync, Workloads, Databases {
     this.#failing('forceSync');
     this.regenerated.push(...(regenerates ?? []));
     this.marks.push(formatObjectName(name));
+    this.syncMarks.set(formatObjectName(name), mark);
     const secret = this.external.get(formatObjectName(name))?.targetSecret;
     for (const { workload, secret: used } of this.workloads) {
       const isByItself = workload.restartedBy.who === 'reloader' || workload.restartedBy.who === 'flux';

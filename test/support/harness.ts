@@ -13,11 +13,9 @@ import type { Command } from '../../src/dispatcher/command.ts';
 import { createDispatcher } from '../../src/dispatcher/dispatcher.ts';
 import type { Dispatcher, ParseResult } from '../../src/dispatcher/dispatcher-interface.ts';
 import type { Settings, View } from '../../src/engine/operation.ts';
-import { createOperations, type RunningOperations } from '../../src/engine/operations.ts';
+import type { RunningOperations } from '../../src/engine/operations.ts';
 import type { RecordStore } from '../../src/engine/records/records.ts';
 import { handleFirstValues } from '../../src/first-values/write/start.ts';
-import { createGates } from '../../src/freeze/gate.ts';
-import { Freezes } from '../../src/freeze/store.ts';
 import { createDataChecks, readDataLossNotes } from '../../src/incidents/data/hold.ts';
 import type { OwnLoginRestore } from '../../src/operations/restore/write.ts';
 import { handleSetValues } from '../../src/operations/set/set.ts';
@@ -39,6 +37,7 @@ import { PendingValues } from '../../src/secrets/values/pending.ts';
 import type { ValueHandler } from '../../src/secrets/values/request.ts';
 import { renderCard } from '../../src/terminal/render-card.ts';
 import { createRequestStore, type RequestStore } from '../../src/web/one-time-links.ts';
+import { startEngine } from './engine.ts';
 import { certificate, FakeCertificates } from './fake-certificates.ts';
 import { clusterPorts, externalSecret, FakeCluster, workload } from './fake-cluster.ts';
 import { FakeFlux } from './fake-flux.ts';
@@ -187,7 +186,6 @@ export function openHarness(
   const leases = over?.leases ?? new FakeLeases();
   const reached = through('leases', leases);
   const records = recordsIn(reached, { clock, log });
-  const freezes = new Freezes({ records, clock });
   const { gitHost } = options;
   const gitops = options.gitops?.(records);
   const { custom } = options;
@@ -196,11 +194,10 @@ export function openHarness(
     isAutomatic: options.isRollbackAutomatic ?? true,
     settings: { ...settings, ...options.settings },
   };
-  const operations = createOperations({
+  const { operations, freezes } = startEngine({
     records,
-    createGate: createGates({ freezes, permissions, clock }),
     createDataCheck: options.checksData ? createDataChecks({ records, clock }) : undefined,
-    ...onlyView({
+    ports: {
       gitHost,
       vault: through('vault', vault),
       ...clusterPorts(through('cluster', cluster)),
@@ -209,7 +206,7 @@ export function openHarness(
       deployer: through('deployer', flux),
       certificates: through('certificates', certificates),
       permissions,
-    }),
+    },
     surface: through('surface', keepingSurface({ messages, replies })),
     clock,
     log,

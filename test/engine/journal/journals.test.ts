@@ -259,7 +259,7 @@ describe('a journal from before a permission was revoked', () => {
     leaveJournal(world, { state: { ...rotateState(), consumers: [consumer] } });
     replica(world, 'a', { namespaces: ['media'] });
     await until('it was ended', () => phaseOf(world) === 'closed');
-    expect(world.rollouts.size).toBe(0);
+    expect(world.cluster.restarted).toEqual([]);
     const [card] = world.lastCards();
     expect(card?.state).toBe('warning');
     expect(JSON.stringify(card?.lines)).toContain('in namespaces that you don’t have access to');

@@ -9,9 +9,6 @@ import { type Log, silentLog } from '../../../src/core/log.ts';
 import type { Actor } from '../../../src/core/names/names.ts';
 import { SecretValue } from '../../../src/core/secret-value.ts';
 import { createDispatcher, requestIdOf } from '../../../src/dispatcher/dispatcher.ts';
-import { createOperations } from '../../../src/engine/operations.ts';
-import { createGates } from '../../../src/freeze/gate.ts';
-import { Freezes } from '../../../src/freeze/store.ts';
 import { createWorker } from '../../../src/integrations/worker/worker.ts';
 import { DailyLoginTest } from '../../../src/login-checks/daily.ts';
 import { deleteDueCredentials } from '../../../src/operations/revocation/delete-disabled.ts';
@@ -22,12 +19,12 @@ import { runScheduledRotations, startDueRotations } from '../../../src/rotation/
 import { PendingValues } from '../../../src/secrets/values/pending.ts';
 import { type Report, reportAnswer } from '../../../src/terminal/result.ts';
 import { intercept } from '../../support/crash-injector.ts';
+import { startEngine } from '../../support/engine.ts';
 import { FakeCertificates } from '../../support/fake-certificates.ts';
 import { clusterPorts, objectName } from '../../support/fake-cluster.ts';
 import { FakeFlux } from '../../support/fake-flux.ts';
 import type { FakeLeases } from '../../support/fake-leases.ts';
 import type { FakeVault } from '../../support/fake-vault.ts';
-import { onlyView } from '../../support/fleet-of-one.ts';
 import { admin, grant, keepingSurface, shell } from '../../support/harness.ts';
 import { recordsIn } from '../../support/records.ts';
 import type { AppCluster } from './cluster.ts';
@@ -90,26 +87,20 @@ export function startBot(around: Surroundings, role: 'first' | 'successor') {
     pollMs: 4000,
   } as const;
   const hasWorker = !around.installation.world.hasNoWorker;
-  const view = onlyView({
+  const own = {
     ...ports,
     vault,
     certificates: new FakeCertificates(),
     permissions: permissionsFrom(grants, ports),
     worker: hasWorker ? createWorker(jobContext, { ...around.installation.target, vault }) : undefined,
-  });
+  };
   const records = recordsIn(mortal(around.leases), { clock, log });
-  const shared = {
-    ...view,
+  const pendingValues = new PendingValues();
+  const engine = startEngine({
+    ports: own,
     records,
     clock,
     log,
-    settings: { ...settings, ...around.installation.limits },
-    freezes: new Freezes({ records, clock }),
-  };
-  const pendingValues = new PendingValues();
-  const operations = createOperations({
-    ...shared,
-    createGate: createGates(shared),
     surface: mortal(keepingSurface(around)),
     ...operationKinds({
       pendingValues,
@@ -122,10 +113,11 @@ export function startBot(around: Surroundings, role: 'first' | 'successor') {
     leaseSeconds: 60,
     takesOver: role === 'successor',
   });
+  const { operations } = engine;
+  const shared = { ...engine, settings: { ...settings, ...around.installation.limits } };
   const dispatcher = createDispatcher({
     ...shared,
     commands,
-    operations,
     alerts: { channel: 'C0ALERTS' },
     inspectors: [],
     peopleInVault: {},
@@ -138,7 +130,7 @@ export function startBot(around: Surroundings, role: 'first' | 'successor') {
     },
   });
   const { signal } = new AbortController();
-  const tasks = { ...shared, createGate: () => createGates(shared) };
+  const tasks = { ...shared, createGate: () => engine.createGate };
   return {
     kill() {
       isDead = true;
@@ -159,7 +151,7 @@ export function startBot(around: Surroundings, role: 'first' | 'successor') {
       const call = { signal, requestId: 'leader' };
       const alert = async (card: Card) => around.messages.push([card]);
       if (!hasWorker) return;
-      await new DailyLoginTest({ ...tasks, alert }, view).run(call);
+      await new DailyLoginTest({ ...tasks, alert }, engine).run(call);
       await deleteDueCredentials(tasks, call);
     },
     async runSchedule(): Promise<void> {

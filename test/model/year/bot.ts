@@ -8,9 +8,6 @@ import { Configuration } from '../../../src/config/schema/schema.ts';
 import { silentLog } from '../../../src/core/log.ts';
 import { dayMs } from '../../../src/core/time.ts';
 import { createDispatcher } from '../../../src/dispatcher/dispatcher.ts';
-import { createOperations } from '../../../src/engine/operations.ts';
-import { createGates } from '../../../src/freeze/gate.ts';
-import { Freezes } from '../../../src/freeze/store.ts';
 import { createWorker } from '../../../src/integrations/worker/worker.ts';
 import { handleSetValues } from '../../../src/operations/set/set.ts';
 import { permissionsFrom } from '../../../src/permissions/check-permission.ts';
@@ -19,10 +16,10 @@ import { approvedValues, createFirstValueCheck } from '../../../src/proposals/fi
 import { Confirmations } from '../../../src/recovery/confirmations.ts';
 import { PendingValues } from '../../../src/secrets/values/pending.ts';
 import { createRequestStore } from '../../../src/web/one-time-links.ts';
+import { startEngine } from '../../support/engine.ts';
 import { FakeCertificates } from '../../support/fake-certificates.ts';
 import { clusterPorts, objectName } from '../../support/fake-cluster.ts';
 import { FakeFlux } from '../../support/fake-flux.ts';
-import { onlyView } from '../../support/fleet-of-one.ts';
 import { admin, grant } from '../../support/harness.ts';
 import { recordsIn } from '../../support/records.ts';
 import { vaultHost } from '../explorer/installation.ts';
@@ -51,38 +48,35 @@ export function startBot({ vault, cluster, leases, jobs, worker, channel, errors
     purpose: 'worker',
     policy: 'worker-job-only',
   } as const;
-  const home = onlyView({
+  const own = {
     ...ports,
     vault,
     certificates: new FakeCertificates(),
     permissions: permissionsFrom([grant(0, admin.id, permissionNames, ['*'], ['**'])], ports),
     worker:
       worker && createWorker({ ...job, api: jobs.api, clock, pollMs: 4000 }, { ...worker.target, vault }),
-  });
+  };
   const records = recordsIn(leases, { clock, log });
-  const shared = {
-    ...home,
+  const pod = { settings, pendingValues: new PendingValues(), holder: randomUUID() };
+  const engine = startEngine({
+    ports: own,
     records,
     clock,
     log,
-    settings,
-    freezes: new Freezes({ records, clock }),
-    pendingValues: new PendingValues(),
-    holder: randomUUID(),
-  };
-  const operations = createOperations({
-    ...shared,
+    holder: pod.holder,
     ...operationKinds({
-      ...shared,
+      pendingValues: pod.pendingValues,
+      gitops: undefined,
       random: randomBytes,
       schedule: { hours: { ...alerts!.autoRotation, zone: 'UTC' }, mention: [] },
       rollback: { hasWorker: worker !== undefined, isAutomatic: true, settings },
     }),
-    createGate: createGates(shared),
     surface: channel,
     leaseSeconds: 60,
     takesOver: true,
   });
+  const { operations } = engine;
+  const shared = { ...engine, ...pod };
   const valueRequests = createRequestStore({
     ...shared,
     randomBytes,
@@ -105,7 +99,7 @@ export function startBot({ vault, cluster, leases, jobs, worker, channel, errors
   });
   const watch = startConfiguredWatch(
     { loaded: { configuration }, clock, log },
-    { ...shared, dispatcher, operations, home, kubernetes: ports },
+    { ...shared, dispatcher, operations, home: engine, kubernetes: ports },
     {
       threads: channel,
       cards: channel,

@@ -1,21 +1,17 @@
 import { expect, test } from 'vitest';
 import { systemClock } from '../../../src/core/clock.ts';
-import { silentLog } from '../../../src/core/log.ts';
 import { KeyName, VaultPath } from '../../../src/core/names/names.ts';
 import { SecretValue } from '../../../src/core/secret-value.ts';
-import { createOperations } from '../../../src/engine/operations.ts';
-import { createGates } from '../../../src/freeze/gate.ts';
-import { Freezes } from '../../../src/freeze/store.ts';
 import { setOperation } from '../../../src/operations/set/set.ts';
 import type { SetState } from '../../../src/operations/set/state.ts';
 import { permissionsFrom } from '../../../src/permissions/check-permission.ts';
 import { PendingValues } from '../../../src/secrets/values/pending.ts';
+import { startEngine } from '../../support/engine.ts';
 import { FakeCertificates } from '../../support/fake-certificates.ts';
 import { clusterPorts, FakeCluster } from '../../support/fake-cluster.ts';
 import { FakeFlux } from '../../support/fake-flux.ts';
 import { FakeLeases } from '../../support/fake-leases.ts';
 import { FakeVault } from '../../support/fake-vault.ts';
-import { onlyView } from '../../support/fleet-of-one.ts';
 import { admin, grant } from '../../support/harness.ts';
 import { recordsIn } from '../../support/records.ts';
 
@@ -49,20 +45,15 @@ async function takeOver(vault: FakeVault, write: SetState['write'], pendingValue
     secretSync: new FakeCluster(),
     deployer: new FakeFlux(),
   });
-  const operations = createOperations({
+  const { operations } = startEngine({
     records: recordsIn(leases),
-    createGate: createGates({
-      freezes: new Freezes({ records: recordsIn(leases), clock: systemClock }),
-      permissions,
-      clock: systemClock,
-    }),
-    ...onlyView({
+    ports: {
       vault,
       ...clusterPorts(new FakeCluster()),
       deployer: new FakeFlux(),
       certificates: new FakeCertificates(),
       permissions,
-    }),
+    },
     surface: {
       show: async () => ({ at: 'test' }),
       update: async () => undefined,
@@ -70,7 +61,6 @@ async function takeOver(vault: FakeVault, write: SetState['write'], pendingValue
       reply: async () => undefined,
     },
     clock: systemClock,
-    log: silentLog,
     kinds: [setOperation(pendingValues)],
     holder: 'second',
     leaseSeconds: 15,

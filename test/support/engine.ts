@@ -1,0 +1,26 @@
+/** Wires the engine for a test, around the ports of one cluster. */
+
+import type { Clock } from '../../src/core/clock.ts';
+import { type Log, silentLog } from '../../src/core/log.ts';
+import type { View } from '../../src/engine/operation.ts';
+import { createOperations, type OperationsOptions } from '../../src/engine/operations.ts';
+import { createGates } from '../../src/freeze/gate.ts';
+import { Freezes } from '../../src/freeze/store.ts';
+import { onlyView } from './fleet-of-one.ts';
+
+interface EngineOptions extends Omit<OperationsOptions, keyof View | 'createGate' | 'log'> {
+  readonly ports: Omit<View, 'view' | 'fleet'>;
+  readonly log?: Log | undefined;
+  /** Decide when a check for freezes is stale, and time its pauses. The default is the engine's clock. */
+  readonly freezeClocks?: { readonly stale: Clock; readonly pauses: Clock };
+}
+
+/** Returns the operations, and what a dispatcher or a watcher shares with them. */
+export function startEngine({ ports, log = silentLog, freezeClocks, ...options }: EngineOptions) {
+  const { records, clock } = options;
+  const view = onlyView(ports);
+  const freezes = new Freezes({ records, clock: freezeClocks?.stale ?? clock });
+  const createGate = createGates({ ...view, freezes, clock: freezeClocks?.pauses ?? clock });
+  const operations = createOperations({ ...options, ...view, log, createGate });
+  return { ...view, records, clock, log, freezes, createGate, operations };
+}

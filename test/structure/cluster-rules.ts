@@ -1,6 +1,6 @@
 /** The rules that keep the difference between one cluster and several out of the features. */
 
-import type { Source } from './read-source.ts';
+import { importedPath, type Source } from './read-source.ts';
 import type { Rule } from './rules.ts';
 
 /** The files that may split or join a name such as `staging:media`, by the reason why they handle it as text. */
@@ -46,9 +46,11 @@ function isListed(path: string, lists: Readonly<Record<string, readonly string[]
 }
 
 /** Finds imports of the functions that split and join the prefix, and code that looks for the colon by hand. */
-export function findPrefixHandling({ code, parsed }: Source): readonly string[] {
+export function findPrefixHandling({ path, code, parsed }: Source): readonly string[] {
   const imported = parsed.module.staticImports
-    .filter(({ moduleRequest }) => moduleRequest.value.endsWith('/cluster-prefix.ts'))
+    .filter(
+      ({ moduleRequest }) => importedPath(path, moduleRequest.value) === 'src/core/names/cluster-prefix.ts',
+    )
     .flatMap(({ entries }) => entries.map(({ importName }) => importName.name ?? '*'))
     .filter((name) => name !== 'namespaceFlags');
   const split = /\b\w*(?:namespace|target|scope)\.(?:split|indexOf|includes)\(':'/gi;

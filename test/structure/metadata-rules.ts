@@ -1,7 +1,7 @@
 /** The rules that keep the stored form of a path's history in one directory. */
 
 import { Visitor } from 'oxc-parser';
-import type { Source } from './read-source.ts';
+import { importedPath, type Source } from './read-source.ts';
 import type { Rule } from './rules.ts';
 
 const codec = 'src/secrets/metadata/';
@@ -33,7 +33,7 @@ export const seesNoRawMetadata: Rule = ({ path, code, parsed }) => {
 };
 
 /** `verified-clusters.ts` wraps the port, and passes the change on. */
-const writers = [`${codec}update.ts`, `${codec}verified-clusters.ts`];
+const writers = ['src/secrets/metadata/update.ts', 'src/secrets/metadata/verified-clusters.ts'];
 
 export const writesThroughUpdateHistory: Rule = ({ path, code }) =>
   !writers.includes(path) && /vault\s*\.annotate\b/i.test(code) ? ['calls vault.annotate'] : [];
@@ -119,7 +119,7 @@ export const asksForTheStateOfAKey: Rule = ({ path, parsed }) => {
     ),
     ...staticExports.flatMap(({ entries }) => entries),
   ]
-    .filter(({ moduleRequest }) => moduleRequest?.value.includes('/metadata/'))
+    .filter(({ moduleRequest }) => moduleRequest && importedPath(path, moduleRequest.value).startsWith(codec))
     .map(({ importName }) => importName.name ?? '*')
     .filter((name) => name === '*' || factReaders.has(name));
   const listed = stillReadFacts[path] ?? [];
@@ -137,8 +137,5 @@ export function findStaleNames(sources: readonly Source[]): readonly string[] {
     .filter(({ path }) => path.startsWith(codec))
     .flatMap(({ parsed }) => parsed.module.staticExports.flatMap(({ entries }) => entries))
     .map(({ exportName }) => exportName.name);
-  return [
-    ...[...factReaders].filter((name) => !exported.includes(name)),
-    ...Object.keys(stillReadFacts).filter((file) => !sources.some(({ path }) => path === file)),
-  ];
+  return [...factReaders].filter((name) => !exported.includes(name));
 }

@@ -59,9 +59,12 @@ function importsOf(path: string, text: string, { module }: ParseResult): readonl
       text.slice(moduleRequest.start, moduleRequest.end).replace(/^['"`]|['"`]$/g, ''),
     ),
   ];
-  return requests.map((request) =>
-    request.startsWith('.')
-      ? relative(root, join(root, dirname(path), request)).replaceAll('\\', '/')
-      : request,
-  );
+  return requests.map((request) => importedPath(path, request));
+}
+
+/** Resolves an import in the file at `path`, to a path from the root or a package's name. */
+export function importedPath(path: string, request: string): string {
+  return request.startsWith('.')
+    ? relative(root, join(root, dirname(path), request)).replaceAll('\\', '/')
+    : request;
 }

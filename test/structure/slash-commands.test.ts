@@ -9,7 +9,7 @@ import { textsIn } from './shown-commands.ts';
  * names.
  */
 const sources = readSources('src', 'commands').filter(
-  ({ path }) => !/^src\/(?:config|init|terminal)\//.test(path),
+  ({ path }) => !['src/config/', 'src/init/', 'src/terminal/'].some((folder) => path.startsWith(folder)),
 );
 
 function textsOf({ parsed }: Source): readonly string[] {

@@ -18,6 +18,8 @@ const defaultRelease: Release = { product: 'openbao', version: '2.6.2' };
 export interface ReplicaState {
   readonly name: string;
   sealed: boolean;
+  /** Whether it was removed from Raft. It then stays sealed. */
+  removed: boolean;
   submittedKeys: Set<string>;
   nonce: string;
 }
@@ -41,6 +43,7 @@ export class Replicas {
     this.all = Array.from({ length: count }, (_, index) => ({
       name: `vault-${index}`,
       sealed: false,
+      removed: false,
       submittedKeys: new Set<string>(),
       nonce: '',
     }));
@@ -71,10 +74,16 @@ export class Replicas {
     this.#elect();
   }
 
+  /** A node that learns of its removal seals itself. Only HashiCorp Vault does that. */
+  remove(name: string): void {
+    this.find(name).removed = true;
+    this.seal(name);
+  }
+
   /** Unseals a node as if enough unseal keys had been submitted. */
   unseal(name: string): void {
     const replica = this.find(name);
-    replica.sealed = false;
+    replica.sealed = replica.removed;
     replica.submittedKeys.clear();
     this.#elect();
   }
@@ -101,7 +110,7 @@ export class Replicas {
 
   #elect(): void {
     const available = this.all.filter(({ sealed }) => !sealed);
-    const quorum = available.length > this.all.length / 2;
+    const quorum = available.length > this.all.filter(({ removed }) => !removed).length / 2;
     const still = available.find(({ name }) => name === this.#active);
     const next = quorum ? (still ?? available[0])?.name : undefined;
     if (next === this.#active) return;
@@ -112,7 +121,7 @@ export class Replicas {
   }
 
   sealStatus(name: string): object {
-    const { sealed, submittedKeys, nonce } = this.find(name);
+    const { sealed, removed, submittedKeys, nonce } = this.find(name);
     return {
       type: 'shamir',
       initialized: true,
@@ -127,6 +136,7 @@ export class Replicas {
       ...(sealed ? {} : { cluster_name: this.#clusterName, cluster_id: this.#clusterId }),
       recovery_seal: false,
       storage_type: 'raft',
+      ...(this.release.product === 'hashicorp' && { removed_from_cluster: removed }),
     };
   }
 
@@ -148,7 +158,8 @@ export class Replicas {
 
   /** Returns sys/storage/raft/autopilot/state. A sealed node is out of contact and receives no log entries. */
   autopilot(): object {
-    const servers = this.all.map(({ name, sealed }) => ({
+    const peers = this.all.filter(({ removed }) => !removed);
+    const servers = peers.map(({ name, sealed }) => ({
       id: name,
       name,
       address: this.#addressOf(name).replace(/^https?:\/\//, ''),
@@ -174,16 +185,17 @@ export class Replicas {
   }
 
   health(name: string): { readonly status: number; readonly body: object } {
-    const { sealed } = this.find(name);
+    const { sealed, removed } = this.find(name);
     const standby = this.#active !== name;
+    const status = sealed ? 503 : standby ? 429 : 200;
     return {
-      status: sealed ? 503 : standby ? 429 : 200,
+      status: removed ? 530 : status,
       body: {
         initialized: true,
         sealed,
         standby,
         performance_standby: false,
-        ...(this.release.product === 'hashicorp' && { enterprise: false }),
+        ...(this.release.product === 'hashicorp' && { enterprise: false, removed_from_cluster: removed }),
         server_time_utc: Math.floor(Date.now() / 1000),
         version: this.release.version,
         ...(sealed ? {} : { cluster_name: this.#clusterName, cluster_id: this.#clusterId }),

@@ -291,6 +291,7 @@ function handlePublicSys(
 
 function unseal(replicas: Replicas, name: string, body: Readonly<Record<string, unknown>>): Reply {
   const { key, reset } = body;
+  if (replicas.find(name).removed) return refuse(500, 'node was removed from a HA cluster');
   if (reset === true) replicas.reset(name);
   else if (typeof key !== 'string' || !/^[A-Za-z0-9+/]{20,}={0,2}$/.test(key)) {
     return refuse(400, "'key' must be a valid hex or base64 string");

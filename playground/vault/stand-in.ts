@@ -45,6 +45,8 @@ export interface VaultStandIn {
   expireTokens(): void;
   seal(replica: string): void;
   unseal(replica: string): void;
+  /** Like `raft remove-peer`. */
+  removePeer(replica: string): void;
   /** Returns the names of the sealed nodes. */
   sealed(): readonly string[];
   /** All paths in the mount `kv`. */
@@ -162,6 +164,7 @@ function handleOf(server: VaultServer): Omit<VaultStandIn, keyof Addresses> {
     expireTokens: () => server.tokens.expireAll(),
     seal: (name) => server.replicas.seal(name),
     unseal: (name) => server.replicas.unseal(name),
+    removePeer: (name) => server.replicas.remove(name),
     sealed: () => server.replicas.all.filter(({ sealed }) => sealed).map(({ name }) => name),
     forSync: vaultForSync(server.mounts, server.database, () =>
       server.replicas.all.every(({ sealed }) => sealed),

@@ -7,7 +7,7 @@
 
 import { locateName, noFocus } from '../core/names/locate.ts';
 import type { ClusterName } from '../core/names/names.ts';
-import { type SyncProblem, storeGroupOf } from '../ports/sync-health.ts';
+import { isStopped, type SyncProblem, storeGroupOf } from '../ports/sync-health.ts';
 import { clusterOfFailure, withQualifiedMembers, withUnreachableFailures } from './failure/clusters.ts';
 import { type FailureState, updateFailures } from './failure/incidents.ts';
 import type { ObservedFailures } from './failure/observe.ts';
@@ -74,10 +74,12 @@ export function decideSync(
   const open = new Set(unresolvedLinks(sample.state).map(({ link }) => link.part));
   const mounts = sample.seen.map((mount) => {
     const outage = vaultOutage(chain, mount.vault);
+    // Until Vault has a leader, nobody knows which data it will have.
+    const hasNoLeader = chain.vaults.get(mount.vault)?.state.leaderlessSince !== undefined;
     const { state, failing } = chain.mounts.get(mount.id) ?? {};
     const hasOtherAlert = (problem: SyncProblem): boolean => {
       // Repairing External Secrets or a store would let a sync overwrite the only copies.
-      if (chain.hasDataLoss) return true;
+      if (chain.hasDataLoss || (hasNoLeader && isStopped(problem))) return true;
       // A Vault that hangs holds up the refreshes, and one that is down fails the stores.
       if (problem.code !== 'store-not-ready') return problem.code === 'overdue' && outage === 'everything';
       if (outage === 'everything' || (outage === 'login' && problem.login.method === 'kubernetes'))

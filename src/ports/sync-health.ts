@@ -107,6 +107,11 @@ export function isAboutWebhook({ code }: Pick<SyncProblem, 'code'>): boolean {
   return code === 'webhook-down' || code === 'webhook-failing';
 }
 
+/** Whether someone has scaled the controller to zero, as the runbooks for a restore ask. */
+export function isStopped(problem: SyncProblem): boolean {
+  return problem.code === 'controller-down' && problem.deployment.isScaledDown;
+}
+
 /** Identifies the broken part. A controller that is down and one that misses refreshes are the same part. */
 export function brokenPartOf(problem: SyncProblem): string {
   const { code, cluster = '' } = problem;

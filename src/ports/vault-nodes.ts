@@ -29,6 +29,10 @@ export const deadNodeAdvice: readonly Inline[] = [
   '. See docs/runbooks/lost-node.md.',
 ];
 
+export function removedAdvice(name: string): string {
+  return `${name} was removed from the Raft cluster, so it can’t be unsealed. Once the other nodes have a leader, give it an empty volume and join it again. See docs/runbooks/lost-node.md#the-node-was-removed-from-raft.`;
+}
+
 export function joinAdvice(name: string, address: string, leaderAddress: string): readonly Inline[] {
   const pod = podTarget(address);
   return [

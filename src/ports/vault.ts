@@ -308,6 +308,8 @@ export interface Replica {
   readonly sealedNamespace?: string;
   /** Set if the node is sealed until it gets the old seal's keys with `-migrate`. It has no `unsealKey` until then. */
   readonly isMigrating?: boolean;
+  /** Set if the node is sealed because it was removed from Raft. No key unseals it, so it has no `unseal` or `unsealKey`. */
+  readonly isRemoved?: boolean;
   /** Whether a standby has lost its connection to the active node. Absent if that isn't known. */
   readonly isCutOff?: boolean;
   /** The last entry of an unsealed node's Raft log. */

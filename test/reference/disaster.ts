@@ -1,5 +1,6 @@
 /** Tests the loss of all of Vault's volumes, and docs/runbooks/restore.md from start to end. */
 
+import { join } from 'node:path';
 import { expect } from 'vitest';
 import { until } from '../servers/until.ts';
 import { commandIn, enterKeys, readRunbook } from './instructions.ts';
@@ -11,26 +12,34 @@ export async function disaster(setup: Setup): Promise<void> {
   const { person, web, wiki } = setup;
   const secrets = () => person.type(`kubectl get secrets -n apps -o jsonpath='{.items[*].data}'`);
   const loseAllVolumes = () => Promise.all(nodes.map((node) => restartEmpty(setup, node)));
+  const generated = () =>
+    person.type(
+      `kubectl get secrets -n apps generated-on-change generated-once -o jsonpath='{.items[*].data}'`,
+    );
+  await person.type(`kubectl apply -f '${join(import.meta.dirname, 'generators.yaml')}'`);
+  const passwords = await until(generated, { what: 'the generated passwords', pollMs: 2_000 });
   await expectGreen(setup, '/vault snapshot');
   const rotated = await expectGreenRotation(setup);
   const before = await secrets();
 
   const alerts = watchAlerts(setup);
   await loseAllVolumes();
-  await alerts.announce(/^🔴 Vault is not initialised/);
+  const first = await alerts.announce(/^🔴 Vault is not initialised/);
   const later = watchAlerts(setup);
   await initialise(setup);
   const alert = await later.announce(/^🔴 Vault was replaced or initialised again/);
   const runbook = await readRunbook('restore');
-  expect(commandIn(alert, /kubectl /)).toBe(commandIn(runbook, /kubectl scale/));
+  for (const each of [first, alert])
+    expect(commandIn(each, /kubectl /)).toBe(commandIn(runbook, /kubectl scale/));
   await findRoles(setup);
-  expect(alerts.all().join('\n')).not.toContain('✅');
+  expect(alerts.all().join('\n')).not.toMatch(/✅|requires 0 keys/);
 
   await followRunbook(setup, runbook, loseAllVolumes);
   expect(await secrets()).toBe(before);
   expect([await web.valueInVault(), await wiki.valueInVault()]).toEqual([rotated, wiki.initialValue]);
   await expectGreenRotation(setup);
   await alerts.allClear();
+  expect(await generated()).toBe(passwords);
   await until(() => expectGreen(setup, '/vault status').then(() => true), {
     what: 'three voters',
     pollMs: 5_000,

@@ -18,7 +18,8 @@ const scenarios = {
   'a node returns with an empty volume': emptyNode,
   'the active pod’s node dies': deadActiveNode,
   'a power cut': powerCut,
-  'every volume is lost, and a value that is newer than the snapshot survives': disaster,
+  'every volume is lost, and a generated password and a value that is newer than the snapshot survive':
+    disaster,
   'a migration to auto-unseal, which later stops working': autoUnseal,
 };
 

@@ -12,7 +12,12 @@ import { isWorking, needsUnsealKeys } from '../../../src/incidents/seal/state.ts
 import { describeImpact, describeOutage, describeProblem } from '../../../src/incidents/seal/wording.ts';
 import type { Store, SyncedSecret } from '../../../src/ports/secret-sync.ts';
 import { formatStoreName, readsFromStore } from '../../../src/ports/stores.ts';
-import { describeSyncImpact, describeSyncProblem, syncAdvice } from '../../../src/ports/sync-health.ts';
+import {
+  describeSyncImpact,
+  describeSyncProblem,
+  isStopped,
+  syncAdvice,
+} from '../../../src/ports/sync-health.ts';
 import type { RaftPeer, RaftStatus, Replica, VaultSession } from '../../../src/ports/vault.ts';
 import { isLoginFault } from '../../../src/ports/vault-health.ts';
 import {
@@ -139,8 +144,10 @@ function minorTitleOf({
 
 /** While Vault is down, stores and refreshes fail because of that, and need no advice of their own. */
 function syncLines(vault: VaultStatus): readonly Text[] {
+  const hasLeader = vault.replicas.some(({ state }) => state === 'active');
   return vault.outages.flatMap(({ problem, secrets }) => {
-    if (!isAvailable(vault) && (problem.code === 'store-not-ready' || problem.code === 'overdue')) return [];
+    const isExpected = problem.code === 'store-not-ready' || problem.code === 'overdue';
+    if ((isExpected && !isAvailable(vault)) || (isStopped(problem) && !hasLeader)) return [];
     const summary = `${capitalise(describeSyncProblem(problem))}. ${describeSyncImpact(problem, secrets.length)} `;
     const isListed = problem.code === 'store-not-ready' && vault.outages.length === 1;
     return [[...(isListed ? [] : [summary]), ...syncAdvice(problem)]];
@@ -148,9 +155,9 @@ function syncLines(vault: VaultStatus): readonly Text[] {
 }
 
 /** Returns a table row that is narrow enough for a phone. */
-function rowOf({ name, state, unseal }: Replica, raft: RaftStatus): readonly string[] {
+function rowOf({ name, state, unseal, isRemoved }: Replica, raft: RaftStatus): readonly string[] {
   const shares = unseal === undefined ? '' : ` (${unseal.given} of ${unseal.needed} keys)`;
-  return [name, `${state}${shares}`, describePeer(peerOf(name, raft))];
+  return [name, `${state}${shares}`, isRemoved ? 'removed' : describePeer(peerOf(name, raft))];
 }
 
 function unreachableLine({ name, address, state, why }: Replica): readonly string[] {

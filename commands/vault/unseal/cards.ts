@@ -5,7 +5,7 @@ import type { Action, Card, Text } from '../../../src/core/cards/card.ts';
 import { plural } from '../../../src/core/text.ts';
 import { joinNames } from '../../../src/incidents/incident.ts';
 import { instructions } from '../../../src/incidents/seal/cards.ts';
-import { needsUnsealKeys } from '../../../src/incidents/seal/state.ts';
+import { canBeUnsealed, needsUnsealKeys } from '../../../src/incidents/seal/state.ts';
 import {
   describeOutage,
   describeProblem,
@@ -14,10 +14,6 @@ import {
 } from '../../../src/incidents/seal/wording.ts';
 import { type Replica, unsealCommand } from '../../../src/ports/vault.ts';
 import { migrationAdvice } from '../../../src/ports/vault-nodes.ts';
-
-export function isSealed({ state }: Replica): boolean {
-  return state === 'sealed';
-}
 
 /** Red if Vault can't serve secrets, as in the alert. */
 function stateOf(all: readonly Replica[]): Card['state'] {
@@ -102,6 +98,6 @@ export function guideCard(replicas: readonly Replica[], all: readonly Replica[])
       'A node is unsealed once enough keys have been entered. Never pass a key as an argument or paste it into a chat.',
     ],
     actions: [checkAgainButton],
-    details: replicas.filter((each) => !isSealed(each)).map((each) => `${describeReplica(each)}.`),
+    details: replicas.filter((each) => !canBeUnsealed(each)).map((each) => `${describeReplica(each)}.`),
   };
 }

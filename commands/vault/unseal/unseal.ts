@@ -6,11 +6,11 @@ import { targetCommandsInCard } from '../../../src/core/cards/commands.ts';
 import { ChatelaineError } from '../../../src/core/errors.ts';
 import { quote } from '../../../src/core/sanitize.ts';
 import { defineCommand } from '../../../src/dispatcher/command.ts';
-import { needsUnsealKeys } from '../../../src/incidents/seal/state.ts';
+import { canBeUnsealed, needsUnsealKeys } from '../../../src/incidents/seal/state.ts';
 import { sealedNamespaceOf } from '../../../src/incidents/seal/wording.ts';
 import type { Replica } from '../../../src/ports/vault.ts';
 import { combineVaultCards, selectVaults, vaultArgument } from '../select-vaults.ts';
-import { autoUnsealCard, guideCard, isSealed, namespaceCard, nothingToUnseal } from './cards.ts';
+import { autoUnsealCard, guideCard, namespaceCard, nothingToUnseal } from './cards.ts';
 
 const schema = z.object({
   replica: z.string().min(1).max(63).optional().meta({
@@ -72,7 +72,7 @@ function unsealCard(requested: readonly Replica[], all: readonly Replica[]): Car
   const namespace = sealedNamespaceOf(requested);
   if (namespace !== undefined) return namespaceCard(namespace, requested);
   if (requested.some(needsUnsealKeys)) return guideCard(requested, all);
-  return requested.some(isSealed) ? autoUnsealCard(requested, all) : nothingToUnseal(requested, all);
+  return requested.some(canBeUnsealed) ? autoUnsealCard(requested, all) : nothingToUnseal(requested, all);
 }
 
 function unknownReplica(name: string, all: readonly Replica[]): ChatelaineError {

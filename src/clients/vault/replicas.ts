@@ -62,7 +62,7 @@ async function fetchReplica(
     version,
     clusterName,
     clusterId: seal.cluster_id,
-    unsealKey: seal.sealed && seal.migration ? undefined : unsealKeyOf(seal),
+    unsealKey: seal.sealed && (seal.migration || seal.removed_from_cluster) ? undefined : unsealKeyOf(seal),
     ...replicaState(seal, leaderResponse),
   };
 }
@@ -70,9 +70,9 @@ async function fetchReplica(
 function replicaState(
   seal: z.infer<typeof SealStatus>,
   leaderResponse: HttpResponse,
-): Pick<Replica, 'state' | 'unseal' | 'isMigrating' | 'raftIndex' | 'why'> {
+): Pick<Replica, 'state' | 'unseal' | 'isMigrating' | 'isRemoved' | 'raftIndex' | 'why'> {
   if (!seal.initialized) return { state: 'uninitialised' };
-  if (seal.sealed) return { state: 'sealed', ...keysAwaited(seal) };
+  if (seal.sealed) return sealedState(seal);
   const leader = Leader.safeParse(leaderResponse.body).data;
   if (leaderResponse.status !== 200 || leader === undefined) {
     return { state: 'unreachable', why: 'is unsealed, but didn’t report whether it is active' };
@@ -83,11 +83,16 @@ function replicaState(
   };
 }
 
-function keysAwaited(seal: z.infer<typeof SealStatus>): Pick<Replica, 'unseal' | 'isMigrating'> {
+function sealedState(
+  seal: z.infer<typeof SealStatus>,
+): Pick<Replica, 'state' | 'unseal' | 'isMigrating' | 'isRemoved'> {
+  if (seal.removed_from_cluster) return { state: 'sealed', isRemoved: true };
   const unseal = { given: seal.progress, needed: seal.t, of: seal.n };
-  if (seal.migration) return { unseal, isMigrating: true };
+  if (seal.migration) return { state: 'sealed', unseal, isMigrating: true };
   // With auto-unseal, Vault's numbers refer to recovery keys, which can't unseal it.
-  return seal.recovery_seal ? {} : { unseal };
+  if (seal.recovery_seal) return { state: 'sealed' };
+  // During `operator init`, Vault calls itself initialised before it has any unseal keys.
+  return seal.t === 0 ? { state: 'uninitialised' } : { state: 'sealed', unseal };
 }
 
 const unsealKeys: Readonly<Record<string, string>> = {

@@ -84,6 +84,7 @@ export const SealStatus = z.object({
   type: z.string().max(64).catch(''),
   recovery_seal: z.boolean().catch(false),
   migration: z.boolean().catch(false),
+  removed_from_cluster: z.boolean().catch(false),
 });
 
 /** OpenBao 2.6 and later omit `is_self` when it is false. */

@@ -57,10 +57,12 @@ export class ServingCheck {
     if (!isInDoubt || answer !== 'served') return replicas;
     // A standby that serves reads answers the probe even without a leader, so only a write shows that there is one.
     if (replicas.some(standbyServesReads) && (await this.#failsWrites(signal))) return replicas;
-    return replicas.map(({ unseal: _unseal, isMigrating: _isMigrating, why: _why, ...each }) => ({
-      ...each,
-      state: 'active',
-    }));
+    return replicas.map(
+      ({ unseal: _unseal, isMigrating: _isMigrating, isRemoved: _isRemoved, why: _why, ...each }) => ({
+        ...each,
+        state: 'active',
+      }),
+    );
   }
 
   async #answer(mayReuse: boolean, caller: AbortSignal): Promise<Answer> {

@@ -76,7 +76,7 @@ export function restartLines(health: readonly SyncHealth[]): readonly Text[] {
   ];
 }
 
-function scaleLines(health: readonly SyncHealth[], replicas: 0 | 1): readonly Text[] {
+export function scaleLines(health: readonly SyncHealth[], replicas: 0 | 1): readonly Text[] {
   const clusters = health.length === 0 ? [{}] : uniqueBy(health, ({ cluster = '' }) => cluster);
   return clusters.flatMap((each) => scaleControllerCommands(each, replicas));
 }

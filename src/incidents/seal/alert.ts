@@ -3,13 +3,13 @@
 import type { Card } from '../../core/cards/card.ts';
 import type { Actor } from '../../core/names/names.ts';
 import type { Vault } from '../../ports/vault.ts';
-import { noAllClearCard } from '../data/cards.ts';
+import { noAllClearCard, scaleLines } from '../data/cards.ts';
 import type { DataGuard } from '../data/guard.ts';
 import type { DataMount } from '../data/observe.ts';
 import { type ChangeSource, pastSealOutage, withInterruptedChanges } from '../interrupted.ts';
 import { Monitor } from '../monitor.ts';
 import { type SharedMonitorOptions, withVaultAndCluster } from '../monitor-options.ts';
-import { duplicateSealCard, sealCard, sealEntryCard } from './cards.ts';
+import { duplicateSealCard, type SealCardOptions, sealCard, sealEntryCard } from './cards.ts';
 import { type Observation, updateSeals } from './incidents.ts';
 import { VaultObserver, type VaultSources } from './observe.ts';
 import { reconcileSeals } from './reconcile.ts';
@@ -36,7 +36,15 @@ export function monitorSeals(
 ): { readonly monitor: Monitor<SealState, Observation>; readonly observer: VaultObserver } {
   const { mention, cluster } = vault;
   const observer = new VaultObserver(vault);
-  const wording = { mention, addresses: observer.addresses, stableMs: options.rules.stableMs };
+  const wording = (): SealCardOptions => ({
+    mention,
+    addresses: observer.addresses,
+    stopCommands: scaleLines(
+      vault.mounts.flatMap(({ secretSync }) => secretSync.syncHealth()),
+      0,
+    ),
+    stableMs: options.rules.stableMs,
+  });
   const named = (card: Card): Card => withVaultAndCluster(card, vault.shownName, options);
   const monitor = new Monitor<SealState, Observation>({
     ...options,
@@ -58,7 +66,7 @@ export function monitorSeals(
         named(
           data.isLost && incident.calmSince !== undefined
             ? noAllClearCard
-            : sealCard(state, incident, { ...wording, unreachable: cluster.health().unreachable }),
+            : sealCard(state, incident, { ...wording(), unreachable: cluster.health().unreachable }),
         ),
       complete: (card, incident, call) =>
         withInterruptedChanges(card, data.isLost ? undefined : pastSealOutage(incident), vault.mounts, call),
@@ -66,7 +74,7 @@ export function monitorSeals(
         named(
           data.isLost && entry.state === 'success'
             ? noAllClearCard
-            : sealEntryCard(entry, state, { ...wording, at }),
+            : sealEntryCard(entry, state, { ...wording(), at }),
         ),
       duplicate: (incident) => named(duplicateSealCard(incident)),
     },

@@ -27,6 +27,7 @@ import {
   initCommand,
   joinAdvice,
   migrationAdvice,
+  removedAdvice,
 } from '../../ports/vault-nodes.ts';
 import { duplicateCard, lateLine, timelineCard } from '../cards.ts';
 import { type Entry, joinNames } from '../incident.ts';
@@ -38,6 +39,7 @@ import {
   stillFailingTitle,
 } from '../resync/wording.ts';
 import {
+  canBeUnsealed,
   isWorking,
   needsUnsealKeys,
   type Resync,
@@ -64,6 +66,8 @@ export interface SealCardOptions {
    * URLs come from the configuration, never from the stored state.
    */
   readonly addresses: ReadonlyMap<string, string>;
+  /** The commands that stop External Secrets. */
+  readonly stopCommands?: readonly Text[] | undefined;
   /** How long all Vault nodes must be healthy before the incident ends. */
   readonly stableMs: number;
   /** The clusters that use this Vault, but that the bot can't watch right now. */
@@ -175,12 +179,15 @@ function describeRedundancy({ replicas, leaderlessSince }: SealState): string {
     : `Vault is still serving secrets, and can tolerate the loss of ${spare} more of its nodes.`;
 }
 
+type AdviceOptions = Pick<SealCardOptions, 'addresses' | 'stopCommands'>;
+
 /** Says who has to do what first, with the exact command. */
 export function instructions(
   replicas: readonly BrokenReplica[],
   people: readonly Actor[],
-  { addresses, fault }: Pick<SealCardOptions, 'addresses'> & { readonly fault?: VaultFault | undefined },
+  options: AdviceOptions & { readonly fault?: VaultFault | undefined },
 ): readonly Text[] {
+  const { addresses, fault } = options;
   const names = people.flatMap((person): Inline[] => [{ person }, ' ']);
   if (fault !== undefined) {
     const address = addresses.get(replicas.find(({ state }) => state === 'active')?.name ?? '');
@@ -192,7 +199,7 @@ export function instructions(
   if (sealedNamespaceOf(replicas) !== undefined) return [[...names, unsealNamespaceAdvice]];
   return [
     ...(unsealLines(replicas, { names, people: people.length }, addresses) ??
-      adviceWithoutKeys(replicas, names, addresses)),
+      adviceWithoutKeys(replicas, names, options)),
     ...deadNodeLines(replicas, addresses),
   ];
 }
@@ -235,10 +242,15 @@ function rejoinLines(
   addresses: SealCardOptions['addresses'],
 ): readonly (readonly Inline[])[] {
   const leader = addresses.get(replicas.find(({ state }) => state === 'active')?.name ?? '');
+  const removed = replicas.flatMap(({ name, isRemoved }) => (isRemoved ? [[removedAdvice(name)]] : []));
   if (leader === undefined)
-    return replicas.some(({ state }) => state === 'uninitialised') ? [[cannotJoinAdvice]] : [];
+    return [
+      ...removed,
+      ...(replicas.some(({ state }) => state === 'uninitialised') ? [[cannotJoinAdvice]] : []),
+    ];
   const cutOff = replicas.find(({ isCutOff }) => isCutOff);
   return [
+    ...removed,
     ...replicas.flatMap(({ name, state }) => {
       const address = addresses.get(name);
       return state === 'uninitialised' && address !== undefined ? [joinAdvice(name, address, leader)] : [];
@@ -251,8 +263,9 @@ function rejoinLines(
 function adviceWithoutKeys(
   replicas: readonly BrokenReplica[],
   names: readonly Inline[],
-  addresses: SealCardOptions['addresses'],
+  options: AdviceOptions,
 ): readonly Text[] {
+  const { addresses } = options;
   const certificate = rejectedCertificateOf(replicas);
   if (certificate !== undefined) return [[...names, certificateAdvice[certificate]]];
   if (replicas.every(({ state }) => state === 'standby'))
@@ -260,7 +273,7 @@ function adviceWithoutKeys(
   const key = autoUnsealLine(replicas);
   if (key !== undefined)
     return [[...names, key], ...exitLines(replicas), ...restartLines(replicas, addresses)];
-  if (replicas.every(({ state }) => state === 'uninitialised')) return emptyStorageLines(names, addresses);
+  if (replicas.every(({ state }) => state === 'uninitialised')) return emptyStorageLines(names, options);
   const rejoin = rejoinLines(replicas, addresses);
   const isExplained = rejoin.length > 0 && !replicas.some(({ state }) => state === 'unreachable');
   const [first = [], ...rest] = isExplained ? rejoin : [troubleshootingLine(replicas, addresses), ...rejoin];
@@ -286,7 +299,7 @@ function restartLines(
   addresses: SealCardOptions['addresses'],
 ): readonly Text[] {
   const pods = replicas
-    .filter(({ state }) => state === 'sealed' || state === 'unreachable')
+    .filter((node) => canBeUnsealed(node) || node.state === 'unreachable')
     .flatMap(({ name }) => podTarget(addresses.get(name) ?? '') ?? [])
     .filter(({ name }) => !name.startsWith('svc/'));
   const [first] = pods;
@@ -299,32 +312,29 @@ function restartLines(
 }
 
 /**
- * Returns the advice for a Vault whose storage is empty: initialise it only if it is new. Threat: someone sees an
- * empty Vault at night and initialises it, abandoning data that could still be recovered.
+ * Returns the advice for a Vault whose storage is empty. Threat: someone sees an empty Vault at night and initialises
+ * it, abandoning data that could still be recovered. A Job may do that too, so External Secrets is stopped first.
  */
 function emptyStorageLines(
   names: readonly Inline[],
-  addresses: SealCardOptions['addresses'],
+  { addresses, stopCommands = [] }: AdviceOptions,
 ): readonly Text[] {
   const [address = ''] = addresses.values();
   const pod = podTarget(address);
-  const last = 'or restore a snapshot.';
-  if (pod === undefined)
-    return [
-      [...names, 'Vault’s storage is empty. Initialise it only if this is a new installation.'],
-      `If Vault held secrets before, don’t initialise it. Instead, reattach its old volumes, ${last}`,
-    ];
+  const onlyIfNew = 'Initialise Vault only if this is a new installation';
   return [
     [
       ...names,
-      'Vault’s storage is empty. Initialise it only if this is a new installation: ',
-      initCommand(address),
+      'Vault’s storage is empty. If it held secrets before, don’t initialise it. The Kubernetes Secrets may have the only copies, so stop External Secrets now, and keep Flux or Argo CD from starting it again',
+      stopCommands.length === 0 ? '.' : ':',
     ],
+    ...stopCommands,
     [
-      'If Vault held secrets before, don’t initialise it. Instead, reattach its old volumes (',
-      shell`kubectl get pvc -n ${pod.namespace}`,
-      ` lists them), ${last}`,
+      'Then reattach Vault’s old volumes',
+      ...(pod === undefined ? [] : [' (', shell`kubectl get pvc -n ${pod.namespace}`, ' lists them)']),
+      ', or follow docs/runbooks/restore.md.',
     ],
+    pod === undefined ? `${onlyIfNew}.` : [`${onlyIfNew}: `, initCommand(address)],
   ];
 }
 
@@ -362,7 +372,15 @@ function describeHoldersNeeded(replica: BrokenReplica, people: number): string {
 
 type BrokenReplica = Pick<
   Replica,
-  'name' | 'state' | 'unseal' | 'unsealKey' | 'sealedNamespace' | 'certificate' | 'isMigrating' | 'isCutOff'
+  | 'name'
+  | 'state'
+  | 'unseal'
+  | 'unsealKey'
+  | 'sealedNamespace'
+  | 'certificate'
+  | 'isMigrating'
+  | 'isRemoved'
+  | 'isCutOff'
 >;
 
 function keysEntered({ unseal }: BrokenReplica): number {
@@ -477,9 +495,9 @@ function syncActions({ failed }: Resync): readonly Action[] {
 export function sealEntryCard(
   entry: Entry,
   { replicas, fault }: SealState,
-  { at, mention, addresses }: Pick<SealCardOptions, 'mention' | 'addresses'> & { readonly at: number },
+  { at, mention, ...options }: AdviceOptions & Pick<SealCardOptions, 'mention'> & { readonly at: number },
 ): Card {
-  return timelineCard(entry, at, entry.mention ? instructions(replicas, mention, { addresses, fault }) : []);
+  return timelineCard(entry, at, entry.mention ? instructions(replicas, mention, { ...options, fault }) : []);
 }
 
 export function duplicateSealCard(incident: SealIncident): Card {

@@ -111,6 +111,7 @@ function observeReplica({ replicas }: SealState, replica: Replica, at: string): 
 
 function causesOf({
   isMigrating,
+  isRemoved,
   isCutOff,
   certificate,
   sealedNamespace,
@@ -118,6 +119,7 @@ function causesOf({
 }: Replica): Partial<ObservedReplica> {
   return {
     ...(isMigrating && { isMigrating }),
+    ...(isRemoved && { isRemoved }),
     ...(isCutOff && { isCutOff }),
     ...(certificate && { certificate }),
     ...(sealedNamespace === undefined ? {} : { sealedNamespace: sealedNamespace.slice(0, 300) }),

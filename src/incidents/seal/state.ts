@@ -15,6 +15,7 @@ export const ObservedReplica = z.strictObject({
   unseal: z.strictObject({ given: z.int(), needed: z.int(), of: z.int() }).optional(),
   unsealKey: z.string().max(100).optional(),
   isMigrating: z.boolean().optional(),
+  isRemoved: z.boolean().optional(),
   isCutOff: z.boolean().optional(),
   sealedNamespace: shortText.optional(),
   why: shortText.optional(),
@@ -121,11 +122,18 @@ export function isWorking({ state, isCutOff }: Pick<Replica, 'state' | 'isCutOff
 }
 
 /** Whether the node is waiting for unseal keys. A node with auto-unseal doesn't accept them. */
-export function needsUnsealKeys({ state, unsealKey, sealedNamespace }: UnsealableReplica): boolean {
-  return state === 'sealed' && unsealKey === undefined && sealedNamespace === undefined;
+export function needsUnsealKeys(node: UnsealableReplica): boolean {
+  return canBeUnsealed(node) && node.unsealKey === undefined && node.sealedNamespace === undefined;
 }
 
-export type UnsealableReplica = Pick<Replica, 'name' | 'state' | 'unsealKey' | 'sealedNamespace'>;
+export function canBeUnsealed({ state, isRemoved }: Pick<Replica, 'state' | 'isRemoved'>): boolean {
+  return state === 'sealed' && isRemoved !== true;
+}
+
+export type UnsealableReplica = Pick<
+  Replica,
+  'name' | 'state' | 'unsealKey' | 'sealedNamespace' | 'isRemoved'
+>;
 
 /** A broken login is the fault that takes longest to notice. */
 const maxFaultDelayMs = 5 * 60_000;

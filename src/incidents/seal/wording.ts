@@ -27,7 +27,7 @@ export function describeChange(
   const changes = after.replicas.flatMap((replica) => {
     const previous = before.replicas.find(({ name }) => name === replica.name);
     const change =
-      previous?.state === replica.state
+      previous && conditionOf(previous) === conditionOf(replica)
         ? describeConnectionChange(replica, previous)
         : describeReplicaChange(replica, previous?.state);
     return change === undefined ? [] : [{ name: replica.name, change }];
@@ -43,6 +43,15 @@ export function describeChange(
   return title === '' ? { title: outcome } : { title: outcome, line: `${title}.` };
 }
 
+/** A removed node calls itself sealed, but needs a different repair. */
+type Condition = ReplicaState | 'removed';
+
+function conditionOf({ state, isRemoved }: Pick<Replica, 'state' | 'isRemoved'>): Condition {
+  return isRemoved ? 'removed' : state;
+}
+
+const removedWords = ['was removed from the Raft cluster', 'were removed from the Raft cluster'] as const;
+
 const cutOffWords = ['is cut off from the leader', 'are cut off from the leader'] as const;
 
 function describeConnectionChange(
@@ -55,11 +64,13 @@ function describeConnectionChange(
 
 /** Describes a node's change, in the singular and the plural. */
 function describeReplicaChange(
-  { state }: ObservedReplica,
+  replica: ObservedReplica,
   previousState: ReplicaState | undefined,
 ): readonly [one: string, several: string] | undefined {
   const isBack = previousState === 'unreachable';
-  switch (state) {
+  switch (conditionOf(replica)) {
+    case 'removed':
+      return removedWords;
     case 'unreachable':
       return ['can’t be reached', 'can’t be reached'];
     case 'uninitialised':
@@ -72,18 +83,19 @@ function describeReplicaChange(
       if (previousState === 'sealed') return ['was unsealed', 'were unsealed'];
       if (isBack) return ['is reachable again', 'are reachable again'];
       // Only the new leader is reported, not the old one.
-      return state === 'active' ? ['is now the leader', 'are now leaders'] : undefined;
+      return replica.state === 'active' ? ['is now the leader', 'are now leaders'] : undefined;
   }
 }
 
 interface ReplicaStates {
   readonly replicas: readonly Pick<
     ObservedReplica,
-    'name' | 'state' | 'sealedNamespace' | 'certificate' | 'isCutOff'
+    'name' | 'state' | 'sealedNamespace' | 'certificate' | 'isCutOff' | 'isRemoved'
   >[];
 }
 
-const problemWords: readonly (readonly [ReplicaState, string, string])[] = [
+const problemWords: readonly (readonly [Condition, string, string])[] = [
+  ['removed', ...removedWords],
   ['sealed', 'is sealed', 'are sealed'],
   ['uninitialised', 'is not initialised', 'are not initialised'],
   ['unreachable', 'can’t be reached', 'can’t be reached'],
@@ -113,7 +125,7 @@ export function describeOutage(replicas: ReplicaStates['replicas'], fault?: Vaul
 }
 
 function describeMissingLeader(replicas: ReplicaStates['replicas']): string {
-  const has = (state: ReplicaState): boolean => replicas.some((each) => each.state === state);
+  const has = (state: ReplicaState): boolean => namesInState(replicas, state).length > 0;
   const namespace = sealedNamespaceOf(replicas);
   if (namespace !== undefined) return `The Vault namespace ${namespace} is sealed and can’t serve secrets`;
   if (mayBeActive(replicas)) return `${has('standby') ? 'The Vault leader' : 'Vault'} can’t be reached`;
@@ -144,18 +156,19 @@ export function mayAffectOnlyBot(replicas: ReplicaStates['replicas'], fault?: Va
   return !['requests-failing', 'requests-hanging', 'writes-failing'].includes(fault.cause);
 }
 
-function namesInState(replicas: ReplicaStates['replicas'], state: ReplicaState): readonly string[] {
-  return replicas.filter((replica) => replica.state === state).map(({ name }) => name);
+function namesInState(replicas: ReplicaStates['replicas'], state: Condition): readonly string[] {
+  return replicas.filter((replica) => conditionOf(replica) === state).map(({ name }) => name);
 }
 
 /** Returns text like `vault-1 is sealed: 1 of 3 unseal keys entered` or `vault-2 can’t be reached: it refused the connection`. */
-export function describeReplica({ name, state, unseal, why }: SeenReplica): string {
+export function describeReplica({ name, state, unseal, isRemoved, why }: SeenReplica): string {
+  if (isRemoved) return `${name} ${removedWords[0]}`;
   if (state === 'unreachable') return `${name} can’t be reached${why === undefined ? '' : `: it ${why}`}`;
   const progress = describeShares({ state, unseal });
   return `${name} is ${state.replace('uninitialised', 'not initialised').replace('standby', 'a standby')}${progress && `: ${progress}`}`;
 }
 
-type SeenReplica = Pick<Replica, 'name' | 'state' | 'unseal' | 'why'>;
+type SeenReplica = Pick<Replica, 'name' | 'state' | 'unseal' | 'isRemoved' | 'why'>;
 
 /** Returns text like `1 of 3 unseal keys entered`, or nothing unless the node is waiting for unseal keys. */
 export function describeShares({ state, unseal }: Pick<Replica, 'state' | 'unseal'>): string {

@@ -92,6 +92,20 @@ test.each([
   await expect.poll(() => t.cluster.looked).not.toEqual([]);
 });
 
+test('the alert for empty volumes says to stop External Secrets, and nothing says to start it', async () => {
+  const t = await open();
+  t.node.state = 'uninitialised';
+  await expect.poll(t.channel).toContain('Vault is not initialised');
+  expect(t.channel()).toContain('kubectl scale deployment/external-secrets -n external-secrets --replicas=0');
+  const deployment = { namespace: 'external-secrets', name: 'external-secrets', isScaledDown: true };
+  const outages = [{ problem: { code: 'controller-down', deployment }, secrets: [objectName(path)] }];
+  t.cluster.outages = outages;
+  await t.keepPolling();
+  expect(t.channel()).not.toContain('--replicas=1');
+  t.node.state = 'active';
+  await expect.poll(t.channel).toContain('--replicas=1');
+});
+
 test('the all-clear waits until the versions can be compared', async () => {
   const t = await open();
   const { metadata } = t.world;

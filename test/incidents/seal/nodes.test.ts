@@ -1,4 +1,5 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { startVault } from '../../../playground/vault/stand-in.ts';
 import type { Transport } from '../../../src/clients/http.ts';
 import { checkReplicas } from '../../../src/clients/vault/doctor/replicas.ts';
 import { checkForwarding } from '../../../src/clients/vault/forwarding.ts';
@@ -84,6 +85,25 @@ test('a pending seal migration asks for the old keys with -migrate', async () =>
 test('a node that has moved from auto-unseal to unseal keys asks for them', () => {
   const state = watch([nodes({ unsealKey: 'transit key' }), nodes({ state: 'sealed' })]);
   expect(alertOf(state)).toContain(`${inPod} unseal`);
+});
+
+test.each([false, true])('nobody is sent to unseal a removed node (auto-unseal: %s)', async (isAuto) => {
+  const vault = await startVault({ replicas: 3, release: { product: 'hashicorp', version: '2.0.1' } });
+  onTestFinished(() => vault.close());
+  vault.removePeer('vault-2');
+  const status = await (await fetch(`${vault.replicas[2]?.url}/v1/sys/seal-status`)).json();
+  const body = { ...status, recovery_seal: isAuto };
+  const [, , removed] = await fetchReplicas(nodes(), answering(200, body), signal);
+  for (const message of await messagesFor(nodes(removed, isAuto ? { unsealKey: 'KMS key' } : {}))) {
+    expect(message).toContain('vault-2 was removed from the Raft cluster, so it can’t be unsealed');
+    expect(message).not.toMatch(/operator unseal|How to unseal|auto-unseal|is sealed/);
+  }
+});
+
+test('a node that is being initialised doesn’t ask for 0 keys', async () => {
+  const body = { initialized: true, sealed: true, t: 0, n: 0, progress: 0 };
+  for (const message of await messagesFor(await fetchReplicas(nodes(), answering(200, body), signal)))
+    expect(message).toContain('docs/runbooks/restore.md');
 });
 
 test('an empty node is joined to the leader', async () => {

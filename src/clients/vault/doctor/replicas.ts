@@ -13,6 +13,7 @@ import {
   initCommand,
   joinAdvice,
   migrationAdvice,
+  removedAdvice,
 } from '../../../ports/vault-nodes.ts';
 import type { ReplicaAddress } from '../replicas.ts';
 import type { VaultConnection } from '../request.ts';
@@ -90,7 +91,8 @@ function checkReplica(replica: Replica, all: readonly Replica[]): readonly Findi
   return [];
 }
 
-function unsealAdvice({ name, address, unsealKey, isMigrating }: Replica): Text {
+function unsealAdvice({ name, address, unsealKey, isMigrating, isRemoved }: Replica): Text {
+  if (isRemoved) return removedAdvice(name);
   if (unsealKey !== undefined)
     return `This node auto-unseals with its ${unsealKey}. Check that key and the log of ${name}, then restart ${name}.`;
   return [

@@ -6,7 +6,7 @@ import { otherHolder } from '../../../src/delivery/inventory.ts';
 import { checkUrlOf } from '../../../src/discovery/entries.ts';
 import type { EntryProposal } from '../../../src/discovery/finding.ts';
 import { describeEvidence, describeWarning } from '../../../src/discovery/wording.ts';
-import { unsupportedPathHolder } from '../../../src/secrets/keys/unsupported-paths.ts';
+import { unsupportedPathHolder } from '../../../src/secrets/unsupported-holders.ts';
 import type { Scope } from '../policy/scope.ts';
 import { questionsIn } from './keys.ts';
 import type { KeyOverview } from './overview.ts';

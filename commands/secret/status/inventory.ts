@@ -25,7 +25,6 @@ import { staleCacheLinesBesideHolders } from '../../../src/ports/cluster.ts';
 import type { SyncedSecret } from '../../../src/ports/secret-sync.ts';
 import { isReconciled } from '../../../src/ports/workloads.ts';
 import { currentLocations } from '../../../src/secrets/current-locations.ts';
-import { unsupportedPathHolder } from '../../../src/secrets/keys/unsupported-paths.ts';
 import {
   hasRead,
   mayHaveReadStale,
@@ -33,6 +32,7 @@ import {
   type NewestVersion,
 } from '../../../src/secrets/newest-value.ts';
 import { withReading } from '../../../src/secrets/reading/reading.ts';
+import { unsupportedPathHolder } from '../../../src/secrets/unsupported-holders.ts';
 import { predictVersionEffects } from '../../../src/secrets/version-effects.ts';
 import { isBehind, mayHaveReloaded } from '../../../src/secrets/workload-values.ts';
 import type { Holder, HolderState, Inventory } from '../../../src/verdict/inventory.ts';

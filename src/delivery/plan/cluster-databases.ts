@@ -4,7 +4,8 @@ import { locate } from '../../core/names/locate.ts';
 import type { ClusterName, KeyName, VaultPath } from '../../core/names/names.ts';
 import type { KeyTree } from '../../ports/vault.ts';
 import type { PlanContext } from './context.ts';
-import { findDatabaseUsage, isSetInAnyDatabase, isSetInDatabase } from './database-usage.ts';
+import { findDatabaseUsage } from './database-usage.ts';
+import { isSetInAnyDatabase, isSetInDatabase } from './password-usage.ts';
 import { predictRecipients, type Recipients } from './recipients.ts';
 
 /**

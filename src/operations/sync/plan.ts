@@ -8,10 +8,10 @@ import type { PlanContext } from '../../delivery/plan/context.ts';
 import {
   type DatabaseUsage,
   findDatabaseUsage,
-  passwordKeys,
   planDatabaseUsers,
 } from '../../delivery/plan/database-usage.ts';
 import { unloadedClusters } from '../../delivery/plan/loading-clusters.ts';
+import { passwordKeys } from '../../delivery/plan/password-usage.ts';
 import { planDelivery } from '../../delivery/plan/plan.ts';
 import { keepsPreviousValue, mayRestart, type RestartMode } from '../../delivery/plan/restart-decision.ts';
 import { type DatabaseUserProgress, formatWorkload } from '../../delivery/state.ts';
@@ -32,7 +32,6 @@ import { findKeysAwaitingUse } from '../../secrets/key-state/read-replacements.t
 import { findUnverifiedAmbiguousPaths } from '../../secrets/keys/ambiguous-paths.ts';
 import { findUnverifiedFirstStart } from '../../secrets/keys/first-start.ts';
 import { findUnverifiedHashes } from '../../secrets/keys/hashes.ts';
-import { unsupportedPathHolder } from '../../secrets/keys/unsupported-paths.ts';
 import { planLeakedVersions, planRequestedDeletion } from '../../secrets/leaks/finish.ts';
 import type { Dated } from '../../secrets/metadata/dates.ts';
 import { databaseUserKey } from '../../secrets/metadata/seen-secrets.ts';
@@ -47,6 +46,7 @@ import {
 } from '../../secrets/newest-value.ts';
 import { findUnchangedBaseline } from '../../secrets/pending-passwords.ts';
 import { withReading } from '../../secrets/reading/reading.ts';
+import { unsupportedPathHolder } from '../../secrets/unsupported-holders.ts';
 import { findUnverifiedParsing } from '../../secrets/values/substitution.ts';
 import { predictVersionEffects } from '../../secrets/version-effects.ts';
 import {

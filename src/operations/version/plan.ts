@@ -6,8 +6,9 @@ import { formatObjectName, type KeyName, type VaultPath } from '../../core/names
 import { findOtherHolders } from '../../delivery/other-holders.ts';
 import { findUncheckedClusters } from '../../delivery/plan/cluster-databases.ts';
 import type { PlanContext } from '../../delivery/plan/context.ts';
-import { type DatabaseUsage, findDatabaseUsage, passwordKeys } from '../../delivery/plan/database-usage.ts';
+import { type DatabaseUsage, findDatabaseUsage } from '../../delivery/plan/database-usage.ts';
 import { findDeniedRestarts } from '../../delivery/plan/denied-restarts.ts';
+import { passwordKeys } from '../../delivery/plan/password-usage.ts';
 import type { RestartMode, RestartRules } from '../../delivery/plan/restart-decision.ts';
 import type { OtherHolder } from '../../delivery/state.ts';
 import {

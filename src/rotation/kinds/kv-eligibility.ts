@@ -2,7 +2,8 @@
 
 import type { KeyName } from '../../core/names/names.ts';
 import type { DatabaseContext } from '../../delivery/plan/database-trust.ts';
-import { findDatabaseUsage, locksOut } from '../../delivery/plan/database-usage.ts';
+import { findDatabaseUsage } from '../../delivery/plan/database-usage.ts';
+import { locksOut } from '../../delivery/plan/password-usage.ts';
 import type { VersionContext } from '../../operations/version/plan.ts';
 import type { Refusal } from '../../refusals/refusal.ts';
 import { findObstruction } from '../../secrets/answer/answer.ts';

@@ -1,7 +1,7 @@
 /** Collects the facts about the keys of a path. It makes no request. */
 
 import type { KeyName, VaultPath } from '../../core/names/names.ts';
-import { type DatabaseUsage, isSetInDatabase } from '../../delivery/plan/database-usage.ts';
+import { isSetInDatabase, type TrustedUsage } from '../../delivery/plan/password-usage.ts';
 import type { Ports } from '../../engine/operation.ts';
 import type { IssuerEntry } from '../../ports/issuers.ts';
 import type { LoginCheck } from '../../ports/login-checks.ts';
@@ -10,7 +10,7 @@ import type { KeyTree } from '../../ports/vault.ts';
 import { identifyKey } from '../../products/identify.ts';
 import { looksLikePrivateKey } from '../../products/private-keys.ts';
 import type { Refusal } from '../../refusals/refusal.ts';
-import { looksLikePasswordHash } from '../keys/hashes.ts';
+import { looksLikePasswordHash } from '../keys/hash-names.ts';
 import { issuerEntriesAt, keysOfEntry } from '../keys/issuer-entries.ts';
 import { loginChecksAt, usesKey } from '../keys/login-checks.ts';
 import type { UsagePorts } from '../keys/names-in-use.ts';
@@ -31,7 +31,7 @@ export interface KeysOfPath extends Pick<KnownFacts, 'target' | 'given' | 'hasFo
   readonly metadata: Dated;
   readonly tree: KeyTree;
   /** Finding them takes requests. Without them, only an earlier rotation shows that an operator sets a password. */
-  readonly databases?: DatabaseUsage | undefined;
+  readonly databases?: TrustedUsage | undefined;
 }
 
 /** What the cluster and the configuration say about a path. */
@@ -117,7 +117,7 @@ function confirmationOf(metadata: Dated, key: KeyName): KnownFacts['confirmed'] 
 }
 
 /** Refuses an operator's username, and a password that it would never set, which would block the restarts. */
-function findOperatorProblem(target: string, key: KeyName, { users }: DatabaseUsage): Refusal | undefined {
+function findOperatorProblem(target: string, key: KeyName, { users }: TrustedUsage): Refusal | undefined {
   const named = users.find(({ username }) => username.includes(key));
   if (named !== undefined) return { code: 'key-is-username', user: named };
   const user = users.find(({ password, updateBlocker }) => updateBlocker && password.includes(key));
@@ -130,7 +130,7 @@ function findOperatorProblem(target: string, key: KeyName, { users }: DatabaseUs
  */
 function findDatabaseProblem(
   { target, key, isNew }: Pick<KnownFacts, 'target' | 'key' | 'isNew'>,
-  { atStart }: DatabaseUsage,
+  { atStart }: TrustedUsage,
 ): Refusal | undefined {
   if (atStart.superuser.includes(key)) return { code: 'superuser-password', target, key };
   if (isNew) return undefined;

@@ -4,7 +4,7 @@ import { isRecoverable } from '../../core/async/interruption.ts';
 import { locate } from '../../core/names/locate.ts';
 import { formatObjectName } from '../../core/names/names.ts';
 import type { PlanContext } from '../../delivery/plan/context.ts';
-import { isSetInAnyDatabase } from '../../delivery/plan/database-usage.ts';
+import { isSetInAnyDatabase } from '../../delivery/plan/password-usage.ts';
 import { checkRegeneration } from '../../delivery/plan/regeneration.ts';
 import { clustersInRolloutOrder } from '../../delivery/rollout-order.ts';
 import { formatWorkload, isUnfinished } from '../../delivery/state.ts';

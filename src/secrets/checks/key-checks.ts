@@ -4,7 +4,7 @@ import type { KeyName } from '../../core/names/names.ts';
 import { quoteIfWord } from '../../core/text.ts';
 import { findClustersThatOnlyRead } from '../../delivery/plan/cluster-databases.ts';
 import type { PlanContext } from '../../delivery/plan/context.ts';
-import { isSetInAnyDatabase, isSetInDatabase } from '../../delivery/plan/database-usage.ts';
+import { isSetInAnyDatabase, isSetInDatabase } from '../../delivery/plan/password-usage.ts';
 import type { Refusal } from '../../refusals/refusal.ts';
 import { findObstruction, type KeyAnswer } from '../answer/answer.ts';
 import { isAppliedToDatabase } from '../answer/facts.ts';

@@ -1,4 +1,4 @@
-/** Recognises keys that hold the hash of a password, which a generated value can't replace. */
+/** Keeps a key unverified if a generated value has replaced the hash of a password. */
 
 import type { KeyName, VaultPath } from '../../core/names/names.ts';
 import { type OtherHolder, unverifiableHolder } from '../../delivery/state.ts';
@@ -8,19 +8,8 @@ import type { StoredEntries } from '../metadata/lists.ts';
 import { isFullyConfirmed } from '../metadata/locations.ts';
 import { readRecipe } from '../metadata/recipes.ts';
 import { findUnverifiedWrites } from '../metadata/unverified-writes.ts';
+import { looksLikePasswordHash } from './hash-names.ts';
 import { findNamesInUse } from './names-in-use.ts';
-
-const password = '(?:pass(?:word|wd)?|pwd?)';
-const algorithm = '(?:bcrypt|argon2(?:id)?)';
-
-/** A name such as `HASH_KEY` or `SECRET_HASH` is left out, because it usually holds a random value. */
-const hashName = new RegExp(
-  `(?:${password}(?:hash(?:ed)?|${algorithm})|(?:hashed|${algorithm})${password}|${algorithm}hash|htpasswd)$`,
-);
-
-export function looksLikePasswordHash(name: string): boolean {
-  return hashName.test(name.toLowerCase().replaceAll(/[^a-z\d]/g, ''));
-}
 
 export function findHashKeys(
   ports: Pick<Ports, 'secretSync' | 'workloads'>,

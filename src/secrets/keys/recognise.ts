@@ -4,7 +4,7 @@ import type { KeyName, VaultPath } from '../../core/names/names.ts';
 import type { KeyIdentity } from '../../products/identify.ts';
 import { looksLikePrivateKey } from '../../products/private-keys.ts';
 import { looksLikeEncryptionKey } from '../../products/refused-names.ts';
-import { looksLikePasswordHash } from './hashes.ts';
+import { looksLikePasswordHash } from './hash-names.ts';
 import { identifyKeys } from './identity.ts';
 import { findFirstStartKeys, findNamesInUse, type UsagePorts } from './names-in-use.ts';
 

@@ -3,9 +3,6 @@
 import { say } from '../../core/cards/message.ts';
 import type { ErrorDetails } from '../../core/errors.ts';
 import type { KeyName } from '../../core/names/names.ts';
-import { maxShownNameLength, type UnsupportedPath } from '../../core/reasons/unsupported-names.ts';
-import { quote } from '../../core/sanitize.ts';
-import { type OtherHolder, unverifiableHolder } from '../../delivery/state.ts';
 import {
   explainUnsupportedKeys,
   maySupplyKey,
@@ -38,10 +35,4 @@ export function explainUnknownKeys(
   return (
     explainUnsupportedKeys(reader, mount, keys) ?? { ...usual, next: say`${lines.join(' ')} ${usual.next}` }
   );
-}
-
-/** The holder has no namespace, because it stands for a path. */
-export function unsupportedPathHolder(path: UnsupportedPath): OtherHolder {
-  const name = quote(`${path.mount}/${path.path}`, maxShownNameLength);
-  return unverifiableHolder({ kind: '', name, reason: { code: 'unsupported-path', ...path } });
 }

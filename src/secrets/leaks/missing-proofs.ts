@@ -2,7 +2,8 @@
 
 import { KeyName, type VaultPath } from '../../core/names/names.ts';
 import type { PlanContext } from '../../delivery/plan/context.ts';
-import { findDatabaseUsage, isSetInDatabase } from '../../delivery/plan/database-usage.ts';
+import { findDatabaseUsage } from '../../delivery/plan/database-usage.ts';
+import { isSetInDatabase } from '../../delivery/plan/password-usage.ts';
 import type { UnprovenVersions } from '../../delivery/state.ts';
 import type { KeyPath } from '../../ports/vault.ts';
 import type { MissingProof } from '../key-state/proof.ts';

@@ -1,7 +1,7 @@
 /** Reads and writes the custom_metadata that says which version to roll back to, and what a rollback changes. */
 
 import { KeyName } from '../../core/names/names.ts';
-import type { ConsumerProgress, PodBaseline } from '../../delivery/state.ts';
+import type { EarlierHealth } from '../../core/reasons/pods.ts';
 import type { MetadataPatch, SecretMetadata } from '../../ports/vault.ts';
 import { readChanges } from './changes.ts';
 import { createdTimeOf, type Dated, readRotationTimes, restoredDatesPatch } from './dates.ts';
@@ -16,7 +16,16 @@ const healthyKey = 'chatelaine-healthy';
 /** The last rollback: `v9|v7` means that v9 was requested as a copy of v7. */
 const restoredKey = 'chatelaine-restored';
 
-export type PodsBefore = Pick<ConsumerProgress, 'before'>;
+interface PodBaseline {
+  /** Absent if the workload had no pods. */
+  readonly health?: EarlierHealth | undefined;
+  readonly lastStartAt: number;
+}
+
+/** A workload's pods before its Secret changed. */
+export interface PodsBefore {
+  readonly before?: PodBaseline | undefined;
+}
 
 /** Returns the newest earlier version on which the workloads are known to have worked. */
 export function findLastHealthyVersion({ custom, currentVersion }: Dated): number | undefined {

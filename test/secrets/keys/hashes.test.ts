@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { namesRenamedIn } from '../../../src/integrations/external-secrets/template/renames.ts';
-import { looksLikePasswordHash } from '../../../src/secrets/keys/hashes.ts';
+import { looksLikePasswordHash } from '../../../src/secrets/keys/hash-names.ts';
 import { externalSecret, workload } from '../../support/fake-cluster.ts';
 import { newestValue } from '../../support/fake-worker.ts';
 import { canary, openHarness } from '../../support/harness.ts';

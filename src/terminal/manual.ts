@@ -58,10 +58,9 @@ export function readManual(packageRoot: string, typed = 'docs'): string | undefi
   const spellings = [name, `docs/${name}`, `docs/${name}.md`, portable(relative(packageRoot, name))];
   const inRoot = rootPages.filter((page) => existsSync(join(packageRoot, page)));
   const file =
-    spellings.find((each) => files.includes(each)) ??
     inRoot.find((page) =>
       [page, `../${page}`, page.replace('.md', '')].some((each) => each.toLowerCase() === name.toLowerCase()),
-    );
+    ) ?? spellings.find((each) => files.includes(each));
   const read = (path: string): string => readPage(packageRoot, path);
   if (file !== undefined) return read(file);
   const inside = files

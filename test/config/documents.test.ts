@@ -93,13 +93,11 @@ function anchorsOf(text: string): readonly string[] {
   );
 }
 
-test('the README links to every page of the manual, and CONTRIBUTING.md to those for contributors', () => {
-  const readme = fileText('README.md');
-  const names = readdirSync(join(root, 'docs')).filter((name) => name.endsWith('.md'));
-  const current = names.filter((name) => movedTo(name) === undefined);
-  const contributing = fileText('CONTRIBUTING.md');
-  const listOf = (name) => (/^(benchmarks|design|internals|testing)\.md$/.test(name) ? contributing : readme);
-  expect(current.filter((name) => !listOf(name).includes(`(docs/${name})`))).toEqual([]);
+test('the index links to every page that hasn’t moved, and to no other', () => {
+  const linked = fileText('docs/README.md').match(/(?<=\]\()[\w/-]+\.md/g) ?? [];
+  const pages = pagesBelow('docs').map((page) => page.slice('docs/'.length));
+  const current = pages.filter((page) => page !== 'README.md' && movedTo(page) === undefined);
+  expect(linked.toSorted()).toEqual(current.toSorted());
 });
 
 test('every page opens with a paragraph that introduces it', () => {
@@ -171,12 +169,6 @@ test.each([
 ])('the released link to %s#%s leads on to %s', (page, anchor, current) => {
   const lines = fileText(`docs/${page}`).split('\n');
   expect(lines.find((line) => line.includes(`<a id="${anchor}">`))).toContain(`](${current})`);
-});
-
-test('the README lists no page that has moved', () => {
-  const linked = fileText('README.md').match(/(?<=\(docs\/)[\w-]+\.md/g) ?? [];
-  expect(linked.length).toBeGreaterThan(20);
-  expect(linked.filter((name) => movedTo(name) !== undefined)).toEqual([]);
 });
 
 function pagesBelow(path: string): readonly string[] {

@@ -39,6 +39,8 @@ test.each([
   ['status', '# Status'],
   ['vault status', 'chatelaine vault status'],
   ['playground', 'chatelaine playground [flags]'],
+  ['README.md', '# Chatelaine'],
+  ['docs/README.md', '# The manual'],
   ['security', '# Security'],
   ['SECURITY.md', '# Security'],
   ['../SECURITY.md#the-worker', '# Security'],

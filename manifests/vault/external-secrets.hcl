@@ -5,3 +5,7 @@ path "kv/data/*" {
 path "kv/metadata/*" {
   capabilities = ["read", "list"]
 }
+# A store with the `openBao` provider only becomes Ready if it can read the mount's type and version.
+path "sys/mounts/kv" {
+  capabilities = ["read"]
+}

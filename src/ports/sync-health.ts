@@ -26,6 +26,8 @@ export const StoreLogin = z.strictObject({
 
 export type StoreLogin = z.infer<typeof StoreLogin>;
 
+export const CheckedMount = plainName.optional().catch(undefined);
+
 /** What a store's newest Event says about its failure. */
 export const StoreCause = z.enum([
   'certificate',
@@ -62,6 +64,8 @@ export const SyncProblem = z.discriminatedUnion('code', [
       name: z.string().max(253),
     }),
     login: StoreLogin,
+    /** Set for the `openBao` provider, which reads the settings of this mount after its login. */
+    checkedMount: CheckedMount,
     cause: StoreCause.optional(),
   }),
 ]);
@@ -236,8 +240,14 @@ const causeAdvice: Readonly<Record<Exclude<StoreCause, 'refused'>, string>> = {
 };
 
 /** Returns the cause and its fix, without the last full stop. */
-export function storeAdvice({ login, cause }: Pick<StoreProblem, 'login' | 'cause'>): string {
+export function storeAdvice({
+  login,
+  cause,
+  checkedMount,
+}: Pick<StoreProblem, 'login' | 'cause' | 'checkedMount'>): string {
   if (cause !== undefined && cause !== 'refused') return `At its last attempt, ${causeAdvice[cause]}`;
+  if (checkedMount !== undefined)
+    return `An \`openBao\` store needs \`read\` on \`sys/mounts/${checkedMount}\`, so check its Vault policy. If the policy allows that, Vault likely refuses the store’s login. ${loginAdvice(login)}`;
   const lead =
     cause === undefined ? 'Vault likely refuses the store’s login' : 'Vault refused the store’s last login';
   return `${lead}. ${loginAdvice(login)}`;

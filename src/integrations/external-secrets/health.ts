@@ -6,6 +6,7 @@ import { parseDuration } from '../../core/time.ts';
 import type { SyncedSecret } from '../../ports/secret-sync.ts';
 import type { SyncHealth, SyncOutage, SyncProblem } from '../../ports/sync-health.ts';
 import type { SecretIndex } from './secret-index.ts';
+import { checkedMountOf } from './stores/stores.ts';
 
 /** A Deployment that runs a part of External Secrets. */
 export interface OperatorDeployment {
@@ -134,10 +135,12 @@ export class OperatorHealth {
     const running = controller.find(({ available }) => available > 0);
     return [
       { problem: { code: 'overdue', ...(running && { deployment: nameOf(running) }) }, secrets: overdue },
-      ...index.failingStores().map(({ store: { kind, namespace, name, login }, users }): SyncOutage => {
+      ...index.failingStores().map(({ store: summary, users }): SyncOutage => {
+        const { kind, namespace, name, login = { method: 'other' } } = summary;
+        const checkedMount = checkedMountOf(summary);
         const store = { kind, name, ...(namespace && { namespace }) };
         return {
-          problem: { code: 'store-not-ready', store, login: login ?? { method: 'other' } },
+          problem: { code: 'store-not-ready', store, login, ...(checkedMount && { checkedMount }) },
           secrets: users,
         };
       }),

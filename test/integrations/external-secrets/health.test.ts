@@ -7,6 +7,7 @@ import {
 import { SecretIndex } from '../../../src/integrations/external-secrets/secret-index.ts';
 import { storeCauseIn } from '../../../src/integrations/external-secrets/stores/cause.ts';
 import { readStore } from '../../../src/integrations/external-secrets/stores/stores.ts';
+import { syncAdvice } from '../../../src/ports/sync-health.ts';
 import { data, identity, secretSummary, store } from '../manifests.ts';
 
 const start = Date.parse('2026-11-24T02:30:00Z');
@@ -112,6 +113,20 @@ test('a failing store is an outage only if something uses it, and hostile names 
     store: { kind: 'ClusterSecretStore', name: 'vault' },
     login: { method: 'kubernetes', mountPath: 'k8s' },
   });
+});
+
+test('the advice for a failing openBao store names the permission that it needs', () => {
+  const { index, refreshed, health } = cluster();
+  const store = readStore('ClusterSecretStore', {
+    metadata: { name: 'vault' },
+    spec: { provider: { openBao: { server: identity.addresses[0] } } },
+    status: { conditions: [{ type: 'Ready', status: 'False', reason: 'InvalidProviderConfig' }] },
+  });
+  index.putStore(store);
+  refreshed('media/web', 0);
+  const problem = health.read()[0]?.outages[0]?.problem;
+  const advice = problem && syncAdvice({ ...problem, cause: 'refused' })[0];
+  expect(advice).toContain('needs `read` on `sys/mounts/kv`');
 });
 
 test.each([

@@ -11,6 +11,7 @@ import { readStoreAuth } from './auth.ts';
 import { fetchStoreCause } from './cause.ts';
 import { checkStandbyReads, vaultClientOf } from './standby-reads.ts';
 import {
+  checkedMountOf,
   layoutInOwnVault,
   pointsAtMount,
   readStore,
@@ -190,7 +191,9 @@ function checkStore(store: InspectedStore, role: string | undefined): readonly F
       : findings.error(
           `${name} is not Ready, so External Secrets can’t sync from it`,
           `${ready.reason}: ${ready.message}; ${describeStore(store)}`,
-          ready.status === 'False' && login ? `${storeAdvice({ login, cause })}.` : fix,
+          ready.status === 'False' && login
+            ? `${storeAdvice({ login, cause, checkedMount: checkedMountOf(store) })}.`
+            : fix,
         ),
     ...(vault?.version === 'v1'
       ? [findings.error(`${name} reads the mount as KV v1`, describeStore(store), fix)]

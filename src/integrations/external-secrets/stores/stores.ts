@@ -8,7 +8,7 @@ import { Namespace, RoleName, VaultMount } from '../../../core/names/names.ts';
 import { isSameVault } from '../../../core/names/vault-address.ts';
 import { trimSlashes } from '../../../core/text.ts';
 import type { ReadyCondition, Store, StoreName } from '../../../ports/secret-sync.ts';
-import type { StoreLogin } from '../../../ports/sync-health.ts';
+import { CheckedMount, type StoreLogin } from '../../../ports/sync-health.ts';
 import { isAsApplied, Ownership } from '../../flux/ownership.ts';
 import type { StoreRef } from '../external-secret.ts';
 import type { VaultLayout } from '../key-paths.ts';
@@ -216,4 +216,9 @@ function isOfOtherVault(
 
 export function storeResource({ kind, namespace, name }: StoreName): ResourceRef {
   return { kind, name, namespace };
+}
+
+/** Returns the mount whose settings the store must be able to read. Only the `openBao` provider reads them. */
+export function checkedMountOf({ vault }: StoreSummary): string | undefined {
+  return vault?.isOpenBao ? CheckedMount.parse(vault.path) : undefined;
 }

@@ -75,7 +75,8 @@ export interface Protection {
   readonly isInPlan?: boolean;
   readonly requiredChecks?: readonly string[];
   readonly botMayPush?: boolean;
-  readonly botMayMerge?: 'yes' | 'once-approved' | 'no';
+  /** `unknown` if a rule exists whose settings the token can't read. */
+  readonly botMayMerge?: 'yes' | 'once-approved' | 'no' | 'unknown';
   /** The branch requires signed commits, and the bot's aren't signed. */
   readonly refusesBotCommits?: boolean;
 }

@@ -207,6 +207,14 @@ function checkBaseAccess(
   }
   const what = `the bot’s token can merge pull requests into ${base}`;
   if (botMayMerge === 'no') return [];
+  if (botMayMerge === 'unknown')
+    return [
+      findings.note(
+        `can’t tell whether ${what}`,
+        'only an admin can see whom a classic branch protection rule allows',
+        fix,
+      ),
+    ];
   if (botMayMerge === 'yes') return [findings.note(what, stolenTokenRisk, fix)];
   const risk =
     'unless you limit whose approval counts, the token can push to someone else’s pull request, approve it and merge it';

@@ -248,6 +248,13 @@ describe('the Git host inspector', () => {
   test('doesn’t guess whom a classic protection rule allows', async () => {
     gitHost.rules.length = 0;
     gitHost.required.add('lint');
+    expect(await inspect()).toEqual([
+      'note: can’t tell whether the bot’s token can merge pull requests into main',
+    ]);
+  });
+
+  test('trusts a ruleset that restricts updates, even next to a classic rule', async () => {
+    gitHost.required.add('lint');
     expect(await inspect()).toEqual([]);
   });
 

@@ -64,12 +64,19 @@ export async function readProtection(
   if (rules === 'not-in-plan') return { isInPlan: false };
   const classic = branch?.protection?.required_status_checks?.contexts ?? [];
   const rulesetChecks = rules.flatMap(({ parameters }) => parameters?.required_status_checks ?? []);
+  const access = await readAccess(host, rules, activity, call);
   return {
     requiredChecks: [...classic, ...rulesetChecks.map(({ context }) => context)],
     refusesBotCommits: !signsCommits && requiresSignatures(rules),
-    // Only an admin can see whom a classic rule allows.
-    ...(branch?.protection?.enabled === false && (await readAccess(host, rules, activity, call))),
+    ...(branch && (branch.protection?.enabled === false ? access : withClassicRule(access))),
   };
+}
+
+type Access = Pick<Protection, 'botMayPush' | 'botMayMerge'>;
+
+/** Only an admin can see whom a classic rule allows. It can't allow what a ruleset forbids. */
+function withClassicRule(byRulesets: Access): Access {
+  return { botMayMerge: byRulesets.botMayMerge === 'no' ? 'no' : 'unknown' };
 }
 
 /** The list is empty on GitHub Enterprise Server versions that don't support rulesets. */
@@ -96,7 +103,7 @@ async function readAccess(
   rules: readonly Rule[],
   activity: string,
   call: Call,
-): Promise<Pick<Protection, 'botMayPush' | 'botMayMerge'>> {
+): Promise<Access> {
   const limiting = rules.filter(({ type }) => ['update', 'pull_request', 'merge_queue'].includes(type));
   const bypasses = await Promise.all(
     limiting.map(async ({ ruleset_id: id }) => {

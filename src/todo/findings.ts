@@ -1,5 +1,6 @@
 /** Finds the open work that Vault's metadata shows for one path. */
 
+import { formatObjectName } from '../core/names/names.ts';
 import type { KeyState } from '../secrets/key-state/assess.ts';
 import { type KeyStep, type KeyWork, stepToReplace } from '../secrets/key-state/open-work.ts';
 import { pathStateOf } from '../secrets/key-state/path.ts';
@@ -131,7 +132,14 @@ export function findPaused(subject: Subject): readonly WorkFinding[] {
     });
 }
 
-export function findFailingSync({ failure, missingKeys, loss }: Subject): readonly WorkFinding[] {
+export function findFailingSync({
+  failure,
+  missingKeys,
+  loss,
+  goneVersion,
+}: Subject): readonly WorkFinding[] {
+  if (loss !== undefined && goneVersion !== undefined)
+    return [{ occurrence: `${formatObjectName(loss.reader)} v${goneVersion}`, next: 'inspect', loss }];
   if (failure === undefined) return [];
   const { namespace, name, since } = failure;
   return [{ occurrence: `${namespace}/${name} ${since}`, date: since, next: 'inspect', missingKeys, loss }];

@@ -29,6 +29,8 @@ export interface Subject {
   readonly missingKeys?: readonly string[] | undefined;
   /** Set instead if its Secret has the last copy of a value. */
   readonly loss?: Loss | undefined;
+  /** Set instead of `failure` if the ExternalSecret stays Ready although this version, the newest, is gone. */
+  readonly goneVersion?: number | undefined;
   /** Set if a static role has a leaked password. */
   readonly leakedAt?: string | undefined;
   readonly dailyLimit?: { readonly rotationsPerDay: number; readonly now: number } | undefined;

@@ -80,7 +80,20 @@ export function findWork(
       const subject = { path, readers: [secret], policies: [], keyWork: [], failure, missingKeys, loss };
       return itemsOf(subject, now, path === undefined ? noEntries : factsByPath.get(path)?.metadata);
     }),
+    ...paths.flatMap((each) => retainedItems(each, now)),
   ].toSorted(byUrgency);
+}
+
+/** The `openBao` provider reads a deleted version as empty. The sync then succeeds, but leaves the Secret as it was. */
+function retainedItems({ path, readers, facts }: CatalogPath, now: number): readonly WorkItem[] {
+  return readers
+    .filter(({ unverifiable }) => unverifiable.some(({ code }) => code === 'target-retained'))
+    .flatMap((reader) => {
+      const { metadata } = facts;
+      const loss = isReadable(metadata) ? undefined : likelyLossOf(reader, path, undefined);
+      const subject = { path, readers: [reader], policies: [], keyWork: [], loss };
+      return itemsOf({ ...subject, goneVersion: metadata.currentVersion }, now, metadata);
+    });
 }
 
 function lossAmong(

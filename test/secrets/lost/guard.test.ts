@@ -98,6 +98,26 @@ describe.each<[keyof typeof losses, string]>([
   });
 });
 
+describe('an ExternalSecret that extracts a path, finds no data and stays Ready', () => {
+  const retained = {
+    reads: [{ path, how: 'extract' }],
+    ready: { status: 'True', reason: 'SecretSynced', message: 'secret retained' },
+    unverifiable: [{ code: 'target-retained' }],
+  };
+
+  test.each([
+    ['a deleted version', true],
+    ['a destroyed version', true],
+    ['a removed key', false],
+  ] as const)('after %s, is on the to-do list: %s', async (loss, isListed) => {
+    const { harness } = open(loss, 'token', retained);
+    harness.cluster.failed = [];
+    const card = await harness.ask('secret todo');
+    expect(wordsOf(card).includes(`Vault has lost the values at ${path}`)).toBe(isListed);
+    expect(JSON.stringify(card).includes(`Show how to recover ${path}`)).toBe(isListed);
+  });
+});
+
 describe.each(['a deleted path', 'a removed key'] as const)('generating a value after %s', (loss) => {
   test('needs an answer in Slack', async () => {
     const { harness, isWritten } = open(loss);

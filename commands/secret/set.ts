@@ -7,7 +7,7 @@ import { renderShellCommand } from '../../src/core/cards/shell-command.ts';
 import { ChatelaineError } from '../../src/core/errors.ts';
 import { parseFutureExpiry } from '../../src/core/expiry-date.ts';
 import { affectedFields } from '../../src/delivery/cards/workloads.ts';
-import { restartModeOf } from '../../src/delivery/plan/restart-decision.ts';
+import { restartModeOf } from '../../src/delivery/plan/choices.ts';
 import { expiresArgument } from '../../src/dispatcher/arguments/expiry.ts';
 import { regenerateArgument } from '../../src/dispatcher/arguments/regenerate.ts';
 import {

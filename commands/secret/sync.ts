@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import { botCommand } from '../../src/core/cards/bot-command.ts';
-import { restartModeOf } from '../../src/delivery/plan/restart-decision.ts';
+import { restartModeOf } from '../../src/delivery/plan/choices.ts';
 import { regenerateArgument } from '../../src/dispatcher/arguments/regenerate.ts';
 import { secretTarget } from '../../src/dispatcher/arguments/schemas.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';

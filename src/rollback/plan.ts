@@ -1,8 +1,8 @@
 /** Plans the automatic rollback of one version. */
 
 import { isHeldBackByLogin } from '../delivery/logins/holders.ts';
+import type { RestartMode } from '../delivery/plan/choices.ts';
 import type { PlanContext } from '../delivery/plan/context.ts';
-import type { RestartMode } from '../delivery/plan/restart-decision.ts';
 import { formatWorkload, isFailingConsumer } from '../delivery/state.ts';
 import { plannedCredential } from '../issuers/state.ts';
 import { findEffects } from '../operations/restore/effects.ts';

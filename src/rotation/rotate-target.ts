@@ -7,7 +7,7 @@ import type { Answer } from '../core/cards/card.ts';
 import { ChatelaineError, isKnownError } from '../core/errors.ts';
 import { KeyName, type VaultPath } from '../core/names/names.ts';
 import { quoteIfWord } from '../core/text.ts';
-import { restartModeOf } from '../delivery/plan/restart-decision.ts';
+import { BatchChoices, batchChoicesOf, type DeliveryFlags, restartModeOf } from '../delivery/plan/choices.ts';
 import type { RequestContext } from '../engine/operation.ts';
 import type { VersionContext } from '../operations/version/plan.ts';
 import { FreezeScope } from '../permissions/freeze-scope.ts';
@@ -24,14 +24,11 @@ import { askAboutKeys } from './question.ts';
 import { type StagedContext, startStaged } from './staged/start.ts';
 import { startRotation } from './start-rotation.ts';
 
-export interface RotateArguments extends RecipeOptions {
+export interface RotateArguments extends RecipeOptions, DeliveryFlags {
   readonly target: string;
   readonly properties: readonly KeyName[];
-  readonly restart?: boolean;
   readonly overlap?: boolean;
   readonly reason?: string;
-  readonly regenerate?: boolean;
-  readonly rollback?: boolean;
   readonly location?: RotationLocation;
   readonly path?: VaultPath;
   /** Applies only to batches. */
@@ -83,7 +80,9 @@ function noteKeysOfOthers({ addNote }: RotateContext, secret: Secret, keys: read
   if (others.length > 0) addNote?.('read-by-others', secret.name, ...others.map(quoteIfWord));
 }
 
-/** Translates the flags. One that is missing here doesn't compile. */
+type OnlyChoices<Flags> = { [Name in keyof Flags]: Name extends keyof DeliveryFlags ? Flags[Name] : never };
+
+/** Translates the flags. One that is neither named here nor a delivery choice doesn't compile. */
 function rotationOptions({
   target: _target,
   properties: _keys,
@@ -91,10 +90,10 @@ function rotationOptions({
   restart,
   ...flags
 }: SingleArguments) {
-  const { kind, length, alphabet, reason, location, overlap, regenerate, rollback, path, ...unwired } = flags;
+  const { kind, length, alphabet, reason, location, overlap, path, ...choices } = flags;
   const recipeOptions = withoutUndefined({ kind, length, alphabet });
-  const options = { recipeOptions, reason, location, overlap, regenerate, rollback, path };
-  return { ...options, ...(unwired satisfies Record<string, never>), mode: restartModeOf(restart) };
+  const options = { recipeOptions, reason, location, overlap, path, mode: restartModeOf(restart) };
+  return { ...options, ...(choices satisfies OnlyChoices<typeof choices>) };
 }
 
 function rotateStages(
@@ -147,10 +146,10 @@ function rollbackNeedsWorker(target: string): ChatelaineError {
 
 async function rotateAsBatch(
   context: RequestContext,
-  { target, properties: keys, reason, location, confirm, before, rollback, ...rest }: RotateArguments,
+  { target, properties: keys, reason, location, confirm, before, ...flags }: RotateArguments,
 ): Promise<Answer> {
   const scopes = z.array(FreezeScope).max(20).safeParse(target.split(','));
-  const unusable = [...keys, ...Object.keys(withoutUndefined(rest))];
+  const unusable = [...keys, ...givenFlags(flags).filter((name) => !(name in BatchChoices.shape))];
   if (!scopes.success || unusable.length > 0 || (location !== undefined && location !== 'vault-only'))
     throw invalidBatchArguments(target, unusable);
   return previewOrStartBatch(context, {
@@ -158,23 +157,22 @@ async function rotateAsBatch(
     reason,
     location,
     isLeak: false,
-    rollback,
+    ...batchChoicesOf(flags),
     confirm,
     before,
   });
 }
 
 async function rotateOne(context: RotateContext, args: SingleArguments): Promise<Answer> {
-  const { target, properties: keys, restart, path } = args;
+  const { target, properties: keys, reason, confirm, ...flags } = args;
   const options = rotationOptions(args);
-  const { recipeOptions, reason, location, overlap, regenerate, rollback } = options;
+  const { recipeOptions, path } = options;
   const find = (): Secret => context.secrets.identify(target, 'rotate', keys);
   const found = await findSecretOrCertificate(context, target, 'rotate', find);
   // Certificates are handled here instead of in src/rotation/kinds/kinds.ts, because cert-manager renews them without Vault or External
   // Secrets.
   if ('certificate' in found) {
-    const flags = { ...recipeOptions, restart, location, overlap, regenerate, rollback, path };
-    const notApplicable = [...keys, ...Object.keys(withoutUndefined(flags))];
+    const notApplicable = [...keys, ...givenFlags(flags)];
     return renewCertificate(context, found.certificate, { reason, notApplicable });
   }
   const secret = await findSecretToChange(context, { target, permission: 'rotate', keys, path });
@@ -185,16 +183,18 @@ async function rotateOne(context: RotateContext, args: SingleArguments): Promise
       secret,
       keys,
       ...options,
-      overwritesLost: args.confirm,
+      overwritesLost: confirm,
     });
   } catch (error) {
     if (error instanceof LostValueError && context.actor.surface === 'slack')
       return error.asQuestion(context.formatCommand({ ...args, confirm: true }));
     if (!isKnownError(error, 'location-unknown')) throw error;
     const chosen = path ?? secret.paths.find((each) => each === found.secret.namedPath);
-    const flags = withoutUndefined({ ...recipeOptions, restart, reason, regenerate, rollback, path: chosen });
+    // The question supplies the location, and only keys have one, so `--overlap` doesn't apply.
+    const { location: _location, overlap: _overlap, ...others } = flags;
+    const repeated = withoutUndefined({ ...others, reason, path: chosen });
     const command = (properties: readonly KeyName[]): BotCommand =>
-      context.formatCommand({ ...flags, target: secret.name, properties });
+      context.formatCommand({ ...repeated, target: secret.name, properties });
     return askAboutKeys(context, secret, error, { keys, path: chosen, recipeOptions, command });
   }
 }
@@ -210,6 +210,10 @@ function invalidBatchArguments(target: string, unusable: readonly string[]): Cha
     state: 'Nothing was changed.',
     next: 'To rotate several secrets, specify a pattern such as `media/*`, or a list such as `media/sonarr,media/radarr`. Don’t specify keys or a format, because each value keeps its current format.',
   });
+}
+
+function givenFlags(flags: object): readonly string[] {
+  return Object.keys(withoutUndefined(flags));
 }
 
 function withoutUndefined<T extends object>(object: T): { [Key in keyof T]?: NonNullable<T[Key]> } {

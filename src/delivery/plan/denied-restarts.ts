@@ -3,6 +3,7 @@
 import { mapConcurrently } from '../../core/async/map-concurrently.ts';
 import { type RestartDenial, runsPods } from '../../ports/workloads.ts';
 import { formatWorkload } from '../state.ts';
+import { choicesOf } from './choices.ts';
 import type { PlanContext } from './context.ts';
 import type { Recipients } from './recipients.ts';
 import { mayRestart, planConsumers, type RestartRules } from './restart-decision.ts';
@@ -19,13 +20,13 @@ const maxConcurrentDryRuns = 16;
 export async function findDeniedRestarts(
   { workloads, permissions, actor, call }: PlanContext,
   { consumers, possibleConsumers = [] }: Recipients,
-  { mode, isOtherLogin, waiting }: RestartRules,
+  rules: RestartRules,
 ): Promise<DeniedRestarts> {
-  if (mode !== 'needed') return new Map();
+  if (rules.mode !== 'needed') return new Map();
   const restarted = planConsumers([...consumers, ...possibleConsumers], {
-    mode,
-    isOtherLogin,
-    waiting,
+    ...choicesOf(rules),
+    isOtherLogin: rules.isOtherLogin,
+    waiting: rules.waiting,
     allowed: (namespace) => mayRestart(permissions, actor, namespace),
     policyStatusOf: () => ({ state: 'enforced' }),
   }).filter(({ by, kind }) => by === 'bot' && runsPods(kind));

@@ -60,20 +60,12 @@ export async function planDelivery(
 export async function previewDelivery(
   context: PlanContext,
   recipients: Recipients,
-  {
-    mode,
-    isOtherLogin,
-    isUndo,
-    waiting,
-    isPassword = false,
-    locksOutOldPods,
-    isAccepted,
-    maySync = () => true,
-  }: DeliveryRules,
+  rules: DeliveryRules,
 ): Promise<DeliveryState> {
+  const { mode, isOtherLogin, isPassword = false, locksOutOldPods, isAccepted, maySync = () => true } = rules;
   const { permissions, actor } = context;
   const { readers, databases, updateBlockerOf, doubtAbout, unloaded = [] } = recipients;
-  const { consumers, others } = settlePossibleConsumers(recipients, { mode, waiting });
+  const { consumers, others } = settlePossibleConsumers(recipients, rules);
   const [policyStatusOf, unverifiable, unused] = await Promise.all([
     fetchPolicyStatuses(context, readers, consumers),
     recipients.holders ?? findOtherHolders(context, recipients.locations),
@@ -105,10 +97,7 @@ export async function previewDelivery(
     ),
     databaseUsers: databases === undefined ? [] : planDatabaseUsers(databases, mode === 'all'),
     consumers: planConsumers(consumers, {
-      mode,
-      isOtherLogin,
-      isUndo,
-      waiting,
+      ...rules,
       allowed: (namespace) => mayRestart(permissions, actor, namespace),
       policyStatusOf,
     }),

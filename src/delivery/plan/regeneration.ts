@@ -6,14 +6,13 @@ import type { GeneratedValue, SyncedSecret } from '../../ports/secret-sync.ts';
 import type { Refusal } from '../../refusals/refusal.ts';
 import { assertNoRefusal, RefusalError } from '../../refusals/refusal-error.ts';
 import type { ReaderProgress } from '../state.ts';
+import type { DeliveryChoices } from './choices.ts';
 
 type RegenerationContext = Pick<Context, 'actor' | 'permissions' | 'secretSync'>;
 
-export interface RegenerationRequest {
+export interface RegenerationRequest extends Pick<DeliveryChoices, 'regenerate'> {
   /** The action in progress, such as `rotating media/jellyfin`. */
   readonly activity: string;
-  /** Whether the user passed `--regenerate`. */
-  readonly regenerate?: boolean | undefined;
   /** The ExternalSecret whose dynamic database credentials the user asked to replace, as `namespace/name`. */
   readonly newCredentialsFor?: string;
 }

@@ -18,18 +18,9 @@ import {
 import { ConsumerProgress, type DeliveryState, formatWorkload, isUnfinished } from '../state.ts';
 import { canLogIn } from '../steps/await-databases.ts';
 import { isGuarded, type PolicyLookup, policyProblem } from './admission-policy.ts';
+import type { DeliveryChoices } from './choices.ts';
 
-/** `needed` restarts only the workloads that wouldn't get the new value without a restart. */
-export type RestartMode = 'needed' | 'all' | 'none';
-
-/** The mode for `--restart` (true), `--no-restart` (false), or neither flag. */
-export function restartModeOf(flag: boolean | undefined): RestartMode {
-  if (flag === undefined) return 'needed';
-  return flag ? 'all' : 'none';
-}
-
-export interface RestartRules {
-  readonly mode: RestartMode;
+export interface RestartRules extends DeliveryChoices {
   /**
    * Whether the apps switch to another login or key. If so, workloads that mount the Secret as a file restart too.
    * Threat: an app reads its login from the file only at startup, and is locked out when that login is revoked.

@@ -7,8 +7,8 @@ import { isNameOf } from '../../core/names/locate.ts';
 import { formatObjectName, type KeyName, namespaceOf, type VaultPath } from '../../core/names/names.ts';
 import { listKeys } from '../../core/text.ts';
 import type { WithLoginChecks } from '../../delivery/logins/state.ts';
+import type { DeliveryChoices } from '../../delivery/plan/choices.ts';
 import type { DatabaseUsage } from '../../delivery/plan/database-usage.ts';
-import type { RestartMode } from '../../delivery/plan/restart-decision.ts';
 import { otherHoldersOf } from '../../delivery/reach.ts';
 import type { StepContext } from '../../engine/operation.ts';
 import { type Secret, singlePath } from '../../permissions/visible-secrets.ts';
@@ -35,12 +35,10 @@ import { planVersion, type VersionContext, type VersionPlan, type VersionRequest
 import { planIssuedValues } from './issued-values.ts';
 import type { SetState } from './state.ts';
 
-export interface SetOptions extends Pick<VersionRequest, 'issuers' | 'restores'> {
+export interface SetOptions extends DeliveryChoices, Pick<VersionRequest, 'issuers' | 'restores'> {
   readonly target: string;
   readonly keys: readonly KeyName[];
-  readonly mode: RestartMode;
   readonly reason?: string | undefined;
-  readonly regenerate?: boolean | undefined;
   /** The path that the person was shown: no other path may be written. */
   readonly path?: VaultPath;
   /** The path that the person chose, if several may have the keys. */

@@ -4,6 +4,7 @@ import { isRecoverable } from '../../core/async/interruption.ts';
 import { isOutsideRequest } from '../../core/names/locate.ts';
 import type { VaultPath } from '../../core/names/names.ts';
 import { expectsPods, type ObservedConsumer, observeConsumers } from '../../delivery/observe-pods.ts';
+import { choicesOf, type DeliveryChoices, type RestartMode } from '../../delivery/plan/choices.ts';
 import type { PlanContext } from '../../delivery/plan/context.ts';
 import {
   type DatabaseUsage,
@@ -13,7 +14,7 @@ import {
 import { unloadedClusters } from '../../delivery/plan/loading-clusters.ts';
 import { passwordKeys } from '../../delivery/plan/password-usage.ts';
 import { planDelivery } from '../../delivery/plan/plan.ts';
-import { keepsPreviousValue, mayRestart, type RestartMode } from '../../delivery/plan/restart-decision.ts';
+import { keepsPreviousValue, mayRestart } from '../../delivery/plan/restart-decision.ts';
 import { type DatabaseUserProgress, formatWorkload } from '../../delivery/state.ts';
 import { withClientsHeld } from '../../login-checks/clients.ts';
 import { planRepeatedLoginChecks } from '../../login-checks/plan.ts';
@@ -58,9 +59,7 @@ import {
 import { findEnteredKeys } from '../set/test-at-issuer.ts';
 import { resyncedSuffix, type SyncState } from './state.ts';
 
-interface SyncOptions {
-  readonly mode: RestartMode;
-  readonly regenerate?: boolean | undefined;
+interface SyncOptions extends DeliveryChoices {
   readonly deleteLeaked?: boolean | undefined;
 }
 
@@ -68,8 +67,9 @@ interface SyncOptions {
 export async function planSync(
   context: PlanContext,
   secret: Secret,
-  { mode, regenerate, deleteLeaked }: SyncOptions,
+  options: SyncOptions,
 ): Promise<SyncState> {
+  const { mode, deleteLeaked } = options;
   const { vault, permissions, actor, call, clock } = context;
   const unloaded = unloadedClusters(context.cluster);
   const paths = await Promise.all(
@@ -162,14 +162,13 @@ export async function planSync(
         (doubtAbout(reader) === undefined && hasRefreshed(reader, [...versions, ...passwords])),
     },
     {
-      mode,
+      ...choicesOf(options),
       isOtherLogin: login !== undefined,
       // A database password must reach all clusters at once. A user pair is exempt: both of its users can log in, so
       // the clusters can be updated one after the other.
       isPassword: databases.hasPassword || (activeUser === undefined && roles.length > 0),
       maySync: (namespace) => permissions.allows(actor, 'sync', { namespace }),
       activity: `syncing ${secret.name}`,
-      regenerate,
       newCredentialsFor: secret.name,
     },
   );

@@ -4,12 +4,13 @@ import type { Call } from '../../core/async/call.ts';
 import { isKnownError } from '../../core/errors.ts';
 import { formatObjectName, type KeyName, type VaultPath } from '../../core/names/names.ts';
 import { findOtherHolders } from '../../delivery/other-holders.ts';
+import { choicesOf, type DeliveryChoices, type RestartMode } from '../../delivery/plan/choices.ts';
 import { findUncheckedClusters } from '../../delivery/plan/cluster-databases.ts';
 import type { PlanContext } from '../../delivery/plan/context.ts';
 import { type DatabaseUsage, findDatabaseUsage } from '../../delivery/plan/database-usage.ts';
 import { findDeniedRestarts } from '../../delivery/plan/denied-restarts.ts';
 import { passwordKeys } from '../../delivery/plan/password-usage.ts';
-import type { RestartMode, RestartRules } from '../../delivery/plan/restart-decision.ts';
+import type { RestartRules } from '../../delivery/plan/restart-decision.ts';
 import type { OtherHolder } from '../../delivery/state.ts';
 import {
   findPossibleCopies,
@@ -63,17 +64,16 @@ export interface VersionContext extends PlanContext {
 }
 
 export interface VersionRequest
-  extends Pick<KvWrite, 'action' | 'location' | 'hasFormat' | 'issuers' | 'attendance' | 'isLeak'> {
+  extends DeliveryChoices,
+    Pick<KvWrite, 'action' | 'location' | 'hasFormat' | 'issuers' | 'attendance' | 'isLeak'> {
   readonly secret: Secret;
   readonly path: VaultPath;
   /** The keys to write. If empty, the path must have exactly one key, and that key is written. */
   readonly keys: readonly KeyName[];
   /** Keys of a merged proposal. They may be written even if nothing in the cluster reads them yet. */
   readonly approved?: readonly KeyName[];
-  readonly mode: RestartMode;
   readonly waiting?: RestartRules['waiting'];
   readonly reason?: string | undefined;
-  readonly regenerate?: boolean | undefined;
   /** The whole path goes back to an earlier version, so `keys` are its top-level keys, objects included. */
   readonly isRestore?: true;
   /** That version, if a person chose it. */
@@ -102,14 +102,18 @@ export interface VersionPlan {
  */
 export async function planVersion(context: VersionContext, request: VersionRequest): Promise<VersionPlan> {
   const { vault } = context;
-  const { secret, path, mode, action, location, hasFormat, attendance, isLeak, regenerate, restores } =
-    request;
+  const { secret, path, mode, action, location, hasFormat, attendance, isLeak, restores } = request;
   const target = secret.name;
   const activity = `${actionWording[action].activity} ${target}`;
   const { metadata, tree, existing, keys, created, affected } = await planKeys(context, request, activity);
   const recipients = await recipientsOfKeys(context, { path, keys: affected, tree }, request.isRestore);
   const { issuers, waiting } = request;
-  const rules = { mode, waiting, isUndo: request.isRestore, ...(issuers && { isOtherLogin: true }) };
+  const rules = {
+    ...choicesOf(request),
+    waiting,
+    isUndo: request.isRestore,
+    ...(issuers && { isOtherLogin: true }),
+  };
   const unchecked = findUncheckedClusters(context, recipients);
   const [databases, holders, deniedRestarts, mountLimit] = await Promise.all([
     findDatabaseUsage(context, { readers: recipients.readers, path, keys }, context.call),
@@ -144,7 +148,6 @@ export async function planVersion(context: VersionContext, request: VersionReque
       locksOutOldPods: issuers?.some(hasOnePassword),
       isAccepted: issuers !== undefined && issuers.length > 0,
       activity,
-      regenerate,
     },
   });
   const state = {

@@ -19,6 +19,7 @@ import { describeFailing } from '../../delivery/cards/failures.ts';
 import { keptVersionActions } from '../../delivery/cards/kept-versions.ts';
 import { otherHolder } from '../../delivery/inventory.ts';
 import { describeRefusedLogins } from '../../delivery/logins/cards.ts';
+import { batchChoicesOf } from '../../delivery/plan/choices.ts';
 import type { OperationStatus } from '../../engine/operation.ts';
 import { credentialWarnings, severalCredentialsWarnings } from '../../issuers/cards.ts';
 import { openCredentials } from '../../issuers/state.ts';
@@ -71,9 +72,10 @@ export function itemLabel(rotation: ItemRotation): string {
 
 /** Builds the command that runs this batch again, with any extra flags. */
 function commandFor(
-  { scope, keys, isLeak, location, reason, rollback, revokeFirst }: BatchState,
+  state: BatchState,
   flags: Pick<SuggestedArguments<'secret leaked'>, 'before' | 'confirm'>,
 ): BotCommand {
+  const { scope, keys, isLeak, location, reason, revokeFirst } = state;
   const scopes = scope.split(', ');
   const { before, confirm } = flags;
   return isLeak
@@ -86,7 +88,14 @@ function commandFor(
         revokeFirst: revokeFirst || undefined,
         reason,
       })
-    : botCommand('secret rotate', { target: scopes.join(','), location, before, confirm, rollback, reason });
+    : botCommand('secret rotate', {
+        target: scopes.join(','),
+        location,
+        before,
+        confirm,
+        ...batchChoicesOf(state),
+        reason,
+      });
 }
 
 /** A preview's buttons pass `--before` on, because without it they would rotate more than the preview lists. */

@@ -3,6 +3,7 @@
 import { collectNotes } from '../../core/request-notes.ts';
 import { findHealthProblem, type ObservedConsumer, observeConsumers } from '../../delivery/observe-pods.ts';
 import { findOtherHolders } from '../../delivery/other-holders.ts';
+import { type BatchChoices, batchChoicesOf } from '../../delivery/plan/choices.ts';
 import type { PlanContext } from '../../delivery/plan/context.ts';
 import { recipientsOfCredentials } from '../../delivery/plan/recipients.ts';
 import { isStuckServer } from '../../delivery/plan/restart-decision.ts';
@@ -76,7 +77,7 @@ export function waitingItem(
   return { target, path, properties, state: 'waiting', ...(credentials.length > 0 && { credentials }) };
 }
 
-export type BatchOptions = Pick<BatchState, 'isLeak' | 'reason' | 'location' | 'revokeFirst'>;
+export type BatchOptions = BatchChoices & Pick<BatchState, 'isLeak' | 'reason' | 'location' | 'revokeFirst'>;
 
 /** Plans the item's rotation, or throws if the rotation is refused. Changes nothing. */
 export async function planItem(
@@ -100,10 +101,18 @@ export async function planItem(
 async function requestFor(
   context: PlanContext,
   item: BatchItem,
-  { isLeak, reason, location, revokeFirst }: BatchOptions,
+  options: BatchOptions,
 ): Promise<RotationRequest> {
-  // After a leak every workload restarts, because an app that mounts the value may have read it only at startup.
-  const common = { attendance: 'unattended', mode: isLeak ? 'all' : 'needed', reason } as const;
+  const { isLeak, reason, location, revokeFirst } = options;
+  const common = {
+    ...batchChoicesOf(options),
+    // After a leak every workload restarts, because an app that mounts the value may have read it only at startup.
+    mode: isLeak ? 'all' : 'needed',
+    // The batch undoes its items itself, and a role's rotation would refuse the flag.
+    rollback: undefined,
+    attendance: 'unattended',
+    reason,
+  } as const;
   if (!isRoleItem(item)) {
     const { target, path, properties: keys } = item;
     // The roles are left out, so that a key with the same name as a role is still rotated as a key.

@@ -5,6 +5,7 @@ import { ChatelaineError, isKnownError } from '../../core/errors.ts';
 import { KeyName, namespaceOf } from '../../core/names/names.ts';
 import type { Reason } from '../../core/reasons/reason.ts';
 import { count, quoteIfWord } from '../../core/text.ts';
+import { batchChoicesOf } from '../../delivery/plan/choices.ts';
 import { type OtherHolder, unverifiableHolder } from '../../delivery/state.ts';
 import type { RequestContext } from '../../engine/operation.ts';
 import { hasRoomToGrow } from '../../engine/records/text.ts';
@@ -65,7 +66,6 @@ import {
 } from './state.ts';
 
 export interface BatchRequest extends BatchOptions {
-  readonly rollback?: boolean | undefined;
   readonly scopes: readonly FreezeScope[];
   /** Limits a leak to the keys with these names. */
   readonly keys?: readonly KeyName[] | undefined;
@@ -103,7 +103,7 @@ export async function planBatch(context: RequestContext, request: BatchRequest):
     ...clusterFields(context),
     reason,
     location,
-    rollback: request.rollback,
+    ...batchChoicesOf(request),
     revokeFirst: request.revokeFirst,
     rotations: ordered.flatMap(({ rotation }) => rotation ?? []),
     left: manual.map(({ cause: _cause, ...step }) => step),

@@ -4,6 +4,7 @@ import { z } from 'zod';
 import { locateName, noFocus } from '../../core/names/locate.ts';
 import { ClusterName, KeyName, VaultPath } from '../../core/names/names.ts';
 import type { SingleDeliveryState } from '../../delivery/deliveries.ts';
+import { BatchChoices } from '../../delivery/plan/choices.ts';
 import { ConsumerProgress, OtherHolder } from '../../delivery/state.ts';
 import type { PlannedPart } from '../../engine/operation.ts';
 import { storedAs, withStoredValues } from '../../engine/records/stored-names.ts';
@@ -144,8 +145,7 @@ export const BatchState = z.strictObject({
   clusters: z.array(ClusterName).optional(),
   reason: z.string().optional(),
   location: z.enum(['vault-only']).optional(),
-  /** Whether to roll back automatically. Absent if the user left that to the configuration. */
-  rollback: z.boolean().optional(),
+  ...BatchChoices.shape,
   /** Whether leaked credentials are revoked at their issuers before the apps have new ones. */
   revokeFirst: z.boolean().optional(),
   rotations: z.array(z.union([PathRotation, RoleRotation])).max(maxPaths),

@@ -7,8 +7,8 @@ import type { PlanStep } from '../../core/plan.ts';
 import { noteUnusedFlags } from '../../core/unused-flags.ts';
 import type { DeliveringOperation, SingleDeliverySchema } from '../../delivery/deliveries.ts';
 import { deliveryInventory } from '../../delivery/inventory.ts';
+import type { DeliveryChoices } from '../../delivery/plan/choices.ts';
 import type { PlanContext } from '../../delivery/plan/context.ts';
-import type { RestartMode } from '../../delivery/plan/restart-decision.ts';
 import type { TargetedDelivery } from '../../delivery/state.ts';
 import { visibilityFor } from '../../delivery/visible-state.ts';
 import type { StepContext, View } from '../../engine/operation.ts';
@@ -26,7 +26,7 @@ import type { CredentialRotationState } from '../issuer/state.ts';
 import { type BatchReason, describeUnverified } from './batch-reasons.ts';
 
 /** A request to rotate one secret, from a command, a batch or the schedule. */
-export interface RotationRequest extends Pick<VersionRequest, 'finishesLeak'> {
+export interface RotationRequest extends DeliveryChoices, Pick<VersionRequest, 'finishesLeak'> {
   readonly attendance: Attendance;
   readonly secret: Secret;
   /** The arguments after the secret's name: KV keys, or the name of a database role. */
@@ -47,11 +47,7 @@ export interface RotationRequest extends Pick<VersionRequest, 'finishesLeak'> {
    * yet.
    */
   readonly location?: RotationLocation | undefined;
-  readonly mode: RestartMode;
   readonly reason?: string | undefined;
-  readonly regenerate?: boolean | undefined;
-  /** Whether to roll back automatically if the new value breaks an app. By default, the configuration decides. */
-  readonly rollback?: boolean | undefined;
   /** Whether a person has agreed to overwrite the last copy of a value that Vault has lost. */
   readonly overwritesLost?: boolean | undefined;
   /** Whether a person has reported the old value as leaked. */

@@ -10,6 +10,7 @@ import { singleDelivery } from '../../delivery/deliveries.ts';
 import { deliveryFacts } from '../../delivery/facts.ts';
 import { timeToVerifyMs } from '../../delivery/inventory.ts';
 import { prepareClusters, restartClusters, syncFirstCluster } from '../../delivery/pipeline.ts';
+import { choicesOf } from '../../delivery/plan/choices.ts';
 import type { PlanContext } from '../../delivery/plan/context.ts';
 import { recipientsOfCredentials } from '../../delivery/plan/recipients.ts';
 import { stepsOfDelivery } from '../../delivery/plan-steps.ts';
@@ -38,7 +39,7 @@ async function planDynamicRoleRotation(
   request: RotationRequest,
 ): Promise<DynamicRoleState> {
   checkRoleOptions(context, request);
-  const { secret, mode, reason, regenerate } = request;
+  const { secret, reason } = request;
   const { name, target, dynamicRoles } = secret;
   context.permissions.require(context.actor, 'rotate', { namespace: target.namespace });
   const delivery = await planChange(context, {
@@ -46,9 +47,8 @@ async function planDynamicRoleRotation(
     source: { type: 'dynamic-role', reader: target },
     recipients: recipientsOfCredentials(context, [target]),
     request: {
-      mode,
+      ...choicesOf(request),
       activity: `rotating the database user for ${name}`,
-      regenerate,
       newCredentialsFor: name,
     },
   });

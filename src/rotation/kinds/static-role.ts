@@ -16,6 +16,7 @@ import { singleDelivery } from '../../delivery/deliveries.ts';
 import { deliveryFacts, writeStates } from '../../delivery/facts.ts';
 import { timeToVerifyMs } from '../../delivery/inventory.ts';
 import { prepareClusters, restartClusters, syncFirstCluster } from '../../delivery/pipeline.ts';
+import { choicesOf } from '../../delivery/plan/choices.ts';
 import type { PlanContext } from '../../delivery/plan/context.ts';
 import { recipientsOfCredentials } from '../../delivery/plan/recipients.ts';
 import { stepsOfDelivery } from '../../delivery/plan-steps.ts';
@@ -62,7 +63,7 @@ async function planStaticRoleRotation(
   context: PlanContext,
   request: RotationRequest,
 ): Promise<StaticRoleState> {
-  const { secret, mode, reason, regenerate, role = chooseRole(request) } = request;
+  const { secret, reason, role = chooseRole(request) } = request;
   checkRoleOptions(context, request);
   const { permissions, actor, vault, secretSync, call } = context;
   const target = secret.name;
@@ -77,7 +78,7 @@ async function planStaticRoleRotation(
     target,
     source: { type: 'static-role', roleReaders: readers },
     recipients,
-    request: { mode, isPassword: true, locksOutOldPods: true, activity, regenerate },
+    request: { ...choicesOf(request), isPassword: true, locksOutOldPods: true, activity },
   });
   permissions.require(actor, 'rotate', {
     namespace: secret.target.namespace,

@@ -13,6 +13,7 @@ import { singleDelivery } from '../../delivery/deliveries.ts';
 import { deliveryFacts, writeStates } from '../../delivery/facts.ts';
 import { isVerifiedEverywhere, timeToVerifyMs } from '../../delivery/inventory.ts';
 import { prepareClusters, restartClusters, syncFirstCluster } from '../../delivery/pipeline.ts';
+import { choicesOf } from '../../delivery/plan/choices.ts';
 import type { PlanContext } from '../../delivery/plan/context.ts';
 import { recipientsOfCredentials } from '../../delivery/plan/recipients.ts';
 import { stepsOfDelivery } from '../../delivery/plan-steps.ts';
@@ -63,7 +64,7 @@ function isSwitchRequested({ secret, keys, role, overlap }: RotationRequest): bo
 async function planSwitch(context: PlanContext, request: RotationRequest): Promise<UserPairState> {
   checkRoleOptions(context, request, request.keys);
   noteUnusedFlags(context, 'always-overlaps', { 'no-overlap': request.overlap === false });
-  const { secret, mode, reason, regenerate, isUndo = false, warnings = [] } = request;
+  const { secret, reason, isUndo = false, warnings = [] } = request;
   const { vault, call } = context;
   const target = secret.name;
   const login = await requireActiveUser(context, secret);
@@ -79,7 +80,7 @@ async function planSwitch(context: PlanContext, request: RotationRequest): Promi
     target,
     source: { type: 'user-pair', login, isUndo, activeUser: oldStatus.user, idleUser: user },
     recipients: recipientsOfCredentials(context, readers, next.role),
-    request: { mode, isOtherLogin: true, activity, regenerate },
+    request: { ...choicesOf(request), isOtherLogin: true, activity },
   });
   checkPermission({ ...context, state: { ...delivery, target, path, role: next.role, old, isUndo } });
   return {

@@ -16,6 +16,7 @@ import type { ResultFacts } from '../../core/result/schema.ts';
 import { describeDuration } from '../../core/time.ts';
 import { reasonLines } from '../../delivery/cards/delivery.ts';
 import { deliveryInventory } from '../../delivery/inventory.ts';
+import { flagsToRepeat } from '../../delivery/plan/choices.ts';
 import type { OperationStatus } from '../../engine/operation.ts';
 import type { Inventory } from '../../verdict/inventory.ts';
 import { scopeLine } from '../../verdict/inventory-cards.ts';
@@ -163,14 +164,10 @@ function waitingLines(
   ];
 }
 
-/**
- * Builds the button that runs the user's command again for one cluster. It omits confirmation flags, such as
- * `--regenerate`, so that the user is asked again.
- */
+/** Builds the button that runs the user's command again for one cluster. */
 function continueAction({ request }: StagedState, { target }: StoredStage): Action {
-  const { action, properties, recipeOptions, path, overlap, mode } = request;
-  const restart = { needed: undefined, all: true, none: false }[mode];
-  const rollback = request.rollback === false ? false : undefined;
+  const { action, properties, recipeOptions, path, overlap } = request;
+  const flags = flagsToRepeat(request);
   const command =
     action === 'rotate'
       ? botCommand('secret rotate', {
@@ -178,11 +175,11 @@ function continueAction({ request }: StagedState, { target }: StoredStage): Acti
           properties,
           ...recipeOptions,
           path,
-          restart,
+          ...flags,
           overlap: overlap || undefined,
-          rollback,
+          rollback: flags.rollback === false ? false : undefined,
         })
-      : botCommand('secret set', { target, properties, path, restart });
+      : botCommand('secret set', { target, properties, path, ...flags });
   return { label: `${verbs[action].label} in ${clusterOf(target)}`, command };
 }
 

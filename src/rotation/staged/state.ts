@@ -7,6 +7,7 @@ import type {
   SingleDeliverySchema,
   SingleDeliveryState,
 } from '../../delivery/deliveries.ts';
+import { DeliveryChoices } from '../../delivery/plan/choices.ts';
 import { storedLike } from '../../engine/records/stored-names.ts';
 import { sync } from '../../operations/sync/sync.ts';
 import { ViewName } from '../../ports/fleet.ts';
@@ -21,8 +22,7 @@ import { rotationOperations } from '../kinds/kinds.ts';
  */
 export const StagedRequest = z.strictObject({
   action: z.enum(['rotate', 'sync']),
-  mode: z.enum(['needed', 'all', 'none']),
-  regenerate: z.boolean().optional(),
+  ...DeliveryChoices.shape,
   deleteLeaked: z.boolean().optional(),
   properties: z.array(KeyName).default([]),
   path: VaultPath.optional(),
@@ -35,7 +35,6 @@ export const StagedRequest = z.strictObject({
     .optional(),
   location: z.enum(rotationLocations).optional(),
   overlap: z.boolean().optional(),
-  rollback: z.boolean().optional(),
   reason: z.string().optional(),
 });
 

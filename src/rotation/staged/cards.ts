@@ -177,9 +177,8 @@ function continueAction({ request }: StagedState, { target }: StoredStage): Acti
           path,
           ...flags,
           overlap: overlap || undefined,
-          rollback: flags.rollback === false ? false : undefined,
         })
-      : botCommand('secret set', { target, properties, path, ...flags });
+      : botCommand('secret sync', { target, ...flags });
   return { label: `${verbs[action].label} in ${clusterOf(target)}`, command };
 }
 

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { secretsIn } from '../../../src/permissions/visible-secrets.ts';
+import { stagedCard } from '../../../src/rotation/staged/cards.ts';
 import { planStage } from '../../../src/rotation/staged/plan.ts';
 import { staged } from '../../../src/rotation/staged/staged.ts';
 import { externalSecret } from '../../support/fake-cluster.ts';
@@ -34,6 +35,19 @@ test('a takeover checks the permission for the stage in progress', () => {
 
 test('a request expires only before its first stage has written', () => {
   expect([0, 1].map((current) => staged.isPending?.(stateAt(current)))).toEqual([true, false]);
+});
+
+test.each([
+  [{ action: 'sync', mode: 'all', regenerate: true }, 'secret sync production:media/wiki --restart'],
+  [
+    { action: 'rotate', mode: 'none', regenerate: true, rollback: true, properties: ['token'] },
+    'secret rotate production:media/wiki token --no-restart --rollback',
+  ],
+])('the button for a waiting cluster repeats %j without its confirmations', (request, line) => {
+  const state = { target: 'media/wiki', request, stages: [{ target: 'production:media/wiki' }], current: 0 };
+  const fault = { problem: 'Vault is sealed', state: '', next: '' };
+  const card = stagedCard(state as never, { phase: 'ended', tookMs: 1, fault } as never);
+  expect(card.actions?.map(({ command }) => command.line)).toEqual([line]);
 });
 
 test('a pod that took over plans a stage only after its cluster has loaded', async () => {

@@ -7,7 +7,6 @@ import type { PathSurroundings } from '../secrets/answer/read.ts';
 import type { KeyWork } from '../secrets/key-state/open-work.ts';
 import { keyStatesOf } from '../secrets/key-state/read.ts';
 import type { PathSetup } from '../secrets/key-state/read-evidence.ts';
-import { byDateAndStep } from '../secrets/key-state/work-order.ts';
 import { listMissingKeys } from '../secrets/keys/missing.ts';
 import { hasNamesake } from '../secrets/keys/sources.ts';
 import { isReadable, type Loss, likelyLossOf } from '../secrets/lost/find.ts';
@@ -17,14 +16,15 @@ import { readRenewalLink } from '../secrets/metadata/values/renewal-links.ts';
 import { joinCredentials } from './credentials.ts';
 import type { LocatedFinding, Subject, WorkFinding } from './item.ts';
 import { kindsOfWork, type WorkKind, workKinds } from './kinds.ts';
-import { findBlocker, isPartOfAnother, isPostponed, waitsFor } from './problems.ts';
+import { byUrgency, type SortKey, sortKeyAmong } from './order.ts';
+import { isPartOfAnother } from './problems.ts';
 import { targetOf, workloadsOf } from './target.ts';
 
 export interface WorkItem extends LocatedFinding {
   readonly kind: WorkKind;
   readonly dismissal?: Dismissal | undefined;
-  /** The sort key. An item that is alone in its path has the rank of its kind. */
-  readonly rank?: number;
+  /** Set if other items of its path may change its place on the list. */
+  readonly sortKey?: SortKey;
 }
 
 export interface FailingSecret {
@@ -145,31 +145,6 @@ function withPathsShown(items: readonly WorkItem[]): readonly WorkItem[] {
   });
 }
 
-/** What decides an item's place on the list. */
-type Urgency = Pick<WorkItem, 'kind' | 'next' | 'date' | 'rank' | 'obstacle' | 'doubt' | 'isExternal'>;
-
-export function byUrgency(a: Urgency, b: Urgency): number {
-  return rankOf(a) - rankOf(b) || byDateAndStep(a, b);
-}
-
-const ranks = new Map(workKinds.map((kind, index) => [kind, index]));
-
-/** An overdue key that can't be rotated comes last, or it would keep the button of an item that can be done. */
-function rankOf({ kind, rank, obstacle, next }: Urgency): number {
-  const isStuck = kind === 'overdue' && obstacle !== undefined && next !== 'inspect';
-  return rank ?? (isStuck ? ranks.size : (ranks.get(kind) ?? 0));
-}
-
-/**
- * Returns an item's sort key, given all the items of its path. That is the rank of its kind, but a postponed item ends
- * its kind, and the path's blocker moves just ahead of the most urgent item that waits for it.
- */
-function rankAmong(items: readonly WorkItem[], item: WorkItem): number {
-  const ownRank = (each: WorkItem): number => rankOf(each) + (isPostponed(each, items) ? 0.25 : 0);
-  const waiting = item === findBlocker(items) ? items.filter((each) => waitsFor(each, item)) : [];
-  return Math.min(ownRank(item), ...waiting.map((each) => ownRank(each) - 0.5));
-}
-
 /** These kinds are about a server or an issuer, whatever the key is classified as. */
 const serverKinds: readonly KeyWork['kind'][] = ['login-refused', 'old-credential', 'password-not-set'];
 
@@ -197,7 +172,7 @@ function itemsOf(subject: Subject, now: number, metadata: StoredEntries = noEntr
       items.push(itemOf(subject, metadata, kind, each));
   if (items.length < 2) return items;
   const listed = items.filter((each) => !isPartOfAnother(each, items));
-  return listed.map((each) => ({ ...each, rank: rankAmong(listed, each) }));
+  return listed.map((each) => ({ ...each, sortKey: sortKeyAmong(listed, each) }));
 }
 
 function itemOf(subject: Subject, metadata: StoredEntries, kind: WorkKind, found: WorkFinding): WorkItem {

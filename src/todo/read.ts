@@ -10,7 +10,8 @@ import { uniqueBy } from '../core/unique-by.ts';
 import type { RecordStore } from '../engine/records/records.ts';
 import type { SecretSync, SyncedSecret, SyncFailure } from '../ports/secret-sync.ts';
 import type { PathSurroundings } from '../secrets/answer/read.ts';
-import { byUrgency, type FailingSecret, findWork, type WorkItem } from './items.ts';
+import { type FailingSecret, findWork, type WorkItem } from './items.ts';
+import { byUrgency } from './order.ts';
 import { readObjectWork } from './leaked-objects.ts';
 import { readOrphanedWork } from './orphaned-leaks.ts';
 

@@ -1,7 +1,7 @@
 /** An overdue key's button is one that the bot accepts. */
 
 import { expect, test } from 'vitest';
-import { byUrgency } from '../../src/todo/items.ts';
+import { byUrgency } from '../../src/todo/order.ts';
 import { reminderCard } from '../../src/todo/reminder/cards.ts';
 import { externalSecret } from '../support/fake-cluster.ts';
 import { admin, canary, openHarness, shownText } from '../support/harness.ts';

@@ -16,7 +16,7 @@ import { retractedKeysPatch } from '../../secrets/metadata/delivered-keys.ts';
 import { extendedMarkPatch } from '../../secrets/metadata/leaked-versions.ts';
 import { updateHistory } from '../../secrets/metadata/update.ts';
 import { retractedVersionPatch } from '../../secrets/metadata/versions.ts';
-import { byUrgency } from '../../todo/items.ts';
+import { byUrgency } from '../../todo/order.ts';
 import { isVisible } from '../../verdict/inventory.ts';
 import { unusedSecretLines } from '../../verdict/inventory-cards.ts';
 import { assumptionReason, type BatchReason } from '../kinds/batch-reasons.ts';

@@ -4,7 +4,7 @@ import { botCommand } from '../../core/cards/bot-command.ts';
 import type { Action, Text } from '../../core/cards/card.ts';
 import { count } from '../../core/text.ts';
 import { showAllWork } from '../../todo/cards.ts';
-import { byUrgency } from '../../todo/items.ts';
+import { byUrgency } from '../../todo/order.ts';
 import type { BatchState, ManualStep } from '../batch/state.ts';
 
 function isUnfinished({ isLeak, left, others = [], rotations }: BatchState): boolean {

@@ -46,5 +46,7 @@ function keyBefore({ group, place }: SortKey): SortKey {
 }
 
 function compareKeys(a: SortKey, b: SortKey): number {
-  return groups.indexOf(a.group) - groups.indexOf(b.group) || places.indexOf(a.place) - places.indexOf(b.place);
+  return (
+    groups.indexOf(a.group) - groups.indexOf(b.group) || places.indexOf(a.place) - places.indexOf(b.place)
+  );
 }

@@ -11,8 +11,8 @@ import type { RecordStore } from '../engine/records/records.ts';
 import type { SecretSync, SyncedSecret, SyncFailure } from '../ports/secret-sync.ts';
 import type { PathSurroundings } from '../secrets/answer/read.ts';
 import { type FailingSecret, findWork, type WorkItem } from './items.ts';
-import { byUrgency } from './order.ts';
 import { readObjectWork } from './leaked-objects.ts';
+import { byUrgency } from './order.ts';
 import { readOrphanedWork } from './orphaned-leaks.ts';
 
 export interface WorkSource {

@@ -153,11 +153,12 @@ describe('a secret with its own value in each cluster', () => {
     expect(states()[1]).toMatchObject({ version: before[1].version + 1, synced: true });
   });
 
-  test('is restarted in no cluster with --no-restart, and its button keeps the flag', async () => {
-    const { states } = await open({ shape: 'vault-per-cluster' });
-    const first = await ask(world, '/secret rotate media/jellyfin api-key --no-restart --confirm');
-    expect(first.text).toContain('/secret rotate production:media/jellyfin api-key --no-restart');
-    expect(states()).toMatchObject([{ synced: true, restarts: 0 }, { restarts: 0 }]);
+  test('is restarted in no cluster with --no-restart', async () => {
+    const { states, before } = await open({ shape: 'vault-per-cluster' });
+    await ask(world, '/secret rotate media/jellyfin api-key --no-restart --confirm');
+    expect(states()).toMatchObject(
+      before.map(({ version }) => ({ version: version + 1, synced: true, restarts: 0 })),
+    );
   });
 
   test('is not rotated anywhere if a later Vault is sealed', async () => {

@@ -16,8 +16,8 @@ import { credentialsPath } from '../../../src/ports/vault.ts';
 import type { Value } from '../../../src/secrets/metadata/history.ts';
 import { needsRotation } from '../../../src/secrets/metadata/locations.ts';
 import { findOpenWork, type WorkItem } from '../../../src/todo/items.ts';
-import { byUrgency } from '../../../src/todo/order.ts';
 import type { WorkKind } from '../../../src/todo/kinds.ts';
+import { byUrgency } from '../../../src/todo/order.ts';
 import type { MountSecrets } from './sources.ts';
 
 export interface MountCatalog extends MountSecrets {

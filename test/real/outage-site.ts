@@ -18,10 +18,10 @@ import { startKubelet } from '../servers/kubelet.ts';
 import { programPath } from '../servers/locate.ts';
 import { applyManifests } from '../servers/manifests.ts';
 import { openProcesses, type Processes } from '../servers/processes.ts';
-import { type RaftVault, startRaftVault } from '../servers/raft-vault.ts';
+import { startRaftVault } from '../servers/raft-vault.ts';
 import { startService } from '../servers/service.ts';
 import { until } from '../servers/until.ts';
-import { healthOf, startHashicorpVault } from '../servers/vault.ts';
+import { healthOf, startHashicorpVault, type Vault } from '../servers/vault.ts';
 import { type Bundle, buildBundle } from '../support/bundle.ts';
 import { addApp, addReader, appSynced, startSite } from './bot-world.ts';
 import { policyInForce, vaultCall, writeBotFiles } from './support.ts';
@@ -237,7 +237,8 @@ async function startVault(processes: Processes, { cli, autoUnseals }: OutageSite
   return { vault, tls };
 }
 
-async function startTransit(processes: Processes): Promise<string> {
+/** Returns the `seal` section for a Vault that this one unseals. */
+export async function startTransit(processes: Processes): Promise<string> {
   const { address, rootToken } = await startHashicorpVault(processes);
   await vaultCall(address, rootToken)('POST', 'sys/mounts/transit', { type: 'transit' });
   await vaultCall(address, rootToken)('POST', 'transit/keys/unseal', {});
@@ -245,7 +246,11 @@ async function startTransit(processes: Processes): Promise<string> {
 }
 
 /** Returns a function that runs a command as an admin of the cluster and of Vault. `bao` is the server's own CLI. */
-async function openShell(folder: string, { address, rootToken }: RaftVault, cli: OutageSiteOptions['cli']) {
+export async function openShell(
+  folder: string,
+  { address, rootToken }: Vault,
+  cli: OutageSiteOptions['cli'],
+) {
   const programs = join(folder, 'programs');
   await mkdir(programs);
   await symlink(await programPath('kubectl'), join(programs, 'kubectl'));

@@ -12,7 +12,7 @@ import { openProcesses, type Processes } from '../servers/processes.ts';
 import { type RaftVault, type Replica, startEmptyRaft, startRaftVault } from '../servers/raft-vault.ts';
 import { encrypt, makeAgeKey } from '../servers/sops.ts';
 import { until } from '../servers/until.ts';
-import { followRestoreRunbook } from './restore-runbook.ts';
+import { followRestoreRunbook, readRestoreRunbook } from './restore-runbook.ts';
 import { type VaultCall, vaultCall } from './support.ts';
 
 /*
@@ -174,7 +174,10 @@ describe('the restore', () => {
     restored = await startEmptyRaft(after, configuration);
     const [first] = restored;
     const snapshot = join(snapshots, name);
-    const stdout = await followRestoreRunbook({ lost, nodes: restored, snapshot, folder: after.folder });
+    const stdout = await followRestoreRunbook(
+      { lost, nodes: restored, snapshot, folder: after.folder },
+      await readRestoreRunbook(),
+    );
     expect(stdout).toMatch(/kv\//);
     const asAdministrator = vaultCall(first.address, lost.rootToken);
     const { body } = await asAdministrator('GET', 'kv/data/media/jellyfin');

@@ -198,8 +198,9 @@ export function instructions(
   }
   if (sealedNamespaceOf(replicas) !== undefined) return [[...names, unsealNamespaceAdvice]];
   return [
+    ...stopSyncLines(replicas, options),
     ...(unsealLines(replicas, { names, people: people.length }, addresses) ??
-      adviceWithoutKeys(replicas, names, options)),
+      adviceWithoutKeys(replicas, names, addresses)),
     ...deadNodeLines(replicas, addresses),
   ];
 }
@@ -263,9 +264,8 @@ function rejoinLines(
 function adviceWithoutKeys(
   replicas: readonly BrokenReplica[],
   names: readonly Inline[],
-  options: AdviceOptions,
+  addresses: SealCardOptions['addresses'],
 ): readonly Text[] {
-  const { addresses } = options;
   const certificate = rejectedCertificateOf(replicas);
   if (certificate !== undefined) return [[...names, certificateAdvice[certificate]]];
   if (replicas.every(({ state }) => state === 'standby'))
@@ -273,7 +273,7 @@ function adviceWithoutKeys(
   const key = autoUnsealLine(replicas);
   if (key !== undefined)
     return [[...names, key], ...exitLines(replicas), ...restartLines(replicas, addresses)];
-  if (replicas.every(({ state }) => state === 'uninitialised')) return emptyStorageLines(names, options);
+  if (replicas.every(({ state }) => state === 'uninitialised')) return emptyStorageLines(names, addresses);
   const rejoin = rejoinLines(replicas, addresses);
   const isExplained = rejoin.length > 0 && !replicas.some(({ state }) => state === 'unreachable');
   const [first = [], ...rest] = isExplained ? rejoin : [troubleshootingLine(replicas, addresses), ...rejoin];
@@ -312,12 +312,28 @@ function restartLines(
 }
 
 /**
- * Returns the advice for a Vault whose storage is empty. Threat: someone sees an empty Vault at night and initialises
- * it, abandoning data that could still be recovered. A Job may do that too, so External Secrets is stopped first.
+ * Doesn't wait until every node has answered that it is empty, because a Job may initialise Vault by then. Stopping
+ * External Secrets costs nothing while Vault is down.
+ */
+function stopSyncLines(
+  replicas: readonly BrokenReplica[],
+  { stopCommands = [] }: AdviceOptions,
+): readonly Text[] {
+  const has = (wanted: Replica['state']): boolean => replicas.some(({ state }) => state === wanted);
+  if (!has('uninitialised') || has('active') || has('sealed')) return [];
+  return [
+    `If Vault held secrets before, the Kubernetes Secrets may have the only copies. Stop External Secrets now, and keep Flux or Argo CD from starting it again${stopCommands.length === 0 ? '.' : ':'}`,
+    ...stopCommands,
+  ];
+}
+
+/**
+ * Returns the advice for a Vault whose storage is empty: initialise it only if it is new. Threat: someone sees an
+ * empty Vault at night and initialises it, abandoning data that could still be recovered.
  */
 function emptyStorageLines(
   names: readonly Inline[],
-  { addresses, stopCommands = [] }: AdviceOptions,
+  addresses: SealCardOptions['addresses'],
 ): readonly Text[] {
   const [address = ''] = addresses.values();
   const pod = podTarget(address);
@@ -325,14 +341,9 @@ function emptyStorageLines(
   return [
     [
       ...names,
-      'Vault’s storage is empty. If it held secrets before, don’t initialise it. The Kubernetes Secrets may have the only copies, so stop External Secrets now, and keep Flux or Argo CD from starting it again',
-      stopCommands.length === 0 ? '.' : ':',
-    ],
-    ...stopCommands,
-    [
-      'Then reattach Vault’s old volumes',
+      'Vault’s storage is empty. Reattach its old volumes',
       ...(pod === undefined ? [] : [' (', shell`kubectl get pvc -n ${pod.namespace}`, ' lists them)']),
-      ', or follow docs/runbooks/restore.md.',
+      ', or restore a snapshot with docs/runbooks/restore.md.',
     ],
     pod === undefined ? `${onlyIfNew}.` : [`${onlyIfNew}: `, initCommand(address)],
   ];

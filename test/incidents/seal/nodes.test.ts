@@ -100,6 +100,18 @@ test.each([false, true])('nobody is sent to unseal a removed node (auto-unseal: 
   }
 });
 
+test.each([
+  ['unreachable', true],
+  ['sealed', false],
+  ['active', false],
+] as const)(
+  'if one node is empty and another is %s, External Secrets is to be stopped: %s',
+  (state, isStopped) => {
+    const replicas = nodes({ state: 'uninitialised' }, { state });
+    expect(alertOf(watch([replicas, replicas])).includes('Stop External Secrets now')).toBe(isStopped);
+  },
+);
+
 test('a node that is being initialised doesn’t ask for 0 keys', async () => {
   const body = { initialized: true, sealed: true, t: 0, n: 0, progress: 0 };
   for (const message of await messagesFor(await fetchReplicas(nodes(), answering(200, body), signal)))

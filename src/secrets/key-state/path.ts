@@ -1,5 +1,6 @@
 /** Answers the questions about a whole version, on which deletions and restores depend. */
 
+import type { KeyName } from '../../core/names/names.ts';
 import type { Dated } from '../metadata/dates.ts';
 import { isDeletionConfirmed } from '../metadata/leaked-versions.ts';
 import { findLastHealthyVersion } from '../metadata/restores.ts';
@@ -13,8 +14,8 @@ export interface PathState {
   deliveredBefore(): number | undefined;
   /** The newest earlier version on which the workloads were healthy. An undo restores it. */
   lastHealthy(): number | undefined;
-  /** Whether any value in the version may have been reported as leaked. */
-  hasLeaked(version: number): boolean;
+  /** Whether the key's value in the version, or any value without `key`, may have been reported as leaked. */
+  hasLeaked(version: number, key?: KeyName): boolean;
   /** The readable versions that may hold a leaked value, before `newest` or the current one. */
   leakedVersions(newest?: number): readonly number[];
   /** Whether the latest report of a leak asked for those versions to be deleted. */
@@ -26,7 +27,7 @@ export function pathStateOf(metadata: Dated): PathState {
     delivered: readVerifiedVersion(metadata),
     deliveredBefore: () => readPreviousVerifiedVersion(metadata),
     lastHealthy: () => findLastHealthyVersion(metadata),
-    hasLeaked: (version) => hasLeaked(metadata, version),
+    hasLeaked: (version, key) => hasLeaked(metadata, version, key),
     leakedVersions: (newest) => findLeakedVersions(metadata, newest),
     awaitsDeletion: () => isDeletionConfirmed(metadata),
   };

@@ -13,6 +13,7 @@ import {
 } from '../../delivery/state.ts';
 import type { StepContext } from '../../engine/operation.ts';
 import type { MetadataChange, MetadataPatch, SecretMetadata } from '../../ports/vault.ts';
+import { pathStateOf } from '../key-state/path.ts';
 import { WriteProgress } from '../write/write-step.ts';
 import {
   changePatch,
@@ -27,7 +28,6 @@ import { deliveredKeysPatch, retractedKeysPatch } from './delivered-keys.ts';
 import { healthyVersionPatch, type PodsBefore, restorePatch } from './restores.ts';
 import { scheduledDatesPatch } from './rotation-policy.ts';
 import { updateHistory } from './update.ts';
-import { hasLeaked } from './values/hazards.ts';
 import { retractedVersionPatch, verifiedVersionPatch, versionRecordPatch } from './versions.ts';
 
 /** How long Vault may be unavailable before we give up recording who wrote a version. */
@@ -78,7 +78,7 @@ export async function recordAuthor(
   const call = context.within(recordTimeoutMs);
   const describe = (metadata: SecretMetadata, writtenBy?: string): MetadataPatch => {
     const isAfterLeak =
-      record.version > 1 && keys.some((key) => hasLeaked(metadata, record.version - 1, key));
+      record.version > 1 && keys.some((key) => pathStateOf(metadata).hasLeaked(record.version - 1, key));
     return changePatch(metadata, record.version, {
       action,
       keys,

@@ -5,7 +5,7 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { openProcesses } from '../servers/processes.ts';
+import { openProcesses, type Processes } from '../servers/processes.ts';
 import { type RaftVault, startEmptyRaft, startRaftVault } from '../servers/raft-vault.ts';
 import { until } from '../servers/until.ts';
 import { isFullRun } from '../support/sample.ts';
@@ -26,9 +26,19 @@ async function openVault(cli: 'bao' | 'vault', autoUnseals: boolean) {
   const asRoot = vaultCall(vault.address, vault.rootToken);
   await asRoot('POST', 'sys/mounts/kv', { type: 'kv' });
   await asRoot('POST', 'kv/app', value);
+  const restarts = new Map<string, () => Promise<unknown>>();
+  const restartable: Processes = {
+    ...after,
+    start(what) {
+      const server = after.start(what);
+      restarts.set(what.name, () => server.stop('SIGTERM').then(() => after.start(what)));
+      return server;
+    },
+  };
   return {
     vault,
     asRoot,
+    restart: (node: string) => restarts.get(node)?.(),
     /** Takes a snapshot with this token, and returns three empty nodes in place of the cluster. */
     async lose(token: string, afterSnapshot: () => Promise<Partial<RaftVault>> = async () => ({})) {
       const env = { HOME: folder, VAULT_ADDR: vault.address, VAULT_TOKEN: token };
@@ -36,7 +46,7 @@ async function openVault(cli: 'bao' | 'vault', autoUnseals: boolean) {
       const lost = { ...vault, ...(await afterSnapshot()) };
       await vault.close();
       await before.stop();
-      return { lost, nodes: await startEmptyRaft(after, configuration, cli), snapshot, folder };
+      return { lost, nodes: await startEmptyRaft(restartable, configuration, cli), snapshot, folder };
     },
   };
 }
@@ -51,29 +61,18 @@ async function expectRestored(address: string, token: string): Promise<void> {
   await until(hasThreeVoters, { what: 'three voters' });
 }
 
-/** Does what each of the page's paragraphs about auto-unseal says. */
-function withAutoUnseal(page: string): string {
-  const changes = [
-    ['2.', /```sh\n.*With auto-unseal,\*\* run these commands instead.*?```\n/s, '```sh\n'],
-    [
-      '3.',
-      /(With auto-unseal,.*Leave out the script's last line, and continue with step 5.*\n).+?\n(?=```)/s,
-      '$1',
-    ],
-    ['5.', /(?<=With auto-unseal,\*\* leave out the `unseal` commands[^]*)^.* operator unseal .*\n/gm, ''],
-  ] as const;
-  const steps = changes.map(([step, part, instead]) => {
-    expect(sectionOf(page, step)).toMatch(part);
-    return sectionOf(page, step).replace(part, instead);
-  });
-  return [...steps, sectionOf(page, '6.')].join('');
-}
-
 describe.runIf(isFullRun)('the restore runbook', () => {
   test.each(['vault', 'bao'] as const)('works with auto-unseal, on %s', async (cli) => {
-    const { vault, lose } = await openVault(cli, true);
+    const { vault, lose, restart } = await openVault(cli, true);
     const restore = await lose(vault.rootToken);
-    expect(await followRestoreRunbook(restore, withAutoUnseal(await readRestoreRunbook()))).toContain('kv/');
+    const page = await readRestoreRunbook();
+    const initialise = sectionOf(page, '2.').replace(/```sh.*With auto-unseal.*?```\n/s, '```sh\n');
+    await followRestoreRunbook(restore, initialise + sectionOf(page, '3.'));
+    expect(sectionOf(page, '3.')).toMatch(/With auto-unseal.*kubectl delete pod -n security vault-0/);
+    await restart('vault-0');
+    expect(sectionOf(page, '5.')).toContain('With auto-unseal,** leave out the `unseal` commands');
+    const rejoin = sectionOf(page, '5.').replaceAll(/^.* operator unseal .*\n/gm, '');
+    expect(await followRestoreRunbook(restore, rejoin + sectionOf(page, '6.'))).toContain('kv/');
     await expectRestored(restore.nodes[0].address, vault.rootToken);
   });
 

@@ -1,13 +1,14 @@
 import { describe, expect, test } from 'vitest';
 import { externalSecret, workload } from '../support/fake-cluster.ts';
+import { FakeWorker } from '../support/fake-worker.ts';
 import { openHarness } from '../support/harness.ts';
 import { expectUntouched, wordsOf } from '../support/read-card.ts';
 import { addUsersInTurn, logins } from '../support/users-in-turn.ts';
 
 const [{ role }] = logins;
 
-function open() {
-  const harness = openHarness();
+function open(options = {}) {
+  const harness = openHarness(options);
   addUsersInTurn(harness);
   const generated = [{ by: 'dynamic-role', name: 'VaultDynamicSecret/reports' }] as const;
   harness.cluster.add(externalSecret('home/ledger', [], { staticRoles: [{ ...role, name: 'ledger' }] }));
@@ -44,4 +45,10 @@ test('the location question keeps --no-rollback and the reason', async () => {
   expect(actions.map(({ command }) => command.line)).toContain(
     'secret rotate media/sonarr token --no-rollback --reason audit --location vault-only',
   );
+});
+
+test('a bulk rotation with --rollback includes a static role, which refuses that flag on its own', async () => {
+  const harness = open({ worker: new FakeWorker() });
+  await harness.ask('secret rotate home/ledg* --rollback --confirm');
+  expect(harness.cluster.restarted).toEqual(['home/ledger']);
 });

@@ -95,7 +95,12 @@ export interface SyncHealth {
   /** Whether the bot sees an available pod of the controller. */
   readonly hasController: boolean;
   /** The Deployments of the controller. */
-  readonly controllers?: readonly { readonly namespace: Namespace; readonly name: ResourceName }[];
+  readonly controllers?: readonly {
+    readonly namespace: Namespace;
+    readonly name: ResourceName;
+    /** The last number of replicas other than 0 that this process saw. */
+    readonly usualReplicas?: number | undefined;
+  }[];
 }
 
 /** The `SyncFailure.group` of the failures that a store causes. Incidents are stored under it, so it must not change. */
@@ -207,19 +212,23 @@ export function syncAdvice(problem: SyncProblem): readonly Inline[] {
     : ['Its Deployment has no available pod. Find out why: ', shell`kubectl describe ${deployment}`];
 }
 
-/** Returns a line for each Deployment of the controller. */
+/** Returns a line for each Deployment of the controller. With `1`, it gets its usual replicas, if those are known. */
 export function scaleControllerCommands(
   { cluster, controllers = [] }: Pick<SyncHealth, 'cluster' | 'controllers'>,
   replicas: 0 | 1,
 ): readonly (readonly Inline[])[] {
-  const scale = (name: string, namespace: Namespace): ShellCommand =>
-    scaleCommand(shell`deployment/${name}${inClusterFlags(cluster, namespace)}`, replicas);
-  if (controllers.length > 0) return controllers.map(({ name, namespace }) => [scale(name, namespace)]);
+  const scale = (name: string, namespace: Namespace, usualReplicas = 1): ShellCommand =>
+    scaleCommand(
+      shell`deployment/${name}${inClusterFlags(cluster, namespace)}`,
+      replicas === 0 ? 0 : usualReplicas,
+    );
+  if (controllers.length > 0)
+    return controllers.map(({ name, namespace, usualReplicas }) => [scale(name, namespace, usualReplicas)]);
   const usual = Namespace.parse('external-secrets');
   return [['Chatelaine can’t find its Deployment. With the usual names, run ', scale(usual, usual)]];
 }
 
-function scaleCommand(deployment: ShellCommand, replicas: 0 | 1): ShellCommand {
+function scaleCommand(deployment: ShellCommand, replicas: number): ShellCommand {
   return shell`kubectl scale ${deployment} --replicas=${replicas}`;
 }
 

@@ -98,7 +98,7 @@ describe.runIf(isFullRun)('following the alert', () => {
       await Promise.all([old.stop(), processes.stop()]);
     });
     const media = { apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'media' } };
-    await applyManifests(adminApi, [media, controllerDeployment(1)]);
+    await applyManifests(adminApi, [media, controllerDeployment(2)]);
     const apps = ['copied', 'forgotten'];
     for (const app of apps) {
       await addApp(old, app, { 'api-key': `value-of-${app}` });
@@ -154,6 +154,6 @@ describe.runIf(isFullRun)('following the alert', () => {
         inVault: `value-of-${app}`,
         inSecret: `value-of-${app}`,
       });
-    await alertSaying(site, /Resumed syncs/);
+    expect(await alertSaying(site, /Resumed syncs/)).toContain('--replicas=2');
   });
 });

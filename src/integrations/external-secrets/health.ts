@@ -51,6 +51,7 @@ export class OperatorHealth {
   /** When the controller was first seen to be down, and the last refresh at that time. */
   #stop: { readonly at: number; readonly lastRefresh: number } | undefined;
   readonly #lastSeen = new Map<OperatorDeployment['part'], OperatorDeployment>();
+  readonly #usualReplicas = new Map<string, number>();
   #webhook = { isCallable: true, testedAt: Number.NEGATIVE_INFINITY };
 
   constructor(sources: HealthSources) {
@@ -82,9 +83,15 @@ export class OperatorHealth {
         expectsRefresh: Number.isFinite(firstDue),
         isBehind,
         hasController,
-        controllers,
+        controllers: controllers.map((each) => ({ ...each, usualReplicas: this.#usualReplicasOf(each) })),
       },
     ];
+  }
+
+  #usualReplicasOf({ namespace, name, desired }: OperatorDeployment): number | undefined {
+    const key = `${namespace}/${name}`;
+    if (desired > 0) this.#usualReplicas.set(key, desired);
+    return this.#usualReplicas.get(key);
   }
 
   /** If all Deployments of a part have been deleted, returns the last one that this process saw, without pods. */

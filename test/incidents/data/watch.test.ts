@@ -102,6 +102,9 @@ test('the alert for empty volumes says to stop External Secrets, and nothing say
   t.cluster.outages = outages;
   await t.keepPolling();
   expect(t.channel()).not.toContain('--replicas=1');
+  t.harness.cluster.outages = outages;
+  t.harness.vault.seen = [{ ...t.node }];
+  expect(wordsOf(await t.harness.ask('vault status'))).not.toContain('--replicas=1');
   t.node.state = 'active';
   await expect.poll(t.channel).toContain('--replicas=1');
 });

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { plainText } from '../../../src/core/cards/card.ts';
 import { Namespace, ResourceName } from '../../../src/core/names/names.ts';
 import {
   type OperatorDeployment,
@@ -7,7 +8,7 @@ import {
 import { SecretIndex } from '../../../src/integrations/external-secrets/secret-index.ts';
 import { storeCauseIn } from '../../../src/integrations/external-secrets/stores/cause.ts';
 import { readStore } from '../../../src/integrations/external-secrets/stores/stores.ts';
-import { syncAdvice } from '../../../src/ports/sync-health.ts';
+import { scaleControllerCommands, syncAdvice } from '../../../src/ports/sync-health.ts';
 import { data, identity, secretSummary, store } from '../manifests.ts';
 
 const start = Date.parse('2026-11-24T02:30:00Z');
@@ -40,6 +41,17 @@ function cluster(deployments: readonly OperatorDeployment[] = [], isCurrent = tr
 function deployment(part: OperatorDeployment['part'], available: number, desired = 1): OperatorDeployment {
   return { part, namespace: Namespace.parse('eso'), name: ResourceName.parse(part), desired, available };
 }
+
+test('the command that starts a stopped controller restores its replicas', () => {
+  const deployments = [deployment('controller', 2, 2)];
+  const { health } = cluster(deployments);
+  health.read();
+  deployments[0] = deployment('controller', 0, 0);
+  const [stopped = {}] = health.read();
+  expect(scaleControllerCommands(stopped, 1).map((line) => plainText(line))).toEqual([
+    'kubectl scale deployment/controller -n eso --replicas=2',
+  ]);
+});
 
 describe('a refresh', () => {
   test('is overdue after 90 seconds if nothing syncs', () => {

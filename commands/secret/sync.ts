@@ -3,10 +3,12 @@
 import { z } from 'zod';
 import { botCommand } from '../../src/core/cards/bot-command.ts';
 import { restartModeOf } from '../../src/delivery/plan/choices.ts';
+import { formatWorkload } from '../../src/delivery/state.ts';
 import { regenerateArgument } from '../../src/dispatcher/arguments/regenerate.ts';
 import { secretTarget } from '../../src/dispatcher/arguments/schemas.ts';
-import { defineCommand } from '../../src/dispatcher/command.ts';
+import { type CommandContext, defineCommand } from '../../src/dispatcher/command.ts';
 import { start } from '../../src/engine/start.ts';
+import { findLastCopies, readLastLoss } from '../../src/incidents/data/last-copies.ts';
 import { planSync } from '../../src/operations/sync/plan.ts';
 import { sync as syncOperation } from '../../src/operations/sync/sync.ts';
 import { startStaged } from '../../src/rotation/staged/start.ts';
@@ -49,7 +51,8 @@ export const sync = defineCommand({
   positional: ['target'],
   acceptsStages: true,
   async handler(context, { target, restart, regenerate, deleteLeaked }) {
-    const options = { regenerate, deleteLeaked, mode: restartModeOf(restart) };
+    const isHeld = restart === undefined && (await noteLastCopies(context, target));
+    const options = { regenerate, deleteLeaked, mode: restartModeOf(isHeld ? false : restart) };
     if (context.stages !== undefined)
       return startStaged(context, context.stages, { action: 'sync', ...options, properties: [] });
     const secret = context.secrets.find(target, 'sync');
@@ -59,3 +62,21 @@ export const sync = defineCommand({
     return { operationCard, jsonParts: () => ({ actions: [...(operationCard?.actions ?? []), status] }) };
   },
 });
+
+/** Returns whether a restart could destroy the only copy of a value that Vault has lost. */
+async function noteLastCopies(context: CommandContext, target: string): Promise<boolean> {
+  const stages = context.stages?.map((each) => [context.inView(each.view), each.target] as const);
+  const found = (stages ?? [[context, target] as const]).map(async ([own, name]) => {
+    const loss = await readLastLoss(own);
+    return loss === undefined ? [] : findLastCopies(own, loss, own.secrets.find(name, 'sync').readers);
+  });
+  const names = (await Promise.all(found))
+    .flat()
+    .map(({ workload }) =>
+      context.permissions.allows(context.actor, 'read', { namespace: workload.namespace })
+        ? formatWorkload(workload)
+        : 'a workload in another namespace',
+    );
+  if (names.length > 0) context.addNote?.('last-copies', ...names);
+  return names.length > 0;
+}

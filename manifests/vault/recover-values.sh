@@ -10,6 +10,8 @@
 # It needs kubectl and jq. For `compare` and `write`, set VAULT_ADDR, and log in as an admin. Optional:
 #   CLI        bao (default) or vault
 #   STORE_URL  the `server` of this Vault's stores, if your stores have several
+#   LOST_AT    when Vault last had all its data, such as 2030-01-31T02:14:00Z (default: from the bot's Lease in this cluster)
+# A Secret that synced after that, and before `save`, has Vault's old values. It never counts as a match.
 # Values only pass through pipes and shell variables. They are never printed, saved to disk or passed to a program as
 # arguments.
 set -eu
@@ -27,8 +29,21 @@ query() {
   printf '%s\n' "$input" | jq -rc "$@" 2>/dev/null || { echo 'jq failed. Install version 1.6 or later.' >&2; exit 1; }
 }
 
+case ${LOST_AT:-0000-00-00T00:00:00Z} in [0-9][0-9][0-9][0-9]-??-??T??:??:??*Z) ;; *)
+  echo 'LOST_AT must be a time in UTC, such as 2030-01-31T02:14:00Z.' >&2
+  exit 2
+  ;;
+esac
+leases=$(kubectl get leases --all-namespaces -l chatelaine.dev/role=incident-data -o json 2>/dev/null) || leases='{}'
+losses=$(query "$leases" 'if (env.LOST_AT // "") != "" then [{ lastLoss: { intactAt: env.LOST_AT } }]
+  else [.items[]?.metadata.annotations["chatelaine.dev/record"] // empty | fromjson?] end
+  | if . == [] then null else map(.lastLoss // empty | { intactAt, confirmedAt }) end')
+case $1-$losses in compare-null | write-null | verify-null)
+  echo 'The bot has no readable record of lost data in this cluster. If External Secrets ran after the loss, set LOST_AT.' >&2 ;;
+esac
+
 objects=$(kubectl get externalsecrets,secretstores,clustersecretstores,secrets --all-namespaces -o json)
-readers=$(query "$objects" '
+readers=$(query "$objects" --argjson losses "$losses" '
   INDEX(.items[]; [.kind, .metadata.namespace, .metadata.name]) as $all
   | def find($kind; $namespace; $name): $all[[$kind, $namespace, $name] | tostring];
   [.items[] | select(.kind == "ExternalSecret")
@@ -39,12 +54,15 @@ readers=$(query "$objects" '
         store: ($provider.vault // $provider.openBao), externalSecret: .metadata.name,
         isSyncable: (.spec | all(.data[]?, .dataFrom[]?; .sourceRef.generatorRef == null) and .refreshPolicy != "CreatedOnce"
           and (.refreshPolicy == "OnChange" or (.refreshInterval // "1h" | test("[1-9]")))),
-        live: find("Secret"; $namespace; $name), saved: find("Secret"; $namespace; "\($name)-before-restore") }]')
+        live: find("Secret"; $namespace; $name), saved: find("Secret"; $namespace; "\($name)-before-restore") }
+    | (if .saved then .saved.metadata.annotations["chatelaine.dev/synced-at"] else .syncedAt end // "")[:19] as $at
+    | .isOverwritten = (.store != null and any($losses[]?; $at > .intactAt[:19] and $at <= (.confirmedAt // "9")[:19]))]')
 
 if [ "$1" = save ]; then
   copies=$(query "$readers" 'unique_by(.id)[] | select(.live and .saved == null)
     | { apiVersion: "v1", kind: "Secret", data: .live.data,
-        metadata: { namespace, name: "\(.name)-before-restore", labels: { "chatelaine.dev/before-restore": "true" } } }')
+        metadata: { namespace, name: "\(.name)-before-restore", labels: { "chatelaine.dev/before-restore": "true" },
+          annotations: { "chatelaine.dev/synced-at": (.syncedAt // "") } } }')
   [ -z "$copies" ] || printf '%s\n' "$copies" | kubectl create -f -
   # Either one could have the only copy of a value.
   conflicts=$(query "$readers" '.[] | select(.saved and .live and .saved.data != .live.data)
@@ -67,6 +85,7 @@ fi
 if [ "$1" = verify ]; then
   problems=$(query "$readers" '.[] | select(.saved or .live) | . as $reader
     | if .saved == null then "\(.id) has no saved copy"
+      elif .isOverwritten then "Check \(.id): it synced after Vault lost data, so its copy may be old. Its running pods may have newer values."
       elif .syncedAt <= .saved.metadata.creationTimestamp and .isSyncable
       then "\(.id) has not synced yet"
       else .saved.data // {} | to_entries[] | select(.value != $reader.live.data[.key])
@@ -103,7 +122,7 @@ entries=$(query "$readers" '
         | "\($mount)/data/\(if $key | startswith("\($mount)/") then $key | ltrimstr("\($mount)/") | ltrimstr("data/") else $key end)" end;
   [.[] | . as $reader | (.saved // .live).data // {} | to_entries[] | . as { $key, $value } | $reader
     | select(.spec.target.template.data[$key] // "{{" | contains("{{"))
-    | { from: "\($key) in Secret \(.id)", syncedAt: ([.syncedAt, .saved.metadata.creationTimestamp // empty] | min) } + (
+    | { from: "\($key) in Secret \(.id)", isOverwritten, syncedAt: ([.syncedAt, .saved.metadata.creationTimestamp // empty] | min) } + (
       (select(.store and .store.version != "v1" and (.store.namespace // "") == (env.VAULT_NAMESPACE // ""))
         | select(($value | @base64d | @base64) == $value)
         | source(variable($key)) as $source
@@ -123,7 +142,11 @@ for path in $paths; do
     esac
   }
   plan=$(query "[$stored, $entries]" --arg path "$path" '.[0].data as { $data, $metadata }
-    | [.[1][] | select(.path == $path and ($data[.key] == null or .value != ($data[.key] | tostring)))]
+    | def isMatch: $data[.key] != null and .value == ($data[.key] | tostring);
+    [.[1][] | select(.path == $path)] as $own
+    | [$own[] | select(.isOverwritten and isMatch)
+      | .doubt = "the Secret synced after Vault lost data, so its running pods may have a newer value"] as $overwritten
+    | [$own[] | select(isMatch | not)]
     | group_by(.key) | map((map(.value) | unique | length) as $count | (map(.from) | join(", ")) as $from
       | max_by(.syncedAt) | .from = $from | .doubt = (
         if $count > 1 then "the Secrets have different values"
@@ -132,7 +155,7 @@ for path in $paths; do
         elif $data[.key] == null and (.key | test("\\A[\\w-]+\\z") | not) then "the key may be nested"
         elif $data[.key] != null and ($data[.key] | type) != "string" then "the value in Vault is not a string"
         else null end))
-    | { doubts: map(select(.doubt)), changes: map(select(.doubt == null)), cas: ($metadata.version // 0) }')
+    | { doubts: (map(select(.doubt)) + $overwritten), changes: map(select(.doubt == null)), cas: ($metadata.version // 0) }')
   doubts=$(query "$plan" '.doubts[] | "Check \(.from) against \(.key) in \(.path): \(.doubt)"')
   [ -z "$doubts" ] || { echo "$doubts"; unchecked=$doubts; }
   body=$(query "$plan" 'select(.changes != []) | { options: { cas }, data: (.changes | from_entries) }')

@@ -69,6 +69,14 @@ const wording = {
   'data-lost': () =>
     'Vault may have lost data, so the Kubernetes Secrets may have the only copies of some values. A sync overwrites every key of a Secret. See docs/runbooks/restore.md.',
 
+  // This names workloads.
+  'last-copies': (workloads) =>
+    `Chatelaine restarts nothing, because ${listInProse(workloads)} may have the only copy of a value that Vault has lost. Once Vault has the right values, sync again with --restart.`,
+
+  // This names the problem, as a clause.
+  'not-remembered': (problems) =>
+    `Chatelaine couldn’t record this outside Vault: ${listInProse(problems)}. If you restore an earlier snapshot of Vault, repeat this command.`,
+
   'stale-reads': () =>
     'If OpenBao has several nodes, a sync may read a stale value from a standby, and Chatelaine can’t detect that. List the nodes in vault.replicas, or point your stores at the active node.',
 

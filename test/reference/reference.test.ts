@@ -8,6 +8,7 @@ import { disaster } from './disaster.ts';
 import { enableSnapshots, networkPolicies, setupScript } from './installation.ts';
 import { cutOffStandby, deadActiveNode, emptyNode, powerCut, rollingUpgrade } from './lost-nodes.ts';
 import { type Setup, startSetup } from './setup.ts';
+import { plannedRevert, unplannedRevert } from './volume-revert.ts';
 
 const scenarios = {
   'the bot can reach Vault, but not an app': networkPolicies,
@@ -20,6 +21,8 @@ const scenarios = {
   'a power cut': powerCut,
   'every volume is lost, and a generated password and a value that is newer than the snapshot survive':
     disaster,
+  'a planned revert of the volumes keeps the replacement of a leaked value': plannedRevert,
+  'an unplanned revert of the volumes brings a leak back, and the bot lists it': unplannedRevert,
   'a migration to auto-unseal, which later stops working': autoUnseal,
 };
 

@@ -18,7 +18,7 @@ import { isObjectInScope } from '../../../src/rotation/leaks/scope.ts';
 import { hasNamesake, nameKeyIn } from '../../../src/secrets/keys/sources.ts';
 import { isSameLeakedObject, type LeakedObject, LeakedObjects } from '../../../src/secrets/leaked-objects.ts';
 import { hasLostMetadata, leakedPathsOf } from '../../../src/secrets/leaks/leaked-paths.ts';
-import { updateHistory } from '../../../src/secrets/metadata/update.ts';
+import { rememberLeaks, updateLeaks } from '../../../src/secrets/leaks/memory.ts';
 import {
   latestLeakReport,
   reportedKeys,
@@ -150,7 +150,10 @@ async function findInPath(
         vault: shownVaultName(fleet, view.vault),
       },
       async close() {
-        await updateHistory(mount, path, (metadata) => withdrawnLeakPatch(metadata, report.at, only));
+        const updates = await updateLeaks(mount, { path, target }, (metadata) =>
+          withdrawnLeakPatch(metadata, report.at, only),
+        );
+        await rememberLeaks(mount, updates, { isWithdrawal: true });
         await leakedPathsOf(mount, records).tidy([{ path, target, by: actor }], mount);
       },
     },

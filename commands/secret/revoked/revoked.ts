@@ -28,7 +28,8 @@ import { issuerEntriesAt } from '../../../src/secrets/keys/issuer-entries.ts';
 import { serverOf } from '../../../src/secrets/keys/login-checks.ts';
 import { hasNamesake, nameKeyIn } from '../../../src/secrets/keys/sources.ts';
 import { hasLostMetadata, leakedPathsOf } from '../../../src/secrets/leaks/leaked-paths.ts';
-import { previewHistory, updateHistory } from '../../../src/secrets/metadata/update.ts';
+import { rememberLeaks, updateLeaks } from '../../../src/secrets/leaks/memory.ts';
+import { previewHistory } from '../../../src/secrets/metadata/update.ts';
 import {
   isInVersion,
   mayBeInVersion,
@@ -195,7 +196,9 @@ async function recordConfirmation(context: CommandContext, secret: Subject, choi
   ]);
   // The test comes first, so that no interruption leaves a value on record as revoked although it was seen to work.
   const { working, isConfirmed } = await runTests(context, tests, chosen);
-  await updateHistory(context, path, changeFor(chosen.filter((each) => !working.includes(each))));
+  const change = changeFor(chosen.filter((each) => !working.includes(each)));
+  const updates = await updateLeaks(context, { path, target: secret.name }, change);
+  await rememberLeaks(context, updates, { isWithdrawal: withdraw });
   await leakedPathsOf(context, records).tidy([{ path, target: secret.name, by: actor }], context);
   const { open, gaps, isComplete } = await secret.readOpenWork();
   const isUnclear = chosen.some(({ key }) => hasNamesake(secretSync.readersOf(path), path, key));

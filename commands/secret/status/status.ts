@@ -7,6 +7,7 @@ import { noteSyncOutages } from '../../../src/delivery/plan/outages.ts';
 import { secretTarget } from '../../../src/dispatcher/arguments/schemas.ts';
 import { defineCommand } from '../../../src/dispatcher/command.ts';
 import { uncheckedLines } from '../../../src/dispatcher/signed-state.ts';
+import { findLastCopies, readLastLoss } from '../../../src/incidents/data/last-copies.ts';
 import { readWorkOn } from '../../../src/overview/open-work.ts';
 import { findSecretOrCertificate } from '../../../src/permissions/visible-certificates.ts';
 import { secretsAwaitingValues } from '../../../src/proposals/stored-proposals.ts';
@@ -15,6 +16,7 @@ import { workFacts } from '../../../src/todo/wording.ts';
 import { awaitingValueCard, jsonPartsOf, statusCard, visibleSecret } from './cards.ts';
 import { certificateFacts, statusFacts, unsignedSources } from './facts.ts';
 import { takeInventory } from './inventory.ts';
+import { withLastCopies } from './last-copies.ts';
 import { loginHolders, loginTestFacts } from './logins.ts';
 import { readDynamicRole, readPath, readStaticRole } from './reads.ts';
 import { issuerFacts, whileBeingChecked, withWork } from './work.ts';
@@ -60,7 +62,10 @@ export const status = defineCommand({
       if (isKnownError(error)) return undefined;
       throw error;
     });
-    const [work, ...paths] = await Promise.all([
+    const [copies, work, ...paths] = await Promise.all([
+      readLastLoss(context).then((loss) =>
+        findLastCopies(context, loss, visibleSecret(context, secret).readers),
+      ),
       readWorkOn(context, secret),
       ...secret.paths.map((path) => readPath(context, secret, path)),
       ...secret.staticRoles.map((role) => readStaticRole(context, role, activeUser)),
@@ -79,10 +84,10 @@ export const status = defineCommand({
       : whileBeingChecked(statusCard(context, secret, paths, inventory), work);
     const lines = [...(card.lines ?? []), ...uncheckedLines(unsignedSources(context, secret))];
     return {
-      card: withWork(context, secret, { ...card, lines }, work),
+      card: withLastCopies(withWork(context, secret, { ...card, lines }, work), secret.name, copies),
       jsonParts: () => jsonPartsOf(visibleSecret(context, secret), paths, context.clock.now()),
       facts: () => ({
-        upToDate: card.state === 'success',
+        upToDate: card.state === 'success' && copies.length === 0,
         todo: work.open.map(workFacts),
         ...issuerFacts(context, secret, work),
         ...loginTestFacts(context, work),

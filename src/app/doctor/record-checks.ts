@@ -16,6 +16,7 @@ import { monthlyThread } from '../../rotation/schedule/monthly-thread.ts';
 import { scheduleProblems } from '../../rotation/schedule/reported.ts';
 import { lastScheduledRun } from '../../rotation/schedule/schedule.ts';
 import { leakedObjects } from '../../secrets/leaked-objects.ts';
+import { leakMemory } from '../../secrets/leaks/memory.ts';
 import { rolePolicies } from '../../secrets/role-policies.ts';
 import { lastReminder } from '../../todo/reminder/reminder.ts';
 import { valueRequests } from '../../web/one-time-links.ts';
@@ -35,6 +36,7 @@ export function recordChecks(operations: readonly Operation[] | undefined): read
     checkOf(lastScheduledRun),
     checkOf(lastReminder),
     checkOf(leakedObjects),
+    checkOf(leakMemory),
     checkOf(monthlyThread),
     checkOf(offerMessageRecord),
     checkOf(openHomes),

@@ -5,6 +5,7 @@ import type { Vault } from '../../ports/vault.ts';
 import { Monitor, type MonitorOptions } from '../monitor.ts';
 import { type SharedMonitorOptions, withClusterTiming } from '../monitor-options.ts';
 import { aboutVault } from '../named-vault.ts';
+import { Aftermath } from './aftermath.ts';
 import { dataCard, duplicateDataCard } from './cards.ts';
 import { DataGuard, dataCheckTimeoutMs } from './guard.ts';
 import { type DataObservation, type DataState, dataRecord, updateData } from './incidents.ts';
@@ -23,6 +24,7 @@ export function monitorData(
 ): DataGuard {
   const { mounts, instance, shownName } = vault;
   const observer = new DataObserver({ ...options, mounts, instance });
+  const aftermath = new Aftermath({ ...options, mounts, instance }, observer);
   const health = () => mounts.flatMap(({ secretSync }) => secretSync.syncHealth());
   const monitor = new Monitor<DataState, DataObservation>({
     ...withClusterTiming(options),
@@ -33,7 +35,7 @@ export function monitorData(
     async observe(call, state) {
       if (nodes !== undefined)
         observer.noteNodes({ replicas: await nodes.replicas(call), evidence: 'unknown' });
-      return observer.observe(call, state);
+      return aftermath.observe(call, state);
     },
     decide: ({ state, seen, at }) => ({ state: updateData(state, seen, at) }),
     onDecided(before, after) {
@@ -42,7 +44,8 @@ export function monitorData(
     forget: () => observer.forget(),
     record: { ...dataRecord, instance },
     cards: {
-      incident: (_, incident) => aboutVault(shownName, dataCard(incident, health(), vault)),
+      incident: ({ lastLoss }, incident) =>
+        aboutVault(shownName, dataCard({ ...incident, lastLoss }, health(), vault)),
       duplicate: duplicateDataCard,
     },
   });

@@ -7,11 +7,11 @@ import type { Clock } from '../../core/clock.ts';
 import { ChatelaineError } from '../../core/errors.ts';
 import type { StoredNote } from '../../core/request-notes.ts';
 import type { CreateDataCheck, View } from '../../engine/operation.ts';
-import type { ReadRecord, RecordStore } from '../../engine/records/records.ts';
+import type { RecordStore } from '../../engine/records/records.ts';
 import { mountViews } from '../../engine/views.ts';
 import { otherVaultName, shownVaultName } from '../../ports/fleet.ts';
 import { confirmDataCommand } from './cards.ts';
-import { type DataState, dataRecord, findOpenLoss } from './incidents.ts';
+import { type DataState, dataRecord, findOpenLoss, stateOfRecord } from './incidents.ts';
 import { type DataMount, DataObserver } from './observe.ts';
 import { lossId, readConfirmation, readKnownLosses } from './open-losses.ts';
 
@@ -42,7 +42,7 @@ export function createDataChecks(options: HoldOptions): CreateDataCheck {
 
     async function mustHold(call: Call): Promise<boolean> {
       const stored = await records.of({ ...dataRecord, instance }).get(call);
-      const record = stored && stateOf(stored);
+      const record = stored && stateOfRecord(stored);
       const incident = record && findOpenLoss(record);
       if (incident !== undefined) {
         if (warnedAbout.includes(lossId({ instance, incident }))) return false;
@@ -64,10 +64,6 @@ export function createDataChecks(options: HoldOptions): CreateDataCheck {
       if (isHeld) throw dataLostError(shownVaultName(view.fleet, view.view.vault));
     };
   };
-}
-
-function stateOf(stored: ReadRecord<DataState>): DataState {
-  return stored.rejected ? dataRecord.salvage(stored.rejected) : stored.record;
 }
 
 /** Returns the warning with which a value from a form passes the hold. */

@@ -1,10 +1,11 @@
 /** The state machine for a Vault that no longer has the data that the bot has seen. Only a person ends such an incident. */
 
 import { z } from 'zod';
-import { StoredActor, VaultMount, VaultPath } from '../../core/names/names.ts';
+import { KeyName, StoredActor, VaultMount, VaultPath } from '../../core/names/names.ts';
+import type { ReadRecord } from '../../engine/records/records.ts';
 import type { RejectedRecord } from '../../engine/records/rejected.ts';
 import { safeParseStored } from '../../engine/records/unknown-fields.ts';
-import { addEntry, incidentFields, isoTime, newIncident } from '../incident.ts';
+import { addEntry, incidentFields, isoTime, newIncident, shortText, timestamp } from '../incident.ts';
 
 /** A restore loses the newest writes first, so a few of those stand for all paths. */
 export const maxSeenVersions = 8;
@@ -21,10 +22,38 @@ const DataLoss = z.discriminatedUnion('code', [
 
 export type DataLoss = z.infer<typeof DataLoss>;
 
+/** Keeps the record small enough to stay uncompressed, so that recover-values.sh can read it. */
+export const maxNamed = 100;
+
+/** The leaked or revoked values that Vault has after the loss. `path` includes the mount. */
+const ReturnedLeaks = z.strictObject({
+  values: z.array(z.strictObject({ path: z.string(), key: KeyName })).max(maxNamed),
+  more: z.int(),
+  /** Why some couldn't be checked or reopened. */
+  problem: shortText.optional(),
+  /** The reports up to this time may no longer be remembered. */
+  droppedUpTo: timestamp.optional(),
+});
+
+export type ReturnedLeaks = z.infer<typeof ReturnedLeaks>;
+
+/** It outlasts its incident, as running pods do. manifests/vault/recover-values.sh reads the two times. */
+const LastLoss = z.strictObject({
+  /** When Vault last had all its data, as far as the bot knows. */
+  intactAt: timestamp,
+  confirmedAt: timestamp.optional(),
+  /** The ExternalSecrets that have synced since, and when each was first seen to. */
+  synced: z.array(z.strictObject({ name: z.string(), at: timestamp })).max(maxNamed),
+  more: z.int().optional(),
+});
+
+export type LastLoss = z.infer<typeof LastLoss>;
+
 const DataIncident = z.strictObject({
   ...incidentFields,
   loss: DataLoss,
   confirmedBy: StoredActor.optional(),
+  leaks: ReturnedLeaks.optional(),
 });
 
 export type DataIncident = z.infer<typeof DataIncident>;
@@ -35,6 +64,7 @@ const DataState = z.strictObject({
   clusterId: z.string().max(128).optional(),
   /** Newest first, and one for each path. */
   versions: z.array(SeenVersion).max(maxSeenVersions),
+  lastLoss: LastLoss.optional(),
 });
 
 export type DataState = z.infer<typeof DataState>;
@@ -49,15 +79,26 @@ function salvage(rejected: RejectedRecord): DataState {
   const state = safeParseStored(DataState, rejected.readContent()).data ?? empty;
   const open = findOpenLoss(state);
   const incidents = open ? [{ ...newIncident(1, 0), since: open.since, loss: open.loss }] : [];
-  return { ...state, last: incidents.length, incidents };
+  const lastLoss = open && state.lastLoss ? { lastLoss: { ...state.lastLoss, synced: [] } } : {};
+  return { ...state, ...lastLoss, last: incidents.length, incidents };
 }
 
 export const dataRecord = { role: 'incident-data', schema: DataState, empty, salvage };
 
+export function stateOfRecord(stored: ReadRecord<DataState>): DataState {
+  return stored.rejected ? salvage(stored.rejected) : stored.record;
+}
+
+interface Effects {
+  readonly lastLoss?: LastLoss;
+  readonly leaks?: ReturnedLeaks;
+}
+
 export type DataObservation =
   | { readonly code: 'intact'; readonly clusterId: string | undefined; readonly versions: SeenVersion[] }
-  | { readonly code: 'confirmed'; readonly by: z.infer<typeof StoredActor> }
-  | DataLoss;
+  | (Effects & { readonly code: 'confirmed'; readonly by: z.infer<typeof StoredActor> })
+  | (Effects & { readonly code: 'still-lost' })
+  | (Pick<Effects, 'lastLoss'> & DataLoss);
 
 export function findOpenLoss({ incidents }: DataState): DataIncident | undefined {
   return incidents.find(({ endedAt }) => endedAt === undefined);
@@ -67,17 +108,31 @@ export const resumedTitle = 'Resumed syncs and scheduled rotations';
 
 export function updateData(state: DataState, seen: DataObservation, now: number): DataState {
   const open = findOpenLoss(state);
+  if (seen.code === 'intact')
+    return open === undefined ? { ...state, clusterId: seen.clusterId, versions: seen.versions } : state;
   const { last, incidents } = state;
-  if (seen.code === 'confirmed') {
-    const at = isoTime(now);
-    const entry = { at, title: resumedTitle, state: 'success', mention: false } as const;
-    const end = (each: DataIncident): DataIncident =>
-      addEntry({ ...each, endedAt: at, confirmedBy: seen.by }, entry);
-    // Whatever Vault has now becomes the data to compare with.
-    return { last, incidents: incidents.map((each) => (each === open ? end(each) : each)), versions: [] };
+  if (seen.code === 'other-cluster' || seen.code === 'older-data') {
+    if (open !== undefined) return state;
+    const { lastLoss, ...loss } = seen;
+    const opened = { ...newIncident(last + 1, now), loss };
+    return { ...state, last: opened.number, incidents: [...incidents.slice(-19), opened], lastLoss };
   }
-  if (open !== undefined) return state;
-  if (seen.code === 'intact') return { ...state, clusterId: seen.clusterId, versions: seen.versions };
-  const opened = { ...newIncident(last + 1, now), loss: seen };
-  return { ...state, last: opened.number, incidents: [...incidents.slice(-19), opened] };
+  const { lastLoss = state.lastLoss, leaks = open?.leaks } = seen;
+  if (seen.code === 'still-lost')
+    return {
+      ...state,
+      lastLoss,
+      incidents: incidents.map((each) => (each === open ? { ...each, leaks } : each)),
+    };
+  const at = isoTime(now);
+  const entry = { at, title: resumedTitle, state: 'success', mention: false } as const;
+  const end = (each: DataIncident): DataIncident =>
+    addEntry({ ...each, leaks, endedAt: at, confirmedBy: seen.by }, entry);
+  // Whatever Vault has now becomes the data to compare with.
+  return {
+    last,
+    incidents: incidents.map((each) => (each === open ? end(each) : each)),
+    versions: [],
+    lastLoss,
+  };
 }

@@ -12,6 +12,7 @@ import { pathsOf } from '../../permissions/visible-secrets.ts';
 import type { Cluster } from '../../ports/cluster.ts';
 import type { SecretSync, SyncedSecret } from '../../ports/secret-sync.ts';
 import type { Vault } from '../../ports/vault.ts';
+import type { Dated } from '../../secrets/metadata/dates.ts';
 import type { Observation } from '../seal/incidents.ts';
 import {
   type DataObservation,
@@ -31,14 +32,14 @@ import {
 } from './versions.ts';
 
 export interface DataMount {
-  readonly vault: Pick<Vault, 'mount' | 'metadata'>;
+  readonly vault: Pick<Vault, 'mount' | 'metadata' | 'versionKeys' | 'annotate'>;
   readonly cluster: Pick<Cluster, 'health'>;
   readonly secretSync: Pick<SecretSync, 'externalSecrets' | 'syncHealth'>;
   /** What commands and other tasks have read. Sends no request. */
-  readonly cachedPaths: (call: Call) => Promise<readonly PathReading[]>;
+  readonly cachedPaths: (call: Call) => Promise<readonly (MountedPath & { readonly metadata: Dated })[]>;
 }
 
-interface DataSources {
+export interface DataSources {
   readonly mounts: readonly DataMount[];
   readonly records: RecordStore;
   readonly instance: string | undefined;
@@ -66,6 +67,7 @@ export class DataObserver {
   /** Counts the events after which Vault may have other data. A comparison clears those from before its start. */
   #doubts = 1;
   #clearedDoubts = 0;
+  #intactAt: number | undefined;
   #probedAt = Number.NEGATIVE_INFINITY;
   #cacheReadAt = Number.NEGATIVE_INFINITY;
   /** The ExternalSecrets of each mount at the last check. */
@@ -77,6 +79,11 @@ export class DataObserver {
 
   get isInDoubt(): boolean {
     return this.#clearedDoubts < this.#doubts;
+  }
+
+  /** The last time before which no Secret can have synced from a Vault with other data. */
+  get intactAt(): number | undefined {
+    return this.#intactAt;
   }
 
   /** Makes the next check compare every version, even if the bot sees no active node. */
@@ -91,13 +98,17 @@ export class DataObserver {
     const hasActive = active.length > 0;
     const ids = (hasActive ? active : replicas).flatMap(({ clusterId }) => clusterId ?? []);
     const nodes = { hasActive, hasFault: typeof evidence === 'object', ids };
+    // Nothing syncs during an outage, so its start is more exact than the last comparison.
+    const isClosed = replicas.some(({ state }) => state === 'sealed' || state === 'uninitialised');
+    const hasStopped = this.#nodes === undefined ? isClosed : this.#nodes.hasActive && !this.isInDoubt;
+    if (!hasActive && hasStopped) this.#intactAt = this.#sources.clock.now();
     if (!isDeepStrictEqual(nodes, this.#nodes)) this.#doubts += 1;
     this.#nodes = nodes;
     this.#wasEmpty ||= replicas.length > 0 && replicas.every(({ state }) => state === 'uninitialised');
   }
 
   forget(): void {
-    [this.#nodes, this.#secrets, this.#wasEmpty] = [undefined, [], false];
+    [this.#nodes, this.#intactAt, this.#secrets, this.#wasEmpty] = [undefined, undefined, [], false];
     this.#doubts += 1;
   }
 
@@ -122,6 +133,12 @@ export class DataObserver {
     this.noteNodes({ replicas, evidence: 'unknown' });
     [this.#clearedDoubts, this.#secrets] = [this.#doubts, this.#currentSecrets()];
     return this.observe(call, state);
+  }
+
+  /** Throws during an outage. */
+  async findRolledBack(seen: readonly SeenVersion[], call: Call): Promise<readonly SeenVersion[]> {
+    const readings = await this.#read(seen, call);
+    return seen.filter((each) => fateOf(each, readings) === 'rolled-back');
   }
 
   #currentSecrets(): readonly (readonly SyncedSecret[])[] {
@@ -156,7 +173,7 @@ export class DataObserver {
     call: Call,
   ): Promise<{ readonly lost: SeenVersion } | { readonly versions: SeenVersion[] }> {
     const { clock } = this.#sources;
-    const now = clock.monotonic();
+    const [now, startedAt] = [clock.monotonic(), clock.now()];
     const secrets = this.#currentSecrets();
     const fresh = [...this.#justSynced(secrets), ...(await this.#newerInCache(seen, call))];
     // A new version must not replace the evidence of a restore that came before it.
@@ -173,6 +190,7 @@ export class DataObserver {
     }
     this.#secrets = secrets;
     if (isProbeDue) this.#probedAt = now;
+    if (isProbeDue || this.isInDoubt) this.#intactAt = startedAt;
     const asked = new Set(paths.map(fullPath));
     return {
       versions: newestVersions(

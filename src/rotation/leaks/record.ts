@@ -18,9 +18,9 @@ import {
   LeakedObjects,
 } from '../../secrets/leaked-objects.ts';
 import { leakedPathsOf } from '../../secrets/leaks/leaked-paths.ts';
+import { type PathUpdate, rememberLeaks, updateLeaks } from '../../secrets/leaks/memory.ts';
 import { isRotatedSince } from '../../secrets/metadata/dates.ts';
 import { readLocations } from '../../secrets/metadata/locations.ts';
-import { updateHistory } from '../../secrets/metadata/update.ts';
 import { leakReportPatch } from '../../secrets/metadata/values/leak-reports.ts';
 import { readValueRecords } from '../../secrets/metadata/values/records.ts';
 import { isWrittenSince } from '../batch/item.ts';
@@ -55,10 +55,12 @@ export async function recordLeak(context: RecordContext, plan: BatchPlan): Promi
     await objects.add({ ...roleName(context, leaked), lastRotation, ...report }, call);
   };
   const keysByPath = new Map(plan.leakedKeys?.map((each) => [idOfPath(each), each.keys]));
+  const reported: { readonly view: ViewName | undefined; readonly update: PathUpdate }[] = [];
   const recordAndTrack = async (leaked: LeakedPath): Promise<void> => {
     const { path, target, view } = leaked;
     const own = inView(context, view);
-    await recordPath(own, leaked, since, plan.leakedKeys && (keysByPath.get(idOfPath(leaked)) ?? []));
+    const only = plan.leakedKeys && (keysByPath.get(idOfPath(leaked)) ?? []);
+    for (const update of await recordPath(own, leaked, since, only)) reported.push({ view, update });
     await leakedPathsOf(own, records).track({ path, target, by: actor }, own);
   };
   const outcome = await recordAll(context, [
@@ -72,6 +74,11 @@ export async function recordLeak(context: RecordContext, plan: BatchPlan): Promi
       write: () => objects.add({ ...each, ...report }, call),
     })),
   ]);
+  for (const same of Map.groupBy(reported, ({ view }) => view?.vault).values())
+    await rememberLeaks(
+      { ...context, ...inView(context, same[0]?.view) },
+      same.map(({ update }) => update),
+    );
   return { ...outcome, isRecorded: true };
 }
 
@@ -135,7 +142,7 @@ function inView(context: Context, view: ViewName | undefined): Context {
 
 interface LeakWrite {
   readonly target: string;
-  readonly write: () => Promise<void>;
+  readonly write: () => Promise<unknown>;
 }
 
 /** There are none once a rotation has begun, because its new values haven't leaked. */
@@ -173,11 +180,13 @@ async function recordPath(
   { path, target }: LeakedPath,
   since: string,
   only?: readonly KeyName[],
-): Promise<void> {
+): Promise<readonly PathUpdate[]> {
   permissions.require(actor, 'rotate', { namespace: namespaceOf(target), path });
   const { names } = findLeaves(await existingKeys(vault, path, call));
   const leaked = names.filter((name) => only?.includes(name) ?? true);
-  await updateHistory({ vault, call }, path, (metadata) => leakPatch(metadata, leaked, since, only));
+  return updateLeaks({ vault, call }, { path, target }, (metadata) =>
+    leakPatch(metadata, leaked, since, only),
+  );
 }
 
 function leakPatch(

@@ -4,14 +4,16 @@ import { z } from 'zod';
 import { type OverdueRotation, preferredReader } from '../../catalog/metadata-cache.ts';
 import type { Call } from '../../core/async/call.ts';
 import { transientCodes } from '../../core/errors.ts';
-import { KeyName, VaultPath } from '../../core/names/names.ts';
+import { formatObjectName, KeyName, VaultPath } from '../../core/names/names.ts';
 import { type DailyHours, isWithin, localTime } from '../../core/time.ts';
 import { planContextOf } from '../../delivery/plan/context.ts';
+import { formatWorkload } from '../../delivery/state.ts';
 import { everyWhileLeading, type Loop } from '../../engine/loops.ts';
 import type { Context, RequestContext, StartRequest } from '../../engine/operation.ts';
 import type { RecordKind, RecordStore } from '../../engine/records/records.ts';
 import { type StartContext, start } from '../../engine/start.ts';
 import type { Freezes } from '../../freeze/store.ts';
+import { findLastCopies, readLastLoss } from '../../incidents/data/last-copies.ts';
 import { isFullyVisible } from '../../ports/cluster.ts';
 import { splitByIssuer, type WorkerPort } from '../../secrets/keys/issuer-entries.ts';
 import { defaultCheckIntervalMs, type ReminderOptions } from '../../todo/reminder/reminder.ts';
@@ -180,13 +182,32 @@ export function startDueRotations(
   context: NightContext,
   due: readonly OverdueRotation[],
 ): Promise<ScheduledOutcome> {
-  return withReportedProblems(context, due, (reported) =>
-    runBatch(
-      context,
-      due.filter((each) => !reported.isWaiting(each, context.clock.now())),
-      reported,
-    ),
-  );
+  return withReportedProblems(context, due, async (reported) => {
+    const ready = due.filter((each) => !reported.isWaiting(each, context.clock.now()));
+    return runBatch(context, await withoutLastCopies(context, ready), reported);
+  });
+}
+
+/** Leaves out what would restart the pods that may have the only copy of a value. The alert has named their Secrets. */
+async function withoutLastCopies(
+  context: NightContext,
+  due: readonly OverdueRotation[],
+): Promise<readonly OverdueRotation[]> {
+  const loss = await readLastLoss(context);
+  if (loss === undefined) return due;
+  const { secretSync, workloads } = context;
+  const copies = await findLastCopies(context, loss, secretSync.externalSecrets());
+  const kept = new Set(copies.map(({ workload }) => formatWorkload(workload)));
+  // A workload also restarts for its other Secrets.
+  const held = secretSync
+    .externalSecrets()
+    .filter(
+      ({ namespace, targetSecret }) =>
+        kept.size > 0 &&
+        workloads.workloadsUsing(namespace, targetSecret).some((each) => kept.has(formatWorkload(each))),
+    )
+    .map(formatObjectName);
+  return due.filter(({ names }) => !names.some((name) => held.includes(name)));
 }
 
 async function runBatch(

@@ -16,6 +16,7 @@ import { dataConfirmation } from '../../../src/incidents/data/open-losses.ts';
 import type { Lease } from '../../../src/ports/leases.ts';
 import { monthlyThread } from '../../../src/rotation/schedule/monthly-thread.ts';
 import { scheduleProblems } from '../../../src/rotation/schedule/reported.ts';
+import { leakMemory } from '../../../src/secrets/leaks/memory.ts';
 import { PendingValues } from '../../../src/secrets/values/pending.ts';
 import { FakeLeases } from '../../support/fake-leases.ts';
 import { recordsIn } from '../../support/records.ts';
@@ -136,10 +137,11 @@ export function collectRecordFormats(): { formats: ReadonlyMap<string, RecordFor
   };
 }
 
-/** The records that only a scheduled rotation or a data loss writes. A release has their schemas, but no sample. */
+/** The records that only a scheduled rotation, a data loss or a leak in Vault writes. A release has their schemas, but no sample. */
 export function unsampledFormats(): ReadonlyMap<string, RecordFormat> {
   return new Map([
     [dataConfirmation.role, formatOf(dataConfirmation)],
+    [leakMemory.role, formatOf(leakMemory)],
     [monthlyThread.role, formatOf(monthlyThread)],
     [scheduleProblems.role, formatOf(scheduleProblems)],
   ]);

@@ -1,0 +1,156 @@
+/** Adds what a loss has done to each observation of Vault's data: the Secrets that have synced, and the leaks that are back. */
+
+import { type Call, within } from '../../core/async/call.ts';
+import { isRecoverable } from '../../core/async/interruption.ts';
+import type { Log } from '../../core/log.ts';
+import { formatObjectName } from '../../core/names/names.ts';
+import { uniqueBy } from '../../core/unique-by.ts';
+import { pathsOf } from '../../permissions/visible-secrets.ts';
+import { isoTime } from '../incident.ts';
+import {
+  type DataIncident,
+  type DataObservation,
+  type DataState,
+  findOpenLoss,
+  type LastLoss,
+  maxNamed,
+  maxSeenVersions,
+  type ReturnedLeaks,
+} from './incidents.ts';
+import { syncedAfterLossAt } from './last-copies.ts';
+import type { DataObserver, DataSources } from './observe.ts';
+import { isOutage, maintainLeakMemory, type ReopenedLeaks, reopenLeaks } from './returned-leaks.ts';
+import { fullPath, type MountedPath } from './versions.ts';
+
+/** It leaves the rest of a check's time to the other requests. */
+const leaksTimeoutMs = 12_000;
+
+/** Vault can be restored again during an incident, so the leaks are checked repeatedly, at this average pace. */
+const pausePerPathMs = 200;
+
+const upkeepIntervalMs = 10 * 60_000;
+
+const upkeepRetryMs = 60_000;
+
+export class Aftermath {
+  readonly #sources: DataSources & { readonly log: Log };
+  readonly #observer: DataObserver;
+  #reopenAt = Number.NEGATIVE_INFINITY;
+  #upkeepAt = Number.NEGATIVE_INFINITY;
+
+  constructor(sources: DataSources & { readonly log: Log }, observer: DataObserver) {
+    this.#sources = sources;
+    this.#observer = observer;
+  }
+
+  async observe(call: Call, state: DataState): Promise<DataObservation | undefined> {
+    const wasInDoubt = this.#observer.isInDoubt;
+    const seen = await this.#observer.observe(call, state);
+    const incident = findOpenLoss(state);
+    if (incident !== undefined) return this.#review(state, incident, seen, call);
+    if (seen?.code === 'other-cluster' || seen?.code === 'older-data') {
+      // The alert doesn't wait for the leaks, because every second lets more Secrets sync.
+      this.#reopenAt = Number.NEGATIVE_INFINITY;
+      return { ...seen, lastLoss: this.#withSynced(this.#newLoss(state)) };
+    }
+    // An all-clear waits for the check that ends a doubt, so the upkeep is left to the next one.
+    if (wasInDoubt) this.#upkeepAt = Number.NEGATIVE_INFINITY;
+    else if (seen !== undefined) await this.#maintain(state, call);
+    return seen;
+  }
+
+  /** If the bot wasn't watching, all it knows is that Vault once had the newest version. */
+  #newLoss({ versions }: DataState): LastLoss {
+    const at = this.#observer.intactAt ?? versions[0]?.at ?? this.#sources.clock.now();
+    return { intactAt: isoTime(at), synced: [] };
+  }
+
+  async #review(
+    state: DataState,
+    incident: DataIncident,
+    seen: DataObservation | undefined,
+    call: Call,
+  ): Promise<DataObservation> {
+    const { clock } = this.#sources;
+    const known = state.lastLoss?.confirmedAt === undefined ? state.lastLoss : undefined;
+    const lastLoss = this.#withSynced(known ?? this.#newLoss(state));
+    const isConfirmed = seen?.code === 'confirmed';
+    if (!isConfirmed && clock.monotonic() < this.#reopenAt) return { code: 'still-lost', lastLoss };
+    const found = await within(call, leaksTimeoutMs, 'checking for leaked values', (limited) =>
+      reopenLeaks(this.#sources, limited),
+    ).catch((error: unknown): ReopenedLeaks => {
+      if (!isRecoverable(error, call)) throw error;
+      return { values: [], errors: [error], checkedPaths: 0 };
+    });
+    this.#reopenAt = clock.monotonic() + found.checkedPaths * pausePerPathMs;
+    const leaks = summarise(found, incident.leaks);
+    // Nothing checks the leaks after the incident, so it outlasts an outage.
+    if (!isConfirmed || found.errors.some(isOutage)) return { code: 'still-lost', lastLoss, leaks };
+    return { ...seen, leaks, lastLoss: await this.#afterConfirmation(state, lastLoss, found, call) };
+  }
+
+  /** Keeps the time of each Secret's first sync, because a pod that started later has nothing that the Secret lacks. */
+  #withSynced(loss: LastLoss, isWanted: (path: MountedPath) => boolean = () => true): LastLoss {
+    const { mounts } = this.#sources;
+    const found = mounts.flatMap(({ vault: { mount }, cluster, secretSync }) =>
+      (cluster.health().ready ? secretSync.externalSecrets() : []).flatMap((secret) => {
+        const at = syncedAfterLossAt(loss, secret);
+        const isListed = at !== undefined && pathsOf(secret).some((path) => isWanted({ mount, path }));
+        return isListed ? { name: formatObjectName(secret), at } : [];
+      }),
+    );
+    const unseen = mounts.every(({ cluster }) => cluster.health().ready) ? [] : loss.synced;
+    const all = uniqueBy([...found, ...unseen], ({ name }) => name).toSorted(
+      (a, b) => a.at.localeCompare(b.at) || a.name.localeCompare(b.name),
+    );
+    return { ...loss, synced: all.slice(0, maxNamed), more: Math.max(0, all.length - maxNamed) };
+  }
+
+  /** A person has vouched for the data, so only the Secrets whose paths are known to have gone back stay listed. */
+  async #afterConfirmation(
+    { versions }: DataState,
+    loss: LastLoss,
+    { values }: ReopenedLeaks,
+    call: Call,
+  ): Promise<LastLoss> {
+    const confirmed = { ...loss, confirmedAt: isoTime(this.#sources.clock.now()) };
+    if (loss.synced.length === 0) return confirmed;
+    const rolledBack = await this.#observer.findRolledBack(versions, call);
+    // The loss then reaches further back than the versions that the bot remembers.
+    if (rolledBack.length === maxSeenVersions) return confirmed;
+    const paths = new Set([...rolledBack.map(fullPath), ...values.map(({ path }) => path)]);
+    return this.#withSynced(confirmed, (each) => paths.has(fullPath(each)));
+  }
+
+  async #maintain({ versions }: DataState, call: Call): Promise<void> {
+    const { clock, log } = this.#sources;
+    if (clock.monotonic() < this.#upkeepAt) return;
+    try {
+      await within(call, leaksTimeoutMs, 'remembering leaked values', (limited) =>
+        maintainLeakMemory(this.#sources, versions[0]?.at ?? 0, limited),
+      );
+      this.#upkeepAt = clock.monotonic() + upkeepIntervalMs;
+    } catch (error) {
+      if (!isRecoverable(error, call)) throw error;
+      this.#upkeepAt = clock.monotonic() + (isOutage(error) ? upkeepRetryMs : upkeepIntervalMs);
+      log.warn({ code: error.code, reason: error.problem }, 'the record of past leaks may be incomplete');
+    }
+  }
+}
+
+/** A check that failed takes nothing off the list. */
+function summarise(
+  { values, errors: [error], droppedUpTo }: ReopenedLeaks,
+  earlier: ReturnedLeaks | undefined,
+): ReturnedLeaks {
+  const all = uniqueBy(
+    [...values, ...((error && earlier?.values) ?? [])],
+    ({ path, key }) => `${path} ${key}`,
+  );
+  return {
+    values: all.slice(0, maxNamed),
+    more: Math.max(0, all.length - maxNamed),
+    problem: error?.problem.slice(0, 300),
+    droppedUpTo,
+  };
+}

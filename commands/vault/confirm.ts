@@ -114,7 +114,12 @@ async function confirmData(
     { action: 'save-record', name: 'data', vault: name, settings },
     ...noteSteps('data', [dataWarning]),
   ]);
-  await saveConfirmation(records, loss, { by: actor, note }, call);
+  await saveConfirmation(
+    records,
+    loss,
+    { by: actor, at: new Date(context.clock.now()).toISOString(), note },
+    call,
+  );
   return {
     state: 'success',
     title: 'Confirmed: Vault’s data is complete',

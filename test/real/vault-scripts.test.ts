@@ -137,9 +137,14 @@ function synced(name: string, spec: object, values: Record<string, string>, year
   ];
 }
 
-function recover(action: string, objects: readonly object[]) {
+function recover(action: string, objects: readonly object[], lastLoss?: object) {
+  const annotations = { 'chatelaine.dev/record': JSON.stringify({ lastLoss }) };
   const provider = { vault: { server: vault.address, path: 'kv' } };
-  const items = [{ kind: 'ClusterSecretStore', metadata: { name: 'vault' }, spec: { provider } }, ...objects];
+  const items = [
+    { kind: 'ClusterSecretStore', metadata: { name: 'vault' }, spec: { provider } },
+    { kind: 'Lease', metadata: { name: 'incident-data', annotations } },
+    ...objects,
+  ];
   writeFileSync(join(processes.folder, 'objects.json'), JSON.stringify({ items }));
   return run('recover-values.sh', [action]);
 }
@@ -221,7 +226,10 @@ withJq('recover-values.sh saves each Secret, and reports an earlier copy instead
     text: expect.stringMatching(/^apps\/a differs from its copy/),
   });
   expect(JSON.parse(readFileSync(join(processes.folder, 'created.json'), 'utf8'))).toMatchObject({
-    metadata: { name: 'b-before-restore' },
+    metadata: {
+      name: 'b-before-restore',
+      annotations: { 'chatelaine.dev/synced-at': '2999-01-01T00:00:00Z' },
+    },
     data: { key: btoa('b') },
   });
 });
@@ -233,4 +241,27 @@ withJq.each([
 ])('recover-values.sh verifies: %s', (line, status, key, year) => {
   const objects = [...synced('a', reading('a'), { key }, year), secret('a-before-restore', { key: 'new' })];
   expect(recover('verify', objects)).toEqual({ status, text: `${line}\n` });
+});
+
+withJq.each([
+  ['after the loss is no match', 1, { intactAt: '2019-05-01T00:00:00.000Z' }],
+  ['before the loss is a match', 0, { intactAt: '2019-07-01T00:00:00.000Z' }],
+  [
+    'after an earlier loss had ended is a match',
+    0,
+    { intactAt: '2019-01-01T00:00:00.000Z', confirmedAt: '2019-01-02T00:00:00.000Z' },
+  ],
+])('recover-values.sh: a copy of a Secret that synced %s', async (_what, expected, lastLoss) => {
+  await asRoot('POST', 'kv/data/reverted', { data: { key: 'old' } });
+  const copy = secret('a-before-restore', { key: 'old' });
+  const annotations = { 'chatelaine.dev/synced-at': '2019-06-01T00:00:00Z' };
+  const objects = [
+    ...synced('a', { dataFrom: [{ extract: { key: 'reverted' } }] }, { key: 'old' }),
+    { ...copy, metadata: { ...copy.metadata, annotations } },
+  ];
+  for (const action of ['write', 'verify']) {
+    const { status, text } = recover(action, objects, lastLoss);
+    expect(status, text).toBe(expected);
+    expect(/apps\/a.* synced after Vault lost data/.test(text), text).toBe(expected === 1);
+  }
 });

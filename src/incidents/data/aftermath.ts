@@ -5,6 +5,7 @@ import { isRecoverable } from '../../core/async/interruption.ts';
 import type { Log } from '../../core/log.ts';
 import { formatObjectName } from '../../core/names/names.ts';
 import { uniqueBy } from '../../core/unique-by.ts';
+import { roundingMs } from '../../delivery/plan/refresh-delay.ts';
 import { pathsOf } from '../../permissions/visible-secrets.ts';
 import { isoTime } from '../incident.ts';
 import {
@@ -20,7 +21,7 @@ import {
 import { syncedAfterLossAt } from './last-copies.ts';
 import type { DataObserver, DataSources } from './observe.ts';
 import { isOutage, maintainLeakMemory, type ReopenedLeaks, reopenLeaks } from './returned-leaks.ts';
-import { fullPath, type MountedPath } from './versions.ts';
+import { fullPath } from './versions.ts';
 
 /** It leaves the rest of a check's time to the other requests. */
 const leaksTimeoutMs = 12_000;
@@ -31,6 +32,12 @@ const pausePerPathMs = 200;
 const upkeepIntervalMs = 10 * 60_000;
 
 const upkeepRetryMs = 60_000;
+
+interface SyncFilter {
+  /** The syncs that follow a confirmation deliver the recovered values. */
+  readonly before?: string | undefined;
+  readonly paths?: ReadonlySet<string>;
+}
 
 export class Aftermath {
   readonly #sources: DataSources & { readonly log: Log };
@@ -59,6 +66,12 @@ export class Aftermath {
     return seen;
   }
 
+  /** Release 0.5.0 opens an incident without one. */
+  #currentLoss(state: DataState): LastLoss {
+    const { lastLoss } = state;
+    return lastLoss === undefined || lastLoss.confirmedAt !== undefined ? this.#newLoss(state) : lastLoss;
+  }
+
   /** If the bot wasn't watching, all it knows is that Vault once had the newest version. */
   #newLoss({ versions }: DataState): LastLoss {
     const at = this.#observer.intactAt ?? versions[0]?.at ?? this.#sources.clock.now();
@@ -72,31 +85,38 @@ export class Aftermath {
     call: Call,
   ): Promise<DataObservation> {
     const { clock } = this.#sources;
-    const known = state.lastLoss?.confirmedAt === undefined ? state.lastLoss : undefined;
-    const lastLoss = this.#withSynced(known ?? this.#newLoss(state));
     const isConfirmed = seen?.code === 'confirmed';
-    if (!isConfirmed && clock.monotonic() < this.#reopenAt) return { code: 'still-lost', lastLoss };
-    const found = await within(call, leaksTimeoutMs, 'checking for leaked values', (limited) =>
-      reopenLeaks(this.#sources, limited),
-    ).catch((error: unknown): ReopenedLeaks => {
-      if (!isRecoverable(error, call)) throw error;
-      return { values: [], errors: [error], checkedPaths: 0 };
+    const lastLoss = this.#withSynced(this.#currentLoss(state), {
+      before: isConfirmed ? seen.at : undefined,
     });
-    this.#reopenAt = clock.monotonic() + found.checkedPaths * pausePerPathMs;
+    if (!isConfirmed && clock.monotonic() < this.#reopenAt) return { code: 'still-lost', lastLoss };
+    const found = await this.#reopen(call);
     const leaks = summarise(found, incident.leaks);
     // Nothing checks the leaks after the incident, so it outlasts an outage.
     if (!isConfirmed || found.errors.some(isOutage)) return { code: 'still-lost', lastLoss, leaks };
     return { ...seen, leaks, lastLoss: await this.#afterConfirmation(state, lastLoss, found, call) };
   }
 
+  async #reopen(call: Call): Promise<ReopenedLeaks> {
+    const found = await within(call, leaksTimeoutMs, 'checking for leaked values', (limited) =>
+      reopenLeaks(this.#sources, limited),
+    ).catch((error: unknown): ReopenedLeaks => {
+      if (!isRecoverable(error, call)) throw error;
+      return { values: [], errors: [error], checkedPaths: 0 };
+    });
+    this.#reopenAt = this.#sources.clock.monotonic() + found.checkedPaths * pausePerPathMs;
+    return found;
+  }
+
   /** Keeps the time of each Secret's first sync, because a pod that started later has nothing that the Secret lacks. */
-  #withSynced(loss: LastLoss, isWanted: (path: MountedPath) => boolean = () => true): LastLoss {
+  #withSynced(loss: LastLoss, { before, paths }: SyncFilter = {}): LastLoss {
     const { mounts } = this.#sources;
     const found = mounts.flatMap(({ vault: { mount }, cluster, secretSync }) =>
       (cluster.health().ready ? secretSync.externalSecrets() : []).flatMap((secret) => {
         const at = syncedAfterLossAt(loss, secret);
-        const isListed = at !== undefined && pathsOf(secret).some((path) => isWanted({ mount, path }));
-        return isListed ? { name: formatObjectName(secret), at } : [];
+        if (at === undefined || Date.parse(at) + roundingMs > Date.parse(before ?? '')) return [];
+        const isWanted = pathsOf(secret).some((path) => paths?.has(fullPath({ mount, path })) ?? true);
+        return isWanted ? { name: formatObjectName(secret), at } : [];
       }),
     );
     const unseen = mounts.every(({ cluster }) => cluster.health().ready) ? [] : loss.synced;
@@ -119,7 +139,7 @@ export class Aftermath {
     // The loss then reaches further back than the versions that the bot remembers.
     if (rolledBack.length === maxSeenVersions) return confirmed;
     const paths = new Set([...rolledBack.map(fullPath), ...values.map(({ path }) => path)]);
-    return this.#withSynced(confirmed, (each) => paths.has(fullPath(each)));
+    return this.#withSynced(confirmed, { paths });
   }
 
   async #maintain({ versions }: DataState, call: Call): Promise<void> {

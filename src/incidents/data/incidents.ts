@@ -96,7 +96,11 @@ interface Effects {
 
 export type DataObservation =
   | { readonly code: 'intact'; readonly clusterId: string | undefined; readonly versions: SeenVersion[] }
-  | (Effects & { readonly code: 'confirmed'; readonly by: z.infer<typeof StoredActor> })
+  | (Effects & {
+      readonly code: 'confirmed';
+      readonly by: z.infer<typeof StoredActor>;
+      readonly at?: string | undefined;
+    })
   | (Effects & { readonly code: 'still-lost' })
   | (Pick<Effects, 'lastLoss'> & DataLoss);
 

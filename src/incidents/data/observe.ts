@@ -118,7 +118,9 @@ export class DataObserver {
     if (incident !== undefined) {
       [this.#secrets, this.#wasEmpty] = [[], false];
       const confirmation = await readConfirmation(records, { instance, incident }, call);
-      return confirmation && { code: 'confirmed', by: confirmation.by };
+      if (confirmation === undefined) return undefined;
+      const { by, at = '' } = confirmation;
+      return { code: 'confirmed', by, at: at >= incident.since ? at : undefined };
     }
     const nodes = this.#nodes;
     return nodes && (nodes.hasActive || this.#isRequested) ? this.#judge(state, nodes.ids, call) : undefined;

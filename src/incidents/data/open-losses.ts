@@ -13,6 +13,8 @@ import { type DataIncident, dataRecord, findOpenLoss } from './incidents.ts';
 const DataConfirmation = z.strictObject({
   since: timestamp,
   by: StoredActor,
+  /** Release 0.5.0 leaves it out, or leaves an earlier one in place. */
+  at: timestamp.optional(),
   note: z.string().max(200).optional(),
 });
 
@@ -86,11 +88,16 @@ export async function readConfirmation(
 export async function saveConfirmation(
   records: RecordStore,
   { instance, incident: { since } }: OpenLoss,
-  { by, note }: Omit<DataConfirmation, 'since'>,
+  { by, at, note }: Omit<DataConfirmation, 'since'>,
   call: Call,
 ): Promise<void> {
   const stored = records.of({ ...dataConfirmation, instance });
-  const confirmation = DataConfirmation.parse({ since, by: { ...by, name: by.name.slice(0, 120) }, note });
+  const confirmation = DataConfirmation.parse({
+    since,
+    at,
+    by: { ...by, name: by.name.slice(0, 120) },
+    note,
+  });
   while ((await stored.save(await stored.get(call), confirmation, call)) === undefined)
     call.signal.throwIfAborted();
 }

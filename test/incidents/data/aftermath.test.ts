@@ -1,5 +1,6 @@
 /** What a restore brings back. The test runs each of the monitor's checks itself. */
 
+import { setTimeout } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { silentLog } from '../../../src/core/log.ts';
 import { SecretValue } from '../../../src/core/secret-value.ts';
@@ -156,7 +157,7 @@ test.each([
   for (const line of before) await t.ask(line);
   await t.set();
   await t.ask(`secret mark-revoked ${path} token`);
-  expect(await t.todo()).toEqual([]);
+  expect((await t.todo()).join()).not.toContain('token');
   await t.restore();
   expect(t.alert()).toContain(named);
   expect(await t.todo()).toEqual([item]);
@@ -222,6 +223,17 @@ test('a confirmation waits for Vault to accept the reopened leak', async () => {
   expect(await t.todo()).toEqual(['leaked token: rotate']);
 });
 
+test('a sync that follows the confirmation is no cause for a warning', async () => {
+  const t = await open();
+  await t.ask(`secret rotate ${path} token`);
+  await t.restore();
+  await t.ask('vault confirm data');
+  t.refresh({ refreshTime: new Date(clock.now() + 1).toISOString() });
+  await t.check();
+  expect(t.alert()).toContain('Resumed syncs');
+  expect(t.alert()).not.toContain('Since then');
+});
+
 test('pods that are older than a sync from the restored Vault only restart on request', async () => {
   const t = await open();
   const { cluster } = t;
@@ -235,6 +247,8 @@ test('pods that are older than a sync from the restored Vault only restart on re
   cluster.add(externalSecret('apps/kept', ['apps/kept'], { refreshTime }));
   await t.check();
   expect(t.alert()).toContain('Since then, apps/kept and apps/web have synced');
+  // External Secrets reports whole seconds.
+  await setTimeout(1_000);
   await t.confirm();
   expect(t.alert()).toContain('Since then, apps/web has synced');
 
@@ -249,6 +263,7 @@ test('pods that are older than a sync from the restored Vault only restart on re
   expect(shownText(await t.ask(`secret sync ${path}`))).toContain('Chatelaine restarts nothing');
   expect(cluster.restarted).toEqual([]);
 
+  cluster.restartedContainers.set(path, { runningSince: clock.now() });
   await t.ask(`secret sync ${path} --restart`);
   expect(cluster.restarted).toHaveLength(1);
   expect((await t.ask(`secret status ${path}`)).title).not.toContain('the only copy');

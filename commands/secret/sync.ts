@@ -3,12 +3,13 @@
 import { z } from 'zod';
 import { botCommand } from '../../src/core/cards/bot-command.ts';
 import { restartModeOf } from '../../src/delivery/plan/choices.ts';
+import { findLastCopies } from '../../src/delivery/pods/last-copies.ts';
 import { formatWorkload } from '../../src/delivery/state.ts';
 import { regenerateArgument } from '../../src/dispatcher/arguments/regenerate.ts';
 import { secretTarget } from '../../src/dispatcher/arguments/schemas.ts';
 import { type CommandContext, defineCommand } from '../../src/dispatcher/command.ts';
 import { start } from '../../src/engine/start.ts';
-import { findLastCopies, readLastLoss } from '../../src/incidents/data/last-copies.ts';
+import { readSyncTimes } from '../../src/incidents/data/synced.ts';
 import { planSync } from '../../src/operations/sync/plan.ts';
 import { sync as syncOperation } from '../../src/operations/sync/sync.ts';
 import { startStaged } from '../../src/rotation/staged/start.ts';
@@ -67,8 +68,10 @@ export const sync = defineCommand({
 async function noteLastCopies(context: CommandContext, target: string): Promise<boolean> {
   const stages = context.stages?.map((each) => [context.inView(each.view), each.target] as const);
   const found = (stages ?? [[context, target] as const]).map(async ([own, name]) => {
-    const loss = await readLastLoss(own);
-    return loss === undefined ? [] : findLastCopies(own, loss, own.secrets.find(name, 'sync').readers);
+    const syncedAt = await readSyncTimes(own);
+    return syncedAt === undefined
+      ? []
+      : findLastCopies(own, syncedAt, own.secrets.find(name, 'sync').readers);
   });
   const names = (await Promise.all(found))
     .flat()

@@ -228,6 +228,11 @@ export function isTransient(error: unknown): error is ChatelaineError {
   return isKnownError(error, ...transientCodes);
 }
 
+/** Whether Vault fails every request for now, and not just the one for this path. */
+export function isVaultOutage(error: ChatelaineError): boolean {
+  return error.code === 'vault-login' || isTransient(error);
+}
+
 /**
  * Describes an unexpected error for the log, using only its class and system code. Its message and properties are
  * left out, because they can contain a token, a URL or a body.

@@ -4,10 +4,11 @@ import { z } from 'zod';
 import { showCertificate } from '../../../src/certificates/status-cards.ts';
 import { isKnownError } from '../../../src/core/errors.ts';
 import { noteSyncOutages } from '../../../src/delivery/plan/outages.ts';
+import { findLastCopies } from '../../../src/delivery/pods/last-copies.ts';
 import { secretTarget } from '../../../src/dispatcher/arguments/schemas.ts';
 import { defineCommand } from '../../../src/dispatcher/command.ts';
 import { uncheckedLines } from '../../../src/dispatcher/signed-state.ts';
-import { findLastCopies, readLastLoss } from '../../../src/incidents/data/last-copies.ts';
+import { readSyncTimes } from '../../../src/incidents/data/synced.ts';
 import { readWorkOn } from '../../../src/overview/open-work.ts';
 import { findSecretOrCertificate } from '../../../src/permissions/visible-certificates.ts';
 import { secretsAwaitingValues } from '../../../src/proposals/stored-proposals.ts';
@@ -63,8 +64,8 @@ export const status = defineCommand({
       throw error;
     });
     const [copies, work, ...paths] = await Promise.all([
-      readLastLoss(context).then((loss) =>
-        findLastCopies(context, loss, visibleSecret(context, secret).readers),
+      readSyncTimes(context).then((syncedAt) =>
+        findLastCopies(context, syncedAt, visibleSecret(context, secret).readers),
       ),
       readWorkOn(context, secret),
       ...secret.paths.map((path) => readPath(context, secret, path)),

@@ -10,7 +10,6 @@ import { monitorClusters } from '../../incidents/cluster/alert.ts';
 import { unavailableClusters } from '../../incidents/cluster/observe.ts';
 import { monitorData } from '../../incidents/data/alert.ts';
 import type { DataGuard } from '../../incidents/data/guard.ts';
-import type { DataMount } from '../../incidents/data/observe.ts';
 import type { Chain } from '../../incidents/decide.ts';
 import { monitorFailures, symptomsOf } from '../../incidents/failure/alert.ts';
 import { clusterOfFailure } from '../../incidents/failure/clusters.ts';
@@ -28,6 +27,7 @@ import { isResyncOutstanding } from '../../incidents/seal/state.ts';
 import { type MonitoredSnapshots, monitorSnapshots } from '../../incidents/snapshot/alert.ts';
 import { type FleetLayout, type FleetMount, otherVaultName, shownVaultName } from '../../ports/fleet.ts';
 import { runScheduledRotations, type ScheduledRotationOptions } from '../../rotation/schedule/schedule.ts';
+import { type LeakMount, pastLeaksOf } from '../../secrets/leaks/reopen.ts';
 import { WorkCount, workReadings } from '../../todo/count.ts';
 import { type ReminderOptions, remindOfOpenWork } from '../../todo/reminder/reminder.ts';
 import { type Readings, unlessQuiet, type Watcher } from './watcher.ts';
@@ -37,7 +37,7 @@ export interface MountOptions
   extends Pick<MonitoredVault, 'cluster'>,
     Pick<ReminderOptions, 'metadataCache' | 'workloads'>,
     Pick<FailureSources, 'missingKeys' | 'reportsFailure'> {
-  readonly vault: MonitoredVault['vault'] & DataMount['vault'];
+  readonly vault: MonitoredVault['vault'] & LeakMount['vault'];
   readonly secretSync: ResyncOptions['secretSync'] & FailureSources['secretSync'] & SyncSources['secretSync'];
   /** For the messages about new apps. Without it, they get the ordinary alert. */
   readonly ports?: View;
@@ -66,7 +66,7 @@ export interface AlertOptions
   optionsOf(mount: FleetMount): MountOptions;
 }
 
-type CatalogQueries = ChangeSource & Pick<DataMount, 'cachedPaths'>;
+type CatalogQueries = ChangeSource & Pick<LeakMount, 'cachedPaths'>;
 
 interface WatchedMount extends AlertOptions, MountOptions, CatalogQueries {
   readonly id: string;
@@ -160,7 +160,7 @@ function createMonitors(options: AlertOptions, mounts: readonly WatchedMount[]) 
       instance: otherVaultName(fleet, { vault: name }),
       shownName: shownVaultName(fleet, name),
     };
-    const data = monitorData(shared, vault);
+    const data = monitorData(shared, { ...vault, pastLeaks: pastLeaksOf(vault) });
     guards.set(name, data);
     const { monitor, observer } = monitorSeals(shared, vault, data, () => symptomsOf(name, sync, own));
     return { vault, monitor, observer, data, resync: new ResyncLoop({ ...vault, data }, monitor.store) };

@@ -9,6 +9,7 @@ import { linkRecord } from '../../incidents/link/incidents.ts';
 import type { SharedMonitorOptions } from '../../incidents/monitor-options.ts';
 import { otherVaultName, shownVaultName } from '../../ports/fleet.ts';
 import type { ReplyTarget } from '../../ports/surface.ts';
+import { pastLeaksOf } from '../../secrets/leaks/reopen.ts';
 import type { Watcher } from './watcher.ts';
 
 export interface LostDataOptions
@@ -34,7 +35,8 @@ export function watchForLostData({ fleet, place, ...options }: LostDataOptions):
       shownName: shownVaultName(fleet, view.view.vault),
       mention: [],
     };
-    return monitorData(shared, vault, view.vault).monitor;
+    const pastLeaks = pastLeaksOf({ ...options, ...vault });
+    return monitorData(shared, { ...vault, pastLeaks }, view.vault).monitor;
   });
   return {
     loops: () => monitors.flatMap((each) => each.loops()),

@@ -16,6 +16,7 @@ import { openStoredView } from '../../engine/views.ts';
 import { createGates } from '../../freeze/gate.ts';
 import type { Freezes } from '../../freeze/store.ts';
 import { createDataChecks } from '../../incidents/data/hold.ts';
+import { readSyncTimes } from '../../incidents/data/synced.ts';
 import type { KubernetesAdapter } from '../../integrations/connect.ts';
 import type { DeletionOptions } from '../../operations/revocation/delete-disabled.ts';
 import { listSome } from '../../ports/doctor.ts';
@@ -271,9 +272,11 @@ async function rotateDue(
   try {
     const actor = await checkMember(by);
     const settings = loaded.configuration.limits;
+    const ports = openStoredView(home.fleet, view);
     return await startDueRotations(
       {
-        ...openStoredView(home.fleet, view),
+        ...ports,
+        syncedAfterLoss: await readSyncTimes({ ...ports, records, call }),
         ...store,
         operations: inMonthlyThread({ ...store, operations }, night),
         freezes,

@@ -2,11 +2,12 @@
 
 import { type Call, within } from '../../core/async/call.ts';
 import { isRecoverable } from '../../core/async/interruption.ts';
+import { isVaultOutage } from '../../core/errors.ts';
 import type { Log } from '../../core/log.ts';
 import { formatObjectName } from '../../core/names/names.ts';
 import { uniqueBy } from '../../core/unique-by.ts';
-import { roundingMs } from '../../delivery/plan/refresh-delay.ts';
 import { pathsOf } from '../../permissions/visible-secrets.ts';
+import type { PastLeaks, ReopenedLeaks } from '../../ports/past-leaks.ts';
 import { isoTime } from '../incident.ts';
 import {
   type DataIncident,
@@ -14,13 +15,12 @@ import {
   type DataState,
   findOpenLoss,
   type LastLoss,
-  maxNamed,
   maxSeenVersions,
+  maxStoredNames,
   type ReturnedLeaks,
 } from './incidents.ts';
-import { syncedAfterLossAt } from './last-copies.ts';
 import type { DataObserver, DataSources } from './observe.ts';
-import { isOutage, maintainLeakMemory, type ReopenedLeaks, reopenLeaks } from './returned-leaks.ts';
+import { syncedAfterLossAt } from './synced.ts';
 import { fullPath } from './versions.ts';
 
 /** It leaves the rest of a check's time to the other requests. */
@@ -33,6 +33,14 @@ const upkeepIntervalMs = 10 * 60_000;
 
 const upkeepRetryMs = 60_000;
 
+/** External Secrets reports whole seconds. */
+const roundingMs = 1_000;
+
+interface AftermathSources extends Pick<DataSources, 'mounts' | 'clock'> {
+  readonly pastLeaks: PastLeaks;
+  readonly log: Log;
+}
+
 interface SyncFilter {
   /** The syncs that follow a confirmation deliver the recovered values. */
   readonly before?: string | undefined;
@@ -40,12 +48,12 @@ interface SyncFilter {
 }
 
 export class Aftermath {
-  readonly #sources: DataSources & { readonly log: Log };
+  readonly #sources: AftermathSources;
   readonly #observer: DataObserver;
   #reopenAt = Number.NEGATIVE_INFINITY;
   #upkeepAt = Number.NEGATIVE_INFINITY;
 
-  constructor(sources: DataSources & { readonly log: Log }, observer: DataObserver) {
+  constructor(sources: AftermathSources, observer: DataObserver) {
     this.#sources = sources;
     this.#observer = observer;
   }
@@ -93,13 +101,13 @@ export class Aftermath {
     const found = await this.#reopen(call);
     const leaks = summarise(found, incident.leaks);
     // Nothing checks the leaks after the incident, so it outlasts an outage.
-    if (!isConfirmed || found.errors.some(isOutage)) return { code: 'still-lost', lastLoss, leaks };
+    if (!isConfirmed || found.errors.some(isVaultOutage)) return { code: 'still-lost', lastLoss, leaks };
     return { ...seen, leaks, lastLoss: await this.#afterConfirmation(state, lastLoss, found, call) };
   }
 
   async #reopen(call: Call): Promise<ReopenedLeaks> {
     const found = await within(call, leaksTimeoutMs, 'checking for leaked values', (limited) =>
-      reopenLeaks(this.#sources, limited),
+      this.#sources.pastLeaks.reopen(limited),
     ).catch((error: unknown): ReopenedLeaks => {
       if (!isRecoverable(error, call)) throw error;
       return { values: [], errors: [error], checkedPaths: 0 };
@@ -123,7 +131,7 @@ export class Aftermath {
     const all = uniqueBy([...found, ...unseen], ({ name }) => name).toSorted(
       (a, b) => a.at.localeCompare(b.at) || a.name.localeCompare(b.name),
     );
-    return { ...loss, synced: all.slice(0, maxNamed), more: Math.max(0, all.length - maxNamed) };
+    return { ...loss, synced: all.slice(0, maxStoredNames), more: Math.max(0, all.length - maxStoredNames) };
   }
 
   /** A person has vouched for the data, so only the Secrets whose paths are known to have gone back stay listed. */
@@ -147,12 +155,12 @@ export class Aftermath {
     if (clock.monotonic() < this.#upkeepAt) return;
     try {
       await within(call, leaksTimeoutMs, 'remembering leaked values', (limited) =>
-        maintainLeakMemory(this.#sources, versions[0]?.at ?? 0, limited),
+        this.#sources.pastLeaks.maintain(versions[0]?.at ?? 0, limited),
       );
       this.#upkeepAt = clock.monotonic() + upkeepIntervalMs;
     } catch (error) {
       if (!isRecoverable(error, call)) throw error;
-      this.#upkeepAt = clock.monotonic() + (isOutage(error) ? upkeepRetryMs : upkeepIntervalMs);
+      this.#upkeepAt = clock.monotonic() + (isVaultOutage(error) ? upkeepRetryMs : upkeepIntervalMs);
       log.warn({ code: error.code, reason: error.problem }, 'the record of past leaks may be incomplete');
     }
   }
@@ -168,8 +176,8 @@ function summarise(
     ({ path, key }) => `${path} ${key}`,
   );
   return {
-    values: all.slice(0, maxNamed),
-    more: Math.max(0, all.length - maxNamed),
+    values: all.slice(0, maxStoredNames),
+    more: Math.max(0, all.length - maxStoredNames),
     problem: error?.problem.slice(0, 300),
     droppedUpTo,
   };

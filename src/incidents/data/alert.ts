@@ -1,6 +1,7 @@
 /** Creates the monitor that reports data which Vault may have lost. */
 
 import type { Actor } from '../../core/names/names.ts';
+import type { PastLeaks } from '../../ports/past-leaks.ts';
 import type { Vault } from '../../ports/vault.ts';
 import { Monitor, type MonitorOptions } from '../monitor.ts';
 import { type SharedMonitorOptions, withClusterTiming } from '../monitor-options.ts';
@@ -19,12 +20,13 @@ export function monitorData(
     readonly shownName: string | undefined;
     readonly mention: readonly Actor[];
     readonly mounts: readonly DataMount[];
+    readonly pastLeaks: PastLeaks;
   },
   nodes?: Pick<Vault, 'replicas'>,
 ): DataGuard {
   const { mounts, instance, shownName } = vault;
   const observer = new DataObserver({ ...options, mounts, instance });
-  const aftermath = new Aftermath({ ...options, mounts, instance }, observer);
+  const aftermath = new Aftermath({ ...options, mounts, pastLeaks: vault.pastLeaks }, observer);
   const health = () => mounts.flatMap(({ secretSync }) => secretSync.syncHealth());
   const monitor = new Monitor<DataState, DataObservation>({
     ...withClusterTiming(options),

@@ -77,8 +77,13 @@ export async function readDataLossNotes(
     .map((loss) => ({ code: 'data-lost', names: [lossId(loss)] }));
 }
 
+interface UncachedMount extends DataMount {
+  readonly vault: View['vault'];
+  readonly cachedPaths: () => Promise<readonly never[]>;
+}
+
 /** The mounts of a view's Vault, without the metadata cache. */
-export function dataMountsOf({ fleet, view }: View): readonly DataMount[] {
+export function dataMountsOf({ fleet, view }: View): readonly UncachedMount[] {
   return mountViews(fleet)
     .filter((each) => each.view.vault === view.vault)
     .map(({ vault, cluster, secretSync }) => ({ vault, cluster, secretSync, cachedPaths: async () => [] }));

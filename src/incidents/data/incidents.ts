@@ -23,11 +23,11 @@ const DataLoss = z.discriminatedUnion('code', [
 export type DataLoss = z.infer<typeof DataLoss>;
 
 /** Keeps the record small enough to stay uncompressed, so that recover-values.sh can read it. */
-export const maxNamed = 100;
+export const maxStoredNames = 100;
 
 /** The leaked or revoked values that Vault has after the loss. `path` includes the mount. */
 const ReturnedLeaks = z.strictObject({
-  values: z.array(z.strictObject({ path: z.string(), key: KeyName })).max(maxNamed),
+  values: z.array(z.strictObject({ path: z.string(), key: KeyName })).max(maxStoredNames),
   more: z.int(),
   /** Why some couldn't be checked or reopened. */
   problem: shortText.optional(),
@@ -43,7 +43,7 @@ const LastLoss = z.strictObject({
   intactAt: timestamp,
   confirmedAt: timestamp.optional(),
   /** The ExternalSecrets that have synced since, and when each was first seen to. */
-  synced: z.array(z.strictObject({ name: z.string(), at: timestamp })).max(maxNamed),
+  synced: z.array(z.strictObject({ name: z.string(), at: timestamp })).max(maxStoredNames),
   more: z.int().optional(),
 });
 

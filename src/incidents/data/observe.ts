@@ -5,14 +5,13 @@ import type { Call } from '../../core/async/call.ts';
 import { isRecoverable } from '../../core/async/interruption.ts';
 import { mapConcurrently } from '../../core/async/map-concurrently.ts';
 import type { Clock } from '../../core/clock.ts';
-import { isKnownError, isTransient } from '../../core/errors.ts';
+import { isKnownError, isVaultOutage } from '../../core/errors.ts';
 import { uniqueBy } from '../../core/unique-by.ts';
 import type { RecordStore } from '../../engine/records/records.ts';
 import { pathsOf } from '../../permissions/visible-secrets.ts';
 import type { Cluster } from '../../ports/cluster.ts';
 import type { SecretSync, SyncedSecret } from '../../ports/secret-sync.ts';
 import type { Vault } from '../../ports/vault.ts';
-import type { Dated } from '../../secrets/metadata/dates.ts';
 import type { Observation } from '../seal/incidents.ts';
 import {
   type DataObservation,
@@ -32,11 +31,11 @@ import {
 } from './versions.ts';
 
 export interface DataMount {
-  readonly vault: Pick<Vault, 'mount' | 'metadata' | 'versionKeys' | 'annotate'>;
+  readonly vault: Pick<Vault, 'mount' | 'metadata'>;
   readonly cluster: Pick<Cluster, 'health'>;
   readonly secretSync: Pick<SecretSync, 'externalSecrets' | 'syncHealth'>;
   /** What commands and other tasks have read. Sends no request. */
-  readonly cachedPaths: (call: Call) => Promise<readonly (MountedPath & { readonly metadata: Dated })[]>;
+  readonly cachedPaths: (call: Call) => Promise<readonly PathReading[]>;
 }
 
 export interface DataSources {
@@ -248,7 +247,7 @@ export class DataObserver {
           return vault === undefined ? [] : [{ mount, path, metadata: await vault.metadata(path, call) }];
         } catch (error) {
           if (isKnownError(error, 'vault-missing')) return [{ mount, path, metadata: undefined }];
-          if (!isRecoverable(error, call) || error.code === 'vault-login' || isTransient(error)) throw error;
+          if (!isRecoverable(error, call) || isVaultOutage(error)) throw error;
           return [];
         }
       },

@@ -7,14 +7,15 @@ import { transientCodes } from '../../core/errors.ts';
 import { formatObjectName, KeyName, VaultPath } from '../../core/names/names.ts';
 import { type DailyHours, isWithin, localTime } from '../../core/time.ts';
 import { planContextOf } from '../../delivery/plan/context.ts';
+import { findLastCopies } from '../../delivery/pods/last-copies.ts';
 import { formatWorkload } from '../../delivery/state.ts';
 import { everyWhileLeading, type Loop } from '../../engine/loops.ts';
 import type { Context, RequestContext, StartRequest } from '../../engine/operation.ts';
 import type { RecordKind, RecordStore } from '../../engine/records/records.ts';
 import { type StartContext, start } from '../../engine/start.ts';
 import type { Freezes } from '../../freeze/store.ts';
-import { findLastCopies, readLastLoss } from '../../incidents/data/last-copies.ts';
 import { isFullyVisible } from '../../ports/cluster.ts';
+import type { SyncedSecret } from '../../ports/secret-sync.ts';
 import { splitByIssuer, type WorkerPort } from '../../secrets/keys/issuer-entries.ts';
 import { defaultCheckIntervalMs, type ReminderOptions } from '../../todo/reminder/reminder.ts';
 import { batchType } from '../batch/batch.ts';
@@ -175,6 +176,8 @@ export function scheduledBatchState(
 interface NightContext extends StartContext, Context, Pick<RequestContext, 'settings'> {
   readonly records: RecordStore;
   readonly freezes: Freezes;
+  /** When a Secret first synced after Vault lost data. Absent if it never has. */
+  readonly syncedAfterLoss?: ((secret: SyncedSecret) => string | undefined) | undefined;
 }
 
 /** Rotates the overdue values as one batch, with the actor's permissions. Posts nothing if there is no news. */
@@ -193,10 +196,9 @@ async function withoutLastCopies(
   context: NightContext,
   due: readonly OverdueRotation[],
 ): Promise<readonly OverdueRotation[]> {
-  const loss = await readLastLoss(context);
-  if (loss === undefined) return due;
-  const { secretSync, workloads } = context;
-  const copies = await findLastCopies(context, loss, secretSync.externalSecrets());
+  const { secretSync, workloads, syncedAfterLoss } = context;
+  if (syncedAfterLoss === undefined) return due;
+  const copies = await findLastCopies(context, syncedAfterLoss, secretSync.externalSecrets());
   const kept = new Set(copies.map(({ workload }) => formatWorkload(workload)));
   // A workload also restarts for its other Secrets.
   const held = secretSync

@@ -95,16 +95,20 @@ export async function saveLeakMemory(
   }
 }
 
+export function nameOfPath({ mount, path }: Pick<RememberedPath, 'mount' | 'path'>): string {
+  return `${mount}/${path}`;
+}
+
 function withUpdates(paths: readonly RememberedPath[], updates: readonly PathUpdate[]): RememberedPath[] {
-  const all = new Map(paths.map((each) => [`${each.mount}/${each.path}`, each]));
+  const all = new Map(paths.map((each) => [nameOfPath(each), each]));
   for (const { metadata, before, mount, path, target } of updates) {
-    const known = all.get(`${mount}/${path}`);
+    const known = all.get(nameOfPath({ mount, path }));
     const current = readPastLeaks(metadata);
     const withdrawn = (before ? readPastLeaks(before) : []).filter((each) => !isAmong(current, each));
     const leaks = (known?.leaks ?? []).filter((each) => !isAmong(withdrawn, each));
     for (const each of current) if (!isAmong(leaks, each)) leaks.push(each);
     leaks.sort((a, b) => Date.parse(a.date) - Date.parse(b.date));
-    all.set(`${mount}/${path}`, { ...known, mount, path, ...(target && { target }), leaks });
+    all.set(nameOfPath({ mount, path }), { ...known, mount, path, ...(target && { target }), leaks });
   }
   return [...all.values()];
 }

@@ -9,7 +9,9 @@ import { dataCard } from '../../../src/incidents/data/cards.ts';
 import { dataMountsOf } from '../../../src/incidents/data/hold.ts';
 import { dataRecord, findOpenLoss, updateData } from '../../../src/incidents/data/incidents.ts';
 import { DataObserver } from '../../../src/incidents/data/observe.ts';
+import { readSyncTimes } from '../../../src/incidents/data/synced.ts';
 import { startDueRotations } from '../../../src/rotation/schedule/schedule.ts';
+import { pastLeaksOf } from '../../../src/secrets/leaks/reopen.ts';
 import { externalSecret, workload } from '../../support/fake-cluster.ts';
 import { fault } from '../../support/fake-vault.ts';
 import { canary, clock, nightContext, openHarness, shownText } from '../../support/harness.ts';
@@ -42,7 +44,7 @@ async function open(location = 'vault-only') {
     log: silentLog,
   };
   const observer = new DataObserver(sources);
-  const aftermath = new Aftermath(sources, observer);
+  const aftermath = new Aftermath({ ...sources, pastLeaks: pastLeaksOf(sources) }, observer);
   const poll = (state: string) => observer.noteNodes({ replicas: [{ state }], evidence: 'unknown' });
   let state = dataRecord.empty;
   async function check(): Promise<void> {
@@ -257,7 +259,8 @@ test('pods that are older than a sync from the restored Vault only restart on re
   expect(status.actions.map(({ label }) => label)).not.toContain('Sync');
   cluster.restarted.length = 0;
   const due = [{ path, key: 'other', names: [path], days: 30, last: '', due: '' }];
-  await startDueRotations(nightContext(t.harness, 1), due);
+  const night = nightContext(t.harness, 1);
+  await startDueRotations({ ...night, syncedAfterLoss: await readSyncTimes(night) }, due);
   expect(t.vault.store.entry(path).current).toBe(1);
   t.vault.overwrite(path, { token: 'recovered', other: canary });
   expect(shownText(await t.ask(`secret sync ${path}`))).toContain('Chatelaine restarts nothing');

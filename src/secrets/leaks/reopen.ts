@@ -3,49 +3,55 @@
 import type { Call } from '../../core/async/call.ts';
 import { isRecoverable } from '../../core/async/interruption.ts';
 import { mapConcurrently } from '../../core/async/map-concurrently.ts';
-import { type ChatelaineError, isKnownError, isTransient } from '../../core/errors.ts';
+import { type ChatelaineError, isKnownError, isVaultOutage } from '../../core/errors.ts';
 import type { KeyName } from '../../core/names/names.ts';
 import { dayMs } from '../../core/time.ts';
-import type { SecretMetadata } from '../../ports/vault.ts';
-import { dottedNames, readKeysOfVersions } from '../../secrets/keys/versions.ts';
-import { LeakedPaths } from '../../secrets/leaks/leaked-paths.ts';
-import {
-  isAmong,
-  isExpired,
-  type PathUpdate,
-  type RememberedPath,
-  readLeakMemory,
-  saveLeakMemory,
-} from '../../secrets/leaks/memory.ts';
-import { updateHistory } from '../../secrets/metadata/update.ts';
+import type { PastLeaks, ReopenedLeaks } from '../../ports/past-leaks.ts';
+import type { SecretSync } from '../../ports/secret-sync.ts';
+import type { SecretMetadata, Vault } from '../../ports/vault.ts';
+import { dottedNames, readKeysOfVersions } from '../keys/versions.ts';
+import { updateHistory } from '../metadata/update.ts';
 import {
   findForgottenVersion,
   isInVault,
   readPastLeaks,
   reopenedLeakPatch,
-} from '../../secrets/metadata/values/past-leaks.ts';
-import type { DataMount, DataSources } from './observe.ts';
-import { fullPath } from './versions.ts';
+} from '../metadata/values/past-leaks.ts';
+import { LeakedPaths } from './leaked-paths.ts';
+import {
+  isAmong,
+  isExpired,
+  type MemorySource,
+  nameOfPath,
+  type PathUpdate,
+  type RememberedPath,
+  readLeakMemory,
+  saveLeakMemory,
+} from './memory.ts';
 
-export interface ReopenedLeaks {
-  /** The leaked or revoked values that Vault has. */
-  readonly values: readonly { readonly path: string; readonly key: KeyName }[];
-  /** Why there may be others. */
-  readonly errors: readonly ChatelaineError[];
-  readonly droppedUpTo?: string | undefined;
-  readonly checkedPaths: number;
+export interface LeakMount {
+  readonly vault: Pick<Vault, 'mount' | 'metadata' | 'versionKeys' | 'annotate'>;
+  readonly secretSync: Pick<SecretSync, 'externalSecrets'>;
+  /** What commands and other tasks have read. Sends no request. */
+  readonly cachedPaths: (call: Call) => Promise<readonly Pick<PathUpdate, 'mount' | 'path' | 'metadata'>[]>;
+}
+
+interface LeakSources extends MemorySource {
+  readonly mounts: readonly LeakMount[];
+}
+
+export function pastLeaksOf(sources: LeakSources): PastLeaks {
+  return {
+    reopen: (call) => reopenLeaks(sources, call),
+    maintain: (newestWrite, call) => maintainLeakMemory(sources, newestWrite, call),
+  };
 }
 
 const maxConcurrentPaths = 8;
 
 const bot = { id: 'chatelaine', name: 'chatelaine', surface: 'slack' } as const;
 
-export function isOutage(error: ChatelaineError): boolean {
-  return error.code === 'vault-login' || isTransient(error);
-}
-
-/** Safe to repeat. Throws only if the call is interrupted. */
-export async function reopenLeaks(sources: DataSources, call: Call): Promise<ReopenedLeaks> {
+async function reopenLeaks(sources: LeakSources, call: Call): Promise<ReopenedLeaks> {
   const errors: ChatelaineError[] = [];
   const noteError = (error: unknown): undefined => {
     if (!isRecoverable(error, call)) throw error;
@@ -53,13 +59,13 @@ export async function reopenLeaks(sources: DataSources, call: Call): Promise<Reo
   };
   const { paths = [], droppedUpTo } = (await readLeakMemory(sources, call).catch(noteError)) ?? {};
   const found = await mapConcurrently(paths, maxConcurrentPaths, async (each) =>
-    errors.some(isOutage) ? [] : ((await reopenPath(sources, each, call).catch(noteError)) ?? []),
+    errors.some(isVaultOutage) ? [] : ((await reopenPath(sources, each, call).catch(noteError)) ?? []),
   );
   return { values: found.flat(), errors, droppedUpTo, checkedPaths: paths.length };
 }
 
 async function reopenPath(
-  sources: DataSources,
+  sources: LeakSources,
   remembered: RememberedPath,
   call: Call,
 ): Promise<ReopenedLeaks['values']> {
@@ -89,11 +95,11 @@ async function reopenPath(
       call,
     });
   }
-  return [...held].map((key) => ({ path: fullPath(remembered), key }));
+  return [...held].map((key) => ({ path: nameOfPath(remembered), key }));
 }
 
 function readMetadata(
-  { vault }: DataMount,
+  { vault }: LeakMount,
   { path }: Pick<RememberedPath, 'path'>,
   call: Call,
 ): Promise<SecretMetadata | undefined> {
@@ -103,15 +109,7 @@ function readMetadata(
   });
 }
 
-/**
- * A restore that loses no version raises no alert, but can still lose the reports made since `newestWrite`. This reopens
- * those, and remembers the ones that no command has saved, such as a login check's or an earlier release's.
- */
-export async function maintainLeakMemory(
-  sources: DataSources,
-  newestWrite: number,
-  call: Call,
-): Promise<void> {
+async function maintainLeakMemory(sources: LeakSources, newestWrite: number, call: Call): Promise<void> {
   const { paths } = await readLeakMemory(sources, call);
   await saveLeakMemory(sources, await findUnremembered(sources, paths, call), call);
   // A revocation only has a date.
@@ -123,23 +121,23 @@ export async function maintainLeakMemory(
   });
   await mapConcurrently(recent, maxConcurrentPaths, (each) =>
     reopenPath(sources, each, call).catch((error: unknown) => {
-      if (!isRecoverable(error, call) || isOutage(error)) throw error;
+      if (!isRecoverable(error, call) || isVaultOutage(error)) throw error;
     }),
   );
 }
 
 /** The cache may predate a withdrawal, so it only suggests paths to read. */
 async function findUnremembered(
-  { mounts, clock }: DataSources,
+  { mounts, clock }: LeakSources,
   paths: readonly RememberedPath[],
   call: Call,
 ): Promise<readonly PathUpdate[]> {
-  const known = new Map(paths.map((each) => [fullPath(each), each.leaks]));
+  const known = new Map(paths.map((each) => [nameOfPath(each), each.leaks]));
   const updates: PathUpdate[] = [];
   for (const mount of mounts)
     for (const cached of await mount.cachedPaths(call)) {
       const isNew = readPastLeaks(cached.metadata).some(
-        (each) => !isExpired(each, clock.now()) && !isAmong(known.get(fullPath(cached)) ?? [], each),
+        (each) => !isExpired(each, clock.now()) && !isAmong(known.get(nameOfPath(cached)) ?? [], each),
       );
       const metadata = isNew ? await readMetadata(mount, cached, call) : undefined;
       if (metadata !== undefined) updates.push({ mount: cached.mount, path: cached.path, metadata });

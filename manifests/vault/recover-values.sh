@@ -4,7 +4,7 @@
 #   save     copies each ExternalSecret's Secret to NAME-before-restore, in the same namespace
 #   compare  lists the keys whose saved value isn't in Vault
 #   write    writes those keys to Vault, as a new version. Exits with 1 if you have to check any yourself.
-#   sync     forces a sync of each ExternalSecret, unless it never refreshes, or a generator would replace a value
+#   sync     forces a sync of each ExternalSecret, unless it never refreshes, or a sync could replace a generated value
 #   verify   exits with 1 unless each of those has synced since `save`, and every Secret still has its saved values
 #
 # It needs kubectl and jq. For `compare` and `write`, set VAULT_ADDR, and log in as an admin. Optional:
@@ -46,13 +46,17 @@ objects=$(kubectl get externalsecrets,secretstores,clustersecretstores,secrets -
 readers=$(query "$objects" --argjson losses "$losses" '
   INDEX(.items[]; [.kind, .metadata.namespace, .metadata.name]) as $all
   | def find($kind; $namespace; $name): $all[[$kind, $namespace, $name] | tostring];
+  def mayGenerate: any(.data[]?, .dataFrom[]?; .sourceRef.generatorRef != null)
+    or any(.target.template | .data[]?, .templateFrom[]?.literal // empty;
+      test("(^|[^\\w.$])(rand(AlphaNum|Alpha|Ascii|Numeric|Bytes|Int)|uuidv4|shuffle|gen(PrivateKey|CA|SelfSignedCert|SignedCert)(WithKey)?)\\b"))
+    or any(.target.template.templateFrom[]?; .literal == null);
   [.items[] | select(.kind == "ExternalSecret")
     | .metadata.namespace as $namespace | (.spec.target.name // .metadata.name) as $name
     | (.spec.secretStoreRef.kind // "SecretStore") as $kind
     | find($kind; if $kind == "SecretStore" then $namespace else null end; .spec.secretStoreRef.name).spec.provider as $provider
     | { $namespace, $name, id: "\($namespace)/\($name)", spec, syncedAt: .status.refreshTime, $provider,
         store: ($provider.vault // $provider.openBao), externalSecret: .metadata.name,
-        isSyncable: (.spec | all(.data[]?, .dataFrom[]?; .sourceRef.generatorRef == null) and .refreshPolicy != "CreatedOnce"
+        isSyncable: (.spec | (mayGenerate | not) and .refreshPolicy != "CreatedOnce"
           and (.refreshPolicy == "OnChange" or (.refreshInterval // "1h" | test("[1-9]")))),
         live: find("Secret"; $namespace; $name), saved: find("Secret"; $namespace; "\($name)-before-restore") }
     | (if .saved then .saved.metadata.annotations["chatelaine.dev/synced-at"] else .syncedAt end // "")[:19] as $at
@@ -78,18 +82,21 @@ if [ "$1" = sync ]; then
   [ -z "$groups" ] || echo "$groups" | while read -r namespace names; do
     kubectl annotate externalsecrets -n "$namespace" $names --overwrite force-sync="$(date +%s)"
   done
-  query "$readers" '.[] | select(.isSyncable | not) | "Skipped \(.id): it uses a generator, or never refreshes"'
+  query "$readers" '.[] | select(.isSyncable | not) | "Skipped \(.id): it may generate a value, or never refreshes"'
   exit
 fi
 
 if [ "$1" = verify ]; then
   problems=$(query "$readers" '.[] | select(.saved or .live) | . as $reader
     | if .saved == null then "\(.id) has no saved copy"
-      elif .isOverwritten then "Check \(.id): it synced after Vault lost data, so its copy may be old. Its running pods may have newer values."
       elif .syncedAt <= .saved.metadata.creationTimestamp and .isSyncable
       then "\(.id) has not synced yet"
       else .saved.data // {} | to_entries[] | select(.value != $reader.live.data[.key])
-        | "\($reader.id): \(.key) differs from its saved copy" end')
+        | "\($reader.id): \(.key) differs from its saved copy" end,
+      (select(.isOverwritten) | "Check \(.id): it synced after Vault lost data, so its copy may be old. Its running pods may have newer values.")')
+  query "$readers" '.[] | select(.saved and .store and (.isSyncable | not) and .syncedAt <= .saved.metadata.creationTimestamp)
+    | select(any(.spec | .data[]?, .dataFrom[]?; .sourceRef.generatorRef == null))
+    | "Skipped \(.id): without a sync, only `compare` can tell whether Vault has its values."'
   echo "${problems:-Every Secret has its saved values.}"
   [ -z "$problems" ]
   exit

@@ -199,6 +199,8 @@ withJq(
     const specs = {
       generated: { ...generator, refreshPolicy: 'OnChange' },
       mixed: { ...generator, ...reading('a') },
+      random: { ...reading('a'), ...template('{{ randAlphaNum 32 }}'), refreshPolicy: 'OnChange' },
+      hidden: { ...reading('a'), target: { template: { templateFrom: [{ configMap: {} }] } } },
       never: { ...reading('a'), refreshInterval: '0s' },
       once: { ...reading('a'), refreshPolicy: 'CreatedOnce' },
       changed: { ...reading('a'), refreshInterval: '0', refreshPolicy: 'OnChange' },
@@ -212,6 +214,13 @@ withJq(
       'annotate externalsecrets -n apps changed hourly --overwrite force-sync=',
     ]);
     expect(recover('verify', objects).text.match(/\w+(?= has not synced)/g)).toEqual(['changed', 'hourly']);
+    expect(recover('verify', objects).text.match(/(?<=^Skipped apps\/)\w+/gm)).toEqual([
+      'mixed',
+      'random',
+      'hidden',
+      'never',
+      'once',
+    ]);
     expect(recover('compare', objects).text).not.toContain('apps/generated');
   },
 );
@@ -241,6 +250,18 @@ withJq.each([
 ])('recover-values.sh verifies: %s', (line, status, key, year) => {
   const objects = [...synced('a', reading('a'), { key }, year), secret('a-before-restore', { key: 'new' })];
   expect(recover('verify', objects)).toEqual({ status, text: `${line}\n` });
+});
+
+withJq('recover-values.sh still compares a Secret that synced after the loss', () => {
+  const copy = secret('a-before-restore', { key: 'new' });
+  const annotations = { 'chatelaine.dev/synced-at': '2019-06-01T00:00:00Z' };
+  const objects = [
+    ...synced('a', reading('a'), { key: 'old' }),
+    { ...copy, metadata: { ...copy.metadata, annotations } },
+  ];
+  expect(recover('verify', objects, { intactAt: '2019-05-01T00:00:00.000Z' }).text).toMatch(
+    /^apps\/a: key differs.*\nCheck apps\/a/,
+  );
 });
 
 withJq.each([

@@ -4,9 +4,9 @@ import { setTimeout as wait } from 'node:timers/promises';
 import { expect } from 'vitest';
 import { until } from '../servers/until.ts';
 import { commandIn, readRunbook, unsealAsTold } from './instructions.ts';
-import { withPacketFilter } from './machine.ts';
+import { loseVolume, withPacketFilter } from './machine.ts';
 import type { Setup } from './setup.ts';
-import { ask, expectGreenRotation, watchAlerts } from './slack.ts';
+import { type Alerts, ask, expectGreenRotation, watchAlerts } from './slack.ts';
 import { applyVaultValues, findRoles, ipOf, nodes, restart, restartEmpty, urlOf } from './vault.ts';
 
 export async function rollingUpgrade(setup: Setup): Promise<void> {
@@ -39,11 +39,34 @@ export async function cutOffStandby(setup: Setup): Promise<void> {
 }
 
 export async function emptyNode(setup: Setup): Promise<void> {
-  const { person } = setup;
   const { standby } = await findRoles(setup);
-  const runbook = await readRunbook('lost-node');
   const alerts = watchAlerts(setup);
   await restartEmpty(setup, standby);
+  await rejoinAsTold(setup, alerts, standby);
+}
+
+export async function removedNode(setup: Setup): Promise<void> {
+  const { person, adminApi } = setup;
+  const { standby } = await findRoles(setup);
+  const alerts = watchAlerts(setup);
+  const peers = await person.type('vault operator raft list-peers');
+  const [id] = new RegExp(`^\\S+(?= +${standby}\\.)`, 'm').exec(peers) ?? expect.fail(peers);
+  await person.type(`vault operator raft remove-peer ${id}`);
+  const alert = await alerts.announce(new RegExp(`^🟠 ${standby} was removed from the Raft cluster`));
+  expect(alert).not.toContain('operator unseal');
+  const deletion = commandIn(await readRunbook('lost-node'), /kubectl delete -n security pvc/);
+  await person.type(deletion.replaceAll('vault-2', standby));
+  // This stands for the provisioner, which gives the new claim an empty volume.
+  await loseVolume(`data-${standby}`);
+  const claimRef = { uid: null, resourceVersion: null };
+  await adminApi.patch('merge', `/api/v1/persistentvolumes/data-${standby}`, { spec: { claimRef } });
+  await urlOf(setup, standby);
+  await rejoinAsTold(setup, alerts, standby);
+}
+
+async function rejoinAsTold(setup: Setup, alerts: Alerts, standby: string): Promise<void> {
+  const { person } = setup;
+  const runbook = await readRunbook('lost-node');
   const join = commandIn(
     await alerts.announce(new RegExp(`^🟠 ${standby} is not initialised`)),
     /kubectl exec/,

@@ -6,7 +6,14 @@ import { scratch } from '../servers/pods/isolate.ts';
 import { autoUnseal } from './auto-unseal.ts';
 import { disaster } from './disaster.ts';
 import { enableSnapshots, networkPolicies, setupScript } from './installation.ts';
-import { cutOffStandby, deadActiveNode, emptyNode, powerCut, rollingUpgrade } from './lost-nodes.ts';
+import {
+  cutOffStandby,
+  deadActiveNode,
+  emptyNode,
+  powerCut,
+  removedNode,
+  rollingUpgrade,
+} from './lost-nodes.ts';
 import { type Setup, startSetup } from './setup.ts';
 import { plannedRevert, unplannedRevert } from './volume-revert.ts';
 
@@ -17,6 +24,7 @@ const scenarios = {
   'a rolling upgrade': rollingUpgrade,
   'a standby is cut off': cutOffStandby,
   'a node returns with an empty volume': emptyNode,
+  'a node is removed from Raft': removedNode,
   'the active pod’s node dies': deadActiveNode,
   'a power cut': powerCut,
   'every volume is lost, and a generated password and a value that is newer than the snapshot survive':

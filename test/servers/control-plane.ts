@@ -217,7 +217,12 @@ async function startControllerManager(
         ]
       : []),
     ...(hasProxy
-      ? ['endpoints-controller', 'endpointslice-controller', 'persistentvolume-binder-controller']
+      ? [
+          'endpoints-controller',
+          'endpointslice-controller',
+          'persistentvolume-binder-controller',
+          'persistentvolumeclaim-protection-controller',
+        ]
       : []),
   ];
   processes.start({

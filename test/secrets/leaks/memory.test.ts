@@ -41,3 +41,16 @@ test('a full record drops its oldest entries, and says up to when', async () => 
   expect(paths.at(-1).path).toBe(all.at(-1).path);
   expect(paths[0].path).toBe(`apps/${Date.parse(droppedUpTo) + 1}`);
 });
+
+test('the bot trusts what the CLI has saved under its own name, and the CLI can add to the bot’s record', async () => {
+  const leases = new FakeLeases();
+  const sourceWith = (bot: string[]) => ({
+    records: recordsIn(leases, { keys: { bot, terminal: ['terminal-key'], agent: [] } }),
+    instance: undefined,
+    clock: { now: () => start },
+  });
+  const [bot, cli] = [sourceWith(['bot-key']), sourceWith([])];
+  await saveLeakMemory(bot, [leakAt(start)], call);
+  await saveLeakMemory(cli, [leakAt(start + 1)], call, { id: 'terminal', name: 'root', surface: 'terminal' });
+  expect((await readLeakMemory(bot, call)).paths).toHaveLength(2);
+});

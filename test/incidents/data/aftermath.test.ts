@@ -123,14 +123,21 @@ test.each([
   expect(t.vault.secrets.get(path).deleted).toContain(1);
 });
 
-test('a leak that was closed before the snapshot stays closed', async () => {
+test.each([
+  ['still has its record', []],
+  ['has dropped its record', ['chatelaine-values']],
+])('a leak that was closed before the snapshot stays closed if the path %s', async (_what, dropped) => {
   const t = await open();
   await t.ask(leak);
+  const { custom } = t.vault.store.entry(path);
+  for (const name of dropped) delete custom[name];
+  const before = { ...custom };
   t.takeSnapshot();
   await t.ask(`secret rotate ${path} other`);
   await t.restore();
   expect(t.isOpen()).toBe(true);
   expect(t.alert()).not.toContain('leaked');
+  expect(t.vault.store.entry(path).custom).toEqual(before);
   expect(await t.todo()).toEqual([]);
 });
 

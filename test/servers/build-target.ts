@@ -19,7 +19,12 @@ async function build(target: Target, draft: string): Promise<void> {
   const source = join(draft, 'source');
   await mkdir(source, { recursive: true });
   await mkdir(join(draft, 'bin'));
-  const run: GoRun = { folder: source, log: `${cacheFolder(target)}.log`, cgo: target.cgo ?? false };
+  const run: GoRun = {
+    folder: source,
+    log: `${cacheFolder(target)}.log`,
+    cgo: target.cgo ?? false,
+    toolchain: target.toolchain,
+  };
   await rm(run.log, { force: true });
   for (const file of sourcesOf(target)) await copyWritable(file, join(source, basename(file)));
   const module = await download(target.module, run);
@@ -35,9 +40,12 @@ async function build(target: Target, draft: string): Promise<void> {
   await rm(source, { recursive: true });
 }
 
-function flagsOf({ ldflags = '', tags }: Target): readonly string[] {
+function flagsOf({ ldflags = '', tags, isUnoptimized }: Target): readonly string[] {
   // The linker strips debug information, so the compiler needn't generate it.
-  return ['-gcflags=all=-dwarf=false', '-ldflags', ldflags, ...(tags === undefined ? [] : ['-tags', tags])];
+  const compiler = isUnoptimized
+    ? ['-gcflags=all=-dwarf=false -N -l', '-gcflags=std=-dwarf=false']
+    : ['-gcflags=all=-dwarf=false'];
+  return [...compiler, '-ldflags', ldflags, ...(tags === undefined ? [] : ['-tags', tags])];
 }
 
 async function download({ path, version, sum }: Module, run: GoRun): Promise<string> {

@@ -22,17 +22,25 @@ export interface GoRun {
   readonly log: string;
   /** Whether to enable cgo. */
   readonly cgo: boolean;
+  /** The Go release to run instead of the installed one. */
+  readonly toolchain?: string | undefined;
 }
 
 /** Runs `go` and returns its standard output. On failure, throws with the end of the log. */
-export async function go(args: readonly string[], { folder, log, cgo }: GoRun): Promise<string> {
+export async function go(args: readonly string[], { folder, log, cgo, toolchain }: GoRun): Promise<string> {
   const sink = createWriteStream(log, { flags: 'a' });
   try {
     const { code, output } = await new Promise<{ code: number | null; output: string }>((resolve, reject) => {
       const child = spawn(compiler, args, {
         cwd: folder,
         // Isolate the build: a go.work in a parent directory, or installed C libraries, must not affect it.
-        env: { ...lazyCollector, ...process.env, CGO_ENABLED: cgo ? '1' : '0', GOWORK: 'off' },
+        env: {
+          ...lazyCollector,
+          ...process.env,
+          CGO_ENABLED: cgo ? '1' : '0',
+          GOWORK: 'off',
+          ...(toolchain && { GOTOOLCHAIN: toolchain }),
+        },
         stdio: ['ignore', 'pipe', 'pipe'],
       });
       const chunks: Buffer[] = [];

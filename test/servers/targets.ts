@@ -35,6 +35,10 @@ export interface Target {
   readonly tags?: string;
   /** The target needs cgo. Without a C compiler it isn't built, and its tests are skipped with that reason. */
   readonly cgo?: true;
+  /** The Go release to build with, if the module needs a newer one than the other targets. Go downloads it. */
+  readonly toolchain?: string;
+  /** Compiles only the standard library with optimization, because the build takes far longer than the program runs. */
+  readonly isUnoptimized?: true;
   readonly programs: readonly Program[];
   /** Files and folders from the module that the programs need at run time, such as CRDs. */
   readonly files: readonly { readonly from: string; readonly to: string }[];
@@ -53,6 +57,14 @@ const kubernetes: Module = {
   version: 'v1.34.4',
   sum: 'h1:Yy6R4QB8C9kJPp25GFqEvX5XQwY5qzKeqD0Xx6oAcmk=',
 };
+
+/** These targets use the same compiler and flags, so that the libraries they share are compiled once. */
+const forWholeLoop = {
+  ldflags: strip,
+  toolchain: 'go1.27.3',
+  isUnoptimized: true,
+  isOptional: true,
+} as const;
 
 /** The targets that most tests need come first. Short builds come last, so that they run alongside a long one. */
 export const targets: readonly Target[] = [
@@ -446,5 +458,58 @@ export const targets: readonly Target[] = [
     files: [],
     minutes: 1,
     isOptional: true,
+  },
+  {
+    ...forWholeLoop,
+    name: 'helm-controller',
+    version: '1.7.3',
+    module: {
+      path: 'github.com/fluxcd/helm-controller',
+      version: 'v1.7.3',
+      sum: 'h1:lx3PgLabewFetS3j37GSX6pIb1GI4QZtG5Pg5Tg3XRo=',
+    },
+    programs: [
+      {
+        name: 'helm-controller',
+        package: 'github.com/fluxcd/helm-controller',
+        variable: 'CHATELAINE_TEST_HELM_CONTROLLER',
+      },
+    ],
+    files: [{ from: 'config/crd/bases', to: 'crds' }],
+    minutes: 4,
+  },
+  {
+    ...forWholeLoop,
+    name: 'source-controller',
+    version: '1.10.3',
+    module: {
+      path: 'github.com/fluxcd/source-controller',
+      version: 'v1.10.3',
+      sum: 'h1:xXG+oQZ26rhviClH+F3mNl6LZJn4o7ly8vNpsjCNNUQ=',
+    },
+    programs: [
+      {
+        name: 'source-controller',
+        package: 'github.com/fluxcd/source-controller',
+        variable: 'CHATELAINE_TEST_SOURCE_CONTROLLER',
+      },
+    ],
+    files: [{ from: 'config/crd/bases', to: 'crds' }],
+    minutes: 4,
+  },
+  {
+    ...forWholeLoop,
+    name: 'reloader',
+    version: '1.4.25',
+    module: {
+      path: 'github.com/stakater/Reloader',
+      version: 'v1.4.25',
+      sum: 'h1:hcJm67+IpSUribrmaVLqbuyEFswbZOwBR39SXzpFmk0=',
+    },
+    programs: [
+      { name: 'reloader', package: 'github.com/stakater/Reloader', variable: 'CHATELAINE_TEST_RELOADER' },
+    ],
+    files: [],
+    minutes: 1,
   },
 ];

@@ -22,9 +22,14 @@ const reloaderCaller: Caller = {
   groups: ['system:serviceaccounts', 'system:authenticated'],
 };
 
-const autoAnnotations = ['reloader.stakater.com/auto', 'secret.reloader.stakater.com/auto'];
+const triggers = {
+  auto: 'reloader.stakater.com/auto',
+  secretAuto: 'secret.reloader.stakater.com/auto',
+  search: 'reloader.stakater.com/search',
+  list: 'secret.reloader.stakater.com/reload',
+} as const;
 
-const reloadAnnotation = 'secret.reloader.stakater.com/reload';
+const exclusions = 'secrets.exclude.reloader.stakater.com/reload';
 
 /**
  * Starts Reloader with its default strategy. When a Secret's content changes, annotated workloads get an environment
@@ -49,44 +54,65 @@ function reload(api: ObjectApi, secret: KubeObject): void {
   const variable = { name: variableName(name), value: hashOf(secret) };
   for (const kind of workloadKinds) {
     for (const workload of api.store.list(kind, namespace)) {
-      if (!reloadsOn(workload, name)) continue;
+      if (!reloadsOn(workload, secret)) continue;
       const target = { namespace, name: workload.metadata.name };
-      api.patch(typeOfKind(kind), target, (current) => withVariable(current, variable), {
+      api.patch(typeOfKind(kind), target, (current) => withVariable(current, name, variable), {
         caller: reloaderCaller,
       });
     }
   }
 }
 
-function reloadsOn(workload: KubeObject, secret: string): boolean {
-  const annotations = {
-    ...(valueAt(workload.spec, 'template', 'metadata', 'annotations') as object),
-    ...workload.metadata.annotations,
-  };
-  const list = (textAt(annotations, reloadAnnotation) ?? '').split(',').map((each) => each.trim());
-  if (list.includes(secret)) return true;
-  return autoAnnotations.some((key) => textAt(annotations, key) === 'true') && usesSecret(workload, secret);
+function reloadsOn(workload: KubeObject, { metadata: secret }: KubeObject): boolean {
+  const own = workload.metadata.annotations ?? {};
+  // The pod template's annotations only count if the workload has no trigger of its own.
+  const annotations = Object.values(triggers).some((key) => key in own)
+    ? own
+    : { ...(valueAt(workload.spec, 'template', 'metadata', 'annotations') as object), ...own };
+  const listIn = (key: string): readonly string[] =>
+    (textAt(annotations, key) ?? '').split(',').map((each) => each.trim());
+  const isTrue = (key: string): boolean => /^(1|t|T|true|True|TRUE)$/.test(textAt(annotations, key) ?? '');
+  const secretSays = (word: string): boolean =>
+    secret.annotations?.[`reloader.stakater.com/${word}`] === 'true';
+  if (secretSays('ignore') || listIn(exclusions).includes(secret.name)) return false;
+  if (listIn(triggers.list).some((pattern) => matches(pattern, secret.name))) return true;
+  const isFound = textAt(annotations, triggers.search) === 'true' && secretSays('match');
+  const isAutomatic = isFound || isTrue(triggers.auto) || isTrue(triggers.secretAuto);
+  return isAutomatic && containerUsing(workload, secret.name) !== undefined;
 }
 
-/** Whether the pods use the Secret through env, envFrom, a volume or a projected volume. */
-function usesSecret(workload: KubeObject, secret: string): boolean {
+function matches(pattern: string, name: string): boolean {
+  try {
+    return new RegExp(`^${pattern}$`).test(name);
+  } catch {
+    return false;
+  }
+}
+
+/** The first container that mounts the Secret, or else has it in its environment. An init container's use counts for the first container. */
+function containerUsing(workload: KubeObject, secret: string): JsonObject | undefined {
   const pod = valueAt(workload.spec, 'template', 'spec');
-  const containers = [...objectsAt(pod, 'containers'), ...objectsAt(pod, 'initContainers')];
-  const names = [
-    ...containers.flatMap((container) => [
-      ...objectsAt(container, 'env').map((each) => textAt(each, 'valueFrom', 'secretKeyRef', 'name')),
-      ...objectsAt(container, 'envFrom').map((each) => textAt(each, 'secretRef', 'name')),
-    ]),
-    ...objectsAt(pod, 'volumes').flatMap((volume) => [
-      textAt(volume, 'secret', 'secretName'),
-      ...objectsAt(volume, 'projected', 'sources').map((each) => textAt(each, 'secret', 'name')),
-    ]),
-  ];
-  return names.includes(secret);
+  const volume = objectsAt(pod, 'volumes').find(
+    (each) =>
+      textAt(each, 'secret', 'secretName') === secret ||
+      objectsAt(each, 'projected', 'sources').some((source) => textAt(source, 'secret', 'name') === secret),
+  );
+  const mounts = (container: JsonObject): boolean =>
+    volume !== undefined && objectsAt(container, 'volumeMounts').some(({ name }) => name === volume['name']);
+  const refers = (container: JsonObject): boolean =>
+    objectsAt(container, 'env').some(
+      (each) => textAt(each, 'valueFrom', 'secretKeyRef', 'name') === secret,
+    ) || objectsAt(container, 'envFrom').some((each) => textAt(each, 'secretRef', 'name') === secret);
+  const containers = objectsAt(pod, 'containers');
+  const find = (uses: typeof mounts): JsonObject | undefined =>
+    containers.find(uses) ?? (objectsAt(pod, 'initContainers').some(uses) ? containers[0] : undefined);
+  return find(mounts) ?? find(refers);
 }
 
-function withVariable(workload: KubeObject, variable: JsonObject): KubeObject {
-  const name = textAt(workload.spec, 'template', 'spec', 'containers', 0, 'name') ?? '';
+function withVariable(workload: KubeObject, secret: string, variable: JsonObject): KubeObject {
+  const container =
+    containerUsing(workload, secret) ?? valueAt(workload.spec, 'template', 'spec', 'containers', 0);
+  const name = textAt(container, 'name') ?? '';
   const patch = { spec: { template: { spec: { containers: [{ name, env: [variable] }] } } } };
   return strategicMergePatch(workload as unknown as Json, patch) as unknown as KubeObject;
 }

@@ -31,8 +31,8 @@ const reloaderAnnotations = {
 
 /**
  * Reads a workload's Reloader settings, or returns undefined if it has none. As in Reloader, the pod template's
- * annotations are used only if the workload itself has no Reloader annotations, and exclusions are read only from the
- * workload.
+ * annotations are used only if the workload itself has no Reloader annotations. Only recent versions also read
+ * exclusions from the template, so those are ignored: if Reloader doesn't react, the bot restarts the workload.
  */
 export function reloaderSettings(own: Annotations, template: Annotations): ReloaderSettings | undefined {
   const annotations = [own, template].find((each) =>

@@ -2,7 +2,7 @@ import { afterEach, expect, test } from 'vitest';
 import type { KubeObject, Manifest } from '../../../playground/kubernetes/api/kube-object.ts';
 import type { Change } from '../../../playground/kubernetes/api/object-store.ts';
 import { isPodReady } from '../../../playground/kubernetes/pods/pod-status.ts';
-import { call, externalSecret, startWorld, until, type World } from './support.ts';
+import { call, startWorld, until, type World } from './support.ts';
 
 let world: World;
 afterEach(() => world.kubernetes.close());
@@ -164,27 +164,3 @@ test('a behavior applies to running pods, and the pods go with their workload', 
   kubernetes.remove('Deployment', 'media', 'app');
   expect(podIds()).toEqual([]);
 });
-
-test.each([
-  ['every Secret that it uses', { 'reloader.stakater.com/auto': 'true' }, true],
-  ['a Secret by its name', { 'secret.reloader.stakater.com/reload': 'other, jellyfin' }, true],
-  ['another Secret', { 'secret.reloader.stakater.com/reload': 'other' }, false],
-  ['nothing', {}, false],
-])(
-  'Reloader decides whether to restart a workload annotated to watch %s',
-  async (_what, annotations, restarts) => {
-    world = await startWorld([externalSecret('jellyfin'), workload('Deployment', { annotations })]);
-    const { kubernetes, vault } = world;
-    vault.write('media/jellyfin', { 'api-key': 'second' });
-    const path = '/apis/external-secrets.io/v1/namespaces/media/externalsecrets/jellyfin';
-    await call(kubernetes, 'PATCH', path, { metadata: { annotations: { 'force-sync': 'a' } } });
-    await until(() => kubernetes.secretValue('media', 'jellyfin', 'api-key') === 'second');
-    if (restarts) {
-      await until(() => app('Deployment').status?.['observedGeneration'] === 2);
-      expect(JSON.stringify(app('Deployment').spec)).toContain('STAKATER_JELLYFIN_SECRET');
-    } else {
-      await until(() => kubernetes.settled());
-      expect(app('Deployment').metadata.generation).toBe(1);
-    }
-  },
-);

@@ -3,7 +3,7 @@
 import { createHash } from 'node:crypto';
 import { type JsonObject, type KubeObject, keyOf, objectsAt } from '../api/kube-object.ts';
 import { wholeSeconds } from '../api/object-api.ts';
-import { type Controller, type ControllerContext, controllerOf, pause } from '../controller.ts';
+import { type Controller, type ControllerContext, controllerOf, pause, type Ready } from '../controller.ts';
 import { WorkQueue } from '../work-queue.ts';
 import { handledRequestStatus, messageOf, needsReconcile, writeStatus } from './reconcile.ts';
 import { helmValuesFrom, watchSecrets } from './values-from.ts';
@@ -20,6 +20,12 @@ function upgrade(object: KubeObject, values: unknown, lastDeployed: string): Jso
   };
 }
 
+function succeeded(status: JsonObject, release: string): Ready {
+  const isFirst = objectsAt(status, 'history')[0]?.['version'] === 1;
+  const message = `Helm ${isFirst ? 'install' : 'upgrade'} succeeded for release ${release}`;
+  return { status: 'True', reason: isFirst ? 'InstallSucceeded' : 'UpgradeSucceeded', message };
+}
+
 /** Upgrades a HelmRelease whenever its values change. No workloads are created, because the seed data has them. */
 export function runHelmReleases(context: ControllerContext): Controller {
   const { api, timing, now } = context;
@@ -30,9 +36,8 @@ export function runHelmReleases(context: ControllerContext): Controller {
     if (object === undefined || object.spec?.['suspend'] === true) return;
     const time = wholeSeconds(now());
     try {
-      const status = upgrade(object, [object.spec, helmValuesFrom(api, object)], time);
-      const message = `Helm upgrade succeeded for release ${namespace}/${name}`;
-      const ready = { status: 'True', reason: 'UpgradeSucceeded', message } as const;
+      const status = upgrade(object, [object.spec?.['values'], helmValuesFrom(api, object)], time);
+      const ready = succeeded(status, key);
       writeStatus(api, object, { ready, more: { ...status, ...handledRequestStatus(object) }, time });
     } catch (error) {
       const ready = { status: 'False', reason: 'ValuesError', message: messageOf(error) } as const;

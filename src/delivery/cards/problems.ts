@@ -101,12 +101,7 @@ function findStepProblem(
   const old = consumers.filter((each) =>
     each.by === 'nobody' ? each.outdated === true : each.state !== 'ready',
   );
-  if (old.length > 0) {
-    return {
-      title: describeOutdated(old, value),
-      why: describeReasons(old, formatWorkload, 'workload', 'Couldn’t update'),
-    };
-  }
+  if (old.length > 0) return outdatedProblem(old, value);
   const unverifiedUser = databaseUsers.find(({ state }) => state === 'unverifiable');
   if (unverifiedUser !== undefined) {
     return {
@@ -120,6 +115,18 @@ function findStepProblem(
   return {
     title: `Couldn’t verify the new ${value} in ${names}`,
     why: describeReasons(unverifiedReaders, formatObjectName, 'ExternalSecret', 'Couldn’t verify'),
+  };
+}
+
+function outdatedProblem(consumers: readonly ConsumerProgress[], value: string): DeliveryProblem {
+  const describe = (some: readonly ConsumerProgress[]): string =>
+    describeReasons(some, formatWorkload, 'workload', 'Couldn’t update');
+  const failed = consumers.filter(({ reason }) => reason?.code === 'reconcile-failed');
+  if (failed.length === 0) return { title: describeOutdated(consumers, value), why: describe(consumers) };
+  // Flux applies the manifests before it checks their health, and by default leaves them in place if that fails.
+  return {
+    title: `${nameWorkloads(failed)} failed to reconcile after the change of ${value}`,
+    why: `${describe([...new Set([...failed, ...consumers])])} Apps may already have the new value, so check that they are running.`,
   };
 }
 

@@ -224,18 +224,33 @@ export function evaluateReconciliation(
   const hasNewValues = workload.kind === 'Kustomization' ? isHandled : progress.values !== values;
   if (!hasNewValues || ready.status === 'Unknown' || ready.reason === waitingReason) return undefined;
   if (ready.status === 'True') return { state: 'ready', replicas: 0 };
-  return {
-    state: 'failed',
-    reason: { code: 'reconcile-failed', message: ready.message.replaceAll('`', '') },
-  };
+  return failedReconciliation(ready);
+}
+
+function failedReconciliation({ message }: ReadyCondition): RolloutOutcome {
+  return { state: 'failed', reason: { code: 'reconcile-failed', message: message.replaceAll('`', '') } };
 }
 
 const waitingReason = 'DependencyNotReady';
+
+/** Why a HelmRelease isn't Ready after Helm has failed, with or without a remediation. */
+const failedReleaseReasons: readonly string[] = [
+  'InstallFailed',
+  'UpgradeFailed',
+  'TestFailed',
+  'RollbackSucceeded',
+  'RollbackFailed',
+  'UninstallSucceeded',
+  'UninstallFailed',
+];
 
 /** The outcome if Flux didn't finish in time. */
 export function lateReconciliation(progress: FluxProgress | undefined): RolloutOutcome {
   const waiting = progress?.ready.reason === waitingReason ? 'dependencies-not-ready' : 'not-reconciled-yet';
   const code = hasValuesError(progress) ? 'values-error' : waiting;
+  // helm-controller doesn't try the same values again once its retries are used up, so more waiting wouldn't help.
+  if (progress !== undefined && failedReleaseReasons.includes(progress.ready.reason))
+    return failedReconciliation(progress.ready);
   return { state: 'late', ready: 0, wanted: 0, progress: { code } };
 }
 

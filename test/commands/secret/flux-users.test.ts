@@ -66,8 +66,8 @@ test('a rotation that Flux could not apply is finished by a sync', async () => {
   const message = 'variable substitution failed';
   harness.cluster.rollout = { state: 'failed', reason: { code: 'reconcile-failed', message } };
   expect(shownText(await harness.ask(rotation))).toMatchInlineSnapshot(`
-    "▲ Kustomization media/apps still has the old “token”   asked by @robin
-      Version 8 is in Vault. Flux could not apply Kustomization media/apps: variable substitution failed.
+    "▲ Kustomization media/apps failed to reconcile after the change of “token”   asked by @robin
+      Version 8 is in Vault. Flux could not apply Kustomization media/apps: variable substitution failed. Apps may already have the new value, so check that they are running.
       After you fix the problem, run /secret sync media/sonarr to finish the update.
       ✓ wrote v8 to Vault, replacing v7 TOOK
       ✓ media/sonarr has v8 TOOK

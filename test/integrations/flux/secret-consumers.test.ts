@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest';
 import type { Manifest } from '../../../playground/kubernetes/api/kube-object.ts';
 import type { ReadTree } from '../../../playground/kubernetes/flux/build.ts';
 import { Namespace, ResourceName } from '../../../src/core/names/names.ts';
+import { lateReconciliation } from '../../../src/integrations/flux/secret-consumers.ts';
 import { readWorkload } from '../../../src/integrations/workloads/workload.ts';
 import { WorkloadIndex } from '../../../src/integrations/workloads/workload-index.ts';
 import type { Workload, WorkloadName } from '../../../src/ports/workloads.ts';
@@ -160,6 +161,24 @@ describe('a HelmRelease that reads values from a Secret', () => {
     });
     await rotate(cluster, 'two');
     expect(await cluster.adapter.workloads.awaitRollout(ticket, call())).toMatchObject({ state: 'ready' });
+  });
+
+  test('is not updated by a change of its interval', async () => {
+    const cluster = await start(helmRelease(), watched);
+    await until(() => usersOf(cluster)[0]?.appliedAt !== undefined, 'the first release');
+    const ticket = await cluster.adapter.workloads.watchRollout(release, call());
+    cluster.standIn.put(helmRelease({ interval: '2h' }));
+    await until(() => cluster.standIn.settled(), 'Flux');
+    expect(await cluster.adapter.workloads.awaitRollout(ticket, call(200))).toMatchObject({ state: 'late' });
+  });
+
+  test.each([
+    ['UpgradeFailed', 'failed'],
+    ['RollbackSucceeded', 'failed'],
+    ['DependencyNotReady', 'late'],
+  ])('with %s and no new attempt, ends the wait as %s', (reason, state) => {
+    const ready = { status: 'False', reason, message: '' } as const;
+    expect(lateReconciliation({ suspended: false, isHandled: false, ready }).state).toBe(state);
   });
 
   test('reports a ValuesError as the cause, and recovers with the next value', async () => {

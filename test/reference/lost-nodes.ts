@@ -55,7 +55,7 @@ export async function removedNode(setup: Setup): Promise<void> {
   const alert = await alerts.announce(new RegExp(`^🟠 ${standby} was removed from the Raft cluster`));
   expect(alert).not.toContain('operator unseal');
   const deletion = commandIn(await readRunbook('lost-node'), /kubectl delete -n security pvc/);
-  await person.type(deletion.replaceAll('vault-2', standby));
+  await person.type(deletion.replaceAll('NODE', standby));
   // This stands for the provisioner, which gives the new claim an empty volume.
   await loseVolume(`data-${standby}`);
   const claimRef = { uid: null, resourceVersion: null };

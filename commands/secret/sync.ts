@@ -3,13 +3,12 @@
 import { z } from 'zod';
 import { botCommand } from '../../src/core/cards/bot-command.ts';
 import { restartModeOf } from '../../src/delivery/plan/choices.ts';
-import { findLastCopies } from '../../src/delivery/pods/last-copies.ts';
-import { formatWorkload } from '../../src/delivery/state.ts';
+import { workloadsOf } from '../../src/delivery/pods/last-copies.ts';
 import { regenerateArgument } from '../../src/dispatcher/arguments/regenerate.ts';
 import { secretTarget } from '../../src/dispatcher/arguments/schemas.ts';
 import { type CommandContext, defineCommand } from '../../src/dispatcher/command.ts';
+import { checkLastCopies, nameLastCopies } from '../../src/dispatcher/plan/last-copies.ts';
 import { start } from '../../src/engine/start.ts';
-import { readSyncTimes } from '../../src/incidents/data/synced.ts';
 import { planSync } from '../../src/operations/sync/plan.ts';
 import { sync as syncOperation } from '../../src/operations/sync/sync.ts';
 import { startStaged } from '../../src/rotation/staged/start.ts';
@@ -66,20 +65,12 @@ export const sync = defineCommand({
 
 /** Returns whether a restart could destroy the only copy of a value that Vault has lost. */
 async function noteLastCopies(context: CommandContext, target: string): Promise<boolean> {
-  const stages = context.stages?.map((each) => [context.inView(each.view), each.target] as const);
-  const found = (stages ?? [[context, target] as const]).map(async ([own, name]) => {
-    const syncedAt = await readSyncTimes(own);
-    return syncedAt === undefined
-      ? []
-      : findLastCopies(own, syncedAt, own.secrets.find(name, 'sync').readers);
-  });
-  const names = (await Promise.all(found))
-    .flat()
-    .map(({ workload }) =>
-      context.permissions.allows(context.actor, 'read', { namespace: workload.namespace })
-        ? formatWorkload(workload)
-        : 'a workload in another namespace',
+  const copies = await checkLastCopies(context, () => {
+    const stages = context.stages?.map((each) => [context.inView(each.view), each.target] as const);
+    return (stages ?? [[context, target] as const]).flatMap(([own, name]) =>
+      workloadsOf(own, own.secrets.find(name, 'sync').readers),
     );
-  if (names.length > 0) context.addNote?.('last-copies', ...names);
-  return names.length > 0;
+  });
+  if (copies.length > 0) context.addNote?.('last-copies', ...nameLastCopies(context, copies));
+  return copies.length > 0;
 }

@@ -69,11 +69,17 @@ const wording = {
   'data-lost': () =>
     'Vault may have lost data, so the Kubernetes Secrets may have the only copies of some values. A sync overwrites every key of a Secret. See docs/runbooks/restore.md.',
 
-  // This names workloads.
+  // These name workloads.
   'last-copies': (workloads) =>
     `Chatelaine restarts nothing, because ${listInProse(workloads)} may have the only copy of a value that Vault has lost. Once Vault has the right values, sync again with --restart.`,
+  'restarts-last-copies': (workloads) =>
+    `Until this restart, ${listInProse(workloads)} may have the only copy of a value that Vault has lost. See docs/runbooks/restore.md#secrets-that-have-already-synced.`,
 
-  // This names the problem, as a clause.
+  // These name the problem, as a clause.
+  'last-copies-unchecked': (problems) =>
+    `Chatelaine couldn’t check whether running pods have the only copy of a value that Vault has lost: ${listInProse(problems)}.`,
+  'keys-unlisted': (problems) =>
+    `Chatelaine couldn’t list the keys of every version, so it may have missed an encryption key: ${listInProse(problems)}.`,
   'not-remembered': (problems) =>
     `Chatelaine couldn’t record this outside Vault: ${listInProse(problems)}. If you restore an earlier snapshot of Vault, repeat this command.`,
 

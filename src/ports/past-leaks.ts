@@ -5,14 +5,17 @@ import type { ChatelaineError } from '../core/errors.ts';
 import type { KeyName } from '../core/names/names.ts';
 
 export interface PastLeaks {
-  /** Puts what Vault has lost back into its metadata. Safe to repeat. Throws only if the call is interrupted. */
-  reopen(call: Call): Promise<ReopenedLeaks>;
   /**
-   * A restore that loses no version raises no alert, but can still lose the reports made since `newestWrite`. This reopens
-   * those, and remembers the ones that no command has saved, such as a login check's or an earlier release's.
+   * Puts what Vault has lost back into its metadata. It skips the paths in `scan`, and adds the others as it goes. Safe to
+   * repeat. Throws only if the call is interrupted.
    */
-  maintain(newestWrite: number, call: Call): Promise<void>;
+  reopen(scan: LeakScan, call: Call): Promise<ReopenedLeaks>;
+  /** Remembers the reports that no command has saved, such as a login check's or an earlier release's. */
+  maintain(call: Call): Promise<void>;
 }
+
+/** The result for each path that has been checked. */
+export type LeakScan = Map<string, Pick<ReopenedLeaks, 'values' | 'errors'>>;
 
 export interface ReopenedLeaks {
   /** The leaked or revoked values that Vault has. `path` includes the mount. */
@@ -20,5 +23,4 @@ export interface ReopenedLeaks {
   /** Why there may be others. */
   readonly errors: readonly ChatelaineError[];
   readonly droppedUpTo?: string | undefined;
-  readonly checkedPaths: number;
 }

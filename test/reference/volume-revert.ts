@@ -106,7 +106,8 @@ async function closeLeakAgain(setup: Setup, app: App, alerts: Alerts): Promise<v
   await alerts.allClear();
   expect(await todo()).toMatch(/TOKEN.*leaked/);
   expect(await app.valueInVault(1)).toBe(app.initialValue);
-  await expectGreen(setup, rotate(app));
+  // After an unplanned revert, Slack would ask before it restarts the pod.
+  await expectGreen(setup, `${rotate(app)} --confirm`);
   expect(await app.valueInVault(1)).toBeUndefined();
   expect(await app.runningValues()).toEqual([await app.valueInVault()]);
   expect(await todo()).not.toContain('leaked');

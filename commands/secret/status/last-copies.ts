@@ -2,11 +2,27 @@
 
 import { botCommand } from '../../../src/core/cards/bot-command.ts';
 import type { Card } from '../../../src/core/cards/card.ts';
+import { formatFullName } from '../../../src/core/names/locate.ts';
+import { formatObjectName } from '../../../src/core/names/names.ts';
 import { nameOrCount } from '../../../src/core/text.ts';
-import type { ObservedConsumer } from '../../../src/delivery/observe-pods.ts';
+import { workloadsOf } from '../../../src/delivery/pods/last-copies.ts';
 import { formatWorkload } from '../../../src/delivery/state.ts';
+import type { CommandContext } from '../../../src/dispatcher/command.ts';
+import { checkLastCopies } from '../../../src/dispatcher/plan/last-copies.ts';
+import type { Consumer } from '../../../src/permissions/visible-secrets.ts';
+import type { SyncedSecret } from '../../../src/ports/secret-sync.ts';
 
-export function withLastCopies(card: Card, target: string, copies: readonly ObservedConsumer[]): Card {
+/** Leaves out the copies of other secrets' values, which their own status shows. */
+export async function readLastCopies(
+  context: CommandContext,
+  readers: readonly SyncedSecret[],
+): Promise<readonly Consumer[]> {
+  const copies = await checkLastCopies(context, () => workloadsOf(context, readers));
+  const names = new Set(readers.map((each) => formatFullName(context.view, each)));
+  return copies.filter(({ reader }) => names.has(formatObjectName(reader)));
+}
+
+export function withLastCopies(card: Card, target: string, copies: readonly Consumer[]): Card {
   if (copies.length === 0) return card;
   const names = [...new Set(copies.map(({ workload }) => formatWorkload(workload)))];
   return {

@@ -4,11 +4,9 @@ import { z } from 'zod';
 import { showCertificate } from '../../../src/certificates/status-cards.ts';
 import { isKnownError } from '../../../src/core/errors.ts';
 import { noteSyncOutages } from '../../../src/delivery/plan/outages.ts';
-import { findLastCopies } from '../../../src/delivery/pods/last-copies.ts';
 import { secretTarget } from '../../../src/dispatcher/arguments/schemas.ts';
 import { defineCommand } from '../../../src/dispatcher/command.ts';
 import { uncheckedLines } from '../../../src/dispatcher/signed-state.ts';
-import { readSyncTimes } from '../../../src/incidents/data/synced.ts';
 import { readWorkOn } from '../../../src/overview/open-work.ts';
 import { findSecretOrCertificate } from '../../../src/permissions/visible-certificates.ts';
 import { secretsAwaitingValues } from '../../../src/proposals/stored-proposals.ts';
@@ -17,7 +15,7 @@ import { workFacts } from '../../../src/todo/wording.ts';
 import { awaitingValueCard, jsonPartsOf, statusCard, visibleSecret } from './cards.ts';
 import { certificateFacts, statusFacts, unsignedSources } from './facts.ts';
 import { takeInventory } from './inventory.ts';
-import { withLastCopies } from './last-copies.ts';
+import { readLastCopies, withLastCopies } from './last-copies.ts';
 import { loginHolders, loginTestFacts } from './logins.ts';
 import { readDynamicRole, readPath, readStaticRole } from './reads.ts';
 import { issuerFacts, whileBeingChecked, withWork } from './work.ts';
@@ -64,9 +62,7 @@ export const status = defineCommand({
       throw error;
     });
     const [copies, work, ...paths] = await Promise.all([
-      readSyncTimes(context).then((syncedAt) =>
-        findLastCopies(context, syncedAt, visibleSecret(context, secret).readers),
-      ),
+      readLastCopies(context, visibleSecret(context, secret).readers),
       readWorkOn(context, secret),
       ...secret.paths.map((path) => readPath(context, secret, path)),
       ...secret.staticRoles.map((role) => readStaticRole(context, role, activeUser)),

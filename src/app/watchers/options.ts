@@ -276,7 +276,7 @@ async function rotateDue(
     return await startDueRotations(
       {
         ...ports,
-        syncedAfterLoss: await readSyncTimes({ ...ports, records, call }),
+        syncedAfterLoss: await readSyncTimes({ records, call }),
         ...store,
         operations: inMonthlyThread({ ...store, operations }, night),
         freezes,

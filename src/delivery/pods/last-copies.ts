@@ -1,29 +1,54 @@
 /** Finds the workloads whose pods may have the only copy of a value, because their Secret has synced since Vault lost data. */
 
-import type { Context } from '../../engine/operation.ts';
+import { formatFullName } from '../../core/names/locate.ts';
+import type { Context, View } from '../../engine/operation.ts';
+import { mountViews } from '../../engine/views.ts';
+import type { Consumer } from '../../permissions/visible-secrets.ts';
+import { otherVaultName } from '../../ports/fleet.ts';
 import type { SyncedSecret } from '../../ports/secret-sync.ts';
 import { valueReadAt } from '../../verdict/pod-values.ts';
-import { type ObservedConsumer, observeConsumers } from '../observe-pods.ts';
+import { observeConsumers } from '../observe-pods.ts';
+import { formatWorkload } from '../state.ts';
+
+/** Has an entry for each Vault that has lost data, which returns the time of a Secret's first sync since then. */
+export type SyncTimes = ReadonlyMap<string | undefined, (reader: SyncedSecret) => string | undefined>;
+
+/** Names the workloads that use these Secrets, as `formatWorkload` does in a view without a focus. */
+export function workloadsOf(
+  { view, workloads }: Pick<View, 'view' | 'workloads'>,
+  readers: readonly SyncedSecret[],
+): readonly string[] {
+  return readers
+    .flatMap(({ namespace, targetSecret }) => workloads.workloadsUsing(namespace, targetSecret))
+    .map((each) => `${each.kind} ${formatFullName(view, each)}`);
+}
 
 /**
- * `syncedAt` returns the time of a Secret's first sync since the loss, and is undefined if there was no loss. A workload
- * counts until all its pods have restarted, and if they can't be listed.
+ * Looks at every Secret of the `wanted` workloads, from any mount, because a restart affects them all. A workload counts
+ * until all its pods have restarted, and if they can't be listed. The results are from views without a focus.
  */
 export async function findLastCopies(
-  context: Pick<Context, 'workloads' | 'call'>,
-  syncedAt: ((reader: SyncedSecret) => string | undefined) | undefined,
-  readers: readonly SyncedSecret[],
-): Promise<readonly ObservedConsumer[]> {
-  if (syncedAt === undefined) return [];
-  const consumers = readers
-    .filter((reader) => syncedAt(reader) !== undefined)
-    .flatMap((reader) =>
-      context.workloads
-        .workloadsUsing(reader.namespace, reader.targetSecret)
-        .map((workload) => ({ workload, reader })),
-    );
-  return (await observeConsumers(context, consumers)).filter(({ reader, pods = [] }) => {
-    const at = Date.parse(syncedAt(reader) ?? '');
-    return 'code' in pods || pods.some((pod) => (valueReadAt(pod) ?? Number.POSITIVE_INFINITY) <= at);
+  { fleet, call }: Pick<Context, 'fleet' | 'call'>,
+  times: SyncTimes,
+  wanted: readonly string[],
+): Promise<readonly Consumer[]> {
+  const names = new Set(wanted);
+  const found = mountViews(fleet).map(async ({ view, secretSync, workloads }) => {
+    const syncedAt = times.get(otherVaultName(fleet, view));
+    if (syncedAt === undefined || names.size === 0) return [];
+    const consumers = secretSync
+      .externalSecrets()
+      .filter((reader) => syncedAt(reader) !== undefined)
+      .flatMap((reader) =>
+        workloads
+          .workloadsUsing(reader.namespace, reader.targetSecret)
+          .map((workload) => ({ workload, reader })),
+      )
+      .filter(({ workload }) => names.has(formatWorkload(workload)));
+    return (await observeConsumers({ workloads, call }, consumers)).filter(({ reader, pods = [] }) => {
+      const at = Date.parse(syncedAt(reader) ?? '');
+      return 'code' in pods || pods.some((pod) => (valueReadAt(pod) ?? Number.POSITIVE_INFINITY) <= at);
+    });
   });
+  return (await Promise.all(found)).flat();
 }

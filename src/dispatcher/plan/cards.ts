@@ -25,6 +25,11 @@ const headings = {
     title: 'This may overwrite the only copy of a value. Run it anyway?',
     label: 'Run anyway',
   },
+  'restarts-last-copies': {
+    state: 'warning',
+    title: 'This restarts pods that may have the only copy of a value. Run it anyway?',
+    label: 'Run anyway',
+  },
   'removed-key': {
     state: 'warning',
     title: 'This restarts an app without its encryption key. Run it anyway?',

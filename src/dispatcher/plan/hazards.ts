@@ -6,7 +6,7 @@ import { lossId, readKnownLosses } from '../../incidents/data/open-losses.ts';
 import type { Command, CommandContext } from '../command.ts';
 
 /** The code of such a note. */
-export type Hazard = 'data-lost' | 'removed-key' | 'undeliverable';
+export type Hazard = 'data-lost' | 'restarts-last-copies' | 'removed-key' | 'undeliverable';
 
 /** An undo has none of these steps. */
 const newValues: readonly PlanAction[] = ['write', 'rotate-role', 'create-user'];
@@ -20,6 +20,7 @@ export function findHazard(
 ): Hazard | undefined {
   const has = (hazard: Hazard): boolean => notes.some(({ code }) => code === hazard);
   if (has('data-lost') && steps.some(({ action }) => overwrites.includes(action))) return 'data-lost';
+  if (has('restarts-last-copies')) return 'restarts-last-copies';
   if (has('removed-key')) return 'removed-key';
   const canWait = command !== 'secret leaked' && steps.some(({ action }) => newValues.includes(action));
   return canWait && has('undeliverable') ? 'undeliverable' : undefined;

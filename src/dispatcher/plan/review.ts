@@ -15,6 +15,7 @@ import { typedCommand } from '../help.ts';
 import { describeSurprise, type PlanOccasion, planCard } from './cards.ts';
 import { isDryRun, unknownPlan } from './flags.ts';
 import { findHazard, noteDataLoss } from './hazards.ts';
+import { noteEndangeredCopies } from './last-copies.ts';
 import { answerActions, saveAnswers, withoutKnownRereading } from './mounts.ts';
 import { readOnlyContext } from './read-only.ts';
 import { noteStaleReads } from './stale-reads.ts';
@@ -140,6 +141,7 @@ function withReview(context: CommandContext, request: Request): CommandContext {
     );
   };
   const reviewWork = async (work: PlannedWork): Promise<void> => {
+    await noteEndangeredCopies(context, () => stepsOfWork(context, work));
     if (!isDryRun(rawArgs) && rawArgs['plan'] === undefined && !mayAsk(request)) return;
     const steps = await stepsOfWork(context, work);
     if (occasionToShow(context, request, steps) === undefined) return;
@@ -216,6 +218,7 @@ async function completePreview(context: CommandContext, request: Request, answer
   const steps = answer.plan ?? (planned && (await stepsOfWork(context, planned)));
   if (steps === undefined) return answer;
   await noteStaleReads(context, steps);
+  await noteEndangeredCopies(context, async () => steps);
   if (isDryRun(rawArgs)) return planAnswer(context, steps, 'dry-run', { command: confirmation?.command });
   const withAnswers = { ...card, actions: [...actions, ...answerActions(context, request, steps)] };
   return withPlanId({ ...answer, card: withAnswers }, steps, context);

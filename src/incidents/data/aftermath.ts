@@ -7,7 +7,7 @@ import type { Log } from '../../core/log.ts';
 import { formatObjectName } from '../../core/names/names.ts';
 import { uniqueBy } from '../../core/unique-by.ts';
 import { pathsOf } from '../../permissions/visible-secrets.ts';
-import type { PastLeaks, ReopenedLeaks } from '../../ports/past-leaks.ts';
+import type { LeakScan, PastLeaks, ReopenedLeaks } from '../../ports/past-leaks.ts';
 import { isoTime } from '../incident.ts';
 import {
   type DataIncident,
@@ -15,7 +15,7 @@ import {
   type DataState,
   findOpenLoss,
   type LastLoss,
-  maxSeenVersions,
+  listSynced,
   maxStoredNames,
   type ReturnedLeaks,
 } from './incidents.ts';
@@ -51,6 +51,8 @@ export class Aftermath {
   readonly #sources: AftermathSources;
   readonly #observer: DataObserver;
   #reopenAt = Number.NEGATIVE_INFINITY;
+  /** The paths that were checked before time ran out. They only count for the same stage of the same incident. */
+  #unfinished: { readonly stage: string; readonly scan: LeakScan } | undefined;
   #upkeepAt = Number.NEGATIVE_INFINITY;
 
   constructor(sources: AftermathSources, observer: DataObserver) {
@@ -70,7 +72,7 @@ export class Aftermath {
     }
     // An all-clear waits for the check that ends a doubt, so the upkeep is left to the next one.
     if (wasInDoubt) this.#upkeepAt = Number.NEGATIVE_INFINITY;
-    else if (seen !== undefined) await this.#maintain(state, call);
+    else if (seen !== undefined) await this.#maintain(call);
     return seen;
   }
 
@@ -98,43 +100,56 @@ export class Aftermath {
       before: isConfirmed ? seen.at : undefined,
     });
     if (!isConfirmed && clock.monotonic() < this.#reopenAt) return { code: 'still-lost', lastLoss };
-    const found = await this.#reopen(call);
+    const found = await this.#reopen(`${incident.since} ${isConfirmed}`, call);
     const leaks = summarise(found, incident.leaks);
     // Nothing checks the leaks after the incident, so it outlasts an outage.
     if (!isConfirmed || found.errors.some(isVaultOutage)) return { code: 'still-lost', lastLoss, leaks };
     return { ...seen, leaks, lastLoss: await this.#afterConfirmation(state, lastLoss, found, call) };
   }
 
-  async #reopen(call: Call): Promise<ReopenedLeaks> {
-    const found = await within(call, leaksTimeoutMs, 'checking for leaked values', (limited) =>
-      this.#sources.pastLeaks.reopen(limited),
-    ).catch((error: unknown): ReopenedLeaks => {
+  async #reopen(stage: string, call: Call): Promise<ReopenedLeaks> {
+    const { clock, pastLeaks } = this.#sources;
+    const scan: LeakScan = this.#unfinished?.stage === stage ? this.#unfinished.scan : new Map();
+    this.#unfinished = undefined;
+    try {
+      const found = await within(call, leaksTimeoutMs, 'checking for leaked values', (limited) =>
+        pastLeaks.reopen(scan, limited),
+      );
+      this.#reopenAt = clock.monotonic() + scan.size * pausePerPathMs;
+      return found;
+    } catch (error) {
       if (!isRecoverable(error, call)) throw error;
-      return { values: [], errors: [error], checkedPaths: 0 };
-    });
-    this.#reopenAt = this.#sources.clock.monotonic() + found.checkedPaths * pausePerPathMs;
-    return found;
+      this.#unfinished = { stage, scan };
+      this.#reopenAt = clock.monotonic() + leaksTimeoutMs;
+      return { values: [...scan.values()].flatMap(({ values }) => values), errors: [error] };
+    }
   }
 
   /** Keeps the time of each Secret's first sync, because a pod that started later has nothing that the Secret lacks. */
   #withSynced(loss: LastLoss, { before, paths }: SyncFilter = {}): LastLoss {
     const { mounts } = this.#sources;
+    // A Secret that didn't fit in the list may have synced earlier too.
+    const isLate = (name: string, at: string): boolean =>
+      !loss.more &&
+      !loss.synced.some((each) => each.name === name) &&
+      Date.parse(at) + roundingMs > Date.parse(before ?? '');
     const found = mounts.flatMap(({ vault: { mount }, cluster, secretSync }) =>
       (cluster.health().ready ? secretSync.externalSecrets() : []).flatMap((secret) => {
-        const at = syncedAfterLossAt(loss, secret);
-        if (at === undefined || Date.parse(at) + roundingMs > Date.parse(before ?? '')) return [];
+        const [name, at] = [formatObjectName(secret), syncedAfterLossAt(loss, secret)];
+        if (at === undefined || isLate(name, at)) return [];
         const isWanted = pathsOf(secret).some((path) => paths?.has(fullPath({ mount, path })) ?? true);
-        return isWanted ? { name: formatObjectName(secret), at } : [];
+        return isWanted ? { name, at } : [];
       }),
     );
-    const unseen = mounts.every(({ cluster }) => cluster.health().ready) ? [] : loss.synced;
-    const all = uniqueBy([...found, ...unseen], ({ name }) => name).toSorted(
+    const unseen = mounts.every(({ cluster }) => cluster.health().ready) ? undefined : loss;
+    const all = uniqueBy([...found, ...(unseen?.synced ?? [])], ({ name }) => name).toSorted(
       (a, b) => a.at.localeCompare(b.at) || a.name.localeCompare(b.name),
     );
-    return { ...loss, synced: all.slice(0, maxStoredNames), more: Math.max(0, all.length - maxStoredNames) };
+    const { synced, more = 0 } = listSynced(all);
+    return { ...loss, synced, more: Math.max(more, unseen?.more ?? 0) };
   }
 
-  /** A person has vouched for the data, so only the Secrets whose paths are known to have gone back stay listed. */
+  /** A person has vouched for the data, so the Secrets whose paths are known to have lost nothing leave the list. */
   async #afterConfirmation(
     { versions }: DataState,
     loss: LastLoss,
@@ -143,19 +158,19 @@ export class Aftermath {
   ): Promise<LastLoss> {
     const confirmed = { ...loss, confirmedAt: isoTime(this.#sources.clock.now()) };
     if (loss.synced.length === 0) return confirmed;
-    const rolledBack = await this.#observer.findRolledBack(versions, call);
-    // The loss then reaches further back than the versions that the bot remembers.
-    if (rolledBack.length === maxSeenVersions) return confirmed;
-    const paths = new Set([...rolledBack.map(fullPath), ...values.map(({ path }) => path)]);
+    const unkept = await this.#observer.findUnkept(versions, call);
+    // A loss takes the newest writes, so only a version that was kept shows that the older paths are whole.
+    if (unkept.length === versions.length) return confirmed;
+    const paths = new Set([...unkept.map(fullPath), ...values.map(({ path }) => path)]);
     return this.#withSynced(confirmed, { paths });
   }
 
-  async #maintain({ versions }: DataState, call: Call): Promise<void> {
+  async #maintain(call: Call): Promise<void> {
     const { clock, log } = this.#sources;
     if (clock.monotonic() < this.#upkeepAt) return;
     try {
       await within(call, leaksTimeoutMs, 'remembering leaked values', (limited) =>
-        this.#sources.pastLeaks.maintain(versions[0]?.at ?? 0, limited),
+        this.#sources.pastLeaks.maintain(limited),
       );
       this.#upkeepAt = clock.monotonic() + upkeepIntervalMs;
     } catch (error) {

@@ -2,6 +2,7 @@
 
 import { z } from 'zod';
 import { KeyName, StoredActor, VaultMount, VaultPath } from '../../core/names/names.ts';
+import { uniqueBy } from '../../core/unique-by.ts';
 import type { ReadRecord } from '../../engine/records/records.ts';
 import type { RejectedRecord } from '../../engine/records/rejected.ts';
 import { safeParseStored } from '../../engine/records/unknown-fields.ts';
@@ -44,6 +45,7 @@ const LastLoss = z.strictObject({
   confirmedAt: timestamp.optional(),
   /** The ExternalSecrets that have synced since, and when each was first seen to. */
   synced: z.array(z.strictObject({ name: z.string(), at: timestamp })).max(maxStoredNames),
+  /** How many didn't fit. */
   more: z.int().optional(),
 });
 
@@ -65,6 +67,8 @@ const DataState = z.strictObject({
   /** Newest first, and one for each path. */
   versions: z.array(SeenVersion).max(maxSeenVersions),
   lastLoss: LastLoss.optional(),
+  /** The losses before it, merged into one. */
+  earlierLosses: LastLoss.optional(),
 });
 
 export type DataState = z.infer<typeof DataState>;
@@ -76,7 +80,7 @@ const empty: DataState = { last: 0, incidents: [], versions: [] };
  * only the facts that can cause a hold, and no message, thread entry or confirmation.
  */
 function salvage(rejected: RejectedRecord): DataState {
-  const state = safeParseStored(DataState, rejected.readContent()).data ?? empty;
+  const state = withLossEnded(safeParseStored(DataState, rejected.readContent()).data ?? empty);
   const open = findOpenLoss(state);
   const incidents = open ? [{ ...newIncident(1, 0), since: open.since, loss: open.loss }] : [];
   const lastLoss = open && state.lastLoss ? { lastLoss: { ...state.lastLoss, synced: [] } } : {};
@@ -86,7 +90,34 @@ function salvage(rejected: RejectedRecord): DataState {
 export const dataRecord = { role: 'incident-data', schema: DataState, empty, salvage };
 
 export function stateOfRecord(stored: ReadRecord<DataState>): DataState {
-  return stored.rejected ? salvage(stored.rejected) : stored.record;
+  return stored.rejected ? salvage(stored.rejected) : withLossEnded(stored.record);
+}
+
+/** Release 0.5.0 ends an incident without setting `confirmedAt`. */
+function withLossEnded(state: DataState): DataState {
+  const { lastLoss, incidents } = state;
+  if (lastLoss === undefined || lastLoss.confirmedAt !== undefined || findOpenLoss(state)) return state;
+  return { ...state, lastLoss: { ...lastLoss, confirmedAt: incidents.at(-1)?.endedAt ?? lastLoss.intactAt } };
+}
+
+/** Lists as many of the Secrets as fit, and counts the rest. */
+export function listSynced(all: LastLoss['synced'], more = 0): Pick<LastLoss, 'synced' | 'more'> {
+  return { synced: all.slice(0, maxStoredNames), more: more + Math.max(0, all.length - maxStoredNames) };
+}
+
+/** A new loss doesn't replace one that has ended, whose pods may still run. */
+function lossesWith(
+  { lastLoss, earlierLosses }: DataState,
+  next: LastLoss | undefined,
+): Pick<DataState, 'lastLoss' | 'earlierLosses'> {
+  if (next === undefined || lastLoss?.confirmedAt === undefined)
+    return { lastLoss: next ?? lastLoss, ...(earlierLosses && { earlierLosses }) };
+  const { intactAt = lastLoss.intactAt, synced = [], more = 0 } = earlierLosses ?? {};
+  const all = uniqueBy([...lastLoss.synced, ...synced], ({ name }) => name);
+  return {
+    lastLoss: next,
+    earlierLosses: { ...lastLoss, intactAt, ...listSynced(all, more + (lastLoss.more ?? 0)) },
+  };
 }
 
 interface Effects {
@@ -110,7 +141,8 @@ export function findOpenLoss({ incidents }: DataState): DataIncident | undefined
 
 export const resumedTitle = 'Resumed syncs and scheduled rotations';
 
-export function updateData(state: DataState, seen: DataObservation, now: number): DataState {
+export function updateData(stored: DataState, seen: DataObservation, now: number): DataState {
+  const state = withLossEnded(stored);
   const open = findOpenLoss(state);
   if (seen.code === 'intact')
     return open === undefined ? { ...state, clusterId: seen.clusterId, versions: seen.versions } : state;
@@ -119,13 +151,19 @@ export function updateData(state: DataState, seen: DataObservation, now: number)
     if (open !== undefined) return state;
     const { lastLoss, ...loss } = seen;
     const opened = { ...newIncident(last + 1, now), loss };
-    return { ...state, last: opened.number, incidents: [...incidents.slice(-19), opened], lastLoss };
+    return {
+      ...state,
+      last: opened.number,
+      incidents: [...incidents.slice(-19), opened],
+      ...lossesWith(state, lastLoss),
+    };
   }
-  const { lastLoss = state.lastLoss, leaks = open?.leaks } = seen;
+  const { leaks = open?.leaks } = seen;
+  const losses = lossesWith(state, seen.lastLoss);
   if (seen.code === 'still-lost')
     return {
       ...state,
-      lastLoss,
+      ...losses,
       incidents: incidents.map((each) => (each === open ? { ...each, leaks } : each)),
     };
   const at = isoTime(now);
@@ -137,6 +175,6 @@ export function updateData(state: DataState, seen: DataObservation, now: number)
     last,
     incidents: incidents.map((each) => (each === open ? end(each) : each)),
     versions: [],
-    lastLoss,
+    ...losses,
   };
 }

@@ -136,10 +136,10 @@ export class DataObserver {
     return this.observe(call, state);
   }
 
-  /** Throws during an outage. */
-  async findRolledBack(seen: readonly SeenVersion[], call: Call): Promise<readonly SeenVersion[]> {
+  /** Returns the versions that Vault isn't known to have. Throws during an outage. */
+  async findUnkept(seen: readonly SeenVersion[], call: Call): Promise<readonly SeenVersion[]> {
     const readings = await this.#read(seen, call);
-    return seen.filter((each) => fateOf(each, readings) === 'rolled-back');
+    return seen.filter((each) => fateOf(each, readings) !== 'kept');
   }
 
   #currentSecrets(): readonly (readonly SyncedSecret[])[] {

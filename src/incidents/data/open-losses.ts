@@ -7,7 +7,7 @@ import { StoredActor } from '../../core/names/names.ts';
 import type { RecordKind, RecordStore } from '../../engine/records/records.ts';
 import { isFromTerminal } from '../../engine/records/signature.ts';
 import { timestamp } from '../incident.ts';
-import { type DataIncident, dataRecord, findOpenLoss } from './incidents.ts';
+import { type DataIncident, type DataState, dataRecord, findOpenLoss, stateOfRecord } from './incidents.ts';
 
 /** `since` identifies the incident, so that a confirmation never covers a later one. */
 const DataConfirmation = z.strictObject({
@@ -39,16 +39,26 @@ export function lossId({ instance, incident: { since } }: OpenLoss): string {
   return instance === undefined ? since : `${instance} ${since}`;
 }
 
+/** Returns the state of each Vault. Throws Kubernetes errors. */
+export async function readDataStates(
+  records: RecordStore,
+  call: Call,
+): Promise<readonly (Pick<OpenLoss, 'instance'> & { readonly state: DataState })[]> {
+  const { readable, rejected } = await records.of(dataRecord).scan(call);
+  return [
+    ...readable.map((each) => ({ lease: each.lease, state: stateOfRecord(each) })),
+    ...rejected.map((each) => ({ lease: each.lease, state: dataRecord.salvage(each) })),
+  ].map(({ lease, state }) => ({
+    instance: lease.name.slice(dataRecord.role.length + 1) || undefined,
+    state,
+  }));
+}
+
 /** Throws Kubernetes errors. */
 export async function readOpenLosses(records: RecordStore, call: Call): Promise<readonly OpenLoss[]> {
-  const { readable, rejected } = await records.of(dataRecord).scan(call);
-  const salvaged = rejected.map((each) => ({ lease: each.lease, record: dataRecord.salvage(each) }));
-  const found = [...readable, ...salvaged].map(async ({ record, lease }) => {
-    const incident = findOpenLoss(record);
-    const loss = incident && {
-      incident,
-      instance: lease.name.slice(dataRecord.role.length + 1) || undefined,
-    };
+  const found = (await readDataStates(records, call)).map(async ({ instance, state }) => {
+    const incident = findOpenLoss(state);
+    const loss = incident && { incident, instance };
     return loss === undefined || (await readConfirmation(records, loss, call)) ? [] : [loss];
   });
   return (await Promise.all(found)).flat();

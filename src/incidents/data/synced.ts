@@ -1,44 +1,48 @@
 /** Tells any process which Secrets have synced since Vault lost data. */
 
-import { within } from '../../core/async/call.ts';
-import { isRecoverable } from '../../core/async/interruption.ts';
+import { type Call, within } from '../../core/async/call.ts';
 import { formatObjectName } from '../../core/names/names.ts';
-import type { Context } from '../../engine/operation.ts';
 import type { RecordStore } from '../../engine/records/records.ts';
 import { pathsOf } from '../../permissions/visible-secrets.ts';
-import { otherVaultName } from '../../ports/fleet.ts';
 import type { SyncedSecret } from '../../ports/secret-sync.ts';
 import { isoTime } from '../incident.ts';
-import { dataRecord, type LastLoss, stateOfRecord } from './incidents.ts';
+import type { LastLoss } from './incidents.ts';
+import { readDataStates } from './open-losses.ts';
 
-type LossSource = Pick<Context, 'fleet' | 'view' | 'call'> & {
+interface LossSource {
   readonly records: RecordStore;
+  readonly call: Call;
   readonly noSigningKey?: unknown;
-};
+}
 
-/** When the Secret was first seen to have synced from the Vault that lost data, if it has. */
+/** When the Secret was first seen to have synced from the Vault that lost data. If the list was too short, any may have. */
 export function syncedAfterLossAt(loss: LastLoss, secret: SyncedSecret): string | undefined {
-  const listed = loss.synced.find(({ name }) => name === formatObjectName(secret));
-  if (listed !== undefined || loss.confirmedAt !== undefined) return listed?.at;
+  const { intactAt, confirmedAt, synced, more = 0 } = loss;
+  const listed = synced.find(({ name }) => name === formatObjectName(secret));
+  if (listed !== undefined || (confirmedAt !== undefined && more === 0)) return listed?.at;
   const at = Date.parse(secret.refreshTime ?? '');
-  return at > Date.parse(loss.intactAt) && pathsOf(secret).length > 0 ? isoTime(at) : undefined;
+  if (!(at > Date.parse(intactAt)) || pathsOf(secret).length === 0) return undefined;
+  return confirmedAt !== undefined && at > Date.parse(confirmedAt) ? confirmedAt : isoTime(at);
 }
 
 const readTimeoutMs = 5_000;
 
-/** Returns undefined if there was no loss. Its callers also read the freezes, and so already report Leases that can't be read. */
-export async function readSyncTimes(
-  context: LossSource,
-): Promise<((secret: SyncedSecret) => string | undefined) | undefined> {
-  const { records, fleet, view, call, noSigningKey } = context;
-  if (noSigningKey !== undefined) return undefined;
-  const store = records.of({ ...dataRecord, instance: otherVaultName(fleet, view) });
-  try {
-    const stored = await within(call, readTimeoutMs, 'reading incidents', (limited) => store.get(limited));
-    const loss = stored && stateOfRecord(stored).lastLoss;
-    return loss && ((secret) => syncedAfterLossAt(loss, secret));
-  } catch (error) {
-    if (!isRecoverable(error, call)) throw error;
-    return undefined;
-  }
+/** Has an entry for each Vault that has lost data. The main Vault has no name. Throws Kubernetes errors. */
+export async function readSyncTimes({
+  records,
+  call,
+  noSigningKey,
+}: LossSource): Promise<ReadonlyMap<string | undefined, (secret: SyncedSecret) => string | undefined>> {
+  if (noSigningKey !== undefined) return new Map();
+  const states = await within(call, readTimeoutMs, 'reading incidents', (limited) =>
+    readDataStates(records, limited),
+  );
+  return new Map(
+    states.flatMap(({ instance, state: { lastLoss, earlierLosses } }) => {
+      const losses = [lastLoss, earlierLosses].filter((each) => each !== undefined);
+      const syncedAt = (secret: SyncedSecret): string | undefined =>
+        losses.map((each) => syncedAfterLossAt(each, secret)).find((at) => at !== undefined);
+      return losses.length === 0 ? [] : [[instance, syncedAt] as const];
+    }),
+  );
 }

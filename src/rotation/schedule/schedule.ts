@@ -7,7 +7,7 @@ import { transientCodes } from '../../core/errors.ts';
 import { formatObjectName, KeyName, VaultPath } from '../../core/names/names.ts';
 import { type DailyHours, isWithin, localTime } from '../../core/time.ts';
 import { planContextOf } from '../../delivery/plan/context.ts';
-import { findLastCopies } from '../../delivery/pods/last-copies.ts';
+import { findLastCopies, type SyncTimes, workloadsOf } from '../../delivery/pods/last-copies.ts';
 import { formatWorkload } from '../../delivery/state.ts';
 import { everyWhileLeading, type Loop } from '../../engine/loops.ts';
 import type { Context, RequestContext, StartRequest } from '../../engine/operation.ts';
@@ -15,7 +15,6 @@ import type { RecordKind, RecordStore } from '../../engine/records/records.ts';
 import { type StartContext, start } from '../../engine/start.ts';
 import type { Freezes } from '../../freeze/store.ts';
 import { isFullyVisible } from '../../ports/cluster.ts';
-import type { SyncedSecret } from '../../ports/secret-sync.ts';
 import { splitByIssuer, type WorkerPort } from '../../secrets/keys/issuer-entries.ts';
 import { defaultCheckIntervalMs, type ReminderOptions } from '../../todo/reminder/reminder.ts';
 import { batchType } from '../batch/batch.ts';
@@ -176,8 +175,7 @@ export function scheduledBatchState(
 interface NightContext extends StartContext, Context, Pick<RequestContext, 'settings'> {
   readonly records: RecordStore;
   readonly freezes: Freezes;
-  /** When a Secret first synced after Vault lost data. Absent if it never has. */
-  readonly syncedAfterLoss?: ((secret: SyncedSecret) => string | undefined) | undefined;
+  readonly syncedAfterLoss?: SyncTimes;
 }
 
 /** Rotates the overdue values as one batch, with the actor's permissions. Posts nothing if there is no news. */
@@ -196,18 +194,14 @@ async function withoutLastCopies(
   context: NightContext,
   due: readonly OverdueRotation[],
 ): Promise<readonly OverdueRotation[]> {
-  const { secretSync, workloads, syncedAfterLoss } = context;
-  if (syncedAfterLoss === undefined) return due;
-  const copies = await findLastCopies(context, syncedAfterLoss, secretSync.externalSecrets());
+  const { secretSync, syncedAfterLoss } = context;
+  if (!syncedAfterLoss?.size) return due;
+  const dueNames = new Set(due.flatMap(({ names }) => names));
+  const readers = secretSync.externalSecrets().filter((each) => dueNames.has(formatObjectName(each)));
+  const copies = await findLastCopies(context, syncedAfterLoss, workloadsOf(context, readers));
   const kept = new Set(copies.map(({ workload }) => formatWorkload(workload)));
-  // A workload also restarts for its other Secrets.
-  const held = secretSync
-    .externalSecrets()
-    .filter(
-      ({ namespace, targetSecret }) =>
-        kept.size > 0 &&
-        workloads.workloadsUsing(namespace, targetSecret).some((each) => kept.has(formatWorkload(each))),
-    )
+  const held = readers
+    .filter((each) => workloadsOf(context, [each]).some((name) => kept.has(name)))
     .map(formatObjectName);
   return due.filter(({ names }) => !names.some((name) => held.includes(name)));
 }

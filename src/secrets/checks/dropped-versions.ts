@@ -32,7 +32,9 @@ export async function findDroppedVersion(
   const dropped = metadata.versions.filter(
     ({ version }) => version < currentVersion && version <= currentVersion + count - maxVersions,
   );
-  const keys = await readKeysOfVersions(context, path, dropped);
+  const keys = await readKeysOfVersions(context, path, dropped, ({ problem }) =>
+    context.addNote?.('keys-unlisted', problem),
+  );
   const needed = await findMissingProofsOfPath(context, path, metadata, keys);
   const old = needed.find(({ code }) => code === 'protects-data');
   return old && { key: old.key, version: old.version, protectsData: true };

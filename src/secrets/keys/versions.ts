@@ -3,24 +3,26 @@
 import pLimit from 'p-limit';
 import type { Call } from '../../core/async/call.ts';
 import { isRecoverable } from '../../core/async/interruption.ts';
-import { isTransient } from '../../core/errors.ts';
+import { type ChatelaineError, transientCodes } from '../../core/errors.ts';
 import { KeyName, type VaultPath } from '../../core/names/names.ts';
 import type { KeyPath, SecretVersion, Vault } from '../../ports/vault.ts';
 
 const maxConcurrentRequests = 8;
 
-/** Leaves out a version whose keys can't be listed, such as a deleted one. Throws during an outage. */
+/** Leaves out a version whose keys can't be listed, and tells `onRefused` unless it is deleted. Throws during an outage. */
 export async function readKeysOfVersions(
   { vault, call }: { readonly vault: Pick<Vault, 'versionKeys'>; readonly call: Call },
   path: VaultPath,
   versions: readonly SecretVersion[],
+  onRefused?: (error: ChatelaineError) => void,
 ): Promise<ReadonlyMap<number, readonly KeyPath[]>> {
   const live = versions.filter(({ state }) => state === 'live');
   const found = await pLimit(maxConcurrentRequests).map(live, async ({ version }) => {
     try {
       return [[version, await vault.versionKeys(path, version, call)] as const];
     } catch (error) {
-      if (isTransient(error) || !isRecoverable(error, call)) throw error;
+      if (!isRecoverable(error, call) || transientCodes.some((code) => code === error.code)) throw error;
+      if (error.code !== 'vault-deleted') onRefused?.(error);
       return [];
     }
   });

@@ -3,10 +3,9 @@
 import type { Call } from '../../core/async/call.ts';
 import { isRecoverable } from '../../core/async/interruption.ts';
 import { mapConcurrently } from '../../core/async/map-concurrently.ts';
-import { type ChatelaineError, isKnownError, isVaultOutage } from '../../core/errors.ts';
+import { isKnownError, isVaultOutage } from '../../core/errors.ts';
 import type { KeyName } from '../../core/names/names.ts';
-import { dayMs } from '../../core/time.ts';
-import type { PastLeaks, ReopenedLeaks } from '../../ports/past-leaks.ts';
+import type { LeakScan, PastLeaks, ReopenedLeaks } from '../../ports/past-leaks.ts';
 import type { SecretSync } from '../../ports/secret-sync.ts';
 import type { SecretMetadata, Vault } from '../../ports/vault.ts';
 import { dottedNames, readKeysOfVersions } from '../keys/versions.ts';
@@ -42,8 +41,8 @@ interface LeakSources extends MemorySource {
 
 export function pastLeaksOf(sources: LeakSources): PastLeaks {
   return {
-    reopen: (call) => reopenLeaks(sources, call),
-    maintain: (newestWrite, call) => maintainLeakMemory(sources, newestWrite, call),
+    reopen: (scan, call) => reopenLeaks(sources, scan, call),
+    maintain: (call) => maintainLeakMemory(sources, call),
   };
 }
 
@@ -51,17 +50,29 @@ const maxConcurrentPaths = 8;
 
 const bot = { id: 'chatelaine', name: 'chatelaine', surface: 'slack' } as const;
 
-async function reopenLeaks(sources: LeakSources, call: Call): Promise<ReopenedLeaks> {
-  const errors: ChatelaineError[] = [];
-  const noteError = (error: unknown): undefined => {
+async function reopenLeaks(sources: LeakSources, scan: LeakScan, call: Call): Promise<ReopenedLeaks> {
+  const failure = (error: unknown): ReopenedLeaks => {
     if (!isRecoverable(error, call)) throw error;
-    errors.push(error);
+    return { values: [], errors: [error] };
   };
-  const { paths = [], droppedUpTo } = (await readLeakMemory(sources, call).catch(noteError)) ?? {};
-  const found = await mapConcurrently(paths, maxConcurrentPaths, async (each) =>
-    errors.some(isVaultOutage) ? [] : ((await reopenPath(sources, each, call).catch(noteError)) ?? []),
-  );
-  return { values: found.flat(), errors, droppedUpTo, checkedPaths: paths.length };
+  const memory = await readLeakMemory(sources, call).catch(failure);
+  if ('errors' in memory) return memory;
+  let isDown = false;
+  await mapConcurrently(memory.paths, maxConcurrentPaths, async (each) => {
+    if (isDown || scan.has(nameOfPath(each))) return;
+    const found: ReopenedLeaks = await reopenPath(sources, each, call).then(
+      (values) => ({ values, errors: [] }),
+      failure,
+    );
+    isDown ||= found.errors.some(isVaultOutage);
+    scan.set(nameOfPath(each), found);
+  });
+  const all = memory.paths.flatMap((each) => scan.get(nameOfPath(each)) ?? []);
+  return {
+    values: all.flatMap(({ values }) => values),
+    errors: all.flatMap(({ errors }) => errors),
+    droppedUpTo: memory.droppedUpTo,
+  };
 }
 
 async function reopenPath(
@@ -76,7 +87,11 @@ async function reopenPath(
   const { vault, secretSync } = mount;
   const before = metadata;
   if (leaks.some((each) => findForgottenVersion(before, each) !== undefined)) {
-    const keys = [...(await readKeysOfVersions({ vault, call }, path, metadata.versions))];
+    const keys = [
+      ...(await readKeysOfVersions({ vault, call }, path, metadata.versions, (error) => {
+        throw error;
+      })),
+    ];
     const versionsWith = (key: KeyName): readonly number[] =>
       keys.flatMap(([version, all]) => (dottedNames(all).includes(key) ? version : []));
     const changes = leaks.map(
@@ -109,21 +124,10 @@ function readMetadata(
   });
 }
 
-async function maintainLeakMemory(sources: LeakSources, newestWrite: number, call: Call): Promise<void> {
+/** It reopens nothing: without a loss, a report that Vault no longer has was withdrawn. */
+async function maintainLeakMemory(sources: LeakSources, call: Call): Promise<void> {
   const { paths } = await readLeakMemory(sources, call);
   await saveLeakMemory(sources, await findUnremembered(sources, paths, call), call);
-  // A revocation only has a date.
-  const recent = paths.flatMap((each) => {
-    const leaks = each.leaks.filter(
-      ({ cause, date }) => Date.parse(date) + (cause === 'revoked' ? dayMs : 0) >= newestWrite,
-    );
-    return leaks.length === 0 ? [] : { ...each, leaks };
-  });
-  await mapConcurrently(recent, maxConcurrentPaths, (each) =>
-    reopenPath(sources, each, call).catch((error: unknown) => {
-      if (!isRecoverable(error, call) || isVaultOutage(error)) throw error;
-    }),
-  );
 }
 
 /** The cache may predate a withdrawal, so it only suggests paths to read. */

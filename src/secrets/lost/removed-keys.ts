@@ -2,6 +2,7 @@
 
 import type { Call } from '../../core/async/call.ts';
 import type { KeyName, VaultPath } from '../../core/names/names.ts';
+import type { AddNote } from '../../core/request-notes.ts';
 import type { SyncedSecret } from '../../ports/secret-sync.ts';
 import type { Vault } from '../../ports/vault.ts';
 import { pathStateOf } from '../key-state/path.ts';
@@ -23,6 +24,7 @@ export interface RemovedKey {
 type Context = Parameters<typeof findSuspectedEncryptionKeys>[0] & {
   readonly vault: Pick<Vault, 'versionKeys'>;
   readonly call: Call;
+  readonly addNote?: AddNote | undefined;
 };
 
 /**
@@ -43,7 +45,9 @@ export async function findRemovedKeys(
   const versions = metadata.versions.filter(
     ({ version }) => version === delivered || version > Math.max(delivered, currentVersion - maxVersionsRead),
   );
-  const keysIn = await readKeysOfVersions(context, path, versions);
+  const keysIn = await readKeysOfVersions(context, path, versions, ({ problem }) =>
+    context.addNote?.('keys-unlisted', problem),
+  );
   // A sync fails if the newest version is deleted, so the Secret keeps its keys.
   if (!keysIn.has(currentVersion)) return [];
   const namesIn = (version: number): readonly KeyName[] => dottedNames(keysIn.get(version));

@@ -1,7 +1,7 @@
 /** What a restore brings back. The test runs each of the monitor's checks itself. */
 
-import { setTimeout } from 'node:timers/promises';
-import { expect, onTestFinished, test } from 'vitest';
+import { setImmediate } from 'node:timers/promises';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { silentLog } from '../../../src/core/log.ts';
 import { SecretValue } from '../../../src/core/secret-value.ts';
 import { Aftermath } from '../../../src/incidents/data/aftermath.ts';
@@ -15,6 +15,8 @@ import { pastLeaksOf } from '../../../src/secrets/leaks/reopen.ts';
 import { externalSecret, workload } from '../../support/fake-cluster.ts';
 import { fault } from '../../support/fake-vault.ts';
 import { canary, clock, nightContext, openHarness, shownText } from '../../support/harness.ts';
+import { inSlack } from '../../support/in-slack.ts';
+import { wordsOf } from '../../support/read-card.ts';
 import { recordsIn } from '../../support/records.ts';
 
 const path = 'apps/web';
@@ -51,6 +53,10 @@ async function open(location = 'vault-only') {
     elapsed += 1_000;
     const seen = await aftermath.observe(call, state);
     if (seen !== undefined) state = updateData(state, seen, clock.now());
+    await save(state);
+  }
+  async function save(next): Promise<void> {
+    state = next;
     const store = records.of(dataRecord);
     await store.save(await store.get(call), state, call);
   }
@@ -62,6 +68,30 @@ async function open(location = 'vault-only') {
     harness,
     check,
     refresh,
+    save,
+    state: () => state,
+    /** Loses a version some seconds ago. Half a second later, these ExternalSecrets sync. */
+    async lose(synced: readonly string[], secondsAgo = 30) {
+      vault.overwrite(path, { token: 'lost', other: canary });
+      await this.restore();
+      const at = clock.now() - secondsAgo * 1_000;
+      await save({ ...state, lastLoss: { ...state.lastLoss, intactAt: new Date(at).toISOString() } });
+      cluster.restartedContainers.set(path, { runningSince: clock.now() - 60_000 });
+      for (const name of synced)
+        cluster.add(externalSecret(name, [name], { refreshTime: new Date(at + 500).toISOString() }));
+      await check();
+    },
+    /** Adds a version that Vault still has, or one of a path that it no longer has. */
+    async remember(other: string, isKept: boolean) {
+      if (isKept) vault.put(other, { token: canary });
+      const at = isKept ? Date.parse((await vault.metadata(other)).versions[0].createdTime) : 1;
+      await save({
+        ...state,
+        versions: [...state.versions, { mount: vault.mount, path: other, version: 1, at }],
+      });
+    },
+    listed: () => state.lastLoss.synced.map(({ name }) => name),
+    isProtected: async () => (await harness.ask(`secret status ${path}`)).title.includes('the only copy'),
     isOpen: () => findOpenLoss(state) !== undefined,
     alert: () =>
       shownText(
@@ -172,12 +202,14 @@ test.each([
   expect(await t.todo()).toEqual([item]);
 });
 
-test('an open leak is reopened without an alert if the restore lost no version', async () => {
+test('a withdrawal that only reached Vault holds while nothing is lost', async () => {
   const t = await open('external');
   await t.ask(leak);
-  await t.restore();
-  expect(t.isOpen()).toBe(false);
-  expect(await t.todo()).toEqual(['leaked token: revoke']);
+  const remembered = t.leases.stored.get('past-leaks');
+  await t.ask(`secret leaked ${path} --withdraw --confirm`);
+  t.leases.stored.set('past-leaks', remembered);
+  await t.check();
+  expect(await t.todo()).toEqual([]);
 });
 
 test('a withdrawn report is forgotten', async () => {
@@ -246,9 +278,9 @@ test('a sync that follows the confirmation is no cause for a warning', async () 
 test('pods that are older than a sync from the restored Vault only restart on request', async () => {
   const t = await open();
   const { cluster } = t;
-  t.vault.put('apps/kept', { token: canary });
   await t.ask(`secret rotate ${path} token`);
   await t.restore();
+  await t.remember('apps/kept', true);
   expect(t.alert()).not.toContain('synced');
   await clock.sleep(50, call.signal);
   const refreshTime = new Date(clock.now()).toISOString();
@@ -256,8 +288,6 @@ test('pods that are older than a sync from the restored Vault only restart on re
   cluster.add(externalSecret('apps/kept', ['apps/kept'], { refreshTime }));
   await t.check();
   expect(t.alert()).toContain('Since then, apps/kept and apps/web have synced');
-  // External Secrets reports whole seconds.
-  await setTimeout(1_000);
   await t.confirm();
   expect(t.alert()).toContain('Since then, apps/web has synced');
 
@@ -277,4 +307,149 @@ test('pods that are older than a sync from the restored Vault only restart on re
   await t.ask(`secret sync ${path} --restart`);
   expect(cluster.restarted).toHaveLength(1);
   expect((await t.ask(`secret status ${path}`)).title).not.toContain('the only copy');
+});
+
+test.each([
+  ['no remembered version is left', false, ['apps/new', 'apps/older', path]],
+  ['a remembered version is left', true, ['apps/new', path]],
+])('a confirmation keeps every Secret that may have lost a value if %s', async (_what, isKept, expected) => {
+  const t = await open();
+  await t.lose([path, 'apps/new', 'apps/older']);
+  await t.remember('apps/new', false);
+  if (isKept) await t.remember('apps/kept', true);
+  await t.confirm();
+  expect(t.listed()).toEqual(expected);
+});
+
+test.each([true, false])(
+  'a Secret that doesn’t fit in the list is protected (narrowed: %s)',
+  async (isKept) => {
+    const t = await open();
+    await t.lose([...Array.from({ length: 120 }, (_, index) => `apps/a${index}`), path]);
+    expect(t.listed()).not.toContain(path);
+    if (isKept) await t.remember('apps/kept', true);
+    await t.confirm();
+    expect(t.listed()).toHaveLength(isKept ? 1 : 100);
+    expect(await t.isProtected()).toBe(true);
+  },
+);
+
+test('a loss that release 0.5.0 has ended doesn’t cover later syncs', async () => {
+  const t = await open();
+  await t.lose([]);
+  const endedAt = new Date(clock.now() - 10_000).toISOString();
+  const { incidents, ...rest } = t.state();
+  await t.save({ ...rest, versions: [], incidents: incidents.map((each) => ({ ...each, endedAt })) });
+  t.refresh({ refreshTime: new Date(clock.now()).toISOString() });
+  expect(await t.isProtected()).toBe(false);
+  await t.check();
+  expect(t.state().lastLoss.confirmedAt).toBe(endedAt);
+});
+
+test('pods stay protected through later losses', async () => {
+  const t = await open();
+  await t.lose([path]);
+  for (const secondsAgo of [20, 10]) {
+    await t.confirm();
+    await t.check();
+    await t.lose([], secondsAgo);
+    expect(t.isOpen()).toBe(true);
+    expect(t.listed()).toEqual([]);
+    expect(await t.isProtected()).toBe(true);
+  }
+});
+
+test.each([
+  `rotate ${path} other`,
+  `set ${path} other`,
+  `undo ${path}`,
+  'rotate apps/*',
+  `leaked ${path} other`,
+])('`secret %s` asks before it restarts pods that may have the only copy', async (line) => {
+  const t = await open();
+  await t.ask(`secret rotate ${path} other`);
+  t.takeSnapshot();
+  await t.lose([path]);
+  await t.confirm();
+  t.cluster.restarted.length = 0;
+  const card = await inSlack(t.harness, `secret ${line}`);
+  expect(wordsOf(card)).toContain('Deployment apps/web may have the only copy');
+  expect(card.actions.some(({ confirms }) => confirms)).toBe(true);
+  expect(t.cluster.restarted).toEqual([]);
+});
+
+test('a confirmed rotation restarts such pods, and says so', async () => {
+  const t = await open();
+  await t.lose([path]);
+  await t.confirm();
+  const card = await inSlack(t.harness, `secret rotate ${path} other --confirm`);
+  expect(card.state).toBe('success');
+  expect(wordsOf(card)).toContain('may have the only copy');
+  expect(t.cluster.restarted).toHaveLength(1);
+});
+
+test('a sync of a workload’s other secret doesn’t restart it', async () => {
+  const t = await open();
+  await t.lose([path]);
+  await t.confirm();
+  t.vault.put('apps/second', { token: canary });
+  t.cluster.add(externalSecret('apps/second', ['apps/second'], { targetSecret: 'web' }));
+  expect(wordsOf(await t.ask('secret sync apps/second'))).toContain('Chatelaine restarts nothing');
+  expect(t.cluster.restarted).toEqual([]);
+});
+
+test('an unreadable record of losses stops the schedule, and commands say so', async () => {
+  const t = await open();
+  for (const method of ['get', 'list']) {
+    const read = t.leases[method].bind(t.leases);
+    t.leases[method] = (wanted) =>
+      JSON.stringify(wanted).includes('incident-data')
+        ? Promise.reject(fault('kubernetes-denied', 'no access'))
+        : read(wanted);
+  }
+  await expect(readSyncTimes(nightContext(t.harness))).rejects.toMatchObject({ code: 'kubernetes-denied' });
+  for (const line of [`status ${path}`, `sync ${path}`, `rotate ${path} other`])
+    expect(wordsOf(await t.ask(`secret ${line}`))).toContain('couldn’t check whether running pods');
+});
+
+test('the alert says so if Vault refuses to list a leaked version’s keys', async () => {
+  const t = await open();
+  await t.ask(leak);
+  await t.restore(() => t.vault.fails.set('versionKeys', fault('vault-denied', 'no access')));
+  expect(t.alert()).toContain('values are back: no access.');
+});
+
+test('a guard for encryption keys says so if it can’t list a version’s keys', async () => {
+  const t = await open();
+  t.vault.overwrite(path, { other: canary });
+  t.vault.fails.set('versionKeys', fault('vault-denied', 'no access'));
+  expect(wordsOf(await t.ask(`secret status ${path}`))).toContain('may have missed an encryption key');
+});
+
+test('a check for leaks that runs out of time continues where it stopped', async () => {
+  const t = await open();
+  t.vault.put('apps/slow', { token: canary }, { 'chatelaine-locations': 'token=external' });
+  t.cluster.add(externalSecret('apps/slow', ['apps/slow']));
+  await t.ask('secret leaked apps/slow token --confirm');
+  await t.ask(leak);
+  await t.restore();
+  await t.ask('vault confirm data');
+  // Each check only has time for one path.
+  const read = t.vault.metadata.bind(t.vault);
+  let first: string | undefined;
+  t.vault.metadata = async (wanted, { signal }) => {
+    first ??= wanted;
+    if (wanted === first) return read(wanted);
+    await setImmediate();
+    vi.advanceTimersByTime(12_000);
+    throw signal.reason;
+  };
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  onTestFinished(() => void vi.useRealTimers());
+  await t.check();
+  expect(t.isOpen()).toBe(true);
+  first = undefined;
+  await t.check();
+  expect(t.isOpen()).toBe(false);
+  expect(t.alert()).toContain('`token` in kv/apps/slow and `token` in kv/apps/web');
 });

@@ -2,6 +2,7 @@
 
 import { isRecoverable } from '../../core/async/interruption.ts';
 import { locateName, qualifiedName } from '../../core/names/locate.ts';
+import { ClusterName } from '../../core/names/names.ts';
 import type { PlanStep } from '../../core/plan.ts';
 import { findLastCopies } from '../../delivery/pods/last-copies.ts';
 import { formatWorkload } from '../../delivery/state.ts';
@@ -45,7 +46,7 @@ export async function noteEndangeredCopies(
   const copies = await checkLastCopies(context, async () =>
     (await listSteps())
       .filter(({ action }) => action === 'restart')
-      .map(({ kind, name, cluster }) => `${kind} ${qualifiedName(locateName({ focus: cluster }, name))}`),
+      .map(({ kind, name, cluster }) => `${kind} ${qualifiedName(locateName({ focus: ClusterName.safeParse(cluster).data }, name))}`),
   );
   if (copies.length > 0) context.addNote?.('restarts-last-copies', ...nameLastCopies(context, copies));
 }

@@ -94,7 +94,7 @@ export function stateOfRecord(stored: ReadRecord<DataState>): DataState {
 }
 
 /** Release 0.5.0 ends an incident without setting `confirmedAt`. */
-function withLossEnded(state: DataState): DataState {
+export function withLossEnded(state: DataState): DataState {
   const { lastLoss, incidents } = state;
   if (lastLoss === undefined || lastLoss.confirmedAt !== undefined || findOpenLoss(state)) return state;
   return { ...state, lastLoss: { ...lastLoss, confirmedAt: incidents.at(-1)?.endedAt ?? lastLoss.intactAt } };
@@ -112,12 +112,12 @@ function lossesWith(
 ): Pick<DataState, 'lastLoss' | 'earlierLosses'> {
   if (next === undefined || lastLoss?.confirmedAt === undefined)
     return { lastLoss: next ?? lastLoss, ...(earlierLosses && { earlierLosses }) };
-  const { intactAt = lastLoss.intactAt, synced = [], more = 0 } = earlierLosses ?? {};
-  const all = uniqueBy([...lastLoss.synced, ...synced], ({ name }) => name);
-  return {
-    lastLoss: next,
-    earlierLosses: { ...lastLoss, intactAt, ...listSynced(all, more + (lastLoss.more ?? 0)) },
-  };
+  return { lastLoss: next, earlierLosses: earlierLosses ? mergeLosses(earlierLosses, lastLoss) : lastLoss };
+}
+
+function mergeLosses(older: LastLoss, newer: LastLoss): LastLoss {
+  const all = uniqueBy([...newer.synced, ...older.synced], ({ name }) => name);
+  return { ...newer, intactAt: older.intactAt, ...listSynced(all, (older.more ?? 0) + (newer.more ?? 0)) };
 }
 
 interface Effects {

@@ -7,7 +7,7 @@ import { StoredActor } from '../../core/names/names.ts';
 import type { RecordKind, RecordStore } from '../../engine/records/records.ts';
 import { isFromTerminal } from '../../engine/records/signature.ts';
 import { timestamp } from '../incident.ts';
-import { type DataIncident, type DataState, dataRecord, findOpenLoss, stateOfRecord } from './incidents.ts';
+import { type DataIncident, type DataState, dataRecord, findOpenLoss, withLossEnded } from './incidents.ts';
 
 /** `since` identifies the incident, so that a confirmation never covers a later one. */
 const DataConfirmation = z.strictObject({
@@ -46,7 +46,7 @@ export async function readDataStates(
 ): Promise<readonly (Pick<OpenLoss, 'instance'> & { readonly state: DataState })[]> {
   const { readable, rejected } = await records.of(dataRecord).scan(call);
   return [
-    ...readable.map((each) => ({ lease: each.lease, state: stateOfRecord(each) })),
+    ...readable.map((each) => ({ lease: each.lease, state: withLossEnded(each.record) })),
     ...rejected.map((each) => ({ lease: each.lease, state: dataRecord.salvage(each) })),
   ].map(({ lease, state }) => ({
     instance: lease.name.slice(dataRecord.role.length + 1) || undefined,

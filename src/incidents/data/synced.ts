@@ -17,9 +17,9 @@ interface LossSource {
 
 /** When the Secret was first seen to have synced from the Vault that lost data. If the list was too short, any may have. */
 export function syncedAfterLossAt(loss: LastLoss, secret: SyncedSecret): string | undefined {
-  const { intactAt, confirmedAt, synced, more = 0 } = loss;
+  const { intactAt, confirmedAt, synced, more } = loss;
   const listed = synced.find(({ name }) => name === formatObjectName(secret));
-  if (listed !== undefined || (confirmedAt !== undefined && more === 0)) return listed?.at;
+  if (listed !== undefined || (confirmedAt !== undefined && !more)) return listed?.at;
   const at = Date.parse(secret.refreshTime ?? '');
   if (!(at > Date.parse(intactAt)) || pathsOf(secret).length === 0) return undefined;
   return confirmedAt !== undefined && at > Date.parse(confirmedAt) ? confirmedAt : isoTime(at);

@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import { botCommand } from '../../src/core/cards/bot-command.ts';
 import { restartModeOf } from '../../src/delivery/plan/choices.ts';
-import { workloadsOf } from '../../src/delivery/pods/last-copies.ts';
+import { nameUsersOf } from '../../src/delivery/pods/last-copies.ts';
 import { regenerateArgument } from '../../src/dispatcher/arguments/regenerate.ts';
 import { secretTarget } from '../../src/dispatcher/arguments/schemas.ts';
 import { type CommandContext, defineCommand } from '../../src/dispatcher/command.ts';
@@ -68,7 +68,7 @@ async function noteLastCopies(context: CommandContext, target: string): Promise<
   const copies = await checkLastCopies(context, () => {
     const stages = context.stages?.map((each) => [context.inView(each.view), each.target] as const);
     return (stages ?? [[context, target] as const]).flatMap(([own, name]) =>
-      workloadsOf(own, own.secrets.find(name, 'sync').readers),
+      nameUsersOf(own, own.secrets.find(name, 'sync').readers),
     );
   });
   if (copies.length > 0) context.addNote?.('last-copies', ...nameLastCopies(context, copies));

@@ -5,7 +5,7 @@ import type { Card } from '../../../src/core/cards/card.ts';
 import { formatFullName } from '../../../src/core/names/locate.ts';
 import { formatObjectName } from '../../../src/core/names/names.ts';
 import { nameOrCount } from '../../../src/core/text.ts';
-import { workloadsOf } from '../../../src/delivery/pods/last-copies.ts';
+import { nameUsersOf } from '../../../src/delivery/pods/last-copies.ts';
 import { formatWorkload } from '../../../src/delivery/state.ts';
 import type { CommandContext } from '../../../src/dispatcher/command.ts';
 import { checkLastCopies } from '../../../src/dispatcher/plan/last-copies.ts';
@@ -17,7 +17,7 @@ export async function readLastCopies(
   context: CommandContext,
   readers: readonly SyncedSecret[],
 ): Promise<readonly Consumer[]> {
-  const copies = await checkLastCopies(context, () => workloadsOf(context, readers));
+  const copies = await checkLastCopies(context, () => nameUsersOf(context, readers));
   const names = new Set(readers.map((each) => formatFullName(context.view, each)));
   return copies.filter(({ reader }) => names.has(formatObjectName(reader)));
 }

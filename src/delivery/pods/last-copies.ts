@@ -14,7 +14,7 @@ import { formatWorkload } from '../state.ts';
 export type SyncTimes = ReadonlyMap<string | undefined, (reader: SyncedSecret) => string | undefined>;
 
 /** Names the workloads that use these Secrets, as `formatWorkload` does in a view without a focus. */
-export function workloadsOf(
+export function nameUsersOf(
   { view, workloads }: Pick<View, 'view' | 'workloads'>,
   readers: readonly SyncedSecret[],
 ): readonly string[] {

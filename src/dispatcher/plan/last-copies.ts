@@ -10,7 +10,7 @@ import { readSyncTimes } from '../../incidents/data/synced.ts';
 import type { Consumer } from '../../permissions/visible-secrets.ts';
 import type { CommandContext } from '../command.ts';
 
-/** `listWorkloads` returns names like those of `workloadsOf`. If the check fails, this adds a note, and finds none. */
+/** `listWorkloads` returns names like those of `nameUsersOf`. If the check fails, this adds a note, and finds none. */
 export async function checkLastCopies(
   context: CommandContext,
   listWorkloads: () => readonly string[] | Promise<readonly string[]>,
@@ -46,7 +46,10 @@ export async function noteEndangeredCopies(
   const copies = await checkLastCopies(context, async () =>
     (await listSteps())
       .filter(({ action }) => action === 'restart')
-      .map(({ kind, name, cluster }) => `${kind} ${qualifiedName(locateName({ focus: ClusterName.safeParse(cluster).data }, name))}`),
+      .map(
+        ({ kind, name, cluster }) =>
+          `${kind} ${qualifiedName(locateName({ focus: ClusterName.safeParse(cluster).data }, name))}`,
+      ),
   );
   if (copies.length > 0) context.addNote?.('restarts-last-copies', ...nameLastCopies(context, copies));
 }

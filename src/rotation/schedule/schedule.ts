@@ -7,7 +7,7 @@ import { transientCodes } from '../../core/errors.ts';
 import { formatObjectName, KeyName, VaultPath } from '../../core/names/names.ts';
 import { type DailyHours, isWithin, localTime } from '../../core/time.ts';
 import { planContextOf } from '../../delivery/plan/context.ts';
-import { findLastCopies, type SyncTimes, workloadsOf } from '../../delivery/pods/last-copies.ts';
+import { findLastCopies, nameUsersOf, type SyncTimes } from '../../delivery/pods/last-copies.ts';
 import { formatWorkload } from '../../delivery/state.ts';
 import { everyWhileLeading, type Loop } from '../../engine/loops.ts';
 import type { Context, RequestContext, StartRequest } from '../../engine/operation.ts';
@@ -198,10 +198,10 @@ async function withoutLastCopies(
   if (!syncedAfterLoss?.size) return due;
   const dueNames = new Set(due.flatMap(({ names }) => names));
   const readers = secretSync.externalSecrets().filter((each) => dueNames.has(formatObjectName(each)));
-  const copies = await findLastCopies(context, syncedAfterLoss, workloadsOf(context, readers));
+  const copies = await findLastCopies(context, syncedAfterLoss, nameUsersOf(context, readers));
   const kept = new Set(copies.map(({ workload }) => formatWorkload(workload)));
   const held = readers
-    .filter((each) => workloadsOf(context, [each]).some((name) => kept.has(name)))
+    .filter((each) => nameUsersOf(context, [each]).some((name) => kept.has(name)))
     .map(formatObjectName);
   return due.filter(({ names }) => !names.some((name) => held.includes(name)));
 }

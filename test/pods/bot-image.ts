@@ -10,9 +10,11 @@ import { buildBundle } from '../support/bundle.ts';
 export async function importBotImage(
   // A cluster that is kept between runs must not reuse the image of an earlier run.
   tag = `build-${randomBytes(4).toString('hex')}`,
+  /** The built `chatelaine.js` of another release. */
+  release?: string,
 ): Promise<{ readonly repository: string; readonly tag: string }> {
   const image = { repository: 'images.test/chatelaine', tag };
-  const bundle = await buildBundle();
+  const bundle = release === undefined ? await buildBundle() : { program: release, remove: async () => {} };
   await importImage(`${image.repository}:${image.tag}`, await readLastStage(), async (root) => {
     await addProgram(root, process.execPath, '/nodejs/bin/node');
     await cp(dirname(bundle.program), join(root, 'app'), { recursive: true });

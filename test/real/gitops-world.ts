@@ -114,10 +114,9 @@ export function readsWhole(
 /** Creates an age key, and configures Flux to decrypt with it. */
 export async function giveFluxAgeKey({
   adminApi,
-  flux,
-}: GitopsCluster): Promise<AgeKey & { readonly files: Changes; readonly spec: object }> {
+}: Pick<GitopsCluster, 'adminApi'>): Promise<AgeKey & { readonly files: Changes; readonly spec: object }> {
   const key = await makeAgeKey();
-  await adminApi.need('POST', `/api/v1/namespaces/${flux.namespace}/secrets`, {
+  await adminApi.need('POST', '/api/v1/namespaces/flux-system/secrets', {
     metadata: { name: 'sops-age' },
     stringData: { 'identity.agekey': key.identity },
   });
@@ -163,7 +162,7 @@ export async function seedHomelab(
 
 /** Creates a repository with a protected `main`, and gives the bot and the reviewer write access. Nothing deploys it. */
 export async function hostRepository(
-  { gitea, folder }: GitHostCluster,
+  { gitea, folder }: Pick<GitHostCluster, 'gitea' | 'folder'>,
   files: Changes,
   name = 'home-ops',
 ): Promise<HostedRepository> {
@@ -232,7 +231,7 @@ export async function startGitopsSite(options: GitopsSiteOptions): Promise<BotSi
 
 /** Every object on the Git host, including those of deleted branches, and the data of each pull request. */
 export async function allOfGit(
-  { gitea }: GitHostCluster,
+  { gitea }: Pick<GitHostCluster, 'gitea'>,
   { repository }: HostedRepository,
 ): Promise<readonly Place[]> {
   const at = ['--git-dir', repository.folder];

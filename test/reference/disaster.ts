@@ -8,7 +8,8 @@ import type { Setup } from './setup.ts';
 import { expectGreen, expectGreenRotation, watchAlerts } from './slack.ts';
 import { findRoles, initialise, nodes, restart, restartEmpty, urlOf } from './vault.ts';
 
-export async function disaster(setup: Setup): Promise<void> {
+/** `page` is the runbook, with the variants that the setup needs as `sh` blocks. */
+export async function disaster(setup: Setup, page?: string): Promise<void> {
   const { person, web, wiki } = setup;
   const secrets = () => person.type(`kubectl get secrets -n apps -o jsonpath='{.items[*].data}'`);
   const loseAllVolumes = () => Promise.all(nodes.map((node) => restartEmpty(setup, node)));
@@ -28,7 +29,7 @@ export async function disaster(setup: Setup): Promise<void> {
   const later = watchAlerts(setup);
   await initialise(setup);
   const alert = await later.announce(/^🔴 Vault was replaced or initialised again/);
-  const runbook = await readRunbook('restore');
+  const runbook = page ?? (await readRunbook('restore'));
   for (const each of [first, alert])
     expect(commandIn(each, /kubectl /)).toBe(commandIn(runbook, /kubectl scale/));
   await findRoles(setup);

@@ -25,16 +25,20 @@ export async function networkPolicies({ person, web }: Setup): Promise<void> {
   expect(await fromBot(app)).toBe('blocked\n');
 }
 
-export async function enableSnapshots(setup: Setup): Promise<void> {
-  const { person } = setup;
-  const values = parseDocument(await readFile(join(person.clone, 'chatelaine-values.yaml'), 'utf8'));
-  values.set('snapshots', {
+export function snapshotValues({ vaultCa }: Setup): object {
+  return {
     enabled: true,
-    address: 'http://vault-active.security.svc:8200',
+    address: `${vaultCa ? 'https' : 'http'}://vault-active.security.svc:8200`,
     image: `${vaultImage.repository}:${vaultImage.tag}`,
     program: 'vault',
     volume: { storageClassName: 'nas' },
-  });
+  };
+}
+
+export async function enableSnapshots(setup: Setup): Promise<void> {
+  const { person } = setup;
+  const values = parseDocument(await readFile(join(person.clone, 'chatelaine-values.yaml'), 'utf8'));
+  values.set('snapshots', snapshotValues(setup));
   await person.write('chatelaine-values.yaml', values.toString());
   await deployBot(setup);
   const fix = commandIn(await readRunbook('missing-snapshots'), /(?<=invalid role name.* Run `)/);

@@ -9,6 +9,7 @@ import { addBusybox, addProgram, importImage } from '../servers/pods/images.ts';
 import { until } from '../servers/until.ts';
 import { healthOf } from '../servers/vault.ts';
 import { loseVolume, type Machine, provideVolume } from './machine.ts';
+import { provideCertificate, type VaultCa } from './vault-tls.ts';
 
 export const vaultChart = resolve(
   process.env['CHATELAINE_TEST_VAULT_CHART'] || join(import.meta.dirname, 'vault-chart'),
@@ -24,18 +25,19 @@ export interface Credentials {
 }
 
 /** Like the upstream chart's default, this has no `retry_join`. */
-export const serverConfig = `
+const configWith = (tls: string): string => `
 disable_mlock = true
 storage "raft" { path = "/vault/data" }
 service_registration "kubernetes" {}
 listener "tcp" {
   address     = "0.0.0.0:8200"
-  tls_disable = true
+  ${tls}
 }
 `;
+export const serverConfig = configWith('tls_disable = true');
 
-/** Returns the URL of the Service `vault-active`. */
-export async function installVault(machine: Machine): Promise<string> {
+/** With a CA, Vault uses TLS. Returns the URL of the Service `vault-active`. */
+export async function installVault(machine: Machine, ca?: VaultCa): Promise<string> {
   await importImage(
     `${vaultImage.repository}:${vaultImage.tag}`,
     { Env: ['PATH=/bin', 'HOME=/tmp'] },
@@ -52,18 +54,21 @@ export async function installVault(machine: Machine): Promise<string> {
     },
   );
   await Promise.all(nodes.map((node) => provideVolume(machine, 'security', `data-${node}`)));
+  const tls = ca && (await provideCertificate(machine, ca));
   await applyVaultValues(machine, {
+    global: { tlsDisable: !tls },
     injector: { enabled: false },
     server: {
+      ...tls?.serverValues,
       image: vaultImage,
       affinity: '',
       // A probe over the network fails when the pod is cut off, so the pod becomes unready as on a dead node.
       readinessProbe: { path: '/v1/sys/health?standbyok=true' },
-      ha: { enabled: true, raft: { enabled: true, config: serverConfig } },
+      ha: { enabled: true, raft: { enabled: true, config: tls ? configWith(tls.listener) : serverConfig } },
     },
   });
   const { spec } = await machine.adminApi.need('GET', `${namespace}/services/vault-active`);
-  return `http://${spec.clusterIP}:8200`;
+  return `${spec.ports[0].name}://${spec.clusterIP}:8200`;
 }
 
 export async function applyVaultValues(
@@ -79,7 +84,9 @@ export async function applyVaultValues(
 }
 
 /** Turns empty nodes into a cluster that External Secrets can log in to. */
-export async function initialise(machine: Machine): Promise<Credentials> {
+export async function initialise(
+  machine: Machine & { readonly vaultCa?: VaultCa | undefined },
+): Promise<Credentials> {
   const [first, ...others] = nodes;
   const url = await urlOf(machine, first);
   const answer = await write(url, undefined, 'sys/init', { secret_shares: 3, secret_threshold: 2 });
@@ -98,8 +105,11 @@ export async function initialise(machine: Machine): Promise<Credentials> {
     },
   };
   for (const [path, body] of Object.entries(settings)) await write(url, credentials.rootToken, path, body);
+  const leader = machine.vaultCa
+    ? { leader_api_addr: `https://${first}.vault-internal:8200`, leader_ca_cert: machine.vaultCa.cert }
+    : { leader_api_addr: url };
   for (const node of others) {
-    await write(await urlOf(machine, node), undefined, 'sys/storage/raft/join', { leader_api_addr: url });
+    await write(await urlOf(machine, node), undefined, 'sys/storage/raft/join', leader);
     await unseal(machine, node, credentials);
   }
   return credentials;
@@ -119,9 +129,10 @@ async function unseal(machine: Machine, node: string, { keys }: Credentials): Pr
 /** Waits until the node answers. */
 export function urlOf({ adminApi }: Machine, node: string): Promise<string> {
   const find = async (): Promise<string | false> => {
-    const { metadata, status } = await adminApi.need('GET', `${namespace}/pods/${node}`);
+    const { metadata, spec, status } = await adminApi.need('GET', `${namespace}/pods/${node}`);
     if (metadata.deletionTimestamp || !status.podIP) return false;
-    const url = `http://${status.podIP}:8200`;
+    // The chart names the port after its scheme.
+    const url = `${spec.containers[0].ports[0].name}://${status.podIP}:8200`;
     await healthOf(url);
     return url;
   };

@@ -29,21 +29,31 @@ export async function startFlux(processes: Processes, plane: ControlPlane, api: 
     applyManifests(api, [{ apiVersion: 'v1', kind: 'Namespace', metadata: { name: namespace } }]),
     ...files.map((file) => applyCrds(api, file)),
   ]);
+  // This is the default key for Kustomizations that don't name one, as is common in homelabs.
+  await startFluxController(processes, plane, 'kustomize-controller', ['--sops-age-secret=sops-age']);
+  return { namespace, source: await startFluxSource(api) };
+}
+
+/** Starts one of Flux's controllers, whose CRDs must exist. Resolves when it is ready. */
+export async function startFluxController(
+  processes: Processes,
+  plane: ControlPlane,
+  name: string,
+  args: readonly string[] = [],
+): Promise<void> {
   const [metrics, health] = [await freePort(), await freePort()];
   const server = processes.start({
-    name: 'kustomize-controller',
-    program: await programPath('kustomize-controller'),
+    name,
+    program: await programPath(name),
     env: { KUBECONFIG: plane.adminFile, RUNTIME_NAMESPACE: namespace },
     args: [
       `--metrics-addr=127.0.0.1:${metrics}`,
       `--health-addr=127.0.0.1:${health}`,
       '--enable-leader-election=false',
       '--watch-all-namespaces=true',
-      // The default key for Kustomizations that don't name one, as is common in homelabs.
-      '--sops-age-secret=sops-age',
+      ...args,
     ],
   });
   const isReady = async (): Promise<boolean> => (await fetch(`http://127.0.0.1:${health}/readyz`)).ok;
-  await until(isReady, { what: 'kustomize-controller to be ready', deadlineMs: 60_000, check: server.check });
-  return { namespace, source: await startFluxSource(api) };
+  await until(isReady, { what: `${name} to be ready`, deadlineMs: 60_000, check: server.check });
 }

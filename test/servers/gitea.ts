@@ -59,15 +59,18 @@ interface Person {
 }
 
 /** Starts Gitea with SQLite. Resolves when the accounts exist. */
-export async function startGitea(processes: Processes, { maxPageSize = 50 } = {}): Promise<Gitea> {
+export async function startGitea(
+  processes: Processes,
+  { maxPageSize = 50, host = '127.0.0.1' } = {},
+): Promise<Gitea> {
   const port = await freePort();
-  const address = `http://127.0.0.1:${port}`;
+  const address = `http://${host}:${port}`;
   const folder = join(processes.folder, 'gitea');
   await mkdir(folder);
   const config = join(folder, 'app.ini');
   await writeFile(
     config,
-    `${configurationOf({ folder, port })}\n[api]\nMAX_RESPONSE_ITEMS = ${maxPageSize}\n`,
+    `${configurationOf(folder, host, port)}\n[api]\nMAX_RESPONSE_ITEMS = ${maxPageSize}\n`,
     { mode: 0o600 },
   );
   const program = await programPath('gitea');
@@ -122,7 +125,7 @@ export async function startGitea(processes: Processes, { maxPageSize = 50 } = {}
   };
 }
 
-function configurationOf({ folder, port }: { folder: string; port: number }): string {
+function configurationOf(folder: string, host: string, port: number): string {
   return `
 RUN_MODE = prod
 RUN_USER = ${userInfo().username}
@@ -130,9 +133,9 @@ WORK_PATH = ${folder}
 ; Needed where the tests run as root, as they do in a container; without a meaning elsewhere.
 I_AM_BEING_UNSAFE_RUNNING_AS_ROOT = true
 [server]
-HTTP_ADDR = 127.0.0.1
+HTTP_ADDR = ${host}
 HTTP_PORT = ${port}
-ROOT_URL = http://127.0.0.1:${port}/
+ROOT_URL = http://${host}:${port}/
 STATIC_ROOT_PATH = ${filesOf('gitea')}
 DISABLE_SSH = true
 OFFLINE_MODE = true

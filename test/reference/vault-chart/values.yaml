@@ -1,3 +1,4 @@
 # ../vault.ts sets the other values.
+global: { tlsDisable: true }
 server:
   service: { publishNotReadyAddresses: true }

@@ -1,4 +1,5 @@
 {{- $server := .Values.server }}
+{{- $scheme := ternary "http" "https" .Values.global.tlsDisable }}
 {{- $labels := dict "app.kubernetes.io/name" "vault" "app.kubernetes.io/instance" "vault" "component" "server" }}
 {{- $selectors := dict "vault" dict "vault-internal" dict "vault-active" (dict "vault-active" "true") "vault-standby" (dict "vault-active" "false") }}
 {{- range $name, $selector := $selectors }}
@@ -13,7 +14,7 @@ spec:
   {{- end }}
   publishNotReadyAddresses: {{ or $isHeadless $server.service.publishNotReadyAddresses }}
   selector: {{ merge $selector $labels | toJson }}
-  ports: [{ name: http, port: 8200 }, { name: cluster, port: 8201 }]
+  ports: [{ name: {{ $scheme }}, port: 8200 }, { name: cluster, port: 8201 }]
 {{- end }}
 ---
 apiVersion: v1
@@ -58,15 +59,24 @@ spec:
       serviceAccountName: vault
       terminationGracePeriodSeconds: 10
       securityContext: { runAsUser: 100 }
-      volumes: [{ name: config, configMap: { name: vault } }]
+      volumes:
+        - { name: config, configMap: { name: vault } }
+        {{- range $server.volumes }}
+        - {{ toJson . }}
+        {{- end }}
       containers:
         - name: vault
           image: {{ $server.image.repository }}:{{ $server.image.tag }}
           command: [vault, server, -config=/config/server.hcl]
-          ports: [{ name: http, containerPort: 8200 }]
-          volumeMounts: [{ name: config, mountPath: /config }, { name: data, mountPath: /vault/data }]
+          ports: [{ name: {{ $scheme }}, containerPort: 8200 }]
+          volumeMounts:
+            - { name: config, mountPath: /config }
+            - { name: data, mountPath: /vault/data }
+            {{- range $server.volumeMounts }}
+            - {{ toJson . }}
+            {{- end }}
           readinessProbe:
-            httpGet: { port: http, path: {{ quote $server.readinessProbe.path }} }
+            httpGet: { port: 8200, scheme: {{ upper $scheme }}, path: {{ quote $server.readinessProbe.path }} }
             periodSeconds: 5
             timeoutSeconds: 3
             failureThreshold: 2
@@ -74,6 +84,9 @@ spec:
             - { name: VAULT_K8S_NAMESPACE, value: {{ .Release.Namespace }} }
             - { name: VAULT_K8S_POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: IP, valueFrom: { fieldRef: { fieldPath: status.podIP } } }
-            - { name: VAULT_ADDR, value: 'http://127.0.0.1:8200' }
-            - { name: VAULT_API_ADDR, value: 'http://$(IP):8200' }
+            - { name: VAULT_ADDR, value: '{{ $scheme }}://127.0.0.1:8200' }
+            - { name: VAULT_API_ADDR, value: '{{ $scheme }}://$(IP):8200' }
             - { name: VAULT_CLUSTER_ADDR, value: 'https://$(VAULT_K8S_POD_NAME).vault-internal:8201' }
+            {{- range $name, $value := $server.extraEnvironmentVars }}
+            - { name: {{ $name }}, value: {{ quote $value }} }
+            {{- end }}

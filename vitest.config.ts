@@ -7,20 +7,19 @@ import { LongestFirst } from './test/support/longest-first.ts';
 process.env['NODE_COMPILE_CACHE'] ??= join(import.meta.dirname, 'node_modules', '.cache', 'node');
 
 /** The slow tests that need no real server. Most start a whole bot with its mock servers, or several. */
-const scenarios = ['bot', 'compat', 'contract', 'crash', 'e2e', 'playground', 'storm'].map(
-  (directory) => `test/${directory}/**/*.test.ts`,
-);
+const scenarios = ['test/scenarios/**/*.test.ts', 'test/load/storm/*.test.ts'];
 
-/** These scenarios cover the main job end to end, so `npm test` runs them. */
-const mainJob = ['test/bot/rotate.test.ts', 'test/bot/rollback.test.ts'];
+/** `npm test` runs these scenarios, which cover the main job end to end. */
+const mainJob = [
+  'test/scenarios/bot/rotate.test.ts',
+  'test/scenarios/bot/rollback.test.ts',
+  'test/scenarios/model/history.test.ts',
+];
 
-const slow = globSync([...scenarios, 'test/model/{explorer,year}.test.ts'], {
-  cwd: import.meta.dirname,
-  exclude: mainJob,
-});
+const slow = globSync(scenarios, { cwd: import.meta.dirname, exclude: mainJob });
 
 const onMocks = {
-  globalSetup: ['test/support/bundle.ts', 'test/e2e/browser-for-all.ts'],
+  globalSetup: ['test/support/bundle.ts', 'test/scenarios/e2e/browser-for-all.ts'],
   // Load the libraries once per worker, instead of once per file.
   isolate: false,
   // Concurrent tests mostly wait, so many can run at once.
@@ -62,7 +61,12 @@ export default defineConfig({
           ...onMocks,
           name: 'unit',
           include: ['test/**/*.test.ts'],
-          exclude: ['test/{real,pods,reference,bench,package}/**', ...slow],
+          exclude: [
+            'test/{real,package}/*.test.ts',
+            'test/real/{pods,reference}/**',
+            'test/load/bench/**',
+            ...slow,
+          ],
         },
       },
       { extends: true, test: { ...onMocks, name: 'scenarios', include: slow } },
@@ -70,7 +74,7 @@ export default defineConfig({
         extends: true,
         test: {
           name: 'real',
-          include: ['test/real/**/*.test.ts'],
+          include: ['test/real/*.test.ts'],
           globalSetup: ['test/support/bundle.ts'],
           // Each wait has its own, shorter deadline, whose error names the condition.
           testTimeout: 900_000,
@@ -85,7 +89,7 @@ export default defineConfig({
         extends: true,
         test: {
           name: 'pods',
-          include: ['test/pods/*.test.ts'],
+          include: ['test/real/pods/*.test.ts'],
           testTimeout: 900_000,
           hookTimeout: 900_000,
           // All tests share one kubelet, which reports late if it has to start too many pods at once.
@@ -94,13 +98,13 @@ export default defineConfig({
       },
       {
         extends: true,
-        test: { name: 'tutorial', include: ['test/pods/tutorial/*.test.ts'], testTimeout: 900_000 },
+        test: { name: 'tutorial', include: ['test/real/pods/tutorial/*.test.ts'], testTimeout: 900_000 },
       },
       {
         extends: true,
         test: {
           name: 'reference',
-          include: ['test/reference/*.test.ts'],
+          include: ['test/real/reference/*.test.ts'],
           testTimeout: 1_200_000,
           hookTimeout: 1_200_000,
         },

@@ -1,6 +1,6 @@
 /** Registers every command. */
 
-import type { Command } from '../src/dispatcher/command.ts';
+import type { Command } from '../src/interfaces/dispatcher/command.ts';
 import { accept } from './secret/accept.ts';
 import { activity } from './secret/activity/activity.ts';
 import { adopt } from './secret/adopt.ts';

@@ -1,6 +1,6 @@
 /** Builds the bot's configuration for the playground's homelab. */
 
-import { permissionNames } from '../src/permissions/permissions.ts';
+import { permissionNames } from '../src/engine/permissions/permissions.ts';
 import { freePort } from './free-port.ts';
 import { accounts, issuer } from './git-host/seed.ts';
 import { channels, people } from './slack/seed.ts';

@@ -5,12 +5,12 @@
 
 import { createWriteStream } from 'node:fs';
 import { type Bot, startBot } from '../src/app.ts';
-import { loadConfiguration } from '../src/config/load.ts';
 import { systemClock } from '../src/core/clock.ts';
 import { createLog } from '../src/core/log.ts';
-import { commandHelp } from '../src/terminal/help-text.ts';
-import { stopSignal } from '../src/terminal/stop-signal.ts';
-import { playgroundSpec } from '../src/terminal/terminal-commands.ts';
+import { commandHelp } from '../src/interfaces/terminal/help-text.ts';
+import { stopSignal } from '../src/interfaces/terminal/stop-signal.ts';
+import { playgroundSpec } from '../src/interfaces/terminal/terminal-commands.ts';
+import { loadConfiguration } from '../src/setup/config/load.ts';
 import { version } from '../src/version.ts';
 import { aloneOnHost } from './configuration.ts';
 import type { Received } from './http-stand-in.ts';

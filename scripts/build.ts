@@ -7,8 +7,8 @@ import { chmod, cp, rm, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { commands } from '../commands/index.ts';
-import { commandTree } from '../src/terminal/command-tree.ts';
-import { everydayHelp } from '../src/terminal/help-text.ts';
+import { commandTree } from '../src/interfaces/terminal/command-tree.ts';
+import { everydayHelp } from '../src/interfaces/terminal/help-text.ts';
 import { bundle, deferLibraries, deferredLibraries, inlineVersion, root } from './bundle.ts';
 import { thirdPartyLicenses } from './third-party-licenses.ts';
 
@@ -90,7 +90,7 @@ const inputs = await Promise.all([
   buildLauncher(),
   buildMain(),
   buildDeferredLibraries(),
-  bundle({ entryPoints: { 'mcp-protocol': 'src/terminal/mcp/protocol.ts' }, outdir }),
+  bundle({ entryPoints: { 'mcp-protocol': 'src/interfaces/terminal/mcp/protocol.ts' }, outdir }),
   // The issuers and their database drivers get their own files, so that other Jobs don't have to parse them.
   bundle({ entryPoints: { worker: 'src/worker.ts' }, outdir, splitting: true, chunkNames: 'worker-[hash]' }),
   values.playground ? buildPlayground() : [],

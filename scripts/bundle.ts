@@ -141,13 +141,16 @@ const separateWorker: Plugin = {
 };
 
 /**
- * Leaves test/servers out of the bundle. Only `playground --real` needs that code. It imports the code on demand, and
+ * Leaves test/real/servers out of the bundle. Only `playground --real` needs that code. It imports the code on demand, and
  * works only in a clone of the repository.
  */
 const excludeTests: Plugin = {
   name: 'exclude tests',
   setup(bundler) {
-    bundler.onResolve({ filter: /^(?:\.\.\/)+test\/servers\// }, ({ path }) => ({ path, external: true }));
+    bundler.onResolve({ filter: /^(?:\.\.\/)+test\/real\/servers\// }, ({ path }) => ({
+      path,
+      external: true,
+    }));
   },
 };
 

@@ -1,11 +1,11 @@
 /** Restates as JSON Schema the rules that the bot checks in code, so that Helm rejects values that the bot would refuse. */
 
 import type { z } from 'zod';
-import { entrySettings, issuerSettings } from '../src/config/problems/issuers.ts';
-import { entryAliases } from '../src/config/schema/issuers.ts';
 import { nameForms, VaultMount, vaultPathSegment, WrittenVaultPath } from '../src/core/names/names.ts';
-import { type IssuerSetting, issuerTypes } from '../src/ports/issuer-types.ts';
-import { loginPresets, loginSchemes, loginTypes } from '../src/presets/presets.ts';
+import { type IssuerSetting, issuerTypes } from '../src/core/ports/issuer-types.ts';
+import { loginPresets, loginSchemes, loginTypes } from '../src/core/presets/presets.ts';
+import { entrySettings, issuerSettings } from '../src/setup/config/problems/issuers.ts';
+import { entryAliases } from '../src/setup/config/schema/issuers.ts';
 
 const segment = vaultPathSegment.source.slice(1, -1);
 

@@ -4,10 +4,10 @@
  */
 
 import { z } from 'zod';
-import { issuerSchema } from '../src/config/schema/issuers.ts';
-import { Configuration } from '../src/config/schema/schema.ts';
-import { maxChecks } from '../src/ports/login-job.ts';
-import { checkSchema } from '../src/presets/settings.ts';
+import { maxChecks } from '../src/core/ports/login-job.ts';
+import { checkSchema } from '../src/core/presets/settings.ts';
+import { issuerSchema } from '../src/setup/config/schema/issuers.ts';
+import { Configuration } from '../src/setup/config/schema/schema.ts';
 import { addNamePattern, checkRules, issuerRules } from './chart-rules.ts';
 
 const text = z.string();

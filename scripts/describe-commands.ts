@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import { commands } from '../commands/index.ts';
 import { capitalise } from '../src/core/cards/card.ts';
 import { withShownName } from '../src/core/cards/command-names.ts';
-import { type FormField, fieldsOf } from '../src/dispatcher/arguments/fields.ts';
-import type { Command } from '../src/dispatcher/command.ts';
-import { hasExplainedChoices, summariseField, usageOf } from '../src/dispatcher/help.ts';
+import { type FormField, fieldsOf } from '../src/interfaces/dispatcher/arguments/fields.ts';
+import type { Command } from '../src/interfaces/dispatcher/command.ts';
+import { hasExplainedChoices, summariseField, usageOf } from '../src/interfaces/dispatcher/help.ts';
 
 /** Returns the help for every command, built from the same schemas as the argument parser and the modals. */
 export function commandsPage(): string {

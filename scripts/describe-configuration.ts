@@ -2,8 +2,8 @@
 
 import { stringify } from 'yaml';
 import { z } from 'zod';
-import { Configuration } from '../src/config/schema/schema.ts';
-import { renamedPermissions } from '../src/permissions/permissions.ts';
+import { renamedPermissions } from '../src/engine/permissions/permissions.ts';
+import { Configuration } from '../src/setup/config/schema/schema.ts';
 
 /** The subset of JSON Schema that the configuration's schema converts to. */
 interface Schema {
@@ -391,6 +391,6 @@ Keys that are commented out in this example are either rarely needed or alternat
 ${exampleConfiguration()}\`\`\`
 
 ---
-This page is generated from the schema in \`src/config/schema/schema.ts\` by \`npm run docs\`.
+This page is generated from the schema in \`src/setup/config/schema/schema.ts\` by \`npm run docs\`.
 `;
 }

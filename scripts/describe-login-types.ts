@@ -1,9 +1,9 @@
 /** Generates docs/login-types.md from the presets. */
 
+import { maxChecks } from '../src/core/ports/login-job.ts';
+import { changePresets, isAppType } from '../src/core/presets/changes.ts';
+import { type Lockout, loginPresets, loginTypes } from '../src/core/presets/presets.ts';
 import { count } from '../src/core/text.ts';
-import { maxChecks } from '../src/ports/login-job.ts';
-import { changePresets, isAppType } from '../src/presets/changes.ts';
-import { type Lockout, loginPresets, loginTypes } from '../src/presets/presets.ts';
 
 function describeTest(isTested: boolean | undefined): string {
   return isTested ? 'tested' : '**untested**';

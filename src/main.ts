@@ -7,6 +7,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { setFlagsFromString } from 'node:v8';
 import { commands } from '../commands/index.ts';
+import { trustSystemCas } from './adapters/clients/tls.ts';
 import { runCompletion } from './app/complete.ts';
 import { restoreWithOwnLogin } from './app/connect/own-login.ts';
 import { slackNames } from './app/connect/slack-names.ts';
@@ -22,8 +23,7 @@ import { findBotNamespace } from './app/read-only/installed.ts';
 import { type CliMode, openReadOnlyMode } from './app/read-only/read-only.ts';
 import { readValueFile } from './app/value-file.ts';
 import { type Bot, startBot, startTerminal } from './app.ts';
-import { trustSystemCas } from './clients/tls.ts';
-import { type LoadedConfiguration, loadConfiguration } from './config/load.ts';
+import type { ValueFiles } from './changes/operations/set/from-file.ts';
 import { waitUntil } from './core/async/poll.ts';
 import { plainText } from './core/cards/card.ts';
 import { renderBotCommands } from './core/cards/commands.ts';
@@ -32,34 +32,34 @@ import { say, suggest } from './core/cards/message.ts';
 import { systemClock } from './core/clock.ts';
 import { ChatelaineError, describeUnknown, isKnownError } from './core/errors.ts';
 import { createLog, type Log, silentLog } from './core/log.ts';
-import { applyNamespaceFlag } from './dispatcher/arguments/namespace-flag.ts';
-import type { ValueFiles } from './operations/set/from-file.ts';
-import { print, runCli } from './terminal/cli.ts';
+import { applyNamespaceFlag } from './interfaces/dispatcher/arguments/namespace-flag.ts';
+import { print, runCli } from './interfaces/terminal/cli.ts';
 import {
   type CliOptions,
   clusterFlags,
   hasNoConfiguration,
   isLookingForHelp,
   readCommandLine,
-} from './terminal/command-line.ts';
-import { completionScript } from './terminal/completion/script.ts';
-import { exitCodeFlagProblem } from './terminal/exit-code-flag.ts';
-import { answerWithoutConfiguration, findHelp, previewRequest } from './terminal/help.ts';
-import { lookUpManual } from './terminal/manual.ts';
-import { serveMcp } from './terminal/mcp/mcp.ts';
-import { ownLoginFlagsFor, readOwnLoginFlags } from './terminal/own-login.ts';
-import { openProcessOutput } from './terminal/process-output.ts';
-import { openProgress } from './terminal/progress.ts';
-import { openQuestions } from './terminal/questions.ts';
-import { worksReadOnly } from './terminal/read-only-commands.ts';
-import type { TerminalStyle } from './terminal/render-card.ts';
-import { exitCodes, reportError } from './terminal/result.ts';
-import { createShellFormatter, quoteForShell } from './terminal/shell-commands.ts';
-import { stopSignal } from './terminal/stop-signal.ts';
-import { terminalCommands } from './terminal/terminal-commands.ts';
-import { createTerminalSurface } from './terminal/terminal-surface.ts';
+} from './interfaces/terminal/command-line.ts';
+import { completionScript } from './interfaces/terminal/completion/script.ts';
+import { exitCodeFlagProblem } from './interfaces/terminal/exit-code-flag.ts';
+import { answerWithoutConfiguration, findHelp, previewRequest } from './interfaces/terminal/help.ts';
+import { lookUpManual } from './interfaces/terminal/manual.ts';
+import { serveMcp } from './interfaces/terminal/mcp/mcp.ts';
+import { ownLoginFlagsFor, readOwnLoginFlags } from './interfaces/terminal/own-login.ts';
+import { openProcessOutput } from './interfaces/terminal/process-output.ts';
+import { openProgress } from './interfaces/terminal/progress.ts';
+import { openQuestions } from './interfaces/terminal/questions.ts';
+import { worksReadOnly } from './interfaces/terminal/read-only-commands.ts';
+import type { TerminalStyle } from './interfaces/terminal/render-card.ts';
+import { exitCodes, reportError } from './interfaces/terminal/result.ts';
+import { createShellFormatter, quoteForShell } from './interfaces/terminal/shell-commands.ts';
+import { stopSignal } from './interfaces/terminal/stop-signal.ts';
+import { terminalCommands } from './interfaces/terminal/terminal-commands.ts';
+import { createTerminalSurface } from './interfaces/terminal/terminal-surface.ts';
+import { serveHealth } from './interfaces/web/monitoring.ts';
+import { type LoadedConfiguration, loadConfiguration } from './setup/config/load.ts';
 import { version } from './version.ts';
-import { serveHealth } from './web/monitoring.ts';
 
 /** How long a single command waits for the caches to fill. */
 const readyTimeoutMs = 15_000;

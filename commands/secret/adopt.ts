@@ -3,15 +3,15 @@
 import { z } from 'zod';
 import { commandExample } from '../../src/core/cards/message.ts';
 import { KeyName } from '../../src/core/names/names.ts';
+import { viewOfMount } from '../../src/core/ports/fleet.ts';
 import { noteUnusedFlags } from '../../src/core/unused-flags.ts';
-import { reasonArgument, secretTarget } from '../../src/dispatcher/arguments/schemas.ts';
-import { type CommandContext, defineCommand } from '../../src/dispatcher/command.ts';
-import type { Secret } from '../../src/permissions/visible-secrets.ts';
-import { viewOfMount } from '../../src/ports/fleet.ts';
-import { planAdoption } from '../../src/proposals/plan/adoption.ts';
-import { PostgresUser } from '../../src/proposals/plan/database-user.ts';
-import { planUserPairAdoption } from '../../src/proposals/plan/user-pair.ts';
-import { startProposal } from '../../src/proposals/propose/propose.ts';
+import type { Secret } from '../../src/engine/permissions/visible-secrets.ts';
+import { planAdoption } from '../../src/features/proposals/plan/adoption.ts';
+import { PostgresUser } from '../../src/features/proposals/plan/database-user.ts';
+import { planUserPairAdoption } from '../../src/features/proposals/plan/user-pair.ts';
+import { startProposal } from '../../src/features/proposals/propose/propose.ts';
+import { reasonArgument, secretTarget } from '../../src/interfaces/dispatcher/arguments/schemas.ts';
+import { type CommandContext, defineCommand } from '../../src/interfaces/dispatcher/command.ts';
 import { mountArgument, targetOfChange, viewForChange } from './choose-cluster.ts';
 
 const schema = z.object({

@@ -5,23 +5,23 @@ import { ChatelaineError, isKnownError } from '../../src/core/errors.ts';
 import { inCluster, withoutCluster } from '../../src/core/names/cluster-prefix.ts';
 import { isInFocus } from '../../src/core/names/locate.ts';
 import type { Actor, ClusterName } from '../../src/core/names/names.ts';
-import { quote } from '../../src/core/sanitize.ts';
-import { unusedFlagLines } from '../../src/core/unused-flags.ts';
-import type { CommandContext } from '../../src/dispatcher/command.ts';
-import { clusterNamedBy } from '../../src/dispatcher/routing/route.ts';
-import type { Fleet } from '../../src/engine/operation.ts';
-import type { Permission } from '../../src/permissions/permissions.ts';
-import { secretsIn } from '../../src/permissions/visible-secrets.ts';
 import {
   defaultView,
   type FleetMount,
   isFleetOfOne,
   type ViewName,
   viewOfMount,
-} from '../../src/ports/fleet.ts';
-import type { Category } from '../../src/proposals/manifests/manifests.ts';
-import { isStoredInVault } from '../../src/proposals/plan/new.ts';
-import { parseTarget } from '../../src/proposals/plan/parse-target.ts';
+} from '../../src/core/ports/fleet.ts';
+import { quote } from '../../src/core/sanitize.ts';
+import { unusedFlagLines } from '../../src/core/unused-flags.ts';
+import type { Fleet } from '../../src/engine/operation.ts';
+import type { Permission } from '../../src/engine/permissions/permissions.ts';
+import { secretsIn } from '../../src/engine/permissions/visible-secrets.ts';
+import type { Category } from '../../src/features/proposals/manifests/manifests.ts';
+import { isStoredInVault } from '../../src/features/proposals/plan/new.ts';
+import { parseTarget } from '../../src/features/proposals/plan/parse-target.ts';
+import type { CommandContext } from '../../src/interfaces/dispatcher/command.ts';
+import { clusterNamedBy } from '../../src/interfaces/dispatcher/routing/route.ts';
 
 export function mountArgument() {
   return z

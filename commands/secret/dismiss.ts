@@ -4,25 +4,29 @@ import { z } from 'zod';
 import { say, suggest, type Wording } from '../../src/core/cards/message.ts';
 import { ChatelaineError } from '../../src/core/errors.ts';
 import { utcDate } from '../../src/core/expiry-date.ts';
+import type { MetadataChange } from '../../src/core/ports/vault.ts';
 import { count, listInProse } from '../../src/core/text.ts';
-import { keyArguments, pathArgument, secretTarget } from '../../src/dispatcher/arguments/schemas.ts';
-import { type CommandContext, defineCommand } from '../../src/dispatcher/command.ts';
-import { readWorkOn, workSourceOf } from '../../src/overview/open-work.ts';
-import type { Secret } from '../../src/permissions/visible-secrets.ts';
-import type { MetadataChange } from '../../src/ports/vault.ts';
+import type { Secret } from '../../src/engine/permissions/visible-secrets.ts';
+import { readWorkOn, workSourceOf } from '../../src/features/overview/open-work.ts';
+import { workLines } from '../../src/features/todo/cards.ts';
+import type { WorkItem } from '../../src/features/todo/items.ts';
+import { workKinds } from '../../src/features/todo/kinds.ts';
+import { readWork } from '../../src/features/todo/read.ts';
+import { workFacts } from '../../src/features/todo/wording.ts';
+import {
+  keyArguments,
+  pathArgument,
+  secretTarget,
+} from '../../src/interfaces/dispatcher/arguments/schemas.ts';
+import { type CommandContext, defineCommand } from '../../src/interfaces/dispatcher/command.ts';
 import {
   dismissalsPatch,
   maxDismissalReason,
   readDismissals,
   storedDismissalReason,
   workId,
-} from '../../src/secrets/metadata/dismissals.ts';
-import { previewHistory, updateHistory } from '../../src/secrets/metadata/update.ts';
-import { workLines } from '../../src/todo/cards.ts';
-import type { WorkItem } from '../../src/todo/items.ts';
-import { workKinds } from '../../src/todo/kinds.ts';
-import { readWork } from '../../src/todo/read.ts';
-import { workFacts } from '../../src/todo/wording.ts';
+} from '../../src/keys/metadata/dismissals.ts';
+import { previewHistory, updateHistory } from '../../src/keys/metadata/update.ts';
 
 const args = z
   .object({

@@ -3,9 +3,9 @@
 import { z } from 'zod';
 import { botCommand } from '../../src/core/cards/bot-command.ts';
 import { shell } from '../../src/core/cards/shell-command.ts';
-import { secretTarget } from '../../src/dispatcher/arguments/schemas.ts';
-import { defineCommand } from '../../src/dispatcher/command.ts';
-import { credentialsPath, newUserPath } from '../../src/ports/vault.ts';
+import { credentialsPath, newUserPath } from '../../src/core/ports/vault.ts';
+import { secretTarget } from '../../src/interfaces/dispatcher/arguments/schemas.ts';
+import { defineCommand } from '../../src/interfaces/dispatcher/command.ts';
 
 const schema = z.object({ target: secretTarget() });
 

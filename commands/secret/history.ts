@@ -1,22 +1,22 @@
 /** `secret history`: lists the versions of a secret, using only Vault metadata. */
 
 import { z } from 'zod';
+import { describeAction, describeChangeOutcome } from '../../src/changes/change-cards.ts';
 import { botCommand } from '../../src/core/cards/bot-command.ts';
 import { type Inline, mentionActor, type Text } from '../../src/core/cards/card.ts';
 import { quoted } from '../../src/core/cards/message.ts';
+import type { SecretMetadata } from '../../src/core/ports/vault.ts';
 import type { ResultEntry } from '../../src/core/result/schema.ts';
-import { secretTarget } from '../../src/dispatcher/arguments/schemas.ts';
-import { defineCommand } from '../../src/dispatcher/command.ts';
-import { findBusyPaths } from '../../src/overview/checks-in-progress.ts';
-import type { SecretMetadata } from '../../src/ports/vault.ts';
-import { describeAction, describeChangeOutcome } from '../../src/secrets/change-cards.ts';
-import { findMissingTest, type MissingTest } from '../../src/secrets/key-state/read-replacements.ts';
-import { isHistoryFull, readChanges, type VersionChange } from '../../src/secrets/metadata/changes.ts';
+import { findBusyPaths } from '../../src/features/overview/checks-in-progress.ts';
+import { secretTarget } from '../../src/interfaces/dispatcher/arguments/schemas.ts';
+import { defineCommand } from '../../src/interfaces/dispatcher/command.ts';
+import { isHistoryFull, readChanges, type VersionChange } from '../../src/keys/metadata/changes.ts';
 import {
   readVerifiedVersion,
   readVersionRecords,
   type VersionRecord,
-} from '../../src/secrets/metadata/versions.ts';
+} from '../../src/keys/metadata/versions.ts';
+import { findMissingTest, type MissingTest } from '../../src/keys/state/read-replacements.ts';
 
 const schema = z.object({ target: secretTarget() });
 

@@ -1,18 +1,18 @@
 /** `secret lease`: requests temporary credentials for the user. */
 
 import { z } from 'zod';
-import { access } from '../../src/access/access.ts';
-import { describeLength } from '../../src/access/cards.ts';
-import { type AccessState, formatRole } from '../../src/access/state.ts';
 import { ChatelaineError, isKnownError } from '../../src/core/errors.ts';
 import { type Actor, RoleName } from '../../src/core/names/names.ts';
+import { shownVaultName } from '../../src/core/ports/fleet.ts';
+import type { AccessRole } from '../../src/core/ports/vault.ts';
 import { parseDuration } from '../../src/core/time.ts';
 import type { Parsed } from '../../src/core/typed-time.ts';
-import { durationArgument } from '../../src/dispatcher/arguments/time.ts';
-import { type CommandContext, defineCommand } from '../../src/dispatcher/command.ts';
 import { start } from '../../src/engine/start.ts';
-import { shownVaultName } from '../../src/ports/fleet.ts';
-import type { AccessRole } from '../../src/ports/vault.ts';
+import { access } from '../../src/features/access/access.ts';
+import { describeLength } from '../../src/features/access/cards.ts';
+import { type AccessState, formatRole } from '../../src/features/access/state.ts';
+import { durationArgument } from '../../src/interfaces/dispatcher/arguments/time.ts';
+import { type CommandContext, defineCommand } from '../../src/interfaces/dispatcher/command.ts';
 
 const [minLengthMs, maxLengthMs] = [5 * 60_000, 12 * 3_600_000];
 

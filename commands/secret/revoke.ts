@@ -1,15 +1,19 @@
 /** `secret revoke`: revokes a replaced credential at its issuer. */
 
 import { z } from 'zod';
+import { findSecretToChange } from '../../src/changes/choose-path.ts';
+import { planRevocation } from '../../src/changes/operations/revocation/plan.ts';
+import { checkRevokePermission, revocation } from '../../src/changes/operations/revocation/revocation.ts';
+import { vaultLock } from '../../src/changes/write/vault-lock.ts';
 import { commandExample } from '../../src/core/cards/message.ts';
-import { regenerateArgument } from '../../src/dispatcher/arguments/regenerate.ts';
-import { keyArguments, pathArgument, secretTarget } from '../../src/dispatcher/arguments/schemas.ts';
-import { defineCommand } from '../../src/dispatcher/command.ts';
 import { start } from '../../src/engine/start.ts';
-import { planRevocation } from '../../src/operations/revocation/plan.ts';
-import { checkRevokePermission, revocation } from '../../src/operations/revocation/revocation.ts';
-import { findSecretToChange } from '../../src/secrets/choose-path.ts';
-import { vaultLock } from '../../src/secrets/write/vault-lock.ts';
+import { regenerateArgument } from '../../src/interfaces/dispatcher/arguments/regenerate.ts';
+import {
+  keyArguments,
+  pathArgument,
+  secretTarget,
+} from '../../src/interfaces/dispatcher/arguments/schemas.ts';
+import { defineCommand } from '../../src/interfaces/dispatcher/command.ts';
 
 const schema = z.object({
   target: secretTarget(),

@@ -3,22 +3,26 @@
 import { z } from 'zod';
 import type { BotCommand } from '../../src/core/cards/bot-command.ts';
 import type { Answer } from '../../src/core/cards/card.ts';
-import { regenerateArgument } from '../../src/dispatcher/arguments/regenerate.ts';
+import { defaultView } from '../../src/core/ports/fleet.ts';
+import { createFirstValueCheck } from '../../src/features/proposals/first-values.ts';
+import {
+  isBatchTarget,
+  type RotateArguments,
+  rotateTarget,
+} from '../../src/features/rotation/rotate-target.ts';
+import { regenerateArgument } from '../../src/interfaces/dispatcher/arguments/regenerate.ts';
 import {
   keyArguments,
   pathArgument,
   reasonArgument,
   secretTargets,
-} from '../../src/dispatcher/arguments/schemas.ts';
-import { timeArgument } from '../../src/dispatcher/arguments/time.ts';
-import { defineCommand, type WiredTo } from '../../src/dispatcher/command.ts';
-import { typedCommand } from '../../src/dispatcher/help.ts';
-import { rereadsArgument } from '../../src/dispatcher/plan/mounts.ts';
-import { defaultView } from '../../src/ports/fleet.ts';
-import { createFirstValueCheck } from '../../src/proposals/first-values.ts';
-import { isBatchTarget, type RotateArguments, rotateTarget } from '../../src/rotation/rotate-target.ts';
-import { locationMeanings, rotationLocations } from '../../src/secrets/metadata/locations.ts';
-import { alphabets, valueKinds } from '../../src/secrets/values/generate.ts';
+} from '../../src/interfaces/dispatcher/arguments/schemas.ts';
+import { timeArgument } from '../../src/interfaces/dispatcher/arguments/time.ts';
+import { defineCommand, type WiredTo } from '../../src/interfaces/dispatcher/command.ts';
+import { typedCommand } from '../../src/interfaces/dispatcher/help.ts';
+import { rereadsArgument } from '../../src/interfaces/dispatcher/plan/mounts.ts';
+import { locationMeanings, rotationLocations } from '../../src/keys/metadata/locations.ts';
+import { alphabets, valueKinds } from '../../src/keys/values/generate.ts';
 
 const args = z.object({
   target: secretTargets(),

@@ -1,37 +1,37 @@
 /** `secret set`: lets a user enter a value. */
 
 import { z } from 'zod';
+import { affectedFields } from '../../src/changes/delivery/cards/workloads.ts';
+import { restartModeOf } from '../../src/changes/delivery/plan/choices.ts';
+import { setByHand } from '../../src/changes/operations/set/by-hand.ts';
+import { setAtPrompt, setFromFile } from '../../src/changes/operations/set/from-file.ts';
+import { revocationWarnings } from '../../src/changes/operations/set/issued-values.ts';
+import { planSet, type SetOptions } from '../../src/changes/operations/set/plan.ts';
+import type { SetRequest } from '../../src/changes/operations/set/set.ts';
+import { type SetByHandState, type SetState, setType } from '../../src/changes/operations/set/state.ts';
+import { commandByHand } from '../../src/changes/write/command-by-hand.ts';
+import { describeSubject } from '../../src/changes/write/state.ts';
+import { vaultLockKey } from '../../src/changes/write/vault-lock.ts';
 import type { Call } from '../../src/core/async/call.ts';
 import { type Answer, plainText } from '../../src/core/cards/card.ts';
 import { renderShellCommand } from '../../src/core/cards/shell-command.ts';
 import { ChatelaineError } from '../../src/core/errors.ts';
 import { parseFutureExpiry } from '../../src/core/expiry-date.ts';
-import { affectedFields } from '../../src/delivery/cards/workloads.ts';
-import { restartModeOf } from '../../src/delivery/plan/choices.ts';
-import { expiresArgument } from '../../src/dispatcher/arguments/expiry.ts';
-import { regenerateArgument } from '../../src/dispatcher/arguments/regenerate.ts';
+import type { PlannedWork } from '../../src/engine/operation.ts';
+import { start } from '../../src/engine/start.ts';
+import { approvedValues, createFirstValueCheck } from '../../src/features/proposals/first-values.ts';
+import { expiresArgument } from '../../src/interfaces/dispatcher/arguments/expiry.ts';
+import { regenerateArgument } from '../../src/interfaces/dispatcher/arguments/regenerate.ts';
 import {
   keyArguments,
   pathArgument,
   reasonArgument,
   secretTarget,
-} from '../../src/dispatcher/arguments/schemas.ts';
-import { type CommandContext, defineCommand } from '../../src/dispatcher/command.ts';
-import { rereadsArgument } from '../../src/dispatcher/plan/mounts.ts';
-import type { PlannedWork } from '../../src/engine/operation.ts';
-import { start } from '../../src/engine/start.ts';
-import { setByHand } from '../../src/operations/set/by-hand.ts';
-import { setAtPrompt, setFromFile } from '../../src/operations/set/from-file.ts';
-import { revocationWarnings } from '../../src/operations/set/issued-values.ts';
-import { planSet, type SetOptions } from '../../src/operations/set/plan.ts';
-import type { SetRequest } from '../../src/operations/set/set.ts';
-import { type SetByHandState, type SetState, setType } from '../../src/operations/set/state.ts';
-import { approvedValues, createFirstValueCheck } from '../../src/proposals/first-values.ts';
-import type { ValueSubject } from '../../src/secrets/values/request.ts';
-import { valueLinkCard } from '../../src/secrets/values/request-cards.ts';
-import { commandByHand } from '../../src/secrets/write/command-by-hand.ts';
-import { describeSubject } from '../../src/secrets/write/state.ts';
-import { vaultLockKey } from '../../src/secrets/write/vault-lock.ts';
+} from '../../src/interfaces/dispatcher/arguments/schemas.ts';
+import { type CommandContext, defineCommand } from '../../src/interfaces/dispatcher/command.ts';
+import { rereadsArgument } from '../../src/interfaces/dispatcher/plan/mounts.ts';
+import type { ValueSubject } from '../../src/keys/values/request.ts';
+import { valueLinkCard } from '../../src/keys/values/request-cards.ts';
 
 /** How long the bot waits for the user to write the value with the Vault CLI. */
 const byHandTimeoutMs = 60 * 60_000;

@@ -1,17 +1,17 @@
 /** `secret sync`: delivers the current version in Vault to the cluster. */
 
 import { z } from 'zod';
+import { restartModeOf } from '../../src/changes/delivery/plan/choices.ts';
+import { nameUsersOf } from '../../src/changes/delivery/pods/last-copies.ts';
+import { planSync } from '../../src/changes/operations/sync/plan.ts';
+import { sync as syncOperation } from '../../src/changes/operations/sync/sync.ts';
 import { botCommand } from '../../src/core/cards/bot-command.ts';
-import { restartModeOf } from '../../src/delivery/plan/choices.ts';
-import { nameUsersOf } from '../../src/delivery/pods/last-copies.ts';
-import { regenerateArgument } from '../../src/dispatcher/arguments/regenerate.ts';
-import { secretTarget } from '../../src/dispatcher/arguments/schemas.ts';
-import { type CommandContext, defineCommand } from '../../src/dispatcher/command.ts';
-import { checkLastCopies, nameLastCopies } from '../../src/dispatcher/plan/last-copies.ts';
 import { start } from '../../src/engine/start.ts';
-import { planSync } from '../../src/operations/sync/plan.ts';
-import { sync as syncOperation } from '../../src/operations/sync/sync.ts';
-import { startStaged } from '../../src/rotation/staged/start.ts';
+import { startStaged } from '../../src/features/rotation/staged/start.ts';
+import { regenerateArgument } from '../../src/interfaces/dispatcher/arguments/regenerate.ts';
+import { secretTarget } from '../../src/interfaces/dispatcher/arguments/schemas.ts';
+import { type CommandContext, defineCommand } from '../../src/interfaces/dispatcher/command.ts';
+import { checkLastCopies, nameLastCopies } from '../../src/interfaces/dispatcher/plan/last-copies.ts';
 
 const schema = z.object({
   target: secretTarget(),

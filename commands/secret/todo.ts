@@ -1,23 +1,23 @@
 /** `secret todo`: lists the open work on the secrets that the user can see. */
 
 import { z } from 'zod';
-import { freshnessLines, gapLines } from '../../src/catalog/catalog.ts';
-import { joinCoverage } from '../../src/catalog/read-cache.ts';
 import type { Card, Text } from '../../src/core/cards/card.ts';
+import { staleCacheLines } from '../../src/core/ports/cluster.ts';
 import { count } from '../../src/core/text.ts';
-import { type CommandContext, defineCommand } from '../../src/dispatcher/command.ts';
-import { uncheckedSources } from '../../src/dispatcher/facts/queries.ts';
-import { freezeLines } from '../../src/freeze/status-lines.ts';
-import { markChecksInProgress } from '../../src/overview/checks-in-progress.ts';
-import { readVisibleObjectWork, workSourceOf } from '../../src/overview/open-work.ts';
-import { unsupportedPathLines, unsupportedPathsOf } from '../../src/permissions/unsupported-paths.ts';
-import { staleCacheLines } from '../../src/ports/cluster.ts';
-import { mayWorkOn, nextActions } from '../../src/todo/actions.ts';
-import { workCard, workLines } from '../../src/todo/cards.ts';
-import type { WorkItem } from '../../src/todo/items.ts';
-import { workKinds } from '../../src/todo/kinds.ts';
-import { joinWork, readWork } from '../../src/todo/read.ts';
-import { workFacts } from '../../src/todo/wording.ts';
+import { unsupportedPathLines, unsupportedPathsOf } from '../../src/engine/permissions/unsupported-paths.ts';
+import { freezeLines } from '../../src/features/freeze/status-lines.ts';
+import { markChecksInProgress } from '../../src/features/overview/checks-in-progress.ts';
+import { readVisibleObjectWork, workSourceOf } from '../../src/features/overview/open-work.ts';
+import { mayWorkOn, nextActions } from '../../src/features/todo/actions.ts';
+import { workCard, workLines } from '../../src/features/todo/cards.ts';
+import type { WorkItem } from '../../src/features/todo/items.ts';
+import { workKinds } from '../../src/features/todo/kinds.ts';
+import { joinWork, readWork } from '../../src/features/todo/read.ts';
+import { workFacts } from '../../src/features/todo/wording.ts';
+import { type CommandContext, defineCommand } from '../../src/interfaces/dispatcher/command.ts';
+import { uncheckedSources } from '../../src/interfaces/dispatcher/facts/queries.ts';
+import { freshnessLines, gapLines } from '../../src/keys/catalog/catalog.ts';
+import { joinCoverage } from '../../src/keys/catalog/read-cache.ts';
 import { list } from './list/list.ts';
 import { listSources } from './list/sources.ts';
 

@@ -1,6 +1,22 @@
 /** `secret undo`: rolls back to an earlier version or database login. */
 
 import { z } from 'zod';
+import { findSecretToChange, pathQuestion } from '../../src/changes/choose-path.ts';
+import { credentialWarnings } from '../../src/changes/issuers/cards.ts';
+import { withPlannedVersions } from '../../src/changes/issuers/replaced.ts';
+import { plannedCredential } from '../../src/changes/issuers/state.ts';
+import { restorePreviewCard } from '../../src/changes/operations/restore/cards.ts';
+import {
+  type ChosenRestore,
+  findRestore,
+  undoError,
+} from '../../src/changes/operations/restore/choose-version.ts';
+import { type RestoreState, restoreType } from '../../src/changes/operations/restore/state.ts';
+import { endWaitOfHolder } from '../../src/changes/operations/restore/take-over.ts';
+import { planSet, type SetContext } from '../../src/changes/operations/set/plan.ts';
+import type { SetState } from '../../src/changes/operations/set/state.ts';
+import { restoreCommand } from '../../src/changes/write/command-by-hand.ts';
+import { vaultLock } from '../../src/changes/write/vault-lock.ts';
 import type { Answer } from '../../src/core/cards/card.ts';
 import { say, suggest } from '../../src/core/cards/message.ts';
 import { renderShellCommand } from '../../src/core/cards/shell-command.ts';
@@ -8,35 +24,27 @@ import { ChatelaineError } from '../../src/core/errors.ts';
 import { formatPlainName } from '../../src/core/names/locate.ts';
 import { formatObjectName, type KeyName, type VaultPath } from '../../src/core/names/names.ts';
 import { unusedFlagLines } from '../../src/core/unused-flags.ts';
-import { regenerateArgument } from '../../src/dispatcher/arguments/regenerate.ts';
-import { pathArgument, reasonArgument, secretTarget } from '../../src/dispatcher/arguments/schemas.ts';
+import { requestCancellation } from '../../src/engine/cancellation.ts';
+import type { PlannedWork } from '../../src/engine/operation.ts';
+import { visibleNamespaces } from '../../src/engine/permissions/permissions.ts';
+import { type Secret, singlePath } from '../../src/engine/permissions/visible-secrets.ts';
+import { start } from '../../src/engine/start.ts';
+import { kindFor } from '../../src/features/rotation/kinds/kinds.ts';
+import { startRotation } from '../../src/features/rotation/start-rotation.ts';
+import { regenerateArgument } from '../../src/interfaces/dispatcher/arguments/regenerate.ts';
+import {
+  pathArgument,
+  reasonArgument,
+  secretTarget,
+} from '../../src/interfaces/dispatcher/arguments/schemas.ts';
 import {
   type Command,
   type CommandContext,
   defineCommand,
   type WiredTo,
-} from '../../src/dispatcher/command.ts';
-import { typedCommand } from '../../src/dispatcher/help.ts';
-import { rereadsArgument } from '../../src/dispatcher/plan/mounts.ts';
-import { requestCancellation } from '../../src/engine/cancellation.ts';
-import type { PlannedWork } from '../../src/engine/operation.ts';
-import { start } from '../../src/engine/start.ts';
-import { credentialWarnings } from '../../src/issuers/cards.ts';
-import { withPlannedVersions } from '../../src/issuers/replaced.ts';
-import { plannedCredential } from '../../src/issuers/state.ts';
-import { restorePreviewCard } from '../../src/operations/restore/cards.ts';
-import { type ChosenRestore, findRestore, undoError } from '../../src/operations/restore/choose-version.ts';
-import { type RestoreState, restoreType } from '../../src/operations/restore/state.ts';
-import { endWaitOfHolder } from '../../src/operations/restore/take-over.ts';
-import { planSet, type SetContext } from '../../src/operations/set/plan.ts';
-import type { SetState } from '../../src/operations/set/state.ts';
-import { visibleNamespaces } from '../../src/permissions/permissions.ts';
-import { type Secret, singlePath } from '../../src/permissions/visible-secrets.ts';
-import { kindFor } from '../../src/rotation/kinds/kinds.ts';
-import { startRotation } from '../../src/rotation/start-rotation.ts';
-import { findSecretToChange, pathQuestion } from '../../src/secrets/choose-path.ts';
-import { restoreCommand } from '../../src/secrets/write/command-by-hand.ts';
-import { vaultLock } from '../../src/secrets/write/vault-lock.ts';
+} from '../../src/interfaces/dispatcher/command.ts';
+import { typedCommand } from '../../src/interfaces/dispatcher/help.ts';
+import { rereadsArgument } from '../../src/interfaces/dispatcher/plan/mounts.ts';
 import { byHand } from './set.ts';
 
 const schema = z.object({

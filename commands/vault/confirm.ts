@@ -5,14 +5,18 @@ import { botCommand } from '../../src/core/cards/bot-command.ts';
 import type { Card } from '../../src/core/cards/card.ts';
 import { ChatelaineError } from '../../src/core/errors.ts';
 import { noteSteps, planSettings } from '../../src/core/plan.ts';
-import { type CommandContext, defineCommand } from '../../src/dispatcher/command.ts';
-import { confirmDataCommand, restartLines } from '../../src/incidents/data/cards.ts';
-import { type OpenLoss, readOpenLosses, saveConfirmation } from '../../src/incidents/data/open-losses.ts';
-import { aboutVault } from '../../src/incidents/named-vault.ts';
-import { shownVaultName } from '../../src/ports/fleet.ts';
-import { noteProblem } from '../../src/recovery/confirmation-note.ts';
-import { confirmable } from '../../src/recovery/confirmations.ts';
-import { confirmationTexts } from '../../src/recovery/readiness.ts';
+import { shownVaultName } from '../../src/core/ports/fleet.ts';
+import { confirmDataCommand, restartLines } from '../../src/features/incidents/data/cards.ts';
+import {
+  type OpenLoss,
+  readOpenLosses,
+  saveConfirmation,
+} from '../../src/features/incidents/data/open-losses.ts';
+import { aboutVault } from '../../src/features/incidents/named-vault.ts';
+import { noteProblem } from '../../src/features/recovery/confirmation-note.ts';
+import { confirmable } from '../../src/features/recovery/confirmations.ts';
+import { confirmationTexts } from '../../src/features/recovery/readiness.ts';
+import { type CommandContext, defineCommand } from '../../src/interfaces/dispatcher/command.ts';
 import { type SelectedVault, selectVaults, vaultArgument } from './select-vaults.ts';
 
 const schema = z.object({

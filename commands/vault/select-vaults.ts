@@ -4,11 +4,11 @@ import { z } from 'zod';
 import { botCommand } from '../../src/core/cards/bot-command.ts';
 import type { Card, Text } from '../../src/core/cards/card.ts';
 import { ChatelaineError } from '../../src/core/errors.ts';
+import { isFleetOfOne, otherVaultName, shownVaultName, viewOfMount } from '../../src/core/ports/fleet.ts';
 import { quote } from '../../src/core/sanitize.ts';
 import type { Context, View } from '../../src/engine/operation.ts';
-import { aboutVault } from '../../src/incidents/named-vault.ts';
-import type { Permission } from '../../src/permissions/permissions.ts';
-import { isFleetOfOne, otherVaultName, shownVaultName, viewOfMount } from '../../src/ports/fleet.ts';
+import type { Permission } from '../../src/engine/permissions/permissions.ts';
+import { aboutVault } from '../../src/features/incidents/named-vault.ts';
 
 export function vaultArgument(fallback: string) {
   return z

@@ -3,10 +3,10 @@
 import { z } from 'zod';
 import { ChatelaineError } from '../../src/core/errors.ts';
 import { formatObjectName } from '../../src/core/names/names.ts';
-import { defineCommand } from '../../src/dispatcher/command.ts';
+import { shownVaultName } from '../../src/core/ports/fleet.ts';
 import { start } from '../../src/engine/start.ts';
-import { shownVaultName } from '../../src/ports/fleet.ts';
-import { takeSnapshot } from '../../src/recovery/snapshot/snapshot.ts';
+import { takeSnapshot } from '../../src/features/recovery/snapshot/snapshot.ts';
+import { defineCommand } from '../../src/interfaces/dispatcher/command.ts';
 
 /** Longer than the Job may run (activeDeadlineSeconds), so that the bot sees the Job end. */
 const waitMs = 16 * 60_000;

@@ -1,5 +1,5 @@
 /**
- * Starts the real servers for --real. This is the only playground file that depends on test/servers, which builds and
+ * Starts the real servers for --real. This is the only playground file that depends on test/real/servers, which builds and
  * starts the same servers for the tests. That code is loaded on demand.
  */
 
@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { z } from 'zod';
 
-const builder = fileURLToPath(new URL('../../test/servers/build.ts', import.meta.url));
+const builder = fileURLToPath(new URL('../../test/real/servers/build.ts', import.meta.url));
 /** The programs to build: all except HashiCorp Vault and those that only tests need. */
 const needed = ['kubernetes', 'openbao', 'external-secrets', 'flux', 'cert-manager', 'gitea', 'age'];
 
@@ -26,11 +26,11 @@ export async function startServers(tell: (line: string) => void): Promise<Server
   await build();
   const [servers, { applyManifests }, { startKubelet }, { makeBareRepository }, { makeAgeKey }] =
     await Promise.all([
-      import('../../test/servers/cluster.ts'),
-      import('../../test/servers/manifests.ts'),
-      import('../../test/servers/kubelet.ts'),
-      import('../../test/servers/bare-repository.ts'),
-      import('../../test/servers/sops.ts'),
+      import('../../test/real/servers/cluster.ts'),
+      import('../../test/real/servers/manifests.ts'),
+      import('../../test/real/servers/kubelet.ts'),
+      import('../../test/real/servers/bare-repository.ts'),
+      import('../../test/real/servers/sops.ts'),
     ]);
   await assertGiteaAvailable();
   tell('Starting OpenBao (3 replicas), Kubernetes, External Secrets, Flux, cert-manager and Gitea…');
@@ -56,7 +56,7 @@ export async function startServers(tell: (line: string) => void): Promise<Server
 
 /** Throws if Gitea is unavailable. It is the only server that needs a C compiler. */
 async function assertGiteaAvailable(): Promise<void> {
-  const { whyNot } = await import('../../test/servers/locate.ts');
+  const { whyNot } = await import('../../test/real/servers/locate.ts');
   const reason = await whyNot('gitea');
   if (reason !== false) throw new Error(`${reason}; the playground without --real needs none`);
 }

@@ -2,11 +2,11 @@
 
 import { homedir } from 'node:os';
 import { startTerminal } from '../app.ts';
-import { loadConfiguration } from '../config/load.ts';
 import { untilAborted } from '../core/async/promises.ts';
-import { type CliOptions, readCommandLine } from '../terminal/command-line.ts';
-import { completeNames } from '../terminal/completion/names.ts';
-import { createTerminalSurface } from '../terminal/terminal-surface.ts';
+import { type CliOptions, readCommandLine } from '../interfaces/terminal/command-line.ts';
+import { completeNames } from '../interfaces/terminal/completion/names.ts';
+import { createTerminalSurface } from '../interfaces/terminal/terminal-surface.ts';
+import { loadConfiguration } from '../setup/config/load.ts';
 import type { StartOptions } from './connect/adapters.ts';
 
 /** The shell is blocked meanwhile. */

@@ -6,10 +6,10 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
-import { approveCommand, fetchCommand, parseTicket } from '../access/commands.ts';
 import { renderShellCommand, type ShellCommand, type VaultProduct } from '../core/cards/shell-command.ts';
 import { ChatelaineError } from '../core/errors.ts';
-import { exitCodes } from '../terminal/result.ts';
+import { approveCommand, fetchCommand, parseTicket } from '../features/access/commands.ts';
+import { exitCodes } from '../interfaces/terminal/result.ts';
 
 /** Returns the Vault command for the arguments, or undefined if they are invalid. */
 export function readLeaseArguments([action, ...words]: readonly string[]): ShellCommand | undefined {

@@ -1,12 +1,12 @@
 /** Connects `chatelaine migrate` to the cluster and the Git host. */
 
 import { randomUUID } from 'node:crypto';
-import type { LoadedConfiguration } from '../config/load.ts';
 import { ChatelaineError, isKnownError } from '../core/errors.ts';
 import { RecordStore } from '../engine/records/records.ts';
 import type { SigningKeys } from '../engine/records/signature.ts';
-import { migrate } from '../migration/migrate.ts';
-import { assertBotKey, runInBotPod, wrongKey } from '../migration/signing-key.ts';
+import type { LoadedConfiguration } from '../setup/config/load.ts';
+import { migrate } from '../setup/migration/migrate.ts';
+import { assertBotKey, runInBotPod, wrongKey } from '../setup/migration/signing-key.ts';
 import { createProposalServices, openGit, openKubernetes, type StartOptions } from './connect/adapters.ts';
 import { recordChecks } from './doctor/record-checks.ts';
 import { readSigningKeys } from './signing-keys.ts';

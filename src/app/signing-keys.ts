@@ -1,15 +1,15 @@
 /** Reads the keys with which this process signs and verifies records. */
 
 import { randomUUID } from 'node:crypto';
-import type { LoadedConfiguration } from '../config/load.ts';
-import type { SecretSource } from '../config/schema/fields.ts';
 import type { Clock } from '../core/clock.ts';
 import { ChatelaineError } from '../core/errors.ts';
 import { refuseWriteInDryRun } from '../core/plan.ts';
+import type { Leases } from '../core/ports/leases.ts';
 import { memoryLeases } from '../engine/records/memory-leases.ts';
 import { RecordStore } from '../engine/records/records.ts';
 import { type Signer, type SigningKeys, signers } from '../engine/records/signature.ts';
-import type { Leases } from '../ports/leases.ts';
+import type { LoadedConfiguration } from '../setup/config/load.ts';
+import type { SecretSource } from '../setup/config/schema/fields.ts';
 import type { StartOptions } from './connect/adapters.ts';
 
 /** Keys must be long enough not to be guessed. `openssl rand -hex 32` gives 64 characters. */

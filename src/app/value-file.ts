@@ -2,10 +2,10 @@
 
 import { createReadStream } from 'node:fs';
 import { addAbortSignal, type Readable } from 'node:stream';
+import { type FileNote, type FileValue, valueFileError } from '../changes/operations/set/from-file.ts';
 import type { Call } from '../core/async/call.ts';
 import { SecretValue } from '../core/secret-value.ts';
-import { type FileNote, type FileValue, valueFileError } from '../operations/set/from-file.ts';
-import { decodeValue, findValueProblem, maxValueBytes, notTextProblem } from '../secrets/values/entered.ts';
+import { decodeValue, findValueProblem, maxValueBytes, notTextProblem } from '../keys/values/entered.ts';
 
 export async function readValueFile(
   file: string,

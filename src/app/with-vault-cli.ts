@@ -6,9 +6,9 @@
 import type { Answer, Card } from '../core/cards/card.ts';
 import { hasVaultCommand, type KnownProduct, renderShellCommandsInCard } from '../core/cards/commands.ts';
 import { vaultHint } from '../core/cards/shell-command.ts';
-import type { Dispatcher } from '../dispatcher/dispatcher-interface.ts';
-import { aboutVault } from '../incidents/named-vault.ts';
-import type { OperationSurface } from '../ports/surface.ts';
+import type { OperationSurface } from '../core/ports/surface.ts';
+import { aboutVault } from '../features/incidents/named-vault.ts';
+import type { Dispatcher } from '../interfaces/dispatcher/dispatcher-interface.ts';
 
 function adaptCard(product: KnownProduct, { vault, ...card }: Card): Card {
   if (vault === undefined) return renderShellCommandsInCard(card, product);

@@ -1,8 +1,8 @@
 /** Runs an operation as part of another, with its state stored in the parent's journal. */
 
 import type { z } from 'zod';
-import type { Touched } from '../permissions/freeze-scope.ts';
 import type { Operation, StepContext } from './operation.ts';
+import type { Touched } from './permissions/freeze-scope.ts';
 
 /** Selects part of an operation's state. */
 interface StatePart<Whole, Part> {

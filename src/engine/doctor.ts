@@ -1,8 +1,8 @@
 /** The doctor check for stored records that the bot can't use. */
 
 import { isKnownError } from '../core/errors.ts';
-import { type DoctorCheck, type Finding, findingsFor, listSome } from '../ports/doctor.ts';
-import type { Lease } from '../ports/leases.ts';
+import { type DoctorCheck, type Finding, findingsFor, listSome } from '../core/ports/doctor.ts';
+import type { Lease } from '../core/ports/leases.ts';
 import { journals } from './journal/entry.ts';
 import { type Operation, whyNotResumable } from './operation.ts';
 import type { RecordKind, RecordStore } from './records/records.ts';

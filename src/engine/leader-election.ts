@@ -4,7 +4,7 @@ import { type Call, within } from '../core/async/call.ts';
 import type { Clock } from '../core/clock.ts';
 import { describeUnknown, isKnownError } from '../core/errors.ts';
 import type { Log } from '../core/log.ts';
-import type { Lease, Leases, NewLease } from '../ports/leases.ts';
+import type { Lease, Leases, NewLease } from '../core/ports/leases.ts';
 
 export interface LeadershipOptions {
   readonly leases: Leases;

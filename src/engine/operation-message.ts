@@ -9,7 +9,7 @@ import type { Clock } from '../core/clock.ts';
 import { describeUnknown, isKnownError } from '../core/errors.ts';
 import type { Log, LogFields } from '../core/log.ts';
 import type { Actor } from '../core/names/names.ts';
-import type { CardChange, OperationSurface } from '../ports/surface.ts';
+import type { CardChange, OperationSurface } from '../core/ports/surface.ts';
 import type { JournalEntry } from './journal/entry.ts';
 import type { Journal } from './journal/journal.ts';
 

@@ -6,7 +6,7 @@ import { type Card, textWithCommands } from '../core/cards/card.ts';
 import { say, suggest } from '../core/cards/message.ts';
 import { fromStoredCard, type StoredCard, toStoredCard } from '../core/cards/stored-card.ts';
 import { adviceOf, ChatelaineError, describeUnknown, isKnownError, isTransient } from '../core/errors.ts';
-import type { StoredRequest } from '../ports/surface.ts';
+import type { StoredRequest } from '../core/ports/surface.ts';
 import { type JournalEntry, journalName, readJournalState } from './journal/entry.ts';
 import { Journal, type JournalOptions } from './journal/journal.ts';
 import { acquireLocks } from './locks.ts';

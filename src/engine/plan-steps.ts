@@ -2,8 +2,8 @@
 
 import { locate } from '../core/names/locate.ts';
 import type { PlanStep } from '../core/plan.ts';
-import { shownVaultName } from '../ports/fleet.ts';
-import { clusterKind } from '../ports/other-holders.ts';
+import { shownVaultName } from '../core/ports/fleet.ts';
+import { clusterKind } from '../core/ports/other-holders.ts';
 import type { View } from './operation.ts';
 
 export type StepObject = Pick<PlanStep, 'kind' | 'name' | 'cluster' | 'isHidden'>;

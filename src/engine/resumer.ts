@@ -3,7 +3,7 @@
 import type { Call } from '../core/async/call.ts';
 import { describeUnknown, isKnownError } from '../core/errors.ts';
 import type { Log } from '../core/log.ts';
-import type { Lease } from '../ports/leases.ts';
+import type { Lease } from '../core/ports/leases.ts';
 import { type JournalEntry, journalName, journals, phaseOf } from './journal/entry.ts';
 import { Journal, type JournalOptions } from './journal/journal.ts';
 import { lockRole } from './locks.ts';

@@ -7,9 +7,8 @@ import { waitUntil } from '../core/async/poll.ts';
 import type { Card } from '../core/cards/card.ts';
 import { internalError } from '../core/cards/error-card.ts';
 import { ChatelaineError, describeUnknown, isKnownError } from '../core/errors.ts';
+import type { ViewName } from '../core/ports/fleet.ts';
 import { describeDuration } from '../core/time.ts';
-import type { Touched } from '../permissions/freeze-scope.ts';
-import type { ViewName } from '../ports/fleet.ts';
 import { cancellationId } from './cancellation.ts';
 import { copyState } from './journal/copy-state.ts';
 import { type JournalEntry, readJournalState } from './journal/entry.ts';
@@ -29,6 +28,7 @@ import {
   type StepContext,
   type View,
 } from './operation.ts';
+import type { Touched } from './permissions/freeze-scope.ts';
 import { toStored } from './records/stored-names.ts';
 import { hasUnknownFields, keepUnknownFields, parseStored } from './records/unknown-fields.ts';
 import { RunMessage, type RunMessageOptions } from './run-message.ts';

@@ -6,7 +6,7 @@ import { type Call, within } from '../core/async/call.ts';
 import { waitUntil } from '../core/async/poll.ts';
 import type { Clock } from '../core/clock.ts';
 import { isKnownError } from '../core/errors.ts';
-import type { Lease, Leases, NewLease, ShortLock } from '../ports/leases.ts';
+import type { Lease, Leases, NewLease, ShortLock } from '../core/ports/leases.ts';
 
 /** The holder's requests are aborted this long after it asked for the lock. */
 const holdMs = 10_000;

@@ -2,7 +2,7 @@
 
 import type { z } from 'zod';
 import type { Card } from '../core/cards/card.ts';
-import type { MessageRef } from '../ports/surface.ts';
+import type { MessageRef } from '../core/ports/surface.ts';
 import type {
   Lock,
   Operations,

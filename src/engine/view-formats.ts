@@ -1,6 +1,6 @@
 /** The format versions of stored records that can name a cluster and Vault mount, such as journals and proposals. */
 
-import type { ViewName } from '../ports/fleet.ts';
+import type { ViewName } from '../core/ports/fleet.ts';
 
 /**
  * A record that names a cluster or mount (`view`) is written in format 2, which older releases refuse to read. They

@@ -8,9 +8,6 @@ import { targetCommandsInCard } from '../core/cards/commands.ts';
 import { amendError, ChatelaineError } from '../core/errors.ts';
 import { locate, locateName, noFocus, qualifiedNamespace } from '../core/names/locate.ts';
 import type { Actor, ClusterName } from '../core/names/names.ts';
-import { plural } from '../core/text.ts';
-import type { Touched } from '../permissions/freeze-scope.ts';
-import { type Permission, visibleNamespaces } from '../permissions/permissions.ts';
 import {
   defaultView,
   type FleetLayout,
@@ -18,8 +15,11 @@ import {
   shownVaultName,
   type ViewName,
   viewOfMount,
-} from '../ports/fleet.ts';
+} from '../core/ports/fleet.ts';
+import { plural } from '../core/text.ts';
 import type { Fleet, View } from './operation.ts';
+import type { Touched } from './permissions/freeze-scope.ts';
+import { type Permission, visibleNamespaces } from './permissions/permissions.ts';
 
 /**
  * Returns the clients and permissions for the view that a record names, or the default ones if it names none. Throws

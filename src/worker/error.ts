@@ -1,6 +1,6 @@
 /** The error that ends an action of the worker. It has only a code, so it can't carry a value or a server's text. */
 
-import type { ReportedFailure } from '../ports/worker-job.ts';
+import type { ReportedFailure } from '../core/ports/worker-job.ts';
 
 export class WorkerError extends Error {
   override readonly name = 'WorkerError';

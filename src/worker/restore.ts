@@ -1,8 +1,8 @@
 /** Writes an earlier version of a secret as its new version. The value goes back into the same path, and nowhere else. */
 
 import type { VaultMount } from '../core/names/names.ts';
-import type { RestoreRequest } from '../ports/worker.ts';
-import type { ReportedFailure } from '../ports/worker-job.ts';
+import type { RestoreRequest } from '../core/ports/worker.ts';
+import type { ReportedFailure } from '../core/ports/worker-job.ts';
 import { type VaultAccess, withVaultSession } from './vault-session.ts';
 import { readVersion, writeVersion } from './versions.ts';
 

@@ -3,8 +3,8 @@
 import { z } from 'zod';
 import { type Clock, systemClock } from '../core/clock.ts';
 import { VaultMount, VaultPath } from '../core/names/names.ts';
-import { describeWorkerFailure } from '../ports/worker.ts';
-import { workerExitCodes } from '../ports/worker-job.ts';
+import { describeWorkerFailure } from '../core/ports/worker.ts';
+import { workerExitCodes } from '../core/ports/worker-job.ts';
 import { runIssuerAction } from './actions/run.ts';
 import { restoreVersion } from './restore.ts';
 import {

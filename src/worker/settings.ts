@@ -2,9 +2,9 @@
 
 import { readFileSync } from 'node:fs';
 import { z } from 'zod';
-import type { HttpProxy } from '../clients/proxy.ts';
-import { withoutVaultUiPath } from '../config/problems/pasted-values.ts';
-import type { ReportedFailure } from '../ports/worker-job.ts';
+import type { HttpProxy } from '../adapters/clients/proxy.ts';
+import { withoutVaultUiPath } from '../core/pasted-values.ts';
+import type { ReportedFailure } from '../core/ports/worker-job.ts';
 import type { VaultAccess } from './vault-session.ts';
 
 export type WorkerEnvironment = Readonly<Record<string, string | undefined>>;

@@ -1,13 +1,13 @@
 /** Logs in to Vault for the duration of one action of the worker. */
 
-import { Transport } from '../clients/http.ts';
-import type { HttpProxy } from '../clients/proxy.ts';
-import { logIn, type VaultAuth } from '../clients/vault/auth.ts';
-import { openClient, type VaultConnection } from '../clients/vault/request.ts';
+import { Transport } from '../adapters/clients/http.ts';
+import type { HttpProxy } from '../adapters/clients/proxy.ts';
+import { logIn, type VaultAuth } from '../adapters/clients/vault/auth.ts';
+import { openClient, type VaultConnection } from '../adapters/clients/vault/request.ts';
 import { type Clock, systemClock } from '../core/clock.ts';
 import { type ErrorCode, isKnownError } from '../core/errors.ts';
+import type { ReportedFailure } from '../core/ports/worker-job.ts';
 import { trimEndSlashes } from '../core/text.ts';
-import type { ReportedFailure } from '../ports/worker-job.ts';
 import { WorkerError } from './error.ts';
 
 export interface VaultAccess {

@@ -2,10 +2,10 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
-import type { HttpResponse } from '../clients/http.ts';
-import { parseResponse, type RequestInfo } from '../clients/vault/errors.ts';
-import { apiPath, policyPath, sendRequest } from '../clients/vault/request.ts';
-import { ErrorBody, WriteResult } from '../clients/vault/schemas.ts';
+import type { HttpResponse } from '../adapters/clients/http.ts';
+import { parseResponse, type RequestInfo } from '../adapters/clients/vault/errors.ts';
+import { apiPath, policyPath, sendRequest } from '../adapters/clients/vault/request.ts';
+import { ErrorBody, WriteResult } from '../adapters/clients/vault/schemas.ts';
 import { isKnownError } from '../core/errors.ts';
 import type { VaultMount, VaultPath } from '../core/names/names.ts';
 import { SecretValue } from '../core/secret-value.ts';

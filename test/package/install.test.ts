@@ -11,7 +11,7 @@ import { homelabFiles } from '../../playground/git-host/seed.ts';
 import { people } from '../../playground/slack/seed.ts';
 import { startWorld } from '../../playground/world.ts';
 import { version } from '../../src/version.ts';
-import { openLaptop } from '../init/run-init.ts';
+import { openLaptop } from '../unit/setup/init/run-init.ts';
 
 const root = join(import.meta.dirname, '../..');
 let folder = '';

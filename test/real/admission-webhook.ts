@@ -5,9 +5,9 @@ import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
 import { onTestFinished } from 'vitest';
-import { makeCertificate } from '../clients/vault/make-certificate.ts';
-import type { RealCluster } from '../servers/cluster.ts';
-import { until } from '../servers/until.ts';
+import { makeCertificate } from '../unit/adapters/clients/vault/make-certificate.ts';
+import type { RealCluster } from './servers/cluster.ts';
+import { until } from './servers/until.ts';
 
 interface Webhook {
   readonly type: 'Validating' | 'Mutating';

@@ -1,8 +1,4 @@
 import { beforeAll, describe, expect, test } from 'vitest';
-import type { Api, PatchType } from '../servers/api.ts';
-import { bot } from '../servers/cluster.ts';
-import { applyManifests } from '../servers/manifests.ts';
-import { until } from '../servers/until.ts';
 import {
   externalSecret,
   frozen,
@@ -13,6 +9,10 @@ import {
   stores,
   workloads,
 } from './kubernetes-world.ts';
+import type { Api, PatchType } from './servers/api.ts';
+import { bot } from './servers/cluster.ts';
+import { applyManifests } from './servers/manifests.ts';
+import { until } from './servers/until.ts';
 import { policyInForce } from './support.ts';
 import { useClusterWith } from './use-cluster-with.ts';
 

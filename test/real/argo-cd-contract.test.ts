@@ -1,10 +1,10 @@
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { afterAll, beforeAll, beforeEach } from 'vitest';
-import { type ArgoCdServer, runArgoCdContract } from '../contract/argo-cd/run-contract.ts';
-import { makeBareRepository } from '../servers/bare-repository.ts';
-import { type RealCluster, startCluster } from '../servers/cluster.ts';
-import { whyNot } from '../servers/locate.ts';
+import { type ArgoCdServer, runArgoCdContract } from '../scenarios/contract/argo-cd/run-contract.ts';
+import { makeBareRepository } from './servers/bare-repository.ts';
+import { type RealCluster, startCluster } from './servers/cluster.ts';
+import { whyNot } from './servers/locate.ts';
 
 const missing = await whyNot('argo-cd');
 let cluster: RealCluster;

@@ -1,6 +1,6 @@
 /** The servers for tests in which the real Argo CD deploys a repository in Gitea. The cluster runs no Flux. */
 
-import { whyNot } from '../servers/locate.ts';
+import { whyNot } from './servers/locate.ts';
 
 /** The servers that a proposal needs under Argo CD. */
 export const argoCdServers = { argoCd: true, gitea: true } as const;

@@ -2,15 +2,6 @@
 
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { people } from '../../playground/slack/seed.ts';
-import type { Api } from '../servers/api.ts';
-import {
-  type ArgoApplication,
-  applicationManifest,
-  createApplication,
-  openApplication,
-} from '../servers/argo-cd-application.ts';
-import { bot, type ClusterWith, startCluster } from '../servers/cluster.ts';
-import { startKubelet } from '../servers/kubelet.ts';
 import { type Bundle, buildBundle } from '../support/bundle.ts';
 import { whyNotArgoCd } from './argo-cd-world.ts';
 import { type BotSite, keepReplicas } from './bot-world.ts';
@@ -24,6 +15,15 @@ import {
   startGitopsSite,
 } from './gitops-world.ts';
 import { noteValues } from './note-values.ts';
+import type { Api } from './servers/api.ts';
+import {
+  type ArgoApplication,
+  applicationManifest,
+  createApplication,
+  openApplication,
+} from './servers/argo-cd-application.ts';
+import { bot, type ClusterWith, startCluster } from './servers/cluster.ts';
+import { startKubelet } from './servers/kubelet.ts';
 import { policyInForce, type VaultCall, vaultCall, writeBotFiles } from './support.ts';
 import { approveAndMerge } from './through-review.ts';
 

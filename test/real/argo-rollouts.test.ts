@@ -1,14 +1,14 @@
 /** The bot's access to Argo Rollouts on the real API server. No Rollouts controller runs, so the tests play its part. */
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { connectKubernetes, type KubernetesAdapter } from '../../src/adapters/connect.ts';
 import { silentLog } from '../../src/core/log.ts';
-import { connectKubernetes, type KubernetesAdapter } from '../../src/integrations/connect.ts';
-import { call, name } from '../integrations/cluster.ts';
-import { identity } from '../integrations/manifests.ts';
-import type { Api } from '../servers/api.ts';
-import { bot } from '../servers/cluster.ts';
-import { applyCrds } from '../servers/manifests.ts';
-import { until } from '../servers/until.ts';
+import { call, name } from '../unit/adapters/cluster.ts';
+import { identity } from '../unit/adapters/manifests.ts';
+import type { Api } from './servers/api.ts';
+import { bot } from './servers/cluster.ts';
+import { applyCrds } from './servers/manifests.ts';
+import { until } from './servers/until.ts';
 import { policyInForce, useCluster, writeBotFiles } from './support.ts';
 
 const rollouts = '/apis/argoproj.io/v1alpha1/namespaces/default/rollouts';
@@ -16,7 +16,7 @@ const web = { kind: 'Rollout', ...name('default/web') } as const;
 const podSpec = { containers: [{ name: 'app', image: 'app:1', envFrom: [{ secretRef: { name: 'web' } }] }] };
 
 const cluster = useCluster(async ({ adminApi }) => {
-  await applyCrds(adminApi, join(import.meta.dirname, '../servers/crds/rollouts.yaml'));
+  await applyCrds(adminApi, join(import.meta.dirname, 'servers/crds/rollouts.yaml'));
   await adminApi.need('POST', rollouts, {
     apiVersion: 'argoproj.io/v1alpha1',
     kind: 'Rollout',

@@ -2,13 +2,13 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { freePort } from '../../playground/free-port.ts';
-import { connectVault } from '../../src/clients/vault/connect.ts';
+import { connectVault } from '../../src/adapters/clients/vault/connect.ts';
 import { silentLog } from '../../src/core/log.ts';
 import { VaultMount } from '../../src/core/names/names.ts';
-import { programPath } from '../servers/locate.ts';
-import { openProcesses, type Processes } from '../servers/processes.ts';
-import { until } from '../servers/until.ts';
-import { healthOf, startHashicorpVault, startVault, type Vault } from '../servers/vault.ts';
+import { programPath } from './servers/locate.ts';
+import { openProcesses, type Processes } from './servers/processes.ts';
+import { until } from './servers/until.ts';
+import { healthOf, startHashicorpVault, startVault, type Vault } from './servers/vault.ts';
 import { vaultCall } from './support.ts';
 
 /* Tests the status of a Vault that is auto-unsealed by another Vault's transit engine. */

@@ -6,13 +6,13 @@ import { freePort } from '../../playground/free-port.ts';
 import type { StandInOptions } from '../../playground/http-stand-in.ts';
 import { app, people } from '../../playground/slack/seed.ts';
 import { type SlackStandIn, startSlack } from '../../playground/slack/stand-in.ts';
-import { makeCertificate } from '../clients/vault/make-certificate.ts';
-import { bot, type RealCluster } from '../servers/cluster.ts';
-import type { Replica } from '../servers/raft-vault.ts';
-import { type Proxy, startProxy } from '../servers/record-proxy.ts';
-import { until } from '../servers/until.ts';
 import type { Bundle } from '../support/bundle.ts';
 import { type BotProcess, startBotProcess } from '../support/start-bot.ts';
+import { makeCertificate } from '../unit/adapters/clients/vault/make-certificate.ts';
+import { bot, type RealCluster } from './servers/cluster.ts';
+import type { Replica } from './servers/raft-vault.ts';
+import { type Proxy, startProxy } from './servers/record-proxy.ts';
+import { until } from './servers/until.ts';
 import { type BotFiles, vaultCall } from './support.ts';
 
 /**

@@ -1,14 +1,14 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { connectGit } from '../../src/clients/git/connect.ts';
+import { connectGit } from '../../src/adapters/clients/git/connect.ts';
 import { systemClock } from '../../src/core/clock.ts';
 import { BranchName, RepositoryName } from '../../src/core/names/git.ts';
-import { gitPermissions } from '../../src/ports/git-permissions.ts';
-import { git } from '../servers/bare-repository.ts';
-import { type ForgeAccount, type Gitea, startGitea, withToken } from '../servers/gitea.ts';
-import { whyNot } from '../servers/locate.ts';
-import { openProcesses, type Processes } from '../servers/processes.ts';
-import { until } from '../servers/until.ts';
+import { gitPermissions } from '../../src/core/ports/git-permissions.ts';
+import { git } from './servers/bare-repository.ts';
+import { type ForgeAccount, type Gitea, startGitea, withToken } from './servers/gitea.ts';
+import { whyNot } from './servers/locate.ts';
+import { openProcesses, type Processes } from './servers/processes.ts';
+import { until } from './servers/until.ts';
 
 const missing = await whyNot('gitea');
 const call = { signal: new AbortController().signal, requestId: 'r-protection' };

@@ -1,8 +1,8 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { FormData, fetch } from 'undici';
-import type { RealCluster } from '../servers/cluster.ts';
-import { programPath } from '../servers/locate.ts';
+import type { RealCluster } from './servers/cluster.ts';
+import { programPath } from './servers/locate.ts';
 
 const run = promisify(execFile);
 

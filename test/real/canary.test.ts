@@ -6,15 +6,15 @@ import { type GitHostStandIn, startGitHost } from '../../playground/git-host/sta
 import type { Received } from '../../playground/http-stand-in.ts';
 import { channels, people } from '../../playground/slack/seed.ts';
 import { stateOf } from '../../playground/text-client.ts';
-import { permissionNames } from '../../src/permissions/permissions.ts';
-import { findLeaks, type Place } from '../bot/find-leaks.ts';
-import { bot } from '../servers/cluster.ts';
-import { startKubelet } from '../servers/kubelet.ts';
-import { until } from '../servers/until.ts';
+import { permissionNames } from '../../src/engine/permissions/permissions.ts';
+import { findLeaks, type Place } from '../scenarios/bot/find-leaks.ts';
 import { type Bundle, buildBundle } from '../support/bundle.ts';
 import type { BotProcess } from '../support/start-bot.ts';
 import { addApp, appSynced, type BotSite, startSite } from './bot-world.ts';
 import { everywhere, ownTokens, type Seen, secretValues, versionOf } from './look-everywhere.ts';
+import { bot } from './servers/cluster.ts';
+import { startKubelet } from './servers/kubelet.ts';
+import { until } from './servers/until.ts';
 import {
   type BotFiles,
   policyInForce,

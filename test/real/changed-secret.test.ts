@@ -2,12 +2,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import type { Received } from '../../playground/http-stand-in.ts';
 import { people } from '../../playground/slack/seed.ts';
-import { findLeaks, type Place } from '../bot/find-leaks.ts';
-import { bot, startCluster } from '../servers/cluster.ts';
-import { readyOf } from '../servers/flux-folder.ts';
-import { whyNot } from '../servers/locate.ts';
-import { type AgeKey, encrypt } from '../servers/sops.ts';
-import { until } from '../servers/until.ts';
+import { findLeaks, type Place } from '../scenarios/bot/find-leaks.ts';
 import { type Bundle, buildBundle } from '../support/bundle.ts';
 import { type BotSite, keepReplicas } from './bot-world.ts';
 import { bringByHand, bringByPage, pageLinkIn } from './bring-value.ts';
@@ -28,6 +23,11 @@ import {
 import { everywhere } from './look-everywhere.ts';
 import { type NotedValues, noteValues } from './note-values.ts';
 import { commandsIn, type PersonWithSops, startNewUser } from './person-with-sops.ts';
+import { bot, startCluster } from './servers/cluster.ts';
+import { readyOf } from './servers/flux-folder.ts';
+import { whyNot } from './servers/locate.ts';
+import { type AgeKey, encrypt } from './servers/sops.ts';
+import { until } from './servers/until.ts';
 import { policyInForce, vaultCall, writeBotFiles } from './support.ts';
 import { approveAndMerge, expectStory, throughReview } from './through-review.ts';
 

@@ -3,14 +3,14 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { parse, parseAllDocuments } from 'yaml';
-import { allChecks } from '../../src/config/checks.ts';
-import { issuerEntriesIn } from '../../src/config/issuers.ts';
-import { readConfiguration } from '../../src/config/load.ts';
-import { chartDefaults, completeConfiguration } from '../../src/init/configuration.ts';
-import { helmValuesPath } from '../../src/init/site/helm.ts';
-import { findInstallations } from '../../src/init/site/installations.ts';
-import { maxChecks } from '../../src/ports/login-job.ts';
-import { chart, renderChart, sampleValues } from '../servers/chart.ts';
+import { maxChecks } from '../../src/core/ports/login-job.ts';
+import { allChecks } from '../../src/setup/config/checks.ts';
+import { issuerEntriesIn } from '../../src/setup/config/issuers.ts';
+import { readConfiguration } from '../../src/setup/config/load.ts';
+import { chartDefaults, completeConfiguration } from '../../src/setup/init/configuration.ts';
+import { helmValuesPath } from '../../src/setup/init/site/helm.ts';
+import { findInstallations } from '../../src/setup/init/site/installations.ts';
+import { chart, renderChart, sampleValues } from './servers/chart.ts';
 
 const check = {
   path: 'git/gitea',

@@ -2,23 +2,23 @@ import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { parse, parseAllDocuments } from 'yaml';
-import { Transport } from '../../src/clients/http.ts';
-import { buildJob } from '../../src/integrations/jobs/copy.ts';
-import { type Api, openApi } from '../servers/api.ts';
-import { chart, type Release, renderChart, runHelm, sampleValues } from '../servers/chart.ts';
-import { type ControlPlane, startControlPlane } from '../servers/control-plane.ts';
-import { crdFile } from '../servers/crds.ts';
-import { filesOf } from '../servers/locate.ts';
+import { Transport } from '../../src/adapters/clients/http.ts';
+import { buildJob } from '../../src/adapters/jobs/copy.ts';
+import { startConnectProxy } from '../support/connect-proxy.ts';
+import { type Api, openApi } from './servers/api.ts';
+import { chart, type Release, renderChart, runHelm, sampleValues } from './servers/chart.ts';
+import { type ControlPlane, startControlPlane } from './servers/control-plane.ts';
+import { crdFile } from './servers/crds.ts';
+import { filesOf } from './servers/locate.ts';
 import {
   applyCrds,
   applyManifests,
   type Manifest,
   parseManifests,
   readManifests,
-} from '../servers/manifests.ts';
-import { openProcesses, type Processes } from '../servers/processes.ts';
-import { until } from '../servers/until.ts';
-import { startConnectProxy } from '../support/connect-proxy.ts';
+} from './servers/manifests.ts';
+import { openProcesses, type Processes } from './servers/processes.ts';
+import { until } from './servers/until.ts';
 
 const manifests = join(chart, '..');
 const header = `# The chart with the values of flux/app/helmrelease.yaml, for the tests and for clusters without Helm. Not to be edited:

@@ -1,6 +1,6 @@
 import { stringify } from 'yaml';
-import type { Changes } from '../servers/bare-repository.ts';
-import { type AgeKey, encrypt } from '../servers/sops.ts';
+import type { Changes } from './servers/bare-repository.ts';
+import { type AgeKey, encrypt } from './servers/sops.ts';
 
 /* Cluster repositories in common homelab layouts. In each, sonarr reads a secret from Vault. */
 

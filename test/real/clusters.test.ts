@@ -3,13 +3,13 @@
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import type { Received } from '../../playground/http-stand-in.ts';
 import { people } from '../../playground/slack/seed.ts';
-import { ask } from '../bot/ask.ts';
-import type { RealCluster } from '../servers/cluster.ts';
-import { startKubelet } from '../servers/kubelet.ts';
-import { type Proxy, startProxy } from '../servers/record-proxy.ts';
-import { until } from '../servers/until.ts';
+import { ask } from '../scenarios/bot/ask.ts';
 import { buildBundle } from '../support/bundle.ts';
 import { addApp, addReader, type BotSite, keepReplicas, startSite, valuesOf } from './bot-world.ts';
+import type { RealCluster } from './servers/cluster.ts';
+import { startKubelet } from './servers/kubelet.ts';
+import { type Proxy, startProxy } from './servers/record-proxy.ts';
+import { until } from './servers/until.ts';
 import { otherClusterLogin, sharedStore, useTwoClusters } from './two-clusters.ts';
 
 const clusters = useTwoClusters();

@@ -14,7 +14,7 @@ export interface CommandCase {
 
 const rehearsal = 'test/real/rehearsal-layouts.test.ts';
 
-const tutorial = 'test/pods/tutorial/tutorial.test.ts';
+const tutorial = 'test/real/pods/tutorial/tutorial.test.ts';
 
 const noNode = /does not have a host assigned/;
 
@@ -163,7 +163,7 @@ export const commandCases: Readonly<Record<string, CommandCase>> = {
   'bao kv rollback -mount=${} -version=${} ${}': { fill: [['kv', '1', 'media/app']] },
   'bao kv metadata delete -mount=${} ${}': { fill: [['kv', 'media/app']] },
   '(IFS= read -rs V && printf %s "$V" | bao kv ${} ${}=-)': { runBy: 'test/real/new-secret.test.ts' },
-  '(${} && bao kv ${} -cas=${} -mount=${} ${} ${})': { runBy: 'test/pods/first-values.ts' },
+  '(${} && bao kv ${} -cas=${} -mount=${} ${} ${})': { runBy: 'test/real/pods/first-values.ts' },
   '(${} && ${} | bao kv patch -method=patch ${} -)': { runBy: 'test/real/nested-keys.test.ts' },
   '(${} && bao kv ${} ${})': { runBy: 'test/real/new-secret.test.ts' },
 

@@ -1,10 +1,10 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { beforeAll } from 'vitest';
-import { runCertificateContract } from '../contract/cert-manager/run-contract.ts';
-import { runSyncContract, type SyncServer } from '../contract/external-secrets/run-contract.ts';
-import { type FluxServer, runFluxContract } from '../contract/flux/run-contract.ts';
-import { type BareRepository, makeBareRepository } from '../servers/bare-repository.ts';
+import { runCertificateContract } from '../scenarios/contract/cert-manager/run-contract.ts';
+import { runSyncContract, type SyncServer } from '../scenarios/contract/external-secrets/run-contract.ts';
+import { type FluxServer, runFluxContract } from '../scenarios/contract/flux/run-contract.ts';
+import { type BareRepository, makeBareRepository } from './servers/bare-repository.ts';
 import { vaultCall } from './support.ts';
 import { useClusterWith } from './use-cluster-with.ts';
 

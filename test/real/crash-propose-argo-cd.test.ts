@@ -1,7 +1,7 @@
-import { createApplication } from '../servers/argo-cd-application.ts';
 import { argoCdServers, whyNotArgoCd } from './argo-cd-world.ts';
 import { appsFolder, hostRepository } from './gitops-world.ts';
 import { testProposalCrashes } from './proposal-crashes.ts';
+import { createApplication } from './servers/argo-cd-application.ts';
 
 testProposalCrashes({
   missing: await whyNotArgoCd(),

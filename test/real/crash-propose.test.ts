@@ -1,6 +1,6 @@
-import { whyNot } from '../servers/locate.ts';
 import { appsFolder, type GitopsCluster, gitopsServers, seedHomelab } from './gitops-world.ts';
 import { testProposalCrashes } from './proposal-crashes.ts';
+import { whyNot } from './servers/locate.ts';
 
 const configMap = `apiVersion: v1
 kind: ConfigMap
@@ -33,7 +33,7 @@ async function deploy({ adminApi, flux }: GitopsCluster, app: string): Promise<(
 testProposalCrashes({
   missing: await whyNot('gitea'),
   servers: gitopsServers,
-  // A new secret has most of the effects. test/crash/propose covers every call of the other proposals on mocks.
+  // A new secret has most of the effects. test/scenarios/crash/propose covers every call of the other proposals on mocks.
   samples: ({ scenario, isAway }) => scenario === 'live' && isAway !== true,
   async seed(cluster) {
     const files = { 'kubernetes/base/configmap.yaml': configMap };

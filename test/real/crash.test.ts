@@ -1,14 +1,14 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Received } from '../../playground/http-stand-in.ts';
 import { channels, people } from '../../playground/slack/seed.ts';
-import { bot } from '../servers/cluster.ts';
-import { startKubelet } from '../servers/kubelet.ts';
-import { until } from '../servers/until.ts';
 import { type Bundle, buildBundle } from '../support/bundle.ts';
 import { sample } from '../support/sample.ts';
 import type { BotProcess } from '../support/start-bot.ts';
 import { addApp, addLeaseNamespace, appSynced, type BotSite, startSite, valuesOf } from './bot-world.ts';
 import { Pool } from './pool.ts';
+import { bot } from './servers/cluster.ts';
+import { startKubelet } from './servers/kubelet.ts';
+import { until } from './servers/until.ts';
 import { policyInForce, useCluster, writeBotFiles } from './support.ts';
 
 /** One side effect of a rotation, as the servers see it. */
@@ -55,7 +55,7 @@ const allPoints = effects.flatMap((effect, index) => [
   { effect, moment: 'done' as const, when: 'after', name: effect.name, app: `after-${index}` },
 ]);
 
-/** A held lock, both sides of the write, and a restart. test/crash/kill-process covers every effect on mocks. */
+/** A held lock, both sides of the write, and a restart. test/scenarios/crash/kill-process covers every effect on mocks. */
 const sampled = [
   'after the lock is taken',
   'before the version is written',

@@ -5,14 +5,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { channels, people } from '../../playground/slack/seed.ts';
 import { converse } from '../../playground/text-client.ts';
 import { plainText } from '../../src/core/cards/card.ts';
-import type { Finding } from '../../src/ports/doctor.ts';
-import { bot } from '../servers/cluster.ts';
-import { programPath } from '../servers/locate.ts';
-import { applyManifests } from '../servers/manifests.ts';
-import { whyNoPostgres } from '../servers/postgres.ts';
-import { openProcesses } from '../servers/processes.ts';
-import { until } from '../servers/until.ts';
-import { startHashicorpVault } from '../servers/vault.ts';
+import type { Finding } from '../../src/core/ports/doctor.ts';
 import { type Bundle, buildBundle } from '../support/bundle.ts';
 import { isFullRun } from '../support/sample.ts';
 import { type BotSite, keepReplicas, startSite } from './bot-world.ts';
@@ -34,6 +27,13 @@ import {
   switchUser,
 } from './database-world.ts';
 import { examineAsBot } from './examine-as-bot.ts';
+import { bot } from './servers/cluster.ts';
+import { programPath } from './servers/locate.ts';
+import { applyManifests } from './servers/manifests.ts';
+import { whyNoPostgres } from './servers/postgres.ts';
+import { openProcesses } from './servers/processes.ts';
+import { until } from './servers/until.ts';
+import { startHashicorpVault } from './servers/vault.ts';
 import {
   type BotFiles,
   forceSync,

@@ -3,9 +3,9 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { basename, join } from 'node:path';
-import { readPlain } from '../clients/sops/compare-documents.ts';
-import type { Read, ReadMap } from '../clients/sops/read-sops.ts';
-import { type AgeKey, runSops } from '../servers/sops.ts';
+import { readPlain } from '../unit/adapters/clients/sops/compare-documents.ts';
+import type { Read, ReadMap } from '../unit/adapters/clients/sops/read-sops.ts';
+import { type AgeKey, runSops } from './servers/sops.ts';
 
 /**
  * Decrypts many files in one `sops` process, because process startup dominates the time. `sops publish`

@@ -1,11 +1,11 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { expect, onTestFinished, test } from 'vitest';
-import { connectVault } from '../../src/clients/vault/connect.ts';
+import { connectVault } from '../../src/adapters/clients/vault/connect.ts';
 import { silentLog } from '../../src/core/log.ts';
 import { VaultMount } from '../../src/core/names/names.ts';
-import { comparePredictions, recordedRun, summarizeSecrets } from '../differential/compare.ts';
-import { runRounds } from '../differential/run-rounds.ts';
-import { until } from '../servers/until.ts';
+import { comparePredictions, recordedRun, summarizeSecrets } from './differential/compare.ts';
+import { runRounds } from './differential/run-rounds.ts';
+import { until } from './servers/until.ts';
 import { useCluster, vaultCall, writeBotFiles } from './support.ts';
 
 const seed = process.env['DIFFERENTIAL_SEED'] ?? recordedRun.seed;

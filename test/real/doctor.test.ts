@@ -2,12 +2,12 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { type Clock, systemClock } from '../../src/core/clock.ts';
-import type { Area, Finding } from '../../src/ports/doctor.ts';
-import { bot } from '../servers/cluster.ts';
-import { applyManifests, readManifests } from '../servers/manifests.ts';
-import { until } from '../servers/until.ts';
+import type { Area, Finding } from '../../src/core/ports/doctor.ts';
 import { type Changes, examineAsBot } from './examine-as-bot.ts';
 import { paths, prepareWorld } from './kubernetes-world.ts';
+import { bot } from './servers/cluster.ts';
+import { applyManifests, readManifests } from './servers/manifests.ts';
+import { until } from './servers/until.ts';
 import {
   type BotFiles,
   policyInForce,

@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fetch } from 'undici';
 import { z } from 'zod';
-import type { RealCluster } from '../servers/cluster.ts';
+import type { RealCluster } from './servers/cluster.ts';
 
 const Range = z.object({ header: z.object({ revision: z.string() }) });
 

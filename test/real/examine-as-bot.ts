@@ -2,11 +2,11 @@ import { stringify } from 'yaml';
 import { runChecks } from '../../commands/vault/doctor/run-checks.ts';
 import { signing, signingKeys } from '../../playground/configuration.ts';
 import { openDoctorSession } from '../../src/app/doctor/doctor.ts';
-import { readConfiguration } from '../../src/config/load.ts';
 import { type Clock, systemClock } from '../../src/core/clock.ts';
 import { silentLog } from '../../src/core/log.ts';
-import type { Area, Finding } from '../../src/ports/doctor.ts';
-import type { RealCluster } from '../servers/cluster.ts';
+import type { Area, Finding } from '../../src/core/ports/doctor.ts';
+import { readConfiguration } from '../../src/setup/config/load.ts';
+import type { RealCluster } from './servers/cluster.ts';
 import type { BotFiles } from './support.ts';
 
 /** Settings for the configuration. */

@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { channels, people } from '../../playground/slack/seed.ts';
 import { converse } from '../../playground/text-client.ts';
-import { bot } from '../servers/cluster.ts';
-import { until } from '../servers/until.ts';
 import { buildBundle } from '../support/bundle.ts';
 import { keepReplicas, startSite } from './bot-world.ts';
+import { bot } from './servers/cluster.ts';
+import { until } from './servers/until.ts';
 import { policyInForce, readSecretAsAdmin, useCluster, vaultCall, writeBotFiles } from './support.ts';
 
 const token = (app, more = {}) => ({

@@ -1,18 +1,18 @@
 import { join } from 'node:path';
 import { fetch } from 'undici';
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
-import { connectGit } from '../../src/clients/git/connect.ts';
+import { connectGit } from '../../src/adapters/clients/git/connect.ts';
 import { systemClock } from '../../src/core/clock.ts';
 import { BranchName, RepositoryName } from '../../src/core/names/git.ts';
 import type { CommitId } from '../../src/core/names/names.ts';
-import { carriesChange, isWithdrawn } from '../../src/proposals/apply/change-in-git.ts';
-import type { Answer } from '../servers/api.ts';
-import { makeBareRepository, openBareRepository } from '../servers/bare-repository.ts';
-import { type ForgeAccount, type ForgeRepository, type Gitea, startGitea } from '../servers/gitea.ts';
-import { whyNot } from '../servers/locate.ts';
-import { openProcesses, type Processes } from '../servers/processes.ts';
-import { until } from '../servers/until.ts';
+import { carriesChange, isWithdrawn } from '../../src/features/proposals/apply/change-in-git.ts';
 import { personOn } from './gitea-person.ts';
+import type { Answer } from './servers/api.ts';
+import { makeBareRepository, openBareRepository } from './servers/bare-repository.ts';
+import { type ForgeAccount, type ForgeRepository, type Gitea, startGitea } from './servers/gitea.ts';
+import { whyNot } from './servers/locate.ts';
+import { openProcesses, type Processes } from './servers/processes.ts';
+import { until } from './servers/until.ts';
 
 const missing = await whyNot('gitea');
 const context = 'chatelaine/second-person';

@@ -1,6 +1,6 @@
 import pLimit from 'p-limit';
-import type { Person } from '../contract/forge/contract-forge.ts';
-import type { ForgeAccount } from '../servers/gitea.ts';
+import type { Person } from '../scenarios/contract/forge/contract-forge.ts';
+import type { ForgeAccount } from './servers/gitea.ts';
 
 const events = { approve: 'APPROVED', 'request-changes': 'REQUEST_CHANGES', comment: 'COMMENT' } as const;
 

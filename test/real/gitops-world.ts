@@ -1,22 +1,22 @@
 import { join } from 'node:path';
 import { people } from '../../playground/slack/seed.ts';
-import type { Place } from '../bot/find-leaks.ts';
-import type { Person } from '../contract/forge/contract-forge.ts';
+import type { Place } from '../scenarios/bot/find-leaks.ts';
+import type { Person } from '../scenarios/contract/forge/contract-forge.ts';
+import { type BotSite, type SiteOptions, startSite } from './bot-world.ts';
+import { personOn } from './gitea-person.ts';
 import {
   type BareRepository,
   type Changes,
   git,
   makeBareRepository,
   openBareRepository,
-} from '../servers/bare-repository.ts';
-import type { ClusterWith } from '../servers/cluster.ts';
-import { applyFolder, type FluxFolder } from '../servers/flux-folder.ts';
-import type { ForgeRepository } from '../servers/gitea.ts';
-import { startProxy } from '../servers/record-proxy.ts';
-import { type AgeKey, makeAgeKey } from '../servers/sops.ts';
-import { until } from '../servers/until.ts';
-import { type BotSite, type SiteOptions, startSite } from './bot-world.ts';
-import { personOn } from './gitea-person.ts';
+} from './servers/bare-repository.ts';
+import type { ClusterWith } from './servers/cluster.ts';
+import { applyFolder, type FluxFolder } from './servers/flux-folder.ts';
+import type { ForgeRepository } from './servers/gitea.ts';
+import { startProxy } from './servers/record-proxy.ts';
+import { type AgeKey, makeAgeKey } from './servers/sops.ts';
+import { until } from './servers/until.ts';
 
 /** The real servers that a proposal needs. */
 export const gitopsServers = { flux: true, gitea: true } as const;

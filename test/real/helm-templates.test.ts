@@ -4,15 +4,15 @@ import { dirname, join } from 'node:path';
 import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { parse } from 'yaml';
-import { escapeForHelm, escapeSnippet } from '../../src/proposals/manifests/helm-chart.ts';
+import { escapeForHelm, escapeSnippet } from '../../src/features/proposals/manifests/helm-chart.ts';
 import {
   bracedText,
   chartCases,
   chartFile,
   chartYaml,
   planBoth,
-} from '../proposals/manifests/chart-cases.ts';
-import { runHelm } from '../servers/chart.ts';
+} from '../unit/features/proposals/manifests/chart-cases.ts';
+import { runHelm } from './servers/chart.ts';
 
 async function render(template: string): Promise<unknown> {
   const root = await mkdtemp(join(tmpdir(), 'chatelaine-templates-'));

@@ -1,8 +1,8 @@
 import { beforeAll, describe, expect, test } from 'vitest';
-import type { Api } from '../servers/api.ts';
-import { bot } from '../servers/cluster.ts';
-import { until } from '../servers/until.ts';
 import { canary, externalSecret, parent, paths, prepareWorld } from './kubernetes-world.ts';
+import type { Api } from './servers/api.ts';
+import { bot } from './servers/cluster.ts';
+import { until } from './servers/until.ts';
 import { policyInForce, useCluster } from './support.ts';
 
 const cluster = useCluster(({ adminApi }) => prepareWorld(adminApi));

@@ -1,4 +1,4 @@
-import type { Answer, Api } from '../servers/api.ts';
+import type { Answer, Api } from './servers/api.ts';
 
 /** A value that the bot must never see. It exists only in one Secret. */
 export const canary = 'canary-9c2e-not-for-the-bot';

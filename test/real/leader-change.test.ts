@@ -1,14 +1,14 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { channels, people } from '../../playground/slack/seed.ts';
 import { stateOf } from '../../playground/text-client.ts';
-import { bot } from '../servers/cluster.ts';
-import { startKubelet } from '../servers/kubelet.ts';
-import type { Replica } from '../servers/raft-vault.ts';
-import { until } from '../servers/until.ts';
 import { type Bundle, buildBundle } from '../support/bundle.ts';
 import { sample } from '../support/sample.ts';
 import type { BotProcess } from '../support/start-bot.ts';
 import { addApp, appSynced, type BotSite, startSite, valuesOf } from './bot-world.ts';
+import { bot } from './servers/cluster.ts';
+import { startKubelet } from './servers/kubelet.ts';
+import type { Replica } from './servers/raft-vault.ts';
+import { until } from './servers/until.ts';
 import { policyInForce, writeBotFiles } from './support.ts';
 import { useClusterWith } from './use-cluster-with.ts';
 

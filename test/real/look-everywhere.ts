@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import type { Received } from '../../playground/http-stand-in.ts';
 import { app } from '../../playground/slack/seed.ts';
 import type { SlackStandIn } from '../../playground/slack/stand-in.ts';
-import { receivedPlaces } from '../bot/everywhere.ts';
-import type { Place, SearchedValue } from '../bot/find-leaks.ts';
-import type { RealCluster } from '../servers/cluster.ts';
+import { receivedPlaces } from '../scenarios/bot/everywhere.ts';
+import type { Place, SearchedValue } from '../scenarios/bot/find-leaks.ts';
 import { readEtcd } from './etcd.ts';
+import type { RealCluster } from './servers/cluster.ts';
 import { type BotFiles, type VaultCall, vaultCall } from './support.ts';
 
 /** A cluster that a bot has used, and all traffic between them. */

@@ -1,21 +1,21 @@
-/** Tests the example issuer's script against a real MinIO. A whole rotation runs in test/pods. */
+/** Tests the example issuer's script against a real MinIO. A whole rotation runs in test/real/pods. */
 
 import { mkdtemp, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { beforeAll, beforeEach, expect, test } from 'vitest';
 import { SecretValue } from '../../src/core/secret-value.ts';
-import { serveCommand } from '../contract/issuers/custom-command.ts';
-import { whyNot } from '../servers/locate.ts';
-import { type Minio, startMinio } from '../servers/minio.ts';
+import { serveCommand } from '../scenarios/contract/issuers/custom-command.ts';
+import { whyNot } from './servers/locate.ts';
+import { type Minio, startMinio } from './servers/minio.ts';
 import {
   addExampleAdmin,
   exampleVariables,
   minioExample,
   whyNoMinioExample,
-} from '../servers/minio-example.ts';
-import { openProcesses, type Processes } from '../servers/processes.ts';
-import { s3Status } from '../servers/s3.ts';
-import { startService } from '../servers/service.ts';
+} from './servers/minio-example.ts';
+import { openProcesses, type Processes } from './servers/processes.ts';
+import { s3Status } from './servers/s3.ts';
+import { startService } from './servers/service.ts';
 
 const missing = (await whyNot('minio')) || whyNoMinioExample();
 let processes: Processes;

@@ -2,11 +2,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { freePort } from '../../playground/free-port.ts';
 import type { Received } from '../../playground/http-stand-in.ts';
 import { people } from '../../playground/slack/seed.ts';
-import { findLeaks, type Place } from '../bot/find-leaks.ts';
-import { bot, type ClusterWith, startCluster } from '../servers/cluster.ts';
-import { isReady } from '../servers/flux-folder.ts';
-import { whyNot } from '../servers/locate.ts';
-import { until } from '../servers/until.ts';
+import { findLeaks, type Place } from '../scenarios/bot/find-leaks.ts';
 import { type Bundle, buildBundle } from '../support/bundle.ts';
 import { addLeaseNamespace, type BotSite, keepReplicas } from './bot-world.ts';
 import { bringByPage, pageLinkIn } from './bring-value.ts';
@@ -25,6 +21,10 @@ import {
 } from './gitops-world.ts';
 import { everywhere } from './look-everywhere.ts';
 import { type NotedValues, noteValues } from './note-values.ts';
+import { bot, type ClusterWith, startCluster } from './servers/cluster.ts';
+import { isReady } from './servers/flux-folder.ts';
+import { whyNot } from './servers/locate.ts';
+import { until } from './servers/until.ts';
 import { policyInForce, type VaultCall, vaultCall, writeBotFiles } from './support.ts';
 import { approveAndMerge, expectStory, throughReview } from './through-review.ts';
 

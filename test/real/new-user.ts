@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Readable, Writable } from 'node:stream';
-import { git } from '../servers/bare-repository.ts';
-import type { ForgeRepository } from '../servers/gitea.ts';
+import { git } from './servers/bare-repository.ts';
+import type { ForgeRepository } from './servers/gitea.ts';
 
 const root = join(import.meta.dirname, '..', '..');
 

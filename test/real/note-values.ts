@@ -1,7 +1,7 @@
 import { expect } from 'vitest';
-import type { SearchedValue } from '../bot/find-leaks.ts';
-import type { RealCluster } from '../servers/cluster.ts';
+import type { SearchedValue } from '../scenarios/bot/find-leaks.ts';
 import { isAtHome } from './look-everywhere.ts';
+import type { RealCluster } from './servers/cluster.ts';
 import { vaultCall } from './support.ts';
 
 /** Reads values from their allowed locations under `media/`, and records them for the leak search. */

@@ -12,18 +12,18 @@ import { controllerDeployment } from '../../playground/kubernetes/external-secre
 import { channels, people } from '../../playground/slack/seed.ts';
 import { namesOf, showEntry, stateOf } from '../../playground/text-client.ts';
 import { dayMs } from '../../src/core/time.ts';
-import { makeCertificate } from '../clients/vault/make-certificate.ts';
-import { bot, startCluster } from '../servers/cluster.ts';
-import { startKubelet } from '../servers/kubelet.ts';
-import { programPath } from '../servers/locate.ts';
-import { applyManifests } from '../servers/manifests.ts';
-import { openProcesses, type Processes } from '../servers/processes.ts';
-import { startRaftVault } from '../servers/raft-vault.ts';
-import { startService } from '../servers/service.ts';
-import { until } from '../servers/until.ts';
-import { healthOf, startHashicorpVault, type Vault } from '../servers/vault.ts';
 import { type Bundle, buildBundle } from '../support/bundle.ts';
+import { makeCertificate } from '../unit/adapters/clients/vault/make-certificate.ts';
 import { addApp, addReader, appSynced, startSite } from './bot-world.ts';
+import { bot, startCluster } from './servers/cluster.ts';
+import { startKubelet } from './servers/kubelet.ts';
+import { programPath } from './servers/locate.ts';
+import { applyManifests } from './servers/manifests.ts';
+import { openProcesses, type Processes } from './servers/processes.ts';
+import { startRaftVault } from './servers/raft-vault.ts';
+import { startService } from './servers/service.ts';
+import { until } from './servers/until.ts';
+import { healthOf, startHashicorpVault, type Vault } from './servers/vault.ts';
 import { policyInForce, vaultCall, writeBotFiles } from './support.ts';
 
 export interface OutageSiteOptions {

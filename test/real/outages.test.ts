@@ -2,11 +2,11 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { freePort } from '../../playground/free-port.ts';
 import { controllerDeployment } from '../../playground/kubernetes/external-secrets/deployment.ts';
 import { dayMs } from '../../src/core/time.ts';
-import { ask } from '../bot/ask.ts';
-import { applyManifests } from '../servers/manifests.ts';
-import { until } from '../servers/until.ts';
+import { ask } from '../scenarios/bot/ask.ts';
 import { type OutageSite, openOutageSite } from './outage-site.ts';
 import { outages } from './outages.ts';
+import { applyManifests } from './servers/manifests.ts';
+import { until } from './servers/until.ts';
 
 /* Checks the alert, `vault status` and the all-clear of each outage against what a real sync does. */
 

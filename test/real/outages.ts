@@ -4,8 +4,8 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { freePort } from '../../playground/free-port.ts';
 import { dayMs } from '../../src/core/time.ts';
-import { until } from '../servers/until.ts';
 import type { OutageSite } from './outage-site.ts';
+import { until } from './servers/until.ts';
 
 export interface Outage {
   readonly name: string;

@@ -2,9 +2,9 @@ import { execFile } from 'node:child_process';
 import { chmod, mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { type ForgeAccount, type ForgeRepository, withToken } from '../servers/gitea.ts';
-import { programPath } from '../servers/locate.ts';
-import type { AgeKey } from '../servers/sops.ts';
+import { type ForgeAccount, type ForgeRepository, withToken } from './servers/gitea.ts';
+import { programPath } from './servers/locate.ts';
+import type { AgeKey } from './servers/sops.ts';
 
 const run = promisify(execFile);
 

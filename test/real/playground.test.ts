@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { until } from '../servers/until.ts';
+import { until } from './servers/until.ts';
 
 /* Black-box tests of `npm run playground -- --real`, run as a separate process. */
 

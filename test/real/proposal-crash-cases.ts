@@ -59,7 +59,7 @@ export interface Case {
 /**
  * Assigns each external side effect to one case, and spaces a case's faults as far apart as possible, so that
  * a resuming bot makes progress before its own fault. Effects that others can see also get a lost response.
- * Dying between two journal saves is equivalent to dying after the previous effect, and test/crash covers
+ * Dying between two journal saves is equivalent to dying after the previous effect, and test/scenarios/crash covers
  * those points.
  */
 function casesOf(

@@ -8,9 +8,6 @@ import type { Received } from '../../playground/http-stand-in.ts';
 import { channels, people } from '../../playground/slack/seed.ts';
 import type { Entry } from '../../playground/slack/shapes.ts';
 import { namesOf, showEntry } from '../../playground/text-client.ts';
-import { bot, type ClusterWith, startCluster } from '../servers/cluster.ts';
-import { isReady } from '../servers/flux-folder.ts';
-import { until } from '../servers/until.ts';
 import { type Bundle, buildBundle } from '../support/bundle.ts';
 import { sample } from '../support/sample.ts';
 import type { BotProcess } from '../support/start-bot.ts';
@@ -45,6 +42,9 @@ import {
   retiring,
   unnamed,
 } from './proposal-effects.ts';
+import { bot, type ClusterWith, startCluster } from './servers/cluster.ts';
+import { isReady } from './servers/flux-folder.ts';
+import { until } from './servers/until.ts';
 import { policyInForce, vaultCall, writeBotFiles } from './support.ts';
 
 /** A repository, and the deployer that applies it. */

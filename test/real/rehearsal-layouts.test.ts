@@ -5,14 +5,6 @@ import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { app, channels } from '../../playground/slack/seed.ts';
 import { type SlackStandIn, startSlack } from '../../playground/slack/stand-in.ts';
-import { applicationManifest, createApplication } from '../servers/argo-cd-application.ts';
-import { chart, readChartFiles } from '../servers/chart.ts';
-import { crdFile } from '../servers/crds.ts';
-import { applyFolder, isReady } from '../servers/flux-folder.ts';
-import { startKubelet } from '../servers/kubelet.ts';
-import { programPath } from '../servers/locate.ts';
-import { applyCrds } from '../servers/manifests.ts';
-import { until } from '../servers/until.ts';
 import { type Bundle, buildBundle } from '../support/bundle.ts';
 import { sample } from '../support/sample.ts';
 import { askIn } from './follow-cards.ts';
@@ -39,6 +31,14 @@ import {
   sayIn,
   seedSonarr,
 } from './rehearsal-steps.ts';
+import { applicationManifest, createApplication } from './servers/argo-cd-application.ts';
+import { chart, readChartFiles } from './servers/chart.ts';
+import { crdFile } from './servers/crds.ts';
+import { applyFolder, isReady } from './servers/flux-folder.ts';
+import { startKubelet } from './servers/kubelet.ts';
+import { programPath } from './servers/locate.ts';
+import { applyCrds } from './servers/manifests.ts';
+import { until } from './servers/until.ts';
 import { startPod } from './start-pod.ts';
 import { vaultCall } from './support.ts';
 import { useClusterWith } from './use-cluster-with.ts';

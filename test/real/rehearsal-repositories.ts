@@ -3,10 +3,10 @@
  * reads a secret from Vault, and radarr has none yet.
  */
 
-import { escapeForHelm } from '../../src/proposals/manifests/helm-chart.ts';
-import { applicationManifest } from '../servers/argo-cd-application.ts';
-import type { Changes } from '../servers/bare-repository.ts';
+import { escapeForHelm } from '../../src/features/proposals/manifests/helm-chart.ts';
 import { deploymentOf, fluxKustomization, list, toYaml } from './cluster-repositories.ts';
+import { applicationManifest } from './servers/argo-cd-application.ts';
+import type { Changes } from './servers/bare-repository.ts';
 
 export interface MiniatureRepository {
   /** The namespace of its apps. It also makes the names of its units unique, so that repositories can share a cluster. */

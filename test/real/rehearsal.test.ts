@@ -1,15 +1,6 @@
 import { beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { app, channels, people } from '../../playground/slack/seed.ts';
 import { startSlack } from '../../playground/slack/stand-in.ts';
-import { type ClusterWith, startCluster } from '../servers/cluster.ts';
-import { crdFile } from '../servers/crds.ts';
-import { applyFolder, type FluxFolder, isReady } from '../servers/flux-folder.ts';
-import type { ForgeRepository } from '../servers/gitea.ts';
-import { startKubelet } from '../servers/kubelet.ts';
-import { whyNot } from '../servers/locate.ts';
-import { applyCrds } from '../servers/manifests.ts';
-import { makeAgeKey } from '../servers/sops.ts';
-import { until } from '../servers/until.ts';
 import { buildBundle } from '../support/bundle.ts';
 import { sample } from '../support/sample.ts';
 import { type ClusterRepository, clusterRepositories } from './cluster-repositories.ts';
@@ -26,6 +17,15 @@ import {
   sayIn,
   seedSonarr,
 } from './rehearsal-steps.ts';
+import { type ClusterWith, startCluster } from './servers/cluster.ts';
+import { crdFile } from './servers/crds.ts';
+import { applyFolder, type FluxFolder, isReady } from './servers/flux-folder.ts';
+import type { ForgeRepository } from './servers/gitea.ts';
+import { startKubelet } from './servers/kubelet.ts';
+import { whyNot } from './servers/locate.ts';
+import { applyCrds } from './servers/manifests.ts';
+import { makeAgeKey } from './servers/sops.ts';
+import { until } from './servers/until.ts';
 import { startPod } from './start-pod.ts';
 import { vaultCall } from './support.ts';
 

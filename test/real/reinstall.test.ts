@@ -1,19 +1,19 @@
 /** Removes the chart with Helm and installs it again, while the API server keeps running. */
 
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { createApi } from '../../src/clients/kubernetes/api.ts';
-import { openConnection } from '../../src/clients/kubernetes/connection.ts';
-import { createSend } from '../../src/clients/kubernetes/request.ts';
-import { ServerClock } from '../../src/clients/kubernetes/server-clock.ts';
+import { createApi } from '../../src/adapters/clients/kubernetes/api.ts';
+import { openConnection } from '../../src/adapters/clients/kubernetes/connection.ts';
+import { createSend } from '../../src/adapters/clients/kubernetes/request.ts';
+import { ServerClock } from '../../src/adapters/clients/kubernetes/server-clock.ts';
+import { findCronJob } from '../../src/adapters/jobs/cron-job.ts';
+import { checkJobPolicy } from '../../src/adapters/jobs/doctor.ts';
 import { systemClock as clock } from '../../src/core/clock.ts';
 import { silentLog as log } from '../../src/core/log.ts';
-import { findCronJob } from '../../src/integrations/jobs/cron-job.ts';
-import { checkJobPolicy } from '../../src/integrations/jobs/doctor.ts';
-import { type Api, openApi } from '../servers/api.ts';
-import { chart, runHelm, sampleValues, uninstallChart } from '../servers/chart.ts';
-import { type ControlPlane, kubeConfig, startControlPlane } from '../servers/control-plane.ts';
-import { openProcesses, type Processes } from '../servers/processes.ts';
-import { until } from '../servers/until.ts';
+import { type Api, openApi } from './servers/api.ts';
+import { chart, runHelm, sampleValues, uninstallChart } from './servers/chart.ts';
+import { type ControlPlane, kubeConfig, startControlPlane } from './servers/control-plane.ts';
+import { openProcesses, type Processes } from './servers/processes.ts';
+import { until } from './servers/until.ts';
 
 const issuer = {
   name: 'garage',

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
 import { writeRelease } from '../../scripts/release.ts';
-import { renderChart, runHelm } from '../servers/chart.ts';
-import { programPath } from '../servers/locate.ts';
+import { renderChart, runHelm } from './servers/chart.ts';
+import { programPath } from './servers/locate.ts';
 
 const root = join(import.meta.dirname, '../..');
 

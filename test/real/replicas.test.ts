@@ -1,12 +1,12 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Received } from '../../playground/http-stand-in.ts';
 import { channels, people } from '../../playground/slack/seed.ts';
-import { bot } from '../servers/cluster.ts';
-import { startKubelet } from '../servers/kubelet.ts';
-import { until } from '../servers/until.ts';
 import { type Bundle, buildBundle } from '../support/bundle.ts';
 import type { BotProcess } from '../support/start-bot.ts';
 import { addApp, appSynced, type BotSite, startSite, valuesOf } from './bot-world.ts';
+import { bot } from './servers/cluster.ts';
+import { startKubelet } from './servers/kubelet.ts';
+import { until } from './servers/until.ts';
 import { policyInForce, useCluster, writeBotFiles } from './support.ts';
 
 // Slack picks a connection at random. This many attempts should reach both pods.

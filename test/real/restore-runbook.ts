@@ -5,7 +5,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect } from 'vitest';
-import type { RaftVault, Replica } from '../servers/raft-vault.ts';
+import type { RaftVault, Replica } from './servers/raft-vault.ts';
 
 interface Restore {
   readonly lost: RaftVault;

@@ -5,12 +5,12 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { openProcesses, type Processes } from '../servers/processes.ts';
-import { type RaftVault, startEmptyRaft, startRaftVault } from '../servers/raft-vault.ts';
-import { until } from '../servers/until.ts';
 import { isFullRun } from '../support/sample.ts';
 import { startTransit } from './outage-site.ts';
 import { followRestoreRunbook, readRestoreRunbook, sectionOf } from './restore-runbook.ts';
+import { openProcesses, type Processes } from './servers/processes.ts';
+import { type RaftVault, startEmptyRaft, startRaftVault } from './servers/raft-vault.ts';
+import { until } from './servers/until.ts';
 import { vaultCall } from './support.ts';
 
 const value = { password: 'from-before-the-loss' };

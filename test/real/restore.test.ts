@@ -5,14 +5,14 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { stringify } from 'yaml';
-import { readRaft } from '../../src/clients/vault/raft.ts';
-import { makeBareRepository } from '../servers/bare-repository.ts';
-import { type ClusterWith, startCluster } from '../servers/cluster.ts';
-import { openProcesses, type Processes } from '../servers/processes.ts';
-import { type RaftVault, type Replica, startEmptyRaft, startRaftVault } from '../servers/raft-vault.ts';
-import { encrypt, makeAgeKey } from '../servers/sops.ts';
-import { until } from '../servers/until.ts';
+import { readRaft } from '../../src/adapters/clients/vault/raft.ts';
 import { followRestoreRunbook, readRestoreRunbook } from './restore-runbook.ts';
+import { makeBareRepository } from './servers/bare-repository.ts';
+import { type ClusterWith, startCluster } from './servers/cluster.ts';
+import { openProcesses, type Processes } from './servers/processes.ts';
+import { type RaftVault, type Replica, startEmptyRaft, startRaftVault } from './servers/raft-vault.ts';
+import { encrypt, makeAgeKey } from './servers/sops.ts';
+import { until } from './servers/until.ts';
 import { type VaultCall, vaultCall } from './support.ts';
 
 /*

@@ -3,13 +3,13 @@ import { signing, signingKeys } from '../../playground/configuration.ts';
 import { app, channels, people } from '../../playground/slack/seed.ts';
 import { type SlackStandIn, startSlack } from '../../playground/slack/stand-in.ts';
 import { converse } from '../../playground/text-client.ts';
-import type { Api } from '../servers/api.ts';
-import { bot } from '../servers/cluster.ts';
-import { startKubelet } from '../servers/kubelet.ts';
-import { until } from '../servers/until.ts';
 import { buildBundle } from '../support/bundle.ts';
 import { type BotProcess, startBotProcess } from '../support/start-bot.ts';
 import { externalSecret } from './kubernetes-world.ts';
+import type { Api } from './servers/api.ts';
+import { bot } from './servers/cluster.ts';
+import { startKubelet } from './servers/kubelet.ts';
+import { until } from './servers/until.ts';
 import { policyInForce, useCluster, vaultAsBot, vaultCall, writeBotFiles } from './support.ts';
 
 const secretPath = '/api/v1/namespaces/media/secrets/from-vault-jellyfin';

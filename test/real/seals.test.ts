@@ -2,12 +2,12 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { channels, people } from '../../playground/slack/seed.ts';
 import type { Entry } from '../../playground/slack/shapes.ts';
 import { namesOf, showEntry } from '../../playground/text-client.ts';
-import { bot } from '../servers/cluster.ts';
-import type { RaftVault, Replica } from '../servers/raft-vault.ts';
-import { until } from '../servers/until.ts';
 import { type Bundle, buildBundle } from '../support/bundle.ts';
 import type { BotProcess } from '../support/start-bot.ts';
 import { addApp, appSynced, type BotSite, startSite, valuesOf } from './bot-world.ts';
+import { bot } from './servers/cluster.ts';
+import type { RaftVault, Replica } from './servers/raft-vault.ts';
+import { until } from './servers/until.ts';
 import { policyInForce, vaultCall, writeBotFiles } from './support.ts';
 import { useClusterWith } from './use-cluster-with.ts';
 

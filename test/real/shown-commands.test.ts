@@ -3,14 +3,14 @@ import { mkdir, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { chart, runHelm, sampleValues } from '../servers/chart.ts';
-import { programPath } from '../servers/locate.ts';
-import { openProcesses, type Processes } from '../servers/processes.ts';
-import { startEmptyRaft } from '../servers/raft-vault.ts';
-import { encrypt, makeAgeKey } from '../servers/sops.ts';
-import { until } from '../servers/until.ts';
-import { healthOf } from '../servers/vault.ts';
 import { type CommandCase, commandCases } from './command-cases.ts';
+import { chart, runHelm, sampleValues } from './servers/chart.ts';
+import { programPath } from './servers/locate.ts';
+import { openProcesses, type Processes } from './servers/processes.ts';
+import { startEmptyRaft } from './servers/raft-vault.ts';
+import { encrypt, makeAgeKey } from './servers/sops.ts';
+import { until } from './servers/until.ts';
+import { healthOf } from './servers/vault.ts';
 import { useClusterWith } from './use-cluster-with.ts';
 
 /* Runs the commands that the bot suggests, exactly as shown, in a checkout of the repository. */

@@ -2,11 +2,11 @@ import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { parse } from 'yaml';
 import { freePort } from '../../playground/free-port.ts';
-import { Configuration } from '../../src/config/schema/schema.ts';
-import type { Answer } from '../servers/api.ts';
-import type { Account, RealCluster } from '../servers/cluster.ts';
+import { Configuration } from '../../src/setup/config/schema/schema.ts';
 import type { Bundle } from '../support/bundle.ts';
 import { type BotProcess, startBotProcess } from '../support/start-bot.ts';
+import type { Answer } from './servers/api.ts';
+import type { Account, RealCluster } from './servers/cluster.ts';
 
 type Body = Answer['body'];
 

@@ -2,9 +2,9 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { rootCertificates } from 'node:tls';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { openProcesses, type Processes } from '../servers/processes.ts';
-import { setUpVault } from '../servers/set-up-vault.ts';
-import { startHashicorpVault, startVault, type Vault } from '../servers/vault.ts';
+import { openProcesses, type Processes } from './servers/processes.ts';
+import { setUpVault } from './servers/set-up-vault.ts';
+import { startHashicorpVault, startVault, type Vault } from './servers/vault.ts';
 import { type VaultCall, vaultCall } from './support.ts';
 
 const folder = join(import.meta.dirname, '..', '..', 'manifests', 'vault');

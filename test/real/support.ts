@@ -2,9 +2,9 @@ import { randomUUID } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fetch } from 'undici';
-import type { Answer, Api } from '../servers/api.ts';
-import { bot, type RealCluster } from '../servers/cluster.ts';
-import { until } from '../servers/until.ts';
+import type { Answer, Api } from './servers/api.ts';
+import { bot, type RealCluster } from './servers/cluster.ts';
+import { until } from './servers/until.ts';
 import { useClusterWith } from './use-cluster-with.ts';
 
 /** A cluster for the tests of one file. Call `cluster()` inside a test or a hook. */

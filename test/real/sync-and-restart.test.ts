@@ -1,12 +1,12 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { syncedResourceVersion } from '../../src/integrations/external-secrets/sync/synced-version.ts';
-import { fillAndConnect } from '../contract/cluster/fill.ts';
-import { namespace, runClusterContract } from '../contract/cluster/run-contract.ts';
-import type { Answer, Api } from '../servers/api.ts';
-import { bot } from '../servers/cluster.ts';
-import { startKubelet } from '../servers/kubelet.ts';
-import { until } from '../servers/until.ts';
+import { syncedResourceVersion } from '../../src/adapters/external-secrets/sync/synced-version.ts';
+import { fillAndConnect } from '../scenarios/contract/cluster/fill.ts';
+import { namespace, runClusterContract } from '../scenarios/contract/cluster/run-contract.ts';
 import { externalSecret, parent, paths, prepareWorld } from './kubernetes-world.ts';
+import type { Answer, Api } from './servers/api.ts';
+import { bot } from './servers/cluster.ts';
+import { startKubelet } from './servers/kubelet.ts';
+import { until } from './servers/until.ts';
 import {
   policyInForce,
   useCluster,

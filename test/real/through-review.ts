@@ -1,7 +1,7 @@
 import { expect } from 'vitest';
-import { until } from '../servers/until.ts';
 import { type Follow, numberIn } from './follow-cards.ts';
 import type { Homelab } from './gitops-world.ts';
+import { until } from './servers/until.ts';
 
 /** The outcome of a proposal, and its message at each stage. */
 export interface Reviewed {

@@ -2,8 +2,8 @@
 
 import { afterAll, beforeAll } from 'vitest';
 import { type NetworkLink, startNetworkLink } from '../../playground/network-link.ts';
-import { type Account, bot, type RealCluster, startCluster } from '../servers/cluster.ts';
-import { until } from '../servers/until.ts';
+import { type Account, bot, type RealCluster, startCluster } from './servers/cluster.ts';
+import { until } from './servers/until.ts';
 import { type BotFiles, policyInForce, vaultCall, writeBotFiles } from './support.ts';
 
 export interface TwoClusters {

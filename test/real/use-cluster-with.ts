@@ -1,5 +1,5 @@
 import { afterAll, beforeAll } from 'vitest';
-import { type ClusterOptions, type ClusterWith, startCluster } from '../servers/cluster.ts';
+import { type ClusterOptions, type ClusterWith, startCluster } from './servers/cluster.ts';
 
 /** A cluster with extra servers for the tests of one file. Call `cluster()` inside a test or a hook. */
 export function useClusterWith<const O extends ClusterOptions>(

@@ -5,13 +5,13 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { signing, signingKeys } from '../../playground/configuration.ts';
 import { app, people } from '../../playground/slack/seed.ts';
 import { type SlackStandIn, startSlack } from '../../playground/slack/stand-in.ts';
-import { ask } from '../bot/ask.ts';
-import { makeBareRepository } from '../servers/bare-repository.ts';
-import { bot, type RealCluster } from '../servers/cluster.ts';
-import { until } from '../servers/until.ts';
+import { ask } from '../scenarios/bot/ask.ts';
 import { type Bundle, buildBundle } from '../support/bundle.ts';
 import { startBotProcess } from '../support/start-bot.ts';
 import { startNewUser } from './new-user.ts';
+import { makeBareRepository } from './servers/bare-repository.ts';
+import { bot, type RealCluster } from './servers/cluster.ts';
+import { until } from './servers/until.ts';
 import { type BotFiles, policyInForce, useCluster, vaultCall, writeBotFiles } from './support.ts';
 
 const inTeam = { 'x-vault-namespace': 'team-b' };

@@ -1,9 +1,9 @@
 import { readFile } from 'node:fs/promises';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { runAdapterContract } from '../contract/vault/run-adapter.ts';
-import { type ContractServer, runVaultContract } from '../contract/vault/run-contract.ts';
-import { bot } from '../servers/cluster.ts';
-import { until } from '../servers/until.ts';
+import { runAdapterContract } from '../scenarios/contract/vault/run-adapter.ts';
+import { type ContractServer, runVaultContract } from '../scenarios/contract/vault/run-contract.ts';
+import { bot } from './servers/cluster.ts';
+import { until } from './servers/until.ts';
 import { type VaultCall, vaultAsBot, vaultCall } from './support.ts';
 import { useClusterWith } from './use-cluster-with.ts';
 

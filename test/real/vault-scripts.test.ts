@@ -4,11 +4,11 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { startWorld } from '../../playground/world.ts';
-import { openLaptop } from '../init/run-init.ts';
-import { installedProgram } from '../servers/locate.ts';
-import { openProcesses, type Processes } from '../servers/processes.ts';
-import { until } from '../servers/until.ts';
-import { startHashicorpVault, type Vault } from '../servers/vault.ts';
+import { openLaptop } from '../unit/setup/init/run-init.ts';
+import { installedProgram } from './servers/locate.ts';
+import { openProcesses, type Processes } from './servers/processes.ts';
+import { until } from './servers/until.ts';
+import { startHashicorpVault, type Vault } from './servers/vault.ts';
 import { type VaultCall, vaultCall } from './support.ts';
 
 const withJq = test.skipIf(installedProgram('jq') === undefined);

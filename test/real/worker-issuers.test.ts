@@ -8,33 +8,38 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { freePort } from '../../playground/free-port.ts';
 import { encodingsOf } from '../../src/core/secret-value.ts';
 import type { runWorker } from '../../src/worker/run.ts';
-import { startCuttingProxy } from '../contract/issuers/cutting-proxy.ts';
+import { startCuttingProxy } from '../scenarios/contract/issuers/cutting-proxy.ts';
 import {
   type Intercept,
   openEntry,
   type RunOptions,
   type TestVault,
   uniqueName,
-} from '../contract/issuers/entry.ts';
-import { crashContract, type KeyRig, keyContract, openKeyEntry } from '../contract/issuers/key-contract.ts';
-import { startRewritingProxy } from '../contract/issuers/rewriting-proxy.ts';
-import { type Garage, startGarage } from '../servers/garage.ts';
-import { whyNot } from '../servers/locate.ts';
-import { startMariadb, whyNoMariadb } from '../servers/mariadb.ts';
-import { startMinio } from '../servers/minio.ts';
+} from '../scenarios/contract/issuers/entry.ts';
+import {
+  crashContract,
+  type KeyRig,
+  keyContract,
+  openKeyEntry,
+} from '../scenarios/contract/issuers/key-contract.ts';
+import { startRewritingProxy } from '../scenarios/contract/issuers/rewriting-proxy.ts';
+import { buildBundle } from '../support/bundle.ts';
+import { type Garage, startGarage } from './servers/garage.ts';
+import { whyNot } from './servers/locate.ts';
+import { startMariadb, whyNoMariadb } from './servers/mariadb.ts';
+import { startMinio } from './servers/minio.ts';
 import {
   addExampleAdmin,
   exampleVariables,
   minioExample,
   whyNoMinioExample,
-} from '../servers/minio-example.ts';
-import { startPostgres, whyNoPostgres } from '../servers/postgres.ts';
-import { openProcesses, type Processes } from '../servers/processes.ts';
-import { s3Status } from '../servers/s3.ts';
-import { startSeaweedfs } from '../servers/seaweedfs.ts';
-import { until } from '../servers/until.ts';
-import { startHashicorpVault } from '../servers/vault.ts';
-import { buildBundle } from '../support/bundle.ts';
+} from './servers/minio-example.ts';
+import { startPostgres, whyNoPostgres } from './servers/postgres.ts';
+import { openProcesses, type Processes } from './servers/processes.ts';
+import { s3Status } from './servers/s3.ts';
+import { startSeaweedfs } from './servers/seaweedfs.ts';
+import { until } from './servers/until.ts';
+import { startHashicorpVault } from './servers/vault.ts';
 import { useServer } from './use-server.ts';
 
 const execute = promisify(execFile);

@@ -6,9 +6,9 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import packageJson from '../../package.json' with { type: 'json' };
 import type { Namespace } from '../../src/core/names/names.ts';
-import { wrapperChart } from '../../src/init/argo-cd/application.ts';
-import { chart, renderChart } from '../servers/chart.ts';
-import { parseManifests } from '../servers/manifests.ts';
+import { wrapperChart } from '../../src/setup/init/argo-cd/application.ts';
+import { chart, renderChart } from './servers/chart.ts';
+import { parseManifests } from './servers/manifests.ts';
 
 test('the bot keeps its names and gets its configuration, whatever the release is called', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'chatelaine-wrapper-'));

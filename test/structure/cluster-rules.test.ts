@@ -44,5 +44,5 @@ test.each([
   [ignoresFleetSize, 'const mounts = context.fleet?.mounts;'],
   [ignoresFleetSize, 'if (context.view === undefined) skip();'],
 ])('the rules detect violation %#', (rule, text) => {
-  expect(rule(sourceOf('src/delivery/x.ts', text))).toHaveLength(1);
+  expect(rule(sourceOf('src/changes/x.ts', text))).toHaveLength(1);
 });

@@ -5,18 +5,18 @@ import type { Rule } from './rules.ts';
 
 /** The files that may split or join a name such as `staging:media`, by the reason why they handle it as text. */
 export const handleClusterPrefix = {
-  defineIt: ['src/core/names/cluster-prefix.ts', 'src/core/names/locate.ts', 'src/integrations/fleet/'],
+  defineIt: ['src/core/names/cluster-prefix.ts', 'src/core/names/locate.ts', 'src/adapters/fleet/'],
   readWhatUsersType: [
     'commands/secret/choose-cluster.ts',
     'commands/secret/list/sources.ts',
-    'src/dispatcher/routing/route.ts',
-    'src/dispatcher/routing/certificates.ts',
-    'src/dispatcher/arguments/namespace-flag.ts',
+    'src/interfaces/dispatcher/routing/route.ts',
+    'src/interfaces/dispatcher/routing/certificates.ts',
+    'src/interfaces/dispatcher/arguments/namespace-flag.ts',
     // The cluster in a scope may be a pattern.
-    'src/permissions/freeze-scope.ts',
+    'src/engine/permissions/freeze-scope.ts',
   ],
   // So may any file whose name ends in `card.ts` or `cards.ts`, or that is in a `cards` directory.
-  showIt: ['src/overview/activity.ts', 'src/dispatcher/arguments/choices.ts'],
+  showIt: ['src/features/overview/activity.ts', 'src/interfaces/dispatcher/arguments/choices.ts'],
   storeIt: ['src/app/doctor/fleet.ts'],
 } as const;
 
@@ -27,16 +27,20 @@ export const knowFleetSize = {
   diagnoseTheSetup: [
     'src/app/doctor/doctor.ts',
     'src/app/doctor/checks.ts',
-    'src/integrations/external-secrets/stores/checks.ts',
+    'src/adapters/external-secrets/stores/checks.ts',
   ],
   readWhatUsersType: [
     'commands/secret/choose-cluster.ts',
     'commands/vault/select-vaults.ts',
-    'src/dispatcher/dispatcher.ts',
-    'src/dispatcher/routing/request-views.ts',
-    'src/dispatcher/routing/certificates.ts',
+    'src/interfaces/dispatcher/dispatcher.ts',
+    'src/interfaces/dispatcher/routing/request-views.ts',
+    'src/interfaces/dispatcher/routing/certificates.ts',
   ],
-  leaveClustersOutOfRecords: ['src/engine/views.ts', 'src/ports/fleet.ts', 'src/rotation/batch/state.ts'],
+  leaveClustersOutOfRecords: [
+    'src/engine/views.ts',
+    'src/core/ports/fleet.ts',
+    'src/features/rotation/batch/state.ts',
+  ],
 } as const;
 
 function isListed(path: string, lists: Readonly<Record<string, readonly string[]>>): boolean {

@@ -16,7 +16,7 @@ function problemsOf(source: Source): readonly string[] {
   );
 }
 
-test('only src/secrets/metadata sees raw metadata, only updateHistory writes it, and only key-state judges it', () => {
+test('only src/keys/metadata sees raw metadata, only updateHistory writes it, and only key-state judges it', () => {
   const sources = readSources('src', 'commands');
   expect(sources.flatMap((each) => problemsOf(each).map((text) => `${each.path} ${text}`))).toEqual([]);
   expect(findStaleNames(sources)).toEqual([]);
@@ -35,10 +35,10 @@ test.each([
   ["readList(metadata, 'chatelaine-values')", 1],
   ['context.vault.annotate(path, patch, call)', 1],
   ["context.addIssue({ code: 'custom' })", 0],
-  ["import { readVerifiedVersion as read } from '../secrets/metadata/versions.ts'", 1],
-  ["import * as versions from '../secrets/metadata/versions.ts'", 1],
-  ["export { hasLeaked } from '../secrets/metadata/values/hazards.ts'", 1],
-  ["import { readLocations } from '../secrets/metadata/locations.ts'", 0],
+  ["import { readVerifiedVersion as read } from '../keys/metadata/versions.ts'", 1],
+  ["import * as versions from '../keys/metadata/versions.ts'", 1],
+  ["export { hasLeaked } from '../keys/metadata/values/hazards.ts'", 1],
+  ["import { readLocations } from '../keys/metadata/locations.ts'", 0],
 ])('%s breaks %i rules', (code, expected) => {
-  expect(problemsOf(sourceOf('src/rotation/a.ts', code))).toHaveLength(expected);
+  expect(problemsOf(sourceOf('src/features/a.ts', code))).toHaveLength(expected);
 });

@@ -4,17 +4,17 @@ import { Visitor } from 'oxc-parser';
 import { importedPath, type Source } from './read-source.ts';
 import type { Rule } from './rules.ts';
 
-const codec = 'src/secrets/metadata/';
+const codec = 'src/keys/metadata/';
 
 /** The other files that may touch the entries, by the reason why. */
 const seeEntries = {
-  carryThem: ['src/clients/vault/', 'src/ports/vault.ts'],
+  carryThem: ['src/adapters/clients/vault/', 'src/core/ports/vault.ts'],
   // The worker is a separate program. It keeps its own notes and a receipt, which its adapter checks.
-  haveTheirOwn: ['src/worker/', 'src/integrations/worker/issuers.ts'],
+  haveTheirOwn: ['src/worker/', 'src/adapters/worker/issuers.ts'],
   // An ExternalSecret can copy any entry into its Secret.
-  predictExternalSecrets: ['src/integrations/external-secrets/effects/vault-outline.ts'],
+  predictExternalSecrets: ['src/adapters/external-secrets/effects/vault-outline.ts'],
   // `custom` is the name of an issuer here.
-  meanSomethingElse: ['src/ports/issuer-types.ts', 'src/core/secret-value.ts'],
+  meanSomethingElse: ['src/core/ports/issuer-types.ts', 'src/core/secret-value.ts'],
 };
 
 const allowed = [codec, ...Object.values(seeEntries).flat()];
@@ -33,7 +33,7 @@ export const seesNoRawMetadata: Rule = ({ path, code, parsed }) => {
 };
 
 /** `verified-clusters.ts` wraps the port, and passes the change on. */
-const writers = ['src/secrets/metadata/update.ts', 'src/secrets/metadata/verified-clusters.ts'];
+const writers = ['src/keys/metadata/update.ts', 'src/keys/metadata/verified-clusters.ts'];
 
 export const writesThroughUpdateHistory: Rule = ({ path, code }) =>
   !writers.includes(path) && /vault\s*\.annotate\b/i.test(code) ? ['calls vault.annotate'] : [];
@@ -84,34 +84,34 @@ export const stillReadFacts: Readonly<Record<string, readonly string[]>> = {
   'commands/secret/history.ts': ['readVerifiedVersion'],
   'commands/secret/status/reads.ts': ['readVerifiedVersion'],
   'commands/secret/status/work.ts': ['readValueRecords'],
-  'src/catalog/unfinished-changes.ts': ['findPendingKeys'],
+  'src/keys/catalog/unfinished-changes.ts': ['findPendingKeys'],
   // These add to the facts, or withdraw a person's report.
   'commands/secret/leaked/reported.ts': ['latestLeakReport', 'reportedKeys'],
   'commands/secret/revoked/revoked.ts': ['withOldCredentials'],
-  'src/proposals/apply/apply.ts': ['readVerifiedVersion'],
-  'src/rotation/leaks/record.ts': ['readValueRecords'],
-  'src/secrets/write/record.ts': ['findPendingKeys', 'findUnverifiedWrites'],
+  'src/features/proposals/apply/apply.ts': ['readVerifiedVersion'],
+  'src/features/rotation/leaks/record.ts': ['readValueRecords'],
+  'src/changes/write/record.ts': ['findPendingKeys', 'findUnverifiedWrites'],
   // These work out what is left to deliver.
-  'src/operations/set/test-at-issuer.ts': ['readVerifiedVersion'],
-  'src/operations/sync/plan.ts': ['findPendingKeys'],
-  'src/operations/version/plan.ts': ['findPendingKeys', 'readVerifiedVersion'],
-  'src/rotation/schedule/selection.ts': ['findFailingKeys'],
-  'src/secrets/checks/held-restarts.ts': ['findPendingKeys', 'readDeliveredVersion'],
-  'src/secrets/keys/ambiguous-paths.ts': ['findUnverifiedWrites'],
-  'src/secrets/keys/first-start.ts': ['findUnverifiedWrites'],
-  'src/secrets/keys/hashes.ts': ['findUnverifiedWrites'],
-  'src/secrets/newest-value.ts': [
+  'src/changes/operations/set/test-at-issuer.ts': ['readVerifiedVersion'],
+  'src/changes/operations/sync/plan.ts': ['findPendingKeys'],
+  'src/changes/operations/version/plan.ts': ['findPendingKeys', 'readVerifiedVersion'],
+  'src/features/rotation/schedule/selection.ts': ['findFailingKeys'],
+  'src/changes/checks/held-restarts.ts': ['findPendingKeys', 'readDeliveredVersion'],
+  'src/changes/holders/ambiguous-paths.ts': ['findUnverifiedWrites'],
+  'src/changes/holders/first-start.ts': ['findUnverifiedWrites'],
+  'src/changes/holders/hashes.ts': ['findUnverifiedWrites'],
+  'src/changes/newest-value.ts': [
     'findPendingKeys',
     'findUnverifiedWrites',
     'hadStaleRead',
     'readVerifiedVersion',
   ],
-  'src/secrets/pending-passwords.ts': ['readVerifiedVersion'],
+  'src/changes/pending-passwords.ts': ['readVerifiedVersion'],
 };
 
 /** Features ask for the state, so that none grows its own rule. An entry that is no longer needed breaks the rule too. */
 export const asksForTheStateOfAKey: Rule = ({ path, parsed }) => {
-  if ([codec, 'src/secrets/key-state/'].some((each) => path.startsWith(each))) return [];
+  if ([codec, 'src/keys/state/'].some((each) => path.startsWith(each))) return [];
   const { staticImports, staticExports } = parsed.module;
   const imported = [
     ...staticImports.flatMap(({ moduleRequest, entries }) =>

@@ -7,65 +7,65 @@ import type { Source } from './read-source.ts';
 export type Rule = (source: Source) => readonly string[];
 
 const foundation = [
-  'src/presets',
-  'src/products',
+  'src/core/presets',
+  'src/core/products',
   'src/core',
-  'src/ports',
-  'src/permissions',
+  'src/core/ports',
+  'src/engine/permissions',
   'src/engine',
-  'src/verdict',
-  'src/refusals',
+  'src/changes/verdict',
+  'src/keys/refusals',
 ];
 
 const features = [
-  'src/delivery',
-  'src/secrets',
-  'src/login-checks',
-  'src/rotation',
-  'src/issuers',
-  'src/operations',
-  'src/catalog',
-  'src/todo',
-  'src/rollback',
-  'src/overview',
-  'src/certificates',
-  'src/access',
-  'src/freeze',
-  'src/recovery',
-  'src/proposals',
-  'src/first-values',
-  'src/incidents',
-  'src/discovery',
+  'src/changes/delivery',
+  'src/changes',
+  'src/changes/login-checks',
+  'src/features/rotation',
+  'src/changes/issuers',
+  'src/changes/operations',
+  'src/keys/catalog',
+  'src/features/todo',
+  'src/features/rollback',
+  'src/features/overview',
+  'src/features/certificates',
+  'src/features/access',
+  'src/features/freeze',
+  'src/features/recovery',
+  'src/features/proposals',
+  'src/features/first-values',
+  'src/features/incidents',
+  'src/features/discovery',
 ];
 
 /** What it takes to write a value and deliver it. */
 const writing = [
   ...foundation,
-  'src/delivery',
-  'src/secrets',
-  'src/login-checks',
-  'src/issuers',
-  'src/operations',
+  'src/changes/delivery',
+  'src/changes',
+  'src/changes/login-checks',
+  'src/changes/issuers',
+  'src/changes/operations',
 ];
 
-const reading = [...writing, 'src/catalog', 'src/todo'];
+const reading = [...writing, 'src/keys/catalog', 'src/features/todo'];
 
-const rotating = [...reading, 'src/certificates', 'src/rotation'];
+const rotating = [...reading, 'src/features/certificates', 'src/features/rotation'];
 
-const integration = ['src/core', 'src/products', 'src/ports', 'src/clients/kubernetes'];
+const integration = ['src/core', 'src/core/products', 'src/core/ports', 'src/adapters/clients/kubernetes'];
 
 /** These directories do no I/O, and share one vocabulary. */
 const domainFolders = [
-  'src/presets',
+  'src/core/presets',
   'src/core',
-  'src/products',
-  'src/ports',
-  'src/permissions',
+  'src/core/products',
+  'src/core/ports',
+  'src/engine/permissions',
   'src/engine',
-  'src/verdict',
-  'src/refusals',
+  'src/changes/verdict',
+  'src/keys/refusals',
   ...features,
-  'src/dispatcher',
+  'src/interfaces/dispatcher',
 ];
 
 /**
@@ -73,115 +73,117 @@ const domainFolders = [
  */
 const mayImport: Readonly<Record<string, readonly string[]>> = {
   'src/core': [],
-  'src/presets': ['src/core'],
-  'src/products': ['src/core', 'src/presets'],
-  'src/ports': ['src/core', 'src/presets'],
-  'src/verdict': ['src/core', 'src/ports'],
-  'src/refusals': ['src/core', 'src/products', 'src/ports', 'src/verdict'],
-  'src/clients': ['src/core', 'src/ports'],
-  // The files directly in src/integrations assemble the systems. Each system knows only the siblings listed here.
-  'src/integrations': integration,
-  'src/integrations/account': integration,
-  'src/integrations/admission': integration,
-  'src/integrations/argo-cd': [
+  'src/core/presets': ['src/core'],
+  'src/core/products': ['src/core', 'src/core/presets'],
+  'src/core/ports': ['src/core', 'src/core/presets'],
+  'src/changes/verdict': ['src/core', 'src/core/ports'],
+  'src/keys/refusals': ['src/core', 'src/core/products', 'src/core/ports', 'src/changes/verdict'],
+  'src/adapters/clients': ['src/core', 'src/core/ports'],
+  // The files directly in src/adapters assemble the systems. Each system knows only the siblings listed here.
+  'src/adapters': integration,
+  'src/adapters/account': integration,
+  'src/adapters/admission': integration,
+  'src/adapters/argo-cd': [...integration, 'src/adapters/apply-delays.ts', 'src/adapters/deploy-matching.ts'],
+  'src/adapters/cert-manager': integration,
+  'src/adapters/cluster': [...integration, 'src/adapters'],
+  'src/adapters/databases': [
     ...integration,
-    'src/integrations/apply-delays.ts',
-    'src/integrations/deploy-matching.ts',
+    'src/adapters/external-secrets',
+    'src/adapters/other-holders/list-holders.ts',
+    'src/adapters/workloads/workload-index.ts',
   ],
-  'src/integrations/cert-manager': integration,
-  'src/integrations/cluster': [...integration, 'src/integrations'],
-  'src/integrations/databases': [
+  'src/adapters/external-secrets': [...integration, 'src/adapters/flux/ownership.ts'],
+  'src/adapters/fleet': ['src/core', 'src/core/ports'],
+  'src/adapters/flux': [...integration, 'src/adapters/apply-delays.ts', 'src/adapters/deploy-matching.ts'],
+  'src/adapters/other-holders': [...integration, 'src/adapters/workloads'],
+  'src/adapters/jobs': integration,
+  'src/adapters/topology': [
     ...integration,
-    'src/integrations/external-secrets',
-    'src/integrations/other-holders/list-holders.ts',
-    'src/integrations/workloads/workload-index.ts',
+    'src/adapters/databases/objects.ts',
+    'src/adapters/external-secrets',
+    'src/adapters/workloads/pod-spec.ts',
   ],
-  'src/integrations/external-secrets': [...integration, 'src/integrations/flux/ownership.ts'],
-  'src/integrations/fleet': ['src/core', 'src/ports'],
-  'src/integrations/flux': [
+  'src/adapters/snapshots': [...integration, 'src/adapters/jobs'],
+  'src/adapters/worker': [...integration, 'src/adapters/jobs', 'src/adapters/workloads/pod.ts'],
+  'src/adapters/vault': [
     ...integration,
-    'src/integrations/apply-delays.ts',
-    'src/integrations/deploy-matching.ts',
+    'src/adapters/clients/http.ts',
+    'src/adapters/clients/vault/replicas.ts',
   ],
-  'src/integrations/other-holders': [...integration, 'src/integrations/workloads'],
-  'src/integrations/jobs': integration,
-  'src/integrations/topology': [
-    ...integration,
-    'src/integrations/databases/objects.ts',
-    'src/integrations/external-secrets',
-    'src/integrations/workloads/pod-spec.ts',
-  ],
-  'src/integrations/snapshots': [...integration, 'src/integrations/jobs'],
-  'src/integrations/worker': [...integration, 'src/integrations/jobs', 'src/integrations/workloads/pod.ts'],
-  'src/integrations/vault': [...integration, 'src/clients/http.ts', 'src/clients/vault/replicas.ts'],
-  'src/integrations/workloads': [...integration, 'src/integrations/flux/secret-consumers.ts'],
-  'src/permissions': ['src/core', 'src/ports'],
-  'src/engine': ['src/core', 'src/ports', 'src/permissions'],
-  'src/freeze': foundation,
-  'src/delivery': foundation,
-  'src/login-checks': writing,
-  'src/secrets': writing,
-  'src/issuers': writing,
-  'src/operations': writing,
-  'src/catalog': reading,
-  'src/todo': [...reading, 'src/freeze'],
-  'src/rotation': [...rotating, 'src/freeze'],
-  'src/rollback': rotating,
-  'src/overview': [...foundation, ...features],
-  'src/certificates': foundation,
-  'src/access': foundation,
-  'src/recovery': foundation,
-  'src/incidents': foundation,
-  'src/discovery': ['src/core', 'src/products', 'src/ports', 'src/presets', 'src/secrets'],
-  'src/proposals': [...writing, 'src/freeze'],
-  'src/first-values': [...writing, 'src/proposals', 'src/incidents'],
-  'src/dispatcher': [...foundation, ...features],
-  commands: [...foundation, ...features, 'src/dispatcher'],
-  'src/slack': ['src/core', 'src/ports', 'src/dispatcher'],
-  'src/terminal': ['src/core', 'src/ports', 'src/dispatcher'],
-  'src/web': ['src/core', 'src/ports', 'src/engine', 'src/secrets'],
-  'src/config': [
+  'src/adapters/workloads': [...integration, 'src/adapters/flux/secret-consumers.ts'],
+  'src/engine/permissions': ['src/core', 'src/core/ports'],
+  'src/engine': ['src/core', 'src/core/ports', 'src/engine/permissions'],
+  'src/features/freeze': foundation,
+  'src/changes/delivery': foundation,
+  'src/changes/login-checks': writing,
+  'src/changes': writing,
+  'src/changes/issuers': writing,
+  'src/changes/operations': writing,
+  'src/keys/catalog': reading,
+  'src/features/todo': [...reading, 'src/features/freeze'],
+  'src/features/rotation': [...rotating, 'src/features/freeze'],
+  'src/features/rollback': rotating,
+  'src/features/overview': [...foundation, ...features],
+  'src/features/certificates': foundation,
+  'src/features/access': foundation,
+  'src/features/recovery': foundation,
+  'src/features/incidents': foundation,
+  'src/features/discovery': [
     'src/core',
-    'src/ports',
-    'src/permissions',
-    'src/secrets',
-    'src/presets',
-    'src/rotation',
-    'src/todo/reminder/slot.ts',
-    'src/clients/kubernetes/kubeconfig.ts',
+    'src/core/products',
+    'src/core/ports',
+    'src/core/presets',
+    'src/changes',
+  ],
+  'src/features/proposals': [...writing, 'src/features/freeze'],
+  'src/features/first-values': [...writing, 'src/features/proposals', 'src/features/incidents'],
+  'src/interfaces/dispatcher': [...foundation, ...features],
+  commands: [...foundation, ...features, 'src/interfaces/dispatcher'],
+  'src/interfaces/slack': ['src/core', 'src/core/ports', 'src/interfaces/dispatcher'],
+  'src/interfaces/terminal': ['src/core', 'src/core/ports', 'src/interfaces/dispatcher'],
+  'src/interfaces/web': ['src/core', 'src/core/ports', 'src/engine', 'src/changes'],
+  'src/setup/config': [
+    'src/core',
+    'src/core/ports',
+    'src/engine/permissions',
+    'src/changes',
+    'src/core/presets',
+    'src/features/rotation',
+    'src/features/todo/reminder/slot.ts',
+    'src/adapters/clients/kubernetes/kubeconfig.ts',
   ],
   // `init` uses the manifest planner, and the schema of the configuration that it writes.
-  'src/init': [
+  'src/setup/init': [
     'src/core',
-    'src/ports',
-    'src/permissions',
-    'src/products',
-    'src/discovery',
-    'src/proposals/conventions',
-    'src/proposals/manifests',
-    'src/config',
-    'src/terminal',
+    'src/core/ports',
+    'src/engine/permissions',
+    'src/core/products',
+    'src/features/discovery',
+    'src/features/proposals/conventions',
+    'src/features/proposals/manifests',
+    'src/setup/config',
+    'src/interfaces/terminal',
   ],
-  'src/migration': [...foundation, ...features, 'src/terminal'],
+  'src/setup/migration': [...foundation, ...features, 'src/interfaces/terminal'],
   'src/worker': [
     'src/core',
-    'src/ports',
-    'src/presets',
-    'src/clients/http.ts',
-    'src/clients/proxy.ts',
-    'src/clients/vault',
-    'src/config/problems/pasted-values.ts',
+    'src/core/ports',
+    'src/core/presets',
+    'src/adapters/clients/http.ts',
+    'src/adapters/clients/proxy.ts',
+    'src/adapters/clients/vault',
+    'src/core/pasted-values.ts',
   ],
-  playground: ['src/core', 'src/permissions'],
+  playground: ['src/core', 'src/engine/permissions'],
   // The simulated Job runs the real worker.
   'playground/kubernetes/worker/pod.ts': ['playground', 'src/worker'],
-  'playground/kubernetes/worker/install.ts': ['playground', 'src/config'],
+  'playground/kubernetes/worker/install.ts': ['playground', 'src/setup/config'],
   // The simulated issuers get the Vault policies that `init vault` writes.
-  'playground/issuers/install.ts': ['playground', 'src/core', 'src/config', 'src/init/vault'],
+  'playground/issuers/install.ts': ['playground', 'src/core', 'src/setup/config', 'src/setup/init/vault'],
   'playground/main.ts': ['src', 'playground'],
   // Test code builds and starts the real servers, and the product must not ship that code. The only exception is the
   // playground with --real, which loads it on demand from this one file.
-  'playground/real/servers.ts': ['playground', 'test/servers'],
+  'playground/real/servers.ts': ['playground', 'test/real/servers'],
 };
 
 /** The only files directly in src/. */
@@ -199,7 +201,7 @@ function isIn(path: string, folder: string): boolean {
 /** A new integration needs its own entry: it must not inherit the entry of the files that assemble all of them. */
 function partOf(path: string): string | undefined {
   return Object.keys(mayImport)
-    .filter((each) => (each === 'src/integrations' ? dirname(path) === each : isIn(path, each)))
+    .filter((each) => (each === 'src/adapters' ? dirname(path) === each : isIn(path, each)))
     .toSorted((one, other) => other.length - one.length)[0];
 }
 
@@ -219,41 +221,41 @@ export const pointsOneWay: Rule = ({ path, imports }) => {
 /** The directories of src/, lowest first. */
 const layers = [
   'src/core',
-  'src/presets',
-  'src/products',
-  'src/ports',
-  'src/clients',
-  'src/integrations',
-  'src/permissions',
+  'src/core/presets',
+  'src/core/products',
+  'src/core/ports',
+  'src/adapters/clients',
+  'src/adapters',
+  'src/engine/permissions',
   'src/engine',
-  'src/recovery',
-  'src/incidents',
-  'src/freeze',
-  'src/access',
-  'src/certificates',
-  'src/verdict',
-  'src/refusals',
-  'src/delivery',
-  'src/secrets',
-  'src/login-checks',
-  'src/issuers',
-  'src/operations',
-  'src/catalog',
-  'src/todo',
-  'src/rotation',
-  'src/rollback',
-  'src/proposals',
-  'src/first-values',
-  'src/overview',
-  'src/discovery',
-  'src/dispatcher',
-  'src/config',
+  'src/features/recovery',
+  'src/features/incidents',
+  'src/features/freeze',
+  'src/features/access',
+  'src/features/certificates',
+  'src/changes/verdict',
+  'src/keys/refusals',
+  'src/changes/delivery',
+  'src/changes',
+  'src/changes/login-checks',
+  'src/changes/issuers',
+  'src/changes/operations',
+  'src/keys/catalog',
+  'src/features/todo',
+  'src/features/rotation',
+  'src/features/rollback',
+  'src/features/proposals',
+  'src/features/first-values',
+  'src/features/overview',
+  'src/features/discovery',
+  'src/interfaces/dispatcher',
+  'src/setup/config',
   'src/worker',
-  'src/web',
-  'src/terminal',
-  'src/slack',
-  'src/migration',
-  'src/init',
+  'src/interfaces/web',
+  'src/interfaces/terminal',
+  'src/interfaces/slack',
+  'src/setup/migration',
+  'src/setup/init',
   'src/app',
 ];
 
@@ -314,13 +316,13 @@ function exportedNames(statement: Source['parsed']['program']['body'][number]): 
 
 /** Libraries that do I/O, and the directories that may import each of them. */
 const packages: Readonly<Record<string, readonly string[]>> = {
-  '@slack/': ['src/slack'],
-  'node-vault': ['src/clients/vault'],
-  '@kubernetes/client-node': ['src/clients/kubernetes'],
-  'age-encryption': ['src/clients/sops'],
+  '@slack/': ['src/interfaces/slack'],
+  'node-vault': ['src/adapters/clients/vault'],
+  '@kubernetes/client-node': ['src/adapters/clients/kubernetes'],
+  'age-encryption': ['src/adapters/clients/sops'],
   pino: ['src/core/log.ts'],
   'prom-client': ['src/app/metrics'],
-  undici: ['src/clients', 'src/slack'],
+  undici: ['src/adapters/clients', 'src/interfaces/slack'],
   ws: ['playground'],
 };
 
@@ -342,14 +344,14 @@ export const importsPackagesInTheirPlace: Rule = ({ path, imports }) => {
 };
 
 /** Creates the bot's own Secret with a user's kubeconfig. The running bot must have no way to reach it. */
-const secretCreator = 'src/clients/kubernetes/create-secret.ts';
+const secretCreator = 'src/adapters/clients/kubernetes/create-secret.ts';
 
 const writersOfValues = [
-  'src/clients/vault/write.ts',
+  'src/adapters/clients/vault/write.ts',
   'src/worker/versions.ts',
   'src/worker/issuers',
   'src/worker/logins',
-  'src/clients/sops/write-secret.ts',
+  'src/adapters/clients/sops/write-secret.ts',
   secretCreator,
 ];
 
@@ -373,7 +375,7 @@ export const standInsHoldNoSecretValue: Rule = ({ path, imports }) =>
 
 /** Only the entry points and the configuration loader read environment variables. */
 export const readsNoEnvironment: Rule = ({ path, code }) => {
-  const may = ['src/main.ts', 'src/worker.ts', 'src/config', 'playground/main.ts'].some((place) =>
+  const may = ['src/main.ts', 'src/worker.ts', 'src/setup/config', 'playground/main.ts'].some((place) =>
     isIn(path, place),
   );
   return !may && /\bprocess\s*\.\s*env\b|\bprocess\s*\[\s*'env'/.test(code)
@@ -389,16 +391,16 @@ export const printsNothing: Rule = ({ path, code }) => {
 
 /** The parts that may know Flux's kinds. The manifest planner's four files recognise them in a repository. */
 const knowsFlux = [
-  'src/integrations',
-  'src/clients/kubernetes',
-  'src/ports/deployer.ts',
-  'src/ports/workloads.ts',
-  'src/ports/cluster.ts',
-  'src/init',
-  'src/proposals/manifests/kustomization.ts',
-  'src/proposals/manifests/other-clusters.ts',
-  'src/proposals/manifests/app-folder.ts',
-  'src/proposals/manifests/flux-charts.ts',
+  'src/adapters',
+  'src/adapters/clients/kubernetes',
+  'src/core/ports/deployer.ts',
+  'src/core/ports/workloads.ts',
+  'src/core/ports/cluster.ts',
+  'src/setup/init',
+  'src/features/proposals/manifests/kustomization.ts',
+  'src/features/proposals/manifests/other-clusters.ts',
+  'src/features/proposals/manifests/app-folder.ts',
+  'src/features/proposals/manifests/flux-charts.ts',
   'playground',
 ];
 
@@ -408,7 +410,7 @@ export const leavesFluxToItsIntegration: Rule = ({ path, code, imports }) => {
   const kinds = code.match(/['"`](?:Kustomization|HelmRelease|GitRepository|OCIRepository) ?['"`]/g) ?? [];
   return [
     ...imports
-      .filter((each) => isIn(each, 'src/integrations/flux') || isIn(each, 'src/integrations/argo-cd'))
+      .filter((each) => isIn(each, 'src/adapters/flux') || isIn(each, 'src/adapters/argo-cd'))
       .map((each) => `${path} may not import ${each}`),
     ...kinds.map((kind) => `${path} checks for the Flux kind ${kind}`),
   ];
@@ -416,23 +418,23 @@ export const leavesFluxToItsIntegration: Rule = ({ path, code, imports }) => {
 
 /** The files whose green state is not a claim that a secret's value has arrived. */
 const greenWithoutVerdict = [
-  'src/verdict/verdict.ts',
+  'src/changes/verdict/verdict.ts',
   'src/core/cards/card.ts',
   'src/app/metrics/metrics.ts',
   // Commit statuses on the Git host.
-  'src/clients/git',
-  'src/ports/git-host.ts',
-  'src/proposals/approval.ts',
+  'src/adapters/clients/git',
+  'src/core/ports/git-host.ts',
+  'src/features/proposals/approval.ts',
   // Vault's health, and the end of an incident.
   'commands/vault',
-  'src/overview/home/home.ts',
-  'src/overview/home/mounts.ts',
-  'src/incidents',
-  'src/recovery',
+  'src/features/overview/home/home.ts',
+  'src/features/overview/home/mounts.ts',
+  'src/features/incidents',
+  'src/features/recovery',
   // Certificates, temporary access, freezes and rotation policies.
-  'src/certificates',
-  'src/access',
-  'src/freeze',
+  'src/features/certificates',
+  'src/features/access',
+  'src/features/freeze',
   'commands/secret/freeze/cards.ts',
   'commands/secret/thaw/cards.ts',
   'commands/secret/policy/one-secret.ts',
@@ -447,7 +449,7 @@ const greenWithoutVerdict = [
   'playground',
 ];
 
-/** Other code may compare a state with 'success', but only `cardStateOf` in src/verdict can produce it. */
+/** Other code may compare a state with 'success', but only `cardStateOf` in src/changes/verdict can produce it. */
 export const takesSuccessFromTheVerdict: Rule = ({ path, code }) => {
   if (greenWithoutVerdict.some((place) => isIn(path, place))) return [];
   const produced = code.replaceAll(/(?:[!=]==|case|Exclude<CardState,) 'success'/g, '');

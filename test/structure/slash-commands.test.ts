@@ -9,7 +9,10 @@ import { textsIn } from './shown-commands.ts';
  * names.
  */
 const sources = readSources('src', 'commands').filter(
-  ({ path }) => !['src/config/', 'src/init/', 'src/terminal/'].some((folder) => path.startsWith(folder)),
+  ({ path }) =>
+    !['src/setup/config/', 'src/setup/init/', 'src/interfaces/terminal/'].some((folder) =>
+      path.startsWith(folder),
+    ),
 );
 
 function textsOf({ parsed }: Source): readonly string[] {

@@ -9,9 +9,9 @@ import { converse } from '../../playground/text-client.ts';
 import { waitFor } from '../../playground/wait-for.ts';
 import { startWorld, type World, type WorldOptions } from '../../playground/world.ts';
 import { type Bot, startBot } from '../../src/app.ts';
-import { readConfiguration } from '../../src/config/load.ts';
 import type { Clock } from '../../src/core/clock.ts';
 import { createLog, type Log, silentLog } from '../../src/core/log.ts';
+import { readConfiguration } from '../../src/setup/config/load.ts';
 import { fastClock } from './fast-clock.ts';
 
 /** A running bot with its mock servers. They communicate over real sockets. */

@@ -2,7 +2,7 @@
 
 import type { KubeObject, Manifest } from '../../playground/kubernetes/api/kube-object.ts';
 import { buildFolder, prepareManifests } from '../../playground/kubernetes/flux/build.ts';
-import { folderOf, type Kustomization, readKustomization } from '../../src/integrations/flux/objects.ts';
+import { folderOf, type Kustomization, readKustomization } from '../../src/adapters/flux/objects.ts';
 
 /** The objects that Flux would apply from a repository. */
 export interface Cluster {

@@ -6,8 +6,8 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
-import { withLock } from '../servers/cache.ts';
-import { lazyCollector } from '../servers/go.ts';
+import { withLock } from '../real/servers/cache.ts';
+import { lazyCollector } from '../real/servers/go.ts';
 
 /** The bot as one file with a code cache. It starts eight times as fast as the sources. */
 export interface Bundle {

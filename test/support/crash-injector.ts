@@ -1,8 +1,8 @@
 /** Injects a crash or a lost response at a chosen port call. */
 
+import type { GitHost } from '../../src/core/ports/git-host.ts';
+import type { Leases } from '../../src/core/ports/leases.ts';
 import type { RunOptions } from '../../src/engine/run.ts';
-import type { GitHost } from '../../src/ports/git-host.ts';
-import type { Leases } from '../../src/ports/leases.ts';
 
 /** Calls from a dead bot instance never settle. */
 const never = new Promise<never>(() => undefined);

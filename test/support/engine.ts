@@ -4,8 +4,8 @@ import type { Clock } from '../../src/core/clock.ts';
 import { type Log, silentLog } from '../../src/core/log.ts';
 import type { View } from '../../src/engine/operation.ts';
 import { createOperations, type OperationsOptions } from '../../src/engine/operations.ts';
-import { createGates } from '../../src/freeze/gate.ts';
-import { Freezes } from '../../src/freeze/store.ts';
+import { createGates } from '../../src/features/freeze/gate.ts';
+import { Freezes } from '../../src/features/freeze/store.ts';
 import { onlyView } from './fleet-of-one.ts';
 
 interface EngineOptions extends Omit<OperationsOptions, keyof View | 'createGate' | 'log'> {

@@ -1,9 +1,9 @@
 /** An in-memory fake of an issuer that replaces `api-key` of media/jellyfin in the server of the fake login checks. */
 
 import { KeyName, VaultPath } from '../../src/core/names/names.ts';
-import { issueReceipt, receiptKey } from '../../src/ports/issuer-job.ts';
-import type { IssuerEntry, IssuerOutcome, IssuerRequest, Issuers } from '../../src/ports/issuers.ts';
-import type { WorkerFailure } from '../../src/ports/worker.ts';
+import { issueReceipt, receiptKey } from '../../src/core/ports/issuer-job.ts';
+import type { IssuerEntry, IssuerOutcome, IssuerRequest, Issuers } from '../../src/core/ports/issuers.ts';
+import type { WorkerFailure } from '../../src/core/ports/worker.ts';
 import { type FakeLogins, openWithLogins } from './fake-logins.ts';
 import { newestValue } from './fake-worker.ts';
 import { canary } from './harness.ts';

@@ -8,7 +8,7 @@ import type {
   Issuer,
   RenewalOutcome,
   RenewalTicket,
-} from '../../src/ports/certificates.ts';
+} from '../../src/core/ports/certificates.ts';
 import { objectName } from './fake-cluster.ts';
 
 /** A Ready Certificate that is valid for two more months. `more` overrides its fields. */

@@ -1,6 +1,8 @@
 /** An in-memory fake of the cluster ports. */
 
 import { once } from 'node:events';
+import { SecretIndex } from '../../src/adapters/external-secrets/secret-index.ts';
+import { readStore } from '../../src/adapters/external-secrets/stores/stores.ts';
 import type { Call } from '../../src/core/async/call.ts';
 import {
   formatObjectName,
@@ -10,11 +12,8 @@ import {
   ResourceName,
   VaultPath,
 } from '../../src/core/names/names.ts';
-import type { Ports } from '../../src/engine/operation.ts';
-import { SecretIndex } from '../../src/integrations/external-secrets/secret-index.ts';
-import { readStore } from '../../src/integrations/external-secrets/stores/stores.ts';
-import type { PolicyStatus } from '../../src/ports/admission.ts';
-import type { Cluster } from '../../src/ports/cluster.ts';
+import type { PolicyStatus } from '../../src/core/ports/admission.ts';
+import type { Cluster } from '../../src/core/ports/cluster.ts';
 import type {
   Database,
   Databases,
@@ -22,9 +21,9 @@ import type {
   DatabaseUserName,
   PasswordOutcome,
   ValueChange,
-} from '../../src/ports/databases.ts';
-import type { SecretLocation, UnverifiableHolder } from '../../src/ports/other-holders.ts';
-import type { Container, Pod } from '../../src/ports/pods.ts';
+} from '../../src/core/ports/databases.ts';
+import type { SecretLocation, UnverifiableHolder } from '../../src/core/ports/other-holders.ts';
+import type { Container, Pod } from '../../src/core/ports/pods.ts';
 import type {
   SecretEffect,
   SecretOwner,
@@ -38,9 +37,9 @@ import type {
   SyncTarget,
   SyncTicket,
   VaultWrite,
-} from '../../src/ports/secret-sync.ts';
-import type { SyncOutage } from '../../src/ports/sync-health.ts';
-import type { StaticRole } from '../../src/ports/vault.ts';
+} from '../../src/core/ports/secret-sync.ts';
+import type { SyncOutage } from '../../src/core/ports/sync-health.ts';
+import type { StaticRole } from '../../src/core/ports/vault.ts';
 import type {
   PodScope,
   ReconciledKind,
@@ -49,7 +48,8 @@ import type {
   Workload,
   WorkloadName,
   Workloads,
-} from '../../src/ports/workloads.ts';
+} from '../../src/core/ports/workloads.ts';
+import type { Ports } from '../../src/engine/operation.ts';
 import { container, pod } from './pods.ts';
 
 /** Parses `media/jellyfin` into a namespace and a name. */

@@ -1,13 +1,13 @@
+import { fluxDeployments } from '../../src/adapters/flux/deployments.ts';
+import type { FluxStatus } from '../../src/adapters/flux/status.ts';
 import { Namespace } from '../../src/core/names/names.ts';
-import { fluxDeployments } from '../../src/integrations/flux/deployments.ts';
-import type { FluxStatus } from '../../src/integrations/flux/status.ts';
 import type {
   ApplyDelay,
   ApplyOutcome,
   CommitToApply,
   Deployer,
   NamespacedObject,
-} from '../../src/ports/deployer.ts';
+} from '../../src/core/ports/deployer.ts';
 
 /** A fake of the Flux port that returns what the test configures. By default, Flux is not installed. */
 export class FakeFlux implements Deployer {

@@ -21,7 +21,7 @@ import type {
   Proposal,
   Push,
   Review,
-} from '../../src/ports/git-host.ts';
+} from '../../src/core/ports/git-host.ts';
 
 const bot = 'chatelaine-bot';
 

@@ -1,8 +1,8 @@
 /** An in-memory fake of the Issuers port, with an S3 key in media/backups and a database password in media/wiki. */
 
 import { KeyName, VaultPath } from '../../src/core/names/names.ts';
-import type { IssuerEntry, IssuerOutcome, IssuerRequest, Issuers } from '../../src/ports/issuers.ts';
-import type { WorkerFailure } from '../../src/ports/worker.ts';
+import type { IssuerEntry, IssuerOutcome, IssuerRequest, Issuers } from '../../src/core/ports/issuers.ts';
+import type { WorkerFailure } from '../../src/core/ports/worker.ts';
 import { externalSecret, workload } from './fake-cluster.ts';
 import type { FakeVault } from './fake-vault.ts';
 import { FakeWorker } from './fake-worker.ts';

@@ -1,10 +1,10 @@
 /** An in-memory fake of the Leases port. */
 
-import type { Lease, LeaseSelector, Leases, NewLease } from '../../src/ports/leases.ts';
+import type { Lease, LeaseSelector, Leases, NewLease } from '../../src/core/ports/leases.ts';
 import { fault } from './fake-vault.ts';
 
 /**
- * Implements the API server's optimistic concurrency. test/clients/kubernetes/leases.test.ts checks that it matches.
+ * Implements the API server's optimistic concurrency. test/unit/adapters/clients/kubernetes/leases.test.ts checks that it matches.
  */
 export class FakeLeases implements Leases {
   readonly stored = new Map<string, Lease>();

@@ -2,8 +2,7 @@
 
 import type { Card } from '../../src/core/cards/card.ts';
 import { type Actor, KeyName, VaultPath } from '../../src/core/names/names.ts';
-import { SecretValue } from '../../src/core/secret-value.ts';
-import type { Issuers } from '../../src/ports/issuers.ts';
+import type { Issuers } from '../../src/core/ports/issuers.ts';
 import type {
   LoginAnswer,
   LoginCheck,
@@ -11,7 +10,8 @@ import type {
   LoginOutcome,
   LoginRequest,
   LoginResult,
-} from '../../src/ports/login-checks.ts';
+} from '../../src/core/ports/login-checks.ts';
+import { SecretValue } from '../../src/core/secret-value.ts';
 import type { FakeVault } from './fake-vault.ts';
 import { FakeWorker, newestValue } from './fake-worker.ts';
 import { canary, type Harness, openHarness } from './harness.ts';

@@ -1,12 +1,12 @@
 /** An in-memory fake of the Snapshots port. */
 
-import type { PolicyStatus } from '../../src/ports/admission.ts';
+import type { PolicyStatus } from '../../src/core/ports/admission.ts';
 import type {
   SnapshotOutcome,
   SnapshotStatus,
   Snapshots,
   SnapshotTicket,
-} from '../../src/ports/snapshots.ts';
+} from '../../src/core/ports/snapshots.ts';
 import { objectName } from './fake-cluster.ts';
 
 export class FakeSnapshots implements Snapshots {

@@ -9,11 +9,10 @@ import {
   type KvVersion,
   subkeysOf,
 } from '../../playground/vault/kv-store.ts';
-import { keyPaths } from '../../src/clients/vault/read.ts';
-import { versionState } from '../../src/clients/vault/version-state.ts';
+import { keyPaths } from '../../src/adapters/clients/vault/read.ts';
+import { versionState } from '../../src/adapters/clients/vault/version-state.ts';
 import { ChatelaineError, type ErrorCode } from '../../src/core/errors.ts';
 import { KeyName, type RoleName, VaultMount, type VaultPath } from '../../src/core/names/names.ts';
-import { SecretValue } from '../../src/core/secret-value.ts';
 import type {
   AccessRole,
   MetadataChange,
@@ -24,7 +23,8 @@ import type {
   Tree,
   Vault,
   VaultSession,
-} from '../../src/ports/vault.ts';
+} from '../../src/core/ports/vault.ts';
+import { SecretValue } from '../../src/core/secret-value.ts';
 
 /** A secret's current state, with the keys and values of each version. */
 export interface StoredSecret {

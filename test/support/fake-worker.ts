@@ -1,9 +1,9 @@
 /** An in-memory fake of the Worker port, and an app that a rotation breaks. */
 
-import type { AmbiguousPath, Issuers } from '../../src/ports/issuers.ts';
-import type { LoginChecks } from '../../src/ports/login-checks.ts';
-import type { Container } from '../../src/ports/pods.ts';
-import type { RestoreOutcome, RestoreRequest, Worker } from '../../src/ports/worker.ts';
+import type { AmbiguousPath, Issuers } from '../../src/core/ports/issuers.ts';
+import type { LoginChecks } from '../../src/core/ports/login-checks.ts';
+import type { Container } from '../../src/core/ports/pods.ts';
+import type { RestoreOutcome, RestoreRequest, Worker } from '../../src/core/ports/worker.ts';
 import type { FakeVault } from './fake-vault.ts';
 import { canary, type Harness } from './harness.ts';
 

@@ -1,8 +1,8 @@
 /** Describes one cluster with one mount, for tests that supply their own ports. */
 
 import { VaultMount } from '../../src/core/names/names.ts';
+import { defaultView, type FleetLayout, type Viewpoint } from '../../src/core/ports/fleet.ts';
 import type { Fleet, View } from '../../src/engine/operation.ts';
-import { defaultView, type FleetLayout, type Viewpoint } from '../../src/ports/fleet.ts';
 
 const main = { vault: 'main', mount: VaultMount.parse('kv'), clusters: [] };
 

@@ -1,7 +1,7 @@
 /** Builds Flux objects for tests. */
 
-import type { GitSource, Kustomization } from '../../src/integrations/flux/objects.ts';
-import type { FluxStatus } from '../../src/integrations/flux/status.ts';
+import type { GitSource, Kustomization } from '../../src/adapters/flux/objects.ts';
+import type { FluxStatus } from '../../src/adapters/flux/status.ts';
 import { objectName } from './fake-cluster.ts';
 
 /** A Ready Kustomization. `more` overrides its fields. */

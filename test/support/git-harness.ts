@@ -1,20 +1,20 @@
 /** Extends the harness of harness.ts with a Git repository, for tests of proposals. */
 
 import { randomBytes } from 'node:crypto';
-import { createEncrypter } from '../../src/clients/sops/write-secret.ts';
+import { createEncrypter } from '../../src/adapters/clients/sops/write-secret.ts';
 import { systemClock } from '../../src/core/clock.ts';
 import { silentLog } from '../../src/core/log.ts';
 import type { Namespace } from '../../src/core/names/names.ts';
 import { fillSecretPath, type SecretPathTemplate } from '../../src/core/names/path-templates.ts';
 import type { Random } from '../../src/core/secret-value.ts';
 import type { Role } from '../../src/engine/leader-election.ts';
-import { createDataChecks } from '../../src/incidents/data/hold.ts';
-import type { Grant } from '../../src/permissions/permissions.ts';
-import { deletedPathRecords } from '../../src/proposals/deleted-paths.ts';
-import { type Proposals, proposalRecords } from '../../src/proposals/proposal.ts';
-import type { ProposalServices } from '../../src/proposals/services.ts';
-import { ProposalWatch } from '../../src/proposals/watch/watch.ts';
-import { manifests } from '../proposals/manifests/repository.ts';
+import type { Grant } from '../../src/engine/permissions/permissions.ts';
+import { createDataChecks } from '../../src/features/incidents/data/hold.ts';
+import { deletedPathRecords } from '../../src/features/proposals/deleted-paths.ts';
+import { type Proposals, proposalRecords } from '../../src/features/proposals/proposal.ts';
+import type { ProposalServices } from '../../src/features/proposals/services.ts';
+import { ProposalWatch } from '../../src/features/proposals/watch/watch.ts';
+import { manifests } from '../unit/features/proposals/manifests/repository.ts';
 import { FakeGitHost } from './fake-git-host.ts';
 import { layoutOfOne, viewpointOfOne } from './fleet-of-one.ts';
 import { gitSource, kustomization, sightOf } from './flux-objects.ts';

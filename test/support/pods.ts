@@ -1,6 +1,6 @@
 /** Builds pods as the Workloads port returns them. */
 
-import type { Container, Pod } from '../../src/ports/pods.ts';
+import type { Container, Pod } from '../../src/core/ports/pods.ts';
 
 /** A running container that reads the Secret `app` into environment variables. `more` overrides its fields. */
 export function container(more: Partial<Container> = {}): Container {

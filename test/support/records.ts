@@ -3,8 +3,8 @@
 import { z } from 'zod';
 import { type Clock, systemClock } from '../../src/core/clock.ts';
 import { silentLog } from '../../src/core/log.ts';
+import type { Lease, Leases } from '../../src/core/ports/leases.ts';
 import { RecordStore, type RecordStoreOptions } from '../../src/engine/records/records.ts';
-import type { Lease, Leases } from '../../src/ports/leases.ts';
 import { FakeLeases } from './fake-leases.ts';
 
 export const botKeys = {

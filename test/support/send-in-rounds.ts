@@ -1,7 +1,7 @@
 /** Counts the sequential round trips that a client needs. */
 
 import { setImmediate } from 'node:timers/promises';
-import type { HttpResponse, Request, Transport } from '../../src/clients/http.ts';
+import type { HttpResponse, Request, Transport } from '../../src/adapters/clients/http.ts';
 
 type Connections = Pick<Transport, 'send' | 'close'>;
 

@@ -5,10 +5,10 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Reporter, TestModule, Vitest } from 'vitest/node';
-import { isBuilt } from '../servers/cache.ts';
-import { condaFolder, isInstalled } from '../servers/conda.ts';
-import { usedVariable } from '../servers/locate.ts';
-import { type Program, type Target, targets } from '../servers/targets.ts';
+import { isBuilt } from '../real/servers/cache.ts';
+import { condaFolder, isInstalled } from '../real/servers/conda.ts';
+import { usedVariable } from '../real/servers/locate.ts';
+import { type Program, type Target, targets } from '../real/servers/targets.ts';
 
 /** Prints nothing unless the run includes tests on real servers. */
 export default class ServersReporter implements Reporter {

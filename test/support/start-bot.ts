@@ -6,7 +6,7 @@ import { mkdtemp, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { stringify } from 'yaml';
-import { type Guard, openGuard } from '../servers/guard.ts';
+import { type Guard, openGuard } from '../real/servers/guard.ts';
 
 const root = join(import.meta.dirname, '..', '..');
 

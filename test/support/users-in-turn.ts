@@ -1,7 +1,7 @@
 /** A test fixture for an app with a user pair. */
 
 import { RoleName, VaultMount, VaultPath } from '../../src/core/names/names.ts';
-import type { UserPairSide } from '../../src/ports/secret-sync.ts';
+import type { UserPairSide } from '../../src/core/ports/secret-sync.ts';
 import { externalSecret, workload } from './fake-cluster.ts';
 import type { Harness } from './harness.ts';
 

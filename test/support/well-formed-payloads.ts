@@ -15,6 +15,6 @@ subscribe(malformedPayloads, (line) => void found.push(line));
 afterEach(({ task }) => {
   const refused = found.splice(0);
   // The mock server's own tests send invalid payloads on purpose.
-  if (task.file.filepath.includes('/test/playground/slack/')) return;
+  if (task.file.filepath.includes('/test/scenarios/playground/slack/')) return;
   expect(refused, 'Slack refuses this for its form').toEqual([]);
 });

@@ -3,17 +3,17 @@
 import { z } from 'zod';
 import type { Text } from '../../../src/core/cards/card.ts';
 import { ChatelaineError } from '../../../src/core/errors.ts';
+import { staleCacheLines } from '../../../src/core/ports/cluster.ts';
 import { count } from '../../../src/core/text.ts';
 import { isTypedDuration, resolveTypedTime, withoutAgo } from '../../../src/core/typed-time.ts';
-import { timeArgument } from '../../../src/dispatcher/arguments/time.ts';
-import { defineCommand } from '../../../src/dispatcher/command.ts';
-import { uncheckedSources } from '../../../src/dispatcher/facts/queries.ts';
-import { uncheckedLines } from '../../../src/dispatcher/signed-state.ts';
-import { nothingFrozen } from '../../../src/freeze/state.ts';
-import { activityLine, listActivity, rejectedRecordsNote } from '../../../src/overview/activity.ts';
-import { staleCacheLines } from '../../../src/ports/cluster.ts';
-import { scanProposals } from '../../../src/proposals/stored-proposals.ts';
-import { visibleProposals } from '../../../src/proposals/views.ts';
+import { nothingFrozen } from '../../../src/features/freeze/state.ts';
+import { activityLine, listActivity, rejectedRecordsNote } from '../../../src/features/overview/activity.ts';
+import { scanProposals } from '../../../src/features/proposals/stored-proposals.ts';
+import { visibleProposals } from '../../../src/features/proposals/views.ts';
+import { timeArgument } from '../../../src/interfaces/dispatcher/arguments/time.ts';
+import { defineCommand } from '../../../src/interfaces/dispatcher/command.ts';
+import { uncheckedSources } from '../../../src/interfaces/dispatcher/facts/queries.ts';
+import { uncheckedLines } from '../../../src/interfaces/dispatcher/signed-state.ts';
 import { listSources } from '../list/sources.ts';
 import {
   incidentActivity,

@@ -1,15 +1,15 @@
 /** Reads the new versions, role rotations, certificate renewals, secret removals and incidents for `secret activity`. */
 
 import pLimit from 'p-limit';
-import type { DatedRoleRotation, DatedVersion } from '../../../src/catalog/metadata-cache.ts';
 import { isRecoverable } from '../../../src/core/async/interruption.ts';
 import { isKnownError } from '../../../src/core/errors.ts';
 import { formatObjectName, namespaceOf } from '../../../src/core/names/names.ts';
-import type { CommandContext } from '../../../src/dispatcher/command.ts';
-import { readRecentIncidents } from '../../../src/incidents/recent-incidents.ts';
-import type { ActivityEntry } from '../../../src/overview/activity.ts';
-import type { Certificate } from '../../../src/ports/certificates.ts';
-import { mayReadRecord, qualifiedTarget } from '../../../src/proposals/views.ts';
+import type { Certificate } from '../../../src/core/ports/certificates.ts';
+import { readRecentIncidents } from '../../../src/features/incidents/recent-incidents.ts';
+import type { ActivityEntry } from '../../../src/features/overview/activity.ts';
+import { mayReadRecord, qualifiedTarget } from '../../../src/features/proposals/views.ts';
+import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
+import type { DatedRoleRotation, DatedVersion } from '../../../src/keys/catalog/metadata-cache.ts';
 import type { MountSecrets } from '../list/sources.ts';
 
 interface Unreadable {

@@ -1,9 +1,9 @@
 /** Words the one answer for a key in the list of `secret classify`. */
 
-import { classHeadings } from '../../../src/discovery/wording.ts';
-import type { KeyAnswer } from '../../../src/secrets/answer/answer.ts';
-import { describeKeyReason } from '../../../src/secrets/answer/reason.ts';
-import type { Location } from '../../../src/secrets/metadata/locations.ts';
+import { classHeadings } from '../../../src/features/discovery/wording.ts';
+import type { KeyAnswer } from '../../../src/keys/answer/answer.ts';
+import { describeKeyReason } from '../../../src/keys/answer/reason.ts';
+import type { Location } from '../../../src/keys/metadata/locations.ts';
 import type { KeyOverview } from './overview.ts';
 
 const labels: Readonly<Record<KeyAnswer['how'], string>> = {

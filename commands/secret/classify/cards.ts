@@ -7,24 +7,24 @@ import { Namespace } from '../../../src/core/names/names.ts';
 import { keyClasses } from '../../../src/core/result/classification.ts';
 import { count, listInProse, plural } from '../../../src/core/text.ts';
 import { containsValue } from '../../../src/core/value-shapes.ts';
-import { checkUrlOf } from '../../../src/discovery/entries.ts';
-import type { EntryProposal } from '../../../src/discovery/finding.ts';
+import { checkUrlOf } from '../../../src/features/discovery/entries.ts';
+import type { EntryProposal } from '../../../src/features/discovery/finding.ts';
 import {
   classHeadings,
   describeEvidence,
   describeWarning,
   fieldNames,
   summarise,
-} from '../../../src/discovery/wording.ts';
-import type { FormContent } from '../../../src/dispatcher/command.ts';
-import { isBatchTarget } from '../../../src/rotation/rotate-target.ts';
-import { locationWarnings } from '../../../src/secrets/answer/warnings.ts';
+} from '../../../src/features/discovery/wording.ts';
+import { isBatchTarget } from '../../../src/features/rotation/rotate-target.ts';
+import type { FormContent } from '../../../src/interfaces/dispatcher/command.ts';
+import { locationWarnings } from '../../../src/keys/answer/warnings.ts';
 import {
   type Location,
   locationLabels,
   locationMeanings,
   locations,
-} from '../../../src/secrets/metadata/locations.ts';
+} from '../../../src/keys/metadata/locations.ts';
 import { describeAnswer } from './answers.ts';
 import { gapsIn, type Question } from './keys.ts';
 import type { DiscoveredOverview, KeyOverview } from './overview.ts';

@@ -7,17 +7,17 @@ import { commandExample } from '../../../src/core/cards/message.ts';
 import { ChatelaineError } from '../../../src/core/errors.ts';
 import { quote } from '../../../src/core/sanitize.ts';
 import { count } from '../../../src/core/text.ts';
-import { typedName } from '../../../src/dispatcher/arguments/schemas.ts';
-import { defineCommand } from '../../../src/dispatcher/command.ts';
-import { locationWarnings } from '../../../src/secrets/answer/warnings.ts';
+import { typedName } from '../../../src/interfaces/dispatcher/arguments/schemas.ts';
+import { defineCommand } from '../../../src/interfaces/dispatcher/command.ts';
+import { locationWarnings } from '../../../src/keys/answer/warnings.ts';
 import {
   type Location,
   locations,
   locationsPatch,
   readLocations,
   type StoredLocation,
-} from '../../../src/secrets/metadata/locations.ts';
-import { updateHistory } from '../../../src/secrets/metadata/update.ts';
+} from '../../../src/keys/metadata/locations.ts';
+import { updateHistory } from '../../../src/keys/metadata/update.ts';
 import {
   failureLines,
   readScope,

@@ -1,12 +1,12 @@
 /** The JSON result of `secret classify`. */
 
+import { otherHolderFacts } from '../../../src/changes/delivery/facts.ts';
+import { otherHolder } from '../../../src/changes/delivery/inventory.ts';
+import { unsupportedPathHolder } from '../../../src/changes/unsupported-holders.ts';
 import type { ResultFacts } from '../../../src/core/result/schema.ts';
-import { otherHolderFacts } from '../../../src/delivery/facts.ts';
-import { otherHolder } from '../../../src/delivery/inventory.ts';
-import { checkUrlOf } from '../../../src/discovery/entries.ts';
-import type { EntryProposal } from '../../../src/discovery/finding.ts';
-import { describeEvidence, describeWarning } from '../../../src/discovery/wording.ts';
-import { unsupportedPathHolder } from '../../../src/secrets/unsupported-holders.ts';
+import { checkUrlOf } from '../../../src/features/discovery/entries.ts';
+import type { EntryProposal } from '../../../src/features/discovery/finding.ts';
+import { describeEvidence, describeWarning } from '../../../src/features/discovery/wording.ts';
 import type { Scope } from '../policy/scope.ts';
 import { questionsIn } from './keys.ts';
 import type { KeyOverview } from './overview.ts';

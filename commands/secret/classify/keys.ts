@@ -3,11 +3,11 @@
 import type { Text } from '../../../src/core/cards/card.ts';
 import { describeUnsupportedKeys } from '../../../src/core/reasons/unsupported-names.ts';
 import { count } from '../../../src/core/text.ts';
-import type { KeyAnswer } from '../../../src/secrets/answer/answer.ts';
-import { answersAt } from '../../../src/secrets/answer/read.ts';
-import { flatTree } from '../../../src/secrets/keys/nested.ts';
-import type { Value } from '../../../src/secrets/metadata/history.ts';
-import type { Location } from '../../../src/secrets/metadata/locations.ts';
+import type { KeyAnswer } from '../../../src/keys/answer/answer.ts';
+import { answersAt } from '../../../src/keys/answer/read.ts';
+import type { Value } from '../../../src/keys/metadata/history.ts';
+import type { Location } from '../../../src/keys/metadata/locations.ts';
+import { flatTree } from '../../../src/keys/selection/nested.ts';
 import type { Scope, ScopePath } from '../policy/scope.ts';
 
 export interface ScopeKey extends Pick<Value, 'key' | 'location'> {

@@ -1,14 +1,14 @@
 /** Works out what the bot could do for each key: from names, or in the CLI from what the cluster shows. */
 
-import { workloadsOfKey } from '../../../src/catalog/catalog.ts';
 import { formatObjectName } from '../../../src/core/names/names.ts';
-import { classOfAnswer, findLoginName } from '../../../src/discovery/by-name.ts';
-import type { FoundEvidence, KeyFinding } from '../../../src/discovery/finding.ts';
-import type { CommandContext } from '../../../src/dispatcher/command.ts';
-import type { KeyAnswer } from '../../../src/secrets/answer/answer.ts';
-import { managedKeysAt } from '../../../src/secrets/keys/issuer-entries.ts';
-import { loginChecksAt } from '../../../src/secrets/keys/login-checks.ts';
-import { isConfirmedRotatable, type StoredLocation } from '../../../src/secrets/metadata/locations.ts';
+import { classOfAnswer, findLoginName } from '../../../src/features/discovery/by-name.ts';
+import type { FoundEvidence, KeyFinding } from '../../../src/features/discovery/finding.ts';
+import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
+import type { KeyAnswer } from '../../../src/keys/answer/answer.ts';
+import { workloadsOfKey } from '../../../src/keys/catalog/catalog.ts';
+import { isConfirmedRotatable, type StoredLocation } from '../../../src/keys/metadata/locations.ts';
+import { managedKeysAt } from '../../../src/keys/selection/issuer-entries.ts';
+import { loginChecksAt } from '../../../src/keys/selection/login-checks.ts';
 import { readWholeScope, type Scope } from '../policy/scope.ts';
 import { answerOf, keysIn, type ScopeKey } from './keys.ts';
 

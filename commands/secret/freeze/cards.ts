@@ -3,13 +3,13 @@
 import { botCommand } from '../../../src/core/cards/bot-command.ts';
 import { type Card, formatMarkup } from '../../../src/core/cards/card.ts';
 import { quoted } from '../../../src/core/cards/message.ts';
-import type { CommandContext } from '../../../src/dispatcher/command.ts';
+import { describeWritesFirst, FreezeScope } from '../../../src/engine/permissions/freeze-scope.ts';
 import type { RejectedRecord } from '../../../src/engine/records/rejected.ts';
-import { freezeEndLines } from '../../../src/freeze/cards.ts';
-import { thawCommand, unreadableRemedy } from '../../../src/freeze/frozen-error.ts';
-import { type Freeze, maxFreezes } from '../../../src/freeze/state.ts';
-import { freezeLine } from '../../../src/freeze/status-lines.ts';
-import { describeWritesFirst, FreezeScope } from '../../../src/permissions/freeze-scope.ts';
+import { freezeEndLines } from '../../../src/features/freeze/cards.ts';
+import { thawCommand, unreadableRemedy } from '../../../src/features/freeze/frozen-error.ts';
+import { type Freeze, maxFreezes } from '../../../src/features/freeze/state.ts';
+import { freezeLine } from '../../../src/features/freeze/status-lines.ts';
+import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
 
 const freezeEverything = { label: 'Freeze everything', command: botCommand('secret freeze') };
 

@@ -3,20 +3,20 @@
 import { ChatelaineError, isKnownError } from '../../../src/core/errors.ts';
 import { formatObjectName } from '../../../src/core/names/names.ts';
 import { count, plural } from '../../../src/core/text.ts';
-import type { CommandContext } from '../../../src/dispatcher/command.ts';
 import type { View } from '../../../src/engine/operation.ts';
-import { mountViews } from '../../../src/engine/views.ts';
-import { freezableNames, touchedInClusters } from '../../../src/freeze/touched-clusters.ts';
 import {
   appliesInCluster,
   blocks,
   everything,
   type FreezeScope,
   scopeParts,
-} from '../../../src/permissions/freeze-scope.ts';
-import { touchedByProposal } from '../../../src/proposals/scope.ts';
-import { scanProposals } from '../../../src/proposals/stored-proposals.ts';
-import { viewOfRecord } from '../../../src/proposals/views.ts';
+} from '../../../src/engine/permissions/freeze-scope.ts';
+import { mountViews } from '../../../src/engine/views.ts';
+import { freezableNames, touchedInClusters } from '../../../src/features/freeze/touched-clusters.ts';
+import { touchedByProposal } from '../../../src/features/proposals/scope.ts';
+import { scanProposals } from '../../../src/features/proposals/stored-proposals.ts';
+import { viewOfRecord } from '../../../src/features/proposals/views.ts';
+import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
 
 /** Throws bad-argument if the scope names a cluster that isn't configured. */
 export function assertKnownCluster(scope: FreezeScope, { fleet }: CommandContext): void {

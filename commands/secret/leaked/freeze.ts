@@ -2,14 +2,14 @@
 
 import { isRecoverable } from '../../../src/core/async/interruption.ts';
 import { formatObjectName, namespaceOf, type ObjectName } from '../../../src/core/names/names.ts';
-import type { CommandContext } from '../../../src/dispatcher/command.ts';
+import { credentialsPath } from '../../../src/core/ports/vault.ts';
 import type { View } from '../../../src/engine/operation.ts';
-import { frozenError } from '../../../src/freeze/frozen-error.ts';
-import { findBlockingFreeze } from '../../../src/freeze/state.ts';
-import { touchedInClusters } from '../../../src/freeze/touched-clusters.ts';
-import { credentialsPath } from '../../../src/ports/vault.ts';
-import { type BatchPlan, isRoleItem } from '../../../src/rotation/batch/state.ts';
-import type { LeakedPathRecord } from '../../../src/secrets/leaked-objects.ts';
+import { frozenError } from '../../../src/features/freeze/frozen-error.ts';
+import { findBlockingFreeze } from '../../../src/features/freeze/state.ts';
+import { touchedInClusters } from '../../../src/features/freeze/touched-clusters.ts';
+import { type BatchPlan, isRoleItem } from '../../../src/features/rotation/batch/state.ts';
+import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
+import type { LeakedPathRecord } from '../../../src/keys/records/leaked-objects.ts';
 
 /** The names under which a KV path or a role's credentials can be frozen. */
 export function namesOfPath(view: View, path: string, readers: readonly ObjectName[]): readonly string[] {

@@ -2,12 +2,12 @@
 
 import { z } from 'zod';
 import { KeyName } from '../../../src/core/names/names.ts';
-import { reasonArgument } from '../../../src/dispatcher/arguments/schemas.ts';
-import { timeArgument } from '../../../src/dispatcher/arguments/time.ts';
-import { defineCommand, type WiredTo } from '../../../src/dispatcher/command.ts';
-import { FreezeScope } from '../../../src/permissions/freeze-scope.ts';
-import type { BatchRequest } from '../../../src/rotation/batch/plan.ts';
-import { separateKeys } from '../../../src/rotation/leaks/keys.ts';
+import { FreezeScope } from '../../../src/engine/permissions/freeze-scope.ts';
+import type { BatchRequest } from '../../../src/features/rotation/batch/plan.ts';
+import { separateKeys } from '../../../src/features/rotation/leaks/keys.ts';
+import { reasonArgument } from '../../../src/interfaces/dispatcher/arguments/schemas.ts';
+import { timeArgument } from '../../../src/interfaces/dispatcher/arguments/time.ts';
+import { defineCommand, type WiredTo } from '../../../src/interfaces/dispatcher/command.ts';
 import { closeLeaks } from './close.ts';
 import { reportLeak } from './report.ts';
 

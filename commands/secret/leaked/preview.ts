@@ -1,8 +1,9 @@
 /** The preview of `secret leaked`, which has to fit on a phone's screen. */
 
+import { otherHolder } from '../../../src/changes/delivery/inventory.ts';
+import { describeHolder } from '../../../src/changes/verdict/inventory-cards.ts';
 import { type Card, capitalise, type Text } from '../../../src/core/cards/card.ts';
 import { count } from '../../../src/core/text.ts';
-import { otherHolder } from '../../../src/delivery/inventory.ts';
 import {
   assumedLocationWarnings,
   batchWarnings,
@@ -14,11 +15,14 @@ import {
   leakCoverage,
   markVaultOnlyActions,
   openLines,
-} from '../../../src/rotation/batch/cards.ts';
-import type { BatchPlan, ManualCause, PlannedManualStep } from '../../../src/rotation/batch/state.ts';
-import { frozenLeakAdvice, inTodoOrder } from '../../../src/rotation/leaks/follow-up.ts';
-import { hasLeakToRecord } from '../../../src/rotation/leaks/record.ts';
-import { describeHolder } from '../../../src/verdict/inventory-cards.ts';
+} from '../../../src/features/rotation/batch/cards.ts';
+import type {
+  BatchPlan,
+  ManualCause,
+  PlannedManualStep,
+} from '../../../src/features/rotation/batch/state.ts';
+import { frozenLeakAdvice, inTodoOrder } from '../../../src/features/rotation/leaks/follow-up.ts';
+import { hasLeakToRecord } from '../../../src/features/rotation/leaks/record.ts';
 
 interface Circumstances {
   readonly before: string | undefined;

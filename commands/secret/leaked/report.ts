@@ -1,13 +1,17 @@
 /** Previews a leak. Once the user has confirmed, records it and starts the rotations. */
 
 import type { Answer } from '../../../src/core/cards/card.ts';
-import type { CommandContext } from '../../../src/dispatcher/command.ts';
-import { stepsOfWork } from '../../../src/dispatcher/plan/steps.ts';
 import { start } from '../../../src/engine/start.ts';
-import { batchType } from '../../../src/rotation/batch/batch.ts';
-import type { BatchRequest } from '../../../src/rotation/batch/plan.ts';
-import { planTypedBatch } from '../../../src/rotation/batch/start.ts';
-import { forgetClosedLeaks, hasLeakToRecord, recordLeak } from '../../../src/rotation/leaks/record.ts';
+import { batchType } from '../../../src/features/rotation/batch/batch.ts';
+import type { BatchRequest } from '../../../src/features/rotation/batch/plan.ts';
+import { planTypedBatch } from '../../../src/features/rotation/batch/start.ts';
+import {
+  forgetClosedLeaks,
+  hasLeakToRecord,
+  recordLeak,
+} from '../../../src/features/rotation/leaks/record.ts';
+import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
+import { stepsOfWork } from '../../../src/interfaces/dispatcher/plan/steps.ts';
 import { isPartlyFrozen } from './freeze.ts';
 import { leakPreviewCard } from './preview.ts';
 

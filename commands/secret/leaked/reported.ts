@@ -1,30 +1,38 @@
 /** Finds the reported leaks in a scope that the user may close. */
 
+import { rememberLeaks, updateLeaks } from '../../../src/changes/leaks/memory.ts';
 import { mapConcurrently } from '../../../src/core/async/map-concurrently.ts';
 import { isKnownError } from '../../../src/core/errors.ts';
 import { namespaceOf, type VaultPath } from '../../../src/core/names/names.ts';
 import type { PlanStep } from '../../../src/core/plan.ts';
+import { otherVaultName, shownVaultName } from '../../../src/core/ports/fleet.ts';
+import { credentialsPath } from '../../../src/core/ports/vault.ts';
 import { listKeys } from '../../../src/core/text.ts';
-import type { CommandContext } from '../../../src/dispatcher/command.ts';
 import type { RequestContext } from '../../../src/engine/operation.ts';
 import { mountViews } from '../../../src/engine/views.ts';
-import { otherVaultName, shownVaultName } from '../../../src/ports/fleet.ts';
-import { credentialsPath } from '../../../src/ports/vault.ts';
-import { mountsToSearch } from '../../../src/rotation/batch/mounts.ts';
-import { selectSecrets, targetsByPath, targetsByRole } from '../../../src/rotation/batch/selection.ts';
-import { type LeakScope, resolveLeakedKeys } from '../../../src/rotation/leaks/keys.ts';
-import { findOrphanedRoles } from '../../../src/rotation/leaks/orphaned-roles.ts';
-import { isObjectInScope } from '../../../src/rotation/leaks/scope.ts';
-import { hasNamesake, nameKeyIn } from '../../../src/secrets/keys/sources.ts';
-import { isSameLeakedObject, type LeakedObject, LeakedObjects } from '../../../src/secrets/leaked-objects.ts';
-import { hasLostMetadata, leakedPathsOf } from '../../../src/secrets/leaks/leaked-paths.ts';
-import { rememberLeaks, updateLeaks } from '../../../src/secrets/leaks/memory.ts';
+import { mountsToSearch } from '../../../src/features/rotation/batch/mounts.ts';
+import {
+  selectSecrets,
+  targetsByPath,
+  targetsByRole,
+} from '../../../src/features/rotation/batch/selection.ts';
+import { type LeakScope, resolveLeakedKeys } from '../../../src/features/rotation/leaks/keys.ts';
+import { findOrphanedRoles } from '../../../src/features/rotation/leaks/orphaned-roles.ts';
+import { isObjectInScope } from '../../../src/features/rotation/leaks/scope.ts';
+import { nameLeakedObject } from '../../../src/features/todo/leaked-objects.ts';
+import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
 import {
   latestLeakReport,
   reportedKeys,
   withdrawnLeakPatch,
-} from '../../../src/secrets/metadata/values/leak-reports.ts';
-import { nameLeakedObject } from '../../../src/todo/leaked-objects.ts';
+} from '../../../src/keys/metadata/values/leak-reports.ts';
+import {
+  isSameLeakedObject,
+  type LeakedObject,
+  LeakedObjects,
+} from '../../../src/keys/records/leaked-objects.ts';
+import { hasLostMetadata, leakedPathsOf } from '../../../src/keys/records/leaked-paths.ts';
+import { hasNamesake, nameKeyIn } from '../../../src/keys/selection/sources.ts';
 import { namesOfObject, namesOfOrphan, namesOfPath } from './freeze.ts';
 
 export interface ReportedLeak {

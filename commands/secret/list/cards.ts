@@ -1,26 +1,29 @@
 /** The card of `secret list`. */
 
-import { freshnessLines, gapLines } from '../../../src/catalog/catalog.ts';
-import { type OverdueRotation, overdueName } from '../../../src/catalog/metadata-cache.ts';
-import { describeUnmanaged } from '../../../src/catalog/unmanaged-secrets.ts';
+import { unhealthyState } from '../../../src/changes/delivery/observe-pods.ts';
+import { formatWorkload } from '../../../src/changes/delivery/state.ts';
+import { reasonsOf } from '../../../src/changes/verdict/inventory-cards.ts';
 import { botCommand } from '../../../src/core/cards/bot-command.ts';
 import { type Action, type Card, capitalise, mentionActor, type Text } from '../../../src/core/cards/card.ts';
+import { staleCacheLines } from '../../../src/core/ports/cluster.ts';
+import { describeSyncProblem, isAboutWebhook } from '../../../src/core/ports/sync-health.ts';
 import { count, listInProse, nameOrCount, plural } from '../../../src/core/text.ts';
 import { daysSince, describeDuration } from '../../../src/core/time.ts';
-import { unhealthyState } from '../../../src/delivery/observe-pods.ts';
-import { formatWorkload } from '../../../src/delivery/state.ts';
-import { coverageLines, distinctWorkloads } from '../../../src/overview/failing-workloads.ts';
-import { describePlace } from '../../../src/permissions/freeze-scope.ts';
-import { unsupportedPathLines, unsupportedPathsOf } from '../../../src/permissions/unsupported-paths.ts';
-import { staleCacheLines } from '../../../src/ports/cluster.ts';
-import { describeSyncProblem, isAboutWebhook } from '../../../src/ports/sync-health.ts';
-import { describePolicyStart } from '../../../src/rotation/schedule/policy-cards.ts';
-import type { Value } from '../../../src/secrets/metadata/history.ts';
-import { needsRotation } from '../../../src/secrets/metadata/locations.ts';
-import { workLines } from '../../../src/todo/cards.ts';
-import { kindsOfWork } from '../../../src/todo/kinds.ts';
-import { distinctProblems } from '../../../src/todo/problems.ts';
-import { reasonsOf } from '../../../src/verdict/inventory-cards.ts';
+import { describePlace } from '../../../src/engine/permissions/freeze-scope.ts';
+import {
+  unsupportedPathLines,
+  unsupportedPathsOf,
+} from '../../../src/engine/permissions/unsupported-paths.ts';
+import { coverageLines, distinctWorkloads } from '../../../src/features/overview/failing-workloads.ts';
+import { describePolicyStart } from '../../../src/features/rotation/schedule/policy-cards.ts';
+import { workLines } from '../../../src/features/todo/cards.ts';
+import { kindsOfWork } from '../../../src/features/todo/kinds.ts';
+import { distinctProblems } from '../../../src/features/todo/problems.ts';
+import { freshnessLines, gapLines } from '../../../src/keys/catalog/catalog.ts';
+import { type OverdueRotation, overdueName } from '../../../src/keys/catalog/metadata-cache.ts';
+import { describeUnmanaged } from '../../../src/keys/catalog/unmanaged-secrets.ts';
+import type { Value } from '../../../src/keys/metadata/history.ts';
+import { needsRotation } from '../../../src/keys/metadata/locations.ts';
 import { activeFilters, matches } from './entries.ts';
 import { type Listing, overdueIn } from './listing.ts';
 import { loginLines } from './logins.ts';

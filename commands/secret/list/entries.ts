@@ -1,5 +1,12 @@
 /** Joins the secrets of `secret list` with what the catalog says about their keys. */
 
+import { formatObjectName, KeyName } from '../../../src/core/names/names.ts';
+import type { SyncedSecret } from '../../../src/core/ports/secret-sync.ts';
+import { credentialsPath } from '../../../src/core/ports/vault.ts';
+import { findOpenWork, type WorkItem } from '../../../src/features/todo/items.ts';
+import type { WorkKind } from '../../../src/features/todo/kinds.ts';
+import { byUrgency } from '../../../src/features/todo/order.ts';
+import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
 import {
   type Catalog,
   type CatalogPath,
@@ -7,17 +14,10 @@ import {
   type KeyRow,
   keyCoverage,
   keyRows,
-} from '../../../src/catalog/catalog.ts';
-import type { Coverage, Freshness } from '../../../src/catalog/read-cache.ts';
-import { formatObjectName, KeyName } from '../../../src/core/names/names.ts';
-import type { CommandContext } from '../../../src/dispatcher/command.ts';
-import type { SyncedSecret } from '../../../src/ports/secret-sync.ts';
-import { credentialsPath } from '../../../src/ports/vault.ts';
-import type { Value } from '../../../src/secrets/metadata/history.ts';
-import { needsRotation } from '../../../src/secrets/metadata/locations.ts';
-import { findOpenWork, type WorkItem } from '../../../src/todo/items.ts';
-import type { WorkKind } from '../../../src/todo/kinds.ts';
-import { byUrgency } from '../../../src/todo/order.ts';
+} from '../../../src/keys/catalog/catalog.ts';
+import type { Coverage, Freshness } from '../../../src/keys/catalog/read-cache.ts';
+import type { Value } from '../../../src/keys/metadata/history.ts';
+import { needsRotation } from '../../../src/keys/metadata/locations.ts';
 import type { MountSecrets } from './sources.ts';
 
 export interface MountCatalog extends MountSecrets {

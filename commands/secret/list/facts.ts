@@ -1,19 +1,19 @@
 /** The JSON result of `secret list`, which is also the source of its CSV export. */
 
-import { fetchesKey, type KeyRow, workloadsOfKey } from '../../../src/catalog/catalog.ts';
+import { formatWorkload } from '../../../src/changes/delivery/state.ts';
 import { formatObjectName } from '../../../src/core/names/names.ts';
+import { viewField } from '../../../src/core/ports/fleet.ts';
+import type { SyncedSecret } from '../../../src/core/ports/secret-sync.ts';
+import { credentialsPath, type StaticRole } from '../../../src/core/ports/vault.ts';
 import type { ResultEntry, ResultFacts } from '../../../src/core/result/schema.ts';
 import { daysSince } from '../../../src/core/time.ts';
-import { formatWorkload } from '../../../src/delivery/state.ts';
-import type { CommandContext } from '../../../src/dispatcher/command.ts';
-import { externalSecretFacts } from '../../../src/dispatcher/facts/queries.ts';
-import { distinctWorkloads } from '../../../src/overview/failing-workloads.ts';
-import { viewField } from '../../../src/ports/fleet.ts';
-import type { SyncedSecret } from '../../../src/ports/secret-sync.ts';
-import { credentialsPath, type StaticRole } from '../../../src/ports/vault.ts';
-import { modeOf } from '../../../src/secrets/metadata/rotation-policy.ts';
-import type { WorkItem } from '../../../src/todo/items.ts';
-import { workFacts } from '../../../src/todo/wording.ts';
+import { distinctWorkloads } from '../../../src/features/overview/failing-workloads.ts';
+import type { WorkItem } from '../../../src/features/todo/items.ts';
+import { workFacts } from '../../../src/features/todo/wording.ts';
+import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
+import { externalSecretFacts } from '../../../src/interfaces/dispatcher/facts/queries.ts';
+import { fetchesKey, type KeyRow, workloadsOfKey } from '../../../src/keys/catalog/catalog.ts';
+import { modeOf } from '../../../src/keys/metadata/rotation-policy.ts';
 import {
   activeFilters,
   deadlineOf,

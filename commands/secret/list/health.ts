@@ -2,20 +2,20 @@
 
 import { waitAtMost } from '../../../src/core/async/promises.ts';
 import { formatObjectName } from '../../../src/core/names/names.ts';
-import type { CommandContext } from '../../../src/dispatcher/command.ts';
-import { lossTitles } from '../../../src/incidents/data/cards.ts';
-import { type OpenLoss, readKnownLosses } from '../../../src/incidents/data/open-losses.ts';
-import { describeOutage } from '../../../src/incidents/seal/wording.ts';
+import { shownVaultName } from '../../../src/core/ports/fleet.ts';
+import type { SyncedSecret } from '../../../src/core/ports/secret-sync.ts';
+import { joinOutages, outagesAmong, type SyncOutage } from '../../../src/core/ports/sync-health.ts';
+import { isLoginFault } from '../../../src/core/ports/vault-health.ts';
+import { lossTitles } from '../../../src/features/incidents/data/cards.ts';
+import { type OpenLoss, readKnownLosses } from '../../../src/features/incidents/data/open-losses.ts';
+import { describeOutage } from '../../../src/features/incidents/seal/wording.ts';
 import {
   joinSurveys,
   surveyWorkloads,
   type WorkloadSurvey,
-} from '../../../src/overview/failing-workloads.ts';
-import { shownVaultName } from '../../../src/ports/fleet.ts';
-import type { SyncedSecret } from '../../../src/ports/secret-sync.ts';
-import { joinOutages, outagesAmong, type SyncOutage } from '../../../src/ports/sync-health.ts';
-import { isLoginFault } from '../../../src/ports/vault-health.ts';
-import { secretsAwaitingValues } from '../../../src/proposals/stored-proposals.ts';
+} from '../../../src/features/overview/failing-workloads.ts';
+import { secretsAwaitingValues } from '../../../src/features/proposals/stored-proposals.ts';
+import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
 import type { ListSources, MountSecrets } from './sources.ts';
 
 export interface Health {

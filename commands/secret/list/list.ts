@@ -3,11 +3,11 @@
 import { z } from 'zod';
 import { botCommand } from '../../../src/core/cards/bot-command.ts';
 import type { Action, Answer } from '../../../src/core/cards/card.ts';
-import { secretTargets } from '../../../src/dispatcher/arguments/schemas.ts';
-import { defineCommand, type WiredTo } from '../../../src/dispatcher/command.ts';
-import { uncheckedSources } from '../../../src/dispatcher/facts/queries.ts';
-import { typedCommand } from '../../../src/dispatcher/help.ts';
-import { reportFreezes, uncheckedLines } from '../../../src/dispatcher/signed-state.ts';
+import { secretTargets } from '../../../src/interfaces/dispatcher/arguments/schemas.ts';
+import { defineCommand, type WiredTo } from '../../../src/interfaces/dispatcher/command.ts';
+import { uncheckedSources } from '../../../src/interfaces/dispatcher/facts/queries.ts';
+import { typedCommand } from '../../../src/interfaces/dispatcher/help.ts';
+import { reportFreezes, uncheckedLines } from '../../../src/interfaces/dispatcher/signed-state.ts';
 import { parseScopes } from '../policy/scope.ts';
 import { listCard } from './cards.ts';
 import { activeFilters, type Entry, matches } from './entries.ts';

@@ -1,11 +1,11 @@
 /** Reads, filters and sorts the secrets that `secret list` shows. */
 
-import type { OverdueRotation } from '../../../src/catalog/metadata-cache.ts';
-import { type Coverage, joinCoverage } from '../../../src/catalog/read-cache.ts';
 import { formatObjectName } from '../../../src/core/names/names.ts';
-import type { CommandContext } from '../../../src/dispatcher/command.ts';
-import { markChecksInProgress } from '../../../src/overview/checks-in-progress.ts';
-import type { WorkItem } from '../../../src/todo/items.ts';
+import { markChecksInProgress } from '../../../src/features/overview/checks-in-progress.ts';
+import type { WorkItem } from '../../../src/features/todo/items.ts';
+import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
+import type { OverdueRotation } from '../../../src/keys/catalog/metadata-cache.ts';
+import { type Coverage, joinCoverage } from '../../../src/keys/catalog/read-cache.ts';
 import {
   activeFilters,
   deadlineOf,

@@ -1,11 +1,11 @@
 /** Adds the results of login checks to `secret list`. */
 
-import type { CatalogPath, KeyRow } from '../../../src/catalog/catalog.ts';
 import type { Text } from '../../../src/core/cards/card.ts';
 import type { ResultEntry } from '../../../src/core/result/schema.ts';
 import { count } from '../../../src/core/text.ts';
-import { keyStateOf } from '../../../src/secrets/key-state/read.ts';
-import type { LoginTest } from '../../../src/secrets/metadata/login-tests.ts';
+import type { CatalogPath, KeyRow } from '../../../src/keys/catalog/catalog.ts';
+import type { LoginTest } from '../../../src/keys/metadata/login-tests.ts';
+import { keyStateOf } from '../../../src/keys/state/read.ts';
 import type { Listing } from './listing.ts';
 
 interface TestedKey {

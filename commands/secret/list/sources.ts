@@ -1,18 +1,22 @@
 /** Collects the secrets for `secret list` from every Vault mount in which the user may read secrets. */
 
-import { findUnmanagedSecrets } from '../../../src/catalog/unmanaged-secrets.ts';
 import { clusterOf, inCluster, withoutCluster } from '../../../src/core/names/cluster-prefix.ts';
 import { formatPlainName, locate, noFocus } from '../../../src/core/names/locate.ts';
 import { type ClusterName, formatObjectName, type ObjectName } from '../../../src/core/names/names.ts';
+import type { Cluster } from '../../../src/core/ports/cluster.ts';
+import { viewOfMount } from '../../../src/core/ports/fleet.ts';
+import type { OtherExternalSecret, SyncedSecret } from '../../../src/core/ports/secret-sync.ts';
 import { uniqueBy } from '../../../src/core/unique-by.ts';
-import type { CommandContext } from '../../../src/dispatcher/command.ts';
-import { clusterNamedBy } from '../../../src/dispatcher/routing/route.ts';
+import { everything, type FreezeScope } from '../../../src/engine/permissions/freeze-scope.ts';
 import { mountViews } from '../../../src/engine/views.ts';
-import { everything, type FreezeScope } from '../../../src/permissions/freeze-scope.ts';
-import type { Cluster } from '../../../src/ports/cluster.ts';
-import { viewOfMount } from '../../../src/ports/fleet.ts';
-import type { OtherExternalSecret, SyncedSecret } from '../../../src/ports/secret-sync.ts';
-import { isInScopeCluster, patternOf, selectSecrets } from '../../../src/rotation/batch/selection.ts';
+import {
+  isInScopeCluster,
+  patternOf,
+  selectSecrets,
+} from '../../../src/features/rotation/batch/selection.ts';
+import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
+import { clusterNamedBy } from '../../../src/interfaces/dispatcher/routing/route.ts';
+import { findUnmanagedSecrets } from '../../../src/keys/catalog/unmanaged-secrets.ts';
 import { parseScopes } from '../policy/scope.ts';
 
 export interface MountSecrets {

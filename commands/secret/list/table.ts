@@ -3,10 +3,10 @@
 import { lazyRows, type Table } from '../../../src/core/cards/card.ts';
 import { daysUntil } from '../../../src/core/expiry-date.ts';
 import { daysSince } from '../../../src/core/time.ts';
-import { pathsOf } from '../../../src/permissions/visible-secrets.ts';
-import { needsRotation } from '../../../src/secrets/metadata/locations.ts';
-import { modeOf } from '../../../src/secrets/metadata/rotation-policy.ts';
-import { workLabel } from '../../../src/todo/wording.ts';
+import { pathsOf } from '../../../src/engine/permissions/visible-secrets.ts';
+import { workLabel } from '../../../src/features/todo/wording.ts';
+import { needsRotation } from '../../../src/keys/metadata/locations.ts';
+import { modeOf } from '../../../src/keys/metadata/rotation-policy.ts';
 import { deadlineOf, type Entry, nextKey, oldestKey, workOf } from './entries.ts';
 import type { Health } from './health.ts';
 import type { Listing } from './listing.ts';

@@ -4,7 +4,7 @@ import { dirname } from 'node:path/posix';
 import { botCommand, type SuggestedArguments } from '../../../src/core/cards/bot-command.ts';
 import type { Card } from '../../../src/core/cards/card.ts';
 import type { ChatelaineError } from '../../../src/core/errors.ts';
-import { describeDoubts, type Guess } from '../../../src/proposals/plan/doubts.ts';
+import { describeDoubts, type Guess } from '../../../src/features/proposals/plan/doubts.ts';
 
 /** Each button repeats the command with one of the paths. */
 export function choosePathCard(

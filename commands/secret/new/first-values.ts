@@ -1,46 +1,46 @@
 /** `secret new NAME` without keys: provides the values that an ExternalSecret in the cluster is waiting for. */
 
 import { z } from 'zod';
+import { guardLostValues, LostValueError } from '../../../src/changes/lost/guard.ts';
 import type { Call } from '../../../src/core/async/call.ts';
 import { botCommand } from '../../../src/core/cards/bot-command.ts';
 import type { Answer, Card } from '../../../src/core/cards/card.ts';
 import { say, suggest } from '../../../src/core/cards/message.ts';
 import { ChatelaineError } from '../../../src/core/errors.ts';
 import { KeyName } from '../../../src/core/names/names.ts';
-import type { RawArguments } from '../../../src/dispatcher/arguments/raw.ts';
-import { reasonArgument, typedName } from '../../../src/dispatcher/arguments/schemas.ts';
-import {
-  type CommandContext,
-  defineCommand,
-  type FindTarget,
-  type FormContent,
-  type WiredTo,
-} from '../../../src/dispatcher/command.ts';
-import { assertOneStage, routeTarget } from '../../../src/dispatcher/routing/route.ts';
-import { findCrowds, findWaitingApps, isFailingSecret } from '../../../src/first-values/apps.ts';
-import { isInSummary } from '../../../src/first-values/messages/record.ts';
+import { visibleNamespaces } from '../../../src/engine/permissions/permissions.ts';
+import { findCrowds, findWaitingApps, isFailingSecret } from '../../../src/features/first-values/apps.ts';
+import { isInSummary } from '../../../src/features/first-values/messages/record.ts';
 import {
   describeSource,
   isDoubtful,
   offerCard,
   oldDataQuestion,
   ownershipQuestion,
-} from '../../../src/first-values/offer/cards.ts';
-import { needsNewApp, type OfferedKey } from '../../../src/first-values/offer/keys.ts';
-import { keysOfOffer, maxOfferedKeys, type Offer } from '../../../src/first-values/offer/offer.ts';
+} from '../../../src/features/first-values/offer/cards.ts';
+import { needsNewApp, type OfferedKey } from '../../../src/features/first-values/offer/keys.ts';
+import { keysOfOffer, maxOfferedKeys, type Offer } from '../../../src/features/first-values/offer/offer.ts';
 import {
   FirstValuesRequest,
   type FoundOffer,
   findOffer,
   offerToken,
   SourceEntry,
-} from '../../../src/first-values/offer/request.ts';
-import { provideValues } from '../../../src/first-values/write/start.ts';
-import { namesOfKeys } from '../../../src/first-values/write/state.ts';
-import { visibleNamespaces } from '../../../src/permissions/permissions.ts';
-import { approvedValues, createFirstValueCheck } from '../../../src/proposals/first-values.ts';
-import { existingKeyNames } from '../../../src/secrets/keys/existing.ts';
-import { guardLostValues, LostValueError } from '../../../src/secrets/lost/guard.ts';
+} from '../../../src/features/first-values/offer/request.ts';
+import { provideValues } from '../../../src/features/first-values/write/start.ts';
+import { namesOfKeys } from '../../../src/features/first-values/write/state.ts';
+import { approvedValues, createFirstValueCheck } from '../../../src/features/proposals/first-values.ts';
+import type { RawArguments } from '../../../src/interfaces/dispatcher/arguments/raw.ts';
+import { reasonArgument, typedName } from '../../../src/interfaces/dispatcher/arguments/schemas.ts';
+import {
+  type CommandContext,
+  defineCommand,
+  type FindTarget,
+  type FormContent,
+  type WiredTo,
+} from '../../../src/interfaces/dispatcher/command.ts';
+import { assertOneStage, routeTarget } from '../../../src/interfaces/dispatcher/routing/route.ts';
+import { existingKeyNames } from '../../../src/keys/selection/existing.ts';
 
 /** The value of `--provide` that only shows the plan. */
 const showOnly = 'ask';

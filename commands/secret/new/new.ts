@@ -1,31 +1,35 @@
 /** `secret new`: opens a pull request that creates a secret, or adds keys to an existing one. */
 
 import { z } from 'zod';
+import { guardLostValues, LostValueError } from '../../../src/changes/lost/guard.ts';
 import { botCommand } from '../../../src/core/cards/bot-command.ts';
 import type { Answer } from '../../../src/core/cards/card.ts';
 import { isKnownError } from '../../../src/core/errors.ts';
 import { KeyName, ResourceName, VaultPath } from '../../../src/core/names/names.ts';
 import { ManifestDirectory } from '../../../src/core/names/path-templates.ts';
+import type { SyncedSecret } from '../../../src/core/ports/secret-sync.ts';
 import { unusedFlagLines } from '../../../src/core/unused-flags.ts';
-import type { RawArguments } from '../../../src/dispatcher/arguments/raw.ts';
-import { reasonArgument, typedName } from '../../../src/dispatcher/arguments/schemas.ts';
-import { type CommandContext, defineCommand, type WiredTo } from '../../../src/dispatcher/command.ts';
-import type { SyncedSecret } from '../../../src/ports/secret-sync.ts';
-import { applyWithoutPullRequest } from '../../../src/proposals/apply/apply.ts';
-import { maxDnsNames } from '../../../src/proposals/manifests/build-certificate.ts';
-import { type Category, categories } from '../../../src/proposals/manifests/manifests.ts';
-import { planAddition, secretToExtend } from '../../../src/proposals/plan/addition.ts';
-import { askForValues } from '../../../src/proposals/plan/bootstrap-values.ts';
-import { planEdit } from '../../../src/proposals/plan/edit.ts';
-import { type NewSecretRequest, planWithGuess } from '../../../src/proposals/plan/new.ts';
-import { withCardNotes } from '../../../src/proposals/plan/state.ts';
-import type { ProposeState } from '../../../src/proposals/proposal.ts';
-import { startProposal } from '../../../src/proposals/propose/propose.ts';
-import { generateAddedKeys } from '../../../src/proposals/revisions/added-keys.ts';
-import { existingKeyNames } from '../../../src/secrets/keys/existing.ts';
-import { guardLostValues, LostValueError } from '../../../src/secrets/lost/guard.ts';
-import { locationMeanings } from '../../../src/secrets/metadata/locations.ts';
-import { alphabets, valueKinds } from '../../../src/secrets/values/generate.ts';
+import { applyWithoutPullRequest } from '../../../src/features/proposals/apply/apply.ts';
+import { maxDnsNames } from '../../../src/features/proposals/manifests/build-certificate.ts';
+import { type Category, categories } from '../../../src/features/proposals/manifests/manifests.ts';
+import { planAddition, secretToExtend } from '../../../src/features/proposals/plan/addition.ts';
+import { askForValues } from '../../../src/features/proposals/plan/bootstrap-values.ts';
+import { planEdit } from '../../../src/features/proposals/plan/edit.ts';
+import { type NewSecretRequest, planWithGuess } from '../../../src/features/proposals/plan/new.ts';
+import { withCardNotes } from '../../../src/features/proposals/plan/state.ts';
+import type { ProposeState } from '../../../src/features/proposals/proposal.ts';
+import { startProposal } from '../../../src/features/proposals/propose/propose.ts';
+import { generateAddedKeys } from '../../../src/features/proposals/revisions/added-keys.ts';
+import type { RawArguments } from '../../../src/interfaces/dispatcher/arguments/raw.ts';
+import { reasonArgument, typedName } from '../../../src/interfaces/dispatcher/arguments/schemas.ts';
+import {
+  type CommandContext,
+  defineCommand,
+  type WiredTo,
+} from '../../../src/interfaces/dispatcher/command.ts';
+import { locationMeanings } from '../../../src/keys/metadata/locations.ts';
+import { existingKeyNames } from '../../../src/keys/selection/existing.ts';
+import { alphabets, valueKinds } from '../../../src/keys/values/generate.ts';
 import {
   generatedLocations,
   generatedSources,
@@ -34,7 +38,7 @@ import {
   type ValueSourceKind,
   type ValueSourceOptions,
   valueSourceKinds,
-} from '../../../src/secrets/values/sources.ts';
+} from '../../../src/keys/values/sources.ts';
 import {
   inMountOfStore,
   mountArgument,

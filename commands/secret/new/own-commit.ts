@@ -3,15 +3,15 @@
 import { isRecoverable } from '../../../src/core/async/interruption.ts';
 import { commandExample, say } from '../../../src/core/cards/message.ts';
 import { adviceOf, amendError, type ErrorCode, isKnownError } from '../../../src/core/errors.ts';
+import type { SyncedSecret } from '../../../src/core/ports/secret-sync.ts';
 import { isPasswordLike, isValueInsteadOfName } from '../../../src/core/value-shapes.ts';
-import type { CommandContext } from '../../../src/dispatcher/command.ts';
-import type { SyncedSecret } from '../../../src/ports/secret-sync.ts';
-import { HelmRefusal } from '../../../src/proposals/manifests/errors.ts';
-import type { Draft } from '../../../src/proposals/manifests/manifests.ts';
-import { describeNote } from '../../../src/proposals/manifests/notes.ts';
-import { draftAddition, draftNewSecret } from '../../../src/proposals/plan/draft.ts';
-import { isStoredInVault, type NewSecretRequest } from '../../../src/proposals/plan/new.ts';
-import { keyNamesOf, type ValueSourceOptions } from '../../../src/secrets/values/sources.ts';
+import { HelmRefusal } from '../../../src/features/proposals/manifests/errors.ts';
+import type { Draft } from '../../../src/features/proposals/manifests/manifests.ts';
+import { describeNote } from '../../../src/features/proposals/manifests/notes.ts';
+import { draftAddition, draftNewSecret } from '../../../src/features/proposals/plan/draft.ts';
+import { isStoredInVault, type NewSecretRequest } from '../../../src/features/proposals/plan/new.ts';
+import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
+import { keyNamesOf, type ValueSourceOptions } from '../../../src/keys/values/sources.ts';
 import { hasFormat } from './sources.ts';
 
 type Change = 'new' | 'add';

@@ -1,18 +1,18 @@
 /** Decides which keys of `secret new` get a generated value. */
 
 import type { KeyName } from '../../../src/core/names/names.ts';
-import type { CommandContext } from '../../../src/dispatcher/command.ts';
-import { isStoredInVault, type NewSecretRequest } from '../../../src/proposals/plan/new.ts';
-import { cautionsOf, type KeyAnswer } from '../../../src/secrets/answer/answer.ts';
-import { answerForNewKey } from '../../../src/secrets/answer/read.ts';
-import { describeKeyReason } from '../../../src/secrets/answer/reason.ts';
-import { valueKinds } from '../../../src/secrets/values/generate.ts';
+import { isStoredInVault, type NewSecretRequest } from '../../../src/features/proposals/plan/new.ts';
+import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
+import { cautionsOf, type KeyAnswer } from '../../../src/keys/answer/answer.ts';
+import { answerForNewKey } from '../../../src/keys/answer/read.ts';
+import { describeKeyReason } from '../../../src/keys/answer/reason.ts';
+import { valueKinds } from '../../../src/keys/values/generate.ts';
 import {
   type ValueSource,
   type ValueSourceOptions,
   valueSources,
   withLocations,
-} from '../../../src/secrets/values/sources.ts';
+} from '../../../src/keys/values/sources.ts';
 
 type Request = Pick<NewSecretRequest, 'target' | 'category'> & Parameters<typeof withLocations>[1];
 

@@ -1,14 +1,14 @@
 /** Finds the path for which `secret policy` records an answer about a workload. */
 
+import { findSecretToChange } from '../../../src/changes/choose-path.ts';
 import { say, suggest } from '../../../src/core/cards/message.ts';
 import { ChatelaineError, isKnownError } from '../../../src/core/errors.ts';
 import type { KeyName, VaultPath } from '../../../src/core/names/names.ts';
-import type { CommandContext } from '../../../src/dispatcher/command.ts';
-import { type Secret, singlePath } from '../../../src/permissions/visible-secrets.ts';
-import { findSecretToChange } from '../../../src/secrets/choose-path.ts';
-import { existingKeys } from '../../../src/secrets/keys/existing.ts';
-import { hasKey } from '../../../src/secrets/keys/nested.ts';
-import { findVaultKey, keysNamedByReaders, keysUsedByTemplates } from '../../../src/secrets/keys/select.ts';
+import { type Secret, singlePath } from '../../../src/engine/permissions/visible-secrets.ts';
+import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
+import { existingKeys } from '../../../src/keys/selection/existing.ts';
+import { hasKey } from '../../../src/keys/selection/nested.ts';
+import { findVaultKey, keysNamedByReaders, keysUsedByTemplates } from '../../../src/keys/selection/select.ts';
 
 export interface AnswerTarget {
   readonly target: string;

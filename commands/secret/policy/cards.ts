@@ -4,18 +4,18 @@ import { botCommand, type SuggestedArguments } from '../../../src/core/cards/bot
 import type { Card, Text } from '../../../src/core/cards/card.ts';
 import { describeExpiryDate, resolveExpiry, utcDate } from '../../../src/core/expiry-date.ts';
 import type { KeyName, VaultPath } from '../../../src/core/names/names.ts';
+import type { SecretMetadata } from '../../../src/core/ports/vault.ts';
 import { count, quoteIfWord } from '../../../src/core/text.ts';
-import type { SecretMetadata } from '../../../src/ports/vault.ts';
-import { locationWarnings } from '../../../src/secrets/answer/warnings.ts';
-import type { Location } from '../../../src/secrets/metadata/locations.ts';
+import { locationWarnings } from '../../../src/keys/answer/warnings.ts';
+import type { Location } from '../../../src/keys/metadata/locations.ts';
 import {
   modeOf,
   parseDays,
   type RotationPolicy,
   readRotationPolicies,
-} from '../../../src/secrets/metadata/rotation-policy.ts';
-import type { SharedDatabases } from '../../../src/secrets/metadata/shared-databases.ts';
-import { parseRenewalLink } from '../../../src/secrets/metadata/values/renewal-links.ts';
+} from '../../../src/keys/metadata/rotation-policy.ts';
+import type { SharedDatabases } from '../../../src/keys/metadata/shared-databases.ts';
+import { parseRenewalLink } from '../../../src/keys/metadata/values/renewal-links.ts';
 import type { Confirmation } from './confirmation.ts';
 
 /** Explains how to remove the policy of a mistyped key, whose reminders would otherwise never stop. */

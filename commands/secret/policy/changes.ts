@@ -1,5 +1,6 @@
 /** Checks and prepares the changes that `secret policy` makes to one secret. */
 
+import { findConfirmableClusters } from '../../../src/changes/delivery/plan/cluster-databases.ts';
 import type { BotCommand } from '../../../src/core/cards/bot-command.ts';
 import type { Answer, Card } from '../../../src/core/cards/card.ts';
 import { say, suggest } from '../../../src/core/cards/message.ts';
@@ -7,30 +8,26 @@ import { ChatelaineError } from '../../../src/core/errors.ts';
 import { resolveExpiry } from '../../../src/core/expiry-date.ts';
 import type { KeyName, VaultPath } from '../../../src/core/names/names.ts';
 import { planSettings } from '../../../src/core/plan.ts';
-import { plural, quoteIfWord } from '../../../src/core/text.ts';
-import { findConfirmableClusters } from '../../../src/delivery/plan/cluster-databases.ts';
-import type { CommandContext } from '../../../src/dispatcher/command.ts';
-import type { Secret } from '../../../src/permissions/visible-secrets.ts';
 import {
   credentialsPath,
   type KeyTree,
   type MetadataChange,
   type SecretMetadata,
   type StaticRole,
-} from '../../../src/ports/vault.ts';
-import { assertNoRefusal } from '../../../src/refusals/refusal-error.ts';
-import { findReplaceable } from '../../../src/rotation/kinds/kv-eligibility.ts';
-import { encryptionKeyQuestion } from '../../../src/secrets/answer/cards.ts';
-import { findLeaves } from '../../../src/secrets/keys/nested.ts';
-import { chooseKeys } from '../../../src/secrets/keys/select.ts';
-import { locationsPatch, secretKeysAmong } from '../../../src/secrets/metadata/locations.ts';
-import { parseDays, rotationPolicyPatch } from '../../../src/secrets/metadata/rotation-policy.ts';
-import {
-  type SharedDatabases,
-  sharedDatabasesPatch,
-} from '../../../src/secrets/metadata/shared-databases.ts';
-import { expiryPatch } from '../../../src/secrets/metadata/values/expiry.ts';
-import { renewalLinkPatch } from '../../../src/secrets/metadata/values/renewal-links.ts';
+} from '../../../src/core/ports/vault.ts';
+import { plural, quoteIfWord } from '../../../src/core/text.ts';
+import type { Secret } from '../../../src/engine/permissions/visible-secrets.ts';
+import { findReplaceable } from '../../../src/features/rotation/kinds/kv-eligibility.ts';
+import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
+import { encryptionKeyQuestion } from '../../../src/keys/answer/cards.ts';
+import { locationsPatch, secretKeysAmong } from '../../../src/keys/metadata/locations.ts';
+import { parseDays, rotationPolicyPatch } from '../../../src/keys/metadata/rotation-policy.ts';
+import { type SharedDatabases, sharedDatabasesPatch } from '../../../src/keys/metadata/shared-databases.ts';
+import { expiryPatch } from '../../../src/keys/metadata/values/expiry.ts';
+import { renewalLinkPatch } from '../../../src/keys/metadata/values/renewal-links.ts';
+import { assertNoRefusal } from '../../../src/keys/refusals/refusal-error.ts';
+import { findLeaves } from '../../../src/keys/selection/nested.ts';
+import { chooseKeys } from '../../../src/keys/selection/select.ts';
 import { intervalLines, type Policy, policyTitle } from './cards.ts';
 import { type Confirmation, planConfirmation } from './confirmation.ts';
 import { blockedTitle, findObstacles, obstacleLines } from './obstacles.ts';

@@ -1,17 +1,17 @@
 /** Decides which question `--confirm` answers. */
 
+import { findHashKeys } from '../../../src/changes/holders/hashes.ts';
 import type { KeyName } from '../../../src/core/names/names.ts';
-import type { CommandContext } from '../../../src/dispatcher/command.ts';
-import { answersAt, type KeysOfPath } from '../../../src/secrets/answer/read.ts';
-import { findHashKeys } from '../../../src/secrets/keys/hashes.ts';
-import { findFirstStartKeys } from '../../../src/secrets/keys/names-in-use.ts';
-import { mayProtectData, recogniseKeys } from '../../../src/secrets/keys/recognise.ts';
+import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
+import { answersAt, type KeysOfPath } from '../../../src/keys/answer/read.ts';
 import {
   isConfirmedRotatable,
   isFullyConfirmed,
   type Location,
   readLocations,
-} from '../../../src/secrets/metadata/locations.ts';
+} from '../../../src/keys/metadata/locations.ts';
+import { findFirstStartKeys } from '../../../src/keys/selection/names-in-use.ts';
+import { mayProtectData, recogniseKeys } from '../../../src/keys/selection/recognise.ts';
 
 type Context = Pick<CommandContext, 'secretSync' | 'workloads' | 'worker'>;
 

@@ -1,6 +1,6 @@
 /** Defines what a policy for several secrets can do to each key. */
 
-import type { KeyRow } from '../../../src/catalog/catalog.ts';
+import type { KeyRow } from '../../../src/keys/catalog/catalog.ts';
 import type { Obstacle } from './obstacles.ts';
 import type { ScopePath, ScopeRole } from './scope.ts';
 

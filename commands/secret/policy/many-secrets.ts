@@ -1,16 +1,16 @@
 /** Sets one rotation interval for all the keys and roles that a pattern selects. */
 
-import { type KeyRow, keyRows } from '../../../src/catalog/catalog.ts';
 import { mapConcurrently } from '../../../src/core/async/map-concurrently.ts';
 import type { Answer } from '../../../src/core/cards/card.ts';
 import type { KeyName } from '../../../src/core/names/names.ts';
 import { type PlanStep, planSettings } from '../../../src/core/plan.ts';
-import type { CommandContext } from '../../../src/dispatcher/command.ts';
-import type { MetadataPatch, SecretMetadata } from '../../../src/ports/vault.ts';
-import { findReplaceable } from '../../../src/rotation/kinds/kv-eligibility.ts';
-import { existingKeys } from '../../../src/secrets/keys/existing.ts';
-import { modeOf, parseDays, rotationPolicyPatch } from '../../../src/secrets/metadata/rotation-policy.ts';
-import { updateHistory } from '../../../src/secrets/metadata/update.ts';
+import type { MetadataPatch, SecretMetadata } from '../../../src/core/ports/vault.ts';
+import { findReplaceable } from '../../../src/features/rotation/kinds/kv-eligibility.ts';
+import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
+import { type KeyRow, keyRows } from '../../../src/keys/catalog/catalog.ts';
+import { modeOf, parseDays, rotationPolicyPatch } from '../../../src/keys/metadata/rotation-policy.ts';
+import { updateHistory } from '../../../src/keys/metadata/update.ts';
+import { existingKeys } from '../../../src/keys/selection/existing.ts';
 import { type Decision, isChange, type PlannedKey } from './decisions.ts';
 import { assumedMountSteps } from './mounts.ts';
 import { findObstacles } from './obstacles.ts';

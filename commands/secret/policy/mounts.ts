@@ -1,5 +1,10 @@
 /** `secret policy --rereads`: records whether the apps that mount a secret reread the file. */
 
+import { keepsPreviousValue } from '../../../src/changes/delivery/plan/restart-decision.ts';
+import { assumedMountStep, objectNamer } from '../../../src/changes/delivery/plan-steps.ts';
+import { formatWorkload } from '../../../src/changes/delivery/state.ts';
+import { followsAnswer, mayRereadFile, mountsValue } from '../../../src/changes/reading/reading.ts';
+import { recipientsOfKeys } from '../../../src/changes/recipients.ts';
 import { botCommand } from '../../../src/core/cards/bot-command.ts';
 import type { Answer, Card } from '../../../src/core/cards/card.ts';
 import { commandExample } from '../../../src/core/cards/message.ts';
@@ -7,19 +12,14 @@ import { ChatelaineError } from '../../../src/core/errors.ts';
 import { formatPlainName, isOutsideRequest } from '../../../src/core/names/locate.ts';
 import type { KeyName, VaultPath } from '../../../src/core/names/names.ts';
 import { type PlanStep, planSettings } from '../../../src/core/plan.ts';
+import type { Workload } from '../../../src/core/ports/workloads.ts';
 import { nameOrCount, plural } from '../../../src/core/text.ts';
 import { uniqueBy } from '../../../src/core/unique-by.ts';
-import { keepsPreviousValue } from '../../../src/delivery/plan/restart-decision.ts';
-import { assumedMountStep, objectNamer } from '../../../src/delivery/plan-steps.ts';
-import { formatWorkload } from '../../../src/delivery/state.ts';
-import type { CommandContext } from '../../../src/dispatcher/command.ts';
-import { saveAnswers } from '../../../src/dispatcher/plan/mounts.ts';
-import type { Workload } from '../../../src/ports/workloads.ts';
-import { managedKeysAt } from '../../../src/secrets/keys/issuer-entries.ts';
-import { mountAnswersPatch } from '../../../src/secrets/metadata/mount-answers.ts';
-import { previewHistory } from '../../../src/secrets/metadata/update.ts';
-import { followsAnswer, mayRereadFile, mountsValue } from '../../../src/secrets/reading/reading.ts';
-import { recipientsOfKeys } from '../../../src/secrets/recipients.ts';
+import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
+import { saveAnswers } from '../../../src/interfaces/dispatcher/plan/mounts.ts';
+import { mountAnswersPatch } from '../../../src/keys/metadata/mount-answers.ts';
+import { previewHistory } from '../../../src/keys/metadata/update.ts';
+import { managedKeysAt } from '../../../src/keys/selection/issuer-entries.ts';
 import { type AnswerTarget, findAnsweredPath } from './answered-path.ts';
 
 export interface RereadsRequest extends AnswerTarget {

@@ -1,17 +1,17 @@
 /** Continues the job after someone has recorded a key's location. */
 
+import { checkPath } from '../../../src/changes/checks/known-refusals.ts';
+import { findDatabaseUsage } from '../../../src/changes/delivery/plan/database-usage.ts';
 import { isRecoverable } from '../../../src/core/async/interruption.ts';
 import { botCommand } from '../../../src/core/cards/bot-command.ts';
 import type { Card } from '../../../src/core/cards/card.ts';
 import type { KeyName } from '../../../src/core/names/names.ts';
+import type { SecretMetadata } from '../../../src/core/ports/vault.ts';
 import { listKeys } from '../../../src/core/text.ts';
-import { findDatabaseUsage } from '../../../src/delivery/plan/database-usage.ts';
-import type { CommandContext } from '../../../src/dispatcher/command.ts';
-import type { SecretMetadata } from '../../../src/ports/vault.ts';
-import { type NamedKeys, stepsByHand } from '../../../src/secrets/answer/cards.ts';
-import { answersIn, type KeysOfPath, surroundingsOf } from '../../../src/secrets/answer/read.ts';
-import { unknownFormatWarning } from '../../../src/secrets/answer/warnings.ts';
-import { checkPath } from '../../../src/secrets/checks/known-refusals.ts';
+import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
+import { type NamedKeys, stepsByHand } from '../../../src/keys/answer/cards.ts';
+import { answersIn, type KeysOfPath, surroundingsOf } from '../../../src/keys/answer/read.ts';
+import { unknownFormatWarning } from '../../../src/keys/answer/warnings.ts';
 
 export async function nextStep(
   context: CommandContext,

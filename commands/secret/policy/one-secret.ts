@@ -1,18 +1,18 @@
 /** Changes the policy of one secret, in a single write. */
 
+import { findSecretToChange } from '../../../src/changes/choose-path.ts';
 import type { Answer, Card, Text } from '../../../src/core/cards/card.ts';
 import type { VaultPath } from '../../../src/core/names/names.ts';
 import { planSettings } from '../../../src/core/plan.ts';
+import type { SecretMetadata } from '../../../src/core/ports/vault.ts';
 import { listKeys } from '../../../src/core/text.ts';
-import type { CommandContext } from '../../../src/dispatcher/command.ts';
-import { singlePath } from '../../../src/permissions/visible-secrets.ts';
-import type { SecretMetadata } from '../../../src/ports/vault.ts';
-import { findSecretToChange } from '../../../src/secrets/choose-path.ts';
-import { findLeaves, hasKey, readKeyTree } from '../../../src/secrets/keys/nested.ts';
-import { independentKeysPatch } from '../../../src/secrets/metadata/independent-keys.ts';
-import { readRotationPolicies } from '../../../src/secrets/metadata/rotation-policy.ts';
-import type { SharedDatabases } from '../../../src/secrets/metadata/shared-databases.ts';
-import { previewHistory, updateHistory } from '../../../src/secrets/metadata/update.ts';
+import { singlePath } from '../../../src/engine/permissions/visible-secrets.ts';
+import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
+import { independentKeysPatch } from '../../../src/keys/metadata/independent-keys.ts';
+import { readRotationPolicies } from '../../../src/keys/metadata/rotation-policy.ts';
+import type { SharedDatabases } from '../../../src/keys/metadata/shared-databases.ts';
+import { previewHistory, updateHistory } from '../../../src/keys/metadata/update.ts';
+import { findLeaves, hasKey, readKeyTree } from '../../../src/keys/selection/nested.ts';
 import {
   confirmationLines,
   dueLines,

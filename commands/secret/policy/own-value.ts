@@ -1,5 +1,7 @@
 /** `secret policy --own-value`: records or withdraws a person's confirmation that an override isn't a copy of the secret. */
 
+import { possibleChanges } from '../../../src/changes/delivery/plan/recipients.ts';
+import { findOverriddenKeys, toOwnValue } from '../../../src/changes/overrides/find.ts';
 import { botCommand } from '../../../src/core/cards/bot-command.ts';
 import type { Answer } from '../../../src/core/cards/card.ts';
 import { commandExample } from '../../../src/core/cards/message.ts';
@@ -7,21 +9,19 @@ import { ChatelaineError } from '../../../src/core/errors.ts';
 import { isOutsideRequest, locate, qualifiedNamespace } from '../../../src/core/names/locate.ts';
 import type { VaultPath } from '../../../src/core/names/names.ts';
 import { planSettings } from '../../../src/core/plan.ts';
+import type { MetadataChange } from '../../../src/core/ports/vault.ts';
 import { listInProse } from '../../../src/core/text.ts';
-import { possibleChanges } from '../../../src/delivery/plan/recipients.ts';
-import type { CommandContext } from '../../../src/dispatcher/command.ts';
-import type { Secret } from '../../../src/permissions/visible-secrets.ts';
-import type { MetadataChange } from '../../../src/ports/vault.ts';
-import { findLeaves, readKeyTree } from '../../../src/secrets/keys/nested.ts';
+import type { Secret } from '../../../src/engine/permissions/visible-secrets.ts';
+import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
 import {
   findOwnValues,
   type OverriddenVariable,
   type OwnValue,
   ownValuesPatch,
   withdrawOwnValuesPatch,
-} from '../../../src/secrets/metadata/own-values.ts';
-import { previewHistory, updateHistory } from '../../../src/secrets/metadata/update.ts';
-import { findOverriddenKeys, toOwnValue } from '../../../src/secrets/overrides/find.ts';
+} from '../../../src/keys/metadata/own-values.ts';
+import { previewHistory, updateHistory } from '../../../src/keys/metadata/update.ts';
+import { findLeaves, readKeyTree } from '../../../src/keys/selection/nested.ts';
 import { type AnswerTarget, findAnsweredPath } from './answered-path.ts';
 
 export interface OwnValueRequest extends AnswerTarget {

@@ -5,25 +5,29 @@ import type { Answer } from '../../../src/core/cards/card.ts';
 import { commandExample } from '../../../src/core/cards/message.ts';
 import { isKnownError } from '../../../src/core/errors.ts';
 import { planSettings } from '../../../src/core/plan.ts';
+import { defaultView } from '../../../src/core/ports/fleet.ts';
 import { dayMs } from '../../../src/core/time.ts';
 import type { Parsed } from '../../../src/core/typed-time.ts';
 import { noteUnusedFlags } from '../../../src/core/unused-flags.ts';
-import { expiresArgument, renewUrlArgument } from '../../../src/dispatcher/arguments/expiry.ts';
+import { isBatchTarget } from '../../../src/features/rotation/rotate-target.ts';
+import { expiresArgument, renewUrlArgument } from '../../../src/interfaces/dispatcher/arguments/expiry.ts';
 import {
   keyArguments,
   pathArgument,
   secretTargets,
   typedName,
-} from '../../../src/dispatcher/arguments/schemas.ts';
-import { durationArgument } from '../../../src/dispatcher/arguments/time.ts';
-import { type CommandContext, defineCommand, type WiredTo } from '../../../src/dispatcher/command.ts';
-import { typedCommand } from '../../../src/dispatcher/help.ts';
-import { planFlags } from '../../../src/dispatcher/plan/flags.ts';
-import { rereadsArgument } from '../../../src/dispatcher/plan/mounts.ts';
-import { defaultView } from '../../../src/ports/fleet.ts';
-import { isBatchTarget } from '../../../src/rotation/rotate-target.ts';
-import { locationMeanings, locations } from '../../../src/secrets/metadata/locations.ts';
-import { maxDays } from '../../../src/secrets/metadata/rotation-policy.ts';
+} from '../../../src/interfaces/dispatcher/arguments/schemas.ts';
+import { durationArgument } from '../../../src/interfaces/dispatcher/arguments/time.ts';
+import {
+  type CommandContext,
+  defineCommand,
+  type WiredTo,
+} from '../../../src/interfaces/dispatcher/command.ts';
+import { typedCommand } from '../../../src/interfaces/dispatcher/help.ts';
+import { planFlags } from '../../../src/interfaces/dispatcher/plan/flags.ts';
+import { rereadsArgument } from '../../../src/interfaces/dispatcher/plan/mounts.ts';
+import { locationMeanings, locations } from '../../../src/keys/metadata/locations.ts';
+import { maxDays } from '../../../src/keys/metadata/rotation-policy.ts';
 import { describeCurrentPolicy } from './form.ts';
 import { changeManySecrets } from './many-secrets.ts';
 import { changeMountAnswer, type RereadsRequest } from './mounts.ts';

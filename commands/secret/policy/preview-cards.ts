@@ -1,14 +1,14 @@
 /** The preview and the result of a policy for several secrets. */
 
-import { workloadsOfKey } from '../../../src/catalog/catalog.ts';
+import { formatWorkload } from '../../../src/changes/delivery/state.ts';
 import { botCommand } from '../../../src/core/cards/bot-command.ts';
 import type { Card, Text } from '../../../src/core/cards/card.ts';
+import { listSome } from '../../../src/core/ports/doctor.ts';
 import { count, plural, quoteIfWord } from '../../../src/core/text.ts';
 import { daysSince } from '../../../src/core/time.ts';
-import { formatWorkload } from '../../../src/delivery/state.ts';
-import { listSome } from '../../../src/ports/doctor.ts';
-import { unknownFormatWarning } from '../../../src/secrets/answer/warnings.ts';
-import { readRecipe } from '../../../src/secrets/metadata/recipes.ts';
+import { unknownFormatWarning } from '../../../src/keys/answer/warnings.ts';
+import { workloadsOfKey } from '../../../src/keys/catalog/catalog.ts';
+import { readRecipe } from '../../../src/keys/metadata/recipes.ts';
 import { describeSchedule } from './cards.ts';
 import { type Decision, isChange, type PlannedKey } from './decisions.ts';
 import { obstacleLines } from './obstacles.ts';

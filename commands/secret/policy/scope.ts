@@ -1,34 +1,39 @@
 /** Reads and changes the policies of all the paths and roles in a namespace or pattern. */
 
-import { type CatalogPath, type CatalogRole, gapLines, keyCoverage } from '../../../src/catalog/catalog.ts';
-import type { Freshness } from '../../../src/catalog/read-cache.ts';
+import { otherHolder } from '../../../src/changes/delivery/inventory.ts';
+import { describeHolder } from '../../../src/changes/verdict/inventory-cards.ts';
 import { isRecoverableOrFrozen } from '../../../src/core/async/interruption.ts';
 import { mapConcurrently } from '../../../src/core/async/map-concurrently.ts';
 import { type Answer, type Card, formatMarkup, type Text } from '../../../src/core/cards/card.ts';
 import { ChatelaineError, type ErrorCode } from '../../../src/core/errors.ts';
 import { formatObjectName } from '../../../src/core/names/names.ts';
+import { shownVaultName } from '../../../src/core/ports/fleet.ts';
+import { credentialsPath } from '../../../src/core/ports/vault.ts';
 import type { UnsupportedPath } from '../../../src/core/reasons/unsupported-names.ts';
 import { uniqueBy } from '../../../src/core/unique-by.ts';
-import { otherHolder } from '../../../src/delivery/inventory.ts';
-import type { CommandContext } from '../../../src/dispatcher/command.ts';
-import { frozenError } from '../../../src/freeze/frozen-error.ts';
-import { findBlockingFreeze } from '../../../src/freeze/state.ts';
-import { touchedInClusters } from '../../../src/freeze/touched-clusters.ts';
-import { FreezeScope } from '../../../src/permissions/freeze-scope.ts';
-import type { Permission, Permissions } from '../../../src/permissions/permissions.ts';
-import { unsupportedPathLines } from '../../../src/permissions/unsupported-paths.ts';
-import { shownVaultName } from '../../../src/ports/fleet.ts';
-import { credentialsPath } from '../../../src/ports/vault.ts';
-import { stepsForFindQueries } from '../../../src/rotation/batch/manual-steps.ts';
-import { mountsToSearch, shortestName } from '../../../src/rotation/batch/mounts.ts';
+import { FreezeScope } from '../../../src/engine/permissions/freeze-scope.ts';
+import type { Permission, Permissions } from '../../../src/engine/permissions/permissions.ts';
+import { unsupportedPathLines } from '../../../src/engine/permissions/unsupported-paths.ts';
+import { frozenError } from '../../../src/features/freeze/frozen-error.ts';
+import { findBlockingFreeze } from '../../../src/features/freeze/state.ts';
+import { touchedInClusters } from '../../../src/features/freeze/touched-clusters.ts';
+import { stepsForFindQueries } from '../../../src/features/rotation/batch/manual-steps.ts';
+import { mountsToSearch, shortestName } from '../../../src/features/rotation/batch/mounts.ts';
 import {
   emptyScopeError,
   selectSecrets,
   targetsByPath,
   targetsByRole,
   unsupportedPathsAmong,
-} from '../../../src/rotation/batch/selection.ts';
-import { describeHolder } from '../../../src/verdict/inventory-cards.ts';
+} from '../../../src/features/rotation/batch/selection.ts';
+import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
+import {
+  type CatalogPath,
+  type CatalogRole,
+  gapLines,
+  keyCoverage,
+} from '../../../src/keys/catalog/catalog.ts';
+import type { Freshness } from '../../../src/keys/catalog/read-cache.ts';
 
 interface InScope {
   /** The request's context in the mount that has the path or role. */

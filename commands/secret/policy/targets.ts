@@ -1,10 +1,10 @@
 /** Fills in what a request for a policy leaves out, where only one answer makes sense. */
 
 import { locate, locateName, noFocus } from '../../../src/core/names/locate.ts';
-import type { RawArguments } from '../../../src/dispatcher/arguments/raw.ts';
-import type { CommandContext } from '../../../src/dispatcher/command.ts';
-import { secretsEverywhere } from '../../../src/dispatcher/routing/fleet-secrets.ts';
-import type { SyncedSecret } from '../../../src/ports/secret-sync.ts';
+import type { SyncedSecret } from '../../../src/core/ports/secret-sync.ts';
+import type { RawArguments } from '../../../src/interfaces/dispatcher/arguments/raw.ts';
+import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
+import { secretsEverywhere } from '../../../src/interfaces/dispatcher/routing/fleet-secrets.ts';
 
 /** Whether the target is a namespace in which the actor can see secrets, in any mount. */
 export function isNamespace(context: CommandContext, target: string): boolean {

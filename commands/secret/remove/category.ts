@@ -1,10 +1,14 @@
 /** Finds out what kind of object `secret remove` is about, if the user didn't say. */
 
 import { ChatelaineError, isKnownError } from '../../../src/core/errors.ts';
-import type { Category } from '../../../src/proposals/manifests/manifests.ts';
-import { parseTarget } from '../../../src/proposals/plan/parse-target.ts';
-import { planRemoval, type Removal, type RemovalRequest } from '../../../src/proposals/plan/removal.ts';
-import type { ProposalContext } from '../../../src/proposals/services.ts';
+import type { Category } from '../../../src/features/proposals/manifests/manifests.ts';
+import { parseTarget } from '../../../src/features/proposals/plan/parse-target.ts';
+import {
+  planRemoval,
+  type Removal,
+  type RemovalRequest,
+} from '../../../src/features/proposals/plan/removal.ts';
+import type { ProposalContext } from '../../../src/features/proposals/services.ts';
 
 type Request = Omit<RemovalRequest, 'category'>;
 

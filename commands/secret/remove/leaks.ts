@@ -5,10 +5,10 @@ import { commandExample } from '../../../src/core/cards/message.ts';
 import { formatFullName } from '../../../src/core/names/locate.ts';
 import type { KeyName, VaultPath } from '../../../src/core/names/names.ts';
 import { count, listKeys } from '../../../src/core/text.ts';
-import type { CommandContext } from '../../../src/dispatcher/command.ts';
-import { pathsOf } from '../../../src/permissions/visible-secrets.ts';
-import { parseTarget } from '../../../src/proposals/plan/parse-target.ts';
-import { leakedPathsOf } from '../../../src/secrets/leaks/leaked-paths.ts';
+import { pathsOf } from '../../../src/engine/permissions/visible-secrets.ts';
+import { parseTarget } from '../../../src/features/proposals/plan/parse-target.ts';
+import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
+import { leakedPathsOf } from '../../../src/keys/records/leaked-paths.ts';
 
 interface RemovedLeaks {
   /** Only for the card, because a pull request may be public. */

@@ -4,14 +4,14 @@ import type { Answer } from '../../../src/core/cards/card.ts';
 import { ChatelaineError, isKnownError } from '../../../src/core/errors.ts';
 import { isNameOf } from '../../../src/core/names/locate.ts';
 import { type KeyName, lowerCase, namespaceOf, type VaultPath } from '../../../src/core/names/names.ts';
+import { viewOfMount } from '../../../src/core/ports/fleet.ts';
 import { listKeys } from '../../../src/core/text.ts';
-import type { CommandContext } from '../../../src/dispatcher/command.ts';
-import { readVisibleObjectWork } from '../../../src/overview/open-work.ts';
-import { viewOfMount } from '../../../src/ports/fleet.ts';
-import { LeakedObjects, type LeakedPathRecord } from '../../../src/secrets/leaked-objects.ts';
-import { leakedPathsOf, type OrphanedPath } from '../../../src/secrets/leaks/leaked-paths.ts';
-import { nextActions } from '../../../src/todo/actions.ts';
-import { showAllWork, workLines } from '../../../src/todo/cards.ts';
+import { readVisibleObjectWork } from '../../../src/features/overview/open-work.ts';
+import { nextActions } from '../../../src/features/todo/actions.ts';
+import { showAllWork, workLines } from '../../../src/features/todo/cards.ts';
+import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
+import { LeakedObjects, type LeakedPathRecord } from '../../../src/keys/records/leaked-objects.ts';
+import { leakedPathsOf, type OrphanedPath } from '../../../src/keys/records/leaked-paths.ts';
 import { assertNotFrozen, namesOfOrphan } from '../leaked/freeze.ts';
 
 export interface RevocationRequest {

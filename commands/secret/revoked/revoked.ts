@@ -1,7 +1,13 @@
 /** `secret mark-revoked`: records a person's confirmation that a value was revoked at its issuer. */
 
 import { z } from 'zod';
-import { gapLines } from '../../../src/catalog/catalog.ts';
+import { findSecretToChange } from '../../../src/changes/choose-path.ts';
+import { rememberLeaks, updateLeaks } from '../../../src/changes/leaks/memory.ts';
+import {
+  planRevocationTests,
+  type RevocationTest,
+  testRevocation,
+} from '../../../src/changes/login-checks/revoked.ts';
 import { botCommand } from '../../../src/core/cards/bot-command.ts';
 import { type Action, type Answer, type Card, capitalise, type Text } from '../../../src/core/cards/card.ts';
 import { commandExample, say, suggest } from '../../../src/core/cards/message.ts';
@@ -9,42 +15,40 @@ import { ChatelaineError, isKnownError } from '../../../src/core/errors.ts';
 import { utcDate } from '../../../src/core/expiry-date.ts';
 import type { KeyName, VaultPath } from '../../../src/core/names/names.ts';
 import { PlanStep } from '../../../src/core/plan.ts';
+import type { MetadataChange, SecretMetadata } from '../../../src/core/ports/vault.ts';
 import type { ResultFacts } from '../../../src/core/result/schema.ts';
 import { listInProse } from '../../../src/core/text.ts';
-import { keyArguments, pathArgument, secretTarget } from '../../../src/dispatcher/arguments/schemas.ts';
-import { type CommandContext, defineCommand } from '../../../src/dispatcher/command.ts';
+import { type Secret, singlePath } from '../../../src/engine/permissions/visible-secrets.ts';
+import { readVisibleObjectWork, readWorkOn } from '../../../src/features/overview/open-work.ts';
+import { mayWorkOn, nextActions } from '../../../src/features/todo/actions.ts';
+import { workLines } from '../../../src/features/todo/cards.ts';
+import type { WorkItem } from '../../../src/features/todo/items.ts';
+import { renewalLinks, workFacts } from '../../../src/features/todo/wording.ts';
 import {
-  planRevocationTests,
-  type RevocationTest,
-  testRevocation,
-} from '../../../src/login-checks/revoked.ts';
-import { readVisibleObjectWork, readWorkOn } from '../../../src/overview/open-work.ts';
-import { type Secret, singlePath } from '../../../src/permissions/visible-secrets.ts';
-import type { MetadataChange, SecretMetadata } from '../../../src/ports/vault.ts';
-import { findSecretToChange } from '../../../src/secrets/choose-path.ts';
-import { keyStatesOf, setupOf } from '../../../src/secrets/key-state/read.ts';
-import { findUnrevokedLeaks } from '../../../src/secrets/key-state/unrevoked-leaks.ts';
-import { issuerEntriesAt } from '../../../src/secrets/keys/issuer-entries.ts';
-import { serverOf } from '../../../src/secrets/keys/login-checks.ts';
-import { hasNamesake, nameKeyIn } from '../../../src/secrets/keys/sources.ts';
-import { hasLostMetadata, leakedPathsOf } from '../../../src/secrets/leaks/leaked-paths.ts';
-import { rememberLeaks, updateLeaks } from '../../../src/secrets/leaks/memory.ts';
-import { previewHistory } from '../../../src/secrets/metadata/update.ts';
+  keyArguments,
+  pathArgument,
+  secretTarget,
+} from '../../../src/interfaces/dispatcher/arguments/schemas.ts';
+import { type CommandContext, defineCommand } from '../../../src/interfaces/dispatcher/command.ts';
+import { gapLines } from '../../../src/keys/catalog/catalog.ts';
+import { previewHistory } from '../../../src/keys/metadata/update.ts';
 import {
   isInVersion,
   mayBeInVersion,
   type ValueRecord,
   type Versioned,
-} from '../../../src/secrets/metadata/values/records.ts';
+} from '../../../src/keys/metadata/values/records.ts';
 import {
   revokedPatch,
   withdrawnRevocationPatch,
   withOldCredentials,
-} from '../../../src/secrets/metadata/values/revoked.ts';
-import { mayWorkOn, nextActions } from '../../../src/todo/actions.ts';
-import { workLines } from '../../../src/todo/cards.ts';
-import type { WorkItem } from '../../../src/todo/items.ts';
-import { renewalLinks, workFacts } from '../../../src/todo/wording.ts';
+} from '../../../src/keys/metadata/values/revoked.ts';
+import { hasLostMetadata, leakedPathsOf } from '../../../src/keys/records/leaked-paths.ts';
+import { issuerEntriesAt } from '../../../src/keys/selection/issuer-entries.ts';
+import { serverOf } from '../../../src/keys/selection/login-checks.ts';
+import { hasNamesake, nameKeyIn } from '../../../src/keys/selection/sources.ts';
+import { keyStatesOf, setupOf } from '../../../src/keys/state/read.ts';
+import { findUnrevokedLeaks } from '../../../src/keys/state/unrevoked-leaks.ts';
 import {
   closeDestroyedPath,
   findRemovedSecret,

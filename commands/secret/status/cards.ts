@@ -1,29 +1,33 @@
 /** The cards of `secret status`. */
 
-import { botCommand } from '../../../src/core/cards/bot-command.ts';
-import type { Action, Card, Field, Text } from '../../../src/core/cards/card.ts';
-import { formatObjectName } from '../../../src/core/names/names.ts';
-import { listKeys, nameOrCount, plural } from '../../../src/core/text.ts';
-import { describeDuration } from '../../../src/core/time.ts';
-import { uniqueBy } from '../../../src/core/unique-by.ts';
-import { visibilityFor } from '../../../src/delivery/visible-state.ts';
-import type { CommandContext } from '../../../src/dispatcher/command.ts';
-import { isFailingSecret } from '../../../src/first-values/apps.ts';
-import { joinNames } from '../../../src/incidents/incident.ts';
-import { visibleNamespaces } from '../../../src/permissions/permissions.ts';
-import type { Secret } from '../../../src/permissions/visible-secrets.ts';
-import { isFullyVisible, staleCacheLines, staleCacheLinesBesideHolders } from '../../../src/ports/cluster.ts';
-import type { SyncedSecret } from '../../../src/ports/secret-sync.ts';
-import { enterValueAction } from '../../../src/secrets/answer/cards.ts';
-import { type Inventory, isVisible, type Visibility } from '../../../src/verdict/inventory.ts';
+import { visibilityFor } from '../../../src/changes/delivery/visible-state.ts';
+import { type Inventory, isVisible, type Visibility } from '../../../src/changes/verdict/inventory.ts';
 import {
   hiddenHolderLines,
   reasonsOf,
   scopeLine,
   unconfirmedLines,
   unusedSecretLines,
-} from '../../../src/verdict/inventory-cards.ts';
-import { cardStateOf, type Verdict, verdictOf } from '../../../src/verdict/verdict.ts';
+} from '../../../src/changes/verdict/inventory-cards.ts';
+import { cardStateOf, type Verdict, verdictOf } from '../../../src/changes/verdict/verdict.ts';
+import { botCommand } from '../../../src/core/cards/bot-command.ts';
+import type { Action, Card, Field, Text } from '../../../src/core/cards/card.ts';
+import { formatObjectName } from '../../../src/core/names/names.ts';
+import {
+  isFullyVisible,
+  staleCacheLines,
+  staleCacheLinesBesideHolders,
+} from '../../../src/core/ports/cluster.ts';
+import type { SyncedSecret } from '../../../src/core/ports/secret-sync.ts';
+import { listKeys, nameOrCount, plural } from '../../../src/core/text.ts';
+import { describeDuration } from '../../../src/core/time.ts';
+import { uniqueBy } from '../../../src/core/unique-by.ts';
+import { visibleNamespaces } from '../../../src/engine/permissions/permissions.ts';
+import type { Secret } from '../../../src/engine/permissions/visible-secrets.ts';
+import { isFailingSecret } from '../../../src/features/first-values/apps.ts';
+import { joinNames } from '../../../src/features/incidents/incident.ts';
+import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
+import { enterValueAction } from '../../../src/keys/answer/cards.ts';
 import { allHolders, type StatusInventory } from './inventory.ts';
 import type { PathStatus } from './reads.ts';
 

@@ -1,13 +1,13 @@
 /** The JSON result of `secret status`. */
 
+import { otherHolderFacts } from '../../../src/changes/delivery/facts.ts';
 import { formatObjectName } from '../../../src/core/names/names.ts';
+import type { Certificate } from '../../../src/core/ports/certificates.ts';
 import type { ResultFacts } from '../../../src/core/result/schema.ts';
-import { otherHolderFacts } from '../../../src/delivery/facts.ts';
-import type { CommandContext } from '../../../src/dispatcher/command.ts';
-import { externalSecretFacts, uncheckedSources } from '../../../src/dispatcher/facts/queries.ts';
-import type { SignedSource } from '../../../src/dispatcher/signed-state.ts';
-import type { Secret } from '../../../src/permissions/visible-secrets.ts';
-import type { Certificate } from '../../../src/ports/certificates.ts';
+import type { Secret } from '../../../src/engine/permissions/visible-secrets.ts';
+import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
+import { externalSecretFacts, uncheckedSources } from '../../../src/interfaces/dispatcher/facts/queries.ts';
+import type { SignedSource } from '../../../src/interfaces/dispatcher/signed-state.ts';
 import type { StatusInventory } from './inventory.ts';
 import type { PathStatus } from './reads.ts';
 

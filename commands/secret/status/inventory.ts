@@ -2,40 +2,40 @@
  * Works out, for `secret status`, which ExternalSecrets, workloads and databases have the newest version of a secret.
  */
 
-import { isRecoverable } from '../../../src/core/async/interruption.ts';
-import { formatObjectName } from '../../../src/core/names/names.ts';
-import { type CreationRefusal, isFailure } from '../../../src/core/reasons/pods.ts';
-import type { Reason } from '../../../src/core/reasons/reason.ts';
-import { otherHolder } from '../../../src/delivery/inventory.ts';
+import { currentLocations } from '../../../src/changes/current-locations.ts';
+import { otherHolder } from '../../../src/changes/delivery/inventory.ts';
 import {
   findHealthProblem,
   type ObservedConsumer,
   observeConsumers,
   unhealthyState,
-} from '../../../src/delivery/observe-pods.ts';
-import { findOtherHolders, uniqueHolders } from '../../../src/delivery/other-holders.ts';
-import { findDatabaseUsage } from '../../../src/delivery/plan/database-usage.ts';
-import { keepsPreviousValue } from '../../../src/delivery/plan/restart-decision.ts';
-import { formatWorkload } from '../../../src/delivery/state.ts';
-import { findUnusedSecrets } from '../../../src/delivery/unused-secrets.ts';
-import type { CommandContext } from '../../../src/dispatcher/command.ts';
-import { unsupportedPathsOf } from '../../../src/permissions/unsupported-paths.ts';
-import type { Consumer, Secret } from '../../../src/permissions/visible-secrets.ts';
-import { staleCacheLinesBesideHolders } from '../../../src/ports/cluster.ts';
-import type { SyncedSecret } from '../../../src/ports/secret-sync.ts';
-import { isReconciled } from '../../../src/ports/workloads.ts';
-import { currentLocations } from '../../../src/secrets/current-locations.ts';
+} from '../../../src/changes/delivery/observe-pods.ts';
+import { findOtherHolders, uniqueHolders } from '../../../src/changes/delivery/other-holders.ts';
+import { findDatabaseUsage } from '../../../src/changes/delivery/plan/database-usage.ts';
+import { keepsPreviousValue } from '../../../src/changes/delivery/plan/restart-decision.ts';
+import { formatWorkload } from '../../../src/changes/delivery/state.ts';
+import { findUnusedSecrets } from '../../../src/changes/delivery/unused-secrets.ts';
 import {
   hasRead,
   mayHaveReadStale,
   type NewestValue,
   type NewestVersion,
-} from '../../../src/secrets/newest-value.ts';
-import { withReading } from '../../../src/secrets/reading/reading.ts';
-import { unsupportedPathHolder } from '../../../src/secrets/unsupported-holders.ts';
-import { predictVersionEffects } from '../../../src/secrets/version-effects.ts';
-import { isBehind, mayHaveReloaded } from '../../../src/secrets/workload-values.ts';
-import type { Holder, HolderState, Inventory } from '../../../src/verdict/inventory.ts';
+} from '../../../src/changes/newest-value.ts';
+import { withReading } from '../../../src/changes/reading/reading.ts';
+import { unsupportedPathHolder } from '../../../src/changes/unsupported-holders.ts';
+import type { Holder, HolderState, Inventory } from '../../../src/changes/verdict/inventory.ts';
+import { predictVersionEffects } from '../../../src/changes/version-effects.ts';
+import { isBehind, mayHaveReloaded } from '../../../src/changes/workload-values.ts';
+import { isRecoverable } from '../../../src/core/async/interruption.ts';
+import { formatObjectName } from '../../../src/core/names/names.ts';
+import { staleCacheLinesBesideHolders } from '../../../src/core/ports/cluster.ts';
+import type { SyncedSecret } from '../../../src/core/ports/secret-sync.ts';
+import { isReconciled } from '../../../src/core/ports/workloads.ts';
+import { type CreationRefusal, isFailure } from '../../../src/core/reasons/pods.ts';
+import type { Reason } from '../../../src/core/reasons/reason.ts';
+import { unsupportedPathsOf } from '../../../src/engine/permissions/unsupported-paths.ts';
+import type { Consumer, Secret } from '../../../src/engine/permissions/visible-secrets.ts';
+import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
 import type { PathStatus } from './reads.ts';
 
 /** The inventory, in the groups that the card and the JSON result show separately. */

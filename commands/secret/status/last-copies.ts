@@ -1,16 +1,16 @@
 /** Adds to the card of `secret status` that a restart may destroy the only copy of a value. */
 
+import { nameUsersOf } from '../../../src/changes/delivery/pods/last-copies.ts';
+import { formatWorkload } from '../../../src/changes/delivery/state.ts';
 import { botCommand } from '../../../src/core/cards/bot-command.ts';
 import type { Card } from '../../../src/core/cards/card.ts';
 import { formatFullName } from '../../../src/core/names/locate.ts';
 import { formatObjectName } from '../../../src/core/names/names.ts';
+import type { SyncedSecret } from '../../../src/core/ports/secret-sync.ts';
 import { nameOrCount } from '../../../src/core/text.ts';
-import { nameUsersOf } from '../../../src/delivery/pods/last-copies.ts';
-import { formatWorkload } from '../../../src/delivery/state.ts';
-import type { CommandContext } from '../../../src/dispatcher/command.ts';
-import { checkLastCopies } from '../../../src/dispatcher/plan/last-copies.ts';
-import type { Consumer } from '../../../src/permissions/visible-secrets.ts';
-import type { SyncedSecret } from '../../../src/ports/secret-sync.ts';
+import type { Consumer } from '../../../src/engine/permissions/visible-secrets.ts';
+import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
+import { checkLastCopies } from '../../../src/interfaces/dispatcher/plan/last-copies.ts';
 
 /** Leaves out the copies of other secrets' values, which their own status shows. */
 export async function readLastCopies(

@@ -1,21 +1,21 @@
 /** Shows the last login test of each key, for `secret status`. */
 
-import type { CatalogPath } from '../../../src/catalog/catalog.ts';
+import { otherHolder } from '../../../src/changes/delivery/inventory.ts';
+import { loginHolder } from '../../../src/changes/delivery/logins/holders.ts';
+import { findUnverifiedAmbiguousPaths } from '../../../src/changes/holders/ambiguous-paths.ts';
+import { findUnverifiedFirstStart } from '../../../src/changes/holders/first-start.ts';
+import { findUnverifiedHashes } from '../../../src/changes/holders/hashes.ts';
+import type { Inventory } from '../../../src/changes/verdict/inventory.ts';
 import type { Field, Text } from '../../../src/core/cards/card.ts';
+import { appNameOf } from '../../../src/core/presets/app-names.ts';
 import { describeLoginDoubt } from '../../../src/core/reasons/login-checks.ts';
 import type { ResultFacts } from '../../../src/core/result/schema.ts';
-import { otherHolder } from '../../../src/delivery/inventory.ts';
-import { loginHolder } from '../../../src/delivery/logins/holders.ts';
-import type { CommandContext } from '../../../src/dispatcher/command.ts';
-import { appNameOf } from '../../../src/presets/app-names.ts';
-import { keyStateOf, setupOf } from '../../../src/secrets/key-state/read.ts';
-import { findUnverifiedAmbiguousPaths } from '../../../src/secrets/keys/ambiguous-paths.ts';
-import { findUnverifiedFirstStart } from '../../../src/secrets/keys/first-start.ts';
-import { findUnverifiedHashes } from '../../../src/secrets/keys/hashes.ts';
-import { loginChecksAt, serverOf } from '../../../src/secrets/keys/login-checks.ts';
-import type { LoginTest } from '../../../src/secrets/metadata/login-tests.ts';
-import type { WorkList } from '../../../src/todo/read.ts';
-import type { Inventory } from '../../../src/verdict/inventory.ts';
+import type { WorkList } from '../../../src/features/todo/read.ts';
+import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
+import type { CatalogPath } from '../../../src/keys/catalog/catalog.ts';
+import type { LoginTest } from '../../../src/keys/metadata/login-tests.ts';
+import { loginChecksAt, serverOf } from '../../../src/keys/selection/login-checks.ts';
+import { keyStateOf, setupOf } from '../../../src/keys/state/read.ts';
 
 export function loginFields(context: CommandContext, { path, facts }: CatalogPath): readonly Field[] {
   return loginChecksAt(context, path).map((check) => ({

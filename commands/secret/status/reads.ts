@@ -1,16 +1,24 @@
 /** Reads the status of each Vault path or role of a secret, for `secret status`. */
 
+import type { ActiveUser } from '../../../src/changes/active-user.ts';
+import { findUnverifiedParsing } from '../../../src/changes/checks/substitution.ts';
+import type { OtherHolder } from '../../../src/changes/delivery/state.ts';
+import { findLosses, lossOf } from '../../../src/changes/lost/find.ts';
+import { findRemovedKeys } from '../../../src/changes/lost/removed-keys.ts';
+import { describeLastCopy, recoveryLines, removedKeyLines } from '../../../src/changes/lost/wording.ts';
+import {
+  type NewestValue,
+  type NewestVersion,
+  newestDynamicCredentials,
+  newestPassword,
+  newestVersion,
+} from '../../../src/changes/newest-value.ts';
+import { expiryLines } from '../../../src/changes/version-expiry.ts';
 import { type Field, mentionActor, type Text } from '../../../src/core/cards/card.ts';
 import { quoted } from '../../../src/core/cards/message.ts';
 import { isKnownError } from '../../../src/core/errors.ts';
 import { KeyName, type VaultPath } from '../../../src/core/names/names.ts';
-import { describeUnsupportedKeys } from '../../../src/core/reasons/unsupported-names.ts';
-import type { ResultEntry } from '../../../src/core/result/schema.ts';
-import { describeDuration } from '../../../src/core/time.ts';
-import type { OtherHolder } from '../../../src/delivery/state.ts';
-import type { CommandContext } from '../../../src/dispatcher/command.ts';
-import type { Secret } from '../../../src/permissions/visible-secrets.ts';
-import { shownVaultName } from '../../../src/ports/fleet.ts';
+import { shownVaultName } from '../../../src/core/ports/fleet.ts';
 import {
   credentialsPath,
   type DynamicRole,
@@ -19,34 +27,22 @@ import {
   newUserPath,
   type SecretMetadata,
   type StaticRole,
-} from '../../../src/ports/vault.ts';
-import { readMaxLifetimeMs } from '../../../src/rotation/kinds/dynamic-role.ts';
-import { describeExpiry } from '../../../src/rotation/kinds/dynamic-role-cards.ts';
-import { describePolicyStart } from '../../../src/rotation/schedule/policy-cards.ts';
-import type { ActiveUser } from '../../../src/secrets/active-user.ts';
-import { findLeaves, readKeyTree } from '../../../src/secrets/keys/nested.ts';
-import { keysNamedByReaders } from '../../../src/secrets/keys/select.ts';
-import { findLosses, lossOf } from '../../../src/secrets/lost/find.ts';
-import { findRemovedKeys } from '../../../src/secrets/lost/removed-keys.ts';
-import { describeLastCopy, recoveryLines, removedKeyLines } from '../../../src/secrets/lost/wording.ts';
-import { historyOf } from '../../../src/secrets/metadata/history.ts';
-import {
-  locationLabels,
-  readLocations,
-  type StoredLocation,
-} from '../../../src/secrets/metadata/locations.ts';
-import { readManager } from '../../../src/secrets/metadata/manager.ts';
-import type { RotationPolicy } from '../../../src/secrets/metadata/rotation-policy.ts';
-import { readVerifiedVersion, readVersionRecords } from '../../../src/secrets/metadata/versions.ts';
-import {
-  type NewestValue,
-  type NewestVersion,
-  newestDynamicCredentials,
-  newestPassword,
-  newestVersion,
-} from '../../../src/secrets/newest-value.ts';
-import { findUnverifiedParsing } from '../../../src/secrets/values/substitution.ts';
-import { expiryLines } from '../../../src/secrets/version-expiry.ts';
+} from '../../../src/core/ports/vault.ts';
+import { describeUnsupportedKeys } from '../../../src/core/reasons/unsupported-names.ts';
+import type { ResultEntry } from '../../../src/core/result/schema.ts';
+import { describeDuration } from '../../../src/core/time.ts';
+import type { Secret } from '../../../src/engine/permissions/visible-secrets.ts';
+import { readMaxLifetimeMs } from '../../../src/features/rotation/kinds/dynamic-role.ts';
+import { describeExpiry } from '../../../src/features/rotation/kinds/dynamic-role-cards.ts';
+import { describePolicyStart } from '../../../src/features/rotation/schedule/policy-cards.ts';
+import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
+import { historyOf } from '../../../src/keys/metadata/history.ts';
+import { locationLabels, readLocations, type StoredLocation } from '../../../src/keys/metadata/locations.ts';
+import { readManager } from '../../../src/keys/metadata/manager.ts';
+import type { RotationPolicy } from '../../../src/keys/metadata/rotation-policy.ts';
+import { readVerifiedVersion, readVersionRecords } from '../../../src/keys/metadata/versions.ts';
+import { findLeaves, readKeyTree } from '../../../src/keys/selection/nested.ts';
+import { keysNamedByReaders } from '../../../src/keys/selection/select.ts';
 
 export interface PathStatus {
   /** The full path, such as `kv/media/jellyfin`. */

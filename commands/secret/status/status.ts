@@ -1,17 +1,17 @@
 /** `secret status`: reports whether every workload has the latest version of a secret. */
 
 import { z } from 'zod';
-import { showCertificate } from '../../../src/certificates/status-cards.ts';
+import { readActiveUser } from '../../../src/changes/active-user.ts';
+import { noteSyncOutages } from '../../../src/changes/delivery/plan/outages.ts';
 import { isKnownError } from '../../../src/core/errors.ts';
-import { noteSyncOutages } from '../../../src/delivery/plan/outages.ts';
-import { secretTarget } from '../../../src/dispatcher/arguments/schemas.ts';
-import { defineCommand } from '../../../src/dispatcher/command.ts';
-import { uncheckedLines } from '../../../src/dispatcher/signed-state.ts';
-import { readWorkOn } from '../../../src/overview/open-work.ts';
-import { findSecretOrCertificate } from '../../../src/permissions/visible-certificates.ts';
-import { secretsAwaitingValues } from '../../../src/proposals/stored-proposals.ts';
-import { readActiveUser } from '../../../src/secrets/active-user.ts';
-import { workFacts } from '../../../src/todo/wording.ts';
+import { findSecretOrCertificate } from '../../../src/engine/permissions/visible-certificates.ts';
+import { showCertificate } from '../../../src/features/certificates/status-cards.ts';
+import { readWorkOn } from '../../../src/features/overview/open-work.ts';
+import { secretsAwaitingValues } from '../../../src/features/proposals/stored-proposals.ts';
+import { workFacts } from '../../../src/features/todo/wording.ts';
+import { secretTarget } from '../../../src/interfaces/dispatcher/arguments/schemas.ts';
+import { defineCommand } from '../../../src/interfaces/dispatcher/command.ts';
+import { uncheckedLines } from '../../../src/interfaces/dispatcher/signed-state.ts';
 import { awaitingValueCard, jsonPartsOf, statusCard, visibleSecret } from './cards.ts';
 import { certificateFacts, statusFacts, unsignedSources } from './facts.ts';
 import { takeInventory } from './inventory.ts';

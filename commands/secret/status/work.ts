@@ -1,24 +1,29 @@
 /** Adds a secret's open work, expiry dates and revocations to the card of `secret status`. */
 
-import { type CatalogPath, gapLines } from '../../../src/catalog/catalog.ts';
 import { type Action, type Card, type Field, mentionActor, type Text } from '../../../src/core/cards/card.ts';
 import { describeExpiryDate } from '../../../src/core/expiry-date.ts';
+import type { IssuerEntry } from '../../../src/core/ports/issuers.ts';
 import type { ResultFacts } from '../../../src/core/result/schema.ts';
-import type { CommandContext } from '../../../src/dispatcher/command.ts';
-import type { Secret } from '../../../src/permissions/visible-secrets.ts';
-import type { IssuerEntry } from '../../../src/ports/issuers.ts';
-import { loginCheckAuthor } from '../../../src/secrets/key-state/facts.ts';
-import { issuerEntriesAt } from '../../../src/secrets/keys/issuer-entries.ts';
-import { historyOf } from '../../../src/secrets/metadata/history.ts';
-import { readValueRecords } from '../../../src/secrets/metadata/values/records.ts';
-import { readRenewalLink } from '../../../src/secrets/metadata/values/renewal-links.ts';
-import { dismissAction, mayWorkOn, nextActions, stopReminderActions } from '../../../src/todo/actions.ts';
-import { workLines } from '../../../src/todo/cards.ts';
-import type { WorkItem } from '../../../src/todo/items.ts';
-import { kindsOfWork, type WorkKind } from '../../../src/todo/kinds.ts';
-import { distinctProblems, findBlocker } from '../../../src/todo/problems.ts';
-import type { WorkList } from '../../../src/todo/read.ts';
-import { renewalLinks, workLabel, workSubject } from '../../../src/todo/wording.ts';
+import type { Secret } from '../../../src/engine/permissions/visible-secrets.ts';
+import {
+  dismissAction,
+  mayWorkOn,
+  nextActions,
+  stopReminderActions,
+} from '../../../src/features/todo/actions.ts';
+import { workLines } from '../../../src/features/todo/cards.ts';
+import type { WorkItem } from '../../../src/features/todo/items.ts';
+import { kindsOfWork, type WorkKind } from '../../../src/features/todo/kinds.ts';
+import { distinctProblems, findBlocker } from '../../../src/features/todo/problems.ts';
+import type { WorkList } from '../../../src/features/todo/read.ts';
+import { renewalLinks, workLabel, workSubject } from '../../../src/features/todo/wording.ts';
+import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
+import { type CatalogPath, gapLines } from '../../../src/keys/catalog/catalog.ts';
+import { historyOf } from '../../../src/keys/metadata/history.ts';
+import { readValueRecords } from '../../../src/keys/metadata/values/records.ts';
+import { readRenewalLink } from '../../../src/keys/metadata/values/renewal-links.ts';
+import { issuerEntriesAt } from '../../../src/keys/selection/issuer-entries.ts';
+import { loginCheckAuthor } from '../../../src/keys/state/facts.ts';
 import { loginFields } from './logins.ts';
 
 export function withWork(

@@ -3,20 +3,20 @@
 import { type Card, formatMarkup } from '../../../src/core/cards/card.ts';
 import { quoted } from '../../../src/core/cards/message.ts';
 import { describeDuration } from '../../../src/core/time.ts';
-import type { CommandContext } from '../../../src/dispatcher/command.ts';
-import type { RejectedRecord } from '../../../src/engine/records/rejected.ts';
-import { thawCommand, unreadableRemedy } from '../../../src/freeze/frozen-error.ts';
-import type { Freeze, FreezeStatus, Thawed } from '../../../src/freeze/state.ts';
-import { freezeLine } from '../../../src/freeze/status-lines.ts';
-import { unsignedFreezeLines } from '../../../src/freeze/unsigned-freezes.ts';
-import { visibleFreezes } from '../../../src/freeze/visible-freezes.ts';
 import {
   describePlace,
   describeWrites,
   describeWritesFirst,
   FreezeScope,
   scopeParts,
-} from '../../../src/permissions/freeze-scope.ts';
+} from '../../../src/engine/permissions/freeze-scope.ts';
+import type { RejectedRecord } from '../../../src/engine/records/rejected.ts';
+import { thawCommand, unreadableRemedy } from '../../../src/features/freeze/frozen-error.ts';
+import type { Freeze, FreezeStatus, Thawed } from '../../../src/features/freeze/state.ts';
+import { freezeLine } from '../../../src/features/freeze/status-lines.ts';
+import { unsignedFreezeLines } from '../../../src/features/freeze/unsigned-freezes.ts';
+import { visibleFreezes } from '../../../src/features/freeze/visible-freezes.ts';
+import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
 
 /** Whether two freezes may cover the same secret. Every scope starts with a namespace or a namespace pattern. */
 export function overlaps(one: FreezeScope, other: FreezeScope): boolean {

@@ -2,9 +2,9 @@
 
 import { z } from 'zod';
 import { commandExample } from '../../../src/core/cards/message.ts';
-import { freezeCluster } from '../../../src/dispatcher/arguments/schemas.ts';
-import { defineCommand } from '../../../src/dispatcher/command.ts';
-import { everything, FreezeScope, parseScope } from '../../../src/permissions/freeze-scope.ts';
+import { everything, FreezeScope, parseScope } from '../../../src/engine/permissions/freeze-scope.ts';
+import { freezeCluster } from '../../../src/interfaces/dispatcher/arguments/schemas.ts';
+import { defineCommand } from '../../../src/interfaces/dispatcher/command.ts';
 import { clearedCard, noFreezeCard, thawedCard, unreadableCard } from './cards.ts';
 
 const schema = z.object({

@@ -1,26 +1,34 @@
 /** The card of `secret uses`. */
 
-import { botCommand } from '../../../src/core/cards/bot-command.ts';
-import type { Card } from '../../../src/core/cards/card.ts';
-import { formatObjectName, type KeyName } from '../../../src/core/names/names.ts';
-import { describeReason } from '../../../src/core/reasons/reason.ts';
-import { listKeys, nameOrCount } from '../../../src/core/text.ts';
-import { nameDeployers, nameWorkloads, partitionByAction } from '../../../src/delivery/cards/workloads.ts';
-import { otherHolder } from '../../../src/delivery/inventory.ts';
-import type { DatabaseUsage } from '../../../src/delivery/plan/database-usage.ts';
+import {
+  nameDeployers,
+  nameWorkloads,
+  partitionByAction,
+} from '../../../src/changes/delivery/cards/workloads.ts';
+import { otherHolder } from '../../../src/changes/delivery/inventory.ts';
+import type { DatabaseUsage } from '../../../src/changes/delivery/plan/database-usage.ts';
 import {
   type ConsumerProgress,
   type DatabaseUserProgress,
   formatWorkload,
   type OtherHolder,
   type ReaderProgress,
-} from '../../../src/delivery/state.ts';
-import type { Secret } from '../../../src/permissions/visible-secrets.ts';
-import type { SyncedSecret } from '../../../src/ports/secret-sync.ts';
-import { newUserPath } from '../../../src/ports/vault.ts';
-import { reconcilerOf } from '../../../src/ports/workloads.ts';
-import { isVisible, type Visibility } from '../../../src/verdict/inventory.ts';
-import { describeHidden, describeHolder, unusedSecretLines } from '../../../src/verdict/inventory-cards.ts';
+} from '../../../src/changes/delivery/state.ts';
+import { isVisible, type Visibility } from '../../../src/changes/verdict/inventory.ts';
+import {
+  describeHidden,
+  describeHolder,
+  unusedSecretLines,
+} from '../../../src/changes/verdict/inventory-cards.ts';
+import { botCommand } from '../../../src/core/cards/bot-command.ts';
+import type { Card } from '../../../src/core/cards/card.ts';
+import { formatObjectName, type KeyName } from '../../../src/core/names/names.ts';
+import type { SyncedSecret } from '../../../src/core/ports/secret-sync.ts';
+import { newUserPath } from '../../../src/core/ports/vault.ts';
+import { reconcilerOf } from '../../../src/core/ports/workloads.ts';
+import { describeReason } from '../../../src/core/reasons/reason.ts';
+import { listKeys, nameOrCount } from '../../../src/core/text.ts';
+import type { Secret } from '../../../src/engine/permissions/visible-secrets.ts';
 
 /** A Vault path or role, with the ExternalSecrets that read it and the workloads that its rotation would reach. */
 interface Source {

@@ -1,11 +1,11 @@
 /** Finds what a path's keys reach, even for a user whose own token can't read Vault. */
 
+import { possibleRecipients, type Recipients } from '../../../src/changes/delivery/plan/recipients.ts';
+import { recipientsOfKeys } from '../../../src/changes/recipients.ts';
 import { isRecoverable } from '../../../src/core/async/interruption.ts';
 import type { KeyName, VaultPath } from '../../../src/core/names/names.ts';
-import { possibleRecipients, type Recipients } from '../../../src/delivery/plan/recipients.ts';
-import type { CommandContext } from '../../../src/dispatcher/command.ts';
-import { mayRead } from '../../../src/secrets/keys/select.ts';
-import { recipientsOfKeys } from '../../../src/secrets/recipients.ts';
+import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
+import { mayRead } from '../../../src/keys/selection/select.ts';
 
 interface Found {
   readonly keys: readonly KeyName[];

@@ -1,22 +1,22 @@
 /** `secret uses`: shows what uses a secret, as a preview of its rotation. */
 
 import { z } from 'zod';
+import { workloadFacts } from '../../../src/changes/delivery/facts.ts';
+import { uniqueHolders } from '../../../src/changes/delivery/other-holders.ts';
+import { findDatabaseUsage } from '../../../src/changes/delivery/plan/database-usage.ts';
+import { previewDelivery } from '../../../src/changes/delivery/plan/plan.ts';
+import { type Recipients, recipientsOfCredentials } from '../../../src/changes/delivery/plan/recipients.ts';
+import { type ConsumerProgress, formatWorkload } from '../../../src/changes/delivery/state.ts';
 import { formatObjectName } from '../../../src/core/names/names.ts';
+import { staleCacheLinesBesideHolders } from '../../../src/core/ports/cluster.ts';
+import { credentialsPath, newUserPath } from '../../../src/core/ports/vault.ts';
 import type { ResultFacts } from '../../../src/core/result/schema.ts';
 import { uniqueBy } from '../../../src/core/unique-by.ts';
-import { workloadFacts } from '../../../src/delivery/facts.ts';
-import { uniqueHolders } from '../../../src/delivery/other-holders.ts';
-import { findDatabaseUsage } from '../../../src/delivery/plan/database-usage.ts';
-import { previewDelivery } from '../../../src/delivery/plan/plan.ts';
-import { type Recipients, recipientsOfCredentials } from '../../../src/delivery/plan/recipients.ts';
-import { type ConsumerProgress, formatWorkload } from '../../../src/delivery/state.ts';
-import { keyArguments, secretTarget } from '../../../src/dispatcher/arguments/schemas.ts';
-import { defineCommand } from '../../../src/dispatcher/command.ts';
-import { externalSecretFacts, uncheckedSources } from '../../../src/dispatcher/facts/queries.ts';
-import type { Secret } from '../../../src/permissions/visible-secrets.ts';
-import { staleCacheLinesBesideHolders } from '../../../src/ports/cluster.ts';
-import { credentialsPath, newUserPath } from '../../../src/ports/vault.ts';
-import { linesAboutKeys } from '../../../src/secrets/keys/unsupported-paths.ts';
+import type { Secret } from '../../../src/engine/permissions/visible-secrets.ts';
+import { keyArguments, secretTarget } from '../../../src/interfaces/dispatcher/arguments/schemas.ts';
+import { defineCommand } from '../../../src/interfaces/dispatcher/command.ts';
+import { externalSecretFacts, uncheckedSources } from '../../../src/interfaces/dispatcher/facts/queries.ts';
+import { linesAboutKeys } from '../../../src/keys/selection/unsupported-paths.ts';
 import { visibilityOf } from '../status/cards.ts';
 import { startupLines, usesCard, type VisibleUsage, visibleUsage } from './cards.ts';
 import { findRecipients } from './recipients.ts';

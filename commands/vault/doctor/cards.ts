@@ -2,8 +2,8 @@
 
 import { botCommand } from '../../../src/core/cards/bot-command.ts';
 import { type Card, formatMarkup, type Text } from '../../../src/core/cards/card.ts';
+import { areas, type Finding } from '../../../src/core/ports/doctor.ts';
 import { count } from '../../../src/core/text.ts';
-import { areas, type Finding } from '../../../src/ports/doctor.ts';
 
 const marks = { error: '✗', warning: '▲', unknown: '?', note: 'ℹ', ok: '✓' } as const;
 

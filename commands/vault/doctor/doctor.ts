@@ -4,8 +4,8 @@ import { z } from 'zod';
 import type { Answer } from '../../../src/core/cards/card.ts';
 import { targetCommandsInCard } from '../../../src/core/cards/commands.ts';
 import type { ClusterName } from '../../../src/core/names/names.ts';
-import { defineCommand } from '../../../src/dispatcher/command.ts';
-import type { Finding } from '../../../src/ports/doctor.ts';
+import type { Finding } from '../../../src/core/ports/doctor.ts';
+import { defineCommand } from '../../../src/interfaces/dispatcher/command.ts';
 import { doctorCard } from './cards.ts';
 import { runChecks } from './run-checks.ts';
 

@@ -3,7 +3,7 @@
 import { type Call, within } from '../../../src/core/async/call.ts';
 import { untilAborted } from '../../../src/core/async/promises.ts';
 import { describeUnknown, isKnownError } from '../../../src/core/errors.ts';
-import { areas, type DoctorCheck, type Finding, findingsFor } from '../../../src/ports/doctor.ts';
+import { areas, type DoctorCheck, type Finding, findingsFor } from '../../../src/core/ports/doctor.ts';
 
 /** The timeout of each check. The slowest case is a server that accepts connections but never responds. */
 const defaultTimeoutMs = 30_000;

@@ -2,24 +2,28 @@
 
 import { botCommand } from '../../../src/core/cards/bot-command.ts';
 import { type Card, capitalise, type Inline, type Text } from '../../../src/core/cards/card.ts';
-import { count } from '../../../src/core/text.ts';
-import { describeDuration } from '../../../src/core/time.ts';
-import { joinNames } from '../../../src/incidents/incident.ts';
-import { expiryLine } from '../../../src/incidents/link/cards.ts';
-import { instructions, lastCheckLines } from '../../../src/incidents/seal/cards.ts';
-import { nextRefreshes } from '../../../src/incidents/seal/next-refreshes.ts';
-import { isWorking, needsUnsealKeys } from '../../../src/incidents/seal/state.ts';
-import { describeImpact, describeOutage, describeProblem } from '../../../src/incidents/seal/wording.ts';
-import type { Store, SyncedSecret } from '../../../src/ports/secret-sync.ts';
-import { formatStoreName, readsFromStore } from '../../../src/ports/stores.ts';
+import type { Store, SyncedSecret } from '../../../src/core/ports/secret-sync.ts';
+import { formatStoreName, readsFromStore } from '../../../src/core/ports/stores.ts';
 import {
   describeSyncImpact,
   describeSyncProblem,
   isStopped,
   syncAdvice,
-} from '../../../src/ports/sync-health.ts';
-import type { RaftPeer, RaftStatus, Replica, VaultSession } from '../../../src/ports/vault.ts';
-import { isLoginFault } from '../../../src/ports/vault-health.ts';
+} from '../../../src/core/ports/sync-health.ts';
+import type { RaftPeer, RaftStatus, Replica, VaultSession } from '../../../src/core/ports/vault.ts';
+import { isLoginFault } from '../../../src/core/ports/vault-health.ts';
+import { count } from '../../../src/core/text.ts';
+import { describeDuration } from '../../../src/core/time.ts';
+import { joinNames } from '../../../src/features/incidents/incident.ts';
+import { expiryLine } from '../../../src/features/incidents/link/cards.ts';
+import { instructions, lastCheckLines } from '../../../src/features/incidents/seal/cards.ts';
+import { nextRefreshes } from '../../../src/features/incidents/seal/next-refreshes.ts';
+import { isWorking, needsUnsealKeys } from '../../../src/features/incidents/seal/state.ts';
+import {
+  describeImpact,
+  describeOutage,
+  describeProblem,
+} from '../../../src/features/incidents/seal/wording.ts';
 import {
   areAllFailing,
   findRaftProblems,

@@ -1,10 +1,8 @@
 /** Decides whether Vault and each of its nodes are healthy. */
 
 import type { Card } from '../../../src/core/cards/card.ts';
-import { isWorking } from '../../../src/incidents/seal/state.ts';
-import { describeOutage } from '../../../src/incidents/seal/wording.ts';
-import type { Store, SyncedSecret } from '../../../src/ports/secret-sync.ts';
-import type { SyncOutage } from '../../../src/ports/sync-health.ts';
+import type { Store, SyncedSecret } from '../../../src/core/ports/secret-sync.ts';
+import type { SyncOutage } from '../../../src/core/ports/sync-health.ts';
 import type {
   ExpiringCertificate,
   RaftPeer,
@@ -12,8 +10,10 @@ import type {
   Replica,
   VaultFault,
   VaultSession,
-} from '../../../src/ports/vault.ts';
-import { isLoginFault } from '../../../src/ports/vault-health.ts';
+} from '../../../src/core/ports/vault.ts';
+import { isLoginFault } from '../../../src/core/ports/vault-health.ts';
+import { isWorking } from '../../../src/features/incidents/seal/state.ts';
+import { describeOutage } from '../../../src/features/incidents/seal/wording.ts';
 
 export function isBroken({ ready }: Store): boolean {
   return ready.status !== 'True';

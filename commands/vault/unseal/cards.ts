@@ -2,18 +2,18 @@
 
 import { botCommand } from '../../../src/core/cards/bot-command.ts';
 import type { Action, Card, Text } from '../../../src/core/cards/card.ts';
+import { type Replica, unsealCommand } from '../../../src/core/ports/vault.ts';
+import { migrationAdvice } from '../../../src/core/ports/vault-nodes.ts';
 import { plural } from '../../../src/core/text.ts';
-import { joinNames } from '../../../src/incidents/incident.ts';
-import { instructions } from '../../../src/incidents/seal/cards.ts';
-import { canBeUnsealed, needsUnsealKeys } from '../../../src/incidents/seal/state.ts';
+import { joinNames } from '../../../src/features/incidents/incident.ts';
+import { instructions } from '../../../src/features/incidents/seal/cards.ts';
+import { canBeUnsealed, needsUnsealKeys } from '../../../src/features/incidents/seal/state.ts';
 import {
   describeOutage,
   describeProblem,
   describeReplica,
   describeShares,
-} from '../../../src/incidents/seal/wording.ts';
-import { type Replica, unsealCommand } from '../../../src/ports/vault.ts';
-import { migrationAdvice } from '../../../src/ports/vault-nodes.ts';
+} from '../../../src/features/incidents/seal/wording.ts';
 
 /** Red if Vault can't serve secrets, as in the alert. */
 function stateOf(all: readonly Replica[]): Card['state'] {

@@ -4,11 +4,11 @@ import { z } from 'zod';
 import type { Card } from '../../../src/core/cards/card.ts';
 import { targetCommandsInCard } from '../../../src/core/cards/commands.ts';
 import { ChatelaineError } from '../../../src/core/errors.ts';
+import type { Replica } from '../../../src/core/ports/vault.ts';
 import { quote } from '../../../src/core/sanitize.ts';
-import { defineCommand } from '../../../src/dispatcher/command.ts';
-import { canBeUnsealed, needsUnsealKeys } from '../../../src/incidents/seal/state.ts';
-import { sealedNamespaceOf } from '../../../src/incidents/seal/wording.ts';
-import type { Replica } from '../../../src/ports/vault.ts';
+import { canBeUnsealed, needsUnsealKeys } from '../../../src/features/incidents/seal/state.ts';
+import { sealedNamespaceOf } from '../../../src/features/incidents/seal/wording.ts';
+import { defineCommand } from '../../../src/interfaces/dispatcher/command.ts';
 import { combineVaultCards, selectVaults, vaultArgument } from '../select-vaults.ts';
 import { autoUnsealCard, guideCard, namespaceCard, nothingToUnseal } from './cards.ts';
 

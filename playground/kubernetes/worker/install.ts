@@ -1,9 +1,9 @@
 /** Installs the worker in the mock cluster, as the chart would for a configuration. */
 
 import { join } from 'node:path';
-import { allChecks } from '../../../src/config/checks.ts';
-import { locateIssuerEntry, pathInMount } from '../../../src/config/issuers.ts';
-import { Configuration } from '../../../src/config/schema/schema.ts';
+import { allChecks } from '../../../src/setup/config/checks.ts';
+import { locateIssuerEntry, pathInMount } from '../../../src/setup/config/issuers.ts';
+import { Configuration } from '../../../src/setup/config/schema/schema.ts';
 import { manifestsDirectory } from '../../files.ts';
 import { listAt, type Manifest, objectsAt, textAt, valueAt } from '../api/kube-object.ts';
 import { type KubernetesStandIn, readManifests } from '../stand-in.ts';

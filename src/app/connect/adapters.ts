@@ -2,38 +2,34 @@
 
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { connectGit, type GitAdapter, type GitAuth } from '../../clients/git/connect.ts';
-import type { Connection } from '../../clients/kubernetes/connection.ts';
-import type { ClusterAccess } from '../../clients/kubernetes/kubeconfig.ts';
-import { createEncrypter } from '../../clients/sops/write-secret.ts';
-import { connectVault, type VaultAdapter, type VaultOptions } from '../../clients/vault/connect.ts';
-import { gitopsOf, layoutOf } from '../../config/fleet-layout.ts';
-import type { LoadedConfiguration } from '../../config/load.ts';
-import type { ClusterEntry } from '../../config/schema/clusters.ts';
-import type { Configuration } from '../../config/schema/schema.ts';
-import type { VaultSection } from '../../config/schema/vault.ts';
+import { connectGit, type GitAdapter, type GitAuth } from '../../adapters/clients/git/connect.ts';
+import type { Connection } from '../../adapters/clients/kubernetes/connection.ts';
+import type { ClusterAccess } from '../../adapters/clients/kubernetes/kubeconfig.ts';
+import { createEncrypter } from '../../adapters/clients/sops/write-secret.ts';
+import { connectVault, type VaultAdapter, type VaultOptions } from '../../adapters/clients/vault/connect.ts';
+import { type ClusterOptions, connectKubernetes, type KubernetesAdapter } from '../../adapters/connect.ts';
+import type { VaultIdentity } from '../../adapters/external-secrets/stores/stores.ts';
+import type { OwnLoginRestore } from '../../changes/operations/restore/write.ts';
+import type { ValueFiles } from '../../changes/operations/set/from-file.ts';
 import type { Clock } from '../../core/clock.ts';
 import { ChatelaineError } from '../../core/errors.ts';
 import type { Log } from '../../core/log.ts';
 import type { ClusterName } from '../../core/names/names.ts';
 import { defaultSecretPath, fillSecretPath } from '../../core/names/path-templates.ts';
-import type { Discover } from '../../discovery/discover.ts';
+import { defaultView, type ViewName } from '../../core/ports/fleet.ts';
+import { restoreCronJob } from '../../core/ports/worker-job.ts';
+import { isAppType } from '../../core/presets/changes.ts';
 import type { RecordStore } from '../../engine/records/records.ts';
-import {
-  type ClusterOptions,
-  connectKubernetes,
-  type KubernetesAdapter,
-} from '../../integrations/connect.ts';
-import type { VaultIdentity } from '../../integrations/external-secrets/stores/stores.ts';
-import type { OwnLoginRestore } from '../../operations/restore/write.ts';
-import type { ValueFiles } from '../../operations/set/from-file.ts';
-import { defaultView, type ViewName } from '../../ports/fleet.ts';
-import { restoreCronJob } from '../../ports/worker-job.ts';
-import { isAppType } from '../../presets/changes.ts';
-import { deletedPathRecords } from '../../proposals/deleted-paths.ts';
-import { createManifests } from '../../proposals/manifests/plan/plan.ts';
-import { proposalRecords } from '../../proposals/proposal.ts';
-import type { ManifestServices, ProposalServices } from '../../proposals/services.ts';
+import type { Discover } from '../../features/discovery/discover.ts';
+import { deletedPathRecords } from '../../features/proposals/deleted-paths.ts';
+import { createManifests } from '../../features/proposals/manifests/plan/plan.ts';
+import { proposalRecords } from '../../features/proposals/proposal.ts';
+import type { ManifestServices, ProposalServices } from '../../features/proposals/services.ts';
+import { gitopsOf, layoutOf } from '../../setup/config/fleet-layout.ts';
+import type { LoadedConfiguration } from '../../setup/config/load.ts';
+import type { ClusterEntry } from '../../setup/config/schema/clusters.ts';
+import type { Configuration } from '../../setup/config/schema/schema.ts';
+import type { VaultSection } from '../../setup/config/schema/vault.ts';
 import { proxyFor } from './proxy.ts';
 
 export interface StartOptions {

@@ -1,19 +1,19 @@
 /** Opens the connections to every configured cluster and Vault. */
 
-import type { VaultAdapter } from '../../clients/vault/connect.ts';
-import { DuplicateVaults } from '../../clients/vault/duplicate-vaults.ts';
-import { addressesOf, allVaults, layoutOf, mountsOf } from '../../config/fleet-layout.ts';
-import type { Configuration } from '../../config/schema/schema.ts';
+import type { VaultAdapter } from '../../adapters/clients/vault/connect.ts';
+import { DuplicateVaults } from '../../adapters/clients/vault/duplicate-vaults.ts';
+import { DuplicateClusters } from '../../adapters/cluster/duplicates.ts';
+import { ClusterUsability } from '../../adapters/cluster/usability.ts';
+import { connectCluster, type KubernetesAdapter } from '../../adapters/connect.ts';
+import type { VaultIdentity } from '../../adapters/external-secrets/stores/stores.ts';
 import type { VaultProduct } from '../../core/cards/shell-command.ts';
 import { withLogFields } from '../../core/log.ts';
 import type { ClusterName } from '../../core/names/names.ts';
+import { clustersOfVault, type FleetLayout, type FleetMount } from '../../core/ports/fleet.ts';
+import type { ShortLock } from '../../core/ports/leases.ts';
 import { shortLock } from '../../engine/short-lock.ts';
-import { DuplicateClusters } from '../../integrations/cluster/duplicates.ts';
-import { ClusterUsability } from '../../integrations/cluster/usability.ts';
-import { connectCluster, type KubernetesAdapter } from '../../integrations/connect.ts';
-import type { VaultIdentity } from '../../integrations/external-secrets/stores/stores.ts';
-import { clustersOfVault, type FleetLayout, type FleetMount } from '../../ports/fleet.ts';
-import type { ShortLock } from '../../ports/leases.ts';
+import { addressesOf, allVaults, layoutOf, mountsOf } from '../../setup/config/fleet-layout.ts';
+import type { Configuration } from '../../setup/config/schema/schema.ts';
 import { clusterOptions, identityOf, openVault, type StartOptions } from './adapters.ts';
 
 type MountName = Pick<FleetMount, 'vault' | 'mount'>;

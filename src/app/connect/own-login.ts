@@ -1,11 +1,11 @@
 /** Restores a version with the Vault login of the person at the terminal. */
 
 import { readFileSync } from 'node:fs';
-import { addressesOf, allVaults } from '../../config/fleet-layout.ts';
-import type { Configuration } from '../../config/schema/schema.ts';
+import type { OwnLoginRestore } from '../../changes/operations/restore/write.ts';
 import { VaultMount } from '../../core/names/names.ts';
 import { isSameVault } from '../../core/names/vault-address.ts';
-import type { OwnLoginRestore } from '../../operations/restore/write.ts';
+import { addressesOf, allVaults } from '../../setup/config/fleet-layout.ts';
+import type { Configuration } from '../../setup/config/schema/schema.ts';
 import type { VaultAccess } from '../../worker/vault-session.ts';
 import { type Environment, readOwnAddress, readOwnToken } from './vault-cli.ts';
 

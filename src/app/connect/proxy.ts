@@ -1,10 +1,10 @@
 /** Selects the configured proxy for each kind of connection. */
 
-import { type HttpProxy, openProxyPool } from '../../clients/proxy.ts';
-import type { LoadedConfiguration } from '../../config/load.ts';
-import type { ProxySection } from '../../config/schema/proxy.ts';
-import { createLightFetch } from '../../slack/api/light-fetch.ts';
-import type { SlackOptions } from '../../slack/connect.ts';
+import { type HttpProxy, openProxyPool } from '../../adapters/clients/proxy.ts';
+import { createLightFetch } from '../../interfaces/slack/api/light-fetch.ts';
+import type { SlackOptions } from '../../interfaces/slack/connect.ts';
+import type { LoadedConfiguration } from '../../setup/config/load.ts';
+import type { ProxySection } from '../../setup/config/schema/proxy.ts';
 
 export function proxyFor(
   { configuration: { proxy }, secret }: LoadedConfiguration,

@@ -1,11 +1,11 @@
 /** Looks up the names of Slack users for the CLI. */
 
 import { z } from 'zod';
-import type { LoadedConfiguration } from '../../config/load.ts';
 import type { Log } from '../../core/log.ts';
-import { createSlackCall } from '../../slack/api/client.ts';
-import { createBoltLogger } from '../../slack/receive/bolt-logger.ts';
-import type { FindName } from '../../terminal/people.ts';
+import { createSlackCall } from '../../interfaces/slack/api/client.ts';
+import { createBoltLogger } from '../../interfaces/slack/receive/bolt-logger.ts';
+import type { FindName } from '../../interfaces/terminal/people.ts';
+import type { LoadedConfiguration } from '../../setup/config/load.ts';
 import { proxyFor, slackProxyOptions } from './proxy.ts';
 
 /**

@@ -4,9 +4,9 @@ import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
-import type { TlsSettings } from '../../clients/tls.ts';
-import { describeReadError } from '../../config/checked-file.ts';
+import type { TlsSettings } from '../../adapters/clients/tls.ts';
 import { ChatelaineError } from '../../core/errors.ts';
+import { describeReadError } from '../../setup/config/checked-file.ts';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 

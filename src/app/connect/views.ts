@@ -3,21 +3,27 @@
  * that mount (ports/fleet.ts).
  */
 
-import { ambiguousPathsIn } from '../../config/ambiguous-paths.ts';
-import { loginChecksIn } from '../../config/checks.ts';
-import { layoutOf } from '../../config/fleet-layout.ts';
-import { issuerEntriesIn } from '../../config/issuers.ts';
-import type { LoadedConfiguration } from '../../config/load.ts';
+import { federate } from '../../adapters/fleet/federated/federate.ts';
+import type { ClusterPorts } from '../../adapters/fleet/member.ts';
+import { withoutForeignRoleReaders } from '../../adapters/fleet/role-readers.ts';
 import type { ClusterName } from '../../core/names/names.ts';
+import {
+  clustersOfVault,
+  type FleetMount,
+  isFleetOfOne,
+  mountOf,
+  type ViewName,
+} from '../../core/ports/fleet.ts';
+import type { GitHost } from '../../core/ports/git-host.ts';
 import type { Fleet, View } from '../../engine/operation.ts';
+import { permissionsFrom } from '../../engine/permissions/check-permission.ts';
 import { viewNotConfigured } from '../../engine/views.ts';
-import { federate } from '../../integrations/fleet/federated/federate.ts';
-import type { ClusterPorts } from '../../integrations/fleet/member.ts';
-import { withoutForeignRoleReaders } from '../../integrations/fleet/role-readers.ts';
-import { permissionsFrom } from '../../permissions/check-permission.ts';
-import { clustersOfVault, type FleetMount, isFleetOfOne, mountOf, type ViewName } from '../../ports/fleet.ts';
-import type { GitHost } from '../../ports/git-host.ts';
-import { withVerifiedClusters } from '../../secrets/metadata/verified-clusters.ts';
+import { withVerifiedClusters } from '../../keys/metadata/verified-clusters.ts';
+import { ambiguousPathsIn } from '../../setup/config/ambiguous-paths.ts';
+import { loginChecksIn } from '../../setup/config/checks.ts';
+import { layoutOf } from '../../setup/config/fleet-layout.ts';
+import { issuerEntriesIn } from '../../setup/config/issuers.ts';
+import type { LoadedConfiguration } from '../../setup/config/load.ts';
 import type { FleetConnections } from './fleet.ts';
 
 interface FleetParts {

@@ -1,16 +1,16 @@
 /** The doctor check that scores the Vault paths of new secrets against those of the existing ones. */
 
+import type { KubernetesAdapter } from '../../adapters/connect.ts';
 import type { Call } from '../../core/async/call.ts';
 import { isKnownError } from '../../core/errors.ts';
 import { isWeak } from '../../core/leave-one-out.ts';
 import type { SecretPathTemplate } from '../../core/names/path-templates.ts';
-import type { KubernetesAdapter } from '../../integrations/connect.ts';
-import { pathsOf } from '../../permissions/visible-secrets.ts';
-import { type DoctorCheck, findingsFor } from '../../ports/doctor.ts';
-import type { GitHost } from '../../ports/git-host.ts';
-import { describeScore, learnVaultPaths } from '../../proposals/conventions/vault-paths.ts';
-import { yamlFiles } from '../../proposals/manifests/references.ts';
-import { repositoryReader } from '../../proposals/plan/repository.ts';
+import { type DoctorCheck, findingsFor } from '../../core/ports/doctor.ts';
+import type { GitHost } from '../../core/ports/git-host.ts';
+import { pathsOf } from '../../engine/permissions/visible-secrets.ts';
+import { describeScore, learnVaultPaths } from '../../features/proposals/conventions/vault-paths.ts';
+import { yamlFiles } from '../../features/proposals/manifests/references.ts';
+import { repositoryReader } from '../../features/proposals/plan/repository.ts';
 
 const findings = findingsFor('Git');
 

@@ -1,19 +1,24 @@
 /** Runs the doctor checks for every configured cluster and Vault. */
 
 import { runChecks } from '../../../commands/vault/doctor/run-checks.ts';
-import type { VaultAdapter } from '../../clients/vault/connect.ts';
-import { allVaults, layoutOf } from '../../config/fleet-layout.ts';
-import type { Configuration } from '../../config/schema/schema.ts';
-import type { VaultSection } from '../../config/schema/vault.ts';
+import type { VaultAdapter } from '../../adapters/clients/vault/connect.ts';
+import type { KubernetesAdapter } from '../../adapters/connect.ts';
+import { mergeVaultReads, type VaultReads } from '../../adapters/external-secrets/vault-reads.ts';
 import { type Call, within } from '../../core/async/call.ts';
 import { isKnownError } from '../../core/errors.ts';
 import { clusterOf, withoutCluster } from '../../core/names/cluster-prefix.ts';
 import type { ClusterName } from '../../core/names/names.ts';
+import { type Area, type DoctorCheck, type Finding, findingsFor } from '../../core/ports/doctor.ts';
+import {
+  clustersOfVault,
+  type FleetLayout,
+  type FleetMount,
+  shownVaultName,
+} from '../../core/ports/fleet.ts';
 import { uniqueBy } from '../../core/unique-by.ts';
-import type { KubernetesAdapter } from '../../integrations/connect.ts';
-import { mergeVaultReads, type VaultReads } from '../../integrations/external-secrets/vault-reads.ts';
-import { type Area, type DoctorCheck, type Finding, findingsFor } from '../../ports/doctor.ts';
-import { clustersOfVault, type FleetLayout, type FleetMount, shownVaultName } from '../../ports/fleet.ts';
+import { allVaults, layoutOf } from '../../setup/config/fleet-layout.ts';
+import type { Configuration } from '../../setup/config/schema/schema.ts';
+import type { VaultSection } from '../../setup/config/schema/vault.ts';
 import { identityOf } from '../connect/adapters.ts';
 import { type FleetConnections, mountsOfVaults } from '../connect/fleet.ts';
 import { findingForVault, findingInCluster } from './labels.ts';

@@ -1,21 +1,21 @@
 /** The doctor check for the keys of issuers and login checks in Vault, and for the sources of the admin Secrets. */
 
 import pLimit from 'p-limit';
-import { ambiguousPathsIn } from '../../config/ambiguous-paths.ts';
-import { loginChecksIn } from '../../config/checks.ts';
-import { layoutOf } from '../../config/fleet-layout.ts';
-import { issuerEntriesIn } from '../../config/issuers.ts';
-import type { Configuration } from '../../config/schema/schema.ts';
+import type { KubernetesAdapter } from '../../adapters/connect.ts';
 import type { Call } from '../../core/async/call.ts';
 import { isRecoverable } from '../../core/async/interruption.ts';
 import { type Clock, systemClock } from '../../core/clock.ts';
 import { formatObjectName, type KeyName, type ObjectName, type VaultPath } from '../../core/names/names.ts';
+import { type DoctorCheck, type Finding, findingsFor } from '../../core/ports/doctor.ts';
+import type { AmbiguousPath, IssuerEntry } from '../../core/ports/issuers.ts';
+import type { LoginCheck } from '../../core/ports/login-checks.ts';
+import type { Vault } from '../../core/ports/vault.ts';
 import { clarifyPath } from '../../core/reasons/other-holders.ts';
-import type { KubernetesAdapter } from '../../integrations/connect.ts';
-import { type DoctorCheck, type Finding, findingsFor } from '../../ports/doctor.ts';
-import type { AmbiguousPath, IssuerEntry } from '../../ports/issuers.ts';
-import type { LoginCheck } from '../../ports/login-checks.ts';
-import type { Vault } from '../../ports/vault.ts';
+import { ambiguousPathsIn } from '../../setup/config/ambiguous-paths.ts';
+import { loginChecksIn } from '../../setup/config/checks.ts';
+import { layoutOf } from '../../setup/config/fleet-layout.ts';
+import { issuerEntriesIn } from '../../setup/config/issuers.ts';
+import type { Configuration } from '../../setup/config/schema/schema.ts';
 import { type FleetConnections, mountsOfVaults } from '../connect/fleet.ts';
 import { checkLastLogins } from './last-logins.ts';
 

@@ -6,7 +6,7 @@ import { targetCommands, targetStoredCommands } from '../../core/cards/commands.
 import type { CommandTarget } from '../../core/cards/shell-command.ts';
 import { locateName, noFocus, qualifiedName } from '../../core/names/locate.ts';
 import type { ClusterName } from '../../core/names/names.ts';
-import type { Finding } from '../../ports/doctor.ts';
+import type { Finding } from '../../core/ports/doctor.ts';
 
 /**
  * Adds the cluster to a finding and to its commands. `cluster` is undefined if only one cluster is configured, and

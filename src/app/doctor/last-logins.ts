@@ -2,14 +2,14 @@
 
 import type { Call } from '../../core/async/call.ts';
 import { mapConcurrently } from '../../core/async/map-concurrently.ts';
+import { type Finding, findingsFor, listSome } from '../../core/ports/doctor.ts';
+import type { LoginAnswer, LoginCheck } from '../../core/ports/login-checks.ts';
+import type { Vault } from '../../core/ports/vault.ts';
+import { adviceForLogin } from '../../core/ports/worker-advice.ts';
 import { describeLoginDoubt } from '../../core/reasons/login-checks.ts';
 import { count } from '../../core/text.ts';
 import { dayMs } from '../../core/time.ts';
-import { type Finding, findingsFor, listSome } from '../../ports/doctor.ts';
-import type { LoginAnswer, LoginCheck } from '../../ports/login-checks.ts';
-import type { Vault } from '../../ports/vault.ts';
-import { adviceForLogin } from '../../ports/worker-advice.ts';
-import { keyStateOf } from '../../secrets/key-state/read.ts';
+import { keyStateOf } from '../../keys/state/read.ts';
 
 const findings = findingsFor('Vault');
 

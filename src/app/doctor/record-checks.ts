@@ -1,25 +1,25 @@
 /** Lists the kinds of stored records for the doctor. */
 
+import { leakMemory } from '../../changes/leaks/memory.ts';
 import { checkOf, checkOfJournals, type RecordCheck } from '../../engine/doctor.ts';
 import type { Operation } from '../../engine/operation.ts';
-import { offerMessageRecord } from '../../first-values/messages/record.ts';
-import { announcedFreezes } from '../../freeze/announced-freezes.ts';
-import { freezeRecord } from '../../freeze/state.ts';
-import { dataConfirmation } from '../../incidents/data/open-losses.ts';
-import { incidentHistory } from '../../incidents/history.ts';
-import { incidentRecords } from '../../incidents/records.ts';
-import { openHomes } from '../../overview/home/open-homes.ts';
-import { deletedPathKind } from '../../proposals/deleted-paths.ts';
-import { proposalKind } from '../../proposals/proposal.ts';
-import { confirmationRecords } from '../../recovery/confirmations.ts';
-import { monthlyThread } from '../../rotation/schedule/monthly-thread.ts';
-import { scheduleProblems } from '../../rotation/schedule/reported.ts';
-import { lastScheduledRun } from '../../rotation/schedule/schedule.ts';
-import { leakedObjects } from '../../secrets/leaked-objects.ts';
-import { leakMemory } from '../../secrets/leaks/memory.ts';
-import { rolePolicies } from '../../secrets/role-policies.ts';
-import { lastReminder } from '../../todo/reminder/reminder.ts';
-import { valueRequests } from '../../web/one-time-links.ts';
+import { offerMessageRecord } from '../../features/first-values/messages/record.ts';
+import { announcedFreezes } from '../../features/freeze/announced-freezes.ts';
+import { freezeRecord } from '../../features/freeze/state.ts';
+import { dataConfirmation } from '../../features/incidents/data/open-losses.ts';
+import { incidentHistory } from '../../features/incidents/history.ts';
+import { incidentRecords } from '../../features/incidents/records.ts';
+import { openHomes } from '../../features/overview/home/open-homes.ts';
+import { deletedPathKind } from '../../features/proposals/deleted-paths.ts';
+import { proposalKind } from '../../features/proposals/proposal.ts';
+import { confirmationRecords } from '../../features/recovery/confirmations.ts';
+import { monthlyThread } from '../../features/rotation/schedule/monthly-thread.ts';
+import { scheduleProblems } from '../../features/rotation/schedule/reported.ts';
+import { lastScheduledRun } from '../../features/rotation/schedule/schedule.ts';
+import { lastReminder } from '../../features/todo/reminder/reminder.ts';
+import { valueRequests } from '../../interfaces/web/one-time-links.ts';
+import { leakedObjects } from '../../keys/records/leaked-objects.ts';
+import { rolePolicies } from '../../keys/records/role-policies.ts';
 import { welcomedUsers } from '../watchers/welcome.ts';
 
 /** Every kind of record that this release stores. The doctor reports a signed record of any other kind. */

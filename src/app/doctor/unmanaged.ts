@@ -1,9 +1,9 @@
 /** The doctor check that counts the ExternalSecrets that the bot doesn't manage. */
 
-import { describeUnmanaged, findUnmanagedSecrets } from '../../catalog/unmanaged-secrets.ts';
-import type { KubernetesAdapter } from '../../integrations/connect.ts';
-import { type DoctorCheck, findingsFor } from '../../ports/doctor.ts';
-import type { OtherExternalSecret } from '../../ports/secret-sync.ts';
+import type { KubernetesAdapter } from '../../adapters/connect.ts';
+import { type DoctorCheck, findingsFor } from '../../core/ports/doctor.ts';
+import type { OtherExternalSecret } from '../../core/ports/secret-sync.ts';
+import { describeUnmanaged, findUnmanagedSecrets } from '../../keys/catalog/unmanaged-secrets.ts';
 
 const findings = findingsFor('External Secrets');
 

@@ -1,16 +1,16 @@
 /** Verifies the Slack and Git credentials that a user gives to `chatelaine init`. */
 
-import { connectGit, type GitAuth } from '../../clients/git/connect.ts';
-import { proxyFromVariables } from '../../clients/proxy-variables.ts';
+import { connectGit, type GitAuth } from '../../adapters/clients/git/connect.ts';
+import { proxyFromVariables } from '../../adapters/clients/proxy-variables.ts';
 import { isRecoverable } from '../../core/async/interruption.ts';
 import { plainText } from '../../core/cards/card.ts';
 import type { Clock } from '../../core/clock.ts';
 import type { Log } from '../../core/log.ts';
 import type { BranchName } from '../../core/names/git.ts';
-import type { CredentialChecks } from '../../init/interview/questions.ts';
-import type { Finding } from '../../ports/doctor.ts';
-import { createSlackDoctorCheck } from '../../slack/doctor.ts';
-import { listMembers } from '../../slack/list-members.ts';
+import type { Finding } from '../../core/ports/doctor.ts';
+import { createSlackDoctorCheck } from '../../interfaces/slack/doctor.ts';
+import { listMembers } from '../../interfaces/slack/list-members.ts';
+import type { CredentialChecks } from '../../setup/init/interview/questions.ts';
 import { slackProxyOptions } from '../connect/proxy.ts';
 
 export interface CheckOptions {

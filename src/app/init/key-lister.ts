@@ -4,8 +4,8 @@ import { z } from 'zod';
 import type { Call } from '../../core/async/call.ts';
 import { isRecoverable } from '../../core/async/interruption.ts';
 import { KeyName } from '../../core/names/names.ts';
-import type { DiscoveryOptions } from '../../discovery/discover.ts';
-import type { VaultSettings } from '../../init/vault/settings.ts';
+import type { DiscoveryOptions } from '../../features/discovery/discover.ts';
+import type { VaultSettings } from '../../setup/init/vault/settings.ts';
 
 const Subkeys = z.object({ subkeys: z.record(z.string(), z.unknown()) });
 

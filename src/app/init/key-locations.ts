@@ -1,10 +1,10 @@
 /** Reads and records the locations of keys for `init`, with the user's own token. */
 
-import type { openSettings } from '../../clients/vault/settings.ts';
+import type { openSettings } from '../../adapters/clients/vault/settings.ts';
 import type { KeyName, VaultMount } from '../../core/names/names.ts';
-import type { KeyLocations } from '../../init/not-secret.ts';
-import { locationsPatch, readLocations } from '../../secrets/metadata/locations.ts';
-import { updateHistory } from '../../secrets/metadata/update.ts';
+import { locationsPatch, readLocations } from '../../keys/metadata/locations.ts';
+import { updateHistory } from '../../keys/metadata/update.ts';
+import type { KeyLocations } from '../../setup/init/not-secret.ts';
 
 type Settings = ReturnType<typeof openSettings>;
 

@@ -1,8 +1,8 @@
 /** Defines the metrics that have a series for each cluster, Vault or kind of problem. */
 
 import { Gauge, type Registry } from 'prom-client';
-import type { ObservedReplica } from '../../incidents/seal/state.ts';
-import { vaultFaultCauses } from '../../ports/vault-health.ts';
+import { vaultFaultCauses } from '../../core/ports/vault-health.ts';
+import type { ObservedReplica } from '../../features/incidents/seal/state.ts';
 import type { Readings } from '../watchers/watcher.ts';
 
 export interface FleetState {

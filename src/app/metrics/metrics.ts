@@ -8,9 +8,9 @@
 
 import { Counter, Gauge, Histogram, Registry } from 'prom-client';
 import { errorCodes } from '../../core/errors.ts';
-import type { Command } from '../../dispatcher/command.ts';
-import type { EndedCommand } from '../../dispatcher/dispatcher.ts';
 import type { EndedOperation, Operation } from '../../engine/operation.ts';
+import type { Command } from '../../interfaces/dispatcher/command.ts';
+import type { EndedCommand } from '../../interfaces/dispatcher/dispatcher.ts';
 import { type FleetState, registerFleetGauges, sealsOf } from './fleet.ts';
 
 /** The state of this bot pod at the time of a scrape. */

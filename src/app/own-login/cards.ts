@@ -6,9 +6,9 @@ import { say, suggest } from '../../core/cards/message.ts';
 import { ChatelaineError } from '../../core/errors.ts';
 import type { PlanStep } from '../../core/plan.ts';
 import { errorFacts } from '../../core/result/facts.ts';
-import type { DispatchRequest } from '../../dispatcher/dispatcher-interface.ts';
-import { refusedCard } from '../../dispatcher/error-cards.ts';
-import { quoteForShell } from '../../terminal/shell-commands.ts';
+import type { DispatchRequest } from '../../interfaces/dispatcher/dispatcher-interface.ts';
+import { refusedCard } from '../../interfaces/dispatcher/error-cards.ts';
+import { quoteForShell } from '../../interfaces/terminal/shell-commands.ts';
 import { type Assumptions, describeLimits, describeVault, nameOfStore } from '../read-only/answers.ts';
 import type { WayBack } from './check-plan.ts';
 

@@ -1,21 +1,25 @@
 /** Checks that a person's own credentials can finish a plan, before any of it runs. */
 
-import { describeResource, type ResourceKind, type ResourceRef } from '../../clients/kubernetes/resources.ts';
-import { maxConcurrentRequests } from '../../clients/kubernetes/self-review.ts';
-import type { VaultAdapter } from '../../clients/vault/connect.ts';
-import { type KvArea, policyPath } from '../../clients/vault/request.ts';
+import {
+  describeResource,
+  type ResourceKind,
+  type ResourceRef,
+} from '../../adapters/clients/kubernetes/resources.ts';
+import { maxConcurrentRequests } from '../../adapters/clients/kubernetes/self-review.ts';
+import type { VaultAdapter } from '../../adapters/clients/vault/connect.ts';
+import { type KvArea, policyPath } from '../../adapters/clients/vault/request.ts';
+import type { Surveyor } from '../../adapters/survey.ts';
 import type { Call } from '../../core/async/call.ts';
 import { mapConcurrently } from '../../core/async/map-concurrently.ts';
 import { ChatelaineError, isKnownError } from '../../core/errors.ts';
 import { formatObjectName, VaultPath } from '../../core/names/names.ts';
 import { noWayBack, type PlanAction, type PlanStep } from '../../core/plan.ts';
+import { listSome } from '../../core/ports/doctor.ts';
 import { uniqueBy } from '../../core/unique-by.ts';
+import { pathsOf } from '../../engine/permissions/visible-secrets.ts';
 import { mountViews } from '../../engine/views.ts';
-import type { Surveyor } from '../../integrations/survey.ts';
-import { pathsOf } from '../../permissions/visible-secrets.ts';
-import { listSome } from '../../ports/doctor.ts';
-import { showsIssuer } from '../../secrets/metadata/credentials.ts';
-import { showsSeveralClusters } from '../../secrets/metadata/verified-clusters.ts';
+import { showsIssuer } from '../../keys/metadata/credentials.ts';
+import { showsSeveralClusters } from '../../keys/metadata/verified-clusters.ts';
 import type { TerminalRunner } from '../assemble.ts';
 import { assertPlanNeedsNoBot } from './supported.ts';
 

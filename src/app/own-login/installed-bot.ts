@@ -1,14 +1,14 @@
 /** Stops `--own-login` in a cluster that has a bot, whose freezes, locks and approvals it would bypass. */
 
+import type { Surveyor } from '../../adapters/survey.ts';
 import type { Call } from '../../core/async/call.ts';
 import { isRecoverable } from '../../core/async/interruption.ts';
 import { ChatelaineError } from '../../core/errors.ts';
 import { formatObjectName } from '../../core/names/names.ts';
-import type { DispatchRequest } from '../../dispatcher/dispatcher-interface.ts';
-import { typedCommand } from '../../dispatcher/help.ts';
-import { installedCli, releaseName } from '../../init/release.ts';
-import type { Surveyor } from '../../integrations/survey.ts';
-import { quoteForShell, splitMarkup } from '../../terminal/shell-commands.ts';
+import type { DispatchRequest } from '../../interfaces/dispatcher/dispatcher-interface.ts';
+import { typedCommand } from '../../interfaces/dispatcher/help.ts';
+import { quoteForShell, splitMarkup } from '../../interfaces/terminal/shell-commands.ts';
+import { installedCli, releaseName } from '../../setup/init/release.ts';
 
 export interface BotSearch {
   readonly surveyor: Pick<Surveyor, 'installedBot'>;

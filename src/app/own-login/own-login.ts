@@ -1,14 +1,14 @@
 /** Starts the CLI with `--own-login` and no configuration file: the bot's engine, with the user's own credentials. */
 
-import { proxyFromVariables } from '../../clients/proxy-variables.ts';
-import type { LoadedConfiguration } from '../../config/load.ts';
+import { proxyFromVariables } from '../../adapters/clients/proxy-variables.ts';
+import type { FileValue, ValueFiles } from '../../changes/operations/set/from-file.ts';
 import type { Answer } from '../../core/cards/card.ts';
 import { isKnownError } from '../../core/errors.ts';
 import { isSameVault } from '../../core/names/vault-address.ts';
-import type { DispatchRequest } from '../../dispatcher/dispatcher-interface.ts';
-import type { FileValue, ValueFiles } from '../../operations/set/from-file.ts';
-import { clusterFlags, type OwnLoginFlags } from '../../terminal/command-line.ts';
-import type { Questions } from '../../terminal/questions.ts';
+import type { DispatchRequest } from '../../interfaces/dispatcher/dispatcher-interface.ts';
+import { clusterFlags, type OwnLoginFlags } from '../../interfaces/terminal/command-line.ts';
+import type { Questions } from '../../interfaces/terminal/questions.ts';
+import type { LoadedConfiguration } from '../../setup/config/load.ts';
 import type { TerminalRunner } from '../assemble.ts';
 import { restoreWithAccess } from '../connect/own-login.ts';
 import { readOwnTls } from '../connect/vault-cli.ts';

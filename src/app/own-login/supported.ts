@@ -2,9 +2,9 @@
 
 import { ChatelaineError } from '../../core/errors.ts';
 import type { PlanAction, PlanStep } from '../../core/plan.ts';
-import type { RawArguments } from '../../dispatcher/arguments/raw.ts';
-import { isBatchTarget } from '../../rotation/rotate-target.ts';
-import { worksWithOwnLogin } from '../../terminal/own-login.ts';
+import { isBatchTarget } from '../../features/rotation/rotate-target.ts';
+import type { RawArguments } from '../../interfaces/dispatcher/arguments/raw.ts';
+import { worksWithOwnLogin } from '../../interfaces/terminal/own-login.ts';
 
 const jobsOfTheBot: Readonly<Record<string, string>> = {
   'secret leaked': 'handling a leak',

@@ -1,9 +1,9 @@
 /** Gets the values that a person provides. A request is planned more than once, so each value is kept for the next time. */
 
+import { type FileValue, type ValueFiles, valueFileError } from '../../changes/operations/set/from-file.ts';
 import type { Call } from '../../core/async/call.ts';
 import type { KeyName } from '../../core/names/names.ts';
-import { type FileValue, type ValueFiles, valueFileError } from '../../operations/set/from-file.ts';
-import type { Questions } from '../../terminal/questions.ts';
+import type { Questions } from '../../interfaces/terminal/questions.ts';
 import { toFileValue } from '../value-file.ts';
 
 export function readOnce(read: ValueFiles['read']): ValueFiles['read'] {

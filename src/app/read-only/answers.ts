@@ -4,12 +4,12 @@ import type { Action, Answer, Card } from '../../core/cards/card.ts';
 import { ChatelaineError } from '../../core/errors.ts';
 import type { Namespace } from '../../core/names/names.ts';
 import { isSameVault } from '../../core/names/vault-address.ts';
+import { listSome } from '../../core/ports/doctor.ts';
+import type { VaultStore } from '../../core/ports/survey.ts';
 import type { ResultFacts } from '../../core/result/schema.ts';
 import { oneLine } from '../../core/sanitize.ts';
-import { installedCli } from '../../init/release.ts';
-import { listSome } from '../../ports/doctor.ts';
-import type { VaultStore } from '../../ports/survey.ts';
-import { worksReadOnly } from '../../terminal/read-only-commands.ts';
+import { worksReadOnly } from '../../interfaces/terminal/read-only-commands.ts';
+import { installedCli } from '../../setup/init/release.ts';
 import type { Discovery } from './discover.ts';
 
 /** `namespace` is that of the bot, if the user is in a repository that installs it. */

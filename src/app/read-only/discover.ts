@@ -1,13 +1,13 @@
 /** Works out a configuration from the stores in the user's cluster, for the CLI without a configuration file. */
 
-import type { LoadedConfiguration } from '../../config/load.ts';
-import { Configuration } from '../../config/schema/schema.ts';
 import { ChatelaineError } from '../../core/errors.ts';
 import { isSameVault } from '../../core/names/vault-address.ts';
+import type { VaultStore } from '../../core/ports/survey.ts';
 import { trimSlashes } from '../../core/text.ts';
-import { countPaths, findOtherMounts, sharesVault } from '../../init/stores/mounts.ts';
-import { permissionNames } from '../../permissions/permissions.ts';
-import type { VaultStore } from '../../ports/survey.ts';
+import { permissionNames } from '../../engine/permissions/permissions.ts';
+import type { LoadedConfiguration } from '../../setup/config/load.ts';
+import { Configuration } from '../../setup/config/schema/schema.ts';
+import { countPaths, findOtherMounts, sharesVault } from '../../setup/init/stores/mounts.ts';
 
 /** What the user's shell says about Vault. */
 export interface OwnVault {

@@ -1,8 +1,8 @@
 /** Finds out whether the user is in a repository that installs the bot. */
 
 import type { Namespace } from '../../core/names/names.ts';
-import { readCheckout } from '../../init/checkout.ts';
-import { findInstallations } from '../../init/site/installations.ts';
+import { readCheckout } from '../../setup/init/checkout.ts';
+import { findInstallations } from '../../setup/init/site/installations.ts';
 
 /** Only chooses the wording of a hint, so a directory that isn't a readable clone counts as having no installation. */
 export function findBotNamespace(folder: string): Namespace | undefined {

@@ -1,17 +1,17 @@
 /** Starts the CLI without a configuration file: read-only, with the user's own kubeconfig and Vault token. */
 
-import { proxyFromVariables } from '../../clients/proxy-variables.ts';
-import { absentVault } from '../../clients/vault/absent.ts';
-import type { OwnToken } from '../../clients/vault/auth.ts';
-import { connectVault } from '../../clients/vault/connect.ts';
-import { mountsOf } from '../../config/fleet-layout.ts';
-import { url } from '../../config/schema/fields.ts';
+import { proxyFromVariables } from '../../adapters/clients/proxy-variables.ts';
+import { absentVault } from '../../adapters/clients/vault/absent.ts';
+import type { OwnToken } from '../../adapters/clients/vault/auth.ts';
+import { connectVault } from '../../adapters/clients/vault/connect.ts';
+import { openSurveyor, type Surveyor } from '../../adapters/survey.ts';
 import { ChatelaineError } from '../../core/errors.ts';
 import { oneLine } from '../../core/sanitize.ts';
-import type { Dispatcher } from '../../dispatcher/dispatcher-interface.ts';
-import { sharesVault } from '../../init/stores/mounts.ts';
-import { openSurveyor, type Surveyor } from '../../integrations/survey.ts';
-import type { CliOptions } from '../../terminal/command-line.ts';
+import type { Dispatcher } from '../../interfaces/dispatcher/dispatcher-interface.ts';
+import type { CliOptions } from '../../interfaces/terminal/command-line.ts';
+import { mountsOf } from '../../setup/config/fleet-layout.ts';
+import { url } from '../../setup/config/schema/fields.ts';
+import { sharesVault } from '../../setup/init/stores/mounts.ts';
 import type { TerminalRunner } from '../assemble.ts';
 import type { OwnAccess, StartOptions } from '../connect/adapters.ts';
 import { findKubeconfig } from '../connect/own-kubeconfig.ts';

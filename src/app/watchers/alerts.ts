@@ -1,35 +1,38 @@
 /** Creates the watchers that post to the alerts channel: one set for each Vault and each mount. */
 
 import { createHash } from 'node:crypto';
-import { findUnfinishedChanges } from '../../catalog/unfinished-changes.ts';
+import { type LeakMount, pastLeaksOf } from '../../changes/leaks/reopen.ts';
+import { type FleetLayout, type FleetMount, otherVaultName, shownVaultName } from '../../core/ports/fleet.ts';
 import type { View } from '../../engine/operation.ts';
-import { OfferWatch } from '../../first-values/messages/watch.ts';
-import { type AnnounceOptions, announceFreezes } from '../../freeze/announce.ts';
-import type { FreezeStatus } from '../../freeze/state.ts';
-import { monitorClusters } from '../../incidents/cluster/alert.ts';
-import { unavailableClusters } from '../../incidents/cluster/observe.ts';
-import { monitorData } from '../../incidents/data/alert.ts';
-import type { DataGuard } from '../../incidents/data/guard.ts';
-import type { Chain } from '../../incidents/decide.ts';
-import { monitorFailures, symptomsOf } from '../../incidents/failure/alert.ts';
-import { clusterOfFailure } from '../../incidents/failure/clusters.ts';
-import type { FailureSources } from '../../incidents/failure/observe.ts';
-import type { ChangeSource } from '../../incidents/interrupted.ts';
-import { monitorCertificates, monitorSync } from '../../incidents/link/alert.ts';
-import { unresolvedLinks } from '../../incidents/link/incidents.ts';
-import type { SyncSources } from '../../incidents/link/observe.ts';
-import type { SharedMonitorOptions } from '../../incidents/monitor-options.ts';
-import { firstMounts } from '../../incidents/named-vault.ts';
-import { resyncPortOf } from '../../incidents/resync/mounts.ts';
-import { ResyncLoop, type ResyncOptions } from '../../incidents/resync/resync.ts';
-import { type MonitoredVault, monitorSeals } from '../../incidents/seal/alert.ts';
-import { isResyncOutstanding } from '../../incidents/seal/state.ts';
-import { type MonitoredSnapshots, monitorSnapshots } from '../../incidents/snapshot/alert.ts';
-import { type FleetLayout, type FleetMount, otherVaultName, shownVaultName } from '../../ports/fleet.ts';
-import { runScheduledRotations, type ScheduledRotationOptions } from '../../rotation/schedule/schedule.ts';
-import { type LeakMount, pastLeaksOf } from '../../secrets/leaks/reopen.ts';
-import { WorkCount, workReadings } from '../../todo/count.ts';
-import { type ReminderOptions, remindOfOpenWork } from '../../todo/reminder/reminder.ts';
+import { OfferWatch } from '../../features/first-values/messages/watch.ts';
+import { type AnnounceOptions, announceFreezes } from '../../features/freeze/announce.ts';
+import type { FreezeStatus } from '../../features/freeze/state.ts';
+import { monitorClusters } from '../../features/incidents/cluster/alert.ts';
+import { unavailableClusters } from '../../features/incidents/cluster/observe.ts';
+import { monitorData } from '../../features/incidents/data/alert.ts';
+import type { DataGuard } from '../../features/incidents/data/guard.ts';
+import type { Chain } from '../../features/incidents/decide.ts';
+import { monitorFailures, symptomsOf } from '../../features/incidents/failure/alert.ts';
+import { clusterOfFailure } from '../../features/incidents/failure/clusters.ts';
+import type { FailureSources } from '../../features/incidents/failure/observe.ts';
+import type { ChangeSource } from '../../features/incidents/interrupted.ts';
+import { monitorCertificates, monitorSync } from '../../features/incidents/link/alert.ts';
+import { unresolvedLinks } from '../../features/incidents/link/incidents.ts';
+import type { SyncSources } from '../../features/incidents/link/observe.ts';
+import type { SharedMonitorOptions } from '../../features/incidents/monitor-options.ts';
+import { firstMounts } from '../../features/incidents/named-vault.ts';
+import { resyncPortOf } from '../../features/incidents/resync/mounts.ts';
+import { ResyncLoop, type ResyncOptions } from '../../features/incidents/resync/resync.ts';
+import { type MonitoredVault, monitorSeals } from '../../features/incidents/seal/alert.ts';
+import { isResyncOutstanding } from '../../features/incidents/seal/state.ts';
+import { type MonitoredSnapshots, monitorSnapshots } from '../../features/incidents/snapshot/alert.ts';
+import {
+  runScheduledRotations,
+  type ScheduledRotationOptions,
+} from '../../features/rotation/schedule/schedule.ts';
+import { WorkCount, workReadings } from '../../features/todo/count.ts';
+import { type ReminderOptions, remindOfOpenWork } from '../../features/todo/reminder/reminder.ts';
+import { findUnfinishedChanges } from '../../keys/catalog/unfinished-changes.ts';
 import { type Readings, unlessQuiet, type Watcher } from './watcher.ts';
 
 /** The options that differ between mounts. */

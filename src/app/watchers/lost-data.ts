@@ -1,15 +1,15 @@
 /** Watches each Vault for lost data in an installation that has no alerts channel. */
 
+import { pastLeaksOf } from '../../changes/leaks/reopen.ts';
+import { otherVaultName, shownVaultName } from '../../core/ports/fleet.ts';
+import type { ReplyTarget } from '../../core/ports/surface.ts';
 import { uniqueBy } from '../../core/unique-by.ts';
 import type { Fleet } from '../../engine/operation.ts';
 import { mountViews } from '../../engine/views.ts';
-import { monitorData } from '../../incidents/data/alert.ts';
-import { dataMountsOf } from '../../incidents/data/hold.ts';
-import { linkRecord } from '../../incidents/link/incidents.ts';
-import type { SharedMonitorOptions } from '../../incidents/monitor-options.ts';
-import { otherVaultName, shownVaultName } from '../../ports/fleet.ts';
-import type { ReplyTarget } from '../../ports/surface.ts';
-import { pastLeaksOf } from '../../secrets/leaks/reopen.ts';
+import { monitorData } from '../../features/incidents/data/alert.ts';
+import { dataMountsOf } from '../../features/incidents/data/hold.ts';
+import { linkRecord } from '../../features/incidents/link/incidents.ts';
+import type { SharedMonitorOptions } from '../../features/incidents/monitor-options.ts';
 import type { Watcher } from './watcher.ts';
 
 export interface LostDataOptions

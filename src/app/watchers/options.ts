@@ -1,39 +1,44 @@
 /** Builds the options of the background watchers from the configuration. */
 
-import { metadataCacheOf, type OverdueRotation, preferredReader } from '../../catalog/metadata-cache.ts';
-import type { VaultAdapter } from '../../clients/vault/connect.ts';
-import { type LoadedConfiguration, maxSnapshotAge, mentionedUsers, usersWith } from '../../config/load.ts';
+import type { VaultAdapter } from '../../adapters/clients/vault/connect.ts';
+import type { KubernetesAdapter } from '../../adapters/connect.ts';
+import { hasLostValue } from '../../changes/lost/find.ts';
+import type { DeletionOptions } from '../../changes/operations/revocation/delete-disabled.ts';
 import type { Call } from '../../core/async/call.ts';
 import { errorCard } from '../../core/cards/error-card.ts';
 import { isKnownError } from '../../core/errors.ts';
 import { locate, noFocus } from '../../core/names/locate.ts';
 import type { Actor } from '../../core/names/names.ts';
-import { requestIdOf } from '../../dispatcher/dispatcher.ts';
-import type { Dispatcher } from '../../dispatcher/dispatcher-interface.ts';
+import { listSome } from '../../core/ports/doctor.ts';
+import { type FleetMount, type ViewName, viewField, viewOfMount } from '../../core/ports/fleet.ts';
+import type { GitHost } from '../../core/ports/git-host.ts';
+import type { SyncFailure } from '../../core/ports/secret-sync.ts';
+import type { ReplyTarget, ThreadedSurface } from '../../core/ports/surface.ts';
 import type { Fleet, Operations, View } from '../../engine/operation.ts';
 import type { RecordStore } from '../../engine/records/records.ts';
 import { openStoredView } from '../../engine/views.ts';
-import { createGates } from '../../freeze/gate.ts';
-import type { Freezes } from '../../freeze/store.ts';
-import { createDataChecks } from '../../incidents/data/hold.ts';
-import { readSyncTimes } from '../../incidents/data/synced.ts';
-import type { KubernetesAdapter } from '../../integrations/connect.ts';
-import type { DeletionOptions } from '../../operations/revocation/delete-disabled.ts';
-import { listSome } from '../../ports/doctor.ts';
-import { type FleetMount, type ViewName, viewField, viewOfMount } from '../../ports/fleet.ts';
-import type { GitHost } from '../../ports/git-host.ts';
-import type { SyncFailure } from '../../ports/secret-sync.ts';
-import type { ReplyTarget, ThreadedSurface } from '../../ports/surface.ts';
-import { defaultApplyTimeoutMs } from '../../proposals/proposal.ts';
-import { type ProposalServices, servicesInView } from '../../proposals/services.ts';
-import { secretsAwaitingValues } from '../../proposals/stored-proposals.ts';
-import { viewOfRecord } from '../../proposals/views.ts';
-import type { ViewOptions } from '../../proposals/watch/options.ts';
-import { inMonthlyThread } from '../../rotation/schedule/monthly-thread.ts';
-import { withReportedProblems } from '../../rotation/schedule/reported.ts';
-import { type ScheduledOutcome, startDueRotations } from '../../rotation/schedule/schedule.ts';
-import { findMissingKeys } from '../../secrets/keys/missing.ts';
-import { hasLostValue } from '../../secrets/lost/find.ts';
+import { createGates } from '../../features/freeze/gate.ts';
+import type { Freezes } from '../../features/freeze/store.ts';
+import { createDataChecks } from '../../features/incidents/data/hold.ts';
+import { readSyncTimes } from '../../features/incidents/data/synced.ts';
+import { defaultApplyTimeoutMs } from '../../features/proposals/proposal.ts';
+import { type ProposalServices, servicesInView } from '../../features/proposals/services.ts';
+import { secretsAwaitingValues } from '../../features/proposals/stored-proposals.ts';
+import { viewOfRecord } from '../../features/proposals/views.ts';
+import type { ViewOptions } from '../../features/proposals/watch/options.ts';
+import { inMonthlyThread } from '../../features/rotation/schedule/monthly-thread.ts';
+import { withReportedProblems } from '../../features/rotation/schedule/reported.ts';
+import { type ScheduledOutcome, startDueRotations } from '../../features/rotation/schedule/schedule.ts';
+import { requestIdOf } from '../../interfaces/dispatcher/dispatcher.ts';
+import type { Dispatcher } from '../../interfaces/dispatcher/dispatcher-interface.ts';
+import { metadataCacheOf, type OverdueRotation, preferredReader } from '../../keys/catalog/metadata-cache.ts';
+import { findMissingKeys } from '../../keys/selection/missing.ts';
+import {
+  type LoadedConfiguration,
+  maxSnapshotAge,
+  mentionedUsers,
+  usersWith,
+} from '../../setup/config/load.ts';
 import type { StartOptions } from '../connect/adapters.ts';
 import type { MountOptions } from './alerts.ts';
 import { NewEntryWatch } from './new-entries/watch.ts';

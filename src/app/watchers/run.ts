@@ -1,20 +1,20 @@
 /** Runs the background watchers, such as alerts, scheduled rotation and pull request polling. */
 
+import { type DailyTestOptions, dailyLoginTestLoops } from '../../changes/login-checks/daily.ts';
+import {
+  credentialDeletionLoops,
+  type DeletionOptions,
+} from '../../changes/operations/revocation/delete-disabled.ts';
 import type { Call } from '../../core/async/call.ts';
+import type { ThreadedSurface } from '../../core/ports/surface.ts';
+import type { Vault } from '../../core/ports/vault.ts';
 import { type DailyHours, isWithin } from '../../core/time.ts';
 import { Leadership, type LeadershipOptions, type Role } from '../../engine/leader-election.ts';
 import { everyWhileLeading, type Loop, supervise } from '../../engine/loops.ts';
 import type { RecordStore } from '../../engine/records/records.ts';
-import { type DailyTestOptions, dailyLoginTestLoops } from '../../login-checks/daily.ts';
-import {
-  credentialDeletionLoops,
-  type DeletionOptions,
-} from '../../operations/revocation/delete-disabled.ts';
-import type { ThreadedSurface } from '../../ports/surface.ts';
-import type { Vault } from '../../ports/vault.ts';
-import { remindDeletedPaths } from '../../proposals/watch/destroy-reminder.ts';
-import type { ProposalWatchOptions } from '../../proposals/watch/options.ts';
-import { ProposalWatch } from '../../proposals/watch/watch.ts';
+import { remindDeletedPaths } from '../../features/proposals/watch/destroy-reminder.ts';
+import type { ProposalWatchOptions } from '../../features/proposals/watch/options.ts';
+import { ProposalWatch } from '../../features/proposals/watch/watch.ts';
 import { type AlertOptions, watchAlerts } from './alerts.ts';
 import { type LostDataOptions, watchForLostData } from './lost-data.ts';
 import type { NewEntryWatch } from './new-entries/watch.ts';

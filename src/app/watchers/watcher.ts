@@ -1,12 +1,12 @@
 /** The interface that all background watchers share. */
 
+import type { VaultFault } from '../../core/ports/vault.ts';
 import type { Role } from '../../engine/leader-election.ts';
 import type { Loop } from '../../engine/loops.ts';
-import type { LinkProblem } from '../../incidents/link/incidents.ts';
-import type { ObservedReplica } from '../../incidents/seal/state.ts';
-import type { VaultFault } from '../../ports/vault.ts';
-import type { ProposalWatch } from '../../proposals/watch/watch.ts';
-import type { WorkReadings } from '../../todo/count.ts';
+import type { LinkProblem } from '../../features/incidents/link/incidents.ts';
+import type { ObservedReplica } from '../../features/incidents/seal/state.ts';
+import type { ProposalWatch } from '../../features/proposals/watch/watch.ts';
+import type { WorkReadings } from '../../features/todo/count.ts';
 
 /** The values that the watchers have measured, for the metrics. Only the leader pod has them. */
 export type Readings = WorkReadings &

@@ -9,10 +9,10 @@ import type { Card } from '../../core/cards/card.ts';
 import type { Clock } from '../../core/clock.ts';
 import type { Log } from '../../core/log.ts';
 import type { Actor } from '../../core/names/names.ts';
-import type { Dispatcher } from '../../dispatcher/dispatcher-interface.ts';
+import type { Surface } from '../../core/ports/surface.ts';
 import { everyWhileLeading, type Loop } from '../../engine/loops.ts';
 import type { RecordKind, RecordStore } from '../../engine/records/records.ts';
-import type { Surface } from '../../ports/surface.ts';
+import type { Dispatcher } from '../../interfaces/dispatcher/dispatcher-interface.ts';
 
 export interface WelcomeOptions {
   readonly users: readonly string[];

@@ -8,7 +8,7 @@
 import type { Call } from '../../core/async/call.ts';
 import { poll } from '../../core/async/poll.ts';
 import type { Clock } from '../../core/clock.ts';
-import type { Lease, Leases } from '../../ports/leases.ts';
+import type { Lease, Leases } from '../../core/ports/leases.ts';
 
 /** The assumed maximum difference between the clocks of two machines. */
 const maxClockSkewMs = 10 * 60_000;

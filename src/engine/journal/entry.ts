@@ -3,9 +3,9 @@
 import { z } from 'zod';
 import type { Call } from '../../core/async/call.ts';
 import { StoredActor } from '../../core/names/names.ts';
+import { ViewName } from '../../core/ports/fleet.ts';
+import type { NewLease } from '../../core/ports/leases.ts';
 import { StoredNote } from '../../core/request-notes.ts';
-import { ViewName } from '../../ports/fleet.ts';
-import type { NewLease } from '../../ports/leases.ts';
 import { closedLabel, type ReadRecord, type RecordKind, type RecordStore } from '../records/records.ts';
 import { isFromTerminal } from '../records/signature.ts';
 import { StoredError } from '../stored-error.ts';

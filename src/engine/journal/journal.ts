@@ -5,7 +5,7 @@ import { type Backoff, backoff } from '../../core/async/backoff.ts';
 import type { Call } from '../../core/async/call.ts';
 import type { Clock } from '../../core/clock.ts';
 import { ChatelaineError, isKnownError, isTransient } from '../../core/errors.ts';
-import type { Lease, NewLease } from '../../ports/leases.ts';
+import type { Lease, NewLease } from '../../core/ports/leases.ts';
 import type { AcquiredLocks } from '../locks.ts';
 import type { RecordStore } from '../records/records.ts';
 import { JournalEntry, journalName, journals, withPhaseLabel } from './entry.ts';

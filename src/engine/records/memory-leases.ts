@@ -2,7 +2,7 @@
 
 import { randomUUID } from 'node:crypto';
 import { ChatelaineError } from '../../core/errors.ts';
-import type { Lease, Leases } from '../../ports/leases.ts';
+import type { Lease, Leases } from '../../core/ports/leases.ts';
 
 export function memoryLeases(): Leases {
   const stored = new Map<string, Lease>();

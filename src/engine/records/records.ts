@@ -15,7 +15,7 @@ import type { Clock } from '../../core/clock.ts';
 import { ChatelaineError, isKnownError } from '../../core/errors.ts';
 import type { Log } from '../../core/log.ts';
 import { refuseWriteInDryRun } from '../../core/plan.ts';
-import type { Lease, Leases, NewLease } from '../../ports/leases.ts';
+import type { Lease, Leases, NewLease } from '../../core/ports/leases.ts';
 import { type RejectedRecord, rejectedError } from './rejected.ts';
 import { type Signer, type SigningKeys, signers, type TerminalSigner } from './signature.ts';
 import { beforeRestore, LeaseSignatures, recordAnnotation, roleLabel } from './signed-lease.ts';

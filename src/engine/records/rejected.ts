@@ -1,7 +1,7 @@
 /** Describes a stored record that the bot can't use. */
 
 import { ChatelaineError } from '../../core/errors.ts';
-import type { Lease } from '../../ports/leases.ts';
+import type { Lease } from '../../core/ports/leases.ts';
 
 export interface RejectedRecord {
   readonly lease: Lease;

@@ -2,7 +2,7 @@
 
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import type { Actor } from '../../core/names/names.ts';
-import type { Lease, NewLease } from '../../ports/leases.ts';
+import type { Lease, NewLease } from '../../core/ports/leases.ts';
 
 /** The owners of signing keys, most trusted first. */
 export const signers = ['bot', 'terminal', 'agent'] as const;

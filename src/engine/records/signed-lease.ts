@@ -1,6 +1,6 @@
 /** Signs the text in a Lease, and finds out whose key signed it. */
 
-import type { Lease, NewLease } from '../../ports/leases.ts';
+import type { Lease, NewLease } from '../../core/ports/leases.ts';
 import {
   isEqualInConstantTime,
   isNewlyCreated,

@@ -1,6 +1,6 @@
 /** Creates a credential like the stored one, and stores it once it works. */
 
-import { issueReceipt, receiptKey } from '../../ports/issuer-job.ts';
+import { issueReceipt, receiptKey } from '../../core/ports/issuer-job.ts';
 import { hasReason, WorkerError } from '../error.ts';
 import { credentialIn, isSameSecret, withCredential } from '../issuers/credentials.ts';
 import type { IssuerCredential, ListedKey, NewCredential } from '../issuers/issuer.ts';

@@ -8,10 +8,10 @@
  */
 
 import { randomInt } from 'node:crypto';
+import { issueReceipt, receiptKey } from '../../core/ports/issuer-job.ts';
+import type { LoginAnswer } from '../../core/ports/login-checks.ts';
+import type { ReportedFailure } from '../../core/ports/worker-job.ts';
 import { SecretValue } from '../../core/secret-value.ts';
-import { issueReceipt, receiptKey } from '../../ports/issuer-job.ts';
-import type { LoginAnswer } from '../../ports/login-checks.ts';
-import type { ReportedFailure } from '../../ports/worker-job.ts';
 import { WorkerError } from '../error.ts';
 import { credentialIn, withCredential } from '../issuers/credentials.ts';
 import type { AppIssuer, PreparedChange } from '../issuers/issuer.ts';

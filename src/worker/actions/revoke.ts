@@ -1,6 +1,6 @@
 /** Disables, deletes or prunes an entry's keys, except the stored one. */
 
-import { workerDeadlineMs } from '../../ports/worker.ts';
+import { workerDeadlineMs } from '../../core/ports/worker.ts';
 import { hasReason, WorkerError } from '../error.ts';
 import { credentialIn } from '../issuers/credentials.ts';
 import type { IssuerCredential, ListedKey } from '../issuers/issuer.ts';

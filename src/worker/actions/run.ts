@@ -1,7 +1,7 @@
 /** Runs `worker.js issuer`. The Job's parameters only select an action and one of the configured entries. */
 
 import { z } from 'zod';
-import { Transport } from '../../clients/http.ts';
+import { Transport } from '../../adapters/clients/http.ts';
 import type { Clock } from '../../core/clock.ts';
 import { isKnownError } from '../../core/errors.ts';
 import { WorkerError } from '../error.ts';

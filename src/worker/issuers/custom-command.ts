@@ -5,7 +5,7 @@ import { constants } from 'node:fs';
 import { readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { poll } from '../../core/async/poll.ts';
-import type { ReportedFailure } from '../../ports/worker-job.ts';
+import type { ReportedFailure } from '../../core/ports/worker-job.ts';
 import { WorkerError } from '../error.ts';
 import type { IssuerContext } from './issuer.ts';
 

@@ -1,8 +1,8 @@
 /** The connection settings and error handling that the database issuers share. */
 
 import { z } from 'zod';
+import type { ReportedFailure } from '../../core/ports/worker-job.ts';
 import type { SecretValue } from '../../core/secret-value.ts';
-import type { ReportedFailure } from '../../ports/worker-job.ts';
 import { hasReason, WorkerError } from '../error.ts';
 import type { IssuerContext } from './issuer.ts';
 import { readAdminKey, requireSetting } from './settings.ts';

@@ -2,7 +2,13 @@
 
 import { AwsV4Signer } from 'aws4fetch';
 import type { z } from 'zod';
-import { abortReason, exchange, type HttpResponse, isServerError, type Request } from '../../clients/http.ts';
+import {
+  abortReason,
+  exchange,
+  type HttpResponse,
+  isServerError,
+  type Request,
+} from '../../adapters/clients/http.ts';
 import type { SecretValue } from '../../core/secret-value.ts';
 import { WorkerError } from '../error.ts';
 import type { IssuerContext, IssuerCredential } from './issuer.ts';

@@ -1,9 +1,9 @@
 /** The interface that each issuer's module implements. Every method throws a WorkerError if it can't tell or can't act. */
 
-import type { Transport } from '../../clients/http.ts';
+import type { Transport } from '../../adapters/clients/http.ts';
 import type { Clock } from '../../core/clock.ts';
+import type { ChangeCaveat } from '../../core/ports/issuers.ts';
 import type { SecretValue } from '../../core/secret-value.ts';
-import type { ChangeCaveat } from '../../ports/issuers.ts';
 import type { LoginTarget } from '../logins/target.ts';
 import type { EntrySettings, IssuerSettings } from './settings.ts';
 

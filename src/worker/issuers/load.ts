@@ -1,7 +1,7 @@
 /** Loads the module for a type of issuer. A Job only parses the one that it needs. */
 
-import type { IssuerType } from '../../ports/issuer-types.ts';
-import { type AppType, isAppType } from '../../presets/changes.ts';
+import type { IssuerType } from '../../core/ports/issuer-types.ts';
+import { type AppType, isAppType } from '../../core/presets/changes.ts';
 import { WorkerError } from '../error.ts';
 import type { IssuerModule } from './issuer.ts';
 

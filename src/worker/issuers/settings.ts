@@ -4,10 +4,10 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { VaultMount, VaultPath } from '../../core/names/names.ts';
+import { changeStepSchema, httpTestFields } from '../../core/presets/fields.ts';
 import { SecretValue } from '../../core/secret-value.ts';
 import { trimEndSlashes } from '../../core/text.ts';
 import { parseTypedDuration } from '../../core/typed-time.ts';
-import { changeStepSchema, httpTestFields } from '../../presets/fields.ts';
 import { WorkerError } from '../error.ts';
 
 /** Helm renders a missing value as an empty string or as null. */

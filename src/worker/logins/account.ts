@@ -1,10 +1,10 @@
 /** Logs in to one account, in a way that can't lock it. */
 
 import { randomBytes } from 'node:crypto';
+import type { LoginAnswer, LoginResult } from '../../core/ports/login-checks.ts';
+import { type LoginProtocol, loginPresets } from '../../core/presets/presets.ts';
 import type { LoginDoubt } from '../../core/reasons/login-checks.ts';
 import { SecretValue } from '../../core/secret-value.ts';
-import type { LoginAnswer, LoginResult } from '../../ports/login-checks.ts';
-import { type LoginProtocol, loginPresets } from '../../presets/presets.ts';
 import type { IssuerCredential } from '../issuers/issuer.ts';
 import type { LogIn } from './login.ts';
 import type { LoginTarget } from './target.ts';

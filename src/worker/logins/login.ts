@@ -1,6 +1,6 @@
 /** What every protocol gets for one login, and what it answers. */
 
-import type { LoginAnswer } from '../../ports/login-checks.ts';
+import type { LoginAnswer } from '../../core/ports/login-checks.ts';
 import type { IssuerCredential } from '../issuers/issuer.ts';
 import type { LoginTarget } from './target.ts';
 

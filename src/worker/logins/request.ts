@@ -1,15 +1,15 @@
 /** Sends a request that is described by fields, and compares its response with the listed ones. */
 
-import { type HttpResponse, NoResponse, type Request, withTimeout } from '../../clients/http.ts';
-import type { LoginDoubt } from '../../core/reasons/login-checks.ts';
-import type { SecretValue } from '../../core/secret-value.ts';
-import { trimEndSlashes } from '../../core/text.ts';
+import { type HttpResponse, NoResponse, type Request, withTimeout } from '../../adapters/clients/http.ts';
 import {
   type HttpAnswers,
   type HttpRequestFields,
   type Placeholder,
   placeholdersIn,
-} from '../../presets/fields.ts';
+} from '../../core/presets/fields.ts';
+import type { LoginDoubt } from '../../core/reasons/login-checks.ts';
+import type { SecretValue } from '../../core/secret-value.ts';
+import { trimEndSlashes } from '../../core/text.ts';
 import { loginTimeoutMs } from './login.ts';
 import type { LoginTarget } from './target.ts';
 

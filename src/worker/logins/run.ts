@@ -3,14 +3,14 @@
 import { readFile } from 'node:fs/promises';
 import pLimit from 'p-limit';
 import { z } from 'zod';
-import { Transport } from '../../clients/http.ts';
+import { Transport } from '../../adapters/clients/http.ts';
 import type { Clock } from '../../core/clock.ts';
 import { isKnownError } from '../../core/errors.ts';
 import { VaultMount } from '../../core/names/names.ts';
-import type { LoginAnswer } from '../../ports/login-checks.ts';
-import { checkId, type LoginReport, oldVersionId, writeReport } from '../../ports/login-job.ts';
-import { loginPresets } from '../../presets/presets.ts';
-import { checkSchema } from '../../presets/settings.ts';
+import type { LoginAnswer } from '../../core/ports/login-checks.ts';
+import { checkId, type LoginReport, oldVersionId, writeReport } from '../../core/ports/login-job.ts';
+import { loginPresets } from '../../core/presets/presets.ts';
+import { checkSchema } from '../../core/presets/settings.ts';
 import { credentialIn, nestedValue } from '../issuers/credentials.ts';
 import {
   accessTo,

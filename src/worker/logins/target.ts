@@ -1,8 +1,8 @@
 /** Where and how to log in. It comes from the chart, never from the bot or from Vault. */
 
-import type { Transport } from '../../clients/http.ts';
+import type { Transport } from '../../adapters/clients/http.ts';
 import type { Clock } from '../../core/clock.ts';
-import type { CheckSettings } from '../../presets/settings.ts';
+import type { CheckSettings } from '../../core/presets/settings.ts';
 
 export interface LoginTarget extends Omit<CheckSettings, 'path' | 'key' | 'url'> {
   readonly url: string;

@@ -2,12 +2,12 @@
 
 import { botCommand } from '../../../core/cards/bot-command.ts';
 import { type Card, formatMarkup, type Text } from '../../../core/cards/card.ts';
+import { listSome } from '../../../core/ports/doctor.ts';
+import { describeWorkerFailure } from '../../../core/ports/worker.ts';
+import { adviceForLogin, adviceForWorker } from '../../../core/ports/worker-advice.ts';
 import { describeLoginDoubt } from '../../../core/reasons/login-checks.ts';
 import { count } from '../../../core/text.ts';
-import { listSome } from '../../../ports/doctor.ts';
-import { describeWorkerFailure } from '../../../ports/worker.ts';
-import { adviceForLogin, adviceForWorker } from '../../../ports/worker-advice.ts';
-import { serverOf } from '../../../secrets/keys/login-checks.ts';
+import { serverOf } from '../../../keys/selection/login-checks.ts';
 import { type ConfiguredEntry, type EntryResult, hasFailed, isWorthRetrying } from './results.ts';
 
 const maxProblems = 20;

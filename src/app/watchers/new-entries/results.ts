@@ -1,9 +1,9 @@
 /** The facts of a test of new checks and issuer entries. */
 
+import type { IssuerEntry } from '../../../core/ports/issuers.ts';
+import type { LoginAnswer, LoginCheck } from '../../../core/ports/login-checks.ts';
+import type { WorkerFailure } from '../../../core/ports/worker.ts';
 import type { View } from '../../../engine/operation.ts';
-import type { IssuerEntry } from '../../../ports/issuers.ts';
-import type { LoginAnswer, LoginCheck } from '../../../ports/login-checks.ts';
-import type { WorkerFailure } from '../../../ports/worker.ts';
 
 /** An item of `worker.checks`, or an issuer's entry. Any edit changes its `id`. */
 export type ConfiguredEntry = { readonly id: string; readonly view: View } & (

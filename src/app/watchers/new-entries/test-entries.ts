@@ -1,13 +1,13 @@
 /** Has the worker test checks and issuer entries, without changing any value. */
 
+import { DailyLoginTest, type DailyTestOptions } from '../../../changes/login-checks/daily.ts';
 import { type Call, within } from '../../../core/async/call.ts';
 import { isRecoverable } from '../../../core/async/interruption.ts';
 import { mapConcurrently } from '../../../core/async/map-concurrently.ts';
+import type { IssuerEntry, WorkerTaskName } from '../../../core/ports/issuers.ts';
+import type { LoginAnswer } from '../../../core/ports/login-checks.ts';
+import { type WorkerFailure, workerDeadlineMs } from '../../../core/ports/worker.ts';
 import type { View } from '../../../engine/operation.ts';
-import { DailyLoginTest, type DailyTestOptions } from '../../../login-checks/daily.ts';
-import type { IssuerEntry, WorkerTaskName } from '../../../ports/issuers.ts';
-import type { LoginAnswer } from '../../../ports/login-checks.ts';
-import { type WorkerFailure, workerDeadlineMs } from '../../../ports/worker.ts';
 import type { ConfiguredEntry, EntryResult } from './results.ts';
 
 export interface Attempt {

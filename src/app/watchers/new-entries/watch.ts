@@ -1,14 +1,14 @@
 /** Tests the checks and issuer entries that the configuration has gained, and reports them in one message. */
 
 import { hash, randomUUID } from 'node:crypto';
+import type { DailyTestOptions } from '../../../changes/login-checks/daily.ts';
 import { backoff } from '../../../core/async/backoff.ts';
 import type { Call } from '../../../core/async/call.ts';
+import { viewOfMount } from '../../../core/ports/fleet.ts';
+import type { MessageRef, ReplyTarget, Surface } from '../../../core/ports/surface.ts';
 import { everyWhileLeading, type Loop } from '../../../engine/loops.ts';
 import type { Fleet } from '../../../engine/operation.ts';
 import type { RecordStore, StoredRecord } from '../../../engine/records/records.ts';
-import type { DailyTestOptions } from '../../../login-checks/daily.ts';
-import { viewOfMount } from '../../../ports/fleet.ts';
-import type { MessageRef, ReplyTarget, Surface } from '../../../ports/surface.ts';
 import { welcomedUsers } from '../welcome.ts';
 import { newEntriesCard } from './card.ts';
 import { type ConfiguredEntry, type EntryResult, hasFailed, isWorthRetrying } from './results.ts';

@@ -1,13 +1,13 @@
 /** Changes a password or a client secret in the app that stores it, with the HTTP requests of a preset or the user's own. */
 
 import { z } from 'zod';
-import { type HttpResponse, isServerError } from '../../../clients/http.ts';
+import { type HttpResponse, isServerError } from '../../../adapters/clients/http.ts';
+import type { ChangeCaveat } from '../../../core/ports/issuers.ts';
+import { changePresets, isAppType, type PresetStep } from '../../../core/presets/changes.ts';
+import { type ChangeStep, placeholdersIn } from '../../../core/presets/fields.ts';
+import { loginPresets } from '../../../core/presets/presets.ts';
 import type { LoginDoubt } from '../../../core/reasons/login-checks.ts';
 import { SecretValue } from '../../../core/secret-value.ts';
-import type { ChangeCaveat } from '../../../ports/issuers.ts';
-import { changePresets, isAppType, type PresetStep } from '../../../presets/changes.ts';
-import { type ChangeStep, placeholdersIn } from '../../../presets/fields.ts';
-import { loginPresets } from '../../../presets/presets.ts';
 import { hasReason, WorkerError } from '../../error.ts';
 import { fieldOf, isListed, type RequestFields, sendFields, type Values } from '../../logins/request.ts';
 import type { LoginTarget } from '../../logins/target.ts';

@@ -1,7 +1,7 @@
 /** Manages access keys through the AWS IAM API, which SeaweedFS also serves. The identity is the IAM user. */
 
 import { z } from 'zod';
-import type { HttpResponse } from '../../../clients/http.ts';
+import type { HttpResponse } from '../../../adapters/clients/http.ts';
 import { WorkerError } from '../../error.ts';
 import { CredentialId, CredentialSecret } from '../credentials.ts';
 import { requireShape, sendSigned, successBody, xmlText } from '../http.ts';

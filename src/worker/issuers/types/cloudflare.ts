@@ -1,7 +1,7 @@
 /** Manages Cloudflare API tokens of a user or an account. The identity is the name of the first token. */
 
 import { z } from 'zod';
-import type { HttpResponse } from '../../../clients/http.ts';
+import type { HttpResponse } from '../../../adapters/clients/http.ts';
 import type { SecretValue } from '../../../core/secret-value.ts';
 import { WorkerError } from '../../error.ts';
 import { CredentialId, CredentialSecret, isSameSecret } from '../credentials.ts';

@@ -1,7 +1,7 @@
 /** Manages S3 keys through version 2 of Garage's admin API. The identity is the name of the first key. */
 
 import { z } from 'zod';
-import type { HttpResponse } from '../../../clients/http.ts';
+import type { HttpResponse } from '../../../adapters/clients/http.ts';
 import { CredentialId, CredentialSecret, isSameSecret } from '../credentials.ts';
 import { requireShape, sendSigned, sendWithToken, successBody } from '../http.ts';
 import type { IssuerContext, IssuerCredential, KeyIssuer, ListedKey } from '../issuer.ts';

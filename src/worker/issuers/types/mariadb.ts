@@ -4,7 +4,7 @@ import { hash } from 'node:crypto';
 import { isIP } from 'node:net';
 import type { Connection } from 'mysql2/promise';
 import { z } from 'zod';
-import type { ReportedFailure } from '../../../ports/worker-job.ts';
+import type { ReportedFailure } from '../../../core/ports/worker-job.ts';
 import { WorkerError } from '../../error.ts';
 import {
   type DatabaseAccount,

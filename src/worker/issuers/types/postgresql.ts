@@ -3,8 +3,8 @@
 import { createHmac, hash, pbkdf2Sync, randomBytes } from 'node:crypto';
 import type { Client } from 'pg';
 import { z } from 'zod';
+import type { ReportedFailure } from '../../../core/ports/worker-job.ts';
 import type { SecretValue } from '../../../core/secret-value.ts';
-import type { ReportedFailure } from '../../../ports/worker-job.ts';
 import { WorkerError } from '../../error.ts';
 import {
   type DatabaseAccount,

@@ -1,7 +1,7 @@
 /** Logs in to PostgreSQL or MariaDB, with the connections of their issuers. */
 
-import type { LoginAnswer } from '../../../ports/login-checks.ts';
-import type { ReportedFailure } from '../../../ports/worker-job.ts';
+import type { LoginAnswer } from '../../../core/ports/login-checks.ts';
+import type { ReportedFailure } from '../../../core/ports/worker-job.ts';
 import { WorkerError } from '../../error.ts';
 import { type DatabaseAddress, databaseAddress } from '../../issuers/database.ts';
 import { firstColumn, withConnection } from '../../issuers/types/mariadb.ts';

@@ -1,8 +1,8 @@
 /** Logs in with the HTTP request of a preset, or the user's own. */
 
-import type { HttpResponse } from '../../../clients/http.ts';
+import type { HttpResponse } from '../../../adapters/clients/http.ts';
+import { httpTestOf, type LoginPreset, loginPresets } from '../../../core/presets/presets.ts';
 import type { SecretValue } from '../../../core/secret-value.ts';
-import { httpTestOf, type LoginPreset, loginPresets } from '../../../presets/presets.ts';
 import type { LogIn } from '../login.ts';
 import { fieldOf, isListed, sendFields } from '../request.ts';
 

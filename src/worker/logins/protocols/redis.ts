@@ -2,9 +2,9 @@
 
 import { connect, isIP } from 'node:net';
 import { connect as connectTls } from 'node:tls';
-import { withTimeout } from '../../../clients/http.ts';
+import { withTimeout } from '../../../adapters/clients/http.ts';
 import { isTlsFailure } from '../../../core/connection-errors.ts';
-import type { LoginAnswer } from '../../../ports/login-checks.ts';
+import type { LoginAnswer } from '../../../core/ports/login-checks.ts';
 import { type LogIn, loginTimeoutMs } from '../login.ts';
 
 const replies: readonly (readonly [RegExp, LoginAnswer])[] = [

@@ -1,7 +1,7 @@
 /** Tests an S3 key by listing the buckets, or the bucket in the URL. */
 
 import { AwsV4Signer } from 'aws4fetch';
-import type { HttpResponse } from '../../../clients/http.ts';
+import type { HttpResponse } from '../../../adapters/clients/http.ts';
 import { xmlText } from '../../issuers/http.ts';
 import type { LogIn } from '../login.ts';
 import { sendOnly } from '../request.ts';

@@ -1,0 +1,60 @@
+/** Paces the wait for Flux or Argo CD, and decides when a delay is worth reporting. */
+
+import type { Clock } from '../core/clock.ts';
+import type { CommitToApply } from '../core/ports/deployer.ts';
+
+/** `pending` needs only time, and `blocked` needs a person. `unanswered` means that a controller hasn't handled a request. */
+export interface Delay {
+  readonly state: 'pending' | 'blocked' | 'unanswered' | 'unconfirmed';
+  readonly what: string;
+}
+
+interface Timing {
+  readonly clock: Clock;
+  readonly failureGraceMs: number;
+  readonly pollMs: number;
+}
+
+/** A delay that may be temporary is reported only after this multiple of `failureGraceMs`. */
+const slowFactor = 8;
+
+/** After this multiple of `failureGraceMs`, a queue is unlikely to explain an unanswered request. */
+const stoppedFactor = 40;
+
+/** The pause between checks grows to this multiple of `pollMs`, because a person may take days to act. */
+const maxPollFactor = 30;
+
+export class ApplyDelays {
+  readonly #timing: Timing;
+  readonly #onDelay: CommitToApply['onDelay'];
+  #current: { readonly state: Delay['state']; readonly since: number } | undefined;
+  #reported: string | undefined;
+
+  constructor(timing: Timing, onDelay: CommitToApply['onDelay']) {
+    this.#timing = timing;
+    this.#onDelay = onDelay;
+  }
+
+  readonly intervalMs = (pauses: number): number =>
+    this.#timing.pollMs * Math.min(1 + Math.floor(pauses / 20), maxPollFactor);
+
+  /** Returns whether the delay has outlasted its grace period. If so, reports it once, unless it is `unconfirmed`. */
+  async note({ state, what }: Delay): Promise<boolean> {
+    const { clock, failureGraceMs } = this.#timing;
+    if (this.#current?.state !== state) this.#current = { state, since: clock.monotonic() };
+    const lastedMs = clock.monotonic() - this.#current.since;
+    if (lastedMs < this.#graceMs(state)) return false;
+    const needsPerson =
+      state === 'blocked' || (state === 'unanswered' && lastedMs >= failureGraceMs * stoppedFactor);
+    const report = `${needsPerson} ${what}`;
+    if (state !== 'unconfirmed' && report !== this.#reported) await this.#onDelay?.({ what, needsPerson });
+    this.#reported = report;
+    return true;
+  }
+
+  #graceMs(state: Delay['state']): number {
+    // Once a delay has been reported, the user is looking at an outdated report, which should be replaced sooner.
+    const isUrgent = state === 'blocked' || (state === 'pending' && this.#reported !== undefined);
+    return this.#timing.failureGraceMs * (isUrgent ? 1 : slowFactor);
+  }
+}

@@ -1,0 +1,63 @@
+/** Finds out what a GitHub personal access token can do. */
+
+import { z } from 'zod';
+import type { Call } from '../../../../core/async/call.ts';
+import { ChatelaineError } from '../../../../core/errors.ts';
+import { isSameLogin } from '../../../../core/names/git.ts';
+import { gitHostError } from '../errors.ts';
+import { encodePath, type HostClient } from '../request.ts';
+import { Account } from '../schemas.ts';
+import type { Identity } from './github.ts';
+
+/**
+ * Looks up the account of a personal access token. GitHub lists the scopes of a classic token, but doesn't report the
+ * permissions of a fine-grained token.
+ */
+export function tokenIdentity(host: HostClient): Identity {
+  const request = { path: '/user', of: 'api', activity: 'looking up the bot’s account' } as const;
+  const bot = async (call: Call): Promise<string> => (await host.read(Account, request, call)).login;
+  /** Returns the scopes of a classic token, or undefined for a fine-grained token. */
+  const scopes = async (call: Call): Promise<readonly string[] | undefined> =>
+    (await host.send(request, call)).header('x-oauth-scopes')?.split(/,\s*/);
+  return {
+    bot,
+    signsCommits: false,
+    async permissions(call) {
+      const mayWrite = (await scopes(call))?.some((each) => each === 'repo' || each === 'public_repo');
+      return mayWrite === true ? { write: 'yes', propose: 'yes', setStatus: 'yes' } : {};
+    },
+    async tokenProblem(call) {
+      const classic = await scopes(call);
+      if (classic?.includes('repo') === true) return undefined;
+      if (classic !== undefined) {
+        return tokenError(
+          'the bot’s classic token is missing the repo scope',
+          'Add the scope in the token’s settings, or use a GitHub App.',
+        );
+      }
+      return (await isOwnedByAnotherUser(host, await bot(call), call))
+        ? tokenError(
+            'a fine-grained token can’t access a repository owned by another user',
+            'Install a GitHub App on the repository, or create a classic token with the repo scope for the bot’s account.',
+          )
+        : undefined;
+    },
+  };
+}
+
+export const Owner = z.object({ login: z.string(), type: z.string() });
+
+/**
+ * Whether the repository belongs to a personal account other than the bot's. A fine-grained token can't access such a
+ * repository, only those owned by its own account or by an organisation.
+ */
+async function isOwnedByAnotherUser(host: HostClient, bot: string, call: Call): Promise<boolean> {
+  const [name = ''] = host.repository.split('/');
+  const activity = 'looking up the repository owner';
+  const owner = await host.find(Owner, { path: `/users/${encodePath(name)}`, of: 'api', activity }, call);
+  return owner?.type === 'User' && !isSameLogin(owner.login, bot);
+}
+
+function tokenError(problem: string, next: string): ChatelaineError {
+  return gitHostError({ activity: 'checking the bot’s token' }, { code: 'forge-denied', problem, next });
+}

@@ -1,0 +1,125 @@
+/** Keeps the pooled, authenticated connection to the API server. */
+
+import type { AgentOptions } from 'node:https';
+import { isDeepStrictEqual } from 'node:util';
+import { type Cluster, HttpMethod, KubeConfig, RequestContext } from '@kubernetes/client-node';
+import { Agent, type buildConnector, type Dispatcher } from 'undici';
+import type { Clock } from '../../../core/clock.ts';
+import type { KubeconfigUser } from './kubeconfig-users.ts';
+import { TokenFile } from './token-file.ts';
+
+/** The connection pool and the token that requests and watches share. */
+export interface Connection {
+  /** Watches get their headers from this configuration too. All traffic goes through one dispatcher. */
+  readonly config: KubeConfig;
+  readonly server: string;
+  /** Headers and dispatcher for one request. Throws if a token or certificate file can't be read. */
+  authorise(): Promise<{
+    readonly headers: Readonly<Record<string, string>>;
+    readonly dispatcher: Dispatcher;
+  }>;
+  /** To be called when the server refuses the token, so that the next request reads it again. */
+  forgetToken(): void;
+  close(): Promise<void>;
+}
+
+/**
+ * Opens the connection, and makes client-node reuse it. By default, client-node creates an undici Agent for every
+ * request that has a CA, so each request needs its own TLS handshake. This replaces its `createDispatcher` with one
+ * that caches the Agent.
+ */
+export function openConnection(config: KubeConfig, clock: Clock, userAgent: string): Connection {
+  const pools = new Pools(config);
+  const authenticate = config.applySecurityAuthentication.bind(config);
+  config.applySecurityAuthentication = async (context) => {
+    await authenticate(context);
+    context.setHeaderParam('user-agent', userAgent);
+  };
+  Reflect.set(config, 'createDispatcher', pools.dispatcher.bind(pools));
+  const tokens = new TokenFile(clock);
+  config.addAuthenticator(tokens);
+  const server = config.getCurrentCluster()?.server ?? '';
+  return {
+    config,
+    server,
+    async authorise() {
+      const context = new RequestContext(`${server}/`, HttpMethod.GET);
+      await config.applySecurityAuthentication(context);
+      return {
+        headers: context.getHeaders(),
+        dispatcher: context.getDispatcher() ?? pools.plain(),
+      };
+    },
+    forgetToken: () => tokens.forget(),
+    close: () => pools.close(),
+  };
+}
+
+type CreateDispatcher = (cluster: Cluster | null, options: AgentOptions) => Dispatcher | undefined;
+
+/**
+ * Keeps idle connections open for longer than undici's default of 4 s, with which every rotation would need a new
+ * handshake. The limits stay below the 90 s after which the API server closes idle connections.
+ *
+ * HTTP/2 is off because Node 24.21 has been seen to write empty HTTP/2 frames endlessly, which hung the bot.
+ */
+const keepAlive = { keepAliveTimeout: 30_000, keepAliveMaxTimeout: 60_000, allowH2: false };
+
+/** Adds the headers here, because client-node can't send a header twice, and each group needs its own. */
+function impersonate(dispatcher: Dispatcher, user: KubeconfigUser | null): Dispatcher {
+  const added = user?.impersonation;
+  if (added === undefined) return dispatcher;
+  return dispatcher.compose(
+    (dispatch) => (request, handler) =>
+      dispatch(
+        { ...request, headers: { ...(request.headers as Record<string, string>), ...added } },
+        handler,
+      ),
+  );
+}
+
+class Pools {
+  readonly #config: KubeConfig;
+  readonly #createDispatcher: CreateDispatcher;
+  #closed = false;
+  #pool: { readonly options: unknown; readonly dispatcher: Dispatcher } | undefined;
+
+  constructor(config: KubeConfig) {
+    this.#config = config;
+    const createDispatcher = Reflect.get(config, 'createDispatcher') as CreateDispatcher;
+    this.#createDispatcher = createDispatcher.bind(config);
+  }
+
+  /**
+   * The pool for these certificates. When the CA or the client certificate changes on disk, a new pool
+   * replaces the old one, which closes after its last request.
+   */
+  dispatcher(cluster: Cluster | null, options: AgentOptions): Dispatcher {
+    const dispatcherOptions = this.#config.createDispatcherOptions(cluster, options);
+    if (
+      this.#pool !== undefined &&
+      (this.#closed || isDeepStrictEqual(this.#pool.options, dispatcherOptions))
+    )
+      return this.#pool.dispatcher;
+    void this.#pool?.dispatcher.close().catch(() => undefined);
+    const dispatcher =
+      dispatcherOptions.type === 'agent'
+        ? new Agent({ connect: dispatcherOptions.connect as buildConnector.BuildOptions, ...keepAlive })
+        : (this.#createDispatcher(cluster, options) ?? new Agent(keepAlive));
+    this.#pool = {
+      options: dispatcherOptions,
+      dispatcher: impersonate(dispatcher, this.#config.getCurrentUser()),
+    };
+    return this.#pool.dispatcher;
+  }
+
+  plain(): Dispatcher {
+    return this.dispatcher(this.#config.getCurrentCluster(), {});
+  }
+
+  /** Closes the pool. Later requests fail immediately. */
+  async close(): Promise<void> {
+    await (this.#pool?.dispatcher ?? this.plain()).destroy();
+    this.#closed = true;
+  }
+}

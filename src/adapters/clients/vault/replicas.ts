@@ -1,0 +1,120 @@
+/** Fetches the seal and leader status of each Vault node. */
+
+import { z } from 'zod';
+import type { Clock } from '../../../core/clock.ts';
+import type { Replica } from '../../../core/ports/vault.ts';
+import { trimEndSlashes } from '../../../core/text.ts';
+import { type HttpResponse, NoResponse, type Transport, withTimeout } from '../http.ts';
+import { Leader, SealStatus } from './schemas.ts';
+
+export interface ReplicaAddress {
+  readonly name: string;
+  readonly address: string;
+}
+
+/** The timeout for each node. */
+export const replicaTimeoutMs = 2_000;
+
+/**
+ * Fetches the state of all Vault nodes in parallel, without a token. A node that doesn't respond is `unreachable`,
+ * with the reason. Throws only if the caller's signal is aborted. Safe to repeat.
+ */
+export function fetchReplicas(
+  replicas: readonly ReplicaAddress[],
+  connection: { readonly transport: Pick<Transport, 'send'>; readonly clock: Clock },
+  signal: AbortSignal,
+): Promise<readonly Replica[]> {
+  return Promise.all(
+    replicas.map(async (replica) => {
+      try {
+        return await withTimeout(connection.clock, signal, replicaTimeoutMs, (limited) =>
+          fetchReplica(replica, connection.transport, limited),
+        );
+      } catch (error) {
+        signal.throwIfAborted();
+        return { ...replica, state: 'unreachable' as const, ...failureOf(error) };
+      }
+    }),
+  );
+}
+
+async function fetchReplica(
+  replica: ReplicaAddress,
+  transport: Pick<Transport, 'send'>,
+  signal: AbortSignal,
+): Promise<Replica> {
+  const get = (path: string): Promise<HttpResponse> =>
+    transport.send({
+      method: 'GET',
+      url: `${trimEndSlashes(replica.address)}/v1/${path}`,
+      headers: { 'x-vault-request': 'true' },
+      signal,
+    });
+  // Only unsealed nodes need the leader status, but nearly all are unsealed, so send both requests at once.
+  const [sealResponse, leaderResponse] = await Promise.all([get('sys/seal-status'), get('sys/leader')]);
+  const seal = SealStatus.safeParse(sealResponse.body).data;
+  if (sealResponse.status !== 200 || seal === undefined) {
+    throw new NoResponse(true, `returned a response that isn’t from Vault (HTTP ${sealResponse.status})`);
+  }
+  const { version, cluster_name: clusterName } = seal;
+  return {
+    ...replica,
+    version,
+    clusterName,
+    clusterId: seal.cluster_id,
+    unsealKey: seal.sealed && (seal.migration || seal.removed_from_cluster) ? undefined : unsealKeyOf(seal),
+    ...replicaState(seal, leaderResponse),
+  };
+}
+
+function replicaState(
+  seal: z.infer<typeof SealStatus>,
+  leaderResponse: HttpResponse,
+): Pick<Replica, 'state' | 'unseal' | 'isMigrating' | 'isRemoved' | 'raftIndex' | 'why'> {
+  if (!seal.initialized) return { state: 'uninitialised' };
+  if (seal.sealed) return sealedState(seal);
+  const leader = Leader.safeParse(leaderResponse.body).data;
+  if (leaderResponse.status !== 200 || leader === undefined) {
+    return { state: 'unreachable', why: 'is unsealed, but didn’t report whether it is active' };
+  }
+  return {
+    state: leader.is_self || !leader.ha_enabled ? 'active' : 'standby',
+    raftIndex: leader.raft_committed_index,
+  };
+}
+
+function sealedState(
+  seal: z.infer<typeof SealStatus>,
+): Pick<Replica, 'state' | 'unseal' | 'isMigrating' | 'isRemoved'> {
+  if (seal.removed_from_cluster) return { state: 'sealed', isRemoved: true };
+  const unseal = { given: seal.progress, needed: seal.t, of: seal.n };
+  if (seal.migration) return { state: 'sealed', unseal, isMigrating: true };
+  // With auto-unseal, Vault's numbers refer to recovery keys, which can't unseal it.
+  if (seal.recovery_seal) return { state: 'sealed' };
+  // During `operator init`, Vault calls itself initialised before it has any unseal keys.
+  return seal.t === 0 ? { state: 'uninitialised' } : { state: 'sealed', unseal };
+}
+
+const unsealKeys: Readonly<Record<string, string>> = {
+  transit: 'transit key',
+  awskms: 'AWS KMS key',
+  azurekeyvault: 'Azure Key Vault key',
+  gcpckms: 'Google Cloud KMS key',
+  pkcs11: 'HSM key',
+};
+
+/**
+ * Describes the auto-unseal key, if there is one. Old Vault versions report the type of the recovery keys (`shamir`)
+ * instead of the seal's type.
+ */
+function unsealKeyOf({ type, recovery_seal: isAuto }: z.infer<typeof SealStatus>): string | undefined {
+  if (!isAuto) return undefined;
+  const isNamed = type !== '' && type !== 'shamir';
+  return unsealKeys[type] ?? (isNamed ? `KMS key (${type})` : 'KMS key');
+}
+
+function failureOf(error: unknown): Pick<Replica, 'why' | 'certificate'> {
+  if (!(error instanceof NoResponse)) return { why: 'couldn’t be queried' };
+  const { why, certificate } = error;
+  return { why, ...(certificate && { certificate }) };
+}

@@ -1,0 +1,56 @@
+/** The dependencies that the database checks share. */
+
+import type { Call } from '../../../core/async/call.ts';
+import { isRecoverable } from '../../../core/async/interruption.ts';
+import type { QualifiedNamespace, ResourceName } from '../../../core/names/names.ts';
+import { findingsFor } from '../../../core/ports/doctor.ts';
+import type {
+  DynamicRole,
+  DynamicRoleStatus,
+  Replica,
+  StaticRole,
+  StaticRoleStatus,
+} from '../../../core/ports/vault.ts';
+import type { Workload } from '../../../core/ports/workloads.ts';
+import type { KubernetesApi } from '../../clients/kubernetes/api.ts';
+import type { Send } from '../../clients/kubernetes/request.ts';
+import type { VaultIdentity } from '../../external-secrets/stores/stores.ts';
+
+export interface DatabasesCheckOptions {
+  readonly api: KubernetesApi;
+  readonly send: Send;
+  readonly vault: VaultIdentity;
+  readonly replicas: (call: Call) => Promise<readonly Replica[]>;
+  /** Returns undefined if the bot has no Vault. Throws the same errors as the Vault port. */
+  readonly staticRole: (role: StaticRole, call: Call) => Promise<StaticRoleStatus | undefined>;
+  /** Behaves like `staticRole`. */
+  readonly dynamicRole: (role: DynamicRole, call: Call) => Promise<DynamicRoleStatus | undefined>;
+  /** Throws cache-not-ready. */
+  readonly workloadsUsing: (
+    namespace: QualifiedNamespace,
+    secret: ResourceName,
+    call: Call,
+  ) => Promise<readonly Workload[]>;
+}
+
+export const findings = findingsFor('Databases');
+
+/**
+ * Awaits `seen`, and returns `otherwise` if it fails with a known error. The error isn't reported here, because other
+ * doctor checks already report its cause: the API server, Vault or a missing permission.
+ */
+export async function withFallback<Seen>(
+  seen: Promise<Seen>,
+  otherwise: Seen,
+  { signal }: Call,
+): Promise<Seen> {
+  try {
+    return await seen;
+  } catch (error) {
+    if (!isRecoverable(error, { signal })) throw error;
+    return otherwise;
+  }
+}
+
+/** The most roles that a check looks up. It is limited because each role costs one request to Vault. */
+export const maxRoles = 50;

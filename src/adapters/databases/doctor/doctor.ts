@@ -1,0 +1,49 @@
+/** Assembles the doctor checks for credentials from the Vault database engine. */
+
+import type { DoctorCheck } from '../../../core/ports/doctor.ts';
+import { uniqueBy } from '../../../core/unique-by.ts';
+import { checkStandbyReads, type VaultClient } from '../../external-secrets/stores/standby-reads.ts';
+import { listOperatedUsers } from '../operated-users.ts';
+import { type DatabasesCheckOptions, withFallback } from './context.ts';
+import { type Credential, findCredentials } from './credentials.ts';
+import { checkLifetimes, checkRevokedOnRead, checkTokens, findShortLived } from './dynamic-roles.ts';
+import { checkStaleAfterExpiry, checkStaleAfterRotation, findStaleWorkloads } from './stale-workloads.ts';
+import { checkPasswordSetTwice, checkTtl, readRoles } from './static-roles.ts';
+
+/**
+ * Checks the credentials that External Secrets reads from the Vault database engine, for anything that would revoke
+ * them while an app still uses them. Reports nothing if no such credentials are read.
+ */
+export function createDatabasesCheck(options: DatabasesCheckOptions): DoctorCheck {
+  return {
+    area: 'Databases',
+    async inspect(call) {
+      const replicas = await options.replicas(call);
+      const logins = await findCredentials(options, replicas, call);
+      if (logins.length === 0) return [];
+      const [roles, shortLived, users, stale] = await Promise.all([
+        readRoles(options, logins, call),
+        findShortLived(options, logins, call),
+        withFallback(listOperatedUsers(options.api, call), [], call),
+        findStaleWorkloads(options, logins, call),
+      ]);
+      return [
+        ...checkPasswordSetTwice(roles, users),
+        ...checkRevokedOnRead(logins),
+        ...checkLifetimes(shortLived),
+        ...checkTokens(logins.filter((login) => !shortLived.some((each) => each.login === login))),
+        ...checkTtl(logins),
+        ...checkStaleAfterRotation(stale, roles),
+        ...checkStaleAfterExpiry(stale),
+        ...checkStandbyReads(clientsOf(logins), replicas),
+      ];
+    },
+  };
+}
+
+function clientsOf(logins: readonly Credential[]): readonly VaultClient[] {
+  return uniqueBy(
+    logins.map(({ through }) => through),
+    ({ what }) => what,
+  );
+}

@@ -1,0 +1,101 @@
+/** Finds the database passwords that take effect when a pod starts. */
+
+import type { Call } from '../../core/async/call.ts';
+import type { PasswordsSetAtStart, ValueChange } from '../../core/ports/databases.ts';
+import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
+import type { Workload } from '../../core/ports/workloads.ts';
+import { isInitialPasswordName } from '../../core/products/database-variables.ts';
+import type { DatabasesContext } from './objects.ts';
+import { readSecretContent, vaultKeysIn } from './secret-content.ts';
+import { listDeclaringObjects } from './users.ts';
+
+export async function findStartupPasswords(
+  context: DatabasesContext,
+  change: ValueChange,
+  call: Call,
+): Promise<PasswordsSetAtStart> {
+  const found = await Promise.all(
+    change.readers.map((reader) => findStartupPasswordsOf(context, reader, change, call)),
+  );
+  const mayBeReadOnce = found.flatMap((each) => each.mayBeReadOnce ?? []);
+  return {
+    setByApps: found.flatMap(({ setByApps }) => setByApps),
+    readByServers: found.flatMap(({ readByServers }) => readByServers),
+    needManualRestart: found.flatMap(({ needManualRestart }) => needManualRestart),
+    superuser: found.flatMap(({ superuser }) => superuser),
+    readOnce: found.flatMap(({ readOnce }) => readOnce),
+    ...(mayBeReadOnce.length > 0 && { mayBeReadOnce }),
+  };
+}
+
+async function findStartupPasswordsOf(
+  context: DatabasesContext,
+  reader: SyncedSecret,
+  change: ValueChange,
+  call: Call,
+): Promise<PasswordsSetAtStart> {
+  const { workloads } = context;
+  const using = workloads.using(reader.namespace, reader.targetSecret);
+  const setting = using.filter(({ setsPassword }) => setsPassword);
+  const own = using.flatMap((workload) =>
+    (workloads.summary(workload)?.ownPasswords ?? [])
+      .filter(({ secret }) => secret === reader.targetSecret)
+      .map((each) => ({ ...each, isByHand: workload.replicas > 0 && workload.restartedBy.who === 'no' })),
+  );
+  const keys = possibleKeys(reader, change);
+  const isOwner = keys.includes('password') ? await initializesCluster(context, reader, call) : 'no';
+  const initial = [...keys.filter(isInitialPasswordName), ...(isOwner === 'yes' ? ['password'] : [])];
+  if (setting.length + own.length + initial.length === 0 && isOwner === 'no')
+    return { setByApps: [], readByServers: [], needManualRestart: [], superuser: [], readOnce: [] };
+  const content = await readSecretContent(context, reader, call);
+  const from = (key: string) => vaultKeysIn(content, key, reader, change);
+  const atStart = own.filter(({ taken }) => taken === 'start');
+  return {
+    setByApps: setting.some(willRestart) ? from('INIT_POSTGRES_PASS') : [],
+    readByServers: atStart.filter(({ isByHand }) => !isByHand).flatMap(({ key }) => from(key)),
+    needManualRestart: atStart.filter(({ isByHand }) => isByHand).flatMap(({ key }) => from(key)),
+    superuser: setting.length === 0 ? [] : from('INIT_POSTGRES_SUPER_PASS'),
+    mayBeReadOnce: isOwner === 'unknown' ? from('password') : [],
+    readOnce: [
+      ...new Set(
+        [...own.filter(({ taken }) => taken === 'once').map(({ key }) => key), ...initial].flatMap(from),
+      ),
+    ],
+  };
+}
+
+/** The names that the changed values may have in the Secret. */
+function possibleKeys(
+  { reads, templateKeys = [], renamedInTemplate = [] }: SyncedSecret,
+  { keys = [] }: ValueChange,
+): readonly string[] {
+  return [
+    ...keys,
+    ...reads.flatMap(({ secretKey }) => secretKey ?? []),
+    ...templateKeys,
+    ...renamedInTemplate.map(({ to }) => to),
+  ];
+}
+
+/**
+ * Whether a CloudNativePG Cluster takes its owner's password from the Secret, without managing that role. The operator
+ * then never reports whether the database has a new password.
+ */
+async function initializesCluster(
+  context: DatabasesContext,
+  { namespace, targetSecret }: SyncedSecret,
+  call: Call,
+): Promise<'yes' | 'no' | 'unknown'> {
+  const list = (kind: 'Cluster' | 'DatabaseRole'): ReturnType<typeof listDeclaringObjects> =>
+    listDeclaringObjects(context, { kinds: [kind], namespace }, call);
+  const { objects, unchecked } = await list('Cluster');
+  if (unchecked.some(({ reason }) => reason.code === 'kind-unlisted')) return 'unknown';
+  if (!objects.some(({ bootstrapSecrets }) => bootstrapSecrets.includes(targetSecret))) return 'no';
+  const users = [...objects, ...(await list('DatabaseRole')).objects].flatMap((each) => each.users);
+  return users.some(({ secret }) => secret === targetSecret) ? 'no' : 'yes';
+}
+
+/** Whether a new pod will start after a rotation. Without one, nothing sets the new password. */
+function willRestart({ kind, replicas, restartedBy }: Workload): boolean {
+  return kind !== 'CronJob' && replicas > 0 && restartedBy.who !== 'no';
+}

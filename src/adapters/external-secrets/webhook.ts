@@ -1,0 +1,31 @@
+/** Tests whether the API server can call the webhook of External Secrets, which every forced sync has to pass. */
+
+import type { Call } from '../../core/async/call.ts';
+import { isRecoverable } from '../../core/async/interruption.ts';
+import type { ObjectName } from '../../core/names/names.ts';
+import { type KubernetesApi, ownAnnotations } from '../clients/kubernetes/api.ts';
+import { isAdmissionError } from '../clients/kubernetes/errors.ts';
+
+/** Returns undefined if the dry run failed for another reason. */
+export async function isWebhookCallable(
+  api: KubernetesApi,
+  { namespace, name }: ObjectName,
+  call: Call,
+): Promise<boolean | undefined> {
+  const body = { metadata: { annotations: { [ownAnnotations.sync]: 'webhook-test' } } };
+  try {
+    await api.tryPatch(
+      { kind: 'ExternalSecret', namespace, name },
+      body,
+      'testing the External Secrets webhook',
+      call,
+    );
+    return true;
+  } catch (error) {
+    if (!isRecoverable(error, call)) throw error;
+    if (!isAdmissionError(error) || !error.candidates?.[0]?.includes('.external-secrets.io'))
+      return undefined;
+    // A webhook that denies the request has been called.
+    return error.code !== 'kubernetes-unreachable';
+  }
+}

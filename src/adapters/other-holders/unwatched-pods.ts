@@ -1,0 +1,159 @@
+/** Finds the running pods that keep a value, and that no watched workload accounts for. */
+
+import { z } from 'zod';
+import { type QualifiedNamespace, ResourceName } from '../../core/names/names.ts';
+import type { SecretLocation, ValueLocations } from '../../core/ports/other-holders.ts';
+import { isFixedAtStart, readsAnyKey, type WorkloadKind } from '../../core/ports/workloads.ts';
+import type { Reason } from '../../core/reasons/reason.ts';
+import { oneLine } from '../../core/sanitize.ts';
+import { listOf, StringMap } from '../clients/kubernetes/fields.ts';
+import { ownerOfReplicaSet, rolloutHashLabel } from '../workloads/pod.ts';
+import { PodSpec, secretReferencesOf } from '../workloads/pod-spec.ts';
+import { agentReadsOf } from '../workloads/vault-agent.ts';
+import type { WorkloadSummary } from '../workloads/workload.ts';
+import type { HoldersContext } from './context.ts';
+import { explainAgent } from './direct-readers.ts';
+import type { HolderSource } from './list-holders.ts';
+
+const Owner = z.object({
+  apiVersion: z.string(),
+  kind: z.string(),
+  name: z.string(),
+  controller: z.boolean().default(false),
+});
+
+type Owner = z.infer<typeof Owner>;
+
+const Pod = z.object({
+  metadata: z.object({
+    creationTimestamp: z.string().nullish(),
+    deletionTimestamp: z.string().nullish(),
+    labels: StringMap,
+    annotations: StringMap,
+    ownerReferences: listOf(Owner),
+  }),
+});
+
+/** `PodSpec` leaves out the literal values of environment variables. */
+const WithSpec = z.object({ spec: PodSpec });
+
+interface PodFacts {
+  readonly createdAt: number;
+  readonly agent: WorkloadSummary['agent'];
+  readonly rollout: WorkloadSummary | undefined;
+}
+
+/** Describes how to search a namespace for such pods. */
+export function podSource(
+  context: HoldersContext,
+  namespace: QualifiedNamespace,
+  locations: ValueLocations,
+): HolderSource {
+  const secrets = locations.secrets.filter((each) => each.namespace === namespace);
+  const includesEndingPods = secrets.some((each) => each.includesEndingPods);
+  const isIgnored = (deletedAt: string | null | undefined): boolean =>
+    deletedAt != null && !includesEndingPods;
+  const unreported = (owner: WorkloadSummary): readonly SecretLocation[] =>
+    includesEndingPods && (owner.workload.kind === 'CronJob' || owner.replicas === 0)
+      ? secrets
+      : missingFromTemplate(owner, secrets);
+
+  function explain(object: unknown, { createdAt, agent, rollout }: PodFacts): Reason | undefined {
+    const unwatched = secrets.filter(({ name }) => !isCoveredBy(rollout, name, createdAt));
+    const use = explainUse(object, createdAt, unwatched);
+    if (use?.code === 'unwatched-pods' || rollout?.agent !== undefined) return use;
+    return explainAgent(context, { namespace, agent }, locations) ?? use;
+  }
+  return {
+    kind: 'Pod',
+    namespace,
+    fieldSelector: 'status.phase!=Succeeded,status.phase!=Failed',
+    inspect(object) {
+      const { metadata } = Pod.parse(object);
+      const { creationTimestamp, deletionTimestamp, labels, annotations, ownerReferences } = metadata;
+      const owner = ownerReferences.find(({ controller }) => controller);
+      // Don't match a Rollout's pod to a Deployment by name, because an Argo Rollout often has the same name as the
+      // Deployment from which it takes its pod template.
+      const isRollout = labels?.[rolloutHashLabel] !== undefined;
+      if (isIgnored(deletionTimestamp)) return undefined;
+      const createdAt = Date.parse(creationTimestamp ?? '');
+      const workload = isRollout ? undefined : watchedOwnerOf(context, namespace, owner);
+      const rollout = isRollout ? rolloutOf(context, namespace, owner) : undefined;
+      const reason = workload
+        ? explainUse(object, createdAt, unreported(workload))
+        : explain(object, { createdAt, agent: agentReadsOf(annotations), rollout });
+      if (reason === undefined) return undefined;
+      return { reason, ...(owner && { kind: oneLine(owner.kind, 63), name: oneLine(owner.name, 253) }) };
+    },
+  };
+}
+
+function explainUse(
+  object: unknown,
+  createdAt: number,
+  secrets: readonly SecretLocation[],
+): Reason | undefined {
+  const changed = secrets.filter(
+    ({ currentSince = Number.POSITIVE_INFINITY }) => !(createdAt > currentSince),
+  );
+  // Searching the text is much faster than parsing the spec of every pod in the namespace.
+  const text = changed.length === 0 ? '' : JSON.stringify((object as { readonly spec?: unknown }).spec ?? {});
+  if (!changed.some(({ name }) => text.includes(`"${name}"`))) return undefined;
+  const references = secretReferencesOf(WithSpec.parse(object).spec).filter((each) =>
+    changed.some(({ name, keys }) => each.secret === name && readsAnyKey(each, keys)),
+  );
+  if (references.some(isFixedAtStart)) return { code: 'unwatched-pods' };
+  const isMounted = references.some(({ use, isUnmounted }) => use === 'volume' && !isUnmounted);
+  return isMounted ? { code: 'unwatched-mount' } : undefined;
+}
+
+/** A pod can use more Secrets than its workload's template: a webhook may inject them, or the template may be newer. */
+function missingFromTemplate(
+  { references, reloader }: WorkloadSummary,
+  secrets: readonly SecretLocation[],
+): readonly SecretLocation[] {
+  return secrets.filter(
+    ({ name }) => !references.some(({ secret }) => secret === name) && !reloader?.listed.includes(name),
+  );
+}
+
+function rolloutOf(
+  { workloads }: HoldersContext,
+  namespace: QualifiedNamespace,
+  owner: Owner | undefined,
+): WorkloadSummary | undefined {
+  const name = ResourceName.safeParse(ownerOfReplicaSet(owner?.name ?? '')).data;
+  return name && workloads.summary({ kind: 'Rollout', namespace, name });
+}
+
+/**
+ * Whether the bot already reports this pod's use of the Secret through its Argo Rollout, so that the pod needn't be
+ * listed separately. That isn't so if only the pod's earlier template uses the Secret, or if the pod survived a
+ * restart that the Rollout's status reports as finished.
+ */
+function isCoveredBy(rollout: WorkloadSummary | undefined, secret: string, podCreatedAt: number): boolean {
+  if (rollout?.argo === undefined) return false;
+  const { isRestartHandled, restartAt = 0 } = rollout.argo;
+  const hasSurvived = isRestartHandled && podCreatedAt < restartAt;
+  return !hasSurvived && rollout.references.some((each) => each.secret === secret);
+}
+
+/** The watched kinds, by the kind that owns their pods. A ReplicaSet or Job is named after its owner, plus a suffix. */
+const watchedOwners = new Map<string, { readonly kind: WorkloadKind; readonly suffix?: RegExp }>([
+  ['apps/v1 ReplicaSet', { kind: 'Deployment', suffix: /-[^-]+$/ }],
+  ['apps/v1 StatefulSet', { kind: 'StatefulSet' }],
+  ['apps/v1 DaemonSet', { kind: 'DaemonSet' }],
+  ['batch/v1 Job', { kind: 'CronJob', suffix: /-\d+$/ }],
+]);
+
+function watchedOwnerOf(
+  { workloads }: HoldersContext,
+  namespace: QualifiedNamespace,
+  owner: Owner | undefined,
+): WorkloadSummary | undefined {
+  if (owner === undefined) return undefined;
+  const watched = watchedOwners.get(`${owner.apiVersion} ${owner.kind}`);
+  if (watched === undefined || watched.suffix?.test(owner.name) === false) return undefined;
+  const name = ResourceName.safeParse(owner.name.replace(watched.suffix ?? '', '')).data;
+  return name && workloads.summary({ kind: watched.kind, namespace, name });
+}

@@ -1,0 +1,36 @@
+/** Asks the integration that owns a kind for the probes that test the admission policy on it. */
+
+import type { Call } from '../core/async/call.ts';
+import type { ProtectedKind } from './admission/policy-guard.ts';
+import { argoProbes } from './argo-cd/probes.ts';
+import { certificateProbes } from './cert-manager/probes.ts';
+import type { KubernetesApi } from './clients/kubernetes/api.ts';
+import type { Probe } from './clients/kubernetes/probes.ts';
+import { ClusterCache } from './cluster/cache.ts';
+import { externalSecretsProbes } from './external-secrets/probes.ts';
+import { fluxProbes } from './flux/probes.ts';
+import { workloadProbes } from './workloads/probes.ts';
+
+export async function findProbes(
+  api: KubernetesApi,
+  cache: ClusterCache,
+  kind: ProtectedKind,
+  call: Call,
+): Promise<readonly Probe[]> {
+  switch (kind) {
+    case 'ExternalSecret':
+    case 'SecretStore':
+    case 'ClusterSecretStore':
+      return cache.indexes.flatMap((index) => externalSecretsProbes(index, kind));
+    case 'Kustomization':
+    case 'GitRepository':
+      return fluxProbes(api, kind, call);
+    case 'Application':
+    case 'ApplicationSet':
+      return argoProbes(api, kind, call);
+    case 'Certificate':
+      return certificateProbes(api, call);
+    default:
+      return workloadProbes(cache.workloads, kind);
+  }
+}

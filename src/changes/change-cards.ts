@@ -1,0 +1,55 @@
+/** Describes a recorded change, for `history`, `activity` and the home page. */
+
+import { quoted } from '../core/cards/message.ts';
+import { count, listKeys } from '../core/text.ts';
+import type { VersionChange } from '../keys/metadata/changes.ts';
+import type { MissingTest } from '../keys/state/read-replacements.ts';
+
+const actions: Record<VersionChange['action'], (keys: string, restored: string) => string> = {
+  create: (keys) => `created ${keys}`,
+  rotate: (keys) => `rotated ${keys}`,
+  set: (keys) => `set ${keys}`,
+  undo: (_keys, restored) => `undid the changes since ${restored}`,
+  rollback: (_keys, restored) => `ran a rotation that Chatelaine undid, restoring ${restored}`,
+};
+
+const outcomes: Record<VersionChange['outcome'], string> = {
+  verified: 'Verified.',
+  unverified: 'Not verified.',
+  failing: 'A workload was failing with it.',
+};
+
+const missingTests: Record<MissingTest, string> = {
+  pod: 'Delivered, but no pod was seen to run with it.',
+  login: 'Delivered, but no login has tested it.',
+};
+
+/** `rotated api-key in media/jellyfin after a leak`. Its subject is the requester. */
+export function describeAction(
+  { action, keys, keyCount, restores, isAfterLeak, requestedBy }: VersionChange,
+  secret?: string,
+): string {
+  const more = keyCount - keys.length;
+  const names = [
+    ...(keys.length === 0 ? [] : [listKeys(keys)]),
+    ...(more > 0 ? [count(more, keys.length === 0 ? 'key' : 'more key')] : []),
+  ];
+  return [
+    ...(requestedBy === undefined ? [] : ['apparently']),
+    actions[action](names.join(', '), restores === undefined ? 'an earlier version' : `v${restores}`),
+    ...(secret === undefined ? [] : [`in ${secret}`]),
+    ...(isAfterLeak === true ? ['after a leak'] : []),
+  ].join(' ');
+}
+
+/** Threat: anyone who can write metadata can edit the reason, so it is a quotation on one line. */
+export function describeChangeOutcome(
+  { outcome, reason }: VersionChange,
+  missingTest: MissingTest | undefined,
+  isBeingChecked = false,
+): string {
+  const settled = outcome === 'verified' && missingTest ? missingTests[missingTest] : outcomes[outcome];
+  const result = isBeingChecked ? 'It is still being checked.' : settled;
+  if (reason === undefined) return result;
+  return `${result} Reason: ${quoted(reason.replace(/[\p{C}\s]+/gu, ' '))}.`;
+}

@@ -1,0 +1,102 @@
+/** Warns that an ExternalSecret already fails for a reason that the new value won't fix. */
+
+import type { Call } from '../../core/async/call.ts';
+import { isRecoverable } from '../../core/async/interruption.ts';
+import { isKnownError } from '../../core/errors.ts';
+import { formatObjectName, type KeyName, type VaultPath } from '../../core/names/names.ts';
+import type { SyncedSecret, SyncFailure } from '../../core/ports/secret-sync.ts';
+import { listKeys } from '../../core/text.ts';
+import { pathsOf } from '../../engine/permissions/visible-secrets.ts';
+import { includesKey } from '../../keys/selection/missing.ts';
+import { findLeaves, readKeyTree } from '../../keys/selection/nested.ts';
+import type { PlanContext } from '../delivery/plan/context.ts';
+import { isUnfinished } from '../delivery/state.ts';
+import type { PlannedChange, VaultChange } from './change.ts';
+
+/** Makes no request unless an ExternalSecret is failing. */
+export async function noteFailingReaders(
+  { source, recipients, delivery }: PlannedChange,
+  context: PlanContext,
+): Promise<void> {
+  const { addNote, permissions, actor } = context;
+  if (addNote === undefined || suppliesMissingValue(source)) return;
+  const synced = new Set(delivery.readers.filter(isUnfinished).map(formatObjectName));
+  for (const reader of recipients.readers) {
+    const name = formatObjectName(reader);
+    if (reader.ready.status !== 'False' || !synced.has(name)) continue;
+    const cause = await findLastingCause(reader, source, context).catch((error: unknown) => {
+      if (!isRecoverable(error, context.call)) throw error;
+      return 'the cause couldn’t be read';
+    });
+    if (cause === undefined) continue;
+    addNote(
+      'undeliverable',
+      permissions.allows(actor, 'read', { namespace: reader.namespace })
+        ? `${name} is failing to sync (${cause})`
+        : 'an ExternalSecret that you don’t have access to is failing to sync',
+    );
+  }
+}
+
+/** Several missing values are supplied one after the other, so each counts as a repair. */
+function suppliesMissingValue(source: VaultChange): boolean {
+  return (
+    source.type === 'kv' && (source.isRestore || source.keys.some((key) => !source.existing.includes(key)))
+  );
+}
+
+/** Returns undefined if the next sync may work. */
+async function findLastingCause(
+  reader: SyncedSecret,
+  source: VaultChange,
+  context: PlanContext,
+): Promise<string | undefined> {
+  const failure = await failureOf(reader, context);
+  // Vault has just answered, and a store that still fails is reported as an outage.
+  if (failure === undefined || failure.bySeal) return undefined;
+  if (failure.rejectsValue)
+    return source.type === 'kv' ? describeMissingEntry(reader, context) : failure.description;
+  return (await describeMissingEntry(reader, context)) ?? failure.description;
+}
+
+/** A bulk rotation plans thousands of changes in one call, and `failures` lists the Events of a whole cluster. */
+const known = new WeakMap<Call, Map<SyncedSecret | undefined, SyncFailure>>();
+
+async function failureOf(
+  reader: SyncedSecret,
+  { secretSync, call }: PlanContext,
+): Promise<SyncFailure | undefined> {
+  const cached = known.get(call)?.get(reader);
+  if (cached !== undefined) return cached;
+  const failures = await secretSync.failures(call);
+  known.set(call, new Map(failures.map((each) => [secretSync.externalSecret(each), each])));
+  return failures.find((each) => formatObjectName(each) === formatObjectName(reader));
+}
+
+async function describeMissingEntry(reader: SyncedSecret, context: PlanContext): Promise<string | undefined> {
+  const { vault, permissions, actor } = context;
+  for (const path of pathsOf(reader)) {
+    const reads = reader.reads.filter((each) => each.path === path && each.how !== 'find' && !each.version);
+    if (reads.length === 0 || !permissions.allows(actor, 'read', { namespace: reader.namespace, path }))
+      continue;
+    const existing = await readKeys(path, context);
+    if (existing === undefined) return `it reads ${vault.mount}/${path}, which is missing in Vault`;
+    const missing = reads
+      .flatMap(({ property }) => property ?? [])
+      .filter((key) => !includesKey(existing, key));
+    if (missing.length > 0) return `${vault.mount}/${path} has no value for ${listKeys(missing)}`;
+  }
+  return undefined;
+}
+
+async function readKeys(
+  path: VaultPath,
+  { vault, call }: PlanContext,
+): Promise<readonly KeyName[] | undefined> {
+  try {
+    return findLeaves(await readKeyTree(vault, path, call)).names;
+  } catch (error) {
+    if (!isKnownError(error, 'vault-missing', 'vault-deleted')) throw error;
+    return undefined;
+  }
+}

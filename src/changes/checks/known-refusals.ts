@@ -1,0 +1,81 @@
+/** Runs the checks of `rotate` and `set` that need no request, for lists that cover thousands of keys. */
+
+import { formatObjectName, type KeyName } from '../../core/names/names.ts';
+import type { SecretRead } from '../../core/ports/secret-sync.ts';
+import type { UpdateBlocker } from '../../core/reasons/update-blockers.ts';
+import { maySupply } from '../../engine/permissions/visible-secrets.ts';
+import { findObstruction, type KeyAnswer } from '../../keys/answer/answer.ts';
+import { checkNotMarked } from '../../keys/answer/guards.ts';
+import { answersIn, type PathSurroundings } from '../../keys/answer/read.ts';
+import { readLocations } from '../../keys/metadata/locations.ts';
+import type { Refusal, WriteAction } from '../../keys/refusals/refusal.ts';
+import { keysOfEntry } from '../../keys/selection/issuer-entries.ts';
+import { findStructuredKeys, flatTree } from '../../keys/selection/nested.ts';
+import { checkManager, checkPinsOf, type ReadPath } from './path-checks.ts';
+
+/** A refusal may name any of the `readers`, so pass only those that the user may see. */
+export interface KnownKey extends ReadPath, Omit<PathSurroundings, 'readers'> {
+  readonly target: string;
+  readonly key: KeyName;
+  readonly existing: readonly KeyName[];
+}
+
+export function answerForKnown(known: KnownKey): KeyAnswer {
+  return answersIn(known, { ...known, tree: flatTree(known.existing) }, [known.key])[0] as KeyAnswer;
+}
+
+/** Leaves out temporary refusals. */
+export function findKnownRefusal(known: KnownKey, action: WriteAction): Refusal | undefined {
+  return (
+    (action === 'set' ? checkEnterable(known) : checkGeneratable(answerForKnown(known))) ?? checkPath(known)
+  );
+}
+
+/** The command asks for a missing location, and carries on. */
+export function checkGeneratable(answer: KeyAnswer): Refusal | undefined {
+  const objections = answer.objections.filter(({ refusal }) => refusal?.code !== 'location-unknown');
+  return findObstruction([{ ...answer, objections }], 'unattended')?.refusal;
+}
+
+type KeyInPath = ReadPath & Pick<KnownKey, 'key'>;
+
+export function checkPath(known: KeyInPath): Refusal | undefined {
+  return (
+    checkManager(`${known.mount}/${known.path}`, known.metadata) ??
+    checkSomeReaderFetches(known) ??
+    checkPinsOf(known, () => true)
+  );
+}
+
+function checkEnterable(known: KnownKey): Refusal | undefined {
+  const { target, key, metadata, existing, issuers } = known;
+  const location = readLocations(metadata, [key]).get(key);
+  const entry = issuers.find((each) => keysOfEntry(each).includes(key));
+  return (
+    (location === 'not-secret' ? undefined : checkNotMarked(known, location)) ??
+    findStructuredKeys({ ...known, tree: flatTree(known.existing) }, [key], 'set').get(key) ??
+    (entry?.method === 'apply' && existing.includes(entry.secretKey)
+      ? { code: 'managed-by-issuer', target, key, issuer: entry.issuer }
+      : undefined)
+  );
+}
+
+function checkSomeReaderFetches({ path, key, readers: all }: KeyInPath): Refusal | undefined {
+  const readers = [];
+  for (const each of all) {
+    const reads = each.reads.filter((read) => read.path === path && maySupply(read, key));
+    if (reads.length === 0) continue;
+    const blocker = each.updateBlocker ?? findPin(reads);
+    if (blocker === undefined) return undefined;
+    readers.push({ reader: formatObjectName(each), blocker });
+  }
+  return readers.length === 0 ? undefined : { code: 'no-reader-updates', readers, hidden: 0 };
+}
+
+/** Vault takes version 0 to mean the current one. */
+export function findPin(
+  reads: readonly SecretRead[],
+): Extract<UpdateBlocker, { code: 'pinned' }> | undefined {
+  const versions = new Set(reads.map(({ version = '0' }) => version));
+  return versions.has('0') ? undefined : { code: 'pinned', versions: [...versions] };
+}

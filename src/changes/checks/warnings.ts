@@ -1,0 +1,28 @@
+/** Warns of changes that may do harm, but that a script may rightly ask for. */
+
+import { findUnchangedTlsKey } from '../../keys/selection/template-uses.ts';
+import type { PlanContext } from '../delivery/plan/context.ts';
+import { noteSyncOutages } from '../delivery/plan/outages.ts';
+import type { PlannedChange } from './change.ts';
+import { findCopies } from './same-login.ts';
+
+export function addWarnings(
+  { target, source, recipients }: Omit<PlannedChange, 'delivery'>,
+  context: PlanContext,
+): void {
+  const { addNote } = context;
+  const { readers, consumers, possibleConsumers = [] } = recipients;
+  noteSyncOutages(context, readers);
+  if (
+    [...consumers, ...possibleConsumers].some(
+      ({ workload }) => workload.isVaultServer && !workload.isUnaffected,
+    )
+  )
+    addNote?.('read-by-vault');
+  if (source.type !== 'kv' || source.isRestore) return;
+  const { path, tree, keys } = source;
+  const copies = findCopies(context, path, keys);
+  if (copies.length > 0) addNote?.('same-login', ...copies);
+  const unchanged = findUnchangedTlsKey({ target, path, tree, readers }, keys);
+  if (unchanged !== undefined) addNote?.('half-of-tls-pair', unchanged);
+}

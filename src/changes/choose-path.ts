@@ -1,0 +1,223 @@
+/** Chooses the path that a command changes when an ExternalSecret reads several. */
+
+import type { Call } from '../core/async/call.ts';
+import { say, suggest } from '../core/cards/message.ts';
+import { ChatelaineError, isKnownError } from '../core/errors.ts';
+import type { Actor, KeyName, VaultPath } from '../core/names/names.ts';
+import type { KeyTree, Vault } from '../core/ports/vault.ts';
+import { listKeys } from '../core/text.ts';
+import type { Permission, Permissions } from '../engine/permissions/permissions.ts';
+import { pathsOf, type Secret, type Secrets } from '../engine/permissions/visible-secrets.ts';
+import { readKeyTree } from '../keys/selection/nested.ts';
+import { adviceIfValue, mayBeValue } from '../keys/selection/select.ts';
+import { type KeysByPath, sourcesOf } from '../keys/selection/sources.ts';
+import { explainUnknownKeys } from '../keys/selection/unsupported-paths.ts';
+
+export interface PathContext {
+  readonly actor: Actor;
+  readonly secrets: Secrets;
+  readonly permissions: Permissions;
+  readonly vault: Pick<Vault, 'mount' | 'versionKeys'>;
+  readonly call: Call;
+}
+
+interface PathRequest {
+  readonly target: string;
+  readonly permission: Permission;
+  readonly keys: readonly KeyName[];
+  /**
+   * The path from `--path`. It selects among the paths that may supply the keys. It is refused if the ExternalSecret
+   * takes those keys from another path instead.
+   */
+  readonly path?: VaultPath | undefined;
+}
+
+/**
+ * Finds a secret, narrows it to the path that supplies the keys, and checks the permission for that path. Without keys
+ * or a chosen path, the secret keeps all its paths. Throws ambiguous-secret, no-such-property, bad-argument.
+ */
+export async function findSecretToChange(context: PathContext, request: PathRequest): Promise<Secret> {
+  const { secrets, permissions, actor, vault } = context;
+  const { target, permission, keys } = request;
+  const secret = secrets.identify(target, permission, keys);
+  const isOpen = secret.paths.length > 1;
+  const chosen = request.path ?? (isOpen ? secret.namedPath : undefined);
+  if (chosen !== undefined) {
+    permissions.require(actor, permission, { namespace: secret.target.namespace, path: chosen });
+    if (!secret.paths.includes(chosen)) throw wrongPath(secret, chosen, secret.paths, vault.mount);
+  }
+  const path =
+    isOpen && keys.length > 0 ? await locate(context, secret, { ...request, path: chosen }) : chosen;
+  return secrets.find(target, permission, keys, path);
+}
+
+/**
+ * Returns the path that supplies the requested keys. Returns undefined if no path has one of the names and the secret
+ * has database roles, because the name may then be a role.
+ */
+async function locate(
+  context: PathContext,
+  secret: Secret,
+  request: PathRequest,
+): Promise<VaultPath | undefined> {
+  const { keys, path: chosen } = request;
+  const { mount } = context.vault;
+  const keysByPath = await readKeys(context, pathsOf(secret.target));
+  const sources = keys.map((name) => sourcesOf(secret.target, name, keysByPath));
+  const missing = keys.filter((_, index) => sources[index]?.length === 0);
+  const isComplete = missing.length === 0;
+  if (chosen === undefined && !isComplete && hasRoles(secret)) return undefined;
+  // A key that no path has yet doesn't restrict the choice.
+  const choices = secret.paths.filter((path) =>
+    sources.every((each) => each.length === 0 || each.includes(path)),
+  );
+  if (isComplete && choices.some((path) => path === chosen)) return chosen;
+  assertRevealsNothing(context, secret, request, isComplete ? sources.flat() : secret.paths);
+  // Don't reject a missing key that the ExternalSecret's template uses, because it may be waiting for its first
+  // value.
+  const unknown = missing.filter((name) => secret.target.template?.takes.includes(name) !== true);
+  if (unknown.length > 0 && !isDecided(chosen, choices)) throw noSuchKey(context, secret, request, unknown);
+  if (choices.length === 0) throw differentPaths(secret, keys, sources, mount);
+  return pick(secret, chosen, { keys, choices, keysByPath }, mount);
+}
+
+function isDecided(chosen: VaultPath | undefined, choices: readonly VaultPath[]): boolean {
+  return choices.length === 1 || (choices.length > 1 && chosen !== undefined);
+}
+
+function pick(secret: Secret, chosen: VaultPath | undefined, open: OpenChoice, mount: string): VaultPath {
+  const { choices } = open;
+  const path = chosen ?? (choices.length === 1 ? choices[0] : undefined);
+  if (path === undefined) throw undecided(secret, open, mount);
+  if (!choices.includes(path)) throw wrongPath(secret, path, choices, mount);
+  return path;
+}
+
+function hasRoles({ staticRoles, dynamicRoles }: Secret): boolean {
+  return staticRoles.length + dynamicRoles.length > 0;
+}
+
+interface OpenChoice {
+  readonly keys: readonly KeyName[];
+  readonly choices: readonly VaultPath[];
+  readonly keysByPath: KeysByPath;
+}
+
+function undecided(
+  secret: Secret,
+  { keys, choices, keysByPath }: OpenChoice,
+  mount: string,
+): ChatelaineError {
+  const unreadable = listPaths(
+    choices.filter((path) => !keysByPath.has(path)),
+    mount,
+  );
+  const note = unreadable === '' ? '' : `, and Chatelaine can’t list the keys of ${unreadable}`;
+  return pathQuestion(
+    secret,
+    choices,
+    `the value of ${listKeys(keys)} could come from ${listPaths(choices, mount)}${note}`,
+  );
+}
+
+async function readKeys({ vault, call }: PathContext, paths: readonly VaultPath[]): Promise<KeysByPath> {
+  const keys = new Map<VaultPath, KeyTree>();
+  for (const path of paths) {
+    try {
+      keys.set(path, await readKeyTree(vault, path, call));
+    } catch (error) {
+      if (isKnownError(error, 'vault-missing')) keys.set(path, new Map());
+      else if (!isKnownError(error, 'vault-denied', 'vault-deleted')) throw error;
+    }
+  }
+  return keys;
+}
+
+/**
+ * Throws not-permitted if the answer depends on a path that the actor may not see. The error is the same whether that
+ * path has the key or no path has it. Threat: someone guesses the key names of another team's path.
+ */
+function assertRevealsNothing(
+  { permissions, actor }: PathContext,
+  { target }: Secret,
+  { permission }: PathRequest,
+  involved: readonly VaultPath[],
+): void {
+  const { namespace } = target;
+  const hidden = pathsOf(target).filter(
+    (path) =>
+      !permissions.allows(actor, 'read', { namespace, path }) &&
+      !permissions.allows(actor, permission, { namespace, path }),
+  );
+  if (!involved.some((path) => hidden.includes(path))) return;
+  for (const path of hidden) permissions.require(actor, permission, { namespace, path });
+}
+
+function listPaths(paths: readonly VaultPath[], mount: string): string {
+  return paths.map((path) => `${mount}/${path}`).join(' or ');
+}
+
+/** Asks the user to choose a path. */
+export function pathQuestion(secret: Secret, paths: readonly VaultPath[], problem: string): ChatelaineError {
+  return new ChatelaineError({
+    code: 'ambiguous-secret',
+    activity: `looking for ${secret.name}`,
+    problem,
+    state: 'Nothing was changed.',
+    next: `Choose one with ${paths.map((path) => `\`--path ${path}\``).join(' or ')}.`,
+    candidates: paths,
+    argument: 'path',
+  });
+}
+
+function wrongPath(
+  secret: Secret,
+  chosen: VaultPath,
+  paths: readonly VaultPath[],
+  mount: string,
+): ChatelaineError {
+  return new ChatelaineError({
+    code: 'bad-argument',
+    activity: `looking for ${secret.name}`,
+    problem: `${secret.name} gets this value from ${listPaths(paths, mount) || secret.where}, not from ${mount}/${chosen}`,
+    state: 'Nothing was changed.',
+    next: say`To see which paths it reads, run ${suggest('secret get', { target: secret.name })}`,
+  });
+}
+
+function differentPaths(
+  secret: Secret,
+  names: readonly KeyName[],
+  sources: readonly (readonly VaultPath[])[],
+  mount: string,
+): ChatelaineError {
+  const described = names.map(
+    (name, index) => `${name} (${listPaths(sources[index] ?? [], mount) || 'not found'})`,
+  );
+  return new ChatelaineError({
+    code: 'ambiguous-secret',
+    activity: `looking for ${secret.name}`,
+    problem: `these keys are in different paths: ${described.join(', ')}`,
+    state: 'Nothing was changed.',
+    next: 'Run the command once for each path.',
+  });
+}
+
+function noSuchKey(
+  { actor, vault }: PathContext,
+  secret: Secret,
+  { permission, keys }: PathRequest,
+  names: readonly KeyName[],
+): ChatelaineError {
+  const isHidden = mayBeValue(permission, keys, names);
+  return new ChatelaineError({
+    code: 'no-such-property',
+    activity: `looking for ${secret.name}`,
+    ...explainUnknownKeys(secret.target, vault.mount, names, {
+      problem: `this secret doesn’t read ${isHidden ? 'a key with that name' : listKeys(names)} from any of its paths (${secret.where})`,
+      next: say`${isHidden ? `${adviceIfValue(actor)} ` : ''}To list its keys, run ${suggest('secret get', { target: secret.name })}`,
+    }),
+    state: 'Nothing was changed.',
+    argument: 'properties',
+  });
+}

@@ -1,0 +1,24 @@
+/** Decides whether the failures of a delivery count against its value. Whatever undoes, advises an undo or records blame asks this. */
+
+import { isUnrelatedToValue } from '../../core/reasons/pods.ts';
+import type { WithLoginChecks } from './logins/state.ts';
+import { type DeliveryState, hasFailure, isBroken } from './state.ts';
+
+type WithConsumers = Pick<DeliveryState, 'consumers'> & WithLoginChecks;
+
+/** Whether a server refuses the value, or a workload fails that has met it. */
+export function isValueSuspect(state: WithConsumers): boolean {
+  return isBroken(withoutUnrelated(state));
+}
+
+/** Whether all that went wrong is that pods are held up by something other than the value. */
+export function isUndoFutile(
+  state: WithConsumers & Partial<Pick<DeliveryState, 'readers' | 'databaseUsers'>>,
+): boolean {
+  const rest = withoutUnrelated({ readers: [], databaseUsers: [], ...state });
+  return rest.consumers.length < state.consumers.length && !hasFailure(rest);
+}
+
+function withoutUnrelated<State extends WithConsumers>(state: State): State {
+  return { ...state, consumers: state.consumers.filter(({ reason }) => !isUnrelatedToValue(reason)) };
+}

@@ -1,0 +1,72 @@
+/** Finds the objects that hold a value and that the bot can neither update nor verify, such as copies of a Secret. */
+
+import { clusterKind, type UnverifiableHolder, type ValueLocations } from '../../core/ports/other-holders.ts';
+import type { Reason } from '../../core/reasons/reason.ts';
+import type { PlanContext } from './plan/context.ts';
+import { type OtherHolder, unverifiableHolder } from './state.ts';
+
+/** Limits the list, because it is saved in the operation's journal. */
+const maxHolders = 30;
+
+/**
+ * Searches for such objects, and changes nothing. If the bot can't read a place where they might be, that place gets
+ * an entry too. So an empty list means that there really are none.
+ */
+export async function findOtherHolders(
+  { cluster, workloads, call }: Pick<PlanContext, 'cluster' | 'workloads' | 'call'>,
+  locations: ValueLocations,
+): Promise<readonly OtherHolder[]> {
+  // After a longer outage, the caller's list of readers may be outdated, so recovering now wouldn't make up for it.
+  if (cluster.health().isInterrupted) await cluster.reconnect();
+  const {
+    problems: [problem],
+    cause,
+    unreachable = [],
+  } = cluster.health();
+  // `workloads.otherHolders` reports the clusters in `unreachable`, so only a problem without one is reported here.
+  if (problem !== undefined && unreachable.length === 0) {
+    const reason: Reason = { code: 'cache-outdated', problem: cause ?? problem };
+    return [unverifiableHolder({ kind: '', name: 'the cluster', reason })];
+  }
+  const found = await workloads.otherHolders(locations, call);
+  const mounts = limitHolders(found.filter(isMountOnly), { code: 'unwatched-mount' });
+  return uniqueHolders([
+    ...limitHolders(
+      found.filter((each) => !isMountOnly(each)),
+      { code: 'too-many-holders' },
+    ),
+    ...mounts.map((each) => ({ ...each, state: 'unaffected' as const })),
+  ]);
+}
+
+/**
+ * Whether the holder is a pod that the bot can't restart, but whose file the kubelet updates. It is stored as
+ * `unaffected`, because the previous release accepts no other state that allows success.
+ */
+export function isMountOnly({ reason }: Pick<OtherHolder, 'reason'>): boolean {
+  return reason?.code === 'unwatched-mount';
+}
+
+/** `reason` is for the entry that stands for those that are cut off. */
+function limitHolders(found: readonly UnverifiableHolder[], reason: Reason): readonly OtherHolder[] {
+  // Entries that stand for a whole unchecked cluster come first, so that `maxHolders` never cuts one off. If the list
+  // is too long, one object of each namespace follows, because grants and freezes apply to namespaces.
+  const groups = found.length > maxHolders ? [...Map.groupBy(found, (each) => each.namespace).values()] : [];
+  const firsts = groups.flatMap((group) => group.slice(0, 1));
+  const sorted = [...found.filter(({ kind }) => kind === clusterKind), ...firsts, ...found];
+  const holders = uniqueHolders(sorted.map(unverifiableHolder));
+  if (holders.length <= maxHolders) return holders;
+  const name = `${holders.length - maxHolders + 1} more objects`;
+  const rest = unverifiableHolder({ kind: '', name, reason });
+  return [...holders.slice(0, maxHolders - 1), rest];
+}
+
+/** Keeps the last entry for each object, but never replaces one that prevents success with one that doesn't. */
+export function uniqueHolders(holders: readonly OtherHolder[]): readonly OtherHolder[] {
+  const unique = new Map<string, OtherHolder>();
+  for (const each of holders) {
+    const key = `${each.kind}/${each.namespace}/${each.name}`;
+    if (each.state !== 'unaffected' || !unique.has(key)) unique.set(key, each);
+  }
+  return [...unique.values()];
+}

@@ -1,0 +1,201 @@
+/** Plans a delivery: decides what happens to each ExternalSecret, database user and workload. */
+
+import { isOutsideRequest } from '../../../core/names/locate.ts';
+import type { QualifiedNamespace } from '../../../core/names/names.ts';
+import type { PolicyStatus } from '../../../core/ports/admission.ts';
+import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
+import { type Reason, withClause } from '../../../core/reasons/reason.ts';
+import type { SkipCause } from '../../../core/reasons/skips.ts';
+import { findOtherHolders, isMountOnly, uniqueHolders } from '../other-holders.ts';
+import {
+  type DeliveryState,
+  formatWorkload,
+  type OtherHolder,
+  type ReaderProgress,
+  unverifiableHolder,
+} from '../state.ts';
+import { findUnusedSecrets } from '../unused-secrets.ts';
+import { fetchPolicyStatuses, policyProblem } from './admission-policy.ts';
+import type { PlanContext } from './context.ts';
+import { planDatabaseUsers } from './database-usage.ts';
+import { unloadedHolder } from './loading-clusters.ts';
+import type { Recipients } from './recipients.ts';
+import { maxRefreshDelayMs } from './refresh-delay.ts';
+import { confirmRegeneration, type RegenerationRequest } from './regeneration.ts';
+import { mayRestart, planConsumers, type RestartRules } from './restart-decision.ts';
+
+export interface DeliveryRules extends RestartRules {
+  /**
+   * Whether ExternalSecrets in this namespace may be synced. If not, they are listed as skipped. By default, all may
+   * be synced.
+   */
+  readonly maySync?: (namespace: QualifiedNamespace) => boolean;
+  /**
+   * Whether a database or an API checks the value. If so, all clusters get it at once, because the apps in a cluster
+   * that had to wait would be locked out.
+   */
+  readonly isPassword?: boolean;
+  /** Whether Vault or the worker changes the password in the database before the workloads restart. */
+  readonly locksOutOldPods?: boolean | undefined;
+  /** Whether the server has issued or accepted the value before the workloads restart. */
+  readonly isAccepted?: boolean;
+}
+
+export interface DeliveryRequest extends DeliveryRules, RegenerationRequest {}
+
+/** Returns the delivery fields of a new operation's state. Changes nothing. Throws would-regenerate. */
+export async function planDelivery(
+  context: PlanContext,
+  recipients: Recipients,
+  request: DeliveryRequest,
+): Promise<DeliveryState> {
+  const plan = await previewDelivery(context, recipients, request);
+  return { ...plan, readers: confirmRegeneration(context, plan.readers, request) };
+}
+
+/**
+ * Returns what a delivery would do, for inspection only. Never run this plan: unlike `planDelivery`, this function
+ * doesn't check that the user agreed to lose the values that a sync would regenerate.
+ */
+export async function previewDelivery(
+  context: PlanContext,
+  recipients: Recipients,
+  rules: DeliveryRules,
+): Promise<DeliveryState> {
+  const { mode, isOtherLogin, isPassword = false, locksOutOldPods, isAccepted, maySync = () => true } = rules;
+  const { permissions, actor } = context;
+  const { readers, databases, updateBlockerOf, doubtAbout, unloaded = [] } = recipients;
+  const { consumers, others } = settlePossibleConsumers(recipients, rules);
+  const [policyStatusOf, unverifiable, unused] = await Promise.all([
+    fetchPolicyStatuses(context, readers, consumers),
+    recipients.holders ?? findOtherHolders(context, recipients.locations),
+    findUnusedSecrets(context, readers, recipients.locations.secrets),
+  ]);
+  const reasonToSkip = (reader: SyncedSecret): Reason | undefined => {
+    if (!maySync(reader.namespace))
+      return skippedSync(reader, { code: 'not-permitted', namespace: reader.namespace });
+    const blocker = updateBlockerOf?.(reader);
+    if (blocker !== undefined) return { code: 'update-blocked', blocker };
+    return syncProblem(reader, policyStatusOf('ExternalSecret', reader.namespace));
+  };
+  const allOthers = uniqueHolders([
+    ...unused,
+    ...others,
+    ...(databases?.unchecked ?? []),
+    ...unloaded.map(unloadedHolder),
+    // These deliveries don't trust an app to reload a file.
+    ...unverifiable.map(
+      (each): OtherHolder =>
+        isMountOnly(each) && (mode === 'all' || isOtherLogin) ? { ...each, state: 'unverifiable' } : each,
+    ),
+  ]);
+  return {
+    readers: readers.map((reader) =>
+      recipients.hasRefreshed?.(reader) === true
+        ? { namespace: reader.namespace, name: reader.name, state: 'live' }
+        : holdBackUnnamed(context, planReader(reader, reasonToSkip(reader), doubtAbout?.(reader))),
+    ),
+    databaseUsers: databases === undefined ? [] : planDatabaseUsers(databases, mode === 'all'),
+    consumers: planConsumers(consumers, {
+      ...rules,
+      allowed: (namespace) => mayRestart(permissions, actor, namespace),
+      policyStatusOf,
+    }),
+    ...(allOthers.length > 0 && { others: [...allOthers] }),
+    ...planClusters(context, isPassword),
+    ...(locksOutOldPods && { locksOutOldPods }),
+    ...timeLimitsOf(context, isAccepted),
+  };
+}
+
+function timeLimitsOf(
+  { settings, actor }: PlanContext,
+  isAccepted: boolean | undefined,
+): Pick<DeliveryState, 'syncMs' | 'rolloutMs' | 'endsOutagesEarly' | 'settleMs' | 'watchMs'> {
+  return {
+    syncMs: settings.syncSeconds * 1000,
+    rolloutMs: settings.rolloutSeconds * 1000,
+    // A script's exit code mustn't depend on how quickly an app happened to start last time.
+    ...(settings.endsOutagesEarly && actor.surface === 'slack' && !isAccepted && { endsOutagesEarly: true }),
+    settleMs: settings.settleSeconds * 1000,
+    watchMs: settings.watchSeconds * 1000,
+  };
+}
+
+/**
+ * Returns the plan's fields for several clusters. If the configuration lists no clusters, it returns none, because
+ * earlier releases reject a journal that has these fields.
+ */
+function planClusters(
+  { cluster }: PlanContext,
+  isPassword: boolean,
+): Pick<DeliveryState, 'clusters' | 'ignoresRolloutOrder'> {
+  const { clusters } = cluster.health();
+  return clusters === undefined
+    ? {}
+    : { clusters: [...clusters], ...(isPassword && { ignoresRolloutOrder: true }) };
+}
+
+/**
+ * Decides what to do with workloads whose Secret keys may or may not change. They are restarted if the user passed
+ * `--restart`, or if the value is a database password, because being locked out is worse than a needless restart.
+ * Otherwise they are reported as unverifiable.
+ */
+function settlePossibleConsumers(
+  { consumers, possibleConsumers = [], others = [], databases }: Recipients,
+  { mode, waiting }: Pick<DeliveryRules, 'mode' | 'waiting'>,
+): { readonly consumers: Recipients['consumers']; readonly others: readonly OtherHolder[] } {
+  const isPassword =
+    databases !== undefined &&
+    [databases.users, databases.atStart.setByApps, databases.atStart.readByServers].some(
+      ({ length }) => length > 0,
+    );
+  if (mode === 'all' || isPassword) return { consumers: [...consumers, ...possibleConsumers], others };
+  const { unstarted = [], running = [] } = Object.groupBy(possibleConsumers, ({ workload }) =>
+    waiting?.has(formatWorkload(workload)) ? 'unstarted' : 'running',
+  );
+  const holders = running.map(({ workload: { kind, namespace, name }, reader }) =>
+    unverifiableHolder({
+      kind,
+      namespace,
+      name,
+      reason: { code: 'keys-may-change', secret: reader.targetSecret },
+    }),
+  );
+  return { consumers: [...consumers, ...unstarted], others: [...others, ...uniqueHolders(holders)] };
+}
+
+/**
+ * Plans the sync of one ExternalSecret. With a `problem`, it is skipped. With a `doubt`, it is synced, but is then
+ * reported as unverifiable, with the doubt as the reason.
+ */
+function planReader(
+  { namespace, name }: SyncedSecret,
+  problem: Reason | undefined,
+  doubt: Reason | undefined,
+): ReaderProgress {
+  return problem === undefined
+    ? { namespace, name, state: 'waiting', ...(doubt !== undefined && withClause(doubt)) }
+    : { namespace, name, state: 'skipped', ...withClause(problem) };
+}
+
+/** If the user named a cluster, the ExternalSecrets in the others are left for a later sync. */
+function holdBackUnnamed({ view }: PlanContext, reader: ReaderProgress): ReaderProgress {
+  const only = view.only;
+  if (reader.state === 'skipped' || !isOutsideRequest(view, reader)) return reader;
+  const reason: Reason = { code: 'sync-skipped', cause: { code: 'other-cluster-named', cluster: only } };
+  return { ...reader, state: 'skipped', ...withClause(reason), isHeldBack: true };
+}
+
+function syncProblem(reader: SyncedSecret, policyStatus: PolicyStatus): Reason | undefined {
+  const problem = policyProblem(policyStatus);
+  return (
+    reader.unsyncable ??
+    (problem === undefined ? undefined : skippedSync(reader, { code: 'policy-not-enforced', problem }))
+  );
+}
+
+function skippedSync(reader: SyncedSecret, cause: SkipCause): Reason {
+  const isRefreshed = reader.unsyncable === undefined && Number.isFinite(maxRefreshDelayMs(reader));
+  return { code: 'sync-skipped', cause, ...(isRefreshed && { refreshInterval: reader.refreshInterval }) };
+}

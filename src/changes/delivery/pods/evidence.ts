@@ -1,0 +1,79 @@
+/** Sorts a workload's pods into those from before its restart and those that have the new value. */
+
+import type { Pod } from '../../../core/ports/pods.ts';
+import { EarlierHealth, type PodProblem } from '../../../core/reasons/pods.ts';
+import { describeReason, type Reason } from '../../../core/reasons/reason.ts';
+import { countServing, findFailure, findPodProblem, type HealthRules } from '../../verdict/pod-health.ts';
+import { usualStartMs } from '../../verdict/pod-starts.ts';
+import { valueReadAt } from '../../verdict/pod-values.ts';
+import type { ConsumerProgress, NewPods, PodBaseline } from '../state.ts';
+
+/** Summarises a workload's pods before its Secret changes. */
+export function podBaselineOf(
+  pods: readonly Pod[],
+  rules: HealthRules & { readonly rolloutMs: number },
+): PodBaseline {
+  const starts = pods.flatMap(({ containers }) =>
+    containers.flatMap(({ runningSince }) => runningSince ?? []),
+  );
+  return {
+    health: healthOf(pods, rules),
+    revisions: [...new Set(pods.flatMap(({ revision }) => revision ?? []))],
+    lastStartAt: starts.reduce((latest, each) => Math.max(latest, each), 0),
+    startMs: usualStartMs(pods),
+  };
+}
+
+function healthOf(
+  pods: readonly Pod[],
+  rules: HealthRules & { readonly rolloutMs: number },
+): EarlierHealth | undefined {
+  if (findFailure(pods, rules) !== undefined) return 'failing';
+  if (countServing(pods, rules) === 0) return findPodProblem(pods, rules) && 'starting';
+  const hasRestarted = pods.some(({ containers }) => containers.some(({ restartCount }) => restartCount > 0));
+  return hasRestarted ? 'restarted' : 'healthy';
+}
+
+/**
+ * Whether the pod was created after the Secret changed. Kubernetes reports whole seconds, and a pod can be created in
+ * the second of the change, so its annotation or revision decides where it can.
+ */
+export function isNewPod(pod: Pod, { since, mark, createdFrom, oldRevisions }: NewPods): boolean {
+  if (mark !== undefined && pod.restartMark === mark) return true;
+  if (pod.revision !== undefined && oldRevisions?.includes(pod.revision) === false) return true;
+  return pod.createdAt > since || pod.createdAt >= (createdFrom ?? Number.POSITIVE_INFINITY);
+}
+
+/** Returns the pods in which a container still runs that started before the Secret changed. */
+export function podsWithOldValue(pods: readonly Pod[], newPods: NewPods): readonly Pod[] {
+  return pods.filter(
+    (pod) => !isNewPod(pod, newPods) && (valueReadAt(pod) ?? Number.POSITIVE_INFINITY) <= newPods.since,
+  );
+}
+
+/** Returns the reason that names the pods with the old value, or undefined if there are none. */
+export function oldPodReason(old: readonly Pod[]): Extract<Reason, { code: 'old-pod-running' }> | undefined {
+  const pod = old.find(({ phase }) => phase !== 'terminating') ?? old[0];
+  const isTerminating = pod?.phase === 'terminating';
+  return pod && { code: 'old-pod-running', pod: pod.name, oldPods: old.length, isTerminating };
+}
+
+export function failureReason({ before }: ConsumerProgress, problem: PodProblem, serving: number): Reason {
+  return { code: 'pod-failing', problem, serving, before: before?.health };
+}
+
+/** Returns the consumer in a new state. The reason is also stored in words, which the previous release shows. */
+export function withReason(
+  consumer: ConsumerProgress,
+  state: ConsumerProgress['state'],
+  reason: Reason,
+): ConsumerProgress {
+  // The previous release takes a finished rollout without `why` to have no pods.
+  const hasNoPods = reason.code === 'rolled-out' && reason.replicas === 0;
+  return { ...consumer, state, reason, why: hasNoPods ? undefined : describeReason(reason) };
+}
+
+/** Identifies a pod together with the current run of each container. */
+export function runOf({ name, createdAt, containers }: Pod): string {
+  return [name, createdAt, ...containers.map(({ restartCount }) => restartCount)].join('/');
+}

@@ -1,0 +1,114 @@
+/** Follows a workload whose pods can't start without a Secret. The kubelet starts them once it exists. */
+
+import type { Call } from '../../../core/async/call.ts';
+import { isRecoverable } from '../../../core/async/interruption.ts';
+import { poll } from '../../../core/async/poll.ts';
+import type { Pod } from '../../../core/ports/pods.ts';
+import { runsPods, type Workloads } from '../../../core/ports/workloads.ts';
+import { isFailure } from '../../../core/reasons/pods.ts';
+import type { Reason } from '../../../core/reasons/reason.ts';
+import { uniqueBy } from '../../../core/unique-by.ts';
+import type { StepContext } from '../../../engine/operation.ts';
+import type { Consumer } from '../../../engine/permissions/visible-secrets.ts';
+import { countServing, findPodProblem } from '../../verdict/pod-health.ts';
+import { runningSinceOf } from '../../verdict/pod-starts.ts';
+import { type ConsumerProgress, type DeliveryState, formatWorkload, settleMsOf } from '../state.ts';
+import { oldPodReason, runOf, withReason } from './evidence.ts';
+import { inspectPods } from './recheck.ts';
+
+/** Names the workloads that need no restart, because their newest pod hasn't started. */
+export async function findWaitingWorkloads(
+  { workloads, call }: { readonly workloads: Pick<Workloads, 'pods'>; readonly call: Call },
+  consumers: readonly Consumer[],
+): Promise<ReadonlySet<string>> {
+  const all = consumers
+    .map(({ workload }) => workload)
+    .filter(({ kind, replicas }) => runsPods(kind) && replicas > 0);
+  const found = await Promise.all(
+    uniqueBy(all, formatWorkload).map(async (workload) => {
+      const { kind, namespace, name, ready } = workload;
+      const isWaiting = await workloads
+        .pods({ kind, namespace, name }, call)
+        .then(hasUnstartedPod, (error: unknown) => {
+          if (!isRecoverable(error, call)) throw error;
+          return ready === 0;
+        });
+      return isWaiting ? [formatWorkload(workload)] : [];
+    }),
+  );
+  return new Set(found.flat());
+}
+
+function hasUnstartedPod(pods: readonly Pod[]): boolean {
+  const [newest] = currentPods(pods).toSorted((a, b) => b.createdAt - a.createdAt);
+  return (
+    newest?.containers.some(({ runningSince, lastExit }) => (runningSince ?? lastExit) === undefined) ?? true
+  );
+}
+
+function currentPods(pods: readonly Pod[]): readonly Pod[] {
+  return pods.filter(({ phase }) => phase === 'active' || phase === 'unschedulable');
+}
+
+const pollMs = 1_000;
+
+/** A new app often exits a few times while its database starts. */
+const toleratedRestarts = 3;
+
+/** Waits until the pods have run for the settle time, keep crashing, or have had the time for a rollout. */
+export async function awaitFirstStart(
+  context: StepContext<DeliveryState>,
+  consumer: ConsumerProgress,
+  show: (reason: Reason) => void,
+): Promise<ConsumerProgress> {
+  const { clock, state } = context;
+  const settleMs = settleMsOf(state);
+  const deadline = clock.monotonic() + state.rolloutMs + settleMs;
+  let running = { runs: '', since: 0 };
+  const judge = (pods: readonly Pod[]): Reason => {
+    const reason = findObstacle(consumer, pods, clock.now());
+    const runs = reason === undefined ? currentPods(pods).map(runOf).toSorted().join() : '';
+    if (runs !== running.runs) running = { runs, since: clock.monotonic() };
+    if (reason !== undefined) return reason;
+    return clock.monotonic() - running.since >= settleMs
+      ? { code: 'rolled-out', replicas: currentPods(pods).length }
+      : { code: 'settling', seconds: settleMs / 1_000, isProbed: false };
+  };
+  const reason = await poll(context, { intervalMs: pollMs }, async () => {
+    const found = await inspectPods(context, consumer, judge);
+    if (found.code === 'rolled-out' || clock.monotonic() >= deadline || keepsCrashing(found))
+      return asResult(found);
+    show(found);
+    return undefined;
+  });
+  if (reason.code !== 'rolled-out' && !isFailure(reason)) return withReason(consumer, 'late', reason);
+  // From here on, the watch counts every exit, in whichever pods exist now.
+  const now = clock.now();
+  const newPods = { since: now, createdFrom: 0, createdUntil: now, runningAt: now };
+  return withReason({ ...consumer, newPods }, isFailure(reason) ? 'failed' : 'ready', reason);
+}
+
+/** A pod that already ran before the write doesn't have the values. */
+function findObstacle(
+  { before, secrets }: ConsumerProgress,
+  pods: readonly Pod[],
+  now: number,
+): Reason | undefined {
+  const rules = { now, settleMs: 0, secrets };
+  const current = currentPods(pods);
+  const isOld = (pod: Pod): boolean =>
+    (runningSinceOf(pod) ?? Number.POSITIVE_INFINITY) <= (before?.lastStartAt ?? 0);
+  const problem = findPodProblem(current, rules)?.problem;
+  if (problem !== undefined) return { code: 'pod-starting', problem, serving: countServing(current, rules) };
+  return current.length === 0 ? { code: 'no-pods' } : oldPodReason(current.filter(isOld));
+}
+
+function keepsCrashing(reason: Reason): boolean {
+  return reason.code === 'pod-starting' && (reason.problem.restartCount ?? 0) >= toleratedRestarts;
+}
+
+function asResult(reason: Reason): Reason {
+  if (reason.code === 'settling') return { code: 'not-settled' };
+  if (reason.code !== 'pod-starting') return reason;
+  return { code: 'pod-failing', problem: reason.problem, serving: reason.serving, before: 'new' };
+}

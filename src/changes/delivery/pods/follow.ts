@@ -1,0 +1,413 @@
+/** Follows a workload's pods from its restart until they have the new value and work, or until they fail. */
+
+import type { Call } from '../../../core/async/call.ts';
+import { isRecoverable } from '../../../core/async/interruption.ts';
+import { finishedReason } from '../../../core/clock.ts';
+import type { Pod } from '../../../core/ports/pods.ts';
+import type { RolloutBaseline, RolloutOutcome } from '../../../core/ports/workloads.ts';
+import {
+  type CreationRefusal,
+  type FailureReason,
+  isFailure,
+  type PodProblem,
+} from '../../../core/reasons/pods.ts';
+import type { Reason } from '../../../core/reasons/reason.ts';
+import type { StepContext } from '../../../engine/operation.ts';
+import {
+  countServing,
+  findExcusedRestart,
+  findPodProblem,
+  type HealthRules,
+  isFailing,
+} from '../../verdict/pod-health.ts';
+import { refusedLogins } from '../logins/holders.ts';
+import {
+  type ConsumerProgress,
+  type DeliveryState,
+  isUnfinished,
+  type NewPods,
+  settleMsOf,
+} from '../state.ts';
+import type { WaitCancellation } from './cancellation.ts';
+import { failureReason, isNewPod, oldPodReason, podsWithOldValue, runOf } from './evidence.ts';
+import { findCreationRefusal, hasNoPods, notCreatedReason } from './not-created.ts';
+import type { Peers } from './peers.ts';
+import { StartProgress } from './start-progress.ts';
+
+/** How often the pods are listed. The bot has no permission to watch them. */
+const pollMs = 1_000;
+
+/** Most pods stop within a moment. So if there is no settle time to wait for, the first pauses are shorter. */
+const whileStopping = { pollMs: 100, pauses: 10 };
+
+/** Most apps that reject a value crash as they start, and are then down until the bot has noticed. */
+const whileStarting = { pollMs: 200, pauses: 50, maxWorkloads: 3 };
+
+const listTimeoutMs = 10_000;
+
+/** A workload that has had no pod at all for this long can't create one. */
+const withoutPodsMs = 30_000;
+
+/** The requester hears of an outage after this share of the time that a start may take. */
+const warnAfterShare = 0.5;
+
+export interface FollowedRestart {
+  readonly consumer: ConsumerProgress;
+  readonly ticket: RolloutBaseline;
+  readonly newPods: NewPods;
+  /** Reports what the workload is waiting for. */
+  readonly show: (reason: Reason) => void;
+  readonly peers: Peers;
+  readonly cancellation: Pick<WaitCancellation, 'isRequested'>;
+  /** Tells the requester that the workload needs attention now. Each kind of warning is only posted once. */
+  readonly warn: (reason: Reason) => Promise<void>;
+}
+
+/** How the wait ended. `outcome` is the controller's account, for when the pods give no reason. */
+export type PodResult =
+  | {
+      readonly state: 'ready' | 'failed' | 'late';
+      readonly reason: Reason;
+      readonly newPods?: NewPods;
+      readonly excusedRestart?: PodProblem | undefined;
+    }
+  | { readonly state: 'unfinished'; readonly outcome: Exclude<RolloutOutcome, { state: 'ready' }> };
+
+export class PodFollower {
+  readonly #context: StepContext<DeliveryState>;
+  readonly #restart: FollowedRestart;
+  readonly #start: StartProgress;
+  /** When each problem, and each run of a pod, was first seen. Durations never compare two machines' clocks. */
+  #firstSeen = new Map<string, number>();
+  #seenNow = new Map<string, number>();
+  #newPods: NewPods;
+  #pods: readonly Pod[] = [];
+  /** What the workload was waiting for at the last look. */
+  #waitingFor: Reason | undefined;
+  /** How long the latest problem of a pod has lasted. */
+  #problemMs = 0;
+  #shortPausesLeft = whileStopping.pauses;
+  #startPausesLeft: number;
+  #warning: Reason | undefined;
+  #hasWarned = false;
+
+  constructor(context: StepContext<DeliveryState>, restart: FollowedRestart) {
+    this.#context = context;
+    this.#restart = restart;
+    this.#newPods = restart.newPods;
+    const isFew = context.state.consumers.filter(isUnfinished).length <= whileStarting.maxWorkloads;
+    this.#startPausesLeft = isFew ? whileStarting.pauses : 0;
+    this.#start = new StartProgress(restart.consumer, restart.peers, (what) => this.#lastedMs(what));
+  }
+
+  /** Once a server has refused the value, settled pods can't verify it, and waiting would only delay the undo. */
+  get #settleMs(): number {
+    const { state } = this.#context;
+    return refusedLogins(state).length > 0 ? 0 : settleMsOf(state);
+  }
+
+  /** Resolves once the workload has crashed while it may be waiting for another one. */
+  get needsPeers(): Promise<void> {
+    return this.#start.firstCrash;
+  }
+
+  /** Waits for the controller to finish, but returns as soon as a new pod fails. The pods aren't verified yet. */
+  async untilRolledOut(call: Call): Promise<PodResult | Extract<RolloutOutcome, { state: 'ready' }>> {
+    const { workloads, clock } = this.#context;
+    const stop = new AbortController();
+    const signal = AbortSignal.any([call.signal, stop.signal]);
+    const rollout = workloads.awaitRollout(this.#restart.ticket, { ...call, signal });
+    rollout.catch(() => undefined);
+    try {
+      for (;;) {
+        const outcome = await Promise.race([
+          rollout,
+          clock.sleep(this.#nextRolloutPauseMs(), stop.signal).catch(() => undefined),
+        ]);
+        if (outcome?.state === 'ready') {
+          this.#start.reached('rolled-out', clock.now());
+          return outcome;
+        }
+        if (outcome?.state === 'gone') return { state: 'unfinished', outcome };
+        const reason = await this.#listAndCheck((pods) => this.#checkRollout(pods));
+        if (isFailure(reason)) return { state: 'failed', reason };
+        if (outcome !== undefined) return this.#giveUp(outcome);
+        if (await this.#showAndCheckCancellation(reason)) return cancelled;
+      }
+    } finally {
+      stop.abort(finishedReason);
+    }
+  }
+
+  /** Waits until the new pods have run for the settle time, and the old ones have gone. */
+  async untilVerified({
+    replicas,
+    restartAt,
+  }: Extract<RolloutOutcome, { state: 'ready' }>): Promise<PodResult> {
+    if (restartAt !== undefined) this.#newPods = { ...this.#newPods, createdFrom: restartAt };
+    const { clock, call } = this.#context;
+    const deadline = this.#context.within(this.#settleMs + this.#context.state.rolloutMs);
+    for (let wanted = replicas; ; ) {
+      const reason = await this.#listAndCheck((pods) => this.#checkResult(pods, wanted));
+      if (reason?.code === 'rolled-out') return this.#finish(reason);
+      if (isFinalFailure(reason)) return { state: 'failed', reason };
+      if (deadline.signal.aborted) return this.#giveUp(unsettled);
+      if (await this.#showAndCheckCancellation(reasonToShow(reason))) return cancelled;
+      if (reason === undefined) {
+        // The pods are being replaced, or the workload has been deleted or scaled down since its rollout.
+        const outcome = await this.untilRolledOut(deadline);
+        if (!('replicas' in outcome)) return outcome;
+        wanted = outcome.replicas;
+      }
+      await clock.sleep(this.#nextPauseMs(reason), call.signal);
+    }
+  }
+
+  #showAndCheckCancellation(reason: Reason | undefined): Promise<boolean> {
+    if (reason !== undefined) this.#restart.show(reason);
+    return this.#restart.cancellation.isRequested();
+  }
+
+  #nextRolloutPauseMs(): number {
+    this.#startPausesLeft -= 1;
+    return this.#startPausesLeft >= 0 ? whileStarting.pollMs : pollMs;
+  }
+
+  #nextPauseMs(reason: Reason | undefined): number {
+    if (this.#context.state.loginChecks?.some(({ state }) => state === 'working'))
+      return whileStarting.pollMs;
+    if (reason?.code !== 'old-pod-running' || !reason.isTerminating || this.#shortPausesLeft === 0)
+      return pollMs;
+    this.#shortPausesLeft -= 1;
+    return whileStopping.pollMs;
+  }
+
+  async #listAndCheck(findReason: (pods: readonly Pod[]) => Reason | undefined): Promise<Reason | undefined> {
+    const { workloads, call } = this.#context;
+    try {
+      this.#pods = await workloads.pods(this.#restart.ticket.workload, this.#context.within(listTimeoutMs));
+    } catch (error) {
+      call.signal.throwIfAborted();
+      if (!isRecoverable(error, call)) throw error;
+      this.#waitingFor = { code: 'pods-unreadable', error: error.problem };
+      return this.#waitingFor;
+    }
+    this.#waitingFor = findReason(this.#pods);
+    [this.#firstSeen, this.#seenNow] = [this.#seenNow, new Map()];
+    if (this.#warning !== undefined && !this.#hasWarned && !isFailure(this.#waitingFor)) {
+      this.#hasWarned = true;
+      await this.#restart.warn(this.#warning);
+    }
+    return this.#waitingFor;
+  }
+
+  /** Returns for how long something has been true at every look. */
+  #lastedMs(what: string): number {
+    const now = this.#context.clock.monotonic();
+    const first = this.#firstSeen.get(what) ?? now;
+    this.#seenNow.set(what, first);
+    return now - first;
+  }
+
+  #rules(): HealthRules {
+    const since = Math.floor(this.#newPods.since / 1_000) * 1_000;
+    const peersSwitchedAt = this.#start.peersSwitchedAt();
+    const { secrets } = this.#restart.consumer;
+    const { runningAt } = this.#newPods;
+    return {
+      now: this.#context.clock.now(),
+      settleMs: this.#settleMs,
+      since,
+      secrets,
+      peersSwitchedAt,
+      runningAt,
+    };
+  }
+
+  /** An old pod can't serve once the database has stopped accepting its password. */
+  #countServing(): number {
+    const { locksOutOldPods, databaseUsers } = this.#context.state;
+    const isLockedOut = locksOutOldPods === true || databaseUsers.some(({ state }) => state === 'set');
+    const pods = isLockedOut ? this.#pods.filter((pod) => isNewPod(pod, this.#newPods)) : this.#pods;
+    return countServing(pods, this.#rules());
+  }
+
+  /** Only the new pods count, because the restart may be the cure for old pods that crash. */
+  #checkRollout(pods: readonly Pod[]): Reason | undefined {
+    const problem = this.#checkHealth(pods.filter((pod) => isNewPod(pod, this.#newPods)));
+    if (problem !== undefined) return problem;
+    const refusal = findCreationRefusal(this.#context, this.#restart.consumer);
+    if (hasNoPods(pods) && this.#lastedMs('no pods') >= withoutPodsMs) return this.#notCreated(refusal);
+    return refusal === undefined ? this.#findBlockingPod(pods) : { code: 'pods-refused', refusal };
+  }
+
+  #notCreated(refusal: CreationRefusal | undefined): Reason {
+    const found = { serving: this.#countServing(), refusal };
+    return notCreatedReason(this.#context.state, this.#restart.consumer, found);
+  }
+
+  /** A crashing pod reads the Secret again at its next start, but one that runs without becoming ready never does. */
+  #findBlockingPod(pods: readonly Pod[]): Reason | undefined {
+    if (this.#restart.consumer.kind !== 'StatefulSet') return undefined;
+    const blocking = podsWithOldValue(pods, this.#newPods).find(
+      (pod) =>
+        pod.phase === 'active' &&
+        !pod.isReady &&
+        pod.containers.every(({ restartCount }) => restartCount === 0),
+    );
+    if (blocking === undefined) return undefined;
+    const reason: Reason = { code: 'update-blocked-by-pod', pod: blocking.name };
+    if (this.#lastedMs(`${blocking.name} blocks`) >= pollMs) this.#warning = reason;
+    return reason;
+  }
+
+  #checkHealth(pods: readonly Pod[]): Reason | undefined {
+    const rules = this.#rules();
+    const problem = findPodProblem(pods, rules)?.problem;
+    if (problem === undefined) return undefined;
+    const serving = this.#countServing();
+    this.#problemMs = this.#lastedMs(`${problem.pod} ${problem.cause}`);
+    const pod = pods.find(({ name }) => name === problem.pod);
+    const starting: Reason = { code: 'pod-starting', problem, serving };
+    const share = pod === undefined ? 0 : this.#start.observe(pod, problem, serving);
+    if (share >= warnAfterShare) this.#warning = starting;
+    const isDown = share >= 1 && endsOutagesEarly(this.#context.state);
+    return isDown || isFailing(problem, this.#problemMs, Number.POSITIVE_INFINITY)
+      ? failureReason(this.#restart.consumer, problem, serving)
+      : starting;
+  }
+
+  /** Judges the pods of a rollout that the controller reports as finished. Returns undefined if there are none. */
+  #checkResult(pods: readonly Pod[], replicas: number): Reason | undefined {
+    const old = oldPodReason(podsWithOldValue(pods, this.#newPods));
+    // The controller has replaced every pod that it is going to, so it must have got the earlier template back.
+    if (old?.isTerminating === false)
+      return this.#lastedMs('old pods') > 0
+        ? { code: 'restart-reverted', pod: old.pod, oldPods: old.oldPods }
+        : old;
+    return this.#checkNewPods(pods, replicas, old);
+  }
+
+  /** `old` is set if old pods are still terminating. */
+  #checkNewPods(
+    pods: readonly Pod[],
+    replicas: number,
+    old: ReturnType<typeof oldPodReason>,
+  ): Reason | undefined {
+    const problem = this.#checkHealth(pods);
+    const current = pods.filter(({ phase }) => phase === 'active' || phase === 'unschedulable');
+    const ready = current.filter((pod) => countServing([pod], this.#rules()) === 1);
+    const settled = ready.filter((pod) => this.#lastedMs(runOf(pod)) >= this.#settleMs);
+    // Pods that an autoscaler adds in the meantime don't have to be waited for, unless they fail.
+    const needed = Math.min(replicas, current.length);
+    if (isFailure(problem) || ready.length < needed) return problem;
+    if (replicas > 0 && needed === 0) return undefined;
+    this.#newPods = { runningAt: lastStartOf(ready), ...this.#newPods };
+    if (settled.length >= needed && old === undefined) return { code: 'rolled-out', replicas };
+    if (settled.length >= needed && this.#settleMs === 0) return old;
+    return { code: 'settling', seconds: this.#settleMs / 1_000, isProbed: false, terminating: old?.pod };
+  }
+
+  /**
+   * Ends a wait that ran out of time. A long rollout nearly always has one pod that is just starting. So if other new
+   * pods work, a pod counts as failing only if it has been stuck for much of that time.
+   */
+  #giveUp(outcome: Exclude<RolloutOutcome, { state: 'ready' }>): PodResult {
+    const { consumer } = this.#restart;
+    const waitingFor = this.#waitingFor;
+    if (outcome.state === 'gone') return { state: 'unfinished', outcome };
+    const isAdvancing =
+      outcome.state === 'late' && this.#pods.some((pod) => pod.isReady && isNewPod(pod, this.#newPods));
+    const isStuck = !isAdvancing || this.#problemMs >= this.#context.state.rolloutMs / 2;
+    if (waitingFor?.code === 'pod-starting' && isStuck)
+      return {
+        state: 'failed',
+        reason: failureReason(consumer, afterFullWait(waitingFor.problem), waitingFor.serving),
+      };
+    if (outcome === unsettled) return this.#giveUpSettling();
+    return this.#giveUpRollout(outcome, isAdvancing);
+  }
+
+  #giveUpRollout(
+    outcome: Extract<RolloutOutcome, { state: 'late' | 'failed' }>,
+    isAdvancing: boolean,
+  ): PodResult {
+    if (outcome.creationRefusal !== undefined) {
+      const reason = this.#notCreated(outcome.creationRefusal);
+      return { state: isFailure(reason) ? 'failed' : 'late', reason };
+    }
+    if (this.#waitingFor?.code === 'update-blocked-by-pod')
+      return { state: 'late', reason: this.#waitingFor };
+    if (
+      !isAdvancing ||
+      outcome.state !== 'late' ||
+      outcome.ready === 0 ||
+      outcome.progress.code === 'update-paused'
+    )
+      return { state: 'unfinished', outcome };
+    const { ready, wanted } = outcome;
+    return { state: 'late', reason: { code: 'still-rolling-out', ready, wanted } };
+  }
+
+  #giveUpSettling(): PodResult {
+    const reason =
+      this.#waitingFor?.code === 'pods-unreadable'
+        ? this.#waitingFor
+        : oldPodReason(podsWithOldValue(this.#pods, this.#newPods));
+    return reason === undefined ? { state: 'unfinished', outcome: unsettled } : { state: 'late', reason };
+  }
+
+  #finish(reason: Reason): PodResult {
+    const rules = this.#rules();
+    this.#start.reached('settled', rules.now);
+    const excusedRestart = findExcusedRestart(this.#pods, rules);
+    return { state: 'ready', reason, newPods: this.#verifiedPods(), excusedRestart };
+  }
+
+  #verifiedPods(): NewPods {
+    const ready = this.#pods.filter(({ isReady }) => isReady);
+    const createdUntil = ready.reduce((latest, { createdAt }) => Math.max(latest, createdAt), 0);
+    const { peersSwitchedAt, now } = this.#rules();
+    return {
+      ...this.#newPods,
+      createdUntil,
+      peersSwitchedAt: peersSwitchedAt && Math.min(peersSwitchedAt, now),
+    };
+  }
+}
+
+function lastStartOf(ready: readonly Pod[]): number {
+  return ready.reduce(
+    (latest, { readinessSince, sandboxChangedAt = 0 }) => Math.max(latest, readinessSince, sandboxChangedAt),
+    0,
+  );
+}
+
+function isFinalFailure(
+  reason: Reason | undefined,
+): reason is FailureReason | Extract<Reason, { code: 'restart-reverted' }> {
+  return isFailure(reason) || reason?.code === 'restart-reverted';
+}
+
+/** Once the time for a rollout is up, the other workloads have had their chance to get the value. */
+function afterFullWait({ excuse, ...problem }: PodProblem): PodProblem {
+  return excuse === undefined || excuse === 'peer' ? problem : { ...problem, excuse };
+}
+
+function reasonToShow(reason: Reason | undefined): Reason {
+  return reason ?? { code: 'no-pods' };
+}
+
+const cancelled: PodResult = { state: 'late', reason: { code: 'wait-cancelled' } };
+
+const unsettled: Extract<RolloutOutcome, { state: 'late' }> = {
+  state: 'late',
+  ready: 0,
+  wanted: 0,
+  progress: { code: 'not-settled' },
+};
+
+/** If a server has accepted the value, a slow start is too little evidence against it. */
+function endsOutagesEarly(state: DeliveryState): boolean {
+  return state.endsOutagesEarly === true && !state.loginChecks?.some(({ answer }) => answer === 'accepted');
+}

@@ -1,0 +1,88 @@
+/** Checks the pods of a finished delivery again. */
+
+import { isRecoverable } from '../../../core/async/interruption.ts';
+import { mapConcurrently } from '../../../core/async/map-concurrently.ts';
+import type { Pod } from '../../../core/ports/pods.ts';
+import { runsPods } from '../../../core/ports/workloads.ts';
+import { isFailure } from '../../../core/reasons/pods.ts';
+import type { Reason } from '../../../core/reasons/reason.ts';
+import type { StepContext } from '../../../engine/operation.ts';
+import { countServing, findFailure, findPodProblem } from '../../verdict/pod-health.ts';
+import { consumerState } from '../inventory.ts';
+import type { ConsumerProgress } from '../state.ts';
+import { workloadNameOf } from '../steps/prepare.ts';
+import { failureReason, oldPodReason, podsWithOldValue, withReason } from './evidence.ts';
+
+export type RecheckContext = Pick<StepContext<never>, 'workloads' | 'clock' | 'call' | 'within'>;
+
+type Rules = Parameters<typeof findFailure>[1];
+
+const listTimeoutMs = 10_000;
+
+const maxConcurrentLists = 8;
+
+/** How long a pod that has been ready may be unready before it counts as failing. */
+const unreadyMs = 30_000;
+
+/**
+ * Returns the consumers with fresh states, for a step that can't be taken back. A verified workload loses that state if
+ * its pods don't work or have the old value, or if they can't be listed.
+ */
+export function recheckPods(
+  context: RecheckContext,
+  consumers: readonly ConsumerProgress[],
+): Promise<readonly ConsumerProgress[]> {
+  return mapConcurrently(consumers, maxConcurrentLists, async (consumer) => {
+    if (!runsPods(consumer.kind) || consumerState(consumer) !== 'verified') return consumer;
+    const reason = await inspectPods(context, consumer, (pods) =>
+      doubtAbout(consumer, pods, recheckRules(context, consumer)),
+    );
+    if (reason === undefined) return consumer;
+    // Pods that can't be listed leave the workload unverified, but nothing has gone wrong that should stop other work.
+    if (reason.code === 'pods-unreadable') return withReason(consumer, 'skipped', reason);
+    return withReason(consumer, isFailure(reason) ? 'failed' : 'late', reason);
+  });
+}
+
+function doubtAbout(consumer: ConsumerProgress, pods: readonly Pod[], rules: Rules): Reason | undefined {
+  const verified = verifiedPods(consumer, pods);
+  const serving = countServing(pods, rules);
+  // A pod that an autoscaler has added since may take its time to start, but mustn't crash.
+  const failure =
+    findFailure(verified, rules) ?? findFailure(pods, { ...rules, rolloutMs: Number.POSITIVE_INFINITY });
+  if (failure !== undefined) return failureReason(consumer, failure, serving);
+  const problem = findPodProblem(serving === 0 ? pods : verified, rules)?.problem;
+  if (problem !== undefined) return { code: 'pod-starting', problem, serving };
+  if (serving === 0) return { code: 'no-pods' };
+  return consumer.newPods && oldPodReason(podsWithOldValue(pods, consumer.newPods));
+}
+
+/** Selects the pods that the delivery verified. An eviction has nothing to do with the value, so those are left out. */
+export function verifiedPods({ newPods }: ConsumerProgress, pods: readonly Pod[]): readonly Pod[] {
+  // The previous release doesn't record which pods it verified.
+  const { createdUntil = Number.POSITIVE_INFINITY, mark } = newPods ?? {};
+  return pods.filter(
+    ({ createdAt, phase, restartMark = mark }) =>
+      phase !== 'evicted' && createdAt <= createdUntil && (mark ?? restartMark) === restartMark,
+  );
+}
+
+export function recheckRules({ clock }: RecheckContext, { newPods, secrets }: ConsumerProgress): Rules {
+  const since = newPods?.recoveredAt ?? newPods?.since;
+  const { peersSwitchedAt, runningAt } = newPods ?? {};
+  return { now: clock.now(), settleMs: 0, rolloutMs: unreadyMs, since, secrets, peersSwitchedAt, runningAt };
+}
+
+export async function inspectPods<Result>(
+  context: RecheckContext,
+  consumer: ConsumerProgress,
+  findReason: (pods: readonly Pod[]) => Result,
+): Promise<Result | Extract<Reason, { code: 'pods-unreadable' }>> {
+  try {
+    return findReason(await context.workloads.pods(workloadNameOf(consumer), context.within(listTimeoutMs)));
+  } catch (error) {
+    context.call.signal.throwIfAborted();
+    if (!isRecoverable(error, context.call)) throw error;
+    return { code: 'pods-unreadable', error: error.problem };
+  }
+}

@@ -1,0 +1,148 @@
+/** Tells a value that Vault has lost from one that it never had. A Secret keeps a lost value until its next sync. */
+
+import type { Call } from '../../core/async/call.ts';
+import { isKnownError } from '../../core/errors.ts';
+import type { KeyName, VaultPath } from '../../core/names/names.ts';
+import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
+import type { SecretMetadata, Vault } from '../../core/ports/vault.ts';
+import { pathsOf } from '../../engine/permissions/visible-secrets.ts';
+import { includesKey } from '../../keys/selection/missing.ts';
+import { findLeaves, readKeyTree } from '../../keys/selection/nested.ts';
+import { dottedNames } from '../../keys/selection/versions.ts';
+
+/** What one ExternalSecret has synced from a path, and Vault no longer has. */
+export interface Loss {
+  readonly reader: SyncedSecret;
+  readonly path: VaultPath;
+  /** The keys that the ExternalSecret names. */
+  readonly keys: readonly KeyName[];
+  /** Whether it reads the whole path, and that is gone. Any write then replaces all of its values. */
+  readonly isWholePath: boolean;
+  /** False if the keys may be new, for example because the spec has changed since the last sync. */
+  readonly isCertain: boolean;
+}
+
+/** Judges by the ExternalSecret alone. `existing` is undefined if the path or its newest version is gone. */
+export function lossOf(
+  reader: SyncedSecret,
+  path: VaultPath,
+  existing: readonly KeyName[] | undefined,
+): Loss | undefined {
+  const { syncedResourceVersion, secretHolds, ready } = reader;
+  if (!syncedResourceVersion || secretHolds === 'nothing') return undefined;
+  const { named, inputs, isWholePath } = findLacking(reader, path, existing);
+  // While the sync works, a name that the template doesn't find may be optional.
+  const needed = isWholePath || ready.status !== 'True' ? [...named, ...inputs] : named;
+  const isNeeded = needed.length > 0 || isWholePath;
+  if (!isNeeded && inputs.length === 0) return undefined;
+  const keys = [...new Set(isNeeded ? needed : inputs)];
+  return { reader, path, keys, isWholePath, isCertain: isNeeded && secretHolds === undefined };
+}
+
+/** Like `lossOf`, but leaves out an uncertain loss in a readable path, because the key has most likely just been added. */
+export function likelyLossOf(
+  reader: SyncedSecret,
+  path: VaultPath,
+  existing: readonly KeyName[] | undefined,
+): Loss | undefined {
+  const loss = lossOf(reader, path, existing);
+  return existing === undefined || loss?.isCertain ? loss : undefined;
+}
+
+/** `named` are read by `data` entries, and `inputs` by the template. */
+function findLacking(
+  { reads: all, templateInputs = [] }: SyncedSecret,
+  path: VaultPath,
+  existing: readonly KeyName[] | undefined,
+): Readonly<Record<'named' | 'inputs', readonly KeyName[]>> & Pick<Loss, 'isWholePath'> {
+  const reads = all.filter((read) => read.path === path && read.version === undefined && read.how !== 'find');
+  const isOnlyExtract = all.every((read) => read.how !== 'extract' || reads.includes(read));
+  const lacking = (keys: readonly KeyName[]): KeyName[] =>
+    keys.filter((key) => !includesKey(existing ?? [], key));
+  return {
+    named: lacking(reads.flatMap(({ property }) => property ?? [])),
+    inputs: isOnlyExtract ? lacking(templateInputs) : [],
+    isWholePath: existing === undefined && reads.some(({ property }) => property === undefined),
+  };
+}
+
+/** Whether the path exists, and its newest version is neither deleted nor destroyed. */
+export function isReadable(
+  metadata: Pick<SecretMetadata, 'currentVersion' | 'versions'> | undefined,
+): boolean {
+  const newest = metadata?.versions.find(({ version }) => version === metadata.currentVersion);
+  return newest?.state === 'live';
+}
+
+interface PathLosses {
+  /** The certain ones come first. */
+  readonly losses: readonly Loss[];
+  /** Undefined if the path doesn't exist, or nothing is lost. */
+  readonly metadata: SecretMetadata | undefined;
+}
+
+interface VaultAccess {
+  readonly vault: Pick<Vault, 'metadata' | 'versionKeys'>;
+  readonly call: Call;
+}
+
+/** Like `lossOf`, but an uncertain loss in a readable path only counts if an earlier version has the key. Vault errors propagate. */
+export async function findLosses(
+  access: VaultAccess,
+  readers: readonly SyncedSecret[],
+  path: VaultPath,
+  existing: readonly KeyName[],
+): Promise<PathLosses> {
+  const lossesIf = (keys: readonly KeyName[] | undefined): Loss[] =>
+    readers.flatMap((reader) => lossOf(reader, path, keys) ?? []);
+  // A path may also have no keys because their names aren't supported, which only its metadata can show.
+  if (lossesIf(existing.length === 0 ? undefined : existing).length === 0)
+    return { losses: [], metadata: undefined };
+  const metadata = await unlessGone(access.vault.metadata(path, access.call));
+  const isGone = existing.length === 0 && !isReadable(metadata);
+  const all = lossesIf(isGone ? undefined : existing);
+  const certain = all.filter(({ isCertain }) => isCertain);
+  const uncertain = all.filter(({ isCertain }) => !isCertain);
+  if (isGone || uncertain.length === 0) return { losses: [...certain, ...uncertain], metadata };
+  const earlier = await readEarlierKeys(access, path, metadata);
+  const possible = uncertain
+    .map((loss) => ({ ...loss, keys: loss.keys.filter((key) => includesKey(earlier, key)) }))
+    .filter(({ keys }) => keys.length > 0);
+  return { losses: [...certain, ...possible], metadata };
+}
+
+/** Whether the Secret likely has the last copy of a value, from any path. Vault errors propagate. */
+export async function hasLostValue(
+  { vault, call }: { readonly vault: Pick<Vault, 'versionKeys'>; readonly call: Call },
+  reader: SyncedSecret,
+): Promise<boolean> {
+  for (const path of pathsOf(reader)) {
+    const tree = await unlessGone(readKeyTree(vault, path, call));
+    if (likelyLossOf(reader, path, tree && findLeaves(tree).names) !== undefined) return true;
+  }
+  return false;
+}
+
+/** Vault keeps ten versions by default. */
+export const maxVersionsRead = 10;
+
+async function readEarlierKeys(
+  { vault, call }: VaultAccess,
+  path: VaultPath,
+  metadata: SecretMetadata | undefined,
+): Promise<readonly KeyName[]> {
+  const versions = (metadata?.versions ?? [])
+    .filter(({ version, state }) => state === 'live' && version !== metadata?.currentVersion)
+    .slice(-maxVersionsRead);
+  const found = await Promise.all(
+    versions.map(({ version }) => unlessGone(vault.versionKeys(path, version, call))),
+  );
+  return found.flatMap((keys) => dottedNames(keys));
+}
+
+function unlessGone<T>(request: Promise<T>): Promise<T | undefined> {
+  return request.catch((error: unknown) => {
+    if (!isKnownError(error, 'vault-missing', 'vault-deleted')) throw error;
+    return undefined;
+  });
+}

@@ -1,0 +1,82 @@
+/** Says that a Secret has the last copy of a value, and how to get it back. */
+
+import type { Text } from '../../core/cards/card.ts';
+import type { Focus } from '../../core/names/locate.ts';
+import type { SecretSync } from '../../core/ports/secret-sync.ts';
+import { type SecretMetadata, undeleteCommand } from '../../core/ports/vault.ts';
+import { describeRequestNote } from '../../core/request-notes.ts';
+import { listKeys, plural } from '../../core/text.ts';
+import { copyBackCommand, copyFromVersionCommand } from './copy-back.ts';
+import { isReadable, type Loss, lossOf } from './find.ts';
+import type { RemovedKey } from './removed-keys.ts';
+
+/** `isHidden` is set if the reader of the message may not see the ExternalSecret. */
+export function describeLastCopy(
+  { reader, path, keys, isWholePath, isCertain }: Loss,
+  isHidden = false,
+): string {
+  const what = isWholePath ? `the values at ${path}` : listKeys(keys);
+  const secret = isHidden
+    ? 'a Secret in another namespace'
+    : `the Secret ${reader.namespace}/${reader.targetSecret}`;
+  return isCertain
+    ? `Vault has lost ${what}, and ${secret} has the last copy`
+    : `Vault may have lost ${what}, in which case ${secret} has the last copy`;
+}
+
+export function recoveryLines(
+  loss: Loss,
+  {
+    vault: { mount },
+    view,
+    secretSync,
+  }: {
+    readonly secretSync: Pick<SecretSync, 'readersOf'>;
+    readonly vault: { readonly mount: string };
+    readonly view: Focus;
+  },
+  metadata: SecretMetadata | undefined,
+): readonly Text[] {
+  const newest = metadata?.versions.find(({ version }) => version === metadata.currentVersion);
+  const undelete: readonly Text[] =
+    newest?.state === 'deleted'
+      ? [
+          [
+            `Version ${newest.version} was only deleted, so a Vault admin can restore it with `,
+            undeleteCommand(`${mount}/${loss.path}`, newest.version),
+          ],
+        ]
+      : [];
+  const isReadWhole = secretSync
+    .readersOf(loss.path)
+    .some((each) => lossOf(each, loss.path, undefined)?.isWholePath);
+  if (!isReadable(metadata) && isReadWhole && !(loss.isWholePath && loss.reader.isPlain))
+    return [
+      ...undelete,
+      'Copy every key of this path back into Vault by hand, in one write. An ExternalSecret reads the whole path, and would drop any key that you leave out.',
+    ];
+  const command = copyBackCommand(loss, { mount, view }, metadata);
+  const them = loss.isWholePath ? 'them' : plural(loss.keys.length, 'it', 'them');
+  return [
+    ...undelete,
+    command === undefined
+      ? `Copy ${them} back into Vault by hand. The ExternalSecret renames, combines or converts its values, so check its spec first.`
+      : [`To copy ${them} back without printing ${them}, run `, command],
+  ];
+}
+
+export function nameRemovedKey({ path, key, version }: RemovedKey, mount: string): string {
+  return `${key} (${version === undefined ? 'in no readable version' : `last in v${version}`} of ${mount}/${path})`;
+}
+
+export function removedKeyLines(removed: RemovedKey, mount: string, currentVersion: number): readonly Text[] {
+  const command = copyFromVersionCommand(removed, mount, currentVersion);
+  const source = removed.version === undefined ? 'a pod that is still running' : `v${removed.version}`;
+  return [
+    describeRequestNote('removed-key', [nameRemovedKey(removed, mount)]),
+    command === undefined
+      ? `Copy it back from ${source} by hand.`
+      : ['To copy it back without printing it, run ', command],
+    'If you meant to remove it, run a sync. That ends this warning.',
+  ];
+}

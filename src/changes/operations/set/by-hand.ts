@@ -1,0 +1,190 @@
+/** The operation that delivers a version that a person writes with the Vault CLI. */
+
+import { isDeepStrictEqual } from 'node:util';
+import { isRecoverable } from '../../../core/async/interruption.ts';
+import { poll } from '../../../core/async/poll.ts';
+import { retryWhileUnavailable } from '../../../core/async/retry.ts';
+import { say, suggest } from '../../../core/cards/message.ts';
+import { renderShellCommand } from '../../../core/cards/shell-command.ts';
+import { ChatelaineError } from '../../../core/errors.ts';
+import type { VaultPath } from '../../../core/names/names.ts';
+import { defineOperation, lockWithRetry, type StepContext } from '../../../engine/operation.ts';
+import { readVersionRecords } from '../../../keys/metadata/versions.ts';
+import { timeToVerifyMs } from '../../delivery/inventory.ts';
+import { recordDatabaseBaselines } from '../../delivery/steps/await-databases.ts';
+import { recordRolloutBaselines } from '../../delivery/steps/prepare.ts';
+import { withRestoredBaselines } from '../../pending-passwords.ts';
+import { commandByHand } from '../../write/command-by-hand.ts';
+import { compareRestored } from '../../write/compare-restored.ts';
+import { describeSubject, touchedByVersion, versionFacts } from '../../write/state.ts';
+import { isWriteFinished } from '../../write/write-step.ts';
+import { undoCard } from '../restore/by-hand-cards.ts';
+import { versionDelivery } from '../version/deliveries.ts';
+import { afterVersion, versionSteps } from '../version/steps.ts';
+import { setByHandCard } from './cards.ts';
+import { noteProvenKeys } from './issued-values.ts';
+import { checkSet } from './plan.ts';
+import { stepsOfSet } from './plan-steps.ts';
+import { SetByHandState } from './state.ts';
+
+/** Milliseconds between two reads of the path's metadata. */
+const pollMs = 5_000;
+
+/** How long to wait for another operation to release the path's lock. */
+const lockTimeoutMs = 15 * 60_000;
+
+/**
+ * Waits, without holding a lock, for someone to write a version with the Vault CLI. Then takes the lock, delivers the
+ * version and verifies it.
+ */
+export const setByHand = defineOperation({
+  kind: 'set-by-hand',
+  state: SetByHandState,
+  card: (state, status) =>
+    state.restores === undefined ? setByHandCard(state, status) : undoCard(state, state.restores, status),
+  facts: versionFacts,
+  check: checkSet,
+  deliveries: (state) => [versionDelivery(state, state.restores === undefined ? 'entered' : 'existing')],
+  planSteps: stepsOfSet,
+  touches: touchedByVersion,
+  timeToVerifyMs,
+  ...afterVersion,
+  steps: versionSteps<SetByHandState>({
+    name: 'wait',
+    action: 'set',
+    run: wait,
+    afterVerifying: noteProvenKeys,
+  }),
+});
+
+/**
+ * Waits for the person's version. Versions that the bot's other operations write meanwhile, such as a rotation of a
+ * sibling key, are ignored; those operations record their versions before they release the lock. The displayed
+ * command is then updated to the new version number, since its check-and-set would otherwise fail.
+ */
+async function wait(context: StepContext<SetByHandState>): Promise<void> {
+  if (isWriteFinished(context.state.write)) return;
+  for (;;) {
+    await retryWhileUnavailable(context.clock, context.call, () => context.lock([]));
+    const { before, path, lock: key, target, properties: keys } = context.state;
+    if (!(await awaitVersion(context))) throw nobodyWrote(context.state);
+    await lockWithRetry(context, { key, what: `delivering the new version of ${target}` }, lockTimeoutMs);
+    const metadata = await retryWhileUnavailable(context.clock, context.call, () =>
+      context.vault.metadata(path, context.call),
+    );
+    const version = metadata.currentVersion;
+    const recorded = new Set(readVersionRecords(metadata).map((record) => record.version));
+    const written = Array.from({ length: version - before }, (_, index) => before + 1 + index);
+    if (!written.every((each) => recorded.has(each))) return saveWrite(context, version);
+    if (context.state.restores !== undefined) throw changedMeanwhile(context.state, version);
+    const names = keys.map(({ name }) => name);
+    const command = commandByHand({ ...context.state, before: version }, names);
+    await context.save({ before: version, command: renderShellCommand(command) });
+  }
+}
+
+async function saveWrite(context: StepContext<SetByHandState>, version: number): Promise<void> {
+  const { restores, others = [] } = context.state;
+  const mismatch =
+    restores === undefined ? undefined : await compareRestored(context, { written: version, restores });
+  await context.save({
+    write: { state: 'unknown', version },
+    ...(mismatch && { others: [...others, mismatch] }),
+  });
+}
+
+/** Throws cancelled if someone pressed Cancel on an undo. If that can't be checked, the next poll tries again. */
+async function assertNotCancelled(context: StepContext<SetByHandState>): Promise<void> {
+  const { target, restores } = context.state;
+  if (restores === undefined) return;
+  const isCancelled = await context.isCancelled(target).catch((error: unknown) => {
+    if (!isRecoverable(error, context.call)) throw error;
+    return false;
+  });
+  if (!isCancelled) return;
+  throw new ChatelaineError({
+    code: 'cancelled',
+    activity: `undoing the change to ${target}`,
+    problem: 'the request was cancelled',
+    state: 'Nothing was changed.',
+    next: say`To start again, run ${suggest('secret undo', { target })}.`,
+  });
+}
+
+/**
+ * The error for an undo when a new version has appeared since the request. Restoring now would undo that version too.
+ */
+function changedMeanwhile({ mount, path, target }: SetByHandState, version: number): ChatelaineError {
+  return new ChatelaineError({
+    code: 'vault-conflict',
+    activity: `undoing the change to ${target}`,
+    problem: `another operation has since written v${version} of ${mount}/${path}, and an undo would also revert that change`,
+    state: 'Nothing was undone.',
+    next: say`Check what changed with ${suggest('secret history', { target })}, then run ${suggest('secret undo', { target })} again.`,
+  });
+}
+
+function nobodyWrote({ mount, path, before, target, ...state }: SetByHandState): ChatelaineError {
+  return new ChatelaineError({
+    code: 'deadline-passed',
+    activity: `waiting for a new version of ${mount}/${path}`,
+    problem: `nobody wrote ${describeSubject({ ...state, target })} in time`,
+    state: `${before === 0 ? '' : `At the last check, the newest version was v${before}. `}Nothing was changed.`,
+    next: say`When you are ready, run ${suggest(state.restores === undefined ? 'secret set' : 'secret undo', { target })} again.`,
+  });
+}
+
+/**
+ * Waits for a version newer than `before`, even while Vault is unavailable. Returns false once `until` has passed.
+ * Safe to repeat.
+ *
+ * External Secrets may sync the version, and Reloader may restart its workloads, before the bot notices it. The
+ * rollout baselines are therefore taken at the last poll that didn't find the version. The same applies to the Secret
+ * versions that database operators have seen.
+ */
+async function awaitVersion(context: StepContext<SetByHandState>): Promise<boolean> {
+  const { path, before, until } = context.state;
+  const timeLeftMs = (): number => Date.parse(until) - context.clock.now();
+  return poll(context, { intervalMs: () => Math.max(0, Math.min(pollMs, timeLeftMs())) }, async () => {
+    const baselines = {
+      consumers: await recordRolloutBaselines(context),
+      databaseUsers: await renewDatabaseBaselines(context).catch(keepUnlessAborted(context)),
+    };
+    const version = await currentVersion(context, path);
+    if (version !== undefined && version > before) return true;
+    await assertNotCancelled(context);
+    const { consumers, databaseUsers } = context.state;
+    if (version !== undefined && !isDeepStrictEqual(baselines, { consumers, databaseUsers }))
+      context.update(baselines);
+    return timeLeftMs() <= 0 ? false : undefined;
+  });
+}
+
+async function renewDatabaseBaselines(
+  context: StepContext<SetByHandState>,
+): Promise<SetByHandState['databaseUsers']> {
+  const { path, restores } = context.state;
+  const users = await recordDatabaseBaselines(context, 'all');
+  if (restores === undefined || users.length === 0) return users;
+  const metadata = await context.vault.metadata(path, context.within(10_000));
+  return withRestoredBaselines(context, users, { path, metadata, restores });
+}
+
+function keepUnlessAborted({ call, state }: StepContext<SetByHandState>) {
+  return (error: unknown): SetByHandState['databaseUsers'] => {
+    if (!isRecoverable(error, call)) throw error;
+    return state.databaseUsers;
+  };
+}
+
+async function currentVersion(
+  work: Pick<StepContext<never>, 'vault' | 'call' | 'within'>,
+  path: VaultPath,
+): Promise<number | undefined> {
+  try {
+    return (await work.vault.metadata(path, work.within(10_000))).currentVersion;
+  } catch (error) {
+    if (!isRecoverable(error, work.call)) throw error;
+    return undefined;
+  }
+}

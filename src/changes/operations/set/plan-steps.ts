@@ -1,0 +1,37 @@
+/** Lists the planned steps for a value that a person enters, or that is restored. */
+
+import { textWithCommands } from '../../../core/cards/card.ts';
+import { noteSteps, type PlanStep } from '../../../core/plan.ts';
+import type { PlanViewer } from '../../../engine/operation.ts';
+import { stepsWithCredentials } from '../../issuers/plan-steps.ts';
+import { effectLines } from '../restore/effects.ts';
+import { writeStep } from '../version/plan-steps.ts';
+import type { SetByHandState, SetState } from './state.ts';
+
+export function stepsOfSet(
+  state: SetState & Pick<SetByHandState, 'restores' | 'effects'>,
+  viewer: PlanViewer,
+): readonly PlanStep[] {
+  const { target, properties, restores, effects, warnings } = state;
+  const expiry = state.expiries?.[0];
+  const keys = properties.map(({ name }) => ({ name }));
+  const write = writeStep(state, viewer);
+  const lines =
+    restores === undefined || effects === undefined
+      ? []
+      : effectLines({ ...state, restores, effects }, { phase: 'working' });
+  return [
+    ...stepsWithCredentials(
+      state,
+      viewer,
+      restores === undefined
+        ? {
+            ...write,
+            keys: keys.map((key) => ({ ...key, kind: 'typed' })),
+            ...(expiry && { settings: { expires: expiry.date } }),
+          }
+        : { ...write, action: 'restore', restoredVersion: restores, keys },
+    ),
+    ...noteSteps(target, [...lines.map(textWithCommands), ...warnings]),
+  ];
+}

@@ -1,0 +1,47 @@
+/** The journal states of `/secret set`. */
+
+import { z } from 'zod';
+import { KeyName } from '../../../core/names/names.ts';
+import { ValueOrigin } from '../../../core/products/replacement.ts';
+import type { OperationType } from '../../../engine/operation.ts';
+import { KeyChoice } from '../../../keys/selection/nested.ts';
+import { versionFacts, versionFields } from '../../write/state.ts';
+import { RestoreEffects } from '../restore/effects.ts';
+
+/** The state of `set` when a person enters the values on the one-time page. It never contains a value. */
+export const SetState = z.strictObject({
+  ...versionFields,
+  properties: z.array(KeyChoice),
+  /** Warnings about these keys, for the card. */
+  warnings: z.array(z.string()),
+  /** Where the person gets the new value. */
+  origin: ValueOrigin.optional(),
+  /** The keys whose old values have to be revoked at their issuer, and those of them that have leaked. */
+  issued: z.array(KeyName).optional(),
+  leaked: z.array(KeyName).optional(),
+  /** Those of them whose new values are known to work. */
+  proven: z.array(KeyName).optional(),
+  expiries: z.array(z.strictObject({ key: KeyName, date: z.iso.date() })).optional(),
+  /** The keys whose old values had an expiry date, and whose new ones have none. */
+  undated: z.array(KeyName).optional(),
+});
+
+export type SetState = z.infer<typeof SetState>;
+
+export const setType: OperationType<typeof SetState> = { kind: 'set', state: SetState, facts: versionFacts };
+
+/** The state of `set` when a person writes the value with the Vault CLI. */
+export const SetByHandState = z.strictObject({
+  ...SetState.shape,
+  /** The command that the person has to type. */
+  command: z.string(),
+  /** When to stop waiting, in ISO 8601. */
+  until: z.iso.datetime(),
+  /** The lock key. The lock is only taken once a new version appears. */
+  lock: z.string(),
+  /** For an undo, the version that the command restores. */
+  restores: z.int().optional(),
+  effects: RestoreEffects.optional(),
+});
+
+export type SetByHandState = z.infer<typeof SetByHandState>;

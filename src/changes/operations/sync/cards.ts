@@ -1,0 +1,163 @@
+/** The cards of `/secret sync`. */
+
+import { botCommand } from '../../../core/cards/bot-command.ts';
+import { type Card, formatMarkup, sentence } from '../../../core/cards/card.ts';
+import { adviceLine } from '../../../core/cards/error-card.ts';
+import { formatObjectName } from '../../../core/names/names.ts';
+import { count, nameOrCount, plural } from '../../../core/text.ts';
+import type { OperationStatus } from '../../../engine/operation.ts';
+import { adviceLines, syncAction } from '../../delivery/cards/advice.ts';
+import { assumptionLines } from '../../delivery/cards/assumptions.ts';
+import {
+  type Conclusion,
+  type DeliveryWording,
+  deliveryCard,
+  type StopReason,
+} from '../../delivery/cards/delivery.ts';
+import { describeRestarts } from '../../delivery/cards/workloads.ts';
+import { otherHolder } from '../../delivery/inventory.ts';
+import { isUpToDate } from '../../delivery/state.ts';
+import { visibilityFor } from '../../delivery/visible-state.ts';
+import { isVisible, type Visibility } from '../../verdict/inventory.ts';
+import { reasonsOf } from '../../verdict/inventory-cards.ts';
+import { unhealthyWorkloads, unverifiedWorkloads } from './inventory.ts';
+import type { SyncState } from './state.ts';
+
+export function syncCard(fullState: SyncState, status: OperationStatus): Card {
+  const canSee = visibilityFor(fullState, status);
+  return deliveryCard(fullState, status, (state) => ({
+    working: { title: `Syncing ${state.target}` },
+    newValue: 'the current value',
+    noun: 'value',
+    failure: status.fault && stopped(state, status.fault),
+    incomplete: { explain: (reason) => reason },
+    unverified:
+      state.readers.length === 0
+        ? noExternalSecret(state)
+        : (describeUnhealthy(state, canSee) ??
+          unknownWorkloads(state, canSee) ??
+          keptVersions(state) ??
+          unsupportedPaths(state)),
+    omitsUpToDateWorkloads: true,
+    complete: () => ({
+      title: `${state.target} is up to date`,
+      lines: [`${describeSynced(state)}${describeRestarts(state) || describeNoRestart(state)}`],
+    }),
+  }));
+}
+
+function stopped(state: SyncState, fault: StopReason): Conclusion {
+  const { target } = state;
+  const isFrozen = fault.code === 'frozen';
+  const isPartly = state.readers.some(isUpToDate);
+  return {
+    state: isPartly ? 'warning' : 'failure',
+    title: `${target} was ${isPartly ? 'only partly' : 'not'} synced`,
+    lines: [
+      formatMarkup(`${sentence(fault.problem)} ${isFrozen ? '' : fault.state}`.trim()),
+      ...(isFrozen ? adviceLines(state, target, isFrozen) : [adviceLine(fault)]),
+    ],
+    actions: [syncAction(target, isFrozen)],
+  };
+}
+
+function describeSynced({ readers }: SyncState): string {
+  return `${nameOrCount(readers.map(formatObjectName), 'ExternalSecret')} ${plural(readers.length, 'has', 'have')} the current value from Vault.`;
+}
+
+function describeNoRestart(state: SyncState): string {
+  return assumptionLines(state).length > 0 ? '' : ' No workload needed a restart.';
+}
+
+function noExternalSecret({ target }: SyncState): DeliveryWording['unverified'] {
+  return {
+    holders: [{ type: 'other', name: target, state: 'unverifiable' }],
+    conclusion: { state: 'warning', title: `${target} has no ExternalSecret to sync` },
+  };
+}
+
+function keptVersions({ target, leakedVersions = [] }: SyncState): DeliveryWording['unverified'] {
+  const open = leakedVersions.filter(({ isRequested, deleted, kept }) => isRequested && (kept ?? !deleted));
+  if (open.length === 0) return undefined;
+  const command = botCommand('secret sync', { target, restart: true, deleteLeaked: true });
+  return {
+    holders: open.map(({ path }) => ({ type: 'other', name: path, state: 'unverifiable' })),
+    conclusion: {
+      state: 'warning',
+      title: `Synced ${target}, but a leaked version is still readable`,
+      ...(open.some(({ needsRestart }) => needsRestart) && {
+        actions: [{ label: 'Restart, then delete', command }],
+      }),
+    },
+  };
+}
+
+function unsupportedPaths(state: SyncState): DeliveryWording['unverified'] {
+  const { target, unsupported } = state;
+  if (unsupported === undefined) return undefined;
+  const holders = unsupported.map(otherHolder);
+  return {
+    holders,
+    conclusion: {
+      state: 'info',
+      title: `Synced ${target}, but couldn’t verify all of its keys`,
+      lines: [...reasonsOf(holders), ...(describeRestarts(state) ? [describeRestarts(state).trim()] : [])],
+      actions: [{ label: 'Restart', command: botCommand('secret sync', { target, restart: true }) }],
+    },
+  };
+}
+
+function describeUnhealthy(state: SyncState, canSee: Visibility): DeliveryWording['unverified'] {
+  const unhealthy = unhealthyWorkloads(state);
+  if (unhealthy.length === 0) return undefined;
+  const failing = unhealthy.filter((each) => each.state === 'failing');
+  const worst = failing.length > 0 ? failing : unhealthy;
+  const names = worst.every((each) => isVisible(each, canSee))
+    ? nameOrCount(
+        worst.map(({ name }) => name),
+        'workload',
+      )
+    : count(worst.length, 'workload');
+  const problem =
+    failing.length > 0
+      ? `${names} ${plural(failing.length, 'is', 'are')} failing`
+      : `couldn’t verify ${names}`;
+  const holders = unverifiedWorkloads(state);
+  return {
+    holders,
+    conclusion: {
+      state: failing.length > 0 ? 'failure' : 'warning',
+      title: `Synced ${state.target}, but ${problem}`,
+      lines: [describeSynced(state), ...reasonsOf(holders.filter((each) => isVisible(each, canSee)))],
+      actions: [{ label: 'History', command: botCommand('secret history', { target: state.target }) }],
+    },
+  };
+}
+
+/** The workloads for which the bot can't tell whether they have restarted since the value was written. */
+function unknownWorkloads(state: SyncState, canSee: Visibility): DeliveryWording['unverified'] {
+  const { target, unknown } = state;
+  if (unknown.length === 0) return undefined;
+  const holders = unverifiedWorkloads(state);
+  const areAllVisible = holders.every((each) => isVisible(each, canSee));
+  const names = areAllVisible ? nameOrCount(unknown, 'workload') : count(unknown.length, 'workload');
+  return {
+    holders,
+    conclusion: {
+      state: 'info',
+      title: `Synced ${target}, but ${names} may need a restart`,
+      lines: [
+        `${describeSynced(state)} Chatelaine can’t tell whether ${names} restarted after the value was written.`,
+      ],
+      actions: state.mayRestart
+        ? [
+            {
+              label: 'Restart',
+              command: botCommand('secret sync', { target, restart: true }),
+              style: 'primary',
+            },
+          ]
+        : [],
+    },
+  };
+}

@@ -1,0 +1,77 @@
+/** The journal state of a sync. */
+
+import { z } from 'zod';
+import {
+  KeyName,
+  QualifiedNamespace,
+  ResourceName,
+  RoleName,
+  VaultMount,
+  VaultPath,
+} from '../../../core/names/names.ts';
+import { workloadKinds } from '../../../core/ports/workloads.ts';
+import { StoredReason } from '../../../core/reasons/reason.ts';
+import { deliveryFields, OtherHolder } from '../../delivery/state.ts';
+
+export const SyncState = z.strictObject({
+  target: z.string(),
+  ...deliveryFields,
+  /** The versions to record as verified once every workload has them. */
+  versions: z.array(
+    z.strictObject({
+      path: VaultPath,
+      version: z.int(),
+      /** The keys whose last write hasn't reached all their holders. */
+      undelivered: z.array(KeyName).optional(),
+      /** The keys that were delivered while nothing used them. */
+      unused: z.array(KeyName).optional(),
+      confirms: z.array(KeyName).optional(),
+      /** The keys that a person entered, and that their issuer may have refused. */
+      entered: z.array(KeyName).optional(),
+    }),
+  ),
+  /** For a user pair, the login to record as verified at the same time. */
+  login: z
+    .strictObject({
+      path: VaultPath,
+      key: z.string(),
+      role: z.strictObject({ mount: VaultMount, name: RoleName }),
+      operation: z.string().optional(),
+    })
+    .optional(),
+  /** Workloads for which the bot can't tell which version they run. Read them with `unknownWorkloadsOf`. */
+  unknown: z.array(z.string()),
+  /** The workloads that need no restart. One that turns out not to work gets a reason. */
+  kept: z
+    .array(
+      z.strictObject({
+        kind: z.enum(workloadKinds),
+        namespace: QualifiedNamespace,
+        name: ResourceName,
+        reason: StoredReason,
+      }),
+    )
+    .optional(),
+  /** The paths that the bot can't name. They aren't in `others`, so that the versions of the other paths are recorded. */
+  unsupported: z.array(OtherHolder).optional(),
+  /** Whether the bot can restart some of the `unknown` workloads, and the actor has permission to restart those. */
+  mayRestart: z.boolean(),
+});
+
+export type SyncState = z.infer<typeof SyncState>;
+
+type UnknownWorkload = Pick<NonNullable<SyncState['kept']>[number], 'kind' | 'namespace' | 'name'>;
+
+/** Releases store each of these workloads as one string: `Deployment media/jellyfin`. */
+export function unknownWorkloadsOf({ unknown }: SyncState): readonly UnknownWorkload[] {
+  return unknown.map((stored) => {
+    const [kind, namespace, name] = stored.split(/[ /]/);
+    return { kind, namespace, name } as UnknownWorkload;
+  });
+}
+
+/**
+ * Ends the restart annotation of a workload that is restarted only because of an earlier stale read. It is always the
+ * same, so that further syncs don't restart the workload again.
+ */
+export const resyncedSuffix = '~resynced';

@@ -1,0 +1,201 @@
+/** The operation that finishes delivering the current values in Vault. */
+
+import { isRecoverable } from '../../../core/async/interruption.ts';
+import { waitUntil } from '../../../core/async/poll.ts';
+import { formatObjectName, type KeyName } from '../../../core/names/names.ts';
+import type { MetadataChange } from '../../../core/ports/vault.ts';
+import { isFailure } from '../../../core/reasons/pods.ts';
+import type { ResultEntry, ResultFacts } from '../../../core/result/schema.ts';
+import { defineOperation, type StepContext } from '../../../engine/operation.ts';
+import { confirmation, usage } from '../../../keys/state/record.ts';
+import { afterDelivery } from '../../delivery/after-delivery.ts';
+import { singleDelivery } from '../../delivery/deliveries.ts';
+import { deliveryFacts } from '../../delivery/facts.ts';
+import { isVerifiedEverywhere } from '../../delivery/inventory.ts';
+import { findHealthProblem, hasSettled, listPodsOf } from '../../delivery/observe-pods.ts';
+import { prepareClusters } from '../../delivery/pipeline.ts';
+import { inspectionContextOf } from '../../delivery/plan/context.ts';
+import { skipRestart } from '../../delivery/plan/restart-decision.ts';
+import {
+  formatWorkload,
+  isBroken,
+  isUnfinished,
+  mayHaveReadStandby,
+  touchedByDelivery,
+} from '../../delivery/state.ts';
+import { takeOverFromReloader } from '../../delivery/steps/prepare.ts';
+import { restartConsumers } from '../../delivery/steps/restart.ts';
+import { finishLeaks } from '../../leaks/finish.ts';
+import { findDeliveredKeys } from '../../write/delivered-keys.ts';
+import { recordVerifiedSwitch } from '../../write/record-user-pair.ts';
+import { clearStaleRead, recordStaleRead, recordVerifiedVersion } from '../../write/record-version.ts';
+import { findUnusedKeys } from '../../write/unused-keys.ts';
+import { testAtIssuer } from '../set/test-at-issuer.ts';
+import { restartAndTest, syncAndTest } from '../version/steps.ts';
+import { syncCard } from './cards.ts';
+import { unhealthyWorkloads, unverifiedWorkloads } from './inventory.ts';
+import { stepsOfSync } from './plan-steps.ts';
+import { resyncedSuffix, SyncState, unknownWorkloadsOf } from './state.ts';
+
+/**
+ * Forces a sync and finishes an incomplete rotation: restarts the workloads that still have an older version, then
+ * verifies the result. Safe to repeat.
+ */
+export const sync = defineOperation({
+  kind: 'sync',
+  state: SyncState,
+  card: syncCard,
+  facts: syncFacts,
+  check,
+  deliveries: (state) => [singleDelivery(state, 'existing')],
+  planSteps: stepsOfSync,
+  touches: (state) => [...touchedByDelivery(state), ...(state.leakedVersions ?? []).map(({ path }) => path)],
+  ...afterDelivery,
+  steps: [
+    { name: 'prepare', run: prepareClusters },
+    { name: 'sync', run: (context) => testEntered(context).then(() => syncAndTest(context)) },
+    { name: 'restart', run: (context) => restartAndTest(context, undefined, restartAfterReloader) },
+    {
+      name: 'prove',
+      run: async (context) =>
+        isVerifiedEverywhere(context.state) ? recordVerified(context) : recordKeys(context),
+    },
+  ],
+});
+
+async function testEntered(context: StepContext<SyncState>): Promise<void> {
+  for (const { path, version, entered = [] } of context.state.versions)
+    await testAtIssuer(context, { path, version, keys: entered });
+}
+
+function isAnyReloaded({ consumers }: SyncState): boolean {
+  return consumers.some((each) => each.by === 'reloader' && isUnfinished(each));
+}
+
+/** Reloader begins its restarts within this time. */
+const reloaderDelayMs = 5_000;
+
+async function restartAfterReloader(cluster: StepContext<SyncState>): Promise<void> {
+  for (const version of cluster.state.versions) await recordStaleRead(cluster, version);
+  skipRepeatedRestarts(cluster);
+  await waitForReloader(cluster);
+  await restartConsumers(cluster);
+}
+
+/** Another restart can't make up for a stale read while this sync may be stale too. */
+function skipRepeatedRestarts(cluster: StepContext<SyncState>): void {
+  const { readers, consumers } = cluster.state;
+  const mayBeStale = new Set(readers.filter(mayHaveReadStandby).map(formatObjectName));
+  if (mayBeStale.size === 0) return;
+  cluster.update({
+    consumers: consumers.map((each) =>
+      isUnfinished(each) &&
+      each.mark?.endsWith(resyncedSuffix) &&
+      each.readers.some((name) => mayBeStale.has(name))
+        ? skipRestart(each, { code: 'secret-not-synced' })
+        : each,
+    ),
+  });
+}
+
+async function waitForReloader(context: StepContext<SyncState>): Promise<void> {
+  if (!isAnyReloaded(context.state)) return;
+  await context.clock.sleep(reloaderDelayMs, context.call.signal);
+  await takeOverFromReloader(context);
+}
+
+const podPollMs = 2_000;
+
+/** Checks that the workloads that weren't restarted work. A value is recorded as verified only after they have settled. */
+async function checkKeptWorkloads(context: StepContext<SyncState>): Promise<void> {
+  const { clock, state } = context;
+  const { kept = [], versions, login, settleMs = 0, rolloutMs } = state;
+  const limits = { settleSeconds: settleMs / 1000, rolloutSeconds: rolloutMs / 1000 };
+  const mustSettle = versions.length > 0 || login !== undefined;
+  let checked = kept;
+  await waitUntil(context, { intervalMs: podPollMs, timeoutMs: mustSettle ? settleMs : 0 }, async () => {
+    const pods = await listPodsOf(context, kept);
+    checked = kept.map((each) => ({
+      ...each,
+      reason: findHealthProblem(pods.get(formatWorkload(each)) ?? [], clock, limits),
+    }));
+    if (checked.some(({ reason }) => isFailure(reason))) return true;
+    return [...pods.values()].every((each) => hasSettled(each, clock, limits));
+  });
+  if (checked.some(({ reason }, index) => (reason ?? kept[index]?.reason) !== undefined))
+    await context.save({ kept: checked });
+}
+
+async function recordVerified(context: StepContext<SyncState>): Promise<void> {
+  await checkKeptWorkloads(context);
+  const { versions, login, unknown } = context.state;
+  if (unhealthyWorkloads(context.state).length > 0) return;
+  if (unknown.length > 0) return recordKeys(context);
+  for (const { path, version, confirms, undelivered = [], unused = [] } of versions)
+    await recordVerifiedVersion(context, path, version, {
+      usage: await findUsage(context, { path, version }, [...new Set([...undelivered, ...unused])]),
+      more: confirms ? [confirmation(context, path, version, confirms)] : [],
+    });
+  if (login !== undefined)
+    await recordVerifiedSwitch(context, { ...login, operation: login.operation ?? context.id });
+  await finishLeaks(context);
+}
+
+/** Call it once the kept workloads are known to work. */
+async function findUsage(
+  context: StepContext<SyncState>,
+  { path, version }: Pick<SyncState['versions'][number], 'path' | 'version'>,
+  keys: readonly KeyName[],
+): Promise<MetadataChange | undefined> {
+  if (keys.length === 0) return undefined;
+  const { state } = context;
+  const running = (state.kept ?? []).map(formatWorkload);
+  const unused = await findUnusedKeys(inspectionContextOf(context, state), state, { path, keys, running });
+  return usage(version, keys, unused);
+}
+
+/** A holder that stays open only holds back its own keys. */
+async function recordKeys(context: StepContext<SyncState>): Promise<void> {
+  const { state } = context;
+  if (isBroken(state)) return;
+  for (const { path, version, undelivered = [], confirms = [] } of state.versions) {
+    await recordStaleRead(context, { path, version });
+    await clearStaleRead(context, { path, version });
+    const planning = inspectionContextOf(context, state);
+    const keys = await findDeliveredKeys(planning, state, { path, keys: undelivered }, state.unknown).catch(
+      (error: unknown) => {
+        if (!isRecoverable(error, context.call)) throw error;
+        return [] as readonly KeyName[];
+      },
+    );
+    if (keys.length === 0) continue;
+    await checkKeptWorkloads(context);
+    if (unhealthyWorkloads(context.state).length > 0) return;
+    const confirmed = confirms.filter((key) => keys.includes(key));
+    await recordVerifiedVersion(context, path, version, {
+      keys,
+      usage: await findUsage(context, { path, version }, keys),
+      more: [confirmation(context, path, version, confirmed)],
+    });
+  }
+}
+
+/** Checks the `sync` permission in every namespace that still has an ExternalSecret to sync. */
+function check({ state, permissions, actor }: StepContext<SyncState>): void {
+  for (const reader of state.readers.filter(isUnfinished)) {
+    permissions.require(actor, 'sync', { namespace: reader.namespace });
+  }
+}
+
+function syncFacts(state: SyncState): ResultFacts {
+  const facts = deliveryFacts(state);
+  const all = [...(state.kept ?? []), ...unknownWorkloadsOf(state)];
+  const byName = new Map(all.map((each) => [formatWorkload(each), each]));
+  const unknown = unverifiedWorkloads(state).flatMap((holder): readonly ResultEntry<'workloads'>[] => {
+    const workload = byName.get(holder.name);
+    return workload === undefined
+      ? []
+      : [{ kind: workload.kind, name: formatObjectName(workload), state: holder.state }];
+  });
+  return { ...facts, workloads: [...(facts.workloads ?? []), ...unknown] };
+}

@@ -1,0 +1,380 @@
+/** Plans the write of a new KV version, or refuses it. */
+
+import type { Call } from '../../../core/async/call.ts';
+import { isKnownError } from '../../../core/errors.ts';
+import { formatObjectName, type KeyName, type VaultPath } from '../../../core/names/names.ts';
+import { hasOnePassword } from '../../../core/ports/issuers.ts';
+import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
+import type { KeyTree } from '../../../core/ports/vault.ts';
+import type { Workload } from '../../../core/ports/workloads.ts';
+import type { Secret } from '../../../engine/permissions/visible-secrets.ts';
+import type { KeyAnswer } from '../../../keys/answer/answer.ts';
+import { passwordKeys } from '../../../keys/answer/password-usage.ts';
+import { noEntries, type StoredEntries } from '../../../keys/metadata/lists.ts';
+import { readLocations, secretKeysAmong } from '../../../keys/metadata/locations.ts';
+import { findPendingKeys } from '../../../keys/metadata/unverified-writes.ts';
+import { hasOutsideWrites } from '../../../keys/metadata/values/records.ts';
+import { readVerifiedVersion } from '../../../keys/metadata/versions.ts';
+import { assertNoRefusal } from '../../../keys/refusals/refusal-error.ts';
+import { existingKeys } from '../../../keys/selection/existing.ts';
+import { loginChecksAt } from '../../../keys/selection/login-checks.ts';
+import { findLeaves, findStructuredKeys, hasKey, readKeyTree } from '../../../keys/selection/nested.ts';
+import {
+  actionWording,
+  chooseKeys,
+  keysNamedByReaders,
+  keysUsedByTemplates,
+} from '../../../keys/selection/select.ts';
+import { linesAboutKeys } from '../../../keys/selection/unsupported-paths.ts';
+import { unconfirmedKeys } from '../../../keys/state/assess.ts';
+import { keyStatesOf, mayDifferFrom, setupOf } from '../../../keys/state/read.ts';
+import type { KvWrite, PathMetadata } from '../../checks/change.ts';
+import { findDroppedVersion } from '../../checks/dropped-versions.ts';
+import { assertReaderEditable } from '../../checks/edit-checks.ts';
+import { answersForWrite } from '../../checks/key-checks.ts';
+import { checkManager, checkPinsSurvive, checkSomeReaderUpdates } from '../../checks/path-checks.ts';
+import { planChange } from '../../checks/plan-change.ts';
+import { workloadsAmong } from '../../checks/substitution.ts';
+import { findOtherHolders } from '../../delivery/other-holders.ts';
+import { choicesOf, type DeliveryChoices, type RestartMode } from '../../delivery/plan/choices.ts';
+import { findUncheckedClusters } from '../../delivery/plan/cluster-databases.ts';
+import type { PlanContext } from '../../delivery/plan/context.ts';
+import { type DatabaseUsage, findDatabaseUsage } from '../../delivery/plan/database-usage.ts';
+import { findDeniedRestarts } from '../../delivery/plan/denied-restarts.ts';
+import type { RestartRules } from '../../delivery/plan/restart-decision.ts';
+import type { OtherHolder } from '../../delivery/state.ts';
+import { findAmbiguousPaths } from '../../holders/ambiguous-paths.ts';
+import { findFirstStartHolders } from '../../holders/first-start.ts';
+import { findReplacedHashes } from '../../holders/hashes.ts';
+import {
+  findPossibleCopies,
+  findWorkloadsWithoutId,
+  isConnectionStringFor,
+} from '../../issuers/dependents.ts';
+import { planLeakedVersions } from '../../leaks/finish.ts';
+import { withClientsHeld } from '../../login-checks/clients.ts';
+import { planLoginChecks } from '../../login-checks/plan.ts';
+import { withRestoredBaselines } from '../../pending-passwords.ts';
+import { recipientsOfKeys } from '../../recipients.ts';
+import type { VersionState } from '../../write/state.ts';
+
+export interface VersionContext extends PlanContext {
+  /** Throws if these keys don't exist in Vault yet, and creating them is still waiting for someone else's approval. */
+  assertApproved(path: VaultPath, names: readonly KeyName[], call: Call): Promise<void>;
+}
+
+export interface VersionRequest
+  extends DeliveryChoices,
+    Pick<KvWrite, 'action' | 'location' | 'hasFormat' | 'issuers' | 'attendance' | 'isLeak'> {
+  readonly secret: Secret;
+  readonly path: VaultPath;
+  /** The keys to write. If empty, the path must have exactly one key, and that key is written. */
+  readonly keys: readonly KeyName[];
+  /** Keys of a merged proposal. They may be written even if nothing in the cluster reads them yet. */
+  readonly approved?: readonly KeyName[];
+  readonly waiting?: RestartRules['waiting'];
+  readonly reason?: string | undefined;
+  /** The whole path goes back to an earlier version, so `keys` are its top-level keys, objects included. */
+  readonly isRestore?: true;
+  /** That version, if a person chose it. */
+  readonly restores?: number | undefined;
+  /** Whether to delete the leaked versions if this write finishes a leak. A batch has its own step for that. */
+  readonly finishesLeak?: boolean;
+}
+
+export interface VersionPlan {
+  readonly state: Omit<VersionState, 'properties' | 'issued' | 'expiries'>;
+  readonly keys: readonly KeyName[];
+  /** The keys that already exist in Vault. */
+  readonly existing: readonly KeyName[];
+  readonly tree: KeyTree;
+  readonly metadata: PathMetadata;
+  readonly databases: DatabaseUsage;
+  /** For a rotation, how each of `keys` gets its value. */
+  readonly answers: readonly KeyAnswer[];
+  /** The workloads that may get the new values. */
+  readonly workloads: readonly Workload[];
+}
+
+/**
+ * Finds everything that new values for one path will affect, or throws the reason for refusing. Changes nothing. A
+ * key that is missing from Vault is accepted if an ExternalSecret reads it.
+ */
+export async function planVersion(context: VersionContext, request: VersionRequest): Promise<VersionPlan> {
+  const { vault } = context;
+  const { secret, path, mode, action, location, hasFormat, attendance, isLeak, restores } = request;
+  const target = secret.name;
+  const activity = `${actionWording[action].activity} ${target}`;
+  const { metadata, tree, existing, keys, created, affected } = await planKeys(context, request, activity);
+  const recipients = await recipientsOfKeys(context, { path, keys: affected, tree }, request.isRestore);
+  const { issuers, waiting } = request;
+  const rules = {
+    ...choicesOf(request),
+    waiting,
+    isUndo: request.isRestore,
+    ...(issuers && { isOtherLogin: true }),
+  };
+  const unchecked = findUncheckedClusters(context, recipients);
+  const [databases, holders, deniedRestarts, mountLimit] = await Promise.all([
+    findDatabaseUsage(context, { readers: recipients.readers, path, keys }, context.call),
+    findOtherHolders(context, recipients.locations),
+    findDeniedRestarts(context, recipients, rules),
+    vault.mountMaxVersions(context.call),
+  ]);
+  const isRestore = request.isRestore === true;
+  const facts = { path, keys, existing, tree, metadata, databases, unchecked, issuers };
+  const unverifiable = isRestore
+    ? findUnverifiableAfterRestore(context, request, metadata)
+    : await findUnverifiableHolders(context, { target, action }, facts);
+  const destroysPrevious = keepsOneVersion(metadata, mountLimit);
+  const source = {
+    type: 'kv',
+    action,
+    isRestore,
+    location,
+    hasFormat,
+    attendance,
+    isLeak,
+    ...facts,
+  } as const;
+  const delivery = await planChange(context, {
+    target,
+    source,
+    recipients: { ...recipients, databases, holders: [...holders, ...unverifiable] },
+    deniedRestarts,
+    request: {
+      ...rules,
+      isPassword: isCheckedElsewhere(facts),
+      locksOutOldPods: issuers?.some(hasOnePassword),
+      isAccepted: issuers !== undefined && issuers.length > 0,
+      activity,
+    },
+  });
+  const state = {
+    target,
+    mount: vault.mount,
+    path,
+    reason: request.reason,
+    before: metadata.currentVersion,
+    write: { state: 'waiting' as const },
+    ...delivery,
+    ...(restores !== undefined && {
+      databaseUsers: withRestoredBaselines(context, delivery.databaseUsers, { path, metadata, restores }),
+    }),
+    ...planLoginChecks(context, { ...facts, action, isRestore, destroysPrevious }),
+    destroysPrevious: destroysPrevious || undefined,
+    ...(!isRestore && {
+      dropsWorking: await findDroppedVersion(context, { path, metadata, mountLimit, count: 1 }),
+      ...planForKeys(context, request, { metadata, keys, created }),
+    }),
+    ...restartFields(mode),
+    lastProvenVersion: readVerifiedVersion(metadata),
+    ...(hasNoEarlierWrite(metadata) && { hasNoEarlierWrite: true as const }),
+  };
+  const planned = isRestore ? state : await withClientsHeld(context, state, action === 'set');
+  const answers = answersForWrite(context, target, source);
+  const workloads = workloadsAmong(recipients);
+  return { state: planned, keys, existing, tree, metadata, databases, answers, workloads };
+}
+
+async function planKeys(
+  context: VersionContext,
+  request: VersionRequest,
+  activity: string,
+): Promise<
+  Omit<VersionPlan, 'state' | 'databases' | 'answers' | 'workloads'> &
+    Record<'created' | 'affected', KeyName[]>
+> {
+  const { vault, secretSync } = context;
+  const { secret, path, action, approved = [] } = request;
+  const target = secret.name;
+  const { metadata, tree } = await readPath(context, path, request.isRestore);
+  const existing = request.isRestore ? request.keys : findLeaves(tree).names;
+  const readers = secretSync.readersOf(path);
+  const assertPlain = (names: readonly KeyName[]): void => {
+    if (request.isRestore) return;
+    assertNoRefusal(findStructuredKeys({ target, path, tree, readers }, names, action).values(), activity);
+  };
+  assertPlain(request.keys);
+  const expected = [
+    ...approved,
+    ...keysNamedByReaders(readers, path, existing),
+    ...keysUsedByTemplates(readers, path).filter((name) => request.keys.includes(name)),
+  ].filter((name) => !existing.includes(name) && !hasKey(tree, name));
+  const where = `${vault.mount}/${path}`;
+  const keys = chooseKeys({
+    ...request,
+    existing: keysToChooseFrom(request, metadata, existing),
+    expected,
+    where,
+    mount: vault.mount,
+    actor: context.actor,
+  });
+  noteUnsupportedPaths(context, request);
+  // Check again: if the request named no key, `chooseKeys` has only just selected it.
+  assertPlain(keys);
+  const created = keys.filter((name) => !existing.includes(name));
+  if (created.length > 0) await context.assertApproved(path, created, context.call);
+  // A restore may bring back keys that the current version lacks.
+  const affected = [...keys, ...(request.isRestore ? expected : [])];
+  return { metadata, tree, existing, keys, created, affected };
+}
+
+/** The requester may have meant a key in such a path too. */
+function noteUnsupportedPaths({ addNote, vault }: VersionContext, { secret, keys }: VersionRequest): void {
+  const lines = linesAboutKeys(secret.target, vault.mount, keys);
+  if (lines.length > 0) addNote?.('unsupported-path', ...lines);
+}
+
+/** Not for a restore, which names every key, whether or not it changes. */
+function planForKeys(
+  context: PlanContext,
+  { path, finishesLeak }: VersionRequest,
+  { metadata, keys, created }: Pick<VersionPlan, 'metadata' | 'keys'> & { readonly created: KeyName[] },
+): Pick<VersionState, 'confirms' | 'created' | 'leakedVersions'> {
+  const states = keyStatesOf(setupOf(context, path), metadata);
+  const confirms = unconfirmedKeys(states).filter((key) => keys.includes(key));
+  return {
+    ...(confirms.length > 0 && { confirms }),
+    ...(loginChecksAt(context, path, created).length > 0 && { created }),
+    ...(finishesLeak === true && planLeakedVersions(context, [{ path, metadata, written: keys }])),
+  };
+}
+
+function restartFields(mode: RestartMode): Pick<VersionState, 'skipsRestart'> {
+  return mode === 'none' ? { skipsRestart: true } : {};
+}
+
+function hasNoEarlierWrite(metadata: PathMetadata): boolean {
+  const { currentVersion } = metadata;
+  return (
+    hasOutsideWrites(metadata, currentVersion - 1, currentVersion) && findPendingKeys(metadata).length === 0
+  );
+}
+
+/** Vault applies the larger of the path's and the mount's limits. */
+function keepsOneVersion(metadata: PathMetadata, mountLimit: number | undefined): boolean {
+  const { currentVersion, maxVersions, maxVersionsIs, ownMaxVersions = 0 } = metadata;
+  if (mountLimit === undefined) return maxVersionsIs === 'exact' && maxVersions === 1;
+  return currentVersion > 0 && Math.max(ownMaxVersions, mountLimit) === 1;
+}
+
+/** Unless the write is known to end the old credential, at an issuer or in a database, only connection strings count. */
+async function findDependents(
+  context: PlanContext,
+  target: string,
+  {
+    path,
+    keys,
+    existing,
+    metadata,
+    databases,
+    issuers = [],
+  }: Pick<KvWrite, 'path' | 'keys' | 'existing' | 'metadata' | 'databases' | 'issuers'>,
+): Promise<readonly OtherHolder[]> {
+  const isPassword =
+    issuers.some(hasOnePassword) || keys.some((key) => passwordKeys(databases).includes(key));
+  const unchanged = existing.filter((key) => !keys.includes(key));
+  if (!isPassword && issuers.length === 0) {
+    const strings = unchanged.filter((key) => keys.some((changed) => isConnectionStringFor(key, changed)));
+    return findPossibleCopies(context, { target, path, metadata, isPassword: true, unchanged: strings });
+  }
+  return [
+    ...findPossibleCopies(context, { target, path, metadata, isPassword, unchanged }),
+    ...(await findWorkloadsWithoutId(context, issuers)),
+  ];
+}
+
+/** A rotation that names no key is about the secrets in the path, not about its settings. */
+function keysToChooseFrom(
+  { action, keys }: VersionRequest,
+  metadata: StoredEntries,
+  existing: readonly KeyName[],
+): readonly KeyName[] {
+  const secrets = action === 'rotate' && keys.length === 0 ? secretKeysAmong(metadata, existing) : [];
+  return secrets.length === 0 ? existing : secrets;
+}
+
+/** Whether a database or an API has a copy of one of these values, and so accepts only one version of it. */
+function isCheckedElsewhere({
+  keys,
+  databases,
+  metadata,
+  issuers,
+}: Pick<KvWrite, 'keys' | 'databases' | 'metadata' | 'issuers'>): boolean {
+  if (issuers?.some(hasOnePassword)) return true;
+  const locations = readLocations(metadata, keys);
+  return keys.some((key) => passwordKeys(databases).includes(key) || locations.get(key) === 'shared');
+}
+
+async function readPath(
+  { vault, call }: PlanContext,
+  path: VaultPath,
+  isRestore = false,
+): Promise<{ readonly metadata: PathMetadata; readonly tree: KeyTree }> {
+  try {
+    // A restore doesn't build on the newest version, so that one may be deleted.
+    const readTree = isRestore ? existingKeys : readKeyTree;
+    const [metadata, tree] = await Promise.all([vault.metadata(path, call), readTree(vault, path, call)]);
+    return { metadata, tree };
+  } catch (error) {
+    if (!isKnownError(error, 'vault-missing')) throw error;
+    return { metadata: noMetadata, tree: new Map() };
+  }
+}
+
+const noMetadata: PathMetadata = {
+  currentVersion: 0,
+  ...noEntries,
+  versions: [],
+  maxVersions: 10,
+  maxVersionsIs: 'default',
+};
+
+/** Throws not-rotatable if a new key would be overwritten by another writer, or would never reach the Secret. */
+export async function assertCanAdd(
+  context: Pick<PlanContext, 'vault' | 'secretSync' | 'call' | 'permissions' | 'actor'>,
+  reader: SyncedSecret,
+  path: VaultPath,
+): Promise<void> {
+  const activity = `adding to ${formatObjectName(reader)}`;
+  const metadata = await context.vault.metadata(path, context.call).catch((error: unknown) => {
+    if (!isKnownError(error, 'vault-missing')) throw error;
+    return noMetadata;
+  });
+  const refusals = [
+    checkManager(`${context.vault.mount}/${path}`, metadata),
+    checkPinsSurvive(context, path, metadata),
+    checkSomeReaderUpdates(context, [reader], ({ updateBlocker }) => updateBlocker),
+  ];
+  assertNoRefusal(refusals, activity);
+  assertReaderEditable(reader, activity);
+}
+
+/** Finds what may keep the old value, or be unable to use the new one, whatever the pods show. */
+async function findUnverifiableHolders(
+  context: VersionContext,
+  { target, action }: { readonly target: string; readonly action: VersionRequest['action'] },
+  facts: Parameters<typeof findDependents>[2] & { readonly existing: readonly KeyName[] },
+): Promise<readonly OtherHolder[]> {
+  const { path, keys, existing, metadata } = facts;
+  const replaced = { target, path, keys: keys.filter((key) => existing.includes(key)), metadata };
+  return [
+    ...(await findDependents(context, target, facts)),
+    ...findAmbiguousPaths(context, facts),
+    ...findFirstStartHolders(context, replaced),
+    ...(action === 'rotate' ? findReplacedHashes(context, replaced) : []),
+  ];
+}
+
+function findUnverifiableAfterRestore(
+  context: VersionContext,
+  { secret, path, keys, restores }: VersionRequest,
+  metadata: PathMetadata,
+): readonly OtherHolder[] {
+  const setup = setupOf(context, path);
+  const changed = keys.filter(
+    (key) => restores !== undefined && mayDifferFrom(setup, metadata, key, restores),
+  );
+  return findFirstStartHolders(context, { target: secret.name, path, keys: changed, metadata });
+}

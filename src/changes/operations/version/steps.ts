@@ -1,0 +1,159 @@
+/** The steps of a KV rotation, in order. Every other operation that writes a KV version has the same ones. */
+
+import { settleAll } from '../../../core/async/promises.ts';
+import type { VaultWrite } from '../../../core/ports/secret-sync.ts';
+import type { MetadataPatch, SecretValues } from '../../../core/ports/vault.ts';
+import type { OperationStep, StepContext, WatchContext } from '../../../engine/operation.ts';
+import type { VersionChange } from '../../../keys/metadata/changes.ts';
+import type { StoredEntries } from '../../../keys/metadata/lists.ts';
+import { afterDelivery } from '../../delivery/after-delivery.ts';
+import { deliveryInventory, isVerifiedEverywhere } from '../../delivery/inventory.ts';
+import { restartClusters, syncFirstCluster } from '../../delivery/pipeline.ts';
+import { waitForPlannedClusters } from '../../delivery/plan/loading-clusters.ts';
+import { type DeliveryState, isBroken, isFailingConsumer } from '../../delivery/state.ts';
+import { prepareDelivery } from '../../delivery/steps/prepare.ts';
+import { restartConsumers } from '../../delivery/steps/restart.ts';
+import { finishLeaks } from '../../leaks/finish.ts';
+import {
+  testBeforeRestarts,
+  testBeforeSync,
+  testDuringRestarts,
+  testOldValue,
+} from '../../login-checks/steps.ts';
+import { isSuccess } from '../../verdict/verdict.ts';
+import { recordVerified, recordVersion } from '../../write/record.ts';
+import { recordStaleRead, retractVerifiedVersion } from '../../write/record-version.ts';
+import type { VersionState } from '../../write/state.ts';
+import { writeValues } from '../../write/write-step.ts';
+
+/**
+ * `write` produces the version. `moreMetadata` is stored together with the version's author. engine/run.ts checks the
+ * permission before the first step, and the freezes before each. Journals store a step's index, so the order is fixed.
+ */
+export function versionSteps<State extends VersionState>(
+  {
+    action,
+    afterVerifying,
+    ...write
+  }: OperationStep<State> &
+    Pick<VersionChange, 'action'> & { readonly afterVerifying?: OperationStep<State>['run'] },
+  moreMetadata?: (state: Readonly<State>, metadata: StoredEntries) => MetadataPatch,
+) {
+  const record = (context: StepContext<State>): Promise<void> =>
+    recordVersion(context, action, (metadata) => moreMetadata?.(context.state, metadata) ?? {});
+  return [
+    { name: 'prepare', run: prepare },
+    { name: write.name, run: (context) => write.run(context).then(() => aimLoginChecks(context)) },
+    // The author is recorded meanwhile, so that it doesn't delay the new value.
+    { name: 'sync', run: (context) => settleAll([record(context), syncAndTest(context, writeOf(context))]) },
+    { name: 'restart', run: (context) => restartAndTest(context, writeOf(context), restartUnlessUndone) },
+    // Releases froze the name of this step as `prove`.
+    { name: 'prove', run: (context) => verifyVersion(context).then(() => afterVerifying?.(context)) },
+    // Last comes the undo, even after an error: engine/run.ts calls `startAfter` in rollback/trigger.ts, which
+    // hands over to a rollback if the value broke an app or was refused. Otherwise, verdict/verdict.ts colours the card.
+  ] as const satisfies readonly OperationStep<State>[];
+}
+
+async function prepare(context: StepContext<VersionState>): Promise<void> {
+  const isUnwritten = context.state.write.state === 'waiting';
+  await waitForPlannedClusters(context, isUnwritten);
+  if (isUnwritten) await testOldValue(context);
+  // Reloader, Flux and database operators react as soon as a Secret changes, so their state is recorded first.
+  await prepareDelivery(context, isUnwritten || context.takenOver === 0);
+}
+
+/** Writes the version that the operation's state describes; see `writeValues`. */
+export function writeVersion(
+  context: StepContext<VersionState>,
+  values: SecretValues | undefined,
+): Promise<void> {
+  const { target, path, before, properties: keys } = context.state;
+  return writeValues(context, values, { target, path, expected: before, keys });
+}
+
+/** Each login check runs as soon as its server should have the value: before the sync, after it, or after a restart. */
+export async function syncAndTest(context: StepContext<DeliveryState>, written?: VaultWrite): Promise<void> {
+  await testBeforeSync(context);
+  await syncFirstCluster(context, written);
+  await testBeforeRestarts(context);
+}
+
+export function restartAndTest<State extends DeliveryState>(
+  context: StepContext<State>,
+  written: VaultWrite | undefined,
+  restart?: OperationStep<State>['run'],
+): Promise<void> {
+  const restarts = restartClusters(context, written, restart);
+  return settleAll([restarts, testDuringRestarts(context, restarts)]);
+}
+
+/** `secret undo` can cancel the wait for the pods (engine/cancellation.ts). */
+export async function restartUnlessUndone(cluster: StepContext<VersionState>): Promise<void> {
+  const { mount, path, write } = cluster.state;
+  await recordStaleRead(cluster, { path, version: write.version });
+  return restartConsumers(cluster, waitSubject({ mount, path, version: write.version }));
+}
+
+export async function verifyVersion(context: StepContext<VersionState>): Promise<void> {
+  const { state } = context;
+  // The attempt before the restarts may have failed.
+  await recordStaleRead(context, { path: state.path, version: state.write.version });
+  if (isVerifiedEverywhere(state)) await recordVerified(context).then(() => finishLeaks(context));
+  else if (isBroken(state))
+    await retractVerifiedVersion(context, { path: state.path, version: state.write.version }, state);
+  else if (leavesNothingToDeliver(state)) await recordVerified(context);
+  // With several keys, some may have reached all of their holders although others haven't.
+  else if (state.properties.length > 1) await recordVerified(context, false);
+}
+
+/** Whether nothing reads the written keys, and the other keys can't be waiting for an earlier write. */
+function leavesNothingToDeliver(state: VersionState): boolean {
+  const { readers, before, lastProvenVersion } = state;
+  return (
+    readers.length === 0 &&
+    (before === 1 || before === lastProvenVersion) &&
+    isSuccess(deliveryInventory(state))
+  );
+}
+
+export function writeOf({ state: { path, properties } }: StepContext<VersionState>): VaultWrite {
+  return { path, keys: properties.map(({ name }) => name) };
+}
+
+/** A person who writes by hand may get a later version than was planned. */
+function aimLoginChecks(context: StepContext<VersionState>): void {
+  const {
+    loginChecks,
+    write: { version },
+  } = context.state;
+  if (version !== undefined && loginChecks?.some((each) => each.version !== version))
+    context.update({ loginChecks: loginChecks.map((each) => ({ ...each, version })) });
+}
+
+/** Names the wait for one version's pods. The version keeps a request to end it from reaching a later rollback. */
+export function waitSubject(
+  written: Pick<VersionState, 'mount' | 'path'> & { readonly version: number | undefined },
+): string {
+  return `wait for ${written.mount}/${written.path} v${written.version}`;
+}
+
+const watch = {
+  durationMs: (state: VersionState): number => afterDelivery.watch.durationMs(state),
+  async findChange(
+    context: WatchContext<VersionState>,
+    timeoutMs: number,
+  ): Promise<Partial<DeliveryState> | undefined> {
+    const change = await afterDelivery.watch.findChange(context, timeoutMs);
+    const { path, write } = context.state;
+    if (change?.consumers?.some(isFailingConsumer))
+      await retractVerifiedVersion(
+        context,
+        { path, version: write.version },
+        { consumers: change.consumers },
+      );
+    return change;
+  },
+};
+
+/** Like `afterDelivery`, but a version whose app fails afterwards also stops counting as verified. */
+export const afterVersion = { ...afterDelivery, watch };

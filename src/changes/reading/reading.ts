@@ -1,0 +1,88 @@
+/** Works out when each workload reads a path's values, from its program, the login checks, a person's answer and open leaks. */
+
+import { isKnownError } from '../../core/errors.ts';
+import type { VaultPath } from '../../core/names/names.ts';
+import type { SecretMetadata } from '../../core/ports/vault.ts';
+import { type ReadingTime, runsPods, type Workload } from '../../core/ports/workloads.ts';
+import type { Consumer } from '../../engine/permissions/visible-secrets.ts';
+import { readMountAnswer } from '../../keys/metadata/mount-answers.ts';
+import { replacesLeakInPods } from '../../keys/state/leaks-in-use.ts';
+import { setupOf } from '../../keys/state/read.ts';
+import { formatWorkload } from '../delivery/state.ts';
+import { type ChangedValues, findServers, type ReadingContext } from './servers.ts';
+
+export function mountsValue({ kind, uses, isUnaffected }: Workload): boolean {
+  return uses.includes('volume') && runsPods(kind) && isUnaffected !== true;
+}
+
+/**
+ * Whether a person's answer decides if the workload needs a restart. It does even if the table of products says that
+ * the program rereads. Reloader restarts its workloads anyway.
+ */
+export function followsAnswer(workload: Workload): boolean {
+  return mountsValue(workload) && workload.restartedBy.who !== 'reloader';
+}
+
+/** Whether only a person can say if the workload needs a restart. */
+export function mayRereadFile(workload: Workload): boolean {
+  return workload.reading === undefined && followsAnswer(workload);
+}
+
+/** Returns a function that adds what is known to a consumer. Only reads Vault if there may be an answer to find. */
+export async function findReading(
+  context: ReadingContext,
+  change: ChangedValues,
+  consumers: readonly Consumer[],
+): Promise<<Each extends Consumer>(consumer: Each) => Each> {
+  const [servers, metadata] = await Promise.all([
+    findServers(context, change, consumers),
+    consumers.some(({ workload }) => followsAnswer(workload))
+      ? readMetadata(context, change.path)
+      : undefined,
+  ]);
+  // Threat: the app read the file only at startup after all, and its leak is closed while it still uses the value.
+  const isLeakInPods = metadata && replacesLeakInPods(setupOf(context, change.path), metadata, change.keys);
+  const readingOf = (workload: Workload): ReadingTime | undefined => {
+    if (servers.has(formatWorkload(workload))) return 'as-server';
+    if (metadata === undefined || !followsAnswer(workload)) return undefined;
+    const rereads = isLeakInPods ? false : readMountAnswer(metadata, context.view, workload);
+    if (rereads === undefined) return undefined;
+    return rereads ? 'continuously' : 'at-start';
+  };
+  return (consumer) => {
+    const reading = readingOf(consumer.workload);
+    return reading === undefined ? consumer : { ...consumer, workload: { ...consumer.workload, reading } };
+  };
+}
+
+function readMetadata({ vault, call }: ReadingContext, path: VaultPath): Promise<SecretMetadata | undefined> {
+  return vault.metadata(path, call).catch((error: unknown) => {
+    if (!isKnownError(error, 'vault-missing')) throw error;
+    return undefined;
+  });
+}
+
+/** If the paths disagree about a workload, the first of these counts. */
+const cautiousFirst = ['as-server', 'at-start', undefined, 'continuously'] as const;
+
+/** Adds what is known to the consumers of several paths, any of whose keys may have changed. */
+export async function withReading<Each extends Consumer>(
+  context: ReadingContext,
+  values: readonly { readonly path: VaultPath; isReadBy(reader: Consumer['reader']): boolean }[],
+  consumers: readonly Each[],
+): Promise<readonly Each[]> {
+  const found = await Promise.all(
+    values.map(async (value) => {
+      const own = consumers.filter(({ reader }) => value.isReadBy(reader));
+      return {
+        own: new Set(own),
+        complete: await findReading(context, { path: value.path, keys: undefined }, own),
+      };
+    }),
+  );
+  const rank = ({ workload }: Each): number => cautiousFirst.indexOf(workload.reading);
+  return consumers.map((consumer) => {
+    const all = found.filter(({ own }) => own.has(consumer)).map(({ complete }) => complete(consumer));
+    return all.toSorted((a, b) => rank(a) - rank(b))[0] ?? consumer;
+  });
+}

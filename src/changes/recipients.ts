@@ -1,0 +1,40 @@
+/** Finds everything that new values for some keys of a path reach, or should reach and don't. */
+
+import type { KeyName } from '../core/names/names.ts';
+import type { VaultWrite } from '../core/ports/secret-sync.ts';
+import type { PlanContext } from './delivery/plan/context.ts';
+import { possibleChanges, predictRecipients, type Recipients } from './delivery/plan/recipients.ts';
+import { findOverrideHolders } from './overrides/holders.ts';
+import { findReading } from './reading/reading.ts';
+
+/**
+ * Reads key names from Vault. `isWholePath` means that most of the keys don't change, so a setting that a workload
+ * overrides on purpose isn't reported.
+ */
+export async function recipientsOfKeys(
+  context: Omit<PlanContext, 'settings'>,
+  write: VaultWrite,
+  isWholePath = write.keys === undefined,
+): Promise<Recipients> {
+  const { secretSync, vault, call } = context;
+  const { changes, ...predicted } = await predictRecipients(context, write);
+  const { consumers, possibleConsumers = [] } = predicted;
+  const secretKeys = new Map(changes.map((each) => [each.reader, each.keys]));
+  const complete = await findReading(
+    context,
+    { path: write.path, keys: write.keys, secretKeysOf: (reader) => secretKeys.get(reader) },
+    [...consumers, ...possibleConsumers],
+  );
+  const recipients = {
+    ...predicted,
+    consumers: consumers.map(complete),
+    possibleConsumers: possibleConsumers.map(complete),
+  };
+  if (isWholePath) return recipients;
+  const { path, keys = [] } = write;
+  const changesOf = async (key: KeyName) =>
+    possibleChanges(await secretSync.predictEffects({ ...write, keys: [key] }, vault, call));
+  const changesByKey = async () => (keys.length === 1 ? [changes] : Promise.all(keys.map(changesOf)));
+  const overrides = await findOverrideHolders(context, { path, changes, changesByKey });
+  return { ...recipients, others: [...(recipients.others ?? []), ...overrides] };
+}

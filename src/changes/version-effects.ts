@@ -1,0 +1,106 @@
+/**
+ * Predicts which Secrets and workloads the newest version of a path affects. It uses the same logic as a rotation, so
+ * that `sync` and `status` agree with the rotation's result.
+ */
+
+import { isRecoverable } from '../core/async/interruption.ts';
+import { formatObjectName, type KeyName } from '../core/names/names.ts';
+import type { SyncedSecret } from '../core/ports/secret-sync.ts';
+import type { SyncDoubt } from '../core/reasons/external-secrets.ts';
+import type { Reason } from '../core/reasons/reason.ts';
+import type { Consumer } from '../engine/permissions/visible-secrets.ts';
+import { uniqueHolders } from './delivery/other-holders.ts';
+import type { PlanContext } from './delivery/plan/context.ts';
+import type { Recipients } from './delivery/plan/recipients.ts';
+import { formatWorkload, type OtherHolder, unverifiableHolder } from './delivery/state.ts';
+import type { NewestValue, NewestVersion, PartialChange } from './newest-value.ts';
+import { recipientsOfKeys } from './recipients.ts';
+
+export interface VersionEffects {
+  /** The same versions, with `partial` set if they are known to have changed only some keys. */
+  readonly versions: readonly NewestVersion[];
+  /** The ExternalSecrets that may read the paths through an unknown store, and the paths that couldn't be checked. */
+  readonly others: readonly OtherHolder[];
+  /** Returns why a successful sync doesn't show that the Secret has the newest value, or undefined if it does. */
+  readonly doubtAbout: (reader: SyncedSecret) => SyncDoubt | undefined;
+}
+
+/** Reads key names from Vault. Changes nothing. */
+export async function predictVersionEffects(
+  context: PlanContext,
+  versions: readonly NewestVersion[],
+): Promise<VersionEffects> {
+  const all = await Promise.all(versions.map((version) => predictOne(context, version)));
+  return {
+    versions: all.map(({ version }) => version),
+    others: all
+      .flatMap(({ others = [] }) => others)
+      .filter(({ state, reason }) => state !== 'unaffected' || reason?.code === 'own-value'),
+    doubtAbout: (reader) => all.map((each) => each.doubtAbout?.(reader)).find((doubt) => doubt !== undefined),
+  };
+}
+
+async function predictOne(
+  context: PlanContext,
+  version: NewestVersion,
+): Promise<{ readonly version: NewestVersion } & Pick<Recipients, 'others' | 'doubtAbout'>> {
+  const { path, unverified, pendingKeys = [] } = version;
+  try {
+    const keys = await changedKeys(context, version);
+    const recipients = await recipientsOfKeys(context, { path, keys });
+    const partial = keys && unverified && partialChange(unverified.base, recipients);
+    // An override is only reported for a key that is known to have changed.
+    const earlier = pendingKeys.filter((key) => !keys?.includes(key));
+    const pending: Pick<Recipients, 'others'> =
+      earlier.length > 0 ? await recipientsOfKeys(context, { path, keys: earlier }) : {};
+    const others = uniqueHolders([...(recipients.others ?? []), ...(pending.others ?? [])]);
+    return { version: { ...version, partial }, others, doubtAbout: recipients.doubtAbout };
+  } catch (error) {
+    if (!isRecoverable(error, context.call)) throw error;
+    const reason: Reason = { code: 'keys-unlisted', error: error.problem };
+    const name = `${context.vault.mount}/${path}`;
+    return { version, others: [unverifiableHolder({ kind: '', name, reason })] };
+  }
+}
+
+/**
+ * The keys that changed since the base version, or undefined if any may have. An undo can add or remove keys without
+ * recording them, so the recorded keys are trusted only if they explain every difference between the two versions.
+ */
+async function changedKeys(
+  { vault, call }: PlanContext,
+  { path, version, unverified }: NewestVersion,
+): Promise<readonly KeyName[] | undefined> {
+  if (unverified === undefined) return undefined;
+  const { base, keys } = unverified;
+  const otherKeysOf = async (number: number): Promise<ReadonlySet<string>> => {
+    const names = (await vault.versionKeys(path, number, call)).map((key) => key.join('.'));
+    return new Set(names.filter((name) => !keys.some((key) => name === key || name.startsWith(`${key}.`))));
+  };
+  try {
+    const [before, after] = await Promise.all([otherKeysOf(base.version), otherKeysOf(version)]);
+    return before.size === after.size && [...before].every((name) => after.has(name)) ? keys : undefined;
+  } catch (error) {
+    if (!isRecoverable(error, call)) throw error;
+    return undefined;
+  }
+}
+
+function partialChange(
+  base: NewestValue,
+  { readers, consumers, possibleConsumers = [] }: Recipients,
+): PartialChange {
+  const keyOf = ({ workload, reader }: Consumer): string =>
+    `${formatWorkload(workload)} ${formatObjectName(reader)}`;
+  const changedReaders = new Set(readers.map(formatObjectName));
+  const affected = new Map(
+    [...consumers, ...possibleConsumers]
+      .filter(({ workload }) => workload.isUnaffected !== true)
+      .map((each) => [keyOf(each), each]),
+  );
+  return {
+    base,
+    changes: (reader) => changedReaders.has(formatObjectName(reader)),
+    affectedUses: (consumer) => affected.get(keyOf(consumer)),
+  };
+}

@@ -1,0 +1,239 @@
+/** Records the author and the verification of a KV version in its metadata. */
+
+import { isInterruption, isRecoverableOrFrozen } from '../../core/async/interruption.ts';
+import { retryWhileUnavailable } from '../../core/async/retry.ts';
+import { describeUnknown, isKnownError, isTransient } from '../../core/errors.ts';
+import { type KeyName, VaultPath } from '../../core/names/names.ts';
+import type { MetadataChange, MetadataPatch, SecretMetadata } from '../../core/ports/vault.ts';
+import type { StepContext } from '../../engine/operation.ts';
+import {
+  changePatch,
+  clearedStaleReadPatch,
+  failedChangePatch,
+  staleReadPatch,
+  unverifiedChangePatch,
+  type VersionChange,
+} from '../../keys/metadata/changes.ts';
+import { writtenDatesPatch } from '../../keys/metadata/dates.ts';
+import { deliveredKeysPatch, retractedKeysPatch } from '../../keys/metadata/delivered-keys.ts';
+import { healthyVersionPatch, type PodsBefore, restorePatch } from '../../keys/metadata/restores.ts';
+import { scheduledDatesPatch } from '../../keys/metadata/rotation-policy.ts';
+import { updateHistory } from '../../keys/metadata/update.ts';
+import {
+  retractedVersionPatch,
+  verifiedVersionPatch,
+  versionRecordPatch,
+} from '../../keys/metadata/versions.ts';
+import { pathStateOf } from '../../keys/state/path.ts';
+import { isValueSuspect } from '../delivery/blame.ts';
+import {
+  type ConsumerProgress,
+  type DeliveryState,
+  isUpToDate,
+  mayHaveReadStandby,
+} from '../delivery/state.ts';
+import { WriteProgress } from './write-step.ts';
+
+/** How long Vault may be unavailable before we give up recording who wrote a version. */
+const recordTimeoutMs = 20_000;
+
+export interface AuthorRequest extends Pick<VersionChange, 'action' | 'reason' | 'skipsRestart'> {
+  readonly path: VaultPath;
+  readonly write: WriteProgress;
+  readonly keys: readonly KeyName[];
+  /** The version of which this one is a copy. */
+  readonly restores?: number | undefined;
+  /** The version that it replaces, and the workloads that had that one. */
+  readonly replaces?: {
+    readonly version: number;
+    readonly consumers: readonly PodsBefore[];
+    mayBeUnhealthy(metadata: SecretMetadata): boolean;
+  };
+  /** Returns additional changes to store in the same request, given the current metadata. */
+  readonly moreMetadata?: ((metadata: SecretMetadata) => MetadataPatch) | undefined;
+}
+
+/**
+ * Records in custom_metadata who requested a version. Safe to repeat. On failure, it returns the reason for the card
+ * instead of throwing, because the value is already in Vault and delivery must continue.
+ */
+export async function recordAuthor(
+  context: Pick<StepContext<never>, 'vault' | 'within' | 'actor' | 'id' | 'clock' | 'call' | 'log'>,
+  {
+    path,
+    write,
+    keys,
+    action,
+    reason,
+    restores,
+    skipsRestart,
+    replaces,
+    moreMetadata = () => ({}),
+  }: AuthorRequest,
+): Promise<string | undefined> {
+  if (write.version === undefined) return undefined;
+  const record = {
+    version: write.version,
+    actor: write.state === 'written' ? context.actor.id : '?',
+    operation: context.id,
+    at: `${new Date(context.clock.now()).toISOString().slice(0, 19)}Z`,
+  };
+  const requestedBy = write.state === 'written' ? undefined : context.actor.id;
+  const call = context.within(recordTimeoutMs);
+  const describe = (metadata: SecretMetadata, writtenBy?: string): MetadataPatch => {
+    const isAfterLeak =
+      record.version > 1 && keys.some((key) => pathStateOf(metadata).hasLeaked(record.version - 1, key));
+    return changePatch(metadata, record.version, {
+      action,
+      keys,
+      restores,
+      isAfterLeak,
+      skipsRestart,
+      requestedBy,
+      writtenBy,
+      reason,
+    });
+  };
+  const change = (metadata: SecretMetadata): MetadataPatch => ({
+    ...versionRecordPatch(metadata, record),
+    ...describe(metadata),
+    ...(restores === undefined
+      ? writtenDatesPatch(metadata, keys, record)
+      : restorePatch(metadata, { version: record.version, restores, keys })),
+    // A version that is being rolled back can look healthy, for example while an old pod still serves.
+    ...(replaces &&
+      restores === undefined &&
+      !replaces.mayBeUnhealthy(metadata) &&
+      healthyVersionPatch(metadata, replaces.version, replaces.consumers)),
+    ...moreMetadata(metadata),
+  });
+  try {
+    await retryWhileUnavailable(context.clock, call, () =>
+      updateHistory(
+        { vault: context.vault, call },
+        path,
+        (each) => scheduledDatesPatch(each, record.version - 1),
+        change,
+      ),
+    );
+    return undefined;
+  } catch (error) {
+    if (isInterruption(error, context.call)) throw error;
+    context.log.warn({ operation: context.id, path, reason: describeUnknown(error) }, 'version not recorded');
+    // The dates of hundreds of keys may not fit. A version's record would claim that they are complete, so the author
+    // goes into the list of changes instead.
+    if (write.state === 'written' && !isTransient(error))
+      await updateHistory({ vault: context.vault, call }, path, (each) => describe(each, record.actor)).catch(
+        (other: unknown) => {
+          if (isInterruption(other, context.call)) throw other;
+        },
+      );
+    return describeRecordError(error);
+  }
+}
+
+interface Verification {
+  /** The verified version before this one. */
+  readonly before?: number | undefined;
+  /** Set if only these keys were verified. */
+  readonly keys?: readonly KeyName[] | undefined;
+  /** Records what has used the values. It sees the metadata from before the verification. */
+  readonly usage?: MetadataChange | undefined;
+  readonly more?: readonly MetadataChange[];
+}
+
+/** Records that a version has reached every holder. On failure, it returns the reason. */
+export async function recordVerifiedVersion(
+  context: Pick<StepContext<never>, 'vault' | 'within' | 'id' | 'clock' | 'call' | 'log'>,
+  path: VaultPath,
+  version: number,
+  { before, keys, usage = {}, more = [] }: Verification = {},
+): Promise<string | undefined> {
+  const mark: MetadataChange = keys
+    ? (metadata) => deliveredKeysPatch(metadata, version, keys)
+    : verifiedVersionPatch(version, before);
+  const call = context.within(recordTimeoutMs);
+  try {
+    await retryWhileUnavailable(context.clock, call, () =>
+      updateHistory({ vault: context.vault, call }, path, usage, mark, ...more),
+    );
+    return undefined;
+  } catch (error) {
+    if (isInterruption(error, context.call)) throw error;
+    context.log.warn(
+      { operation: context.id, path, reason: describeUnknown(error) },
+      'proven version not recorded',
+    );
+    return describeRecordError(error);
+  }
+}
+
+/**
+ * Records that a version doesn't count as verified, and whether `delivery` failed because of it. An error is only
+ * logged, so that it doesn't keep the requester from being told about the app.
+ */
+export async function retractVerifiedVersion(
+  context: Pick<StepContext<never>, 'vault' | 'within' | 'call' | 'log'>,
+  { path, version }: { readonly path: VaultPath; readonly version?: number | undefined },
+  delivery: Parameters<typeof isValueSuspect>[0],
+): Promise<void> {
+  if (version === undefined) return;
+  const outcomePatch = isValueSuspect(delivery) ? failedChangePatch : unverifiedChangePatch;
+  const call = context.within(retractTimeoutMs);
+  try {
+    await updateHistory({ vault: context.vault, call }, path, (metadata) => ({
+      ...retractedVersionPatch(metadata, version),
+      ...retractedKeysPatch(metadata, version),
+      ...outcomePatch(metadata, version),
+    }));
+  } catch (error) {
+    if (!isRecoverableOrFrozen(error, context.call)) throw error;
+    context.log.warn({ path, reason: describeUnknown(error) }, 'verified version not retracted');
+  }
+}
+
+/** After a read from a lagging standby, the cluster looks up to date, so only this record tells `status` and `sync`. */
+export async function recordStaleRead(
+  context: StepContext<DeliveryState>,
+  { path, version }: { readonly path: VaultPath; readonly version?: number | undefined },
+): Promise<void> {
+  const { readers, consumers } = context.state;
+  if (version === undefined || !readers.some(mayHaveReadStandby)) return;
+  const isNeeded = consumers.some(needsRestart);
+  await updateStaleRead(context, path, (each) => staleReadPatch(each, version, isNeeded));
+}
+
+/** Clears that record if a sync has reached every Secret without a lagging standby, and has finished its restarts. */
+export async function clearStaleRead(
+  context: StepContext<DeliveryState>,
+  { path, version }: { readonly path: VaultPath; readonly version: number },
+): Promise<void> {
+  const { readers, consumers } = context.state;
+  if (!readers.every(isUpToDate) || readers.some(mayHaveReadStandby)) return;
+  if (consumers.filter(needsRestart).every(({ state }) => state === 'ready'))
+    await updateStaleRead(context, path, (each) => clearedStaleReadPatch(each, version));
+}
+
+function needsRestart({ by, outdated }: ConsumerProgress): boolean {
+  return by !== 'nobody' || outdated === true;
+}
+
+async function updateStaleRead(
+  context: StepContext<DeliveryState>,
+  path: VaultPath,
+  change: MetadataChange,
+): Promise<void> {
+  try {
+    await updateHistory({ vault: context.vault, call: context.within(retractTimeoutMs) }, path, change);
+  } catch (error) {
+    if (!isRecoverableOrFrozen(error, context.call)) throw error;
+    context.log.warn({ path, reason: describeUnknown(error) }, 'record of a stale read not updated');
+  }
+}
+
+const retractTimeoutMs = 5_000;
+
+/** Why metadata couldn't be saved, for the card. */
+export function describeRecordError(error: unknown): string {
+  return isKnownError(error) ? error.problem : 'an internal error occurred';
+}

@@ -1,0 +1,118 @@
+/** The journal state of an operation that writes a KV version. */
+
+import { z } from 'zod';
+import { KeyName, VaultPath } from '../../core/names/names.ts';
+import type { ResultFacts } from '../../core/result/schema.ts';
+import { nameKeys } from '../../core/text.ts';
+import type { Touched } from '../../engine/permissions/freeze-scope.ts';
+import type { ValueWrite } from '../../keys/metadata/values/writes.ts';
+import type { KeyChoice } from '../../keys/selection/nested.ts';
+import { deliveryFacts, writeStates } from '../delivery/facts.ts';
+import { touchedByWrite } from '../delivery/reach.ts';
+import { type DeliveryState, deliveryFields } from '../delivery/state.ts';
+import { WriteProgress } from './write-step.ts';
+
+const DroppedVersion = z.strictObject({
+  key: KeyName,
+  version: z.int(),
+  protectsData: z.literal(true).optional(),
+});
+export type DroppedVersion = z.infer<typeof DroppedVersion>;
+
+export function describeDroppedVersion({ key, version, protectsData }: DroppedVersion): string {
+  const loss = protectsData
+    ? `it may have the last copy of an old value of ${key}, which old data and backups need`
+    : `it is the last one in which ${key} is known to work`;
+  return `Vault’s limit on versions drops v${version} with this write, and ${loss}`;
+}
+
+/** The state of an operation that writes a version and delivers it, for its steps and its card. */
+export interface VersionState extends DeliveryState, Pick<ValueWrite, 'issued' | 'expiries'> {
+  readonly target: string;
+  readonly mount: string;
+  readonly path: VaultPath;
+  readonly properties: readonly KeyChoice[];
+  readonly reason?: string | undefined;
+  readonly before: number;
+  /** For a rollback, the version that is copied. */
+  readonly restores?: number | undefined;
+  readonly write: WriteProgress;
+  readonly lastProvenVersion?: number | undefined;
+  readonly hasNoEarlierWrite?: true | undefined;
+  readonly skipsRestart?: true | undefined;
+  readonly destroysPrevious?: boolean | undefined;
+  readonly dropsWorking?: DroppedVersion | undefined;
+  readonly confirms?: KeyName[] | undefined;
+  readonly unusedKeys?: KeyName[] | undefined;
+  readonly created?: KeyName[] | undefined;
+  readonly recorded?: boolean | undefined;
+  readonly unrecorded?: string | undefined;
+  readonly untracked?: 'writer-unknown' | 'metadata-full' | undefined;
+  /** Set if a person writes the version with this command. */
+  readonly command?: string | undefined;
+}
+
+/** The schema of `VersionState`. It contains no value, and nothing from which a value could be derived. */
+export const versionFields = {
+  /** `media/jellyfin` */
+  target: z.string(),
+  /** `kv` */
+  mount: z.string(),
+  path: VaultPath,
+  reason: z.string().optional(),
+  /** The version when the operation was planned; the write is refused if there is a newer one. */
+  before: z.int(),
+  write: WriteProgress,
+  ...deliveryFields,
+  /** The last verified version when the operation was planned. */
+  lastProvenVersion: z.int().optional(),
+  /** Set if someone else wrote the version before, and no earlier write of the bot is left to verify. */
+  hasNoEarlierWrite: z.literal(true).optional(),
+  /** Set by `--no-restart`. */
+  skipsRestart: z.literal(true).optional(),
+  /** Set if Vault keeps only one version of the path, so that there is no way back. */
+  destroysPrevious: z.boolean().optional(),
+  /** Set if the write makes Vault drop the last version in which a key is known to work, or an old encryption key. */
+  dropsWorking: DroppedVersion.optional(),
+  /** The keys with an unconfirmed earlier write that this one settles, if it is verified. */
+  confirms: z.array(KeyName).optional(),
+  /** The delivered keys that no pod has run with, and no operator has applied. */
+  unusedKeys: z.array(KeyName).optional(),
+  /** The keys with a check that get their first value. */
+  created: z.array(KeyName).optional(),
+  /** Whether the author of this version is recorded in custom_metadata. */
+  recorded: z.boolean().optional(),
+  /** The reason why the version's metadata could not be saved, for the card. */
+  unrecorded: z.string().optional(),
+  /** Why the records of expiry dates, leaks and revocations weren't updated. */
+  untracked: z.enum(['writer-unknown', 'metadata-full']).optional(),
+};
+
+/** `api-key in media/jellyfin`. */
+export function describeSubject(state: Pick<VersionState, 'properties' | 'target'>): string {
+  return `${describeKeys(state)} in ${state.target}`;
+}
+
+/** `api-key`, `“user” and password`, `5 values`. */
+export function describeKeys({ properties: keys }: Pick<VersionState, 'properties'>): string {
+  return nameKeys(keys.map(({ name }) => name));
+}
+
+/** Everything that the operation changes, so that it can be checked against freezes. */
+export function touchedByVersion(state: VersionState): Touched {
+  return [...touchedByWrite(state), state.path];
+}
+
+export function versionFacts(state: VersionState): ResultFacts {
+  const { mount, path, write, before, properties: keys } = state;
+  const written = {
+    mount,
+    path,
+    write: writeStates[write.state],
+    version: write.version,
+    previousVersion: before,
+    restoredVersion: state.restores,
+    keys: keys.map(({ name }) => name),
+  };
+  return { ...deliveryFacts(state), paths: [written] };
+}

@@ -1,0 +1,78 @@
+/** Finds the keys whose delivered values nothing was seen to use. */
+
+import { isRecoverable } from '../../core/async/interruption.ts';
+import { mapConcurrently } from '../../core/async/map-concurrently.ts';
+import type { KeyName, VaultPath } from '../../core/names/names.ts';
+import { runsPods, type Workload } from '../../core/ports/workloads.ts';
+import { consumerState } from '../delivery/inventory.ts';
+import type { PlanContext } from '../delivery/plan/context.ts';
+import { findAnyDatabaseUsage } from '../delivery/plan/database-usage.ts';
+import { predictRecipients } from '../delivery/plan/recipients.ts';
+import { keepsPreviousValue } from '../delivery/plan/restart-decision.ts';
+import { type ConsumerProgress, type DeliveryState, formatWorkload } from '../delivery/state.ts';
+
+interface DeliveredKeys {
+  readonly path: VaultPath;
+  readonly keys: readonly KeyName[];
+  /** Set if the delivery was planned for just these keys. */
+  readonly isWholePlan?: boolean;
+  /** The workloads that were up to date without a restart, and whose pods work. */
+  readonly running?: readonly string[];
+}
+
+const maxConcurrentKeys = 8;
+
+/**
+ * A value is used once an operator has applied it, or a pod has run with it and so has every server that requires it.
+ * A CronJob, a Flux object or a file that may have been reread shows nothing. If a lookup fails, no key counts as used.
+ */
+export async function findUnusedKeys(
+  context: PlanContext,
+  progress: Pick<DeliveryState, 'consumers' | 'databaseUsers'>,
+  delivered: DeliveredKeys,
+): Promise<readonly KeyName[]> {
+  const { path, keys } = delivered;
+  try {
+    const hasPod = await mapConcurrently(keys, maxConcurrentKeys, (key) =>
+      hasRunInPod(context, progress.consumers, delivered, key),
+    );
+    const open = keys.filter((_key, index) => !hasPod[index]);
+    if (open.length === 0 || !progress.databaseUsers.some(({ state }) => state === 'set')) return open;
+    const change = { readers: context.secretSync.readersOf(path), path, keys: open };
+    const { users } = await findAnyDatabaseUsage(context, change, context.call);
+    return open.filter((key) => !users.some(({ password }) => password.includes(key)));
+  } catch (error) {
+    if (!isRecoverable(error, context.call)) throw error;
+    return keys;
+  }
+}
+
+async function hasRunInPod(
+  context: PlanContext,
+  consumers: readonly ConsumerProgress[],
+  { path, keys, isWholePlan, running = [] }: DeliveredKeys,
+  key: KeyName,
+): Promise<boolean> {
+  if (running.length + consumers.filter(hasStarted).length === 0) return false;
+  // Reloader also restarts workloads that don't use the key, so its restarts have to be traced.
+  if (isWholePlan && keys.length === 1 && consumers.every(({ outdated }) => outdated !== false))
+    return haveServersStarted(consumers);
+  const recipients = await predictRecipients(context, { path, keys: [key] });
+  const users = [...recipients.consumers, ...(recipients.possibleConsumers ?? [])]
+    .map(({ workload }) => workload)
+    .filter(({ isUnaffected }) => isUnaffected !== true);
+  const own = consumers.filter((each) => users.some((user) => formatWorkload(user) === formatWorkload(each)));
+  const isRunning = users.some((each) => running.includes(formatWorkload(each)) && keepsPreviousValue(each));
+  const isIdleServer = (user: Workload): boolean =>
+    user.isServerFor?.(undefined) === true &&
+    ![...running, ...own.map(formatWorkload)].includes(formatWorkload(user));
+  return (isRunning || own.some(hasStarted)) && haveServersStarted(own) && !users.some(isIdleServer);
+}
+
+function hasStarted(consumer: ConsumerProgress): boolean {
+  return runsPods(consumer.kind) && consumerState(consumer) === 'verified';
+}
+
+function haveServersStarted(consumers: readonly ConsumerProgress[]): boolean {
+  return consumers.filter(({ isServer }) => isServer).every(hasStarted);
+}

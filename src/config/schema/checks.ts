@@ -1,8 +1,0 @@
-/** The `worker.checks` list, which is the same in the chart's values and in the configuration. */
-
-import { z } from 'zod';
-import { maxChecks } from '../../ports/login-job.ts';
-import { checkSchema } from '../../presets/settings.ts';
-
-/** The schema of an item is only built if the list has one. */
-export const ChecksSection = z.array(z.lazy(checkSchema)).max(maxChecks);

@@ -1,0 +1,23 @@
+/** Recognises private keys, which have a format that no random string has. */
+
+import { upperSnakeCase } from '../text.ts';
+import type { KeyIdentity } from './identify.ts';
+
+/** A signing key isn't listed, because it is as often a random string. */
+const privateKeyName = new RegExp(
+  `(?:^|_)(?:${[
+    'PRIV(?:ATE)?_?KEY',
+    '(?:TLS|SSL|CA|INTERMEDIATE)_(?:CERT_)?KEY',
+    '(?:SSH|DEPLOY|RSA|EC|ECDSA|ED25519|DKIM)_KEY',
+    '(?:AGE|GPG|PGP)_?(?:SECRET_)?KEY',
+    'AGE_IDENTITY',
+    'ID_(?:RSA|ECDSA|ED25519)',
+    'KEY_PEM',
+  ].join('|')})(?:_PEM|_BASE64|_TXT)?$`,
+);
+
+/** A row of the table overrules the name, because a few apps call a random string their private key. */
+export function looksLikePrivateKey(names: readonly string[], identity: KeyIdentity | undefined): boolean {
+  const isRandom = identity?.product !== undefined && (identity.kind === 'own' || identity.kind === 'served');
+  return !isRandom && names.some((name) => privateKeyName.test(upperSnakeCase(name)));
+}

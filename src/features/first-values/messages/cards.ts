@@ -1,0 +1,52 @@
+/** The cards of the messages that offer first values. */
+
+import { botCommand } from '../../../core/cards/bot-command.ts';
+import type { Action, Card, Inline } from '../../../core/cards/card.ts';
+import type { Actor } from '../../../core/names/names.ts';
+import { count, plural } from '../../../core/text.ts';
+import { listNames } from '../../incidents/failure/incidents.ts';
+import { offerCard } from '../offer/cards.ts';
+import type { OfferMessage } from './record.ts';
+
+export const listWaitingAction: Action = {
+  label: 'List failing secrets',
+  command: botCommand('secret list', { failing: true }),
+};
+
+const withdrawals: Readonly<Record<NonNullable<OfferMessage['withdrawn']>, (target: string) => string>> = {
+  provided: (target) => `${target} no longer needs values`,
+  suspended: (target) => `Chatelaine can’t offer values for ${target} right now`,
+  summarised: (target) => `${target} is one of many apps that lack values, which a later message covers`,
+};
+
+export function messageCard(message: OfferMessage, mention: readonly Actor[]): Card {
+  const { offer, number, withdrawn } = message;
+  if (offer === undefined) return summaryCard(message, mention);
+  const { target, id } = offer;
+  if (withdrawn === undefined) return offerCard(offer, { provide: `${id}-${number}` });
+  const status = { label: 'Status', command: botCommand('secret status', { target }) };
+  return {
+    state: 'info',
+    title: withdrawals[withdrawn](target),
+    actions: withdrawn === 'provided' ? [] : [status],
+  };
+}
+
+function summaryCard({ members, crowd, endedAt, withdrawn }: OfferMessage, mention: readonly Actor[]): Card {
+  if (withdrawn === 'summarised')
+    return { state: 'info', title: 'A later message covers the apps that lack values' };
+  if (endedAt !== undefined) return { state: 'info', title: 'The apps that lacked values no longer do' };
+  const apps = crowd?.apps ?? members.length;
+  const people = mention.flatMap((person): Inline[] => [{ person }, ' ']);
+  return {
+    state: 'failure',
+    isLoud: true,
+    title: `${count(apps, 'app')} ${plural(apps, 'lacks its', 'lack their')} values. Is Vault empty, or the wrong one?`,
+    lines: [
+      [...people, `Vault lacks values for ${listNames(members)}, and many apps began to fail at once.`],
+      'If this cluster was rebuilt, restore Vault first: follow docs/runbooks/restore.md. New values would lock the apps out of their data.',
+      ['If the apps really are new, run ', botCommand('secret new', { target: 'NAME' }), ' for each.'],
+    ],
+    actions: [{ label: 'Vault status', command: botCommand('vault status') }, listWaitingAction],
+  };
+}

@@ -1,0 +1,168 @@
+/** Keeps the messages of one mount in step with the apps that wait for their first values. */
+
+import { isDeepStrictEqual } from 'node:util';
+import { LRUCache } from 'lru-cache';
+import { findLosses } from '../../../changes/lost/find.ts';
+import { type Call, within } from '../../../core/async/call.ts';
+import { isRecoverable } from '../../../core/async/interruption.ts';
+import { isKnownError } from '../../../core/errors.ts';
+import { locateName, noFocus } from '../../../core/names/locate.ts';
+import { type Actor, formatObjectName } from '../../../core/names/names.ts';
+import type { SyncFailure } from '../../../core/ports/secret-sync.ts';
+import { journals } from '../../../engine/journal/entry.ts';
+import type { View } from '../../../engine/operation.ts';
+import { existingKeyNames } from '../../../keys/selection/existing.ts';
+import { duplicateCard } from '../../incidents/cards.ts';
+import type { DataGuard } from '../../incidents/data/guard.ts';
+import { IncidentStore } from '../../incidents/incident-store.ts';
+import type { SharedMonitorOptions } from '../../incidents/monitor-options.ts';
+import { type AppSecrets, failingSince, findCrowds, findWaitingApps, hasNeverSynced } from '../apps.ts';
+import { buildOffer, noChanges, type Offer } from '../offer/offer.ts';
+import { listWaitingAction, messageCard } from './cards.ts';
+import { type OfferMessages, offerMessageRecord } from './record.ts';
+import { coveredNames, isOpenSummary, type SeenApps, updateMessages, type WaitingApp } from './update.ts';
+
+export interface OfferWatchOptions extends Omit<SharedMonitorOptions, 'rules' | 'chain'> {
+  readonly ports: View;
+  readonly instance: string | undefined;
+  readonly mention: readonly Actor[];
+  /** How long an ExternalSecret must fail before it gets a message. */
+  readonly waitMs: number;
+  readonly data: () => Pick<DataGuard, 'isLost' | 'verify'> | undefined;
+}
+
+/** How long an offer is reused. Each lookup adds requests to Vault's audit log. */
+const refreshMs = 60_000;
+
+const maxLookups = 5;
+
+/** The alerts about all other failures wait for these lookups. */
+const timeoutMs = 6_000;
+
+export class OfferWatch {
+  readonly store: IncidentStore<OfferMessages>;
+  readonly #options: OfferWatchOptions;
+  readonly #offers = new LRUCache<string, { readonly at: number; readonly offer: WaitingApp['offer'] }>({
+    max: 200,
+  });
+  #journalsReadAt = Number.NEGATIVE_INFINITY;
+
+  constructor(options: OfferWatchOptions) {
+    this.#options = options;
+    this.store = new IncidentStore({
+      ...options,
+      record: { ...offerMessageRecord, instance: options.instance },
+      isRoutine: true,
+      cards: {
+        incident: (_, message) => messageCard(message, options.mention),
+        duplicate: (message) => duplicateCard(message, listWaitingAction),
+      },
+    });
+  }
+
+  /**
+   * Takes the failures that no alert reports yet, and returns the names of those that need none. If it can't find out
+   * more, its messages stay as they are.
+   */
+  async cover(failures: readonly SyncFailure[], call: Call): Promise<ReadonlySet<string>> {
+    const lacking = new Set(failures.filter(({ lacksValue }) => lacksValue).map(formatObjectName));
+    const { incidents, quiet } = this.store.state;
+    if (this.store.isLeader() && lacking.size + incidents.length + quiet.length > 0)
+      await within(call, timeoutMs, 'looking for missing values', (limited) =>
+        this.#update(lacking, limited),
+      ).catch((error: unknown) => {
+        if (!isRecoverable(error, call)) throw error;
+      });
+    return new Set([...coveredNames(this.store.state)].filter((name) => lacking.has(name)));
+  }
+
+  async #update(lacking: ReadonlySet<string>, call: Call): Promise<void> {
+    const { clock, data } = this.#options;
+    let seen = await this.#observe(lacking, call);
+    const predict = (): OfferMessages => updateMessages(this.store.state, seen);
+    if (predict().last > this.store.state.last && (await data()?.verify(call)) === false)
+      seen = { ...seen, apps: seen.apps.map((each) => ({ ...each, isDue: false })) };
+    const isChanged = !isDeepStrictEqual(predict(), this.store.state);
+    const isPosted = this.store.state.incidents.some((each) => each.offer && each.messageRef);
+    if (isPosted && (isChanged || clock.monotonic() - this.#journalsReadAt >= refreshMs))
+      seen = { ...seen, isTaken: await this.#readTakenMessages(call) };
+    if (this.store.isLeader()) this.store.update((state) => updateMessages(state, seen));
+  }
+
+  /** An operation that continues in a message has saved that message in its journal before it writes. */
+  async #readTakenMessages(call: Call): Promise<SeenApps['isTaken']> {
+    const all = await this.#options.records.of(journals).list(call);
+    this.#journalsReadAt = this.#options.clock.monotonic();
+    return ({ messageRef }) =>
+      messageRef !== undefined && all.some(({ record }) => isDeepStrictEqual(record.messageRef, messageRef));
+  }
+
+  async #observe(lacking: ReadonlySet<string>, call: Call): Promise<SeenApps> {
+    const { ports, clock, waitMs, data } = this.#options;
+    const at = clock.now();
+    const hasLostData = data()?.isLost === true;
+    const waiting = findWaitingApps(ports).filter((app) =>
+      app.some((each) => lacking.has(formatObjectName(each))),
+    );
+    const crowds = findCrowds(ports, waiting);
+    const settled = this.#namesWithoutLookup();
+    const budget = { left: hasLostData ? 0 : maxLookups };
+    const apps: WaitingApp[] = [];
+    for (const app of waiting) {
+      const [members, since] = [app.map(formatObjectName), failingSince(app)];
+      const isDue = at - since >= waitMs;
+      const isNeeded = isDue && !members.every((name) => settled.has(name));
+      const offer = isNeeded ? await this.#offerFor(app, budget, call) : undefined;
+      apps.push({ members, since, isDue, offer, isInCrowd: crowds.has(formatObjectName(app[0])) });
+    }
+    const unsynced = new Set(ports.secretSync.externalSecrets().filter(hasNeverSynced).map(formatObjectName));
+    const { unreachable = [] } = ports.cluster.health();
+    const isUnsynced = (name: string): boolean =>
+      unsynced.has(name) || unreachable.some((cluster) => cluster === locateName(noFocus, name).cluster);
+    return { at, apps, isUnsynced, isTaken: () => false, hasLostData };
+  }
+
+  #namesWithoutLookup(): ReadonlySet<string> {
+    const { incidents, quiet } = this.store.state;
+    const summaries = incidents.filter(isOpenSummary);
+    return new Set([...summaries.flatMap(({ members }) => members), ...quiet.map(({ name }) => name)]);
+  }
+
+  async #offerFor(app: AppSecrets, budget: { left: number }, call: Call): Promise<WaitingApp['offer']> {
+    const { ports, clock } = this.#options;
+    const key = JSON.stringify(
+      app.map(({ uid, reads, templateInputs, namespace, targetSecret }) => [
+        [uid, reads, templateInputs],
+        ports.workloads.workloadsUsing(namespace, targetSecret).map(({ name }) => name),
+      ]),
+    );
+    const known = this.#offers.get(key);
+    if (known !== undefined && clock.monotonic() - known.at < refreshMs) return known.offer;
+    if (budget.left === 0) return undefined;
+    budget.left -= 1;
+    const offer = await this.#lookUp(app, call).catch((error: unknown) => {
+      if (isKnownError(error, 'not-rotatable', 'bad-argument', 'vault-deleted', 'vault-denied'))
+        return 'refused' as const;
+      throw error;
+    });
+    this.#offers.set(key, { at: clock.monotonic(), offer });
+    return offer;
+  }
+
+  async #lookUp(app: AppSecrets, call: Call): Promise<WaitingApp['offer']> {
+    const offer = await buildOffer({ ...this.#options.ports, call }, app, noChanges);
+    if (offer === undefined) return 'complete';
+    return (await this.#hasLoss(offer, call)) ? 'refused' : offer;
+  }
+
+  /** Another ExternalSecret may have synced these values, so that its Secret has their last copy. */
+  async #hasLoss({ paths }: Offer, call: Call): Promise<boolean> {
+    const { vault, secretSync } = this.#options.ports;
+    for (const { path } of paths) {
+      const existing = await existingKeyNames(vault, path, call);
+      if ((await findLosses({ vault, call }, secretSync.readersOf(path), path, existing)).losses.length > 0)
+        return true;
+    }
+    return false;
+  }
+}

@@ -1,0 +1,170 @@
+/** The card that shows an offer, and the questions that come before its write. */
+
+import { botCommand, type SuggestedArguments } from '../../../core/cards/bot-command.ts';
+import type { Action, Card } from '../../../core/cards/card.ts';
+import { guideLine } from '../../../core/cards/packaged-files.ts';
+import { namespaceOf } from '../../../core/names/names.ts';
+import { count, listInProse, listKeys, plural } from '../../../core/text.ts';
+import { needsNewApp, type OfferedKey } from './keys.ts';
+import { keysOfOffer, type Offer, type OfferedPath } from './offer.ts';
+
+/** The arguments that every button of an offer repeats. */
+export type OfferArguments = SuggestedArguments<'secret new'>;
+
+type MaySee = (namespace: string) => boolean;
+
+const entered: Readonly<Record<OfferedKey['kind'], (app: string | undefined) => string>> = {
+  own: () => 'you enter it',
+  data: () => 'protects stored data, and you enter it',
+  database: () => 'a database’s password, which you enter',
+  issued: (app) => `get one from ${app ?? 'the service that issues it'}`,
+  login: (app) => `a login for ${app ?? 'another system'}, which you enter`,
+  setting: () => 'a setting, which you enter',
+  file: () => 'a file, key or hash that can’t be random, which you enter',
+  unknown: () => 'Chatelaine doesn’t know this key, so you enter it',
+};
+
+export function describeSource(key: OfferedKey): string {
+  const { kind, app, recipe, isChosen } = key;
+  if (recipe === undefined) return entered[kind](app);
+  const format =
+    isChosen || recipe.kind !== 'password' ? ` (${recipe.kind}, ${recipe.length} characters)` : '';
+  return `will be generated${format}${needsNewApp(key) ? ', unless the app has data from before' : ''}`;
+}
+
+/** With more keys, those with the same source share a line, so that the whole plan fits into a message. */
+const maxSingleLines = 12;
+
+function keyLines(keys: readonly OfferedKey[], isCompact: boolean): readonly string[] {
+  const groups = Map.groupBy(keys, (key) => (isCompact ? describeSource(key) : key.id));
+  return [...groups.values()].flatMap((group) =>
+    group.slice(0, 1).map((key) => `• ${group.map(({ id }) => id).join(', ')}: ${describeSource(key)}`),
+  );
+}
+
+function pathLines(offer: Offer, { path, keys, isOpenEnded }: OfferedPath): readonly string[] {
+  const where = `${offer.mount}/${path}`;
+  if (keys.length === 0) return [`${where} doesn’t exist, and nothing in the cluster names its keys.`];
+  return [
+    ...(offer.paths.length > 1 ? [`At ${where}:`] : []),
+    ...keyLines(keys, keysOfOffer(offer).length > maxSingleLines),
+    ...(isOpenEnded
+      ? [`The app gets every key of ${where}. If it needs more than these, add them first.`]
+      : []),
+  ];
+}
+
+/** The signs that a path may be someone else's. */
+function doubtLines({ mount, paths }: Offer, maySee: MaySee): readonly string[] {
+  return paths.flatMap(({ path, otherNamespaces, hasOtherValues }) => {
+    const visible = otherNamespaces.filter(maySee);
+    const hidden = otherNamespaces.length - visible.length;
+    const names = [...visible, ...(hidden > 0 ? [`${count(hidden, 'namespace')} that you can’t see`] : [])];
+    return [
+      ...(names.length > 0 ? [`${mount}/${path} is also read in ${listInProse(names)}.`] : []),
+      ...(hasOtherValues ? [`${mount}/${path} already has other values, which this app doesn’t have.`] : []),
+    ];
+  });
+}
+
+export function isDoubtful(offer: Offer): boolean {
+  return doubtLines(offer, () => true).length > 0;
+}
+
+function titleOf(offer: Offer): string {
+  const { target, mount, paths } = offer;
+  const { length } = keysOfOffer(offer);
+  const where = paths.length === 1 ? `${mount}/${paths[0]?.path}` : `${paths.length} paths in ${mount}`;
+  return `${target} needs ${isComplete(offer) ? count(length, 'value') : 'its first values'} at ${where}`;
+}
+
+function isComplete({ paths }: Offer): boolean {
+  return paths.every(({ keys }) => keys.length > 0);
+}
+
+/** `args.provide` binds the first button to this offer. */
+export function offerCard(offer: Offer, args: OfferArguments, maySee: MaySee = () => true): Card {
+  const { target, paths, isFromGit } = offer;
+  const doubts = doubtLines(offer, maySee);
+  const isShared = paths.some(({ otherNamespaces }) => otherNamespaces.length > 0);
+  return {
+    state: 'waiting',
+    title: titleOf(offer),
+    lines: [
+      ...paths.flatMap((each) => pathLines(offer, each)),
+      ...doubts,
+      ...(isFromGit ? [] : ['Chatelaine can’t confirm that this ExternalSecret came from Git.']),
+    ],
+    actions: offerActions(offer, { ...args, target }),
+    details: [
+      ...(isShared
+        ? []
+        : [
+            `Only the namespace ${namespaceOf(target)} reads ${plural(paths.length, 'this path', 'these paths')}.`,
+          ]),
+      'Nothing is written until someone with permission asks for it.',
+      guideLine('first-values.md'),
+    ],
+  };
+}
+
+function offerActions(offer: Offer, args: OfferArguments): readonly Action[] {
+  const { provide: _provide, ...unbound } = args;
+  const form = { command: botCommand('secret new', unbound), opensForm: true };
+  const name: Action = {
+    ...form,
+    label: 'Name the keys…',
+    style: 'primary',
+    inTerminal: botCommand('secret new', { ...unbound, needs: [...(args.needs ?? []), 'KEY'] }),
+  };
+  if (!isComplete(offer) && (args.needs ?? []).length === 0) return [name];
+  const inTerminal = botCommand('secret new', { ...unbound, source: [...(args.source ?? []), 'KEY=SOURCE'] });
+  return [
+    { label: 'Provide the values', command: botCommand('secret new', args), style: 'primary' },
+    { ...form, label: 'Change…', inTerminal },
+  ];
+}
+
+/** `isInCrowd` is set if so many apps began to wait together with this one that Vault may be empty. */
+export function ownershipQuestion(
+  offer: Offer,
+  args: OfferArguments,
+  { maySee, isInCrowd }: { readonly maySee: MaySee; readonly isInCrowd: boolean },
+): Card {
+  const { target } = offer;
+  const crowd = `Many apps began to lack values at the same time, so Vault may be empty, or the wrong one. If it should have these values, follow docs/runbooks/restore.md instead.`;
+  return {
+    state: 'warning',
+    title: `Should ${target} get new values here?`,
+    lines: [
+      ...(isInCrowd ? [crowd] : []),
+      ...doubtLines(offer, maySee),
+      'Everything that reads a path can get its new values. Nothing has changed yet.',
+    ],
+    actions: [
+      { label: 'Status', command: botCommand('secret status', { target }) },
+      { label: 'Yes, continue', command: botCommand('secret new', { ...args, checked: true }) },
+    ],
+  };
+}
+
+/** Neither button is highlighted, because the bot can't tell a new app from a restored one. */
+export function oldDataQuestion(offer: Offer, args: OfferArguments): Card {
+  const keys = keysOfOffer(offer).flatMap((key) => (needsNewApp(key) ? key.id : []));
+  const values = plural(keys.length, 'value', 'values');
+  return {
+    state: 'warning',
+    title: `Does ${offer.target} have data from before?`,
+    lines: [
+      `An existing database, volume or backup only works with the old ${values} of ${listKeys(keys)}.`,
+      'Nothing has changed yet.',
+    ],
+    actions: [
+      {
+        label: `Yes, enter the old ${values}`,
+        command: botCommand('secret new', { ...args, oldData: true }),
+      },
+      { label: 'No, it is new', command: botCommand('secret new', { ...args, oldData: false }) },
+    ],
+  };
+}

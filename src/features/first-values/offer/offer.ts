@@ -1,0 +1,199 @@
+/** Builds the offer for an app: what the bot would write where. It is the same for every user. */
+
+import { createHash } from 'node:crypto';
+import { z } from 'zod';
+import { checkManager } from '../../../changes/checks/path-checks.ts';
+import { findAnyDatabaseUsage } from '../../../changes/delivery/plan/database-usage.ts';
+import type { Call } from '../../../core/async/call.ts';
+import { say, suggest } from '../../../core/cards/message.ts';
+import { ChatelaineError, isKnownError } from '../../../core/errors.ts';
+import { formatObjectName, KeyName, VaultPath } from '../../../core/names/names.ts';
+import type { View } from '../../../engine/operation.ts';
+import { passwordKeys } from '../../../keys/answer/password-usage.ts';
+import { answersAt } from '../../../keys/answer/read.ts';
+import { noEntries } from '../../../keys/metadata/lists.ts';
+import { assertNoRefusal } from '../../../keys/refusals/refusal-error.ts';
+import { issuerEntriesAt } from '../../../keys/selection/issuer-entries.ts';
+import { findLeaves } from '../../../keys/selection/nested.ts';
+import { mayRead } from '../../../keys/selection/select.ts';
+import { type AppSecrets, hasNeverSynced } from '../apps.ts';
+import { needsNewApp, OfferedKey, offerKey, type SourceChoice } from './keys.ts';
+import { findNeeds, type PathNeeds } from './needs.ts';
+
+export const maxOfferedKeys = 50;
+
+const maxPaths = 20;
+
+const maxNamespaces = 20;
+
+const OfferedPath = z.strictObject({
+  path: VaultPath,
+  keys: z.array(OfferedKey).max(maxOfferedKeys),
+  isOpenEnded: z.boolean(),
+  /** The namespaces besides the app's own in which an ExternalSecret may read the path. */
+  otherNamespaces: z.array(z.string().max(130)).max(maxNamespaces),
+  /** Set if the path has values, and the app has never synced or doesn't read them. */
+  hasOtherValues: z.boolean(),
+});
+
+export type OfferedPath = z.infer<typeof OfferedPath>;
+
+export const Offer = z.strictObject({
+  id: z.string().max(12),
+  target: z.string().max(400),
+  mount: z.string().max(200),
+  paths: z.array(OfferedPath).max(maxPaths),
+  isFromGit: z.boolean(),
+});
+
+export type Offer = z.infer<typeof Offer>;
+
+/** A person's changes to an offer. */
+export interface OfferChanges {
+  /** By the key's ID. */
+  readonly sources: ReadonlyMap<string, SourceChoice>;
+  readonly named: readonly KeyName[];
+}
+
+export const noChanges: OfferChanges = { sources: new Map(), named: [] };
+
+export type OfferContext = Pick<
+  View,
+  'vault' | 'secretSync' | 'workloads' | 'databases' | 'deployer' | 'worker'
+> & { readonly call: Call };
+
+/** Returns undefined if no new key would help. Throws if another tool writes a path, and Vault's errors. */
+export async function buildOffer(
+  context: OfferContext,
+  app: AppSecrets,
+  changes: OfferChanges,
+): Promise<Offer | undefined> {
+  const { vault, secretSync, deployer } = context;
+  const target = formatObjectName(app[0]);
+  if (app.length > maxPaths) throw tooLarge(target);
+  const needs = await findNeeds(context, app, changes.named);
+  if (needs.length === 0) return undefined;
+  if (needs.length > maxPaths || needs.flatMap(({ keys }) => keys).length > maxOfferedKeys)
+    throw tooLarge(target);
+  await assertNotPushed(context, target, needs);
+  const idOf = keyIds(needs);
+  const paths = await Promise.all(needs.map((each) => offerPath(context, app, each, { changes, idOf })));
+  assertAllUsed(target, changes, paths);
+  const isFromGit = app.every(
+    (each) => deployer.reviewedSources(secretSync.definingObjects(each)).length > 0,
+  );
+  // The UIDs keep a button from applying to an ExternalSecret that someone has created again under the same name.
+  const shown = [app.map(({ uid }) => uid), target, vault.mount, paths];
+  const id = createHash('sha256').update(JSON.stringify(shown)).digest('hex').slice(0, 12);
+  return { id, target, mount: vault.mount, paths, isFromGit };
+}
+
+type IdOf = (path: VaultPath, key: KeyName) => KeyName;
+
+function keyIds(needs: readonly PathNeeds[]): IdOf {
+  const all = needs.flatMap(({ keys }) => keys);
+  const qualify: IdOf = (path, key) => {
+    const number = needs.findIndex((each) => each.path === path) + 1;
+    return KeyName.parse(
+      `${number}.${path.replace(/.*\//, '')}.${key}`.replace(/[^\w.-]/g, '-').slice(0, 250),
+    );
+  };
+  return (path, key) => (all.indexOf(key) === all.lastIndexOf(key) ? key : qualify(path, key));
+}
+
+async function offerPath(
+  context: OfferContext,
+  app: AppSecrets,
+  { path, keys, tree, isOpenEnded }: PathNeeds,
+  { changes, idOf }: { readonly changes: OfferChanges; readonly idOf: IdOf },
+): Promise<OfferedPath> {
+  const { vault, secretSync, call } = context;
+  const target = formatObjectName(app[0]);
+  const [metadata, usage] = await Promise.all([
+    vault.metadata(path, call).catch((error: unknown) => {
+      if (!isKnownError(error, 'vault-missing')) throw error;
+      return { ...noEntries, currentVersion: 0, versions: [] };
+    }),
+    findAnyDatabaseUsage(context, { readers: secretSync.readersOf(path), path, keys }, call),
+  ]);
+  assertNoRefusal([checkManager(`${vault.mount}/${path}`, metadata)], `providing the values of ${target}`);
+  // A first value can't lock anyone out, and a rotation decides again which databases it trusts.
+  const databases = { ...usage, trusted: usage };
+  const answers = answersAt(context, { target, path, metadata, tree, databases, isNew: true }, keys);
+  const namespaces = new Set(secretSync.possibleReadersOf(path).map(({ namespace }) => namespace));
+  namespaces.delete(app[0].namespace);
+  const synced = secretSync
+    .readersOf(path)
+    .filter((each) => !hasNeverSynced(app[0]) && each.namespace === app[0].namespace)
+    .map((each) => ({ ...each, reads: each.reads.filter((read) => read.path === path) }));
+  return {
+    path,
+    keys: answers.map((answer) => {
+      const id = idOf(path, answer.key);
+      const isDatabasePassword = passwordKeys(databases).includes(answer.key);
+      const entry = issuerEntriesAt(context, path, [answer.key]).find(({ method }) => method === 'issue');
+      return offerKey({ id, answer, isDatabasePassword, issuer: entry?.issuer }, changes.sources.get(id));
+    }),
+    isOpenEnded,
+    otherNamespaces: [...namespaces].toSorted().slice(0, maxNamespaces),
+    hasOtherValues: findLeaves(tree).names.some((key) => !synced.some((each) => mayRead(each, key))),
+  };
+}
+
+/** A PushSecret only marks a path in Vault once it has written it. */
+async function assertNotPushed(
+  { workloads, vault, call }: OfferContext,
+  target: string,
+  needs: readonly PathNeeds[],
+): Promise<void> {
+  const writtenPaths = needs.map(({ path }) => path);
+  const found = await workloads.otherHolders({ secrets: [], writtenPaths }, call);
+  const [path] = found.flatMap(({ reason }) => (reason.code === 'pushes-to-path' ? reason.path : []));
+  if (path === undefined) return;
+  throw new ChatelaineError({
+    code: 'not-rotatable',
+    activity: `providing the values of ${target}`,
+    problem: `a PushSecret writes ${vault.mount}/${path}`,
+    state: 'Nothing was changed.',
+    next: 'Check why that PushSecret hasn’t written the values yet.',
+  });
+}
+
+function assertAllUsed(
+  target: string,
+  { sources, named }: OfferChanges,
+  paths: readonly OfferedPath[],
+): void {
+  const keys = paths.flatMap((each) => each.keys);
+  const isKnown =
+    [...sources.keys()].every((id) => keys.some((key) => key.id === id)) &&
+    named.every((name) => keys.some((key) => key.name === name));
+  if (isKnown) return;
+  throw new ChatelaineError({
+    code: 'bad-argument',
+    activity: `providing the values of ${target}`,
+    problem: 'one of the keys that you named isn’t missing, or wouldn’t be read',
+    state: 'Nothing was changed.',
+    next: say`To see what is missing, run ${suggest('secret new', { target })}.`,
+  });
+}
+
+function tooLarge(target: string): ChatelaineError {
+  return new ChatelaineError({
+    code: 'bad-argument',
+    activity: `providing the values of ${target}`,
+    problem: `one request covers at most ${maxOfferedKeys} keys, ${maxPaths} paths and ${maxPaths} ExternalSecrets`,
+    state: 'Nothing was changed.',
+    next: say`Enter some of the values with ${suggest('secret set', { target })} first.`,
+  });
+}
+
+export function keysOfOffer({ paths }: Offer): readonly OfferedKey[] {
+  return paths.flatMap(({ keys }) => keys);
+}
+
+/** Makes a person enter the values that the app's data depends on. */
+export function withOldValues(offer: Offer): Offer {
+  const enter = (key: OfferedKey): OfferedKey => (needsNewApp(key) ? { ...key, recipe: undefined } : key);
+  return { ...offer, paths: offer.paths.map((each) => ({ ...each, keys: each.keys.map(enter) })) };
+}

@@ -1,0 +1,63 @@
+/** Finds the offer that a person's request is about. */
+
+import { z } from 'zod';
+import { KeyName } from '../../../core/names/names.ts';
+import type { RequestContext } from '../../../engine/operation.ts';
+import { pathsOf } from '../../../engine/permissions/visible-secrets.ts';
+import { type AppSecrets, findApp, isFailingSecret } from '../apps.ts';
+import { type SourceChoice, sourceChoices } from './keys.ts';
+import { buildOffer, maxOfferedKeys, type Offer, type OfferContext } from './offer.ts';
+
+const sourceEntry = new RegExp(`^([\\w.-]{1,253})=(${sourceChoices.join('|')})(?::(\\d{1,3}))?$`);
+
+export const SourceEntry = z
+  .string()
+  .refine(
+    (text) => sourceEntry.test(text),
+    `must look like KEY=SOURCE, where SOURCE is one of ${sourceChoices.join(', ')}`,
+  );
+
+/** An offer's ID, followed by the number of its message if the button was in the alerts channel. */
+export const offerToken = /^([0-9a-f]{12})(?:-(\d{1,9}))?$/;
+
+/** The one-time page stores this until the values are entered. */
+export const FirstValuesRequest = z.strictObject({
+  target: z.string(),
+  provide: z.string(),
+  source: z.array(SourceEntry).max(maxOfferedKeys).optional(),
+  needs: z.array(KeyName).max(maxOfferedKeys).optional(),
+  oldData: z.boolean().optional(),
+  reason: z.string().optional(),
+});
+
+export type FirstValuesRequest = z.infer<typeof FirstValuesRequest>;
+
+type OfferRequestContext = OfferContext & Pick<RequestContext, 'secrets' | 'permissions' | 'actor'>;
+
+export interface FoundOffer {
+  readonly app: AppSecrets;
+  readonly offer: Offer;
+  /** Whether it is the one that the request's button showed. */
+  readonly isShown: boolean;
+}
+
+/** Returns undefined if no new key would help. Throws not-permitted before it asks Vault which keys exist. */
+export async function findOffer(
+  context: OfferRequestContext,
+  { target, provide, source = [], needs = [] }: FirstValuesRequest,
+): Promise<FoundOffer | undefined> {
+  const { secrets, permissions, actor } = context;
+  const secret = secrets.find(target, 'read').target;
+  if (!isFailingSecret(secret)) return undefined;
+  const app = findApp(context, secret);
+  for (const path of app.flatMap(pathsOf))
+    permissions.require(actor, 'read', { namespace: secret.namespace, path });
+  const offer = await buildOffer(context, app, { sources: new Map(source.map(parseSource)), named: needs });
+  return offer && { app, offer, isShown: offerToken.exec(provide)?.[1] === offer.id };
+}
+
+function parseSource(entry: string): readonly [string, SourceChoice] {
+  const [, id = '', chosen, length] = sourceEntry.exec(entry) ?? [];
+  const source = sourceChoices.find((each) => each === chosen) ?? 'enter';
+  return [id, { source, length: length === undefined ? undefined : Number(length) }];
+}

@@ -1,0 +1,198 @@
+/** The freeze check (the "gate") that an operation must pass before it changes anything. */
+
+import type { Call } from '../../core/async/call.ts';
+import { isRecoverable } from '../../core/async/interruption.ts';
+import type { Clock } from '../../core/clock.ts';
+import { refuseWriteInDryRun } from '../../core/plan.ts';
+import type { LoginChecks } from '../../core/ports/login-checks.ts';
+import type { CreateGate, Ports } from '../../engine/operation.ts';
+import type { Touched } from '../../engine/permissions/freeze-scope.ts';
+import type { Permissions } from '../../engine/permissions/permissions.ts';
+import { frozenError } from './frozen-error.ts';
+import { findBlockingFreeze } from './state.ts';
+import type { Freezes } from './store.ts';
+import { touchedInClusters } from './touched-clusters.ts';
+
+export interface GateOptions {
+  readonly freezes: Freezes;
+  readonly permissions: Permissions;
+  readonly clock: Clock;
+}
+
+const retryPauseMs = 500;
+
+/**
+ * How often to check again when a freeze may apply in a cluster for which the bot has no data. A bot pod that has
+ * just taken over an operation may still be loading that cluster, which shouldn't end the operation.
+ */
+const maxWaitsForCluster = 20;
+
+/**
+ * Creates gates. A gate is the freeze check that an operation must pass before each step and each change. Nothing may
+ * be changed while the freezes can't be read, so a gate retries for as long as the call lasts, and then throws the
+ * last error.
+ */
+export function createGates({ freezes, permissions, clock }: GateOptions): CreateGate {
+  return (touches, assertHeld, view, checkData = async () => undefined) => {
+    const touched = (): Touched => touchedInClusters(touches(), view);
+    async function pass(call: Call): Promise<void> {
+      for (let attempt = 1; ; attempt += 1) {
+        call.signal.throwIfAborted();
+        try {
+          await checkData(call);
+          // The result is at most a second old.
+          const freeze = findBlockingFreeze(await freezes.readRecent(), touched, view?.fleet.clusters ?? []);
+          if (freeze !== undefined && 'unreachable' in freeze && attempt < maxWaitsForCluster) {
+            await clock.sleep(retryPauseMs, call.signal);
+            continue;
+          }
+          if (freeze !== undefined) throw frozenError(freeze, { permissions });
+          call.signal.throwIfAborted();
+          assertHeld();
+          return;
+        } catch (error) {
+          if (!isRecoverable(error, call)) throw error;
+          await clock.sleep(retryPauseMs, call.signal).catch(() => {
+            throw error;
+          });
+        }
+      }
+    }
+    return {
+      pass,
+      prefetch: (reuseMs) => freezes.prefetch(reuseMs),
+      guard: (ports) => guardPorts(ports, allowedWhileFrozen, pass),
+    };
+  };
+}
+
+type Methods<Port> = readonly (keyof Port)[];
+
+type PortMethods = { readonly [Name in keyof Ports]-?: Methods<NonNullable<Ports[Name]>> } & {
+  readonly logins: Methods<LoginChecks>;
+};
+
+/** The methods that only read. Every other method, including future ones, counts as a change. */
+const reads: PortMethods = {
+  vault: [
+    'metadata',
+    'keys',
+    'versionKeys',
+    'mountMaxVersions',
+    'list',
+    'staticRole',
+    'dynamicRole',
+    'accessTerms',
+    'accessTicket',
+    'accessLogins',
+    'accessEnd',
+    'replicas',
+    'raft',
+    'writeCount',
+    'fault',
+    'expiringCertificate',
+    'session',
+  ],
+  // `policyStatus` sends only a dry-run request, so it changes nothing.
+  cluster: ['health', 'reconnect', 'namespaces', 'policyStatus'],
+  secretSync: [
+    'externalSecrets',
+    'externalSecret',
+    'otherExternalSecrets',
+    'previewSecret',
+    'secretOwners',
+    'readersOf',
+    'readersOfRole',
+    'possibleReadersOf',
+    'syncHealth',
+    'storeCause',
+    'testWebhook',
+    'predictEffects',
+    'foreignReadersOf',
+    'definingObjects',
+    'stores',
+    'failures',
+    'awaitSync',
+  ],
+  workloads: [
+    'workloadsUsing',
+    'otherHolders',
+    'explainUnusedSecrets',
+    'tryRestart',
+    'pods',
+    'mayReachServer',
+    'isServerAt',
+    'watchRollout',
+    'awaitRollout',
+  ],
+  databases: ['databasesIn', 'databaseUsers', 'passwordsSetAtStart', 'seenSecret', 'awaitPassword'],
+  snapshots: ['status', 'policyStatus', 'awaitEnd'],
+  worker: ['policyStatus', 'awaitRestore'],
+  logins: ['policyStatus', 'awaitOutcome'],
+  deployer: ['deployments', 'reviewedSources'],
+  certificates: ['list', 'find', 'issuers', 'lastRequest', 'awaitRenewed'],
+  gitHost: [
+    'info',
+    'lacksRequiredSignature',
+    'head',
+    'readFile',
+    'listFolder',
+    'isDescendant',
+    'findProposals',
+    'newestProposal',
+    'proposal',
+    'pushes',
+    'reviews',
+    'commentedApprovals',
+    'changedFiles',
+  ],
+};
+
+const allowedWhileFrozen: PortMethods = {
+  ...reads,
+  // This only triggers validation of the store.
+  secretSync: [...reads.secretSync, 'revalidateStore'],
+  // Taking a snapshot changes no secret, so a freeze doesn't stop it.
+  snapshots: [...reads.snapshots, 'start'],
+  // A login changes nothing either.
+  logins: [...reads.logins, 'start'],
+  // This reports who approved, and changes nothing in the pull request.
+  gitHost: [...reads.gitHost, 'setStatus'],
+};
+
+/** Returns the ports for a dry run: behind a gate that never opens. */
+export function readOnlyPorts(ports: Ports): Ports {
+  return guardPorts(ports, reads, refuseWriteInDryRun);
+}
+
+function guardPorts(ports: Ports, allowed: PortMethods, pass: (call: Call) => Promise<void>): Ports {
+  const guard = <Port extends object>(port: Port, methods: Methods<Port>, nested: Partial<Port> = {}): Port =>
+    new Proxy(port, {
+      get(target, name) {
+        const member: unknown = Reflect.get(Object.hasOwn(nested, name) ? nested : target, name);
+        if (typeof member !== 'function') return member;
+        if (methods.includes(name as keyof Port)) return member.bind(target);
+        // The `Call` is the last argument of every method.
+        return async (...args: unknown[]) => {
+          await pass(args.at(-1) as Call);
+          return Reflect.apply(member, target, args);
+        };
+      },
+    });
+  const { vault, cluster, secretSync, workloads, databases, snapshots, deployer, certificates, gitHost } =
+    ports;
+  const issuers = ports.worker?.issuers && guard(ports.worker.issuers, ['policyStatus', 'awaitOutcome']);
+  const logins = ports.worker?.logins && guard(ports.worker.logins, allowed.logins);
+  return {
+    vault: guard(vault, allowed.vault),
+    cluster: guard(cluster, allowed.cluster),
+    secretSync: guard(secretSync, allowed.secretSync),
+    workloads: guard(workloads, allowed.workloads),
+    databases: guard(databases, allowed.databases),
+    snapshots: snapshots && guard(snapshots, allowed.snapshots),
+    worker: ports.worker && guard(ports.worker, allowed.worker, { issuers, logins }),
+    deployer: guard(deployer, allowed.deployer),
+    certificates: guard(certificates, allowed.certificates),
+    gitHost: gitHost && guard(gitHost, allowed.gitHost),
+  };
+}

@@ -1,0 +1,113 @@
+/** Tells any process which Vaults may have lost data, and stores a person's confirmation that the bot may resume. */
+
+import { z } from 'zod';
+import { type Call, within } from '../../../core/async/call.ts';
+import { isRecoverable } from '../../../core/async/interruption.ts';
+import { StoredActor } from '../../../core/names/names.ts';
+import type { RecordKind, RecordStore } from '../../../engine/records/records.ts';
+import { isFromTerminal } from '../../../engine/records/signature.ts';
+import { timestamp } from '../incident.ts';
+import { type DataIncident, type DataState, dataRecord, findOpenLoss, withLossEnded } from './incidents.ts';
+
+/** `since` identifies the incident, so that a confirmation never covers a later one. */
+const DataConfirmation = z.strictObject({
+  since: timestamp,
+  by: StoredActor,
+  /** Release 0.5.0 leaves it out, or leaves an earlier one in place. */
+  at: timestamp.optional(),
+  note: z.string().max(200).optional(),
+});
+
+type DataConfirmation = z.infer<typeof DataConfirmation>;
+
+/** It is apart from the incident, which only the leader writes, and which the CLI can't sign. */
+export const dataConfirmation: RecordKind<DataConfirmation> = {
+  role: 'data-confirmation',
+  schema: DataConfirmation,
+  replacesUnsigned: true,
+  terminalMaySign: ({ by }, signer) => isFromTerminal({ actor: by }, signer),
+};
+
+export interface OpenLoss {
+  /** The Vault's name. Undefined for the main Vault. */
+  readonly instance: string | undefined;
+  readonly incident: DataIncident;
+}
+
+/** Names the loss in the `data-lost` note of a request, so that the warning covers no other Vault or later loss. */
+export function lossId({ instance, incident: { since } }: OpenLoss): string {
+  return instance === undefined ? since : `${instance} ${since}`;
+}
+
+/** Returns the state of each Vault. Throws Kubernetes errors. */
+export async function readDataStates(
+  records: RecordStore,
+  call: Call,
+): Promise<readonly (Pick<OpenLoss, 'instance'> & { readonly state: DataState })[]> {
+  const { readable, rejected } = await records.of(dataRecord).scan(call);
+  return [
+    ...readable.map((each) => ({ lease: each.lease, state: withLossEnded(each.record) })),
+    ...rejected.map((each) => ({ lease: each.lease, state: dataRecord.salvage(each) })),
+  ].map(({ lease, state }) => ({
+    instance: lease.name.slice(dataRecord.role.length + 1) || undefined,
+    state,
+  }));
+}
+
+/** Throws Kubernetes errors. */
+export async function readOpenLosses(records: RecordStore, call: Call): Promise<readonly OpenLoss[]> {
+  const found = (await readDataStates(records, call)).map(async ({ instance, state }) => {
+    const incident = findOpenLoss(state);
+    const loss = incident && { incident, instance };
+    return loss === undefined || (await readConfirmation(records, loss, call)) ? [] : [loss];
+  });
+  return (await Promise.all(found)).flat();
+}
+
+const readTimeoutMs = 5_000;
+
+/** For callers that also read the freezes, and so already report Leases that can't be read. */
+export async function readKnownLosses({
+  records,
+  call,
+  noSigningKey,
+}: {
+  readonly records: RecordStore;
+  readonly call: Call;
+  readonly noSigningKey?: unknown;
+}): Promise<readonly OpenLoss[]> {
+  if (noSigningKey !== undefined) return [];
+  return within(call, readTimeoutMs, 'reading incidents', (limited) =>
+    readOpenLosses(records, limited),
+  ).catch((error: unknown) => {
+    if (!isRecoverable(error, call)) throw error;
+    return [];
+  });
+}
+
+export async function readConfirmation(
+  records: RecordStore,
+  { instance, incident }: OpenLoss,
+  call: Call,
+): Promise<DataConfirmation | undefined> {
+  const { record } = (await records.of({ ...dataConfirmation, instance }).get(call)) ?? {};
+  return record?.since === incident.since ? record : undefined;
+}
+
+/** Safe to repeat. Throws Kubernetes errors. */
+export async function saveConfirmation(
+  records: RecordStore,
+  { instance, incident: { since } }: OpenLoss,
+  { by, at, note }: Omit<DataConfirmation, 'since'>,
+  call: Call,
+): Promise<void> {
+  const stored = records.of({ ...dataConfirmation, instance });
+  const confirmation = DataConfirmation.parse({
+    since,
+    at,
+    by: { ...by, name: by.name.slice(0, 120) },
+    note,
+  });
+  while ((await stored.save(await stored.get(call), confirmation, call)) === undefined)
+    call.signal.throwIfAborted();
+}

@@ -1,0 +1,182 @@
+/** The cards for an incident about failing ExternalSecrets. */
+
+import { botCommand } from '../../../core/cards/bot-command.ts';
+import {
+  type Action,
+  type Card,
+  capitalise,
+  formatMarkup,
+  type Inline,
+  type Text,
+} from '../../../core/cards/card.ts';
+import { commandExample } from '../../../core/cards/message.ts';
+import { count, listKeys } from '../../../core/text.ts';
+import { describeDuration } from '../../../core/time.ts';
+import { duplicateCard, lateLine } from '../cards.ts';
+import { FailureIncident, hasOtherCause, missingKeysOf } from './incidents.ts';
+
+export interface FailureCardOptions {
+  /** How long an ExternalSecret must fail before it is reported. */
+  readonly graceMs: number;
+  /** The incident ends once none of its ExternalSecrets has failed for this long. */
+  readonly stableMs: number;
+}
+
+/**
+ * Builds the alert for failing ExternalSecrets. The result must depend only on the arguments, not on the current
+ * time, because the Slack message is edited whenever the result changes.
+ */
+export function failureCard(incident: FailureIncident, { graceMs, stableMs }: FailureCardOptions): Card {
+  const card = currentCard(incident, stableMs);
+  return { ...card, details: [...(card.details ?? []), ...lateLine(incident, graceMs)] };
+}
+
+function currentCard(incident: FailureIncident, stableMs: number): Card {
+  if (hasOtherCause(incident)) return otherCauseCard(incident);
+  return incident.calmSince === undefined ? openCard(incident) : resolvedCard(incident, stableMs);
+}
+
+const listFailingAction: Action = {
+  label: 'List failing secrets',
+  command: botCommand('secret list', { failing: true }),
+};
+
+function openCard(incident: FailureIncident): Card {
+  const { number, since, noSecret, suppressed, changes, members, beyond } = incident;
+  const total = members.length + beyond;
+  const [first] = members;
+  const impact = noSecret
+    ? 'The Secret doesn’t exist, so pods that need it can’t start.'
+    : 'Running apps keep their current values, but won’t receive new ones.';
+  return {
+    state: noSecret ? 'failure' : 'warning',
+    title: `${total === 1 && first !== undefined ? first.name : count(total, 'ExternalSecret')} can’t be synced`,
+    lines: [repairLine(incident), ['Failing since ', { time: since }, `. ${impact}`]],
+    actions: [
+      ...repairActions(incident),
+      ...(first === undefined
+        ? []
+        : [{ label: 'Status', command: botCommand('secret status', { target: first.name }) }]),
+      ...(total > 1 ? [listFailingAction] : []),
+    ],
+    details: [
+      ...(total > 1 ? [memberLine(incident)] : []),
+      `Failure ${number}.`,
+      ...(suppressed === 0
+        ? []
+        : [
+            `The status changed ${count(changes, 'time')}; ${suppressed} of those changes were not posted individually.`,
+          ]),
+    ],
+  };
+}
+
+/** Says what is wrong and how to fix it. */
+function repairLine(incident: FailureIncident): Text {
+  const { description, fix, members, beyond } = incident;
+  const missing = missingKeysOf(incident);
+  const [first] = members;
+  if (first !== undefined && incident.isLost === true)
+    return `Vault lacks a value that ${first.name} needs. It has synced before, so its Secret likely has the last copy. Don’t delete the Secret. Its status shows how to copy the value back.`;
+  if (first !== undefined && missing.length > 0) {
+    const names = listKeys(missing);
+    return `Vault has no value for ${names}, which ${first.name} needs.`;
+  }
+  if (first !== undefined && incident.needsKeyNames === true)
+    return `${first.name} extracts a Vault path that doesn’t exist. Name the keys that the app needs.`;
+  const cause = `${capitalise(description)}.${fix === undefined ? '' : ` ${fix}.`}`;
+  if (members.length + beyond > 1)
+    return formatMarkup(
+      `${cause} External Secrets will then sync all of them automatically within a few minutes.`,
+    );
+  return formatMarkup(
+    first === undefined
+      ? cause
+      : `${cause} Then run ${commandExample('secret sync', { target: first.name })}`,
+  );
+}
+
+/**
+ * Returns the buttons that fix the failure. If Vault lacks a key, they lead to the plan for its value. Any other cause
+ * must be fixed outside the bot, so a single failing ExternalSecret gets only a button to sync it afterwards.
+ */
+function repairActions(incident: FailureIncident): readonly Action[] {
+  const [first, second] = incident.members;
+  const missing = missingKeysOf(incident);
+  if (first === undefined || incident.isLost === true) return [];
+  const target = first.name;
+  const provide: Action = {
+    label: 'Provide the values',
+    command: botCommand('secret new', { target }),
+    style: 'primary',
+  };
+  if (missing.length > 0)
+    return [
+      provide,
+      { label: 'Enter a value', command: botCommand('secret set', { target, properties: missing }) },
+    ];
+  if (incident.needsKeyNames === true) return [provide];
+  return second === undefined
+    ? [{ label: 'Sync', command: botCommand('secret sync', { target: first.name }) }]
+    : [];
+}
+
+export const maxNamed = 10;
+
+function memberLine({ members, beyond }: FailureIncident): Text {
+  const line: Inline[] = members
+    .slice(0, maxNamed)
+    .flatMap(({ name, since }, index) => [`${index === 0 ? '' : ', '}${name} (since `, { time: since }, ')']);
+  const rest = members.length + beyond - Math.min(members.length, maxNamed);
+  return [...line, rest > 0 ? ` and ${rest} more.` : '.'];
+}
+
+/**
+ * Builds the card for an incident whose ExternalSecrets still fail, but now with a different error. It gives no
+ * advice, because the new error has its own alert.
+ */
+function otherCauseCard(incident: FailureIncident): Card {
+  const { number, description, otherError, members, beyond } = incident;
+  const total = members.length + beyond;
+  const only = total === 1 ? members[0]?.name : undefined;
+  return {
+    state: 'warning',
+    title: `${only ?? count(total, 'ExternalSecret')} still can’t be synced, but the error has changed`,
+    lines: [
+      ...(otherError === undefined ? [] : [`${members[0]?.name} now reports “${otherError}”.`]),
+      `The earlier error was “${description}”. That problem may still exist.`,
+    ],
+    actions: [
+      only === undefined
+        ? listFailingAction
+        : { label: 'Status', command: botCommand('secret status', { target: only }) },
+    ],
+    details: [...(only === undefined ? [memberLine(incident)] : []), `Failure ${number}.`],
+  };
+}
+
+function resolvedCard(incident: FailureIncident, stableMs: number): Card {
+  const { number, description, since, calmSince = since, endedAt, lastNames, peak, changes } = incident;
+  const took = describeDuration(Math.max(0, Date.parse(calmSince) - Date.parse(since)));
+  const ends = new Date(Date.parse(calmSince) + stableMs).toISOString();
+  return {
+    state: 'success',
+    title: `No longer failing: ${lastNames ?? 'the affected ExternalSecrets'}`,
+    lines: [
+      `The error was “${description}”.${endedAt === undefined ? '' : ` It lasted ${took}.`} Every affected ExternalSecret has since synced or been deleted, so no action is needed.`,
+    ],
+    actions: [listFailingAction],
+    details: [
+      [`Failure ${number}: from `, { time: since }, ' to ', { time: calmSince }, '.'],
+      ...(endedAt === undefined
+        ? [['This incident will close ', { time: ends }, ' if nothing else fails.']]
+        : []),
+      ...(peak < 2 ? [] : [`Up to ${count(peak, 'ExternalSecret')} failed at the same time.`]),
+      ...(changes < 3 ? [] : [`The status changed ${changes} times.`]),
+    ],
+  };
+}
+
+export function duplicateFailureCard(incident: FailureIncident): Card {
+  return duplicateCard(incident, listFailingAction);
+}

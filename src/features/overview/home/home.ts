@@ -1,0 +1,311 @@
+/** Builds each user's home page. */
+
+import { type Call, within } from '../../../core/async/call.ts';
+import { botCommand } from '../../../core/cards/bot-command.ts';
+import type { Action, Card, Text } from '../../../core/cards/card.ts';
+import { errorCard } from '../../../core/cards/error-card.ts';
+import { quoted } from '../../../core/cards/message.ts';
+import { isKnownError } from '../../../core/errors.ts';
+import type { Actor } from '../../../core/names/names.ts';
+import { count, plural } from '../../../core/text.ts';
+import { describeWritesFirst } from '../../../engine/permissions/freeze-scope.ts';
+import type { Permission } from '../../../engine/permissions/permissions.ts';
+import { secretsIn } from '../../../engine/permissions/visible-secrets.ts';
+import type { RecordListing, RecordStore } from '../../../engine/records/records.ts';
+import { mountViews, requireSomewhere } from '../../../engine/views.ts';
+import { userProvidedNames } from '../../../keys/values/sources.ts';
+import type { Freezes } from '../../freeze/store.ts';
+import { type FreezeViewer, maySeeFreeze } from '../../freeze/visible-freezes.ts';
+import { type OpenLoss, readKnownLosses } from '../../incidents/data/open-losses.ts';
+import { describeOutage } from '../../incidents/seal/wording.ts';
+import type { ProposalRecord } from '../../proposals/proposal.ts';
+import { scanProposals } from '../../proposals/stored-proposals.ts';
+import { viewOfRecord, visibleProposals } from '../../proposals/views.ts';
+import { showAllWork } from '../../todo/cards.ts';
+import { activityLine, listActivity, rejectedRecordsNote } from '../activity.ts';
+import {
+  type HomeMount,
+  type HomeMountOptions,
+  homeMounts,
+  homeReadTimeoutMs,
+  type SharedRead,
+  shareRead,
+  syncCards,
+  unavailableClusterCards,
+  vaultCards,
+} from './mounts.ts';
+import { OpenHomePages } from './open-homes.ts';
+import { reviewTask, type Task } from './tasks.ts';
+import { failingSyncCards, type HomeWork, qualifyHealthyVault, readHomeWork } from './work.ts';
+import { workloadCards } from './workloads.ts';
+
+export interface HomeOptions extends HomeMountOptions {
+  readonly records: RecordStore;
+  readonly freezes: Freezes;
+}
+
+/** A home page shows the user's tasks, failing secrets and workloads, and the Vault status. It includes only what the user may see. */
+export class HomePages implements Homes {
+  readonly #options: HomeOptions;
+  readonly #openPages: OpenHomePages;
+  readonly #mounts: readonly HomeMount[];
+  readonly #losses: SharedRead<readonly OpenLoss[]>;
+  readonly #proposals: SharedRead<RecordListing<ProposalRecord>>;
+
+  constructor(options: HomeOptions) {
+    const { gitops, clock, records } = options;
+    this.#options = options;
+    this.#openPages = new OpenHomePages(records, clock);
+    this.#mounts = homeMounts(options);
+    this.#losses = shareRead(clock, (call) => readKnownLosses({ records, call }));
+    this.#proposals = shareRead(clock, (call) => scanProposals(gitops, call));
+  }
+
+  opened(person: string, call: Call): Promise<void> {
+    return this.#openPages.add(person, call);
+  }
+
+  recentlyOpened(call: Call): ReturnType<Homes['recentlyOpened']> {
+    return this.#openPages.list(call);
+  }
+
+  async cards(actor: Actor, call: Call): Promise<readonly Card[]> {
+    requireSomewhere(this.#options, actor, 'read');
+    const readable = this.#mounts.filter(({ view }) => view.permissions.allows(actor, 'read', {}));
+    // Leave out the mounts whose caches aren't loaded, because reading them would fail the sections for all mounts.
+    // An unavailable cluster gets its own warning card.
+    const loaded = readable.filter(({ view }) => view.cluster.health().ready);
+    const mounts = loaded.length > 0 ? loaded : readable;
+    const reading = readHomeWork({ ...this.#options, actor }, mounts, this.#options.clock.now(), call);
+    const [vault = [], ...rest] = await Promise.all(
+      [
+        this.#losses().then(async (losses) => [
+          ...unavailableClusterCards(readable),
+          ...(await vaultCards(readable, losses)),
+        ]),
+        syncCards(actor, mounts),
+        reading.then(failingSyncCards),
+        workloadCards(actor, mounts),
+        this.#frozenCards(actor),
+      ].map((part) => part.catch(unavailableCards)),
+    );
+    // An error is already shown in place of the failing syncs.
+    const work = await reading.catch(() => undefined);
+    const isCalm = [...vault, ...rest.flat()].every(({ state }) => state === 'success');
+    const others = [...(await this.#waitingCards(actor, work, isCalm)), ...rest.flat()];
+    // Bad news comes first. If Vault is healthy, its card comes after the other status cards.
+    const isHealthy = vault.every(({ state }) => state === 'success');
+    const now = isHealthy
+      ? [...others, ...vault.map((card) => qualifyHealthyVault(card, work))]
+      : [...vault, ...others];
+    return [...now, ...(await this.#latestCards(actor, mounts, call).catch(unavailableCards))];
+  }
+
+  /** Lists the user's tasks, the urgent ones first. `notes` say why the list may be incomplete. */
+  async #tasks(
+    actor: Actor,
+    work: HomeWork | undefined,
+  ): Promise<{ readonly tasks: readonly Task[]; readonly notes: readonly Text[] }> {
+    const { urgent = [], other = [] } = Object.groupBy(work?.tasks ?? [], ({ isUrgent }) =>
+      isUrgent ? 'urgent' : 'other',
+    );
+    const gaps = work?.isComplete
+      ? []
+      : ['Couldn’t check every secret for leaked, expiring or overdue values.'];
+    try {
+      const { readable, rejected } = await this.#proposals();
+      const reviews = visibleProposals(this.#options, actor, readable).flatMap((record) =>
+        this.#taskOf(record, actor),
+      );
+      return {
+        tasks: [...urgent, ...reviews, ...other],
+        notes: [...gaps, ...(rejected.length === 0 ? [] : [rejectedRecordsNote(rejected.length)])],
+      };
+    } catch (error) {
+      if (!isKnownError(error)) throw error;
+      return {
+        tasks: [...urgent, ...other],
+        notes: [...gaps, `Couldn’t check the pull requests: ${error.problem}.`],
+      };
+    }
+  }
+
+  /** `isCalm` means that the rest of the page has only good news. */
+  async #waitingCards(actor: Actor, work: HomeWork | undefined, isCalm: boolean): Promise<readonly Card[]> {
+    const { tasks, notes } = await this.#tasks(actor, work);
+    const more = tasks.length - maxTasks;
+    const actions = new Map(
+      tasks.flatMap(({ action }) => (action ? [[action.command.line, action] as const] : [])),
+    );
+    return [
+      {
+        ...taskHeadline(tasks, isCalm && notes.length === 0),
+        lines: [
+          ...tasks.slice(0, maxTasks).map(({ text }) => text),
+          ...(more > 0 ? [`And ${more} more.`] : []),
+          ...notes,
+        ],
+        actions: [
+          ...[...actions.values()].slice(0, maxTaskButtons),
+          ...(tasks.length > maxTaskButtons ? [showAllWork] : []),
+          ...this.#commandButtons(actor),
+        ],
+        links: tasks.flatMap(({ link }) => link ?? []).slice(0, maxTaskButtons),
+      },
+    ];
+  }
+
+  /** Returns buttons for the common commands that the user may run. Each opens a form. */
+  #commandButtons(actor: Actor): readonly Action[] {
+    const { gitops } = this.#options;
+    const views = mountViews(this.#options.fleet);
+    const buttons: readonly (Action & { readonly permission: Permission })[] = [
+      { label: 'Rotate…', command: botCommand('secret rotate'), permission: 'rotate' },
+      ...(gitops === undefined
+        ? []
+        : [{ label: 'New secret…', command: botCommand('secret new'), permission: 'propose' as const }]),
+      { label: 'Enter a value…', command: botCommand('secret set'), permission: 'set' },
+    ];
+    return buttons
+      .filter(({ permission }) => views.some(({ permissions }) => permissions.allows(actor, permission, {})))
+      .map(({ label, command }) => ({ label, command }));
+  }
+
+  #taskOf(record: ProposalRecord, actor: Actor): readonly Task[] {
+    const permissions = viewOfRecord(this.#options, record)?.permissions;
+    const scope = { namespace: record.object.namespace, path: record.path };
+    if (record.merged === undefined) return this.#reviewOf(record, actor);
+    const missing = userProvidedNames(record.sources);
+    if (missing.length === 0 || permissions?.allows(actor, 'set', scope) !== true) return [];
+    const { target } = record.progress;
+    return [
+      {
+        text: `Enter a value for ${missing.join(', ')} in ${target}.`,
+        action: {
+          label: `Set ${target}`,
+          command: botCommand('secret set', { target, properties: missing }),
+          style: 'primary',
+        },
+      },
+    ];
+  }
+
+  /**
+   * Returns the user's task for an open pull request. Someone other than the requester approves it, and the requester
+   * merges it.
+   */
+  #reviewOf({ progress, actor: requester }: ProposalRecord, actor: Actor): readonly Task[] {
+    const isOwn = requester.id === actor.id;
+    if (['done', 'skipped'].includes(progress.approval?.state ?? ''))
+      return isOwn ? reviewTask(progress, 'Merge') : [];
+    const mayApprove = !isOwn && this.#options.gitops?.people.has(actor.id) === true;
+    return mayApprove ? reviewTask(progress, 'Approve', [' Requested by ', { person: requester }, '.']) : [];
+  }
+
+  /** Shows the most recent changes by any user. */
+  async #latestCards(actor: Actor, mounts: readonly HomeMount[], call: Call): Promise<readonly Card[]> {
+    const { freezes } = this.#options;
+    const latestIn = async ({ view, rotations, replicas }: HomeMount) => {
+      const visible = secretsIn(view, actor).all();
+      const isReadable = visible.length <= maxSecretsToRead && describeOutage(await replicas()) === undefined;
+      const { versions, unreadable } = await within(
+        call,
+        homeReadTimeoutMs,
+        'reading recent changes',
+        (limited) => rotations.latest(isReadable ? visible : [], limited),
+      );
+      return { versions, isComplete: isReadable && unreadable === 0 };
+    };
+    const [written, proposals, frozen] = await Promise.all([
+      Promise.all(mounts.map(latestIn)),
+      this.#proposals(),
+      freezes.readRecent(),
+    ]);
+    const evidence = {
+      versions: written.flatMap(({ versions }) => versions),
+      proposals: visibleProposals(this.#options, actor, proposals.readable),
+      frozen,
+    };
+    const all = listActivity(evidence, this.#viewer(actor));
+    const isComplete = written.every((each) => each.isComplete);
+    if (all.length === 0 && isComplete) return [];
+    return [
+      {
+        state: 'info',
+        title: 'Latest changes',
+        lines: [
+          ...all.slice(0, maxLatest).map(activityLine),
+          ...(isComplete ? [] : ['Some recent changes may be missing from this list.']),
+        ],
+        actions: [{ label: 'Show the last 7 days', command: botCommand('secret activity', { since: '7d' }) }],
+      },
+    ];
+  }
+
+  #viewer(actor: Actor): FreezeViewer {
+    return { actor, fleet: this.#options.fleet };
+  }
+
+  async #frozenCards(actor: Actor): Promise<readonly Card[]> {
+    const frozen = await this.#options.freezes.readRecent();
+    if (frozen.unreadable === true)
+      return [
+        {
+          state: 'warning',
+          title: 'Changes to all secrets are frozen',
+          lines: [
+            'Chatelaine can’t read the stored list of freezes, so it is blocking all changes as a precaution.',
+          ],
+        },
+      ];
+    // Show the start time instead of a duration, which would change the page constantly.
+    return frozen.freezes.filter(maySeeFreeze(this.#viewer(actor))).map(({ scope, since, by, reason }) => ({
+      state: 'warning',
+      title: `${describeWritesFirst(scope)} are frozen`,
+      lines: [['Frozen by ', { person: by }, ' since ', { time: since }, `. Reason: ${quoted(reason)}.`]],
+    }));
+  }
+}
+
+function taskHeadline(tasks: readonly Task[], isAllClear: boolean): Pick<Card, 'state' | 'title'> {
+  if (tasks.length === 0)
+    return isAllClear
+      ? { state: 'success', title: 'Nothing needs your attention' }
+      : { state: 'info', title: 'No tasks found' };
+  return {
+    state: tasks.some(({ isUrgent }) => isUrgent) ? 'warning' : 'waiting',
+    title: `${count(tasks.length, 'task')} ${plural(tasks.length, 'needs', 'need')} your attention`,
+  };
+}
+
+/** Returns a warning in place of a section that failed to load. Rethrows unexpected errors. */
+function unavailableCards(error: unknown): readonly Card[] {
+  if (!isKnownError(error)) throw error;
+  const { title, lines } = errorCard(error);
+  return [{ state: 'warning', title, lines }];
+}
+
+const maxTasks = 8;
+
+const maxTaskButtons = 3;
+
+const maxLatest = 10;
+
+/** The latest changes are shown only to users with at most this many secrets, because every version has to be sorted. */
+const maxSecretsToRead = 300;
+
+/** The personal home page of each user. */
+export interface Homes {
+  /**
+   * Builds the page: the user's tasks, failing secrets and the Vault status. Throws not-permitted if the user may not
+   * read anything. A section that can't be loaded becomes a warning card.
+   */
+  cards(actor: Actor, call: Call): Promise<readonly Card[]>;
+  /** Records that a user opened their home page. Throws if the Lease can't be accessed. */
+  opened(person: string, call: Call): Promise<void>;
+  /**
+   * Lists the users who recently opened their home page through any bot pod, and when. Throws if the Lease can't be
+   * accessed.
+   */
+  recentlyOpened(call: Call): Promise<readonly { readonly person: string; readonly since: string }[]>;
+}

@@ -1,0 +1,205 @@
+/** Explains what a person must do about the values that a batch can't rotate. */
+
+import { isRecoverable } from '../../../core/async/interruption.ts';
+import { capitalise, findShellCommands } from '../../../core/cards/card.ts';
+import { hasVaultCommand } from '../../../core/cards/commands.ts';
+import { commandExample } from '../../../core/cards/message.ts';
+import { vaultHint } from '../../../core/cards/shell-command.ts';
+import { isKnownError, isTransient } from '../../../core/errors.ts';
+import { formatObjectName, type KeyName, namespaceOf } from '../../../core/names/names.ts';
+import { shownVaultName } from '../../../core/ports/fleet.ts';
+import type { KeyTree, SecretMetadata } from '../../../core/ports/vault.ts';
+import { quoteIfWord } from '../../../core/text.ts';
+import { uniqueBy } from '../../../core/unique-by.ts';
+import type { RequestContext } from '../../../engine/operation.ts';
+import { unsupportedPathLines } from '../../../engine/permissions/unsupported-paths.ts';
+import type { StoredLocation } from '../../../keys/metadata/locations.ts';
+import type { LeakedObjectName } from '../../../keys/records/leaked-objects.ts';
+import { findLeaves, hasKey } from '../../../keys/selection/nested.ts';
+import { keysNamedByReaders } from '../../../keys/selection/select.ts';
+import { type PlannedPath, type SelectedSecret, unsupportedPathsAmong } from './selection.ts';
+import type { ManualCause, PlannedManualStep } from './state.ts';
+
+type DynamicRoleUse = LeakedObjectName & { readonly role: string };
+
+export function dynamicRolesOf(all: readonly SelectedSecret[]): readonly DynamicRoleUse[] {
+  const uses = all.flatMap(({ secret }) =>
+    (secret.dynamicRoles ?? []).map(
+      ({ name }): DynamicRoleUse => ({ kind: 'dynamic-role', target: formatObjectName(secret), role: name }),
+    ),
+  );
+  return uniqueBy(uses, (each) => `${each.target} ${each.role}`);
+}
+
+/**
+ * Dynamic credentials need a manual step, because the old database users stay valid until they expire or are revoked.
+ */
+export function stepsForDynamicRoles(all: readonly SelectedSecret[]): readonly PlannedManualStep[] {
+  return dynamicRolesOf(all).map(({ target, role }) => ({
+    cause: 'dynamic-role',
+    what: `The dynamic credentials for ${target} (role ${role})`,
+    next: `Get new ones with ${commandExample('secret rotate', { target, properties: [role] })}. The old ones stay valid until they expire or a Vault admin revokes their lease.`,
+  }));
+}
+
+/**
+ * Returns a manual step for each ExternalSecret that uses `dataFrom.find`. Such an entry names no path, so the bot
+ * can't tell which paths to rotate.
+ */
+export function stepsForFindQueries(all: readonly SelectedSecret[]): readonly PlannedManualStep[] {
+  const names = all
+    .filter(({ secret }) => secret.reads.some(({ how }) => how === 'find'))
+    .map(({ secret }) => formatObjectName(secret));
+  return [...new Set(names)].map((what) => ({
+    cause: 'in-vault',
+    what,
+    next: `${what} uses \`dataFrom.find\`, so Chatelaine can’t tell which paths it reads. Check those paths in Vault.`,
+  }));
+}
+
+/** Returns a manual step for each ExternalSecret that reads a selected path that the bot can't name. */
+export function stepsForUnsupportedPaths(
+  all: readonly SelectedSecret[],
+  mount: string,
+): readonly PlannedManualStep[] {
+  return [...Map.groupBy(unsupportedPathsAmong(all, mount), ({ reader }) => reader)].map(([what, paths]) => ({
+    cause: 'unsupported-path',
+    what,
+    next: `${unsupportedPathLines(paths).join(' ')} Until then, replace them directly in Vault.`,
+  }));
+}
+
+/**
+ * Returns manual steps for leaked values that can't be rotated, because the path's newest version no longer has their
+ * keys.
+ */
+export function stepsForDroppedKeys(
+  { secretSync, vault }: Pick<RequestContext, 'secretSync' | 'vault'>,
+  { path, target }: PlannedPath,
+  {
+    metadata,
+    tree,
+    only,
+  }: {
+    readonly metadata: SecretMetadata;
+    readonly tree: KeyTree;
+    readonly only?: readonly KeyName[] | undefined;
+  },
+): readonly PlannedManualStep[] {
+  const existing = findLeaves(tree).names;
+  const where = `${vault.mount}/${path}`;
+  const inUse = secretSync.readersOf(path).flatMap((reader) => {
+    // An ExternalSecret that has never synced is waiting for a first value, so it has no leaked one.
+    if (reader.refreshTime === undefined) return [];
+    const name = formatObjectName(reader);
+    return [...new Set(keysNamedByReaders([reader], path, existing))]
+      .filter((key) => !hasKey(tree, key) && (only?.includes(key) ?? true))
+      .map(
+        (key): PlannedManualStep => ({
+          cause: 'missing',
+          what: `${quoteIfWord(key)} in ${name}`,
+          next: `The newest version of ${where} doesn’t have this key, so the Secret may still have the leaked value. Enter a new one: ${commandExample('secret set', { target: name, properties: [key] })}.`,
+        }),
+      );
+  });
+  if (inUse.length > 0 || tree.size > 0 || metadata.currentVersion === 0) return inUse;
+  const next = `Chatelaine can’t rotate any of the keys in ${where}. Replace the values and delete the old versions directly in Vault.`;
+  return [{ cause: 'in-vault', what: target, next }];
+}
+
+/**
+ * Returns a manual step for a path that no longer exists in Vault, if an ExternalSecret ever synced it. That
+ * ExternalSecret's Secret may still have the old values.
+ */
+export function stepsForMissingPath(
+  { secretSync, vault }: Pick<RequestContext, 'secretSync' | 'vault'>,
+  { path, target }: PlannedPath,
+): readonly PlannedManualStep[] {
+  if (secretSync.readersOf(path).every(({ refreshTime }) => refreshTime === undefined)) return [];
+  const next = `${vault.mount}/${path} no longer exists in Vault, but the Secret may still have its old values. Enter new ones with ${commandExample('secret set', { target })}.`;
+  return [{ cause: 'missing', what: target, next }];
+}
+
+/** Explains why one secret can't be rotated. Rethrows an error that must stop the whole batch, such as an outage. */
+export function explainFailure(
+  context: Pick<RequestContext, 'call' | 'fleet' | 'view'>,
+  error: unknown,
+): string {
+  const isOutage: boolean = isTransient(error);
+  if (isOutage || !isRecoverable(error, context.call)) throw error;
+  const { problem, next } = error;
+  const vault = vaultOfCommands(context, next);
+  return `${capitalise(problem)}. ${next}${vault === undefined ? '' : ` ${vaultHint(vault)}`}`;
+}
+
+/** The Vault that the commands in some advice are for. Undefined if there are none, or there is only one Vault. */
+export function vaultOfCommands(
+  { fleet, view }: Pick<RequestContext, 'fleet' | 'view'>,
+  advice: string,
+): string | undefined {
+  return hasVaultCommand(findShellCommands(advice)) ? shownVaultName(fleet, view.vault) : undefined;
+}
+
+const todoAfterLeak: Partial<Record<ManualCause, Pick<PlannedManualStep, 'todo'>>> = {
+  external: { todo: { kind: 'leaked', next: 'revoke', isExternal: true } },
+  'location-unknown': { todo: { kind: 'leaked', next: 'revoke' } },
+};
+
+/** The step for a key that isn't rotated because of where else its value is, or may be, stored. */
+export function stepForLocation(
+  context: Pick<RequestContext, 'permissions' | 'actor' | 'secretSync'>,
+  key: PlannedPath & { readonly what: string; readonly name: KeyName },
+  location: StoredLocation | undefined,
+  isLeak: boolean,
+): PlannedManualStep {
+  const { what, target, path, name } = key;
+  const cause = causeOfLocation(location);
+  const whomToAsk = permissionAdvice(context, key, location);
+  const reads = context.secretSync.readersOf(path).flatMap((reader) => reader.reads);
+  const isPinned = reads.some((read) => read.path === path && read.version !== undefined);
+  const canEnter = (cause === 'shared' || cause === 'external') && whomToAsk === '' && !isPinned;
+  const entry = { target, key: name, ...(reads.some((read) => read.path !== path) && { path }) };
+  const next = adviceForLocation(key, location, isLeak) + whomToAsk;
+  const step = { cause, what, next };
+  return isLeak ? { ...step, ...(canEnter && { entry }), ...todoAfterLeak[cause] } : step;
+}
+
+function causeOfLocation(location: StoredLocation | undefined): ManualCause {
+  if (location === 'shared' || location === 'external') return location;
+  if (location === 'vault-only') return 'key-pair';
+  return location === undefined ? 'location-unknown' : 'refused';
+}
+
+function adviceForLocation(
+  { what, target, name }: { readonly what: string; readonly target: string; readonly name: KeyName },
+  location: StoredLocation | undefined,
+  isLeak: boolean,
+): string {
+  switch (location) {
+    case 'shared':
+      return `Another system also stores this value. Change it there first, then run ${commandExample('secret set', { target, properties: [name] })}.`;
+    case 'external':
+      // A new value doesn't invalidate a leaked one, so the revocation comes first.
+      return `A third party issued this value.${isLeak ? ' Revoke it there first.' : ''} Get a new one from them, then run ${commandExample('secret set', { target, properties: [name] })}.`;
+    case 'vault-only':
+      return `${what} is part of a key pair. Create a new pair under another name, then update everything that uses either key.`;
+    default:
+      return `This value might also be stored outside Vault. If it isn’t, allow it to be rotated by running ${commandExample('secret policy', { target, properties: [name], location: 'vault-only' })}.${isLeak ? ' If a third party issued it, revoke it there first.' : ''}`;
+  }
+}
+
+/** Returns advice on whom to ask if the actor lacks permission for the manual step, or else an empty string. */
+function permissionAdvice(
+  { permissions, actor }: Pick<RequestContext, 'permissions' | 'actor'>,
+  { path, target }: PlannedPath,
+  location: StoredLocation | undefined,
+): string {
+  const namespace = namespaceOf(target);
+  try {
+    permissions.require(actor, location === undefined ? 'policy' : 'set', { namespace, path });
+    return '';
+  } catch (error) {
+    if (!isKnownError(error, 'not-permitted')) throw error;
+    return ` ${error.next}`;
+  }
+}

@@ -1,0 +1,427 @@
+/** Plans a batch: sorts the selected values into rotations and manual steps. */
+
+import pLimit from 'p-limit';
+import { batchChoicesOf } from '../../../changes/delivery/plan/choices.ts';
+import { type OtherHolder, unverifiableHolder } from '../../../changes/delivery/state.ts';
+import { ChatelaineError, isKnownError } from '../../../core/errors.ts';
+import { KeyName, namespaceOf } from '../../../core/names/names.ts';
+import { viewField } from '../../../core/ports/fleet.ts';
+import type { SecretMetadata } from '../../../core/ports/vault.ts';
+import type { Reason } from '../../../core/reasons/reason.ts';
+import { count, quoteIfWord } from '../../../core/text.ts';
+import type { RequestContext } from '../../../engine/operation.ts';
+import type { FreezeScope } from '../../../engine/permissions/freeze-scope.ts';
+import { hasRoomToGrow } from '../../../engine/records/text.ts';
+import { readLocations, type StoredLocation, secretKeysAmong } from '../../../keys/metadata/locations.ts';
+import { readRecipe } from '../../../keys/metadata/recipes.ts';
+import type { LeakedObjectName } from '../../../keys/records/leaked-objects.ts';
+import { RefusalError } from '../../../keys/refusals/refusal-error.ts';
+import { changeInVault } from '../../../keys/refusals/refusal-text.ts';
+import { existingKeys } from '../../../keys/selection/existing.ts';
+import { managedKeysAt, splitByIssuer } from '../../../keys/selection/issuer-entries.ts';
+import { findLeaves } from '../../../keys/selection/nested.ts';
+import { hasNamesake, nameKeyIn } from '../../../keys/selection/sources.ts';
+import { findReplaceable } from '../kinds/kv-eligibility.ts';
+import { assertKeysFound, limitToKeys, unknownWordError } from '../leaks/keys.ts';
+import { findUnmanagedValues, type UnmanagedValues } from '../leaks/scope.ts';
+import { passwordLabel } from './cards.ts';
+import {
+  type BatchItem,
+  type BatchOptions,
+  isPasswordReplaced,
+  isReplaced,
+  isWrittenSince,
+  planItem,
+  waitingItem,
+} from './item.ts';
+import {
+  dynamicRolesOf,
+  explainFailure,
+  stepForLocation,
+  stepsForDroppedKeys,
+  stepsForDynamicRoles,
+  stepsForFindQueries,
+  stepsForMissingPath,
+  stepsForUnsupportedPaths,
+  vaultOfCommands,
+} from './manual-steps.ts';
+import { type MountSelection, selectInMount, withoutRepeatedRoles } from './mount-selection.ts';
+import { mountsToSearch } from './mounts.ts';
+import {
+  countHiddenSecrets,
+  emptyScopeError,
+  type PlannedPath,
+  type PlannedRole,
+  userOfScope,
+} from './selection.ts';
+import {
+  type BatchPlan,
+  clusterFields,
+  clusterOfItem,
+  type ItemRotation,
+  type LeakedPath,
+  type LeakedRole,
+  maxPaths,
+  type PlannedManualStep,
+} from './state.ts';
+
+export interface BatchRequest extends BatchOptions {
+  readonly scopes: readonly FreezeScope[];
+  /** Limits a leak to the keys with these names. */
+  readonly keys?: readonly KeyName[] | undefined;
+  /** Skips values that were replaced at or after this time (ISO 8601) and are verified everywhere. */
+  readonly before?: string | undefined;
+}
+
+const maxConcurrentPlans = 8;
+
+/** Decides what happens to each value in the scopes. Changes nothing. */
+export async function planBatch(context: RequestContext, request: BatchRequest): Promise<BatchPlan> {
+  const { scopes, isLeak, reason, location, before } = request;
+  const { selections, others, unmanaged } = await findInScopes(context, request);
+  const scope = scopes.join(', ');
+  const size = selections.reduce((sum, { paths, roles }) => sum + paths.size + roles.length, 0);
+  if (size > maxPaths)
+    throw scopeTooLarge(
+      scope,
+      `this scope contains ${size} Vault paths, but you can only rotate ${maxPaths} at a time`,
+    );
+  const plans = await planItems(selections, request);
+  const selected = selections.flatMap((each) => each.selected);
+  const ordered = inOrder(plans, context.fleet.clusters);
+  const manual = [
+    ...plans.flatMap(({ left }) => left),
+    ...stepsForDynamicRoles(selected),
+    ...stepsForFindQueries(selected),
+    ...selections.flatMap((each) => stepsForUnsupportedPaths(each.selected, each.context.vault.mount)),
+    ...(unmanaged?.left ?? []),
+  ];
+  const state = {
+    scope,
+    ...(request.keys && { keys: [...request.keys] }),
+    isLeak,
+    ...clusterFields(context),
+    reason,
+    location,
+    ...batchChoicesOf(request),
+    revokeFirst: request.revokeFirst,
+    rotations: ordered.flatMap(({ rotation }) => rotation ?? []),
+    left: manual.map(({ cause: _cause, ...step }) => step),
+    ...(others.length > 0 && { others }),
+    ...(isLeak && manualPathsField(plans)),
+    since: startOf(before, context.clock.now()),
+    settings: { ...context.settings },
+  };
+  if (!hasRoomToGrow(state))
+    throw scopeTooLarge(scope, 'this scope contains too many secrets to rotate in one request');
+  const parts = ordered.flatMap(({ rotation, work }) =>
+    rotation && work ? { ...work, target: rotation.target, view: rotation.view } : [],
+  );
+  return {
+    state,
+    parts,
+    manual,
+    ...leakedValues(plans, selections, unmanaged),
+    leakedKeys: request.keys && selections.flatMap(leakedKeysIn),
+    unknownFormats: plans.flatMap((each) => each.unknownFormats ?? []),
+  };
+}
+
+/**
+ * Sorts the rotations. Secrets that belong to one cluster follow the clusters' rollout order. Items that an earlier
+ * attempt left unfinished go last, because otherwise the app that stopped the batch would stop every attempt to
+ * continue it.
+ */
+function inOrder(plans: readonly ItemPlan[], clusters: readonly (string | undefined)[] = []): ItemPlan[] {
+  const positionOf = ({ rotation }: ItemPlan): number =>
+    clusters.indexOf(rotation && clusterOfItem(rotation));
+  return plans.toSorted(
+    (a, b) => Number(a.isRetry === true) - Number(b.isRetry === true) || positionOf(a) - positionOf(b),
+  );
+}
+
+function manualPathsField(plans: readonly ItemPlan[]): { readonly manualPaths?: LeakedPath[] } {
+  const manualPaths = plans.flatMap(({ source, rotation, left }) =>
+    source && !rotation && left.length > 0 ? source : [],
+  );
+  return manualPaths.length === 0 ? {} : { manualPaths };
+}
+
+/** `unmanaged` is only set after a leak. */
+function leakedValues(
+  plans: readonly ItemPlan[],
+  selections: readonly MountSelection[],
+  unmanaged: UnmanagedValues | undefined,
+): Pick<BatchPlan, 'leakedRoles' | 'leakedObjects'> {
+  if (unmanaged === undefined) return { leakedRoles: [], leakedObjects: [] };
+  return {
+    leakedRoles: plans.flatMap(({ leakedRole }) => leakedRole ?? []),
+    leakedObjects: [...unmanaged.objects, ...selections.flatMap(leakedDynamicRolesIn)],
+  };
+}
+
+function leakedRoleOf(context: RequestContext, planned: PlannedRole, plan: ItemPlan): LeakedRole | undefined {
+  const { role, target } = planned;
+  const isReplacedAlready = plan.rotation === undefined && plan.left.length === 0;
+  const mayReport = context.permissions.allows(context.actor, 'rotate', {
+    namespace: namespaceOf(target),
+    role,
+  });
+  return mayReport && !isReplacedAlready ? { ...planned, ...viewField(context) } : undefined;
+}
+
+function leakedKeysIn({ context, paths, keys }: MountSelection): NonNullable<BatchPlan['leakedKeys']> {
+  return [...paths].map(([path, target]) => ({
+    path,
+    target,
+    ...viewField(context),
+    keys: keys?.get(path) ?? [],
+  }));
+}
+
+function leakedDynamicRolesIn({ context, selected }: MountSelection): readonly LeakedObjectName[] {
+  return dynamicRolesOf(selected).filter(({ target }) =>
+    context.permissions.allows(context.actor, 'rotate', { namespace: namespaceOf(target) }),
+  );
+}
+
+interface ScopeContents {
+  readonly selections: readonly MountSelection[];
+  /** The objects and clusters that the bot can't check, or whose values it can't replace. */
+  readonly others: OtherHolder[];
+  /** Only searched for after a leak. */
+  readonly unmanaged?: UnmanagedValues;
+}
+
+/** Throws no-such-secret if a scope selects nothing. */
+async function findInScopes(
+  context: RequestContext,
+  { scopes, keys, isLeak }: BatchRequest,
+): Promise<ScopeContents> {
+  const { contexts, unreachable } = mountsToSearch(context, scopes);
+  const unmanaged = isLeak ? await findUnmanagedValues(context, scopes) : undefined;
+  const selections = withoutRepeatedRoles(contexts.map((each) => selectInMount(each, scopes)));
+  const isMatched = (scope: FreezeScope): boolean =>
+    unmanaged?.matched.has(scope) === true || selections.some(({ matched }) => matched.has(scope));
+  // A scope that matches nothing is an error only if the bot could search every cluster. Otherwise the match may be
+  // in a cluster that it couldn't search.
+  const empty = scopes.find((each) => !isMatched(each) && userOfScope(each) === undefined);
+  if (empty !== undefined && unreachable.length === 0) {
+    const [first = empty] = scopes;
+    throw isLeak && empty !== first ? await unknownWordError(contexts, first, empty) : emptyScopeError(empty);
+  }
+  if (unmanaged === undefined) return { selections, others: [...unreachable] };
+  const hidden = selections.reduce(
+    (sum, each) => sum + countHiddenSecrets(each.context, scopes, each.selected),
+    0,
+  );
+  if (keys === undefined)
+    return { selections, others: [...unreachable, ...listOthers(unmanaged, hidden)], unmanaged };
+  const limited = await Promise.all(selections.map((each) => limitToKeys(each, keys)));
+  assertKeysFound(limited, { scopes, keys });
+  // Certificates, files and other stores have no keys in Vault.
+  const none = { ...unmanaged, left: [], objects: [], others: [], hidden: 0 };
+  return { selections: limited, others: [...unreachable, ...listOthers(none, hidden)], unmanaged: none };
+}
+
+async function planItems(
+  selections: readonly MountSelection[],
+  request: BatchRequest,
+): Promise<readonly ItemPlan[]> {
+  const limit = pLimit(maxConcurrentPlans);
+  const plans = selections.flatMap(({ context, paths, roles, keys }) => {
+    const withVault = (step: PlannedManualStep): PlannedManualStep => {
+      const vault = vaultOfCommands(context, step.next);
+      return vault === undefined ? step : { ...step, vault };
+    };
+    const inView = (plan: ItemPlan): ItemPlan => ({
+      ...plan,
+      left: plan.left.map(withVault),
+      rotation: plan.rotation && { ...plan.rotation, ...viewField(context) },
+    });
+    return [
+      ...[...paths].map(([path, target]) =>
+        limit(async () =>
+          (await planPath(context, request, { path, target }, keys?.get(path))).map((plan) => ({
+            ...inView(plan),
+            source: { path, target, ...viewField(context) },
+          })),
+        ),
+      ),
+      ...roles.map((planned) =>
+        limit(async () => {
+          const plan = await planRole(context, request, planned);
+          return { ...inView(plan), leakedRole: leakedRoleOf(context, planned, plan) };
+        }),
+      ),
+    ];
+  });
+  return (await Promise.all(plans)).flat();
+}
+
+function scopeTooLarge(scope: string, problem: string): ChatelaineError {
+  return new ChatelaineError({
+    code: 'limit-reached',
+    activity: `rotating ${scope}`,
+    problem,
+    state: 'Nothing was changed.',
+    next: 'Use a smaller scope, such as one namespace.',
+  });
+}
+
+const maxOthers = 300;
+
+/** Limits the list to a size that fits in a journal, and adds the number of objects that the actor may not see. */
+function listOthers(unmanaged: UnmanagedValues, hiddenSecrets: number): OtherHolder[] {
+  const counted = (amount: number, reason: Reason): readonly OtherHolder[] =>
+    amount > 0 ? [unverifiableHolder({ kind: '', name: count(amount, 'other resource'), reason })] : [];
+  return [
+    ...unmanaged.others.slice(0, maxOthers),
+    ...counted(unmanaged.others.length - maxOthers, { code: 'scope-too-large' }),
+    ...counted(unmanaged.hidden + hiddenSecrets, { code: 'scope-partly-hidden' }),
+  ];
+}
+
+type PlannedWorkOfItem = Pick<BatchPlan['parts'][number], 'kind' | 'state'>;
+
+interface ItemPlan {
+  readonly source?: LeakedPath;
+  readonly leakedRole?: LeakedRole | undefined;
+  readonly rotation?: ItemRotation;
+  readonly work?: PlannedWorkOfItem | undefined;
+  /** Whether the item was already written after `before`, but is not finished. */
+  readonly isRetry?: boolean;
+  readonly unknownFormats?: readonly string[];
+  readonly left: readonly PlannedManualStep[];
+}
+
+async function planRole(
+  context: RequestContext,
+  { before: since, ...options }: BatchRequest,
+  { role, target }: PlannedRole,
+): Promise<ItemPlan> {
+  try {
+    if (since !== undefined && (await isPasswordReplaced(context, role, since))) return { left: [] };
+    // Throws if the rotation would be refused.
+    const { kind, state } = await planItem(context, { role, target }, options);
+    const work = { kind: kind.operation.kind, state };
+    const isRetry =
+      since !== undefined &&
+      Date.parse((await context.vault.staticRole(role, context.call)).lastRotation) >= Date.parse(since);
+    return { left: [], isRetry, work, rotation: { target, role, state: 'waiting' } };
+  } catch (error) {
+    return {
+      left: [{ cause: 'refused', what: passwordLabel(target), next: explainFailure(context, error) }],
+    };
+  }
+}
+
+async function planPath(
+  context: RequestContext,
+  request: BatchRequest,
+  { path, target }: PlannedPath,
+  only: readonly KeyName[] | undefined,
+): Promise<readonly ItemPlan[]> {
+  const { vault, call } = context;
+  try {
+    const [metadata, tree] = await Promise.all([vault.metadata(path, call), existingKeys(vault, path, call)]);
+    const { names, unsupported } = findLeaves(tree);
+    const selected = names.filter((name) => only?.includes(name) ?? true);
+    const existing = secretKeysAmong(metadata, selected);
+    const { isLeak } = request;
+    const locations = readLocations(metadata, existing);
+    const locationOf = (name: KeyName): StoredLocation | undefined => locations.get(name) ?? request.location;
+    const secret = { target, path, metadata, tree, given: request.location };
+    const found = await findReplaceable(context, secret, existing);
+    const keys = found.replaceable;
+    const left = await Promise.all(
+      existing
+        .filter((name) => !keys.includes(name))
+        .map(async (name): Promise<PlannedManualStep> => {
+          const isUnclear = hasNamesake(context.secretSync.readersOf(path), path, name);
+          const what = nameKeyIn(target, quoteIfWord(name), isUnclear ? path : undefined);
+          const protection = found.protections.get(name);
+          if (protection !== undefined)
+            return {
+              cause: 'protected',
+              what,
+              next: explainFailure(context, new RefusalError(protection, `rotating ${target}`)),
+            };
+          const location = locationOf(name);
+          const refusal = found.lockedOut.includes(name)
+            ? (await planOrExplain(context, { path, target, properties: [name] }, request)).refusal
+            : undefined;
+          return refusal === undefined
+            ? stepForLocation(context, { what, target, path, name }, location, isLeak)
+            : { cause: 'refused', what, next: refusal };
+        }),
+    );
+    if (unsupported.length > 0 && only === undefined) {
+      const next = `Chatelaine can’t change a key whose name has unsupported characters, or a nested key whose name contains a dot. ${changeInVault(target).text}`;
+      left.push({
+        cause: 'in-vault',
+        what: `${count(unsupported.length, 'unsupported key')} in ${target}`,
+        next,
+      });
+    }
+    if (isLeak) left.push(...stepsForDroppedKeys(context, { path, target }, { metadata, tree, only }));
+    const groups = splitByIssuer(context, path, keys);
+    const [first = { left: [] }, ...rest] = await Promise.all(
+      groups.map((group) => planKeys(context, request, { path, target, properties: group }, metadata)),
+    );
+    return [{ ...first, left: [...first.left, ...left] }, ...rest];
+  } catch (error) {
+    if (isKnownError(error, 'vault-missing'))
+      return [{ left: stepsForMissingPath(context, { path, target }) }];
+    return [{ left: [{ cause: 'refused', what: target, next: explainFailure(context, error) }] }];
+  }
+}
+
+/** Plans the keys that one rotation replaces. */
+async function planKeys(
+  context: RequestContext,
+  request: BatchRequest,
+  item: Exclude<BatchItem, PlannedRole>,
+  metadata: SecretMetadata,
+): Promise<ItemPlan> {
+  const { isLeak, before: since } = request;
+  const { target, path, properties: keys } = item;
+  if (since !== undefined && isReplaced(context, metadata, item, { since, isLeak })) return { left: [] };
+  const { work, refusal } = await planOrExplain(context, item, request);
+  if (refusal !== undefined) return { left: [{ cause: 'refused', what: target, next: refusal }] };
+  const isRetry = since !== undefined && isWrittenSince(metadata, since);
+  const unknownFormats = keys
+    .filter(
+      (name) => readRecipe(metadata, name) === undefined && !managedKeysAt(context, path).includes(name),
+    )
+    .map((name) => `${quoteIfWord(name)} in ${target}`);
+  return {
+    left: [],
+    isRetry,
+    unknownFormats,
+    work,
+    rotation: waitingItem(context, item),
+  };
+}
+
+/**
+ * Plans the item as a rotation of its own, or says why that is refused. Planning gives
+ * the precise reason, which depends on how the database gets its password.
+ */
+async function planOrExplain(
+  context: RequestContext,
+  item: BatchItem,
+  options: BatchOptions,
+): Promise<{ readonly work?: PlannedWorkOfItem; readonly refusal?: string }> {
+  try {
+    const { kind, state } = await planItem(context, item, options);
+    return { work: { kind: kind.operation.kind, state } };
+  } catch (error) {
+    return { refusal: explainFailure(context, error) };
+  }
+}
+
+/** A leak that was recorded with a future date would hide the next report for the same key. */
+function startOf(before: string | undefined, now: number): string {
+  return before !== undefined && Date.parse(before) < now ? before : new Date(now).toISOString();
+}

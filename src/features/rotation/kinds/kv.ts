@@ -1,0 +1,245 @@
+/** Rotates KV keys by writing generated values. */
+
+import { randomBytes } from 'node:crypto';
+import { timeToVerifyMs } from '../../../changes/delivery/inventory.ts';
+import type { PlanContext } from '../../../changes/delivery/plan/context.ts';
+import { stepsOfDelivery } from '../../../changes/delivery/plan-steps.ts';
+import { otherHoldersOf } from '../../../changes/delivery/reach.ts';
+import { recheckDelivery } from '../../../changes/delivery/recheck-delivery.ts';
+import { formatWorkload } from '../../../changes/delivery/state.ts';
+import { deleteAndConfirm, describeKept, findRetention } from '../../../changes/leaks/delete-versions.ts';
+import { summariseUnproven } from '../../../changes/leaks/missing-proofs.ts';
+import type { Retention } from '../../../changes/leaks/version-retention.ts';
+import { guardLostValues } from '../../../changes/lost/guard.ts';
+import { versionDelivery } from '../../../changes/operations/version/deliveries.ts';
+import { planVersion, type VersionContext } from '../../../changes/operations/version/plan.ts';
+import { generatedKey, writeStep } from '../../../changes/operations/version/plan-steps.ts';
+import { afterVersion, versionSteps, writeVersion } from '../../../changes/operations/version/steps.ts';
+import type { Visibility } from '../../../changes/verdict/inventory.ts';
+import { touchedByVersion, type VersionState, versionFacts } from '../../../changes/write/state.ts';
+import { namespaceOf, VaultPath } from '../../../core/names/names.ts';
+import type { MetadataPatch } from '../../../core/ports/vault.ts';
+import type { StepContext } from '../../../engine/operation.ts';
+import { singlePath } from '../../../engine/permissions/visible-secrets.ts';
+import { cautionsOf, clearRecipe } from '../../../keys/answer/answer.ts';
+import { describeKeyReason } from '../../../keys/answer/reason.ts';
+import type { StoredEntries } from '../../../keys/metadata/lists.ts';
+import { locationsPatch, readLocations } from '../../../keys/metadata/locations.ts';
+import { recipesPatch } from '../../../keys/metadata/recipes.ts';
+import { chooseKey } from '../../../keys/selection/nested.ts';
+import { generate } from '../../../keys/values/generate.ts';
+import { type BatchReason, loginReasons, ownValuesReason } from './batch-reasons.ts';
+import {
+  type BatchResult,
+  defineRotation,
+  type RotationRequest,
+  requesterVisibility,
+  unverifiedResult,
+  withReasons,
+} from './definition.ts';
+import { chooseRecipe } from './kv-recipes.ts';
+import { saferAction } from './kv-safer-action.ts';
+import { KvRotationState } from './kv-state.ts';
+
+/** Generates new values for keys of one path, and delivers them through External Secrets. */
+export const kvRotation = defineRotation({
+  applies: () => true,
+  plan: planKvRotation,
+  locks: ({ path }) => [path],
+  kvState: (state) => state,
+  finishInBatch: finishVersionInBatch,
+  operation: {
+    kind: 'rotate',
+    state: KvRotationState,
+    facts: versionFacts,
+    check: checkRotatePermission,
+    deliveries: (state) => [versionDelivery(state, 'generated')],
+    planSteps: (state, viewer) => [
+      {
+        ...writeStep(state, viewer),
+        keys: state.properties.map(generatedKey),
+        settings: state.location && { location: state.location },
+        instead: saferAction(state),
+      },
+      ...stepsOfDelivery(state, viewer),
+      ...(state.cautions ?? []).map((each) => ({
+        action: 'note' as const,
+        name: each.key,
+        reason: 'key-caution',
+        message: describeKeyReason(each),
+      })),
+    ],
+    touches: touchedByVersion,
+    timeToVerifyMs,
+    isPending: ({ write }) => write.state === 'waiting',
+    ...afterVersion,
+    steps: versionSteps({ name: 'write', action: 'rotate', run: write }, metadataOfRotation),
+  },
+});
+
+/** One grant has to cover both the secret's namespace and the path. */
+export function checkRotatePermission({
+  state,
+  permissions,
+  actor,
+}: Pick<StepContext<Omit<KvRotationState, 'properties'>>, 'state' | 'permissions' | 'actor'>): void {
+  const namespace = namespaceOf(state.target);
+  permissions.require(actor, 'rotate', { namespace, path: state.path, holders: otherHoldersOf(state) });
+  if (state.location !== undefined) permissions.require(actor, 'policy', { namespace, path: state.path });
+}
+
+/** Generates the values. After a crash it generates new ones, because values are never journaled. */
+function write(context: StepContext<KvRotationState>): Promise<void> {
+  const { properties: keys } = context.state;
+  const values = new Map(keys.map(({ name, recipe }) => [name, generate(recipe, randomBytes)]));
+  return writeVersion(context, values);
+}
+
+function metadataOfRotation(state: KvRotationState, metadata: StoredEntries): MetadataPatch {
+  const recipes = new Map(state.properties.map(({ name, recipe }) => [name, recipe]));
+  return { ...recipesPatch(metadata, recipes), ...newLocationsPatch(metadata, state) };
+}
+
+/** Returns the metadata patch that saves the requester's `--location` for the keys that have no location yet. */
+function newLocationsPatch(
+  metadata: StoredEntries,
+  { properties: keys, location }: Pick<KvRotationState, 'properties' | 'location'>,
+): MetadataPatch {
+  const all = keys.map(({ name }) => name);
+  const known = readLocations(metadata, all);
+  const names = all.filter((name) => !known.has(name));
+  return location === undefined || names.length === 0
+    ? {}
+    : locationsPatch(metadata, new Map(names.map((name) => [name, location])));
+}
+
+/** Finds everything that a rotation will affect, or throws if the rotation is refused. Changes nothing. */
+async function planKvRotation(context: VersionContext, request: RotationRequest): Promise<KvRotationState> {
+  const { secret, location, recipeOptions = {} } = request;
+  const path = singlePath(secret, context.vault.mount);
+  const hasFormat = recipeOptions.kind !== undefined;
+  const plan = await planVersion(context, { ...request, path, action: 'rotate', hasFormat });
+  const { metadata, tree } = plan;
+  const structure = {
+    target: secret.name,
+    path,
+    tree,
+    metadata,
+    readers: context.secretSync.readersOf(path),
+  };
+  const cautions = plan.answers.flatMap(cautionsOf);
+  const state: KvRotationState = {
+    ...plan.state,
+    properties: plan.answers.map((answer) => ({
+      ...chooseKey(tree, answer.key),
+      recipe: clearRecipe(
+        answer,
+        request.attendance,
+        chooseRecipe(context, { ...structure, workloads: plan.workloads }, answer, recipeOptions),
+      ),
+    })),
+    location,
+    rollback: request.rollback,
+    ...(cautions.length > 0 && { cautions: cautions }),
+  };
+  checkRotatePermission({ ...context, state });
+  await guardLostValues(context, { ...plan, target: secret.name, path }, request.overwritesLost);
+  return state;
+}
+
+/**
+ * Returns the item's result for the batch. After a leak, it first deletes the old versions, provided that the new one
+ * was verified everywhere, and that the pods still show this.
+ */
+export async function finishVersionInBatch(
+  context: StepContext<VersionState>,
+  isLeak: boolean,
+  planning: PlanContext,
+): Promise<BatchResult> {
+  const { path, properties: keys, readers, consumers, write, loginChecks } = context.state;
+  const unsaved = unsavedReason(context.state);
+  const notVerified = (result: BatchResult): BatchResult =>
+    withReasons(result, isLeak ? { code: 'old-versions-readable' } : undefined, unsaved);
+  const unverified = unverifiedResult(context, 'value');
+  if (unverified !== undefined) return notVerified(unverified);
+  if (write.state !== 'written' || write.version === undefined)
+    return notVerified({ state: 'unverified', reasons: [{ code: 'response-lost' }] });
+  const rotation = {
+    path,
+    rotated: keys.map(({ name }) => name),
+    written: write.version,
+    verified: readers,
+    restarted: consumers.filter(({ state }) => state === 'ready').map(formatWorkload),
+  };
+  const retention = isLeak
+    ? await recheckDelivery(
+        context,
+        () => findRetention(planning, rotation, context.state.unusedKeys),
+        ({ deletable }) => deletable.length > 0,
+      )
+    : undefined;
+  const changed = retention && unverifiedResult(context, 'value');
+  if (changed !== undefined) return notVerified(changed);
+  const kept =
+    retention && (await deleteLeakedVersions(planning, path, retention, requesterVisibility(context)));
+  const at = new Date(context.clock.now()).toISOString();
+  return withReasons(
+    {
+      state: kept === undefined ? 'rotated' : 'unverified',
+      version: write.version,
+      at,
+      ...isOnlyLoginOpen(retention),
+      ...hasUnprovenVersions(retention),
+    },
+    ...loginReasons(loginChecks ?? [], isLeak),
+    ownValuesReason(context.state, requesterVisibility(context)),
+    kept,
+    unprovenReason(retention),
+    unsaved,
+  );
+}
+
+function unprovenReason({ missingProofs = [] }: Partial<Retention> = {}): BatchReason | undefined {
+  const versions = new Set(missingProofs.map(({ version }) => version));
+  const unproven = summariseUnproven(
+    missingProofs,
+    [...versions].toSorted((a, b) => a - b),
+  );
+  return unproven && { code: 'versions-unproven', unproven };
+}
+
+function hasUnprovenVersions({
+  missingProofs = [],
+}: Partial<Retention> = {}): Pick<BatchResult, 'hasUnprovenVersions'> {
+  return missingProofs.length > 0 ? { hasUnprovenVersions: true } : {};
+}
+
+function unsavedReason({ unrecorded, untracked, loginChecks = [] }: VersionState): BatchReason | undefined {
+  if (unrecorded) return { code: 'metadata-not-saved', error: unrecorded };
+  const isFull = untracked === 'metadata-full' || loginChecks.some(({ isMetadataFull }) => isMetadataFull);
+  return isFull ? { code: 'metadata-full' } : undefined;
+}
+
+function isOnlyLoginOpen({
+  open = [],
+  kept = [],
+}: Partial<Retention> = {}): Pick<BatchResult, 'isLoginOpen'> {
+  return open.length > 0 && kept.every(({ reason }) => reason.code === 'leak-open')
+    ? { isLoginOpen: true }
+    : {};
+}
+
+/**
+ * Soft-deletes the versions, so a Vault admin can restore them. Returns why a leaked value is still readable,
+ * or undefined if no old version is left. Safe to repeat.
+ */
+async function deleteLeakedVersions(
+  context: PlanContext,
+  path: VaultPath,
+  { deletable, kept, open: keys = [] }: Retention,
+  canSee: Visibility,
+): Promise<BatchReason | undefined> {
+  const open = [...kept, ...(await deleteAndConfirm(context, path, deletable))];
+  if (open.length === 0) return keys.length === 0 ? undefined : { code: 'leak-open', keys };
+  return { code: 'versions-kept', text: describeKept(`${context.vault.mount}/${path}`, open, canSee) };
+}

@@ -1,0 +1,207 @@
+/** Puts the leaked values on the to-do list, so that they stay there if the batch doesn't replace them. */
+
+import { type PathUpdate, rememberLeaks, updateLeaks } from '../../../changes/leaks/memory.ts';
+import { isRecoverable, isRecoverableOrFrozen } from '../../../core/async/interruption.ts';
+import { mapConcurrently } from '../../../core/async/map-concurrently.ts';
+import { isKnownError } from '../../../core/errors.ts';
+import { type KeyName, namespaceOf } from '../../../core/names/names.ts';
+import { otherVaultName, type ViewName } from '../../../core/ports/fleet.ts';
+import { credentialsPath, type MetadataPatch, type SecretMetadata } from '../../../core/ports/vault.ts';
+import { uniqueBy } from '../../../core/unique-by.ts';
+import type { Context } from '../../../engine/operation.ts';
+import type { RecordStore } from '../../../engine/records/records.ts';
+import { isRotatedSince } from '../../../keys/metadata/dates.ts';
+import { readLocations } from '../../../keys/metadata/locations.ts';
+import { leakReportPatch } from '../../../keys/metadata/values/leak-reports.ts';
+import { readValueRecords } from '../../../keys/metadata/values/records.ts';
+import {
+  hasLeakedPassword,
+  isSameLeakedObject,
+  type LeakedObjectName,
+  LeakedObjects,
+} from '../../../keys/records/leaked-objects.ts';
+import { leakedPathsOf } from '../../../keys/records/leaked-paths.ts';
+import { existingKeys } from '../../../keys/selection/existing.ts';
+import { findLeaves } from '../../../keys/selection/nested.ts';
+import { isWrittenSince } from '../batch/item.ts';
+import {
+  type BatchPlan,
+  type BatchState,
+  isRoleItem,
+  type LeakedPath,
+  type LeakedRole,
+} from '../batch/state.ts';
+
+type Outcome = Pick<BatchState, 'unlisted' | 'isRecorded'>;
+
+type RecordContext = Context & { readonly records: RecordStore };
+
+export function hasLeakToRecord({ state, leakedRoles, leakedObjects }: BatchPlan): boolean {
+  return (
+    state.rotations.length + leakedRoles.length + leakedObjects.length > 0 || state.manualPaths !== undefined
+  );
+}
+
+/** Safe to repeat. A failure is only returned, because the rotations must go on. */
+export async function recordLeak(context: RecordContext, plan: BatchPlan): Promise<Outcome> {
+  const { actor, call, records } = context;
+  const { since, scope } = plan.state;
+  const report = { reportedAt: since, scopes: scope.split(', '), by: actor };
+  const objects = new LeakedObjects(records);
+  const recordRole = async (leaked: LeakedRole): Promise<void> => {
+    const lastRotation = await readLastRotation(context, leaked);
+    // A batch that continues an earlier one must not mark the replacement as leaked.
+    if (Date.parse(lastRotation ?? '') > Date.parse(since)) return;
+    await objects.add({ ...roleName(context, leaked), lastRotation, ...report }, call);
+  };
+  const keysByPath = new Map(plan.leakedKeys?.map((each) => [idOfPath(each), each.keys]));
+  const reported: { readonly view: ViewName | undefined; readonly update: PathUpdate }[] = [];
+  const recordAndTrack = async (leaked: LeakedPath): Promise<void> => {
+    const { path, target, view } = leaked;
+    const own = inView(context, view);
+    const only = plan.leakedKeys && (keysByPath.get(idOfPath(leaked)) ?? []);
+    for (const update of await recordPath(own, leaked, since, only)) reported.push({ view, update });
+    await leakedPathsOf(own, records).track({ path, target, by: actor }, own);
+  };
+  const outcome = await recordAll(context, [
+    ...unrecordedPaths(plan.state).map((each) => ({
+      target: each.target,
+      write: () => recordAndTrack(each),
+    })),
+    ...plan.leakedRoles.map((each) => ({ target: each.target, write: () => recordRole(each) })),
+    ...plan.leakedObjects.map((each) => ({
+      target: each.target,
+      write: () => objects.add({ ...each, ...report }, call),
+    })),
+  ]);
+  for (const same of Map.groupBy(reported, ({ view }) => view?.vault).values())
+    await rememberLeaks(
+      { ...context, ...inView(context, same[0]?.view) },
+      same.map(({ update }) => update),
+    );
+  return { ...outcome, isRecorded: true };
+}
+
+/** Only does something for a batch that an earlier release has started. */
+export function recordLeakedPaths(context: Context, state: BatchState): Promise<Outcome> {
+  const writes = (state.isRecorded ? [] : unrecordedPaths(state)).map((each) => ({
+    target: each.target,
+    write: () => recordPath(inView(context, each.view), each, state.since),
+  }));
+  return recordAll(context, writes);
+}
+
+/** Removes the records that the batch has made obsolete. One that stays is harmless, so a failure is ignored. */
+export async function forgetClosedLeaks(context: RecordContext, plan: BatchPlan): Promise<void> {
+  const { actor: by, records } = context;
+  const paths = plan.state.rotations.flatMap((each) => (isRoleItem(each) ? [] : each));
+  for (const same of Map.groupBy(uniqueBy(paths, idOfPath), ({ view }) => JSON.stringify(view)).values()) {
+    const own = inView(context, same[0]?.view);
+    await leakedPathsOf(own, records).tidy(
+      same.map(({ path, target }) => ({ path, target, by })),
+      own,
+    );
+  }
+  await forgetRotatedRoles(context, plan);
+}
+
+async function forgetRotatedRoles(context: RecordContext, { leakedRoles }: BatchPlan): Promise<void> {
+  if (leakedRoles.length === 0) return;
+  const { call, records } = context;
+  const objects = new LeakedObjects(records);
+  try {
+    const { leaks } = await objects.list(call);
+    for (const each of leakedRoles) {
+      const leak = leaks.find((other) => isSameLeakedObject(other, roleName(context, each)));
+      const lastRotation = (await readLastRotation(context, each)) ?? '';
+      if (leak !== undefined && !hasLeakedPassword(leak, { lastRotation })) await objects.remove(leak, call);
+    }
+  } catch (error) {
+    if (!isKnownError(error)) throw error;
+  }
+}
+
+function roleName({ fleet, view: own }: Context, { target, role, view = own }: LeakedRole): LeakedObjectName {
+  return { kind: 'static-role', target, role: credentialsPath(role), vault: otherVaultName(fleet, view) };
+}
+
+async function readLastRotation(context: Context, { role, view }: LeakedRole): Promise<string | undefined> {
+  const { vault, call } = inView(context, view);
+  try {
+    const { lastRotation } = await vault.staticRole(role, call);
+    return Number.isNaN(Date.parse(lastRotation)) ? undefined : lastRotation;
+  } catch (error) {
+    if (!isRecoverable(error, call)) throw error;
+    return undefined;
+  }
+}
+
+function inView(context: Context, view: ViewName | undefined): Context {
+  return view === undefined ? context : { ...context, ...context.fleet.viewOf(view) };
+}
+
+interface LeakWrite {
+  readonly target: string;
+  readonly write: () => Promise<unknown>;
+}
+
+/** There are none once a rotation has begun, because its new values haven't leaked. */
+function unrecordedPaths({
+  isLeak,
+  current,
+  rotations,
+  manualPaths = [],
+}: BatchState): readonly LeakedPath[] {
+  if (!isLeak || current !== undefined || rotations.some(({ state }) => state !== 'waiting')) return [];
+  return uniqueBy([...manualPaths, ...rotations.flatMap((each) => (isRoleItem(each) ? [] : each))], idOfPath);
+}
+
+function idOfPath({ view, path }: LeakedPath): string {
+  return JSON.stringify([view, path]);
+}
+
+const maxConcurrentWrites = 8;
+
+async function recordAll({ call }: Context, writes: readonly LeakWrite[]): Promise<Outcome> {
+  const failures: { readonly target: string; readonly error: string }[] = [];
+  await mapConcurrently(writes, maxConcurrentWrites, ({ target, write }) =>
+    write().catch((error: unknown) => {
+      if (!isRecoverableOrFrozen(error, call)) throw error;
+      failures.push({ target, error: error.problem });
+    }),
+  );
+  const [first] = failures;
+  return first === undefined ? {} : { unlisted: { ...first, count: failures.length } };
+}
+
+/** `only` is set if the report names keys. */
+async function recordPath(
+  { vault, call, permissions, actor }: Context,
+  { path, target }: LeakedPath,
+  since: string,
+  only?: readonly KeyName[],
+): Promise<readonly PathUpdate[]> {
+  permissions.require(actor, 'rotate', { namespace: namespaceOf(target), path });
+  const { names } = findLeaves(await existingKeys(vault, path, call));
+  const leaked = names.filter((name) => only?.includes(name) ?? true);
+  return updateLeaks({ vault, call }, { path, target }, (metadata) =>
+    leakPatch(metadata, leaked, since, only),
+  );
+}
+
+function leakPatch(
+  metadata: SecretMetadata,
+  names: readonly KeyName[],
+  since: string,
+  only: readonly KeyName[] | undefined,
+): MetadataPatch {
+  const locations = readLocations(metadata, names);
+  // A batch that continues an earlier one must not mark the replacements as leaked.
+  const recorded = readValueRecords(metadata).filter(
+    ({ leaked = '' }) => Date.parse(leaked) >= Date.parse(since),
+  );
+  const keys = names
+    .filter((key) => locations.get(key) !== 'not-secret' && !recorded.some((each) => each.key === key))
+    .filter((key) => !(isWrittenSince(metadata, since) && isRotatedSince(metadata, key, since)));
+  return keys.length === 0 ? {} : leakReportPatch(metadata, keys, since, only && keys);
+}

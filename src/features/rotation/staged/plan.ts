@@ -1,0 +1,42 @@
+/**
+ * Plans the work in one cluster (a stage), for a rotation or sync of a secret that has its own value in each cluster.
+ */
+
+import { findSecretToChange } from '../../../changes/choose-path.ts';
+import type { PlanContext } from '../../../changes/delivery/plan/context.ts';
+import { planSync } from '../../../changes/operations/sync/plan.ts';
+import { sync } from '../../../changes/operations/sync/sync.ts';
+import type { KeyName } from '../../../core/names/names.ts';
+import type { Vault } from '../../../core/ports/vault.ts';
+import type { Lock } from '../../../engine/operation.ts';
+import { RefusalError } from '../../../keys/refusals/refusal-error.ts';
+import { kindFor, kindNamed, rotationLocks } from '../kinds/kinds.ts';
+import { type StagedRequest, type StageWork, stateOfWork } from './state.ts';
+
+/**
+ * Returns the operation to run in this cluster, with its initial state. `context` must be for the stage's Vault
+ * mount. Throws if the rotation or sync is refused. Changes nothing.
+ */
+export async function planStage(
+  context: PlanContext,
+  target: string,
+  staged: StagedRequest,
+): Promise<StageWork> {
+  const { action, path, properties: keys, ...options } = staged;
+  if (action === 'sync')
+    return { kind: sync.kind, state: await planSync(context, context.secrets.find(target, 'sync'), options) };
+  const secret = await findSecretToChange(context, { target, permission: 'rotate', keys, path });
+  // Refuse to generate a key that has no value yet. A first value may need an approval, which the bot can't check
+  // when it plans a later cluster in the middle of the operation.
+  const assertApproved = async (_path: unknown, created: readonly KeyName[]): Promise<void> => {
+    throw new RefusalError({ code: 'no-first-value', reader: target, keys: created }, `rotating ${target}`);
+  };
+  const request = { ...options, attendance: 'command', secret, keys, path } as const;
+  const kind = kindFor(request, context);
+  return { kind: kind.operation.kind, state: await kind.plan({ ...context, assertApproved }, request) };
+}
+
+/** Returns the locks on the Vault paths that a stage rotates. A stage that only syncs needs none. */
+export function stageLocks(vault: Vault, target: string, work: StageWork): readonly Lock[] {
+  return rotationLocks(vault, target, kindNamed(work.kind)?.locks(stateOfWork(work)) ?? []);
+}

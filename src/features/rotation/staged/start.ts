@@ -1,0 +1,105 @@
+/** Starts a rotation or sync of a secret that has its own value in each cluster. */
+
+import type { Answer } from '../../../core/cards/card.ts';
+import { amendError, type ChatelaineError, isKnownError } from '../../../core/errors.ts';
+import type { Stage, ViewName } from '../../../core/ports/fleet.ts';
+import type { RequestContext } from '../../../engine/operation.ts';
+import { start } from '../../../engine/start.ts';
+import { isCausedBy } from '../../../keys/refusals/refusal.ts';
+import { RefusalError } from '../../../keys/refusals/refusal-error.ts';
+import { planStage, stageLocks } from './plan.ts';
+import { staged } from './staged.ts';
+import type { StagedRequest, StageWork } from './state.ts';
+
+export interface StagedContext extends RequestContext {
+  inView(view: ViewName): RequestContext;
+}
+
+/**
+ * Turns the error that refused one cluster's plan into a question for the user. If it returns undefined, the error is
+ * thrown.
+ */
+type Ask = (error: ChatelaineError, stage: Stage) => Promise<Answer | undefined>;
+
+/**
+ * Plans the operation and runs it, one cluster (stage) at a time. `context` must be for the first stage's Vault
+ * mount. If a plan is refused, this throws before anything has changed.
+ */
+export async function startStaged(
+  context: StagedContext,
+  stages: readonly Stage[],
+  request: StagedRequest,
+  ask?: Ask,
+): Promise<Answer> {
+  const plans: StageWork[] = [];
+  // A rotation is planned for every cluster up front, so that it doesn't start if it can't finish. A sync is safe to
+  // repeat, so only its first cluster is planned, and it goes as far as it can.
+  for (const stage of request.action === 'rotate' ? stages : stages.slice(0, 1)) {
+    try {
+      plans.push(await planStage(context.inView(stage.view), stage.target, request));
+    } catch (error) {
+      if (!isKnownError(error)) throw error;
+      const question = await ask?.(error, stage);
+      if (question !== undefined) return question;
+      throw inStage(error, stage);
+    }
+  }
+  const [first, ...later] = withoutRepeats(context, stages, plans);
+  const [work] = plans;
+  if (first === undefined || work === undefined) throw new Error('a staged operation needs a stage');
+  const state = {
+    target: first.name,
+    request,
+    settings: context.settings,
+    // The later stages are planned again when their turn comes, because their workloads may change meanwhile.
+    stages: [
+      { view: first.view, target: first.target, work },
+      ...later.map(({ view, target }) => ({ view, target })),
+    ],
+    current: 0,
+    step: 0,
+  };
+  const parts = plans.map((plan, index) => ({ ...plan, target: stages[index]?.target ?? '' }));
+  return {
+    operationCard: await start(
+      { ...context, outline: { parts } },
+      staged,
+      state,
+      stageLocks(context.vault, first.target, work),
+    ),
+  };
+}
+
+/**
+ * Leaves out a cluster whose rotation would change the same paths or roles as an earlier cluster's, because the
+ * earlier rotation delivers the new value to both. That happens if the clusters' ExternalSecrets share some of their
+ * paths.
+ */
+function withoutRepeats(
+  context: StagedContext,
+  stages: readonly Stage[],
+  plans: readonly StageWork[],
+): readonly Stage[] {
+  const keys = stages.map(({ view, target }, index) => {
+    const work = plans[index];
+    const locks = work === undefined ? [] : stageLocks(context.inView(view).vault, target, work);
+    return locks
+      .map(({ key }) => key)
+      .toSorted()
+      .join(' ');
+  });
+  return stages.filter((_, index) => keys[index] === '' || keys.indexOf(keys[index] ?? '') === index);
+}
+
+/**
+ * Adds the secret's name, with its cluster, to an error. Vault's errors name only a path, which may be the same in
+ * every cluster.
+ */
+function inStage(error: ChatelaineError, { target }: Stage): ChatelaineError {
+  const isNamed =
+    error instanceof RefusalError
+      ? isCausedBy(error.refusal, target)
+      : isKnownError(error, 'not-permitted', 'no-such-secret');
+  if (isNamed) return error;
+  return amendError(error, { problem: `can’t update ${target}, because ${error.problem}` });
+}

@@ -1,0 +1,18 @@
+/** Starts the rotation of one secret, of whichever kind applies. */
+
+import type { VersionContext } from '../../changes/operations/version/plan.ts';
+import type { Answer } from '../../core/cards/card.ts';
+import { type StartContext, start } from '../../engine/start.ts';
+import type { RotationRequest } from './kinds/definition.ts';
+import { kindFor, rotationLocks } from './kinds/kinds.ts';
+
+/** Plans the rotation and runs it. If the rotation is refused, this throws before anything has changed. */
+export async function startRotation(
+  context: VersionContext & StartContext,
+  request: RotationRequest,
+): Promise<Answer> {
+  const kind = kindFor(request, context);
+  const state = await kind.plan(context, { ...request, finishesLeak: true });
+  const locks = rotationLocks(context.vault, request.secret.name, kind.locks(state));
+  return { operationCard: await start(context, kind.operation, state, locks) };
+}

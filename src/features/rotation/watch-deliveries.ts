@@ -1,0 +1,38 @@
+/** Watches the pods of an operation that has finished several deliveries, which may be in different mounts. */
+
+import type { Delivery } from '../../changes/delivery/deliveries.ts';
+import { watchIntervalMs, watchPods } from '../../changes/delivery/pods/watch.ts';
+import { type ConsumerProgress, isFailingConsumer } from '../../changes/delivery/state.ts';
+import { retractVerifiedVersion } from '../../changes/write/record-version.ts';
+import { mapConcurrently } from '../../core/async/map-concurrently.ts';
+import { poll } from '../../core/async/poll.ts';
+import type { WatchContext } from '../../engine/operation.ts';
+
+const maxConcurrentDeliveries = 4;
+
+/**
+ * Checks the pods until `watchPods` reports a change, and then returns the updated consumers of each delivery that
+ * changed, by its index. Returns undefined if none has changed after `timeoutMs`.
+ */
+export function watchDeliveries(
+  context: WatchContext<unknown>,
+  deliveries: readonly Delivery[],
+  timeoutMs: number,
+): Promise<ReadonlyMap<number, ConsumerProgress[]> | undefined> {
+  const intervalMs = watchIntervalMs(deliveries.flatMap(({ consumers }) => consumers));
+  return poll(context, { intervalMs, timeoutMs }, async () => {
+    const changes = await mapConcurrently(deliveries, maxConcurrentDeliveries, async (delivery) => {
+      const { index, view, consumers, written } = delivery;
+      const { clock, call, log } = context;
+      const { workloads, vault } = context.portsFor(() => (written ? [written.path] : []), view);
+      const inView = { workloads, vault, clock, call, log, within: (ms: number) => context.within(ms) };
+      const changed = await watchPods(inView, consumers, 0);
+      if (changed === undefined) return [];
+      if (written !== undefined && changed.some(isFailingConsumer))
+        await retractVerifiedVersion(inView, written, { consumers: changed });
+      return [[index, changed] as const];
+    });
+    const changed = new Map(changes.flat());
+    return changed.size > 0 ? changed : undefined;
+  });
+}

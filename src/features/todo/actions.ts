@@ -1,0 +1,225 @@
+/** Builds the button for the next step of a to-do item. */
+
+import { botCommand, type SuggestedArguments } from '../../core/cards/bot-command.ts';
+import type { Action } from '../../core/cards/card.ts';
+import { type Actor, namespaceOf, type VaultPath } from '../../core/names/names.ts';
+import { uniqueBy } from '../../core/unique-by.ts';
+import type { Permission, Permissions } from '../../engine/permissions/permissions.ts';
+import { pathsOf } from '../../engine/permissions/visible-secrets.ts';
+import type { WorkItem } from './items.ts';
+import { isFutilePolicy } from './obstacles.ts';
+import { distinctProblems } from './problems.ts';
+import { workSubject } from './wording.ts';
+
+interface NextStep {
+  readonly permission: Permission;
+  /** `name` replaces the usual name of the item in the label. */
+  action(item: WorkItem, name?: string): Action;
+}
+
+const nextSteps: Readonly<Record<WorkItem['next'], NextStep>> = {
+  revoke: {
+    permission: 'set',
+    action: (item, name) => ({
+      label: `I revoked ${name ?? workSubject(item)}`,
+      command: botCommand('secret revoked', { ...argumentsOf(item), version: item.version }),
+    }),
+  },
+  set: {
+    permission: 'set',
+    action: (item, name) => ({
+      label: `Set ${name ?? workSubject(item)}`,
+      command: botCommand('secret set', argumentsToReplace(item)),
+    }),
+  },
+  rotate: {
+    permission: 'rotate',
+    action: (item, name) => ({
+      label: item.isRetry ? `Review and retry ${name ?? item.target}` : `Rotate ${name ?? item.target}`,
+      command: botCommand('secret rotate', argumentsToReplace(item)),
+    }),
+  },
+  sync: {
+    permission: 'sync',
+    action: ({ target }) => ({ label: `Sync ${target}`, command: botCommand('secret sync', { target }) }),
+  },
+  delete: {
+    permission: 'rotate',
+    action: ({ target }) => ({
+      label: `Delete the leaked versions of ${target}`,
+      command: botCommand('secret sync', { target, deleteLeaked: true }),
+    }),
+  },
+  resume: {
+    permission: 'policy',
+    action: (item, name) => ({
+      label: `Resume ${name ?? workSubject(item)}`,
+      command: botCommand('secret policy', {
+        ...argumentsOf(item),
+        every: `${item.policy?.days}d`,
+        auto: true,
+      }),
+    }),
+  },
+  confirm: {
+    permission: 'rotate',
+    action: ({ target }) => ({
+      label: `I replaced ${target}`,
+      command: botCommand('secret leaked', { scopes: [target], replaced: true }),
+    }),
+  },
+  inspect: {
+    permission: 'read',
+    action: ({ target }) => ({
+      label: `Diagnose ${target}`,
+      command: botCommand('secret status', { target }),
+    }),
+  },
+};
+
+const revokeAtIssuer: NextStep = {
+  permission: 'rotate',
+  action: (item, name) => ({
+    label: `Revoke the old credential of ${name ?? item.target}`,
+    command: botCommand('secret revoke', argumentsOf(item)),
+  }),
+};
+
+const provideMissing: NextStep = {
+  permission: 'rotate',
+  action: ({ target }) => ({
+    label: `Provide the values of ${target}`,
+    command: botCommand('secret new', { target }),
+  }),
+};
+
+const recoverLost: NextStep = {
+  permission: 'read',
+  action: ({ target }) => ({
+    label: `Show how to recover ${target}`,
+    command: botCommand('secret status', { target }),
+  }),
+};
+
+const undoPassword: NextStep = {
+  permission: 'rotate',
+  action: ({ target, path, version }, name) => ({
+    label: `Undo ${name ?? target}`,
+    command: botCommand('secret undo', { target, path, version }),
+  }),
+};
+
+const stopReminder: NextStep = {
+  permission: 'policy',
+  action: (item, name) => ({
+    label: `Stop the reminder for ${name ?? workSubject(item)}`,
+    command: botCommand('secret policy', { ...argumentsOf(item), every: 'never' }),
+  }),
+};
+
+const markEncryptionKey: NextStep = {
+  permission: 'policy',
+  action: (item) => ({
+    label: `Mark ${workSubject({ ...item, key: item.dueKeys?.join(', ') ?? item.key })} as an encryption key`,
+    command: botCommand('secret policy', { ...argumentsToReplace(item), location: 'encryption-key' }),
+  }),
+};
+
+/** For the policies that can't be met. Leaves out one that also covers other keys. */
+export function stopReminderActions(items: readonly WorkItem[]): readonly Action[] {
+  return distinctProblems(items)
+    .filter(({ policy, obstacle, dueKeys }) => policy && obstacle && dueKeys === undefined)
+    .slice(0, maxActions)
+    .map((item) => stopReminder.action(item));
+}
+
+function nextStepOf(item: WorkItem): NextStep {
+  if (item.loss !== undefined) return recoverLost;
+  // Stopping the reminder of a whole secret would also silence its other keys.
+  if (item.obstacle?.code === 'suspected-encryption-key' && (item.dueKeys !== undefined || !item.policy))
+    return markEncryptionKey;
+  if (item.obstacle !== undefined) return isFutilePolicy(item) ? stopReminder : nextSteps.inspect;
+  return item.missingKeys === undefined ? stepForKind(item) : provideMissing;
+}
+
+function stepForKind({ kind, next, isByHand }: WorkItem): NextStep {
+  if (kind === 'password-not-set' && next === 'inspect') return undoPassword;
+  if (kind === 'revocation' && next === 'inspect') return nextSteps.revoke;
+  return kind === 'old-credential' && next === 'revoke' && !isByHand ? revokeAtIssuer : nextSteps[next];
+}
+
+function argumentsToReplace(item: WorkItem): ReturnType<typeof argumentsOf> {
+  return { ...argumentsOf(item), ...(item.dueKeys && { properties: item.dueKeys }) };
+}
+
+function argumentsOf({
+  target,
+  key,
+  idKey,
+  path,
+  role,
+  readers,
+  isOrphaned,
+}: WorkItem): Pick<SuggestedArguments<'secret set'>, 'target' | 'properties' | 'path'> {
+  const needsPath =
+    isOrphaned ||
+    (path !== undefined && role === undefined && readers.some((each) => pathsOf(each).length > 1));
+  // A user pair is rotated as a whole.
+  if (role !== undefined && readers.some(({ userPair }) => userPair !== undefined)) return { target };
+  return {
+    target,
+    properties: [idKey, key].filter((each) => each !== undefined),
+    path: needsPath ? path : undefined,
+  };
+}
+
+/** Longer names for an item, to use if its button has the label of one that does something else. */
+const longerNames: readonly ((item: WorkItem) => string)[] = [
+  (item) => workSubject({ ...item, key: item.dueKeys?.join(', ') ?? item.key }),
+  (item) => `${item.version === undefined ? '' : `v${item.version} of `}${workSubject(item)}`,
+];
+
+/** Returns each item's button. Two buttons only have the same label if they run the same command. */
+export function buttonsOf(items: readonly WorkItem[]): ReadonlyMap<WorkItem, Action> {
+  const buttons = new Map(items.map((item) => [item, nextStepOf(item).action(item)]));
+  for (const nameOf of longerNames) {
+    const groups = [...Map.groupBy(buttons, ([, { label }]) => label).values()];
+    const unclear = groups.filter((same) => new Set(same.map(([, { command }]) => command.line)).size > 1);
+    for (const [item] of unclear.flat()) buttons.set(item, nextStepOf(item).action(item, nameOf(item)));
+  }
+  return buttons;
+}
+
+const maxActions = 3;
+
+export function nextActions(items: readonly WorkItem[]): readonly Action[] {
+  // The bot delivers nothing from a path while its server may lack a password in it.
+  const held = new Set(items.filter(({ kind }) => kind === 'password-not-set').map(({ path }) => path));
+  const possible = distinctProblems(items).filter(
+    ({ kind, path }) => kind === 'password-not-set' || !held.has(path),
+  );
+  return uniqueBy([...buttonsOf(possible.slice(0, maxActions)).values()], (each) => each.command.line);
+}
+
+/** Opens the form that asks for the reason. */
+export function dismissAction(item: WorkItem): Action {
+  return {
+    label: 'Dismiss…',
+    command: botCommand('secret dismiss', { ...argumentsOf(item), kind: item.kind }),
+    opensForm: true,
+  };
+}
+
+/** Whether the actor has a permission for the item, by default the one that its next step needs. */
+export function mayWorkOn(
+  { permissions, actor }: { readonly permissions: Permissions; readonly actor: Actor },
+  item: WorkItem,
+  permission = nextStepOf(item).permission,
+): boolean {
+  const { path, role, readers, object, target, isOrphaned } = item;
+  if (object !== undefined)
+    return permissions.allows(actor, permission, { namespace: namespaceOf(object.target) });
+  const scope = role === undefined ? { path: path as VaultPath | undefined } : { role };
+  if (isOrphaned) return permissions.allows(actor, permission, { namespace: namespaceOf(target), ...scope });
+  return readers.some(({ namespace }) => permissions.allows(actor, permission, { namespace, ...scope }));
+}

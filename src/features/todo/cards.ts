@@ -1,0 +1,33 @@
+/** The card that lists to-do items. */
+
+import { botCommand } from '../../core/cards/bot-command.ts';
+import type { Card, Text } from '../../core/cards/card.ts';
+import { count, plural } from '../../core/text.ts';
+import { nextActions } from './actions.ts';
+import type { WorkItem } from './items.ts';
+import { distinctProblems } from './problems.ts';
+import { describeWork, renewalLinks } from './wording.ts';
+
+export function workLines(all: readonly WorkItem[], now: number, maxLines = 25): readonly Text[] {
+  const items = distinctProblems(all);
+  const more = items.length - maxLines;
+  // On a phone, wrapped items would otherwise read as one paragraph.
+  const bullet = items.length > 1 ? ['• '] : [];
+  return [
+    ...items.slice(0, maxLines).map((each) => [...bullet, ...[describeWork(each, now)].flat()]),
+    ...(more > 0 ? [`And ${more} more.`] : []),
+  ];
+}
+
+export const showAllWork = { label: 'Show the to-do list', command: botCommand('secret todo') };
+
+export function workCard(all: readonly WorkItem[], now: number): Card {
+  const items = distinctProblems(all);
+  return {
+    state: 'warning',
+    title: `${count(items.length, 'item')} ${plural(items.length, 'needs', 'need')} attention`,
+    lines: workLines(items, now),
+    actions: [...nextActions(items), showAllWork],
+    links: renewalLinks(items),
+  };
+}

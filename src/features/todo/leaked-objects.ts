@@ -1,0 +1,90 @@
+/** Lists the leaked values that only a person can declare replaced, because the bot can't see them change. */
+
+import type { Call } from '../../core/async/call.ts';
+import { isRecoverable } from '../../core/async/interruption.ts';
+import { botCommand } from '../../core/cards/bot-command.ts';
+import type { Text } from '../../core/cards/card.ts';
+import type { RecordStore } from '../../engine/records/records.ts';
+import {
+  type LeakedObject,
+  type LeakedObjectName,
+  LeakedObjects,
+  type LeakedPathRecord,
+} from '../../keys/records/leaked-objects.ts';
+import type { LocatedFinding } from './item.ts';
+
+type LeakItem = LocatedFinding & { readonly kind: 'leaked' };
+
+export interface ObjectWork {
+  readonly items: readonly LeakItem[];
+  /** Says why the list may be incomplete. */
+  readonly gaps: readonly string[];
+  /** The wanted records of KV paths, for `readOrphanedWork`. */
+  readonly paths: readonly LeakedPathRecord[];
+  /** The wanted records of static roles. */
+  readonly roles: readonly LeakedObject[];
+}
+
+/** A static role isn't among these. The catalog has its leak, and sees when Vault replaces the password. */
+export async function readObjectWork(
+  records: RecordStore,
+  isWanted: (leak: LeakedObject | LeakedPathRecord) => boolean,
+  call: Call,
+): Promise<ObjectWork> {
+  const { leaks, paths, problem } = await new LeakedObjects(records).list(call).catch((error: unknown) => {
+    if (!isRecoverable(error, call)) throw error;
+    return { leaks: [], paths: [], problem: error.problem };
+  });
+  return {
+    items: leaks.filter((leak) => leak.kind !== 'static-role' && isWanted(leak)).map(itemOfObject),
+    paths: paths.filter(isWanted),
+    roles: leaks.filter((leak) => leak.kind === 'static-role' && isWanted(leak)),
+    gaps: problem === undefined ? [] : [`Couldn’t check for leaked certificates and files: ${problem}.`],
+  };
+}
+
+export function itemOfObject(object: LeakedObject): LeakItem {
+  const { target, reportedAt: date } = object;
+  return {
+    kind: 'leaked',
+    object,
+    target,
+    path: undefined,
+    readers: [],
+    occurrence: date,
+    date,
+    next: 'confirm',
+  };
+}
+
+export function nameLeakedObject({ kind, target, role }: LeakedObjectName): string {
+  const names = {
+    'static-role': `the database password for ${target}`,
+    'dynamic-role': `the dynamic credentials for ${target} (role ${role})`,
+    certificate: `the private key of Certificate ${target}`,
+    'sops-file': `the SOPS file of Secret ${target}`,
+    manifest: `the manifest of Secret ${target}`,
+    'other-store': `the values that ${target} gets from other sources`,
+  };
+  return names[kind];
+}
+
+export function describeLeakedObject(object: LeakedObject): Text {
+  const { kind, target, role } = object;
+  const leaked = `Replace ${nameLeakedObject(object)} after a leak`;
+  if (kind === 'static-role')
+    return `${leaked}, or drop its user. No ExternalSecret reads ${role} any more, but the password may still work.`;
+  if (kind === 'certificate')
+    return [
+      `${leaked}: check that its rotationPolicy is Always, then run `,
+      botCommand('secret rotate', { target }),
+      '.',
+    ];
+  if (kind === 'dynamic-role')
+    return [
+      `${leaked}: run `,
+      botCommand('secret rotate', { target, properties: role === undefined ? [] : [role] }),
+      ', and ask a Vault admin to revoke the old lease.',
+    ];
+  return `${leaked}, then restart its workloads.`;
+}

@@ -1,0 +1,88 @@
+/** Keeps a to-do item from offering a step that the bot would refuse. */
+
+import { checkDailyLimit } from '../../changes/checks/daily-limit.ts';
+import {
+  answerForKnown,
+  checkGeneratable,
+  checkPath,
+  findKnownRefusal,
+  type KnownKey,
+} from '../../changes/checks/known-refusals.ts';
+import { KeyName, type VaultPath } from '../../core/names/names.ts';
+import type { KeyAnswer } from '../../keys/answer/answer.ts';
+import type { Refusal } from '../../keys/refusals/refusal.ts';
+import { remedies } from '../../keys/refusals/remedies.ts';
+import type { Subject, WorkFinding } from './item.ts';
+import { targetOf } from './target.ts';
+
+/** `name` is the key that the step would change. */
+export function withWorkingStep(subject: Subject, found: WorkFinding, name = found.key): WorkFinding {
+  const { next, policy } = found;
+  if (next !== 'rotate' && next !== 'set') return found;
+  const known = knownKeyOf(subject, name);
+  if (known === undefined) return found;
+  const { target, key } = known;
+  if (policy !== undefined && isGone(subject, key))
+    return withRefusal(known, found, { code: 'key-removed', target, keys: [key] });
+  return withDailyLimit(subject, known, withAnswer(known, found, answerForKnown(known)));
+}
+
+function withDailyLimit(
+  { dailyLimit, keys: states = [] }: Subject,
+  known: KnownKey,
+  found: WorkFinding,
+): WorkFinding {
+  if (dailyLimit === undefined || found.obstacle !== undefined) return found;
+  const write = { ...known, keys: [known.key], states };
+  const obstacle = checkDailyLimit(write, dailyLimit.rotationsPerDay, dailyLimit.now);
+  return obstacle === undefined ? found : { ...found, obstacle };
+}
+
+function withAnswer(known: KnownKey, found: WorkFinding, answer: KeyAnswer): WorkFinding {
+  const refusal = checkGeneratable(answer);
+  const isSuspected = refusal?.code === 'suspected-encryption-key';
+  // Nothing offers to replace what may be an encryption key, and age alone is no reason to.
+  if (isSuspected && answer.how === 'keep')
+    return { ...found, obstacle: refusal, ...(found.policy && { next: 'inspect' }) };
+  if (found.next === 'set') return withRefusal(known, found, findKnownRefusal(known, 'set'));
+  if (isSuspected) return withOtherCommand(known, found);
+  const isRetry = answer.objections.some(({ guard }) => guard === 'broke-app');
+  return withRefusal(known, isRetry ? { ...found, isRetry } : found, refusal ?? checkPath(known));
+}
+
+function knownKeyOf(subject: Subject, name: string | undefined): KnownKey | undefined {
+  const { facts, mount = '', readers, surroundings } = subject;
+  const key = KeyName.safeParse(name).data;
+  if (facts === undefined || key === undefined || surroundings === undefined) return undefined;
+  const [path, target] = [subject.path as VaultPath, targetOf(subject, key)];
+  const existing = facts.keys.map((each) => each.key);
+  return { ...surroundings, mount, path, target, key, readers, existing, metadata: facts.metadata };
+}
+
+function withRefusal(known: KnownKey, found: WorkFinding, obstacle: Refusal | undefined): WorkFinding {
+  if (obstacle === undefined) return found;
+  const remedy = remedies[obstacle.code];
+  if (remedy === 'other-command') return withOtherCommand(known, found);
+  return { ...found, obstacle, ...(found.policy && remedy === 'none' && { next: 'inspect' }) };
+}
+
+function withOtherCommand(known: KnownKey, found: WorkFinding): WorkFinding {
+  const next = found.next === 'set' ? 'rotate' : 'set';
+  const obstacle = findKnownRefusal(known, next);
+  return { ...found, next, ...(obstacle && { obstacle }) };
+}
+
+/** The bot can generate the first value of a key that an ExternalSecret asks for. */
+function isGone({ facts, readers, path }: Subject, key: KeyName): boolean {
+  return (
+    facts !== undefined &&
+    facts.keys.length > 0 &&
+    facts.keys.every((each) => each.key !== key) &&
+    !readers.some(({ reads }) => reads.some((read) => read.path === path && read.property === key))
+  );
+}
+
+/** Whether the only sensible step is to remove the item's rotation policy. */
+export function isFutilePolicy({ policy, next }: WorkFinding): boolean {
+  return policy !== undefined && next === 'inspect';
+}

@@ -1,0 +1,30 @@
+/** Chooses the ExternalSecret and the workloads that a to-do item names. */
+
+import { formatWorkload } from '../../changes/delivery/state.ts';
+import { formatPlainName, locate, noFocus } from '../../core/names/locate.ts';
+import { formatObjectName } from '../../core/names/names.ts';
+import { maySupply } from '../../engine/permissions/visible-secrets.ts';
+import { preferredReader } from '../../keys/catalog/metadata-cache.ts';
+import type { Subject } from './item.ts';
+
+/** Prefers an ExternalSecret that fetches the key. */
+export function targetOf({ path = '', readers, facts }: Subject, name: string | undefined): string {
+  const key = facts?.keys.find((each) => each.key === name)?.key;
+  const fetching = readers.filter(
+    ({ reads }) => key && reads.some((read) => read.path === path && maySupply(read, key)),
+  );
+  const candidates = fetching.length > 0 ? fetching : readers;
+  // A name with a cluster would limit a command to that cluster.
+  const isShared = new Set(readers.map((each) => locate(noFocus, each).cluster)).size > 1;
+  return preferredReader({ path, names: candidates.map(isShared ? formatPlainName : formatObjectName) });
+}
+
+/** Lists the workloads that use the target's Secret. They share its namespace, and so need no further permission. */
+export function workloadsOf({ readers, surroundings }: Subject, target: string): readonly string[] {
+  return readers
+    .filter((each) => [formatObjectName(each), formatPlainName(each)].includes(target))
+    .flatMap(
+      ({ namespace, targetSecret }) => surroundings?.workloads.workloadsUsing(namespace, targetSecret) ?? [],
+    )
+    .map(formatWorkload);
+}

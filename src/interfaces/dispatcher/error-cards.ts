@@ -1,0 +1,176 @@
+/** Builds the card for a command that failed. */
+
+import { type BotCommand, botCommand } from '../../core/cards/bot-command.ts';
+import type { Action, Card } from '../../core/cards/card.ts';
+import { errorCard } from '../../core/cards/error-card.ts';
+import { commandExample } from '../../core/cards/message.ts';
+import { closestMatch } from '../../core/closest-match.ts';
+import { ChatelaineError, isKnownError, isTransient } from '../../core/errors.ts';
+import type { Actor } from '../../core/names/names.ts';
+import { quote } from '../../core/sanitize.ts';
+import { quoteIfWord } from '../../core/text.ts';
+import type { View } from '../../engine/operation.ts';
+import { mountViews } from '../../engine/views.ts';
+import type { RawArguments } from './arguments/raw.ts';
+import { regenerateButton } from './arguments/regenerate.ts';
+import { mayHoldValue } from './arguments/typed-values.ts';
+import { type Command, isReadOnly } from './command.ts';
+import type { DispatchRequest } from './dispatcher-interface.ts';
+import { typedCommand } from './help.ts';
+
+/** Button labels for the commands that errors suggest. */
+const buttonLabels: Readonly<Record<string, string>> = {
+  'secret adopt': 'Open a pull request',
+  'secret set': 'Enter a value',
+  'secret rotate': 'Rotate',
+  'secret sync': 'Sync',
+  'secret thaw': 'Thaw',
+  'secret status': 'Status',
+  'secret list': 'All secrets',
+  'secret history': 'History',
+  'vault status': 'Vault status',
+};
+
+/** A button for each suggested command that the user may run, and "Try again" if a retry is safe. */
+export function errorButtons(
+  options: View & { readonly commands: readonly Command[] },
+  { command, rawArgs, actor }: DispatchRequest,
+  error: ChatelaineError,
+): readonly Action[] | undefined {
+  const retry = { label: 'Try again', command: typedCommand(command, rawArgs) };
+  const suggestions = error.suggestions.flatMap((suggestion) => {
+    const suggested = options.commands.find(({ name }) => name === suggestion.name);
+    if (suggested === undefined) return [];
+    return mayRunSomewhere(options, actor, suggested) ? suggestionButton(suggestion, error) : [];
+  });
+  const actions = [
+    ...(isTransient(error) && error.outcomeUnknown !== true && !mayHoldValue(command, rawArgs)
+      ? [retry]
+      : []),
+    ...suggestions,
+    ...regenerateButton({ command, rawArgs }, error),
+  ];
+  return actions.length === 0 ? undefined : actions;
+}
+
+export function mayRunSomewhere(
+  { fleet }: Pick<View, 'fleet'>,
+  actor: Actor,
+  { permission }: Command,
+): boolean {
+  return mountViews(fleet).some(({ permissions }) => permissions.allows(actor, permission, {}));
+}
+
+function suggestionButton(command: BotCommand, { code }: ChatelaineError): readonly Action[] {
+  // The form comes first, because the name of a missing key may be a typo.
+  if (command.name === 'secret new' && code === 'no-such-property')
+    return [{ label: 'Add a key', command, opensForm: true }];
+  const label = buttonLabels[command.name];
+  return label === undefined ? [] : [{ label, command }];
+}
+
+/** Builds an error card whose title says which request failed. */
+export function refusedCard(
+  { command, rawArgs }: Pick<DispatchRequest, 'command' | 'rawArgs'>,
+  error: ChatelaineError,
+  requestId: string,
+): Card {
+  const target = String(rawArgs['target'] ?? '');
+  const notDone = command.notDone(
+    /^[a-z0-9.*,:/-]{1,80}$/.test(target) ? quoteIfWord(target) : quote(target),
+  );
+  const outcomeUnknown = error.outcomeUnknown === true && !isReadOnly(command);
+  const card = errorCard(
+    error,
+    requestId,
+    outcomeUnknown ? `Can’t tell whether ${commandExample(typedCommand(command, {}))} succeeded` : notDone,
+  );
+  return { ...card, actions: candidateButtons(command, rawArgs, error) };
+}
+
+const maxChoices = 5;
+
+/** Asks which secret an ambiguous name means. Undefined unless each of them can have a button. */
+export function secretChoiceCard(
+  { command, rawArgs }: Pick<DispatchRequest, 'command' | 'rawArgs'>,
+  error: ChatelaineError,
+): Card | undefined {
+  const actions = candidateButtons(command, rawArgs, error);
+  if (actions === undefined || actions.length !== error.candidates?.length) return undefined;
+  return {
+    state: 'failure',
+    isQuiet: true,
+    title: 'Which secret do you mean?',
+    lines: [[`${error.problem}. Choose one to run `, typedCommand(command, {}), ' for it.'], error.state],
+    actions,
+  };
+}
+
+/** Returns a button for each secret or key that the user may have meant. */
+function candidateButtons(
+  command: Command,
+  rawArgs: RawArguments,
+  error: ChatelaineError,
+): readonly Action[] | undefined {
+  const { candidates = [], argument, namedPath } = error;
+  if (candidates.length === 0) return undefined;
+  if (isKnownError(error, 'no-such-secret')) {
+    // For a command that changes something, the buttons only show the suggested secret's status, so that a guess at a
+    // misspelled name never leads to a change.
+    const [subject = 'target'] = command.positional;
+    return candidates
+      .slice(0, maxChoices)
+      .map((target) =>
+        isReadOnly(command)
+          ? { label: target, command: typedCommand(command, { [subject]: target }) }
+          : { label: `Show ${target}`, command: botCommand('secret status', { target }) },
+      );
+  }
+  if (mayHoldValue(command, rawArgs)) return undefined;
+  if (argument === 'path' || argument === 'target') {
+    return candidates.slice(0, maxChoices).map((choice) => ({
+      label: choice,
+      command: typedCommand(command, {
+        ...(namedPath && { path: namedPath }),
+        ...rawArgs,
+        [argument]: choice,
+      }),
+    }));
+  }
+  return keyButtons(command, rawArgs, error);
+}
+
+/** Returns a button for each key if the user named none and the secret has only a few, or one that corrects a typo. */
+function keyButtons(
+  command: Command,
+  rawArgs: RawArguments,
+  error: ChatelaineError,
+): readonly Action[] | undefined {
+  const { candidates = [] } = error;
+  const isAboutKeys = error.code === 'no-such-property' || error.argument === 'properties';
+  if (!isAboutKeys || !command.positional.includes('properties')) return undefined;
+  const typed = [rawArgs['properties'] ?? []].flat().map(String);
+  if (typed.length > 0)
+    return error.code === 'no-such-property'
+      ? correctionButton(command, rawArgs, typed, candidates)
+      : undefined;
+  if (candidates.length > maxChoices) return undefined;
+  return candidates.map((each) => ({
+    label: each,
+    command: typedCommand(command, { ...rawArgs, properties: [each] }),
+  }));
+}
+
+/** For a command that changes something, the button starts a dry run, because the keys are only a guess. */
+function correctionButton(
+  command: Command,
+  { plan: _plan, ...rawArgs }: RawArguments,
+  typed: readonly string[],
+  keys: readonly string[],
+): readonly Action[] | undefined {
+  const matches = typed.flatMap((name) => closestMatch(name, keys) ?? []);
+  if (matches.length < typed.length) return undefined;
+  const [verb, flags] = isReadOnly(command) ? ['Show', undefined] : ['Preview with', { dryRun: true }];
+  const corrected = typedCommand(command, { ...rawArgs, properties: matches, ...flags });
+  return [{ label: `${verb} ${matches.join(', ')}`, command: corrected }];
+}

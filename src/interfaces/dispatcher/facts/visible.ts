@@ -1,0 +1,55 @@
+/** Hides the parts of a result that the caller may not see. */
+
+import { isKnownError } from '../../../core/errors.ts';
+import { formatObjectName } from '../../../core/names/names.ts';
+import type { ResultFacts } from '../../../core/result/schema.ts';
+import type { Secrets } from '../../../engine/permissions/visible-secrets.ts';
+
+/**
+ * Removes the entries that the caller may not see from a result, and reports only how many there are. ExternalSecrets
+ * in any namespace can read the same path, and a grant for one of them must not reveal the others. Workloads and
+ * database users are filtered by namespace, because each is in the same namespace as its ExternalSecret.
+ */
+export function visibleFacts(facts: ResultFacts, secrets: Pick<Secrets, 'all'>): ResultFacts {
+  if (facts.externalSecrets === undefined) return facts;
+  const readable = readableNames(secrets);
+  const externalSecrets = facts.externalSecrets.filter(
+    ({ name }) => name === facts.secret || readable.has(name),
+  );
+  const namespaces = new Set(externalSecrets.map(namespaceOf));
+  const workloads = facts.workloads?.filter((each) => namespaces.has(namespaceOf(each)));
+  const databaseUsers = facts.databaseUsers?.filter((each) => namespaces.has(namespaceOf(each)));
+  const otherHolders = facts.otherHolders?.filter(
+    ({ namespace }) => namespace === undefined || namespaces.has(namespace),
+  );
+  const hiddenOthers = countHidden(facts.otherHolders, otherHolders);
+  const hidden = {
+    ...(hiddenOthers > 0 && { otherHolders: hiddenOthers }),
+    externalSecrets: countHidden(facts.externalSecrets, externalSecrets),
+    workloads: countHidden(facts.workloads, workloads),
+    databaseUsers: countHidden(facts.databaseUsers, databaseUsers),
+  };
+  const isAnyHidden = Object.values(hidden).some((count) => count > 0);
+  return isAnyHidden ? { ...facts, externalSecrets, workloads, databaseUsers, otherHolders, hidden } : facts;
+}
+
+function countHidden(all: readonly unknown[] = [], visible: readonly unknown[] = []): number {
+  return all.length - visible.length;
+}
+
+/**
+ * Returns the names of the secrets that the caller may read. Empty if the bot can't read the cluster, so that nothing
+ * is revealed by mistake.
+ */
+function readableNames(secrets: Pick<Secrets, 'all'>): ReadonlySet<string> {
+  try {
+    return new Set(secrets.all().map(formatObjectName));
+  } catch (error) {
+    if (!isKnownError(error)) throw error;
+    return new Set();
+  }
+}
+
+function namespaceOf({ name }: { readonly name: string }): string {
+  return name.slice(0, name.indexOf('/'));
+}

@@ -1,0 +1,199 @@
+/** The card that shows a plan, as the result of a dry run or as a question. */
+
+import type { BotCommand } from '../../../core/cards/bot-command.ts';
+import { type Action, type Card, formatMarkup, storedMentions, type Text } from '../../../core/cards/card.ts';
+import { guideLine } from '../../../core/cards/packaged-files.ts';
+import { noWayBack, type PlanAction, type PlanKey, type PlanStep, planActions } from '../../../core/plan.ts';
+import { count, listInProse, nameOrCount, plural, quoteIfWord } from '../../../core/text.ts';
+import type { ShownPlan, Surprise } from './summary.ts';
+
+const headings = {
+  'dry-run': { state: 'info', title: 'Dry run: nothing was changed', label: 'Run this plan' },
+  changed: {
+    state: 'warning',
+    title: 'The plan has changed since you saw it. Run the new plan?',
+    label: 'Run this plan',
+  },
+  unseen: { state: 'info', title: 'This is the current plan. Run it?', label: 'Run this plan' },
+  surprising: {
+    state: 'warning',
+    title: 'This may not do what you expect. Run it anyway?',
+    label: 'Run anyway',
+  },
+  'data-lost': {
+    state: 'warning',
+    title: 'This may overwrite the only copy of a value. Run it anyway?',
+    label: 'Run anyway',
+  },
+  'restarts-last-copies': {
+    state: 'warning',
+    title: 'This restarts pods that may have the only copy of a value. Run it anyway?',
+    label: 'Run anyway',
+  },
+  'removed-key': {
+    state: 'warning',
+    title: 'This restarts an app without its encryption key. Run it anyway?',
+    label: 'Run anyway',
+  },
+  undeliverable: {
+    state: 'warning',
+    title: 'The new value may not reach its apps. Change it anyway?',
+    label: 'Run anyway',
+  },
+} as const;
+
+/** The sections of the reference that explain why the bot asks. */
+const rules: Readonly<Partial<Record<Surprise['code'], { readonly guide: string }>>> = {
+  'mounted-file': { guide: 'rotation.md#mounted-files' },
+  'server-not-restarted': { guide: 'rotation.md#servers' },
+  'no-way-back': { guide: 'special-cases.md#paths-that-keep-one-version' },
+  'read-by-vault': { guide: 'special-cases.md#values-that-vault-itself-reads' },
+  'key-caution': { guide: 'special-cases.md#known-keys' },
+  'password-hash': { guide: 'special-cases.md#password-hashes' },
+  'drops-working-version': { guide: 'login-checks.md#what-a-test-counts-for' },
+  'drops-encryption-key': { guide: 'special-cases.md#old-encryption-keys' },
+  'first-start-password': { guide: 'login-checks.md#without-a-check' },
+  'deletes-needed-version': { guide: 'todo.md#deleting-leaked-versions' },
+  'other-clusters': { guide: 'clusters.md#shared-vault-paths' },
+};
+
+/** Why a plan is shown instead of run. */
+export type PlanOccasion = keyof typeof headings;
+
+interface PlanCardOptions {
+  readonly occasion: PlanOccasion;
+  readonly surprises: readonly Surprise[];
+  /** Runs exactly this plan. Absent if there is nothing to run. */
+  readonly command: BotCommand | undefined;
+  /** The buttons before the one that runs the plan. */
+  readonly answers?: readonly Action[];
+}
+
+/** These go into the card's lines, so that a long list of changes can't push them out of a Slack message. */
+const warnings: readonly PlanAction[] = ['note', 'skip', 'unverifiable', 'manual'];
+
+export function planCard(
+  { steps, hiddenSteps }: ShownPlan,
+  { occasion, surprises, command, answers = [] }: PlanCardOptions,
+): Card {
+  const { state, title, label } = headingFor(occasion, surprises);
+  const changes = steps.filter(({ action }) => !warnings.includes(action));
+  const isEmpty = changes.length + hiddenSteps === 0;
+  // An empty plan may only mean that the bot couldn't read something.
+  const isBlocked = isEmpty && steps.some(({ action }) => action !== 'note');
+  const emptyLine = isBlocked
+    ? 'Chatelaine couldn’t plan any change, for the reasons below.'
+    : 'The command wouldn’t change anything.';
+  const guides = new Set(surprises.flatMap(({ code }) => rules[code]?.guide ?? []));
+  return {
+    state: isBlocked ? 'warning' : state,
+    title,
+    lines: [
+      ...surprises.map(describeSurprise),
+      ...(occasion === 'dry-run' ? [] : ['Nothing has changed yet.']),
+      ...(isEmpty ? [emptyLine] : []),
+      ...(hiddenSteps === 0
+        ? []
+        : [`The plan also has ${count(hiddenSteps, 'step')} in namespaces that you don’t have access to.`]),
+      ...warnings.flatMap((action) => warningLines(action, steps)),
+    ],
+    fields: changes.map((step) => ({ label: planActions[step.action].label, value: describeStep(step) })),
+    ...(guides.size > 0 && { details: [...guides].map(guideLine) }),
+    actions: command === undefined ? [] : [...answers, { label, command, confirms: true }],
+  };
+}
+
+function headingFor(
+  occasion: PlanOccasion,
+  [only, another]: readonly Surprise[],
+): Pick<Card, 'state' | 'title'> & { readonly label: string } {
+  if (occasion !== 'surprising' || only?.code !== 'mounted-file' || another !== undefined)
+    return headings[occasion];
+  const names = nameOrCount(only.workloads, 'workload');
+  const title = plural(
+    only.workloads.length,
+    `Does ${names} reread its mounted file?`,
+    `Do ${names} reread their mounted files?`,
+  );
+  return { state: 'info', title, label: 'Continue without a restart' };
+}
+
+/** The surprises that have no parameters. */
+const fixedTexts = {
+  'no-way-back': `${noWayBack.message}.`,
+  'read-by-vault':
+    'Does the Vault server need this value to start or unseal? Its own pods read it, and will get the new one.',
+  'drops-working-version':
+    'This write makes Vault drop the last version that is known to work. To keep it, raise `max_versions` for the path first.',
+  'drops-encryption-key':
+    'This write makes Vault drop what may be the last copy of an old encryption key. If backups need it, raise `max_versions` for the path first.',
+  'other-key-unapplied':
+    'Another key has a new value that its server doesn’t have yet. A restart would lock the app out, so the app will keep all its old values until you finish that change.',
+};
+
+export function describeSurprise(surprise: Surprise): string {
+  if ('message' in surprise) return surprise.message;
+  if (surprise.code === 'mounted-file')
+    return `${nameOrCount(surprise.workloads, 'workload')} ${plural(surprise.workloads.length, 'mounts', 'mount')} the value as a file. An app that reads the file only when it starts keeps the old value until it is restarted. If you aren’t sure, a restart is the safe choice.`;
+  if (surprise.code === 'first-start-password')
+    return `Does ${surprise.app} reset its admin password at every start? Only some charts make it do that. If not, it will keep the old password, and Vault will have one that doesn’t work.`;
+  if (surprise.code === 'password-hash')
+    return `Does ${surprise.key} hold a password hash? If so, nobody will be able to log in once a random value has replaced it.`;
+  if (surprise.code === 'other-clusters') {
+    const { named, others } = surprise;
+    return `You named only ${named}, but the value in Vault is shared with ${listInProse(others)}. Chatelaine won’t sync or restart anything there, but External Secrets can pick up the change at its next refresh.`;
+  }
+  if (surprise.code !== 'readers-left-behind') return fixedTexts[surprise.code];
+  const { skipped, total } = surprise;
+  const readers = plural(
+    total,
+    'the only ExternalSecret that reads',
+    `${skipped} of the ${total} ExternalSecrets that read`,
+  );
+  return `Chatelaine can’t sync ${readers} this value, so apps may keep using the old one.`;
+}
+
+function warningLines(action: PlanAction, all: readonly PlanStep[]): readonly Text[] {
+  const steps = all.filter((step) => step.action === action);
+  const format = (text: string): Text => formatMarkup(text, storedMentions(text));
+  if (action === 'note' || steps.length === 0)
+    // A surprise has already shown this note.
+    return steps.flatMap(({ reason, message = '' }) =>
+      ['deletes-needed-version', 'server-not-restarted', 'key-caution'].includes(reason ?? '')
+        ? []
+        : [format(message)],
+    );
+  return [`${planActions[action].label}:`, ...steps.map((step) => format(`• ${describeStep(step)}`))];
+}
+
+function describeStep(step: PlanStep): string {
+  const { kind, name, keys = [], message } = step;
+  const object = withDetails(kind ? `${kind} ${name}` : name, detailsOf(step));
+  return [object, keys.map(describeKey).join(', '), message].filter(Boolean).join(': ');
+}
+
+type Detail = string | 0 | false | undefined;
+
+function detailsOf(step: PlanStep): readonly Detail[] {
+  const { vault, version, restoredVersion, secret, user, restartedBy, settings = {} } = step;
+  return [
+    vault && `Vault ${vault}`,
+    version && `${step.action === 'delete-versions' ? 'before' : 'as'} v${version}`,
+    restoredVersion && `a copy of v${restoredVersion}`,
+    secret && `Secret ${secret}`,
+    user && `user ${user}`,
+    restartedBy === 'reloader' && 'by Reloader',
+    step.isFrozen && 'only if the freeze ends first',
+    ...Object.entries(settings).map(([flag, value]) => `${flag}: ${value}`),
+  ];
+}
+
+function describeKey({ name, kind, length, alphabet }: PlanKey): string {
+  const source = kind === 'typed' ? 'you enter the value' : kind;
+  return withDetails(quoteIfWord(name), [source, length && `${length} characters`, alphabet]);
+}
+
+function withDetails(text: string, details: readonly Detail[]): string {
+  const known = details.filter(Boolean);
+  return known.length === 0 ? text : `${text} (${known.join(', ')})`;
+}

@@ -1,0 +1,89 @@
+/** Asks whether the workloads of a plan reread a mounted file, and saves the answer. */
+
+import { z } from 'zod';
+import type { Action } from '../../../core/cards/card.ts';
+import type { MountQuestion, PlanStep } from '../../../core/plan.ts';
+import { type Consumer, pathsOf } from '../../../engine/permissions/visible-secrets.ts';
+import { frozenError } from '../../../features/freeze/frozen-error.ts';
+import { findBlockingFreeze } from '../../../features/freeze/state.ts';
+import { touchedInClusters } from '../../../features/freeze/touched-clusters.ts';
+import { mountAnswersPatch } from '../../../keys/metadata/mount-answers.ts';
+import { updateHistory } from '../../../keys/metadata/update.ts';
+import type { CommandContext } from '../command.ts';
+import type { DispatchRequest } from '../dispatcher-interface.ts';
+import { typedCommand } from '../help.ts';
+import { planId, questionsIn } from './summary.ts';
+
+export function rereadsArgument(
+  description = 'Record that the apps that mount the value reread the file, if nobody has answered that yet. With --no-rereads, they are restarted now and after every later change',
+): z.ZodOptional<z.ZodBoolean> {
+  return z.boolean().optional().meta({ title: 'Rereads its file', description, isAskedLater: true });
+}
+
+/** Returns the buttons that save an answer and repeat the request, or none if the requester can't answer. */
+export function answerActions(
+  context: CommandContext,
+  { command, rawArgs }: Pick<DispatchRequest, 'command' | 'rawArgs'>,
+  steps: readonly PlanStep[],
+): readonly Action[] {
+  const questions = questionsIn(steps);
+  const mayAnswer = ({ view, path, workload: { namespace } }: MountQuestion): boolean =>
+    context.inView(view).permissions.allows(context.actor, 'policy', { namespace, path });
+  if (questions.length === 0 || !command.asksAboutMounts?.(rawArgs) || !questions.every(mayAnswer)) return [];
+  const answer = (rereads: boolean): Action['command'] =>
+    typedCommand(command, { ...rawArgs, rereads, plan: planId(steps) });
+  return [
+    { label: 'Restart after every change', command: answer(false), style: 'primary' },
+    { label: 'Rely on the mounted file', command: answer(true) },
+  ];
+}
+
+/**
+ * Returns a context whose plans also ask about the programs that are known to reread, so that `--no-rereads` answers
+ * for them. It leaves out those for which the requester can't answer, because that would fail the whole command.
+ */
+export function withoutKnownRereading(context: CommandContext): CommandContext {
+  const { secrets, permissions, actor } = context;
+  const forget = ({ reader, workload }: Consumer): Consumer => {
+    const { reading, ...unknown } = workload;
+    const mayAnswer = (): boolean =>
+      pathsOf(reader).every((path) =>
+        permissions.allows(actor, 'policy', { namespace: workload.namespace, path }),
+      );
+    return { reader, workload: reading === 'continuously' && mayAnswer() ? unknown : workload };
+  };
+  return {
+    ...context,
+    secrets: { ...secrets, consumersOf: (readers) => secrets.consumersOf(readers).map(forget) },
+    inView: (view) => withoutKnownRereading(context.inView(view)),
+  };
+}
+
+/** Throws before it saves anything if a permission is missing or a freeze applies. */
+export async function saveAnswers(
+  context: CommandContext,
+  questions: readonly MountQuestion[],
+  rereads: boolean,
+): Promise<void> {
+  const frozen = await context.freezes.readRecent();
+  for (const { view, path, workload } of questions) {
+    const { namespace } = workload;
+    const inView = context.inView(view);
+    const { permissions, actor, fleet } = inView;
+    permissions.require(actor, 'policy', { namespace, path });
+    const freeze = findBlockingFreeze(
+      frozen,
+      () => touchedInClusters([path, namespace], inView),
+      fleet.clusters,
+    );
+    if (freeze !== undefined) throw frozenError(freeze, { permissions });
+  }
+  const byPath = Map.groupBy(questions, ({ view, path }) => JSON.stringify([view, path]));
+  for (const group of byPath.values()) {
+    const [{ view, path }] = group as [MountQuestion];
+    const workloads = group.map(({ workload }) => workload);
+    await updateHistory(context.inView(view), path, (metadata) =>
+      mountAnswersPatch(metadata, view, workloads, rereads),
+    );
+  }
+}

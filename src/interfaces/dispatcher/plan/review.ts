@@ -1,0 +1,266 @@
+/** Stops a command between its plan and its first change, if the requester has to see the plan first. */
+
+import type { FileValue } from '../../../changes/operations/set/from-file.ts';
+import { type BotCommand, type CommandLine, commandFromLine } from '../../../core/cards/bot-command.ts';
+import type { Action, Answer, Card } from '../../../core/cards/card.ts';
+import { mapBotCommands, mapTexts } from '../../../core/cards/commands.ts';
+import { ChatelaineError } from '../../../core/errors.ts';
+import type { PlanStep } from '../../../core/plan.ts';
+import type { StoredNote } from '../../../core/request-notes.ts';
+import { noteUnusedFlags } from '../../../core/unused-flags.ts';
+import type { PlannedWork } from '../../../engine/operation.ts';
+import { type Command, type CommandContext, isReadOnly } from '../command.ts';
+import type { DispatchRequest } from '../dispatcher-interface.ts';
+import { typedCommand } from '../help.ts';
+import { describeSurprise, type PlanOccasion, planCard } from './cards.ts';
+import { isDryRun, unknownPlan } from './flags.ts';
+import { findHazard, noteDataLoss } from './hazards.ts';
+import { noteEndangeredCopies } from './last-copies.ts';
+import { answerActions, saveAnswers, withoutKnownRereading } from './mounts.ts';
+import { readOnlyContext } from './read-only.ts';
+import { noteStaleReads } from './stale-reads.ts';
+import { assertWorkNotFrozen, stepsOfWork } from './steps.ts';
+import { findSurprises, planId, questionsIn, shownPlan } from './summary.ts';
+
+/** Ends a handler early. It isn't a `ChatelaineError`, so no handler catches it. */
+class PlanShown extends Error {
+  readonly answer: Answer;
+
+  constructor(answer: Answer) {
+    super('the plan is shown instead of run');
+    this.answer = answer;
+  }
+}
+
+/** Ends a handler that only runs to find its plan. */
+class PlanFound extends Error {
+  readonly steps: readonly PlanStep[];
+
+  constructor(steps: readonly PlanStep[]) {
+    super('the plan is only inspected');
+    this.steps = steps;
+  }
+}
+
+interface Request extends Pick<DispatchRequest, 'command' | 'rawArgs' | 'replyTo'> {
+  /** The notes that the answer has so far. */
+  readonly notes: () => readonly StoredNote[];
+}
+
+/** Runs a command's handler. A dry run takes the same path as a real run, up to the first change. */
+export async function runReviewed(given: CommandContext, typed: Request, args: unknown): Promise<Answer> {
+  if (isReadOnly(typed.command)) return typed.command.run(given, args);
+  await noteDataLoss(given, typed.command);
+  const routed = withInputKept(given);
+  const request = await takeAnswer(routed, typed, args);
+  const { command, rawArgs } = request;
+  const context = withReview(isDryRun(rawArgs) ? readOnlyContext(routed) : routed, request);
+  try {
+    return await completePreview(context, request, await command.run(context, args));
+  } catch (error) {
+    if (error instanceof PlanShown) return error.answer;
+    throw error;
+  }
+}
+
+/** The handler may run twice, but standard input can only be read once. */
+function withInputKept(context: CommandContext): CommandContext {
+  const { valueFiles } = context;
+  if (valueFiles === undefined) return context;
+  let value: Promise<FileValue> | undefined;
+  return {
+    ...context,
+    valueFiles: { ...valueFiles, read: (file, call) => (value ??= valueFiles.read(file, call)) },
+  };
+}
+
+/** Saves `--rereads` for the workloads that the plan asks about. Returns the request that is left to run. */
+async function takeAnswer(context: CommandContext, request: Request, args: unknown): Promise<Request> {
+  const { rereads, ...rawArgs } = request.rawArgs;
+  if (typeof rereads !== 'boolean' || !request.command.asksAboutMounts?.(rawArgs)) return request;
+  if (isDryRun(rawArgs)) throw answerInDryRun();
+  const steps = await findPlan(readOnlyContext(answeredIn(context, request)), request.command, args);
+  const questions = questionsIn(steps);
+  const { plan = planId(steps), ...unbound } = rawArgs;
+  noteUnusedFlags(context, 'no-open-mount', { [rereads ? 'rereads' : 'no-rereads']: questions.length === 0 });
+  if (questions.length === 0 || plan !== planId(steps)) return { ...request, rawArgs };
+  await saveAnswers(context, questions, rereads);
+  // The answer changes the plan.
+  return { ...request, rawArgs: unbound };
+}
+
+/** A button has a plan ID, and only answers for the workloads that its message asked about. */
+function answeredIn(context: CommandContext, { rawArgs }: Request): CommandContext {
+  return rawArgs['rereads'] === true || 'plan' in rawArgs ? context : withoutKnownRereading(context);
+}
+
+function answerInDryRun(): ChatelaineError {
+  return new ChatelaineError({
+    code: 'bad-argument',
+    activity: 'planning a dry run',
+    problem: 'a dry run can’t save an answer about a mounted file',
+    state: 'Nothing was changed.',
+    next: 'Remove `--rereads` or `--no-rereads`, or save the answer in the secret’s policy first.',
+  });
+}
+
+/** Returns no steps if the command ends with a question of its own. */
+async function findPlan(
+  context: CommandContext,
+  command: Command,
+  args: unknown,
+): Promise<readonly PlanStep[]> {
+  const stopAtPlan = (inView: CommandContext): CommandContext => ({
+    ...inView,
+    reviewPlan(steps) {
+      throw new PlanFound(steps);
+    },
+    async reviewWork(work) {
+      throw new PlanFound(await stepsOfWork(inView, work));
+    },
+    inView: (view) => stopAtPlan(inView.inView(view)),
+  });
+  try {
+    const { plan, planned } = await command.run(stopAtPlan(context), args);
+    return plan ?? (planned === undefined ? [] : await stepsOfWork(context, planned));
+  } catch (error) {
+    if (error instanceof PlanFound) return error.steps;
+    throw error;
+  }
+}
+
+function withReview(context: CommandContext, request: Request): CommandContext {
+  const { command, rawArgs } = request;
+  const reviewPlan = (steps: readonly PlanStep[]): void => {
+    const occasion = occasionToShow(context, request, steps);
+    if (occasion === undefined) return;
+    const { dryRun: _dryRun, plan: _plan, ...rest } = rawArgs;
+    const answers = occasion === 'dry-run' ? [] : firstActions(context, request, steps);
+    throw new PlanShown(
+      planAnswer(context, steps, occasion, { command: typedCommand(command, rest), answers }),
+    );
+  };
+  const reviewWork = async (work: PlannedWork): Promise<void> => {
+    await noteEndangeredCopies(context, () => stepsOfWork(context, work));
+    if (!isDryRun(rawArgs) && rawArgs['plan'] === undefined && !mayAsk(request)) return;
+    const steps = await stepsOfWork(context, work);
+    if (occasionToShow(context, request, steps) === undefined) return;
+    await assertWorkNotFrozen(context, work);
+    await noteStaleReads(context, steps);
+    reviewPlan(steps);
+  };
+  return { ...context, reviewPlan, reviewWork, inView: (view) => withReview(context.inView(view), request) };
+}
+
+/** An answer about a mounted file also runs the plan, so a safer step comes before it. */
+function firstActions(
+  context: CommandContext,
+  request: Request,
+  steps: readonly PlanStep[],
+): readonly Action[] {
+  const instead = steps.find((step) => step.instead && step.isHidden !== true)?.instead;
+  const answers = answerActions(context, request, steps);
+  return instead === undefined
+    ? answers
+    : [{ ...instead, style: 'primary' }, ...answers.map(({ style: _style, ...answer }) => answer)];
+}
+
+/** Scripts and agents can't answer a question, and only a new value, a schedule, a deletion or a lost value can bring a surprise. */
+function mayAsk({ command: { permission, asksAboutMounts }, rawArgs, replyTo, notes }: Request): boolean {
+  const changesValues = permission === 'rotate' || permission === 'set' || rawArgs['deleteLeaked'] === true;
+  const maySurprise =
+    changesValues ||
+    notes().some(({ code }) => code === 'data-lost' || code === 'removed-key') ||
+    asksAboutMounts?.(rawArgs) === true;
+  return maySurprise && replyTo['surface'] === 'slack' && rawArgs['confirm'] !== true;
+}
+
+function occasionToShow(
+  { view }: CommandContext,
+  request: Request,
+  steps: readonly PlanStep[],
+): PlanOccasion | undefined {
+  const confirmed = request.rawArgs['plan'];
+  if (isDryRun(request.rawArgs)) return 'dry-run';
+  if (confirmed === unknownPlan) return 'unseen';
+  if (confirmed !== undefined) return confirmed === planId(steps) ? undefined : 'changed';
+  if (!mayAsk(request)) return undefined;
+  const hazard = findHazard(request.command.name, steps, request.notes());
+  return hazard ?? (findSurprises(steps, view.only).length > 0 ? 'surprising' : undefined);
+}
+
+function planAnswer(
+  { view }: CommandContext,
+  steps: readonly PlanStep[],
+  occasion: PlanOccasion,
+  {
+    command: confirmation,
+    answers,
+  }: { readonly command: BotCommand | undefined; readonly answers?: readonly Action[] },
+): Answer {
+  const plan = shownPlan(steps);
+  const command = confirmation?.with({ plan: plan.id });
+  return {
+    card: planCard(plan, { occasion, command, answers, surprises: findSurprises(steps, view.only) }),
+    facts: () => ({ plan }),
+    ...(occasion === 'dry-run' && { outcome: 'planned' }),
+  };
+}
+
+/** Ties the confirmation button of a command's own preview to its plan. A dry run shows the whole plan instead. */
+async function completePreview(context: CommandContext, request: Request, answer: Answer): Promise<Answer> {
+  const { rawArgs } = request;
+  const { card, planned } = answer;
+  if (card === undefined) return answer;
+  const { actions = [] } = card;
+  const confirmation = actions.find(({ confirms }) => confirms);
+  if (confirmation === undefined && !isDryRun(rawArgs)) return answer;
+  const steps = answer.plan ?? (planned && (await stepsOfWork(context, planned)));
+  if (steps === undefined) return answer;
+  await noteStaleReads(context, steps);
+  await noteEndangeredCopies(context, async () => steps);
+  if (isDryRun(rawArgs)) return planAnswer(context, steps, 'dry-run', { command: confirmation?.command });
+  const withAnswers = { ...card, actions: [...actions, ...answerActions(context, request, steps)] };
+  return withPlanId({ ...answer, card: withAnswers }, steps, context);
+}
+
+function withPlanId(
+  answer: Answer & { readonly card: Card },
+  steps: readonly PlanStep[],
+  context: CommandContext,
+): Answer {
+  const { card } = answer;
+  const { actions = [], lines = [] } = card;
+  const plan = shownPlan(steps);
+  const bind = (action: Action): Action =>
+    action.confirms ? { ...action, command: action.command.with({ plan: plan.id }) } : action;
+  const surprises = findSurprises(steps, context.view.only).map(describeSurprise);
+  return {
+    ...answer,
+    card: { ...card, lines: [...surprises, ...lines], actions: actions.map(bind) },
+    facts: () => ({ ...answer.facts?.(), plan }),
+  };
+}
+
+/** If a dry run ends with a question or a refusal, its buttons and the commands in its text are dry runs too. */
+export function withDryRunButtons(card: Card, commands: readonly Command[]): Card {
+  const changesSomething = ({ name }: BotCommand): boolean =>
+    commands.some((command) => command.name === name && !isReadOnly(command));
+  const actions = card.actions?.map((action): Action => {
+    const { label, command, opensForm } = action;
+    if (!changesSomething(command)) return action;
+    return {
+      label: `${label} (dry run)`,
+      command: command.with({ dryRun: true }),
+      opensForm,
+      inTerminal: action.inTerminal?.with({ dryRun: true }),
+    };
+  });
+  const asDryRun = (line: CommandLine): BotCommand => {
+    const command = commandFromLine(line.slice(1));
+    return changesSomething(command) && !line.includes('--dry-run')
+      ? command.with({ dryRun: true })
+      : command;
+  };
+  return { ...mapTexts(card, (text) => mapBotCommands(text, asDryRun)), actions };
+}

@@ -1,0 +1,47 @@
+/** Looks up secrets and permissions across all Vault mounts, for use before a command has been routed to one mount. */
+
+import { isKnownError } from '../../../core/errors.ts';
+import type { Actor } from '../../../core/names/names.ts';
+import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
+import type { View } from '../../../engine/operation.ts';
+import type { Permission } from '../../../engine/permissions/permissions.ts';
+import { secretsIn } from '../../../engine/permissions/visible-secrets.ts';
+import { mountViews } from '../../../engine/views.ts';
+import { routeTarget } from './route.ts';
+
+/** The secrets that the actor may read, in every mount whose clusters are loaded. Throws cache-not-ready if none is. */
+export function secretsEverywhere(home: View, actor: Actor): readonly SyncedSecret[] {
+  const views = mountViews(home.fleet);
+  const loaded = views.filter(({ cluster }) => cluster.health().ready);
+  const lists = (loaded.length > 0 ? loaded : views).map((view) => secretsIn(view, actor).all());
+  return lists.length === 1 ? (lists[0] ?? []) : lists.flat();
+}
+
+/**
+ * Returns the ports and permissions of the Vault mount that has this secret, so that a form can suggest its keys.
+ * Returns `home` if the name is ambiguous or invalid.
+ */
+export function viewOfTarget(home: View, actor: Actor, target: string): View {
+  const { fleet } = home;
+  try {
+    return fleet.viewOf(routeTarget(fleet, { actor, target, permission: 'read' }).view);
+  } catch (error) {
+    if (!isKnownError(error)) throw error;
+    return home;
+  }
+}
+
+/** Returns the secret with this name in whichever mount has it. Undefined if the name is unknown or ambiguous. */
+export function findEverywhere(
+  home: View,
+  actor: Actor,
+  target: string,
+  permission: Permission = 'read',
+): SyncedSecret | undefined {
+  try {
+    return secretsIn(viewOfTarget(home, actor, target), actor).identify(target, permission).target;
+  } catch (error) {
+    if (!isKnownError(error)) throw error;
+    return undefined;
+  }
+}

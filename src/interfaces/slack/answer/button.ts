@@ -1,0 +1,158 @@
+/** Answers Slack's block actions: a pressed button or a changed form field. */
+
+import { commandFromLine } from '../../../core/cards/bot-command.ts';
+import type { Card } from '../../../core/cards/card.ts';
+import { fieldsOf } from '../../dispatcher/arguments/fields.ts';
+import { currentButtonCommand } from '../../dispatcher/arguments/old-spellings.ts';
+import { containsSecret } from '../../dispatcher/arguments/raw.ts';
+import { describeSlackFailure, toSlackError } from '../api/errors.ts';
+import { type Interaction, isFirstDelivery, type SlackContext } from '../context.ts';
+import { buildForm, fieldPrefix, moreOptionsId } from '../forms/build.ts';
+import { loadFormContent } from '../forms/content.ts';
+import { isCollapsed, parseFieldKey } from '../forms/read.ts';
+import { showModal } from '../forms/show-modal.ts';
+import { removeLinkAfterUse } from '../messages/remove-used-link.ts';
+import { reportErrors } from '../messages/reply.ts';
+import type { BlockActions, FormView } from '../payloads.ts';
+import { Acknowledger } from '../receive/acknowledge.ts';
+import { createDeliveryId } from '../receive/deduplicate.ts';
+import {
+  confirmActionPrefix,
+  detailsAction,
+  formActionPrefix,
+  linkActionPrefix,
+  renderDetails,
+  unpackDetails,
+} from '../render/render.ts';
+import { answerLine } from './command.ts';
+import { commandFromForm } from './form.ts';
+
+/**
+ * Handles a button on a card, or a choice in a form. A command runs with the permissions of the user who pressed the
+ * button.
+ */
+export async function answerAction(
+  context: SlackContext,
+  payload: BlockActions,
+  acknowledger: Acknowledger,
+): Promise<void> {
+  const deliveryId = createDeliveryId({
+    trigger: payload.trigger_id,
+    team: payload.user.team_id ?? '',
+    user: payload.user.id,
+  });
+  const [action] = payload.actions;
+  if (action === undefined || !(await isFirstDelivery(context, deliveryId, acknowledger))) return;
+  if (payload.view !== undefined && action.action_id.startsWith(fieldPrefix)) {
+    // Acknowledge right away, because nothing is lost if this bot pod dies.
+    await acknowledger.acknowledge();
+    await updateForm(context, interactionFromAction(payload, deliveryId), payload.view, action.action_id);
+  } else if (action.action_id.startsWith(linkActionPrefix)) {
+    await acknowledger.acknowledge();
+    void removeLinkAfterUse(context, {
+      linkId: action.value,
+      user: payload.user.id,
+      responseUrl: payload.response_url,
+    });
+  } else if (action.value !== undefined) {
+    const opensForm = action.action_id.startsWith(formActionPrefix);
+    const interaction = { ...interactionFromAction(payload, deliveryId), acknowledger, opensForm };
+    if (action.action_id === detailsAction) await showDetails(context, interaction, action.value);
+    else await runButton(context, interaction, payload, action.value);
+  }
+}
+
+async function runButton(
+  context: SlackContext,
+  interaction: Interaction,
+  { actions: [action], container }: BlockActions,
+  value: string,
+): Promise<void> {
+  const line = currentButtonCommand(action?.text?.text, value);
+  const isConfirmation = action !== undefined && confirms(action) && container?.is_ephemeral === true;
+  await Promise.all([
+    answerLine(context, { ...interaction, isButton: true }, [], line),
+    isConfirmation ? replacePreview(context, interaction, line) : undefined,
+  ]);
+}
+
+/** The confirmation buttons of earlier releases have no prefix of their own, and only differ in style. */
+function confirms({ action_id: id, style }: BlockActions['actions'][number]): boolean {
+  return id.startsWith(confirmActionPrefix) || style === 'danger';
+}
+
+/**
+ * Replaces a preview message after the user has confirmed it. It would otherwise still say that nothing has changed,
+ * and its button would repeat the change.
+ */
+function replacePreview(context: SlackContext, interaction: Interaction, line: string): Promise<void> {
+  const { claimedUser, responseUrl } = interaction;
+  // The button added these flags, so the user wouldn't recognise them.
+  const request = commandFromLine(line.replace(/ --(?:confirm|plan \w+|from \d+)(?= |$)/g, ''));
+  const card: Card = {
+    state: 'info',
+    title: 'You confirmed this request',
+    lines: [['The result of ', request, ' is in a separate message.']],
+  };
+  return context.notify({ user: claimedUser.user, responseUrl, replacesMessage: true }, card, context.signal);
+}
+
+/**
+ * Opens a modal with a card's details. This needs no permission check: the details are stored in the message, which
+ * the user can already see.
+ */
+async function showDetails(context: SlackContext, interaction: Interaction, value: string): Promise<void> {
+  await interaction.acknowledger.acknowledge();
+  const text = unpackDetails(value);
+  if (text === undefined) return;
+  const view = renderDetails(text);
+  await reportErrors(context, interaction, async () => {
+    await showModal(context, interaction, view, 'cover').catch((error: unknown) => {
+      throw describeSlackFailure(toSlackError(error), 'showing the details', 'Nothing was changed.');
+    });
+  });
+}
+
+/**
+ * Updates a form after "More options", or after a choice that other fields depend on. Choosing another secret clears
+ * the selected keys.
+ */
+async function updateForm(
+  context: SlackContext,
+  interaction: Omit<Interaction, 'acknowledger'>,
+  view: FormView,
+  actionId: string,
+): Promise<void> {
+  const found = commandFromForm(context, view);
+  if (found === undefined) return;
+  const { command, rawArgs, channel, thread } = found;
+  // If the form contains a pasted key or value, don't update it, because the update would send that to Slack again.
+  if (containsSecret(rawArgs)) return;
+  const chosen = fieldsOf(command).find(({ key }) => key === parseFieldKey(actionId));
+  const why = chosen?.kind === 'target' ? 'The list shows the keys of the selected secret.' : '';
+  const isExpanded = actionId === moreOptionsId || !isCollapsed(view);
+  const content = await loadFormContent(context, interaction, found);
+  await context
+    .call('views.update', {
+      view_id: view.id,
+      hash: view.hash,
+      view: buildForm(
+        { command, rawArgs, why, problems: {}, content, isExpanded, channel, thread },
+        context.commandNames,
+      ),
+    })
+    .catch((error: unknown) => context.log.info({ code: toSlackError(error).code }, 'form not updated'));
+}
+
+function interactionFromAction(payload: BlockActions, deliveryId: string): Omit<Interaction, 'acknowledger'> {
+  return {
+    claimedUser: { user: payload.user.id, team: payload.user.team_id },
+    channel: payload.channel?.id,
+    thread: payload.container?.thread_ts,
+    triggerId: payload.trigger_id,
+    isAtHome: payload.view !== undefined,
+    modal: payload.view?.type === 'modal' ? payload.view : undefined,
+    responseUrl: payload.response_url,
+    deliveryId,
+  };
+}

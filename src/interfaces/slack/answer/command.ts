@@ -1,0 +1,77 @@
+/** Answers a command that a user typed, or that a button contains. */
+
+import { pastedKeyRefusal } from '../../../core/pasted-keys.ts';
+import type { ParseResult } from '../../dispatcher/dispatcher-interface.ts';
+import { asButtonRequest } from '../../dispatcher/plan/flags.ts';
+import { type Interaction, isFirstDelivery, type SlackContext } from '../context.ts';
+import { nothingMissing, openForm } from '../forms/open.ts';
+import { offerToRun } from '../late-message.ts';
+import { replyPrivately, reportErrors } from '../messages/reply.ts';
+import type { SlashCommand } from '../payloads.ts';
+import { Acknowledger } from '../receive/acknowledge.ts';
+import { createDeliveryId } from '../receive/deduplicate.ts';
+import { runCommand } from '../run-command.ts';
+import { readSlackText, splitMarkup } from '../tokenize-input.ts';
+
+/** Answers a slash command. `first` is the command group that the slash command maps to, such as `secret`. */
+export async function answerCommand(
+  context: SlackContext,
+  slash: SlashCommand,
+  first: string,
+  acknowledger: Acknowledger,
+): Promise<void> {
+  const { user_id: user, team_id: team } = slash;
+  const deliveryId = createDeliveryId({ trigger: slash.trigger_id, team, user });
+  if (!(await isFirstDelivery(context, deliveryId, acknowledger))) return;
+  const interaction: Interaction = {
+    claimedUser: { user, team },
+    channel: slash.channel_id,
+    triggerId: slash.trigger_id,
+    responseUrl: slash.response_url,
+    deliveryId,
+    acknowledger,
+  };
+  await answerLine(context, interaction, [first], readSlackText(slash.text));
+}
+
+/**
+ * Answers the text of a slash command or a button. Checks the user's membership and parses the text with that user's
+ * permissions. Then runs the command, opens a form for missing arguments, or replies. Never throws.
+ */
+export async function answerLine(
+  context: SlackContext,
+  interaction: Interaction,
+  leadingWords: readonly string[],
+  line: string,
+): Promise<void> {
+  await reportErrors(context, interaction, async () => {
+    // Look for a pasted unseal key or age key before splitting the line into words, because a line that fails to
+    // split may contain one too.
+    const refusal = pastedKeyRefusal(line);
+    if (refusal !== undefined) return replyPrivately(context, interaction, refusal);
+    const actor = await context.members.check(interaction.claimedUser);
+    const split = splitMarkup(line);
+    if ('refusal' in split) throw split.refusal;
+    const isQuoted = (index: number): boolean => split.quoted.has(index - leadingWords.length);
+    const words = [...leadingWords, ...split.words];
+    const parsed = context.dispatcher.parse(words, actor, isQuoted, context.commandNames);
+    if (parsed.kind === 'answer') await replyPrivately(context, interaction, parsed.card);
+    else if (parsed.kind === 'ask') await askForArguments(context, interaction, parsed);
+    else if (interaction.opensForm === true)
+      await openForm(context, interaction, { ...nothingMissing, ...parsed });
+    else if (interaction.lateSince !== undefined)
+      await offerToRun(context, interaction, parsed, interaction.lateSince);
+    else
+      await runCommand(context, interaction, interaction.isButton ? asButtonRequest(parsed) : parsed, actor);
+  });
+}
+
+function askForArguments(
+  context: SlackContext,
+  interaction: Interaction,
+  ask: Extract<ParseResult, { kind: 'ask' }>,
+): Promise<void> {
+  return ask.choiceCard === undefined || interaction.opensForm === true
+    ? openForm(context, interaction, ask)
+    : replyPrivately(context, interaction, ask.choiceCard);
+}

@@ -1,0 +1,113 @@
+/** Acknowledges a request to Slack. */
+
+import type { ModalView } from '@slack/types';
+import type { Card } from '../../../core/cards/card.ts';
+import { type CommandNames, renameCommandsInCard } from '../../../core/cards/command-names.ts';
+import { renderCard, type SlackMessage } from '../render/render.ts';
+
+/** The body of an acknowledgement: a private message, errors for a form, or a modal that replaces the form. */
+export type Acknowledgement =
+  | ({ readonly response_type: 'ephemeral' } & SlackMessage)
+  | { readonly response_action: 'errors'; readonly errors: Record<string, string> }
+  | { readonly response_action: 'update'; readonly view: ModalView };
+
+/** How a request was acknowledged. Undefined if it was refused, or if Slack couldn't be reached. */
+export type AcknowledgementOutcome = Promise<{ readonly body: Acknowledgement | undefined } | undefined>;
+
+/**
+ * Sends the acknowledgement that Slack expects within three seconds. It is sent after the request is stored, so that
+ * another bot pod can answer if this one dies. If storing takes too long, the request is refused and never runs,
+ * because nobody would learn its outcome if this pod died.
+ */
+export class Acknowledger {
+  readonly #send: (body?: Acknowledgement) => Promise<void>;
+  readonly #render: ((card: Card) => Acknowledgement) | undefined;
+  #acknowledged: Promise<boolean> | undefined;
+  #answer: Card | undefined;
+  #isRefused = false;
+  readonly #outcome = Promise.withResolvers<Awaited<AcknowledgementOutcome>>();
+
+  /**
+   * `render` turns a card into the acknowledgement's body. It is omitted for button presses, because Slack doesn't
+   * show the body of their acknowledgements.
+   */
+  constructor(send: (body?: Acknowledgement) => Promise<void>, render?: (card: Card) => Acknowledgement) {
+    this.#send = send;
+    this.#render = render;
+  }
+
+  /**
+   * Tells Slack that the bot has the request. Returns false if Slack can't be reached or the request was refused. The
+   * user then sees a failure, so nothing may run. Safe to call more than once.
+   */
+  acknowledge(body?: Acknowledgement): Promise<boolean> {
+    if (this.#acknowledged === undefined) {
+      this.#acknowledged = this.#send(body).then(
+        () => true,
+        () => false,
+      );
+      this.#outcome.resolve(this.#acknowledged.then((isSent) => (isSent ? { body } : undefined)));
+    }
+    return this.#acknowledged;
+  }
+
+  /** Resolves once the request is acknowledged or refused. */
+  get outcome(): AcknowledgementOutcome {
+    return this.#outcome.promise;
+  }
+
+  /** Acknowledges a duplicate delivery in the same way as the first delivery, once that has been decided. */
+  async follow(first: AcknowledgementOutcome | undefined): Promise<void> {
+    const sent = first === undefined ? { body: undefined } : await first;
+    if (sent !== undefined) await this.acknowledge(sent.body);
+    else this.#acknowledged ??= Promise.resolve(false);
+  }
+
+  /**
+   * Records the answer that is about to be sent. Returns false if the user was already told that the request timed
+   * out.
+   */
+  recordAnswer(card: Card): boolean {
+    this.#answer = card;
+    return !this.#isRefused;
+  }
+
+  /**
+   * Refuses the request as too slow, unless it is already acknowledged. If an answer is being sent, that answer is
+   * shown instead.
+   */
+  async refuse(tooSlow: Card): Promise<void> {
+    if (this.#acknowledged !== undefined || (this.#answer !== undefined && this.#render === undefined)) {
+      await this.acknowledge();
+      return;
+    }
+    this.#isRefused = this.#answer === undefined;
+    this.#acknowledged = Promise.resolve(false);
+    // If the acknowledgement can't carry a message, send none at all. Slack then tells the user that the app didn't
+    // respond.
+    if (this.#render !== undefined)
+      await this.#send(this.#render(this.#answer ?? tooSlow)).catch(() => undefined);
+    this.#outcome.resolve(undefined);
+  }
+}
+
+/**
+ * Returns the acknowledgement that replaces a form with a card. The card's buttons are removed, because a modal has
+ * no message for their commands to reply to.
+ */
+export function replaceForm(card: Card, names: CommandNames): Acknowledgement {
+  return { response_action: 'update', view: toModal({ ...card, actions: [] }, 'Not run', names) };
+}
+
+export function toModal(card: Card, title: string, names: CommandNames): ModalView {
+  return {
+    type: 'modal',
+    title: { type: 'plain_text', text: title, emoji: false },
+    close: { type: 'plain_text', text: 'Close', emoji: false },
+    blocks: [...renderCard(renameCommandsInCard(card, names)).blocks],
+  };
+}
+
+export function ephemeralResponse(card: Card, names: CommandNames): Acknowledgement {
+  return { response_type: 'ephemeral', ...renderCard(renameCommandsInCard(card, names)) };
+}

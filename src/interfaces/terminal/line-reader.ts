@@ -1,0 +1,102 @@
+/** Reads the answers to prompts. */
+
+import { createInterface, type Interface } from 'node:readline';
+import { Writable } from 'node:stream';
+import type { Clock } from '../../core/clock.ts';
+
+export interface LineSource {
+  readonly input: NodeJS.ReadableStream & { readonly isTTY?: boolean };
+  readonly write: (text: string) => void;
+  readonly signal: AbortSignal;
+}
+
+/** The rest of a paste arrives within this time. */
+const pasteMs = 150;
+
+/**
+ * Reads lines from a terminal or a pipe. Terminal input typed before a question appears is discarded, so that an
+ * early Enter can't accept a default that the user hasn't seen.
+ */
+export class LineReader {
+  readonly #reader: Interface;
+  readonly #isTerminal: boolean;
+  readonly #buffered: string[] = [];
+  readonly #interrupted: () => Error;
+  #isHidden = false;
+  #hasDiscarded = false;
+  #ended: Error | undefined;
+  #pending: { readonly resolve: (line: string) => void; readonly reject: (error: Error) => void } | undefined;
+
+  constructor({ input, write, signal }: LineSource, interrupted: () => Error) {
+    this.#interrupted = interrupted;
+    this.#isTerminal = input.isTTY === true;
+    const output = new Writable({
+      write: (chunk: Buffer, _encoding, done) => {
+        if (!this.#isHidden) write(chunk.toString());
+        done();
+      },
+    });
+    this.#reader = createInterface({ input, output, terminal: this.#isTerminal, historySize: 0 });
+    this.#reader.on('line', (line) => this.#receive(line));
+    // Ctrl-C and Ctrl-D.
+    this.#reader.on('SIGINT', () => this.#end());
+    this.#reader.on('close', () => this.#end());
+    signal.addEventListener('abort', () => this.#end(), { once: true });
+    this.#write = write;
+  }
+
+  readonly #write: (text: string) => void;
+
+  #receive(line: string): void {
+    const pending = this.#pending;
+    this.#pending = undefined;
+    if (pending !== undefined) pending.resolve(line);
+    else if (!this.#isTerminal) this.#buffered.push(line);
+    else this.#hasDiscarded ||= line !== '';
+  }
+
+  #end(): void {
+    this.#ended ??= this.#interrupted();
+    this.#pending?.reject(this.#ended);
+    this.#pending = undefined;
+  }
+
+  async next(how: 'shown' | 'hidden'): Promise<string> {
+    this.#write('> ');
+    this.#isHidden = how === 'hidden';
+    try {
+      return await this.#line();
+    } finally {
+      // The terminal echoes the line break only for visible input.
+      if (this.#isHidden || !this.#isTerminal) this.#write('\n');
+      this.#isHidden = false;
+    }
+  }
+
+  /** Reads a hidden line. Returns undefined if several lines were pasted, so that the first isn't taken for the value. */
+  async nextValue(clock: Clock): Promise<string | undefined> {
+    this.#write('> ');
+    this.#isHidden = true;
+    try {
+      const line = await this.#line();
+      await clock.sleep(pasteMs);
+      return this.#hasDiscarded || this.#reader.line !== '' ? undefined : line;
+    } finally {
+      this.#write('\n');
+      this.#isHidden = false;
+    }
+  }
+
+  async #line(): Promise<string> {
+    const waiting = this.#buffered.shift();
+    if (waiting !== undefined) return waiting;
+    if (this.#ended !== undefined) throw this.#ended;
+    return new Promise((resolve, reject) => {
+      this.#pending = { resolve, reject };
+    });
+  }
+
+  close(): void {
+    this.#reader.close();
+  }
+}

@@ -1,0 +1,60 @@
+/** Asks the person at the terminal what Slack asks with buttons and the one-time page. */
+
+import type { Card } from '../../core/cards/card.ts';
+import type { Clock } from '../../core/clock.ts';
+import { LineReader, type LineSource } from './line-reader.ts';
+import { renderCard, sanitise, type TerminalStyle } from './render-card.ts';
+
+/** No question has a default that changes something, so an early Enter is harmless. */
+export interface Questions {
+  /** False in a script. Only `show` may be called then. */
+  readonly hasPerson: boolean;
+  show(card: Card): void;
+  confirm(question: string): Promise<boolean>;
+  /** Returns undefined if the person chooses none. */
+  choose<Choice extends { readonly label: string }>(choices: readonly Choice[]): Promise<Choice | undefined>;
+  /** Doesn't show what is typed. Returns undefined if that has several lines. */
+  askHidden(question: string): Promise<string | undefined>;
+}
+
+interface QuestionOptions extends LineSource {
+  readonly hasPerson: boolean;
+  readonly style: TerminalStyle;
+  readonly clock: Clock;
+  /** The error for Ctrl-C and Ctrl-D. */
+  readonly interrupted: () => Error;
+}
+
+export function openQuestions(options: QuestionOptions): Questions {
+  const { write, hasPerson, style, clock, signal } = options;
+  /** Gives the terminal back after each answer, so that Ctrl-C reaches an operation that runs in between. */
+  async function ask<Typed>(
+    lines: readonly string[],
+    read: (reader: LineReader) => Promise<Typed>,
+  ): Promise<Typed> {
+    signal.throwIfAborted();
+    const reader = new LineReader(options, options.interrupted);
+    try {
+      write(`\n${lines.map(sanitise).join('\n')}\n`);
+      return await read(reader);
+    } finally {
+      reader.close();
+    }
+  }
+  const askShown = async (...lines: readonly string[]): Promise<string> =>
+    (await ask(lines, (reader) => reader.next('shown'))).trim();
+  return {
+    hasPerson,
+    show: (card) => write(renderCard(card, style)),
+    confirm: async (question) => /^y(?:es)?$/i.test(await askShown(`${question} [y/N]`)),
+    async choose(choices) {
+      const list = choices.map(({ label }, index) => `  ${index + 1}. ${label}`);
+      for (;;) {
+        const typed = await askShown('Type a number, or press Enter to stop.', ...list);
+        const choice = choices.find((_, index) => String(index + 1) === typed);
+        if (choice !== undefined || typed === '') return choice;
+      }
+    },
+    askHidden: (question) => ask([question], (reader) => reader.nextValue(clock)),
+  };
+}

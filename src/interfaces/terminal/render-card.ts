@@ -1,0 +1,123 @@
+/** Renders a card as terminal text. */
+
+import {
+  type Card,
+  type Inline,
+  plainText,
+  type Step,
+  stateMark,
+  stepMark,
+  type Table,
+} from '../../core/cards/card.ts';
+import { mapTexts, renderBotCommandsInCard } from '../../core/cards/commands.ts';
+import { describeDuration } from '../../core/time.ts';
+import type { ShellFormatter } from './shell-commands.ts';
+
+export interface TerminalStyle {
+  readonly colours: boolean;
+  /** The terminal's width in columns. */
+  readonly width: number;
+  /** Converts suggested commands for a shell. Without it, they are shown as slash commands. */
+  readonly formatCommand?: ShellFormatter;
+  /** Shows times in the local time zone, instead of as ISO 8601. */
+  readonly hasLocalTimes?: boolean;
+}
+
+/** Renders a card as text that ends in a line break. Colours only repeat what the icon and the words say. */
+export function renderCard(original: Card, style: TerminalStyle): string {
+  const card = adaptCard(original, style);
+  const lines = [
+    ...(card.lines ?? []).map((line) => plainText(line)),
+    ...snippetLines(card),
+    ...fieldLines(card),
+    ...(card.table === undefined ? [] : tableLines(card.table, style.width - 2)),
+    ...stepLines(card.steps ?? [], style.width - 2),
+    ...(card.details ?? []).map((line) => plainText(line)),
+    ...(card.links ?? []).map(({ label, url }) => `${label}: ${url}`),
+    ...actionLines(card, style),
+    ...(card.requestId === undefined ? [] : [`Request ${card.requestId}`]),
+  ];
+  return [titleLine(card, style), ...lines.map((line) => `  ${sanitise(line)}`), ''].join('\n');
+}
+
+function adaptCard(original: Card, { formatCommand, hasLocalTimes }: TerminalStyle): Card {
+  const card = formatCommand === undefined ? original : renderBotCommandsInCard(original, formatCommand);
+  return hasLocalTimes === true ? mapTexts(card, (text) => [text].flat().map(withLocalTime)) : card;
+}
+
+/** Formats a time like `2026-12-01 15:04:05 UTC+01:00`. */
+function withLocalTime(part: Inline): Inline {
+  if (typeof part === 'string' || !('time' in part)) return part;
+  const time = new Date(part.time);
+  const offsetMs = -time.getTimezoneOffset() * 60_000;
+  if (Number.isNaN(time.getTime())) return part;
+  const local = new Date(time.getTime() + offsetMs).toISOString().slice(0, 19).replace('T', ' ');
+  const offset = `${offsetMs < 0 ? '-' : '+'}${new Date(Math.abs(offsetMs)).toISOString().slice(11, 16)}`;
+  return `${local} UTC${offsetMs === 0 ? '' : offset}`;
+}
+
+function actionLines({ actions = [] }: Card, { formatCommand }: TerminalStyle): readonly string[] {
+  return actions.map((action) => {
+    const { command } = action.inTerminal ?? action.command;
+    return `${action.label}: ${formatCommand?.(command) ?? command}`;
+  });
+}
+
+function snippetLines({ snippet }: Card): readonly string[] {
+  return snippet === undefined ? [] : ['', ...snippet, ''];
+}
+
+function fieldLines({ fields = [] }: Card): readonly string[] {
+  const width = Math.max(0, ...fields.map(({ label }) => label.length));
+  return fields.map(({ label, value }) => `${label.padEnd(width)}   ${plainText(value)}`);
+}
+
+function tableLines({ columns, rows }: Table, width: number): readonly string[] {
+  const all = [columns, ...rows];
+  const widths = columns.map((_, column) => Math.max(...all.map((row) => (row[column] ?? '').length)));
+  return all.map((row) => {
+    const line = row
+      .map((cell, column) => cell.padEnd(widths[column] ?? 0))
+      .join('  ')
+      .trimEnd();
+    return line.length > width ? `${line.slice(0, width - 1)}…` : line;
+  });
+}
+
+function stepLines(steps: readonly Step[], width: number): readonly string[] {
+  return steps.map((step) => {
+    const text = `${stepMark(step.state)} ${plainText(step.text)}`;
+    if (step.tookMs === undefined) return text;
+    const took = describeDuration(step.tookMs).padStart(8);
+    return `${text.padEnd(Math.min(64, width - took.length - 1))} ${took}`;
+  });
+}
+
+const colourCodes = { working: 36, waiting: 36, success: 32, warning: 33, failure: 31, info: 0 } as const;
+
+/** The colour codes added here are the only escape sequences in a card. The text inside them is already sanitised. */
+function titleLine(card: Card, { colours }: TerminalStyle): string {
+  const title = sanitise(`${stateMark(card.state)} ${plainText(card.title)}`);
+  const askedBy = card.askedBy === undefined ? '' : sanitise(`   asked by @${card.askedBy.name}`);
+  const code = colourCodes[card.state];
+  return colours && code !== 0 ? `\u001b[${code}m${title}\u001b[0m${askedBy}` : `${title}${askedBy}`;
+}
+
+/**
+ * Control and formatting characters. Threat: text from the cluster, Vault or the requester could move the cursor,
+ * recolour earlier output, forge lines or reverse the reading direction.
+ */
+const unsafeCharacters = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\p{Cs}]/gu;
+
+/** Replaces unsafe characters with a dot. */
+export function sanitise(line: string): string {
+  return line.replace(unsafeCharacters, '·');
+}
+
+/** Escapes the unsafe characters that `JSON.stringify` lets through. The parsed data stays the same. */
+export function sanitiseJson(json: string): string {
+  const escapeUnit = (unit: string): string => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`;
+  return json.replace(unsafeCharacters, (found) =>
+    found === '\n' ? found : found.replace(/./gs, escapeUnit),
+  );
+}

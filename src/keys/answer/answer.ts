@@ -1,0 +1,113 @@
+/** Decides how a key gets its value. Every command, the schedule and the to-do list ask this function. */
+
+import type { KeyName } from '../../core/names/names.ts';
+import { findKeyFormat } from '../../core/products/key-format.ts';
+import type { ValueOrigin } from '../../core/products/replacement.ts';
+import type { Location } from '../metadata/locations.ts';
+import type { Refusal } from '../refusals/refusal.ts';
+import { assertNoRefusal } from '../refusals/refusal-error.ts';
+import { type Cleared, createRecipe, type Recipe } from '../values/generate.ts';
+import { isAppliedToDatabase, type KnownFacts, locationOf } from './facts.ts';
+import { appearanceOf, findObjections, guardOrder, type How, type Objection, originOf } from './guards.ts';
+import type { KeyCaution, KeyReason } from './reason.ts';
+
+export interface KeyAnswer {
+  readonly target: string;
+  readonly key: KeyName;
+  readonly how: How;
+  readonly reason: KeyReason;
+  /** What the key looks like, whatever is recorded, and the location that follows from that. */
+  readonly appearance: KeyReason;
+  readonly suggestion: Location | undefined;
+  /** The format of the last generated value, or else the one that the app is known to need. */
+  readonly format: Recipe | undefined;
+  /** Where a person gets a value. */
+  readonly origin: ValueOrigin | undefined;
+  /** Everything that speaks against a generated value. The first one decides `how`. */
+  readonly objections: readonly Objection[];
+}
+
+/** `unattended` is a schedule or a batch, where nobody sees a question or a warning in time. */
+export type Attendance = 'command' | 'unattended';
+
+const suggestions: Readonly<Partial<Record<KeyReason['kind'], Location>>> = {
+  data: 'encryption-key',
+  issued: 'external',
+  'first-start': 'shared',
+  login: 'shared',
+  file: 'shared',
+  'private-key': 'shared',
+  'password-hash': 'shared',
+  served: 'vault-only',
+  own: 'vault-only',
+  'maybe-own': 'vault-only',
+  setting: 'not-secret',
+};
+
+export function answerFor(facts: KnownFacts): KeyAnswer {
+  const { target, key } = facts;
+  const objections = findObjections(facts);
+  const { how, reason } = objections[0] ?? withoutObjection(facts);
+  const appearance = appearanceOf(facts);
+  return {
+    target,
+    key,
+    how,
+    reason,
+    appearance,
+    suggestion: suggestions[appearance.kind],
+    format: formatOf(facts),
+    origin: originOf(facts),
+    objections,
+  };
+}
+
+function withoutObjection(facts: KnownFacts): Pick<KeyAnswer, 'how' | 'reason'> {
+  if (facts.issuer) return { how: 'change-at-server', reason: { kind: 'issuer', app: facts.issuer.issuer } };
+  if (isAppliedToDatabase(facts)) return { how: 'change-at-server', reason: { kind: 'database' } };
+  return { how: 'generate', reason: locationOf(facts) ? { kind: 'recorded' } : appearanceOf(facts) };
+}
+
+function formatOf({ key, recipe, identity, names = [key] }: KnownFacts): Recipe | undefined {
+  if (recipe !== undefined) return recipe === 'unreadable' ? undefined : recipe;
+  const needed = findKeyFormat(identity?.product, names);
+  return needed && createRecipe({ kind: needed.kind, length: needed.length });
+}
+
+export type Obstruction = Objection & { readonly refusal: Refusal };
+
+/** Returns the first objection that stops a command, or unattended work, from generating the keys' values. */
+export function findObstruction(
+  answers: readonly KeyAnswer[],
+  attendance: Attendance,
+): Obstruction | undefined {
+  const all = answers.flatMap(({ key, objections }) =>
+    objections.flatMap(({ refusal, ...each }) =>
+      refusal && (each.stops === 'everything' || each.stops === attendance) ? { ...each, refusal, key } : [],
+    ),
+  );
+  const [first] = all.toSorted((a, b) => guardOrder.indexOf(a.guard) - guardOrder.indexOf(b.guard));
+  const keys = all.flatMap(({ guard, key }) => (guard === 'no-location' ? key : []));
+  // One question covers all the keys.
+  return first?.guard === 'no-location' && keys.length > 1
+    ? { ...first, refusal: { code: 'location-unknown', keys } }
+    : first;
+}
+
+/** Lists what a command that generates the value all the same has to warn of. */
+export function cautionsOf({ key, objections }: KeyAnswer): readonly KeyCaution[] {
+  return objections.flatMap(({ caution }) => (caution ? { key, ...caution } : [])).slice(0, 1);
+}
+
+/** Marks a recipe as one that may be generated for the key, which the generators require. Throws if it may not. */
+export function clearRecipe<Format>(
+  answer: KeyAnswer,
+  attendance: Attendance,
+  recipe: Format,
+): Cleared<Format> {
+  assertNoRefusal(
+    [findObstruction([answer], attendance)?.refusal],
+    `generating a value for ${answer.target}`,
+  );
+  return recipe as Cleared<Format>;
+}

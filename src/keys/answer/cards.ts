@@ -1,0 +1,196 @@
+/** The questions about a key, and the step that follows an answer. Each answer is a command. */
+
+import { type BotCommand, botCommand, type SuggestedArguments } from '../../core/cards/bot-command.ts';
+import { type Action, type Card, capitalise } from '../../core/cards/card.ts';
+import { creationStep, originLinks, revocationStep } from '../../core/products/replacement.ts';
+import { listKeys } from '../../core/text.ts';
+import { isStricter, type Location, locationLabels } from '../metadata/locations.ts';
+import { describeRecipe, type Recipe } from '../values/generate.ts';
+import type { KeyAnswer } from './answer.ts';
+import { describeKeyReason, type KeyReason } from './reason.ts';
+import { locationWarnings, unknownFormatWarning } from './warnings.ts';
+
+export type NamedKeys = Pick<SuggestedArguments<'secret set'>, 'target' | 'properties' | 'path'>;
+
+export function enterValueAction(keys: NamedKeys): Action {
+  return { label: 'Enter a value', command: botCommand('secret set', keys) };
+}
+
+export function markAction(keys: NamedKeys, location: Location): Action {
+  const label =
+    location === 'encryption-key' ? 'Mark as encryption key' : capitalise(locationLabels[location]);
+  return { label, command: botCommand('secret policy', { ...keys, location }) };
+}
+
+export function otherAction(keys: NamedKeys): Action {
+  return {
+    label: 'Other…',
+    command: botCommand('secret policy', keys),
+    opensForm: true,
+    inTerminal: botCommand('secret policy', { ...keys, location: 'LOCATION' }),
+  };
+}
+
+/** A key without a location, and what a rotation would generate for it. */
+export interface AskedKey extends KeyAnswer {
+  readonly recipe: Recipe;
+  /** Whether the kind is only the default: it is neither known nor chosen. */
+  readonly isGuessed: boolean;
+}
+
+/** More would no longer be read. */
+const maxSentences = 5;
+
+function sentencesAbout(answers: readonly KeyAnswer[]): readonly string[] {
+  return answers
+    .slice(0, maxSentences)
+    .map(({ key, appearance }) => describeKeyReason({ key, ...appearance }));
+}
+
+function formatLines(keys: readonly AskedKey[]): readonly string[] {
+  const groups = Map.groupBy(keys, ({ recipe, isGuessed }) => `${isGuessed} ${describeRecipe(recipe)}`);
+  return [...groups.values()].flatMap((group) => {
+    const [first] = group;
+    if (first === undefined) return [];
+    const names = listKeys(group.map(({ key }) => key));
+    return first.isGuessed
+      ? `${unknownFormatWarning(names, first.recipe)} For another format, add flags such as --kind hex --length 64.`
+      : `For ${names}, Chatelaine will generate: ${describeRecipe(first.recipe)}.`;
+  });
+}
+
+const saved = 'Nothing has changed yet. Your answer will be saved with the secret.';
+
+/** These have no other system, but get the same location, because a person has to supply the value. */
+const madeByHand: readonly KeyReason['kind'][] = ['file', 'private-key', 'password-hash'];
+
+/**
+ * Asks where else the keys are stored. `rotate` is the command that the user typed. If the suggestions differ, the first
+ * button records the most cautious one, and only for its own keys.
+ */
+export function locationQuestion(named: NamedKeys, asked: readonly AskedKey[], rotate: BotCommand): Card {
+  const all = { ...named, properties: asked.map(({ key }) => key) };
+  const generate = {
+    label: 'Stored only in Vault, rotate now',
+    command: botCommand('secret rotate', { ...rotate.args, location: 'vault-only' }),
+  };
+  const suggestion = asked
+    .flatMap((each) => each.suggestion ?? [])
+    .reduce<Location>((most, each) => (isStricter(each, most) ? each : most), 'vault-only');
+  const suggested = asked.filter((each) => each.suggestion === suggestion);
+  const elsewhere = markAction({ ...named, properties: suggested.map(({ key }) => key) }, suggestion);
+  const isByHand = suggested.every(({ appearance }) => madeByHand.includes(appearance.kind));
+  const isSafe = asked.every(({ appearance: { kind } }) => kind === 'own' || kind === 'served');
+  const uses = { label: 'Show where it is used', command: botCommand('secret uses', all) };
+  const choices: readonly Action[] =
+    suggestion === 'vault-only'
+      ? [
+          ...(isSafe ? [{ ...generate, style: 'primary' as const }] : [uses, generate]),
+          markAction(all, 'shared'),
+        ]
+      : [{ ...elsewhere, ...(isByHand && { label: 'Replace it by hand' }), style: 'primary' }, generate];
+  const formats = formatLines(asked);
+  const mayGenerate = suggestion === 'vault-only';
+  return {
+    state: 'info',
+    title: `Is ${listKeys(all.properties)} in ${named.target} also stored outside Vault?`,
+    lines: [...sentencesAbout([...new Set([...suggested, ...asked])]), ...(mayGenerate ? formats : [])],
+    details: [saved, ...locationWarnings, ...(mayGenerate ? [] : formats)],
+    actions: [...choices, otherAction(all)],
+  };
+}
+
+interface EncryptionKeyQuestion {
+  readonly named: NamedKeys & { readonly properties: readonly string[] };
+  /** Whether the keys are marked as encryption keys, rather than suspected. */
+  readonly isMarked: boolean;
+  /** The command that confirms that they are not encryption keys. */
+  readonly confirmCommand: BotCommand;
+}
+
+function confirmAction(command: BotCommand): Action {
+  return { label: 'Confirm that no data depends on it', command, confirms: true };
+}
+
+export function encryptionKeyQuestion({ named, isMarked, confirmCommand }: EncryptionKeyQuestion): Card {
+  return {
+    state: 'warning',
+    title: `Does ${named.target} encrypt stored data with ${named.properties.join(', ')}?`,
+    lines: [
+      `${isMarked ? 'It is marked as' : 'It looks like'} an encryption key, so a new value could make existing data unreadable, even if only the app has it.`,
+    ],
+    details: [saved],
+    actions: [
+      { ...markAction(named, 'encryption-key'), style: 'primary' },
+      confirmAction(confirmCommand),
+      otherAction(named),
+    ],
+  };
+}
+
+/** For keys that are refused until someone confirms that they protect no data, but that have to be entered anyway. */
+export function privateKeyQuestion(
+  named: NamedKeys,
+  answers: readonly KeyAnswer[],
+  confirm: BotCommand,
+): Card {
+  return {
+    state: 'warning',
+    title: `${named.target} was not rotated`,
+    lines: [...sentencesAbout(answers), pairAdvice],
+    actions: [{ ...enterValueAction(named), style: 'primary' }, confirmAction(confirm), otherAction(named)],
+  };
+}
+
+const pairAdvice =
+  'Create a new key, and enter it. Also replace any certificate or public key that belongs to it.';
+
+/** Says how to replace keys that the bot won't generate. Returns nothing if it would. */
+export function stepsByHand(
+  named: NamedKeys,
+  answers: readonly KeyAnswer[],
+): Pick<Card, 'lines' | 'actions' | 'links'> {
+  if (answers.some(({ how, reason }) => how === 'keep' && reason.kind === 'recorded'))
+    // This advice has no button, because replacing the key must be deliberate.
+    return {
+      lines: [
+        'If you have to replace it, follow the app’s own procedure, then enter the new key by running the set command with --replace-encryption-key.',
+      ],
+    };
+  const entered = answers.filter(({ how }) => how === 'enter' || how === 'setting' || how === 'ask');
+  const [first, another] = entered;
+  if (first === undefined) return {};
+  const origin = another === undefined ? first.origin : undefined;
+  const keys = { ...named, properties: entered.map(({ key }) => key) };
+  return {
+    lines: stepsFor({ ...first, origin }),
+    actions: [enterValueAction(keys)],
+    links: originLinks(origin),
+  };
+}
+
+function stepsFor({
+  key,
+  how,
+  reason,
+  appearance,
+  origin,
+  objections: [first],
+}: KeyAnswer): readonly string[] {
+  if (how === 'setting') return ['To change it, enter a new value.'];
+  if (['broke-app', 'unreadable'].includes(reason.kind)) return [describeKeyReason({ key, ...reason })];
+  if (origin !== undefined || first?.refusal?.code === 'issued-elsewhere')
+    return [creationStep(origin ?? {}), '2. Enter it here.', revocationStep];
+  return stepsByKind(key, ['recorded', 'database'].includes(reason.kind) ? appearance : reason);
+}
+
+function stepsByKind(key: string, { kind, app }: KeyReason): readonly string[] {
+  const why = describeKeyReason({ key, kind, app });
+  if (kind === 'private-key') return [why, pairAdvice];
+  if (madeByHand.includes(kind) || kind === 'structure')
+    return [why, 'Prepare the new value, then enter it.'];
+  // The app in a login's name may be its client.
+  return [
+    `Change it in ${(kind === 'first-start' && app) || 'the other system'} first, then enter the new value.`,
+  ];
+}

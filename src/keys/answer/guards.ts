@@ -1,0 +1,312 @@
+/** The guards against generating a key's value. A new case is one row here. */
+
+import { hasOnePassword } from '../../core/ports/issuers.ts';
+import type { ValueOrigin } from '../../core/products/replacement.ts';
+import { locations, type StoredLocation } from '../metadata/locations.ts';
+import type { Refusal } from '../refusals/refusal.ts';
+import { mayProtectData } from '../selection/recognise.ts';
+import { isAppliedToDatabase, type KnownFacts, locationOf } from './facts.ts';
+import type { KeyCaution, KeyReason } from './reason.ts';
+
+/** How a key gets its value. */
+export type How = 'generate' | 'change-at-server' | 'enter' | 'keep' | 'setting' | 'ask';
+
+interface Finding {
+  readonly how: How;
+  readonly reason: KeyReason;
+  readonly refusal?: Refusal;
+  /** What a command warns of, if the guard doesn't stop it. Slack asks first. */
+  readonly caution?: Omit<KeyCaution, 'key'>;
+}
+
+export interface Objection extends Finding {
+  readonly guard: GuardName;
+  readonly stops: Guard['stops'];
+}
+
+interface Guard {
+  /** A guard that a release didn't have may not stop a command, because scripts may run it. */
+  readonly stops: 'everything' | 'unattended' | 'nothing';
+  /** Set if it also applies to a key that its issuer changes. */
+  readonly withIssuer?: true;
+  readonly find: (facts: KnownFacts) => Finding | undefined | false;
+}
+
+/** The first row that applies decides the answer. Each row names the facts that lift it, and no others do. */
+const guards = {
+  tls: {
+    stops: 'everything',
+    withIssuer: true,
+    find: (facts) => facts.structure?.code === 'value-in-tls-secret' && needsStructure(facts),
+  },
+  marked: {
+    stops: 'everything',
+    withIssuer: true,
+    find({ target, key, recorded, issuer }) {
+      const refusal = checkNotMarked({ target, key }, recorded);
+      if (refusal === undefined) return undefined;
+      if (recorded === 'unreadable') return { how: 'ask', reason: { kind: 'unreadable' }, refusal };
+      if (recorded === 'encryption-key') return { how: 'keep', reason: { kind: 'recorded' }, refusal };
+      // The ID of an issuer's credential isn't secret, but changes with it.
+      return issuer === undefined && { how: 'setting', reason: { kind: 'recorded' }, refusal };
+    },
+  },
+  'refused-name': {
+    stops: 'everything',
+    find(facts) {
+      if (facts.hasRefusedName !== true || !isOpenAboutData(facts)) return undefined;
+      return mayProtectData(facts) ? suspectData(facts) : suspectVendor(facts);
+    },
+  },
+  data: {
+    stops: 'unattended',
+    find: (facts) =>
+      mayProtectData(facts) && isOpenAboutData(facts) && { ...suspectData(facts), caution: { kind: 'data' } },
+  },
+  recipe: {
+    stops: 'everything',
+    find: ({ target, key, recipe, hasFormat, recorded }) =>
+      recipe === 'unreadable' &&
+      hasFormat !== true &&
+      recorded !== 'external' && {
+        how: 'ask',
+        reason: { kind: 'unreadable' },
+        refusal: { code: 'recipe-unreadable', target, key },
+      },
+  },
+  structure: { stops: 'everything', withIssuer: true, find: needsStructure },
+  database: {
+    stops: 'everything',
+    withIssuer: true,
+    find({ issuer, operatorProblem, databaseProblem }) {
+      const refusal = operatorProblem ?? (issuer === undefined ? databaseProblem : undefined);
+      return refusal && { how: howDespite(refusal), reason: { kind: 'database' }, refusal };
+    },
+  },
+  // Objects often mix settings with secrets (`smtp.host`), so a location for many keys doesn't apply to nested ones.
+  nested: {
+    stops: 'unattended',
+    find: (facts) =>
+      facts.isNested === true &&
+      facts.recorded === undefined &&
+      facts.isSetInDatabase !== true && {
+        how: 'ask',
+        reason: appearanceOf(facts),
+        refusal: { code: 'nested-key-unconfirmed', target: facts.target, key: facts.key },
+      },
+  },
+  elsewhere: {
+    stops: 'everything',
+    find(facts) {
+      const { target, key } = facts;
+      const location = locationOf(facts);
+      if ((location !== 'shared' && location !== 'external') || isAppliedToDatabase(facts)) return undefined;
+      const origin = originOf(facts);
+      const refusal: Refusal =
+        location === 'shared' && origin?.issuer === undefined
+          ? { code: 'stored-elsewhere', target, key }
+          : { code: 'issued-elsewhere', target, key, origin };
+      return { how: 'enter', reason: { kind: 'recorded' }, refusal };
+    },
+  },
+  // A first value can't lock an app out.
+  'no-location': {
+    stops: 'everything',
+    find(facts) {
+      if (facts.isNew === true || locationOf(facts) !== undefined || isAppliedToDatabase(facts))
+        return undefined;
+      if (originOf(facts) !== undefined) return suspectVendor(facts);
+      const refusal = { code: 'location-unknown', keys: [facts.key] } as const;
+      return { how: 'ask', reason: appearanceOf(facts), refusal };
+    },
+  },
+  'key-pair': {
+    stops: 'everything',
+    find: ({ target, key, pair }) =>
+      pair && {
+        how: 'keep',
+        reason: { kind: 'key-pair' },
+        refusal: { code: 'half-of-key-pair', target, key, pair },
+      },
+  },
+  'first-value': {
+    stops: 'nothing',
+    find: (facts) =>
+      facts.isNew === true &&
+      locationOf(facts) === undefined &&
+      !isAppliedToDatabase(facts) &&
+      objectToFirstValue(facts),
+  },
+  // No confirmation turns a private key into a password. Only a rotation that a person insisted on does.
+  'private-key': {
+    stops: 'unattended',
+    find: ({ target, key, isPrivateKey, isGenerated, isNew }) =>
+      isPrivateKey === true &&
+      isGenerated !== true &&
+      isNew !== true && {
+        how: 'enter',
+        reason: { kind: 'private-key' },
+        refusal: { code: 'private-key', target, key },
+        caution: { kind: 'private-key' },
+      },
+  },
+  // It needs no caution, because the delivery reports such a key as unverified.
+  hash: {
+    stops: 'unattended',
+    find: ({ target, key, isHash, confirmed, isNew }) =>
+      isHash === true &&
+      confirmed !== 'any-value' &&
+      isNew !== true && {
+        how: 'enter',
+        reason: { kind: 'password-hash' },
+        refusal: { code: 'password-hash', target, key },
+      },
+  },
+  // A login shows whether the new value works, and the delivery already reports a known admin password as unverified.
+  table: {
+    stops: 'nothing',
+    find: (facts) =>
+      facts.isNew !== true &&
+      facts.hasLoginCheck !== true &&
+      facts.confirmed !== 'any-value' &&
+      objectByTable(facts),
+  },
+  file: {
+    stops: 'nothing',
+    find: ({ identity, isNew, isGenerated, confirmed }) =>
+      identity?.kind === 'file' &&
+      !(identity.isGuess ?? false) &&
+      !(isNew === true || isGenerated === true) &&
+      confirmed !== 'any-value' && { how: 'ask', reason: { kind: 'file' }, caution: { kind: 'file' } },
+  },
+  // The schedule has its own rule: an undo pauses it, until a person resumes it.
+  'broke-app': {
+    stops: 'nothing',
+    find: ({ lastRotationBrokeApp, hasFormat }) =>
+      lastRotationBrokeApp === true &&
+      hasFormat !== true && {
+        how: 'ask',
+        reason: { kind: 'broke-app' },
+        caution: { kind: 'broke-app' },
+      },
+  },
+} as const satisfies Record<string, Guard>;
+
+export type GuardName = keyof typeof guards;
+
+export const guardOrder = Object.keys(guards) as readonly GuardName[];
+
+const enteredKinds = ['issued', 'file', 'setting', 'private-key', 'password-hash'] as const;
+
+export function findObjections(facts: KnownFacts): readonly Objection[] {
+  return guardOrder.flatMap((name) => {
+    const { stops, withIssuer, find }: Guard = guards[name];
+    const found = (facts.issuer === undefined || withIssuer) && find(facts);
+    return found ? { ...found, guard: name, stops } : [];
+  });
+}
+
+/** Says what the key looks like, whatever anyone has recorded. */
+export function appearanceOf(facts: KnownFacts): KeyReason {
+  const { identity, isPrivateKey, isHash } = facts;
+  const [kind, app] = identity ? [identity.kind, identity.product?.name] : ['unknown' as const];
+  if (kind === 'data') return { kind, app };
+  if (kind !== 'file' && mayProtectData(facts)) return { kind: 'data' };
+  if (kind === 'issued') return { kind, app };
+  if (isPrivateKey) return { kind: 'private-key' };
+  if (isWeakGuess(facts)) return { kind: 'maybe-own' };
+  return isHash ? { kind: 'password-hash' } : { kind, app };
+}
+
+/** A signing key may be a PEM file, and a token that two workloads share may still come from a third. */
+function isWeakGuess({ identity, key, names = [key] }: KnownFacts): boolean {
+  const { kind, isGuess = false } = identity ?? {};
+  return (
+    isGuess && (kind === 'served' || (kind === 'own' && names.some((name) => /signing.?key$/i.test(name))))
+  );
+}
+
+/** Returns where a person gets a new value, if that is known. A stored link wins over the table's. */
+export function originOf(facts: KnownFacts): ValueOrigin | undefined {
+  const { identity: { kind, product, isGuess } = {}, renewalUrl: url } = facts;
+  // Once a person has said that a third party issued the value, a likely issuer is worth naming.
+  const isExternal = locationOf(facts) === 'external';
+  const issuer = kind === 'issued' && (isExternal || !isGuess) ? product : undefined;
+  if (issuer === undefined) return isExternal && url !== undefined ? { url } : undefined;
+  return { issuer: issuer.name, ...(url === undefined ? issuer.tokens : { url }) };
+}
+
+/** Refuses a key whose recorded location rules out a generated value, whatever the cluster shows. */
+export function checkNotMarked(
+  { target, key }: Pick<KnownFacts, 'target' | 'key'>,
+  location: StoredLocation | undefined,
+): Refusal | undefined {
+  if (location === 'encryption-key' || location === 'not-secret') return { code: location, target, key };
+  return location === 'unreadable'
+    ? { code: 'location-unreadable', target, key, valid: locations }
+    : undefined;
+}
+
+/**
+ * `vault-only` doesn't close the question, because people truthfully say that of an encryption key. A third party's key
+ * is refused by another row, with more helpful advice.
+ */
+function isOpenAboutData({ isNew, recorded, confirmed }: KnownFacts): boolean {
+  return isNew !== true && recorded !== 'external' && confirmed === undefined;
+}
+
+/** A private key that protects data still can't be a random string. */
+function appearanceOfNew(facts: KnownFacts): KeyReason {
+  const reason = appearanceOf(facts);
+  return reason.kind === 'data' && facts.isPrivateKey ? { kind: 'private-key' } : reason;
+}
+
+function objectToFirstValue(facts: KnownFacts): Finding | undefined {
+  const reason = appearanceOfNew(facts);
+  const { kind } = reason;
+  if (kind === 'data') return { how: 'keep', reason };
+  const isGuess = kind === 'issued' && facts.identity?.isGuess === true;
+  if (isGuess || kind === 'login' || kind === 'unknown') return { how: 'ask', reason };
+  const entered = enteredKinds.find((each) => each === kind);
+  return (
+    entered && { how: kind === 'setting' ? kind : 'enter', reason, caution: { ...reason, kind: entered } }
+  );
+}
+
+function objectByTable({ identity, isAdminPassword }: KnownFacts): Finding | undefined {
+  if (identity?.product === undefined || identity.isGuess) return undefined;
+  const { kind, product } = identity;
+  if (kind !== 'issued' && kind !== 'first-start') return undefined;
+  const reason = { kind, app: product.name };
+  return { how: 'ask', reason, ...(!(kind === 'first-start' && isAdminPassword) && { caution: reason }) };
+}
+
+function suspectData(facts: KnownFacts): Finding {
+  const { target, key } = facts;
+  const reason = appearanceOf(facts);
+  const refusal = { code: 'suspected-encryption-key', target, key } as const;
+  return { how: reason.kind === 'data' ? 'keep' : 'enter', reason, refusal };
+}
+
+function suspectVendor(facts: KnownFacts): Finding {
+  const { target, key } = facts;
+  const refusal = {
+    code: 'issued-elsewhere',
+    target,
+    key,
+    origin: originOf(facts),
+    isUnconfirmed: true,
+  } as const;
+  return { how: 'enter', reason: appearanceOf(facts), refusal };
+}
+
+/** An issuer creates its credentials in the right format, but a password is generated for it. */
+function needsStructure({ structure: refusal, issuer }: KnownFacts): Finding | undefined {
+  if (refusal === undefined || (issuer !== undefined && !hasOnePassword(issuer))) return undefined;
+  return { how: 'enter', reason: { kind: 'structure' }, refusal };
+}
+
+function howDespite({ code }: Refusal): How {
+  if (code === 'key-is-username') return 'setting';
+  return code === 'operator-blocked' ? 'change-at-server' : 'enter';
+}

@@ -1,0 +1,107 @@
+/** Reads what Vault tells the bot about a KV path and each of its keys. */
+
+import type { Call } from '../../core/async/call.ts';
+import { isRecoverable } from '../../core/async/interruption.ts';
+import type { KeyName, VaultPath } from '../../core/names/names.ts';
+import type { SecretMetadata, Vault } from '../../core/ports/vault.ts';
+import { historyOf, type Value } from '../metadata/history.ts';
+import { type PackedMetadata, packMetadata, unpackMetadata } from '../metadata/packed.ts';
+import type { RotationPolicy } from '../metadata/rotation-policy.ts';
+import { existingKeys } from '../selection/existing.ts';
+import { findLeaves } from '../selection/nested.ts';
+
+export interface PathFacts {
+  readonly metadata: SecretMetadata;
+  readonly policies: readonly RotationPolicy[];
+  /** The keys of the current version. Empty if that version was deleted, or if there is a `keysProblem`. */
+  readonly keys: readonly Value[];
+  /** The other keys of that version, whose names Chatelaine doesn't accept. */
+  readonly unsupportedKeys?: readonly string[] | undefined;
+  /** Why the names of the keys couldn't be read. */
+  readonly keysProblem?: string | undefined;
+}
+
+/** Makes one request, and a second for the keys if there is a new version. Throws the errors of `Vault.metadata`. */
+export async function readPathFacts(
+  vault: Pick<Vault, 'metadata' | 'versionKeys'>,
+  path: VaultPath,
+  previous: PathFacts | undefined,
+  call: Call,
+): Promise<PathFacts> {
+  const metadata = await vault.metadata(path, call);
+  if (
+    previous !== undefined &&
+    previous.keysProblem === undefined &&
+    isSameVersion(previous.metadata, metadata)
+  )
+    return new CompactFacts(metadata, {
+      names: previous.keys.map(({ key }) => key),
+      unsupported: previous.unsupportedKeys,
+    });
+  try {
+    return new CompactFacts(metadata, findLeaves(await existingKeys(vault, path, call)));
+  } catch (error) {
+    if (!isRecoverable(error, call)) throw error;
+    return new CompactFacts(metadata, { names: [], problem: error.problem });
+  }
+}
+
+function isSameVersion(one: SecretMetadata, other: SecretMetadata): boolean {
+  const [a, b] = [one.versions.at(-1), other.versions.at(-1)];
+  return a?.version === b?.version && a?.createdTime === b?.createdTime && a?.state === b?.state;
+}
+
+interface Keys {
+  readonly names: readonly KeyName[];
+  readonly unsupported?: readonly string[] | undefined;
+  readonly problem?: string;
+}
+
+/** The cache holds ten thousand of these. Lists need the values and policies, so only the metadata is packed. */
+class CompactFacts implements PathFacts {
+  /** Callers ask one path for its metadata several times in a row. */
+  static #unpacked: { readonly of: CompactFacts; readonly metadata: SecretMetadata } | undefined;
+
+  readonly policies: readonly RotationPolicy[];
+  readonly keys: readonly Value[];
+  readonly unsupportedKeys: readonly string[] | undefined;
+  readonly keysProblem: string | undefined;
+  readonly #packed: PackedMetadata;
+  readonly #partlyVerified: SecretMetadata['partlyVerified'];
+
+  constructor(metadata: SecretMetadata, { names, unsupported, problem }: Keys) {
+    const history = historyOf(metadata);
+    const share = sharing();
+    this.policies = history.policies(names).map(share);
+    this.keys = names.map((key) => {
+      const value = history.value(key);
+      return Object.assign(value, { changedAt: share(value.changedAt), policy: share(value.policy) });
+    });
+    this.unsupportedKeys = unsupported?.length === 0 ? undefined : unsupported;
+    this.keysProblem = problem;
+    this.#packed = packMetadata(metadata);
+    this.#partlyVerified = metadata.partlyVerified;
+  }
+
+  get metadata(): SecretMetadata {
+    if (CompactFacts.#unpacked?.of !== this) {
+      const partlyVerified = this.#partlyVerified;
+      const metadata = unpackMetadata(this.#packed);
+      CompactFacts.#unpacked = {
+        of: this,
+        metadata: partlyVerified ? { ...metadata, partlyVerified } : metadata,
+      };
+    }
+    return CompactFacts.#unpacked.metadata;
+  }
+}
+
+/** Returns a function that replaces its argument with the first equal one that it was given. */
+function sharing(): <T>(item: T) => T {
+  const seen = new Map<string, unknown>();
+  return <T>(item: T): T => {
+    const text = JSON.stringify(item);
+    if (!seen.has(text)) seen.set(text, item);
+    return seen.get(text) as T;
+  };
+}

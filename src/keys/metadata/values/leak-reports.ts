@@ -1,0 +1,98 @@
+/** Adds a report of a leak to a path's history, or takes it out again. */
+
+import type { KeyName } from '../../../core/names/names.ts';
+import type { MetadataPatch } from '../../../core/ports/vault.ts';
+import {
+  clearedKeysPatch,
+  findReportedVersion,
+  leakedVersionsPatch,
+  withdrawnMarkPatch,
+} from '../leaked-versions.ts';
+import {
+  isInVersion,
+  readValueRecords,
+  type ValueRecord,
+  type Versioned,
+  valueRecordsPatch,
+  withCurrentFacts,
+} from './records.ts';
+
+/**
+ * Marks the current values of these keys, and all existing versions. `at` identifies the report. `only` is set if the
+ * report names keys instead of the whole path.
+ */
+export function leakReportPatch(
+  metadata: Versioned,
+  keys: readonly KeyName[],
+  at: string,
+  only?: readonly KeyName[],
+): MetadataPatch {
+  const earlier = readValueRecords(metadata);
+  const records = withCurrentFacts(metadata, keys, { leaked: at }).map((record) => {
+    const old = earlier.find(({ key, first }) => key === record.key && first === record.first);
+    return old?.leaked === undefined || old.leaked === record.leaked
+      ? record
+      : { ...record, firstLeaked: old.firstLeaked ?? old.leaked };
+  });
+  return { ...valueRecordsPatch(metadata, records), ...leakedVersionsPatch(metadata, only) };
+}
+
+export interface LeakReport {
+  readonly at: string;
+  readonly keys: readonly KeyName[];
+}
+
+/** The keys with a value that was reported as leaked. */
+export function reportedKeys(metadata: Versioned): readonly KeyName[] {
+  return [
+    ...new Set(readValueRecords(metadata).flatMap(({ key, leaked }) => (leaked === undefined ? [] : key))),
+  ];
+}
+
+/** With `only`, the latest report of those keys. */
+export function latestLeakReport(metadata: Versioned, only?: readonly KeyName[]): LeakReport | undefined {
+  const records = readValueRecords(metadata).filter(({ key }) => only?.includes(key) ?? true);
+  const at = records
+    .flatMap(({ leaked }) => leaked ?? [])
+    .toSorted()
+    .at(-1);
+  if (at === undefined) return undefined;
+  const keys = [...new Set(withdrawable(metadata, records, at).map(({ key }) => key))];
+  return keys.length === 0 ? undefined : { at, keys };
+}
+
+/** Withdraws the report made at `at`, if it is the latest one. Earlier reports stay in effect, and so do other keys'. */
+export function withdrawnLeakPatch(
+  metadata: Versioned,
+  at: string,
+  only?: readonly KeyName[],
+): MetadataPatch {
+  if (latestLeakReport(metadata, only)?.at !== at) return {};
+  const records = readValueRecords(metadata);
+  const isNamed = ({ key }: ValueRecord): boolean => only?.includes(key) ?? true;
+  const withdrawn = withdrawable(metadata, records.filter(isNamed), at);
+  const rest = records.map((each) =>
+    withdrawn.includes(each) ? { ...each, leaked: each.firstLeaked, firstLeaked: undefined } : each,
+  );
+  const olderValuesUpTo = Math.max(...withdrawn.map(({ first, earlier }) => earlier[0]?.first ?? first)) - 1;
+  const cleared = withdrawn
+    .map(({ key }) => key)
+    .filter((name) => !rest.some(({ key, leaked }) => key === name && leaked !== undefined));
+  const isMarkNeeded = records.some((each) => !isNamed(each) && (each.leaked ?? '') >= at);
+  return {
+    ...valueRecordsPatch(metadata, rest),
+    ...(isMarkNeeded
+      ? clearedKeysPatch(metadata, cleared)
+      : withdrawnMarkPatch(metadata, olderValuesUpTo, cleared)),
+  };
+}
+
+/** A restored older value gets the date of the latest report, although an earlier report may cover it too. */
+function withdrawable(
+  metadata: Versioned,
+  records: readonly ValueRecord[],
+  at: string,
+): readonly ValueRecord[] {
+  const { version, isOnlyReport } = findReportedVersion(metadata);
+  return records.filter((each) => each.leaked === at && (isOnlyReport || isInVersion(each, version)));
+}

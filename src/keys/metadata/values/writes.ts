@@ -1,0 +1,124 @@
+/** Updates the value records when the bot writes or restores a version. */
+
+import type { KeyName } from '../../../core/names/names.ts';
+import type { MetadataPatch } from '../../../core/ports/vault.ts';
+import { wasRotatedAtIssuer } from '../credentials.ts';
+import { readDeliveredVersion } from '../delivered-keys.ts';
+import { isDeletionConfirmed, isMarkedAsLeaked } from '../leaked-versions.ts';
+import type { StoredEntries } from '../lists.ts';
+import { readVersionRecords } from '../versions.ts';
+import { readEvidence } from './evidence.ts';
+import {
+  hasOutsideWrites,
+  isInVersion,
+  mayBeBack,
+  mayBeInVersion,
+  readValueRecords,
+  stateOfValue,
+  type ValueRecord,
+  type Versioned,
+  valueRecordsPatch,
+  withCurrentFacts,
+} from './records.ts';
+import { awaitsRevocation } from './revocation.ts';
+
+export interface ValueWrite {
+  readonly version: number;
+  readonly keys: readonly KeyName[];
+  /** Whether the bot or the worker made the new values, so that no person has to revoke the old ones. */
+  readonly isGenerated?: boolean;
+  /** The version of which this one is a copy. */
+  readonly restores?: number | undefined;
+  /** The keys whose old values have to be revoked. */
+  readonly issued?: readonly KeyName[] | undefined;
+  readonly expiries?: readonly { readonly key: KeyName; readonly date: string }[] | undefined;
+}
+
+/** A record that needs no action is kept for this many versions, so that `undo` can warn about its value. */
+const keptForVersions = 20;
+
+/** Must be stored together with the version's author, which makes it safe to repeat. Throws limit-reached. */
+export function writtenValuesPatch({ custom }: StoredEntries, write: ValueWrite): MetadataPatch {
+  const { version, restores } = write;
+  if (readVersionRecords({ custom }).some((each) => each.version === version)) return {};
+  const before = { custom, currentVersion: version - 1 };
+  const records = restores === undefined ? afterWrite(before, write) : afterRestore(before, restores);
+  const hasEvidence = (record: ValueRecord): boolean =>
+    readEvidence({ custom }, record.key)?.some((each) => mayBeInVersion(record, each.version)) === true;
+  const mayBeRestored = (record: ValueRecord): boolean =>
+    isDeletionConfirmed({ custom }) && mayBeBack(before, record);
+  const isNeeded = (each: ValueRecord): boolean =>
+    each.last >= version - keptForVersions ||
+    (each.replacedIn ?? version) > readDeliveredVersion({ custom }, each.key) ||
+    (each.leaked !== undefined && each.revoked === undefined && (hasEvidence(each) || mayBeRestored(each))) ||
+    awaitsRevocation({ custom }, each);
+  return valueRecordsPatch({ custom }, records.filter(isNeeded));
+}
+
+function afterWrite(
+  before: Versioned,
+  { version, keys, isGenerated, issued = [], expiries = [] }: ValueWrite,
+): readonly ValueRecord[] {
+  const known = readValueRecords(before).filter(({ replacedIn }) => replacedIn === undefined);
+  const unrecorded = issued.filter((key) => !known.some((each) => each.key === key));
+  const old = withCurrentFacts(before, unrecorded, {}).map((record): ValueRecord => {
+    const state = stateOfValue(before, record);
+    // A fact that was saved between the write and its record belongs to the new value.
+    if (state === 'replaced' || record.last >= version) return record;
+    if (keys.includes(record.key))
+      return {
+        ...record,
+        replacedIn: version,
+        revoke: isGenerated && (record.leaked || wasRotatedAtIssuer(before, record.key)) ? 'no' : undefined,
+      };
+    return state === 'current' ? { ...record, last: version } : record;
+  });
+  return [
+    ...old,
+    ...expiries.map(({ key, date }) => ({ key, first: version, last: version, earlier: [], expires: date })),
+  ];
+}
+
+function afterRestore(before: Versioned, restores: number): readonly ValueRecord[] {
+  const version = before.currentVersion + 1;
+  const records = readValueRecords(before);
+  // Older values leaked too, because whoever could read a version could read the earlier ones.
+  const isMarked = isMarkedAsLeaked(before, restores);
+  const olderLeaks = [...Map.groupBy(records, ({ key }) => key)].flatMap(
+    ([key, own]): readonly ValueRecord[] => {
+      const leaked = own.findLast((each) => each.leaked !== undefined && each.first > restores)?.leaked;
+      const hasRecord = own.some((each) => isInVersion(each, restores));
+      return isMarked && leaked !== undefined && !hasRecord
+        ? [{ key, first: version, last: version, earlier: [], leaked }]
+        : [];
+    },
+  );
+  const withLaterLeak = (record: ValueRecord): ValueRecord => {
+    const later = records.find(({ key, first, leaked }) => key === record.key && first > restores && leaked);
+    return isMarked && isInVersion(record, restores)
+      ? { ...record, leaked: record.leaked ?? later?.leaked }
+      : record;
+  };
+  return [...records.map((record) => restoreRecord(before, withLaterLeak(record), restores)), ...olderLeaks];
+}
+
+function restoreRecord(before: Versioned, record: ValueRecord, restores: number): ValueRecord {
+  const version = before.currentVersion + 1;
+  const { first, last, replacedIn } = record;
+  const back = { ...record, replacedIn: undefined, revoke: undefined };
+  if (isInVersion(record, restores)) return bringBack(before, back, restores);
+  // The restored version may contain this value, which is therefore uncertain again.
+  if (last < restores && restores < (replacedIn ?? version)) return back;
+  // Asking to revoke "the old value" after a rollback would make people revoke the one that is back in use.
+  const revoke = record.leaked === undefined ? 'no' : record.revoke;
+  return first > restores ? { ...record, replacedIn: replacedIn ?? version, revoke } : record;
+}
+
+function bringBack(before: Versioned, record: ValueRecord, restores: number): ValueRecord {
+  const version = before.currentVersion + 1;
+  const { first, last, earlier } = record;
+  const expires = hasOutsideWrites(before, restores, last) ? undefined : record.expires;
+  return last === before.currentVersion
+    ? { ...record, expires, last: version }
+    : { ...record, expires, first: version, last: version, earlier: [...earlier, { first, last }] };
+}

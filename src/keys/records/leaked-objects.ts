@@ -1,0 +1,156 @@
+/** Stores the leaks that KV metadata can't hold or can't lead to, such as those of private keys and removed secrets. */
+
+import { createHash } from 'node:crypto';
+import { z } from 'zod';
+import type { Call } from '../../core/async/call.ts';
+import { KeyName, StoredActor, VaultMount, VaultPath } from '../../core/names/names.ts';
+import type { StaticRoleStatus } from '../../core/ports/vault.ts';
+import type { RecordKind, RecordStore, Records } from '../../engine/records/records.ts';
+import { type RejectedRecord, rejectedError } from '../../engine/records/rejected.ts';
+import { isFromTerminal } from '../../engine/records/signature.ts';
+
+const StoredLeak = z.strictObject({
+  /** Release 0.4.0 can't read a `kv-path`, and says that its to-do list may be incomplete. */
+  kind: z.enum([
+    'static-role',
+    'dynamic-role',
+    'certificate',
+    'sops-file',
+    'manifest',
+    'other-store',
+    'kv-path',
+  ]),
+  /** The Certificate, Secret or ExternalSecret, such as `media/web`. It names its cluster if there are several. */
+  target: z.string().max(400),
+  /** The name of a dynamic role, or the credentials path of a static role. */
+  role: z.string().max(400).optional(),
+  /** The Vault of a static role or a KV path. Absent for the main Vault. */
+  vault: z.string().max(63).optional(),
+  /** These three are only set for a KV path. `keys` are those whose leaks were open when it was last read. */
+  mount: VaultMount.optional(),
+  path: VaultPath.optional(),
+  keys: z.array(KeyName).optional(),
+  /** The keys whose leaked value was then still the newest one, revoked or not. Release 0.5.0 drops this. */
+  unreplaced: z.array(KeyName).optional(),
+  /** When the KV path was created, which tells it from a later one with its name. */
+  createdAt: z.string().max(60).optional(),
+  /** When Vault had last set a static role's password. Absent if Vault didn't say. */
+  lastRotation: z.string().max(60).optional(),
+  reportedAt: z.iso.datetime(),
+  /** The scopes of the report, which also select this object when the report is withdrawn. */
+  scopes: z.array(z.string()),
+  by: StoredActor,
+});
+
+type StoredLeak = z.infer<typeof StoredLeak>;
+
+export interface LeakedObject extends StoredLeak {
+  readonly kind: Exclude<StoredLeak['kind'], 'kv-path'>;
+}
+
+export interface LeakedPathRecord extends StoredLeak {
+  readonly kind: 'kv-path';
+  readonly mount: VaultMount;
+  readonly path: VaultPath;
+  readonly keys: KeyName[];
+}
+
+function isObject(leak: StoredLeak): leak is LeakedObject {
+  return leak.kind !== 'kv-path';
+}
+
+function isPath(leak: StoredLeak | undefined): leak is LeakedPathRecord {
+  return leak?.kind === 'kv-path' && [leak.mount, leak.path, leak.keys].every((each) => each !== undefined);
+}
+
+export type LeakedObjectName = Pick<LeakedObject, 'kind' | 'target' | 'role' | 'vault'>;
+
+export const leakedObjects: RecordKind<StoredLeak> = {
+  role: 'leak',
+  schema: StoredLeak,
+  id: idOf,
+  terminalMaySign: ({ by }, signer) => isFromTerminal({ actor: by }, signer),
+};
+
+/** Several ExternalSecrets can read one static role or path, so its target doesn't identify it. */
+function idOf({ kind, target, role, vault, mount, path }: Partial<StoredLeak>): string {
+  const parts =
+    kind === 'kv-path' ? [kind, vault, mount, path] : [kind, kind === 'static-role' ? vault : target, role];
+  return createHash('sha256').update(JSON.stringify(parts)).digest('hex').slice(0, 32);
+}
+
+/** Whether a static role still has the password that leaked. A time that can't be parsed proves no rotation. */
+export function hasLeakedPassword(
+  leak: LeakedObject,
+  { lastRotation }: Pick<StaticRoleStatus, 'lastRotation'>,
+): boolean {
+  const isRotated = Date.parse(lastRotation) > Date.parse(leak.lastRotation ?? leak.reportedAt);
+  return !isRotated;
+}
+
+export function isSameLeakedObject(one: LeakedObjectName, other: LeakedObjectName): boolean {
+  return idOf(one) === idOf(other);
+}
+
+interface LeakListing {
+  readonly leaks: readonly LeakedObject[];
+  readonly paths: readonly LeakedPathRecord[];
+  /** Set if a record can't be used, so that the list may be incomplete. */
+  readonly problem?: string;
+  readonly rejectedRecordOf: (name: LeakedObjectName) => RejectedRecord | undefined;
+}
+
+/** All methods throw API server errors and record-rejected. */
+export class LeakedObjects {
+  readonly #records: Records<StoredLeak>;
+
+  constructor(records: RecordStore) {
+    this.#records = records.of(leakedObjects);
+  }
+
+  async list(call: Call): Promise<LeakListing> {
+    const { readable, rejected } = await this.#records.scan(call);
+    const [first] = rejected;
+    const all = readable.map(({ record }) => record);
+    return {
+      leaks: all.filter(isObject),
+      paths: all.filter(isPath),
+      rejectedRecordOf: (name) =>
+        rejected.find(({ lease }) => lease.name === `${leakedObjects.role}-${idOf(name)}`),
+      ...(first && { problem: rejectedError(first).problem }),
+    };
+  }
+
+  /** Keeps an earlier report of the same value, so that withdrawing this one can't erase it. Safe to repeat. */
+  async add(leak: LeakedObject, call: Call): Promise<void> {
+    for (;;) {
+      call.signal.throwIfAborted();
+      const before = await this.#records.get(call, idOf(leak));
+      if (before?.record !== undefined && before.record.lastRotation === leak.lastRotation) return;
+      if ((await this.#records.save(before, leak, call)) !== undefined) return;
+    }
+  }
+
+  /** `change` returns its argument to keep the record, or undefined to remove it. It runs again after a conflict. */
+  async changePath(
+    name: Pick<LeakedPathRecord, 'kind' | 'vault' | 'mount' | 'path'>,
+    call: Call,
+    change: (before: LeakedPathRecord | undefined) => Promise<LeakedPathRecord | undefined>,
+  ): Promise<void> {
+    for (;;) {
+      call.signal.throwIfAborted();
+      const stored = await this.#records.get(call, idOf(name));
+      const before = isPath(stored?.record) ? stored.record : undefined;
+      const after = await change(before);
+      if (after === before) return;
+      if (after === undefined) return stored && this.#records.forget(stored, call);
+      if ((await this.#records.save(stored, after, call)) !== undefined) return;
+    }
+  }
+
+  /** Leaves a report that was made since `leak` was read. Safe to repeat. */
+  async remove(leak: LeakedObject, call: Call): Promise<void> {
+    const stored = await this.#records.get(call, idOf(leak));
+    if (stored?.record?.reportedAt === leak.reportedAt) await this.#records.forget(stored, call);
+  }
+}

@@ -1,0 +1,51 @@
+/** Finds the values that an ExternalSecret needs, but that Vault lacks. */
+
+import type { Call } from '../../core/async/call.ts';
+import { isKnownError } from '../../core/errors.ts';
+import type { KeyName, VaultPath } from '../../core/names/names.ts';
+import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
+import type { Vault } from '../../core/ports/vault.ts';
+import { pathsOf } from '../../engine/permissions/visible-secrets.ts';
+
+/**
+ * Returns the missing keys of the first path that lacks any, or else those of the template. The list is empty if an
+ * extracted path doesn't exist, and nothing names its keys. `keysAt` returns undefined for a path that doesn't exist.
+ */
+export function listMissingKeys(
+  secret: SyncedSecret,
+  keysAt: (path: VaultPath) => readonly KeyName[] | undefined,
+): readonly KeyName[] | undefined {
+  const has = (path: VaultPath, key: KeyName): boolean => includesKey(keysAt(path) ?? [], key);
+  const named = pathsOf(secret).map((path) =>
+    secret.reads.flatMap(({ path: read, property }) =>
+      read === path && property !== undefined && !has(path, property) ? property : [],
+    ),
+  );
+  const extracted = secret.reads.filter(({ how }) => how === 'extract').map(({ path }) => path);
+  const inputs = (secret.templateInputs ?? []).filter((key) => !extracted.some((path) => has(path, key)));
+  const missing = [...named, inputs].find(({ length }) => length > 0);
+  if (missing !== undefined) return [...new Set(missing)];
+  return extracted.some((path) => keysAt(path) === undefined) ? [] : undefined;
+}
+
+/** Whether one of the keys is this one, contains it, or is nested in it. */
+export function includesKey(keys: readonly string[], key: KeyName): boolean {
+  return keys.some((each) => `${key}.`.startsWith(`${each}.`) || each.startsWith(`${key}.`));
+}
+
+/** Like `listMissingKeys`, but asks Vault. Vault errors propagate. */
+export async function findMissingKeys(
+  secret: SyncedSecret,
+  vault: Pick<Vault, 'keys'>,
+  call: Call,
+): Promise<readonly KeyName[] | undefined> {
+  const existing = new Map<VaultPath, readonly KeyName[]>();
+  for (const path of pathsOf(secret)) {
+    try {
+      existing.set(path, await vault.keys(path, call));
+    } catch (error) {
+      if (!isKnownError(error, 'vault-missing')) throw error;
+    }
+  }
+  return listMissingKeys(secret, (path) => existing.get(path));
+}

@@ -1,0 +1,80 @@
+/** Finds the names under which apps see a key, and what they reveal about it. */
+
+import type { KeyName, VaultPath } from '../../core/names/names.ts';
+import type { Workload } from '../../core/ports/workloads.ts';
+import {
+  type FirstStartApp,
+  findFirstStartApp,
+  isPlainAdminPassword,
+} from '../../core/products/first-start.ts';
+import type { Ports } from '../../engine/operation.ts';
+
+export interface UsagePorts {
+  readonly secretSync: Pick<Ports['secretSync'], 'readersOf'>;
+  readonly workloads: Pick<Ports['workloads'], 'workloadsUsing'>;
+}
+
+export interface KeyInUse {
+  readonly key: KeyName;
+  /** Its names in Vault and in Secrets. */
+  readonly names: readonly string[];
+  /** Those of `names` under which the value itself is stored, and not something that a template computes from it. */
+  readonly namesOfValue: readonly string[];
+  /** The variables that get the value in pods, if their names say what it is. */
+  readonly variables: readonly string[];
+  /** The keys that ExternalSecrets read from the same path. */
+  readonly otherKeys: readonly string[];
+  /** The workloads of the path's Secrets. */
+  readonly workloads: readonly Workload[];
+}
+
+export function findNamesInUse(
+  ports: UsagePorts,
+  path: VaultPath,
+  keys: readonly KeyName[],
+): readonly KeyInUse[] {
+  const readers = ports.secretSync.readersOf(path);
+  const reads = readers.flatMap((reader) => reader.reads).filter((read) => read.path === path);
+  const renames = readers.flatMap((reader) => reader.renamedInTemplate ?? []);
+  const workloads = readers.flatMap(({ namespace, targetSecret }) =>
+    ports.workloads.workloadsUsing(namespace, targetSecret),
+  );
+  const inPods = workloads.flatMap(({ knownVariables = [] }) => knownVariables);
+  const otherKeys = [...new Set(reads.flatMap(({ property }) => property ?? []))];
+  return keys.map((key) => {
+    const secretKeys = reads.flatMap((read) => (read.property === key ? (read.secretKey ?? []) : []));
+    // An app sees `laravel.APP_KEY` as `APP_KEY`, whether it extracts the object or parses it.
+    const innermost = key.slice(key.lastIndexOf('.') + 1);
+    const inputs = [key, innermost, ...secretKeys];
+    const renamed = renames.filter(({ from }) => inputs.includes(from));
+    const inSecrets = [...secretKeys, ...renamed.map(({ to }) => to)];
+    const isDerived = (name: string): boolean => {
+      const sources = renamed.filter(({ to }) => to === name);
+      return sources.length > 0 && sources.every((each) => each.isDerived);
+    };
+    const names = [key, innermost, ...inSecrets];
+    return {
+      key,
+      names,
+      variables: inPods.flatMap((each) => (names.includes(each.key) ? each.name : [])),
+      namesOfValue: [key, innermost, ...inSecrets.filter((name) => !isDerived(name))],
+      otherKeys,
+      workloads,
+    };
+  });
+}
+
+export function findFirstStartKeys(
+  ports: UsagePorts,
+  path: VaultPath,
+  keys: readonly KeyName[],
+): readonly (FirstStartApp & { readonly key: KeyName })[] {
+  return findNamesInUse(ports, path, keys).flatMap(({ key, names, variables, workloads }) => {
+    // None of these apps reads a variable with so plain a name, so it may be a script's that sets the password.
+    const app = findFirstStartApp(
+      [...names, ...variables.filter((each) => !isPlainAdminPassword(each))],
+      workloads.flatMap(({ images = [] }) => images),
+    );
+    return app === undefined ? [] : { ...app, key };
+  });
+}

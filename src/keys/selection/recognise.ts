@@ -1,0 +1,61 @@
+/** Recognises what the keys of a path are, by their names and by the images of their workloads. */
+
+import type { KeyName, VaultPath } from '../../core/names/names.ts';
+import type { KeyIdentity } from '../../core/products/identify.ts';
+import { looksLikePrivateKey } from '../../core/products/private-keys.ts';
+import { looksLikeEncryptionKey } from '../../core/products/refused-names.ts';
+import { looksLikePasswordHash } from './hash-names.ts';
+import { identifyKeys } from './identity.ts';
+import { findFirstStartKeys, findNamesInUse, type UsagePorts } from './names-in-use.ts';
+
+export interface RecognisedKey {
+  /** The names under which the value is stored: in Vault, in Secrets and in pods. */
+  readonly names: readonly string[];
+  readonly identity: KeyIdentity | undefined;
+  /** Whether `rotate` refuses it until a person confirms it. A few such keys are a vendor's, and protect nothing. */
+  readonly hasRefusedName: boolean;
+  readonly isPrivateKey: boolean;
+  readonly isHash: boolean;
+  /** Whether it is an admin password that only a login can verify. */
+  readonly isAdminPassword: boolean;
+}
+
+export function recogniseKeys(
+  ports: UsagePorts,
+  path: VaultPath,
+  keys: readonly KeyName[],
+): ReadonlyMap<KeyName, RecognisedKey> {
+  const identities = identifyKeys(ports, path, keys);
+  const adminPasswords = findFirstStartKeys(ports, path, keys);
+  return new Map(
+    findNamesInUse(ports, path, keys).map(({ key, names, namesOfValue, variables, workloads }) => {
+      const images = workloads.flatMap((workload) => workload.images ?? []);
+      const inPods = workloads.flatMap((workload) => workload.encryptionKeys ?? []);
+      const own = [...namesOfValue, ...variables];
+      const identity = identities.get(key);
+      const recognised = {
+        names: own,
+        identity,
+        hasRefusedName: names.some((each) => inPods.includes(each) || looksLikeEncryptionKey(each, images)),
+        isPrivateKey: looksLikePrivateKey(own, identity),
+        isHash: namesOfValue.some(looksLikePasswordHash),
+        isAdminPassword: adminPasswords.some((each) => each.key === key),
+      };
+      return [key, recognised];
+    }),
+  );
+}
+
+export function mayProtectData({ identity, hasRefusedName = false }: Partial<RecognisedKey>): boolean {
+  const isVendors = identity?.kind === 'issued' && identity.product?.isVendor && !identity.isGuess;
+  return identity?.kind === 'data' || (hasRefusedName && !isVendors);
+}
+
+/** Returns the keys that look like encryption keys, whatever is recorded about them. */
+export function findSuspectedEncryptionKeys(
+  ports: UsagePorts,
+  path: VaultPath,
+  keys: readonly KeyName[],
+): readonly KeyName[] {
+  return [...recogniseKeys(ports, path, keys)].flatMap(([key, each]) => (mayProtectData(each) ? key : []));
+}

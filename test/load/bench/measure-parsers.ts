@@ -1,0 +1,59 @@
+/* Times each parser at a large input and at ten times that size. Linear parsing takes about ten times as long. */
+import { readDocument } from '../../../src/adapters/clients/sops/document.ts';
+import { parseYaml } from '../../../src/core/formats/yaml.ts';
+import { parseTypedDuration, parseTypedTime } from '../../../src/core/typed-time.ts';
+import { readDocuments } from '../../../src/features/proposals/manifests/yaml.ts';
+import { checkFile } from '../../../src/setup/config/checked-file.ts';
+import { Configuration } from '../../../src/setup/config/schema/schema.ts';
+import { milliseconds, type Row } from './report.ts';
+import { median } from './statistics.ts';
+
+const lines = (size: number, line: (index: number) => string): string =>
+  Array.from({ length: size }, (_, index) => `${line(index)}\n`).join('');
+
+const wideMap = (size: number): string => `data:\n${lines(size, (index) => `  key-${index}: value`)}`;
+
+const aliases = (size: number): string =>
+  lines(size, (index) => `a${index}: &a${index} x\nb${index}: *a${index}`);
+
+const groups = (size: number): string =>
+  `vault: { address: http://vault:8200, auth: { kubernetes: {} } }\ngroups:\n${lines(size, (index) => `  team-${index}: [U01]`)}`;
+
+const typedTimes = ['90 days', '1h30m', '1 hour and 30 minutes', '2026-12-01T14:00Z', '3 months'];
+
+/** A single duration is limited to 64 characters, so this input grows in the number of values instead. */
+const durations = (size: number): string =>
+  lines(size, (index) => typedTimes[index % typedTimes.length] ?? '');
+
+const parseDurations = (text: string): unknown =>
+  text.split('\n').map((line) => [parseTypedDuration(line), parseTypedTime(line)]);
+
+const parsers: readonly (readonly [string, (size: number) => string, (text: string) => unknown])[] = [
+  ['a manifest, keys', wideMap, readDocuments],
+  ['YAML, aliases', aliases, parseYaml],
+  ['the configuration, groups', groups, (text) => checkFile(text, Configuration)],
+  ['a document for SOPS, keys', wideMap, readDocument],
+  ['durations and dates', durations, parseDurations],
+];
+
+export function measureParsers(): readonly Row[] {
+  return parsers.map(([name, input, parse]) => {
+    const large = time(input(10_000), parse);
+    const small = time(input(1_000), parse);
+    return {
+      what: `parsing ${name}: 1,000 and 10,000`,
+      measured: `${milliseconds(small)} and ${milliseconds(large)}`,
+      target: '< 20×',
+      met: large < 20 * small,
+    };
+  });
+}
+
+function time(text: string, parse: (text: string) => unknown): number {
+  const samples = Array.from({ length: 5 }, () => {
+    const start = performance.now();
+    parse(text);
+    return performance.now() - start;
+  });
+  return median(samples);
+}

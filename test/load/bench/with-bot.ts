@@ -1,0 +1,33 @@
+/** Runs the bundled bot in its own process against mock servers. */
+
+import { freePort } from '../../../playground/free-port.ts';
+import { startWorld, type World, type WorldOptions } from '../../../playground/world.ts';
+import { type Child, startChild, untilReady } from './start-child.ts';
+
+export interface BenchOptions extends WorldOptions {
+  /** Runs before the bot starts. */
+  readonly prepare?: (world: World) => void;
+}
+
+export async function withBot<T>(
+  bundle: string,
+  { prepare, configuration, ...options }: BenchOptions,
+  measure: (world: World, bot: Child, startMs: number) => Promise<T>,
+): Promise<T> {
+  const port = await freePort();
+  const world = await startWorld({
+    ...options,
+    rateLimits: false,
+    configuration: { web: { port }, ...configuration },
+  });
+  prepare?.(world);
+  const began = performance.now();
+  const bot = startChild([bundle, '--config', world.config], { env: world.env });
+  try {
+    await untilReady(port, bot, 180_000);
+    return await measure(world, bot, performance.now() - began);
+  } finally {
+    await bot.stop();
+    await world.close();
+  }
+}

@@ -1,0 +1,141 @@
+/** Scenarios in which new apps wait for values that Vault doesn't have yet. */
+
+import { randomBytes } from 'node:crypto';
+import { tmpdir } from 'node:os';
+import { expect } from 'vitest';
+import { findLeaks } from '../../scenarios/bot/find-leaks.ts';
+import { bringByHand, bringByPage, pageLinkIn } from '../bring-value.ts';
+import { bot as botAccount } from '../servers/cluster.ts';
+import { until } from '../servers/until.ts';
+import { alertSeat, type Chat, openChat, type Shown } from './chat.ts';
+import type { Installation } from './install-bot.ts';
+import { applyNewApp, type NewApp, type NewAppOptions } from './new-app.ts';
+import { containersOf, isWaiting, listPods, valueIn } from './pod.ts';
+import { type Scene, scenario } from './scenario.ts';
+
+/** A setting, a generated key and a vendor's key. */
+const keys = ['DB_USER', 'JWT_SECRET', 'OPENAI_API_KEY'];
+
+export function firstValuesByCommand(): void {
+  const cases = [
+    ['data', 'Chatelaine will then generate JWT_SECRET', 2],
+    // Any first version would sync, so it must have every key.
+    ['extract', 'It also generates JWT_SECRET', 1],
+  ] as const;
+  for (const [reads, words, version] of cases) {
+    scenario(`the Vault command gives first values to an app that uses ${reads}`, (scene) =>
+      followMessage(scene, { reads, version }, async (app, entered) => {
+        const { text } = await app.message('Run this command');
+        expect(text).toContain(words);
+        expect(await app.stored()).toBeUndefined();
+        await bringByHand({ vault: scene.bot.cluster.vault, folder: tmpdir() }, text, entered);
+      }),
+    );
+  }
+}
+
+/** Changes the bot's configuration, so it must run after the scenarios that need the first one. */
+export function firstValuesByPage(): void {
+  scenario('the one-time page gives first values to an app', async (scene) => {
+    await scene.bot.reconfigure();
+    await followMessage(scene, { reads: 'data', version: 1 }, async (app, entered) => {
+      const url = new URL(pageLinkIn((await app.message('Open the one-time page')).text));
+      expect(await app.stored()).toBeUndefined();
+      // The cluster has no Ingress.
+      const [pod] = await listPods(scene.bot.cluster, botAccount.namespace);
+      url.hostname = pod!.status.podIP!;
+      expect((await bringByPage(url.href, ...entered)).given).toContain('Wrote');
+    });
+  });
+}
+
+/** The summary would take in the new app of any other scenario, so this one must run alone. */
+export function emptyVault(): void {
+  scenario('many apps without values get one summary, and nothing is generated', async (scene) => {
+    const { bot, apps, chat } = scene;
+    const apply = (name: string) =>
+      applyNewApp(bot, apps.namespace, { name, keys: ['JWT_SECRET'], replicas: 0 });
+    const all = await Promise.all(['blog', 'chat', 'notes', 'photos', 'wiki'].map(apply));
+    const first = all[0]!;
+    const summary = await first.message('5 apps lack their values');
+    expect(summary).toMatchObject({ state: 'failure', text: expect.stringContaining('runbooks/restore.md') });
+
+    await chat.press(await chat.ask(`/secret new ${first.id}`), 'Provide the values');
+    await chat.message('a question', ({ text }) => text.includes('Vault may be empty'));
+    // On a busy machine, the first app may get a message of its own before the fifth has failed.
+    const open = messagesAbout(openChat(bot.slack, alertSeat), apps.namespace).filter(
+      ({ text }) => !text.includes('which a later message covers'),
+    );
+    expect(open.map(({ text }) => text)).toEqual([summary.text]);
+    expect(summary.text).not.toContain('Provide the values');
+    expect(await Promise.all(all.map((app) => app.stored()))).toEqual(all.map(() => undefined));
+  });
+}
+
+/** `version` is the number of writes that the path should get. */
+async function followMessage(
+  { bot, apps }: Scene,
+  { reads, version }: Required<Pick<NewAppOptions, 'reads'>> & { readonly version: number },
+  enter: (app: NewApp, values: readonly string[]) => Promise<void>,
+): Promise<void> {
+  const alerts = openChat(bot.slack, alertSeat);
+  const app = await applyNewApp(bot, apps.namespace, { keys, reads });
+  const offer = await app.message(`needs 3 values at kv/${app.id}`);
+  expect(offer.text).toMatch(
+    /DB_USER: a setting.*JWT_SECRET: will be generated.*OPENAI_API_KEY: get one from/s,
+  );
+  const waiting = await until(
+    async () => (await app.pods()).find((pod) => isWaiting(pod, 'CreateContainerConfigError')),
+    { what: `${app.id} to wait for its Secret`, deadlineMs: 90_000 },
+  );
+
+  // Neither the shell nor the Vault CLI may interpret these characters.
+  const [user, apiKey] = [`@${randomHex()}`, `sk-${randomHex()} $HOME "a" 'b' \\n=&`];
+  await alerts.press(offer, 'Provide the values');
+  await enter(app, [user, apiKey]);
+  const result = await app.result(offer);
+  expect(result).toMatchObject({ state: 'success', text: expect.stringContaining('Created') });
+  expect(result.states).not.toContain('failure');
+
+  const stored = await app.stored();
+  const values = { DB_USER: user, JWT_SECRET: expect.stringMatching(/^\S{32,}$/), OPENAI_API_KEY: apiKey };
+  expect(stored).toEqual({ version, values });
+  const pods = await app.pods();
+  expect(await Promise.all(pods.map(valueIn))).toEqual([keys.map((key) => stored?.values[key]).join('\n')]);
+  expect(pods.map(({ metadata }) => metadata.name)).toEqual([waiting.metadata.name]);
+  expect(pods.flatMap(containersOf).map(({ restartCount }) => restartCount)).toEqual([0]);
+  expect(messagesAbout(alerts, app.id).map(({ text }) => text)).toEqual([result.text]);
+
+  const searched = Object.entries(stored?.values ?? {}).map(([name, value]) => ({ name, value }));
+  const places = [
+    { at: 'Slack', text: JSON.stringify(bot.sentToSlack) + alerts.transcript() },
+    { at: 'the cluster', text: await readBotOutput(bot, apps.namespace) },
+  ];
+  expect(findLeaks(searched, places)).toEqual([]);
+}
+
+function randomHex(): string {
+  return randomBytes(12).toString('hex');
+}
+
+/** The messages that everyone in the alerts channel sees. */
+function messagesAbout(alerts: Chat, name: string): readonly Shown[] {
+  return alerts
+    .messages()
+    .filter(
+      ({ entry, text }) => entry.channel === alertSeat.channel && !entry.ephemeral && text.includes(name),
+    );
+}
+
+/** The bot's logs and Leases, and the app's Events and ExternalSecret. */
+async function readBotOutput({ cluster }: Installation, namespace: string): Promise<string> {
+  const own = `namespaces/${botAccount.namespace}`;
+  const pods = await listPods(cluster, botAccount.namespace);
+  const urls = [
+    ...pods.map(({ metadata }) => `/api/v1/${own}/pods/${metadata.name}/log`),
+    `/apis/coordination.k8s.io/v1/${own}/leases`,
+    `/api/v1/namespaces/${namespace}/events`,
+    `/apis/external-secrets.io/v1/namespaces/${namespace}/externalsecrets`,
+  ];
+  return JSON.stringify(await Promise.all(urls.map((url) => cluster.adminApi.need('GET', url))));
+}

@@ -1,0 +1,75 @@
+/** Applies an app as its owner would: with a hand-written ExternalSecret, and before Vault has its values. */
+
+import { applyManifests } from '../servers/manifests.ts';
+import { vaultCall } from '../support.ts';
+import { workloadManifest } from './app-manifests.ts';
+import { alertSeat, openChat, type Shown } from './chat.ts';
+import type { Installation } from './install-bot.ts';
+import { listPods, type Pod } from './pod.ts';
+
+export interface NewAppOptions {
+  readonly name?: string;
+  /** The app serves the values of these keys, one on each line. */
+  readonly keys: readonly string[];
+  /** With `extract`, only the workload names the keys. Default: `data`. */
+  readonly reads?: 'data' | 'extract';
+  readonly replicas?: number;
+}
+
+export interface NewApp {
+  /** `namespace/name`, which is also its Vault path. */
+  readonly id: string;
+  /** The newest version in Vault. Undefined if the path doesn't exist. */
+  stored(): Promise<{ readonly version: number; readonly values: Record<string, string> } | undefined>;
+  pods(): Promise<readonly Pod[]>;
+  /** Waits for a message in the alerts channel that names the app, and has these words. */
+  message(words: string): Promise<Shown>;
+  /** Waits until that message is neither an offer nor in progress. */
+  result(offer: Shown): Promise<Shown>;
+}
+
+export async function applyNewApp(
+  { cluster, slack }: Installation,
+  namespace: string,
+  { name = 'notebook', keys, reads = 'data', replicas = 1 }: NewAppOptions,
+): Promise<NewApp> {
+  const id = `${namespace}/${name}`;
+  const env = keys.map((key) => ({ name: key, valueFrom: { secretKeyRef: { name, key } } }));
+  const source = {
+    data: { data: keys.map((key) => ({ secretKey: key, remoteRef: { key: id, property: key } })) },
+    extract: { dataFrom: [{ extract: { key: id } }] },
+  }[reads];
+  const workload = workloadManifest(namespace, {
+    name,
+    script: `TOKEN=$(printf '%s\\n' ${keys.map((key) => `"$${key}"`).join(' ')}); serve; idle`,
+    probe: true,
+    spec: { replicas },
+    ...(reads === 'extract' && { container: { envFrom: [], env } }),
+  });
+  await applyManifests(cluster.adminApi, [
+    workload,
+    {
+      apiVersion: 'external-secrets.io/v1',
+      kind: 'ExternalSecret',
+      metadata: { namespace, name },
+      spec: { secretStoreRef: { kind: 'ClusterSecretStore', name: 'vault' }, ...source },
+    },
+  ]);
+  const vault = vaultCall(cluster.vault.address, cluster.vault.rootToken);
+  const alerts = openChat(slack, alertSeat);
+  return {
+    id,
+    async stored() {
+      const { status, body } = await vault('GET', `kv/data/${id}`);
+      return status === 404 ? undefined : { version: body.data.metadata.version, values: body.data.data };
+    },
+    pods: () => listPods(cluster, namespace, name),
+    message: (words) =>
+      alerts.message(`“${words}” about ${id}`, ({ text }) => text.includes(id) && text.includes(words)),
+    result: (offer) =>
+      alerts.message(
+        `a result for ${id}`,
+        ({ entry, state }) => entry.ts === offer.entry.ts && state !== offer.state && state !== 'working',
+      ),
+  };
+}

@@ -1,0 +1,355 @@
+/** `--own-login` without a configuration file, on the mock servers. test/real/pods/tutorial runs it in a terminal. */
+
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { PassThrough, Readable } from 'node:stream';
+import { expect, onTestFinished, test } from 'vitest';
+import { commands } from '../../../commands/index.ts';
+import type { Received } from '../../../playground/http-stand-in.ts';
+import { startWorld } from '../../../playground/world.ts';
+import { stoppedEarly } from '../../../src/app/own-login/cards.ts';
+import { openOwnLoginMode } from '../../../src/app/own-login/own-login.ts';
+import { readValueFile } from '../../../src/app/value-file.ts';
+import { startTerminal } from '../../../src/app.ts';
+import { systemClock } from '../../../src/core/clock.ts';
+import { createLog } from '../../../src/core/log.ts';
+import { runCli } from '../../../src/interfaces/terminal/cli.ts';
+import { openQuestions } from '../../../src/interfaces/terminal/questions.ts';
+import { createShellFormatter } from '../../../src/interfaces/terminal/shell-commands.ts';
+import { createTerminalSurface } from '../../../src/interfaces/terminal/terminal-surface.ts';
+import { objectsOf } from './apps.ts';
+
+const app = 'media/jellyfin';
+const rotate = `secret rotate ${app} api-key`;
+
+interface Run {
+  /** What the person types at each prompt. Without it, there is no terminal. */
+  readonly types?: readonly (string | (() => string))[];
+  readonly yes?: boolean;
+  readonly storeAddress?: string | undefined;
+  readonly token?: string;
+  readonly kubeToken?: string;
+  readonly stdin?: string;
+  readonly files?: ReadonlyMap<string, string>;
+  readonly stop?: AbortController;
+}
+
+async function open() {
+  const received: Received[] = [];
+  const world = await startWorld({ record: (request) => void received.push(request) });
+  const folder = await mkdtemp(join(tmpdir(), 'chatelaine-own-'));
+  onTestFinished(async () => void (await Promise.all([world.close(), rm(folder, { recursive: true })])));
+  const { kubernetes, vault } = world;
+  kubernetes.remove('ServiceAccount', 'chatelaine', 'chatelaine');
+  const server: string = kubernetes.objects('ClusterSecretStore')[0].spec.provider.vault.server;
+
+  async function run(line: string, options: Run = { yes: true }) {
+    const { types, yes = false, stop = new AbortController() } = options;
+    const { signal } = stop;
+    const before = received.length;
+    await writeFile(
+      join(folder, 'config'),
+      kubernetes.kubeconfig(options.kubeToken ?? kubernetes.adminToken),
+    );
+    const input = Object.assign(new PassThrough(), { isTTY: true });
+    const replies = [...(types ?? [])];
+    let text = '';
+    const write = (more: string): void => {
+      text += more;
+      if (more !== '> ') return;
+      const reply = replies.shift() ?? '\u0003';
+      setImmediate(() => input.write(`${typeof reply === 'string' ? reply : reply()}\r`));
+    };
+    let logged = '';
+    const common = {
+      clock: systemClock,
+      version: 'test',
+      log: createLog('debug', 'test', { write: (entry) => void (logged += entry) }),
+    };
+    const style = { colours: false, width: 120, formatCommand: createShellFormatter(commands) };
+    const stdin = Readable.from([Buffer.from(options.stdin ?? '')]);
+    const { adapt, loaded, ...setup } = await openOwnLoginMode({
+      ...common,
+      env: { VAULT_ADDR: vault.url, VAULT_TOKEN: options.token ?? vault.rootToken, HOME: folder },
+      cluster: { kubeconfig: 'config' },
+      command: '',
+      folder,
+      signal,
+      yes,
+      files: options.files,
+      storeAddress: 'storeAddress' in options ? options.storeAddress : server,
+      questions: openQuestions({
+        ...common,
+        input,
+        write,
+        signal,
+        style,
+        hasPerson: types !== undefined,
+        interrupted: stoppedEarly,
+      }),
+      readValueFile: (file, call) => readValueFile(file, stdin, call),
+    });
+    const limits = { ...loaded.configuration.limits, settleSeconds: 1, pauseSeconds: 0 };
+    const runner = await startTerminal(
+      { ...common, ...setup, loaded: { ...loaded, configuration: { ...loaded.configuration, limits } } },
+      createTerminalSurface({ style, write, redraws: false, listsSteps: true }),
+    );
+    signal.addEventListener('abort', () => void runner.close());
+    await runner.ready(signal);
+    const code = await runCli(
+      { dispatcher: adapt(runner), style, output: 'text', signal, write },
+      line.split(' '),
+    );
+    await runner.close();
+    if (process.env['SHOW_CHAT']) console.log(`$ ${line}\n${text}`);
+    const requests = received.slice(before).map(({ method, url }) => `${method} ${url}`);
+    const writes = requests.filter((each) => !/^GET |dryRun=All|selfsubject|capabilities-self/.test(each));
+    const reads = requests.filter((each) => /^GET .*\/(?:data|secrets)\//.test(each));
+    return { code, text, logged, writes, reads };
+  }
+  const value = (key = 'api-key') => kubernetes.secretValue('media', 'jellyfin-secret', key);
+  const annotate = (path: string, custom: object) =>
+    fetch(`${vault.url}/v1/kv/metadata/${path}`, {
+      method: 'PATCH',
+      headers: { 'x-vault-token': vault.rootToken, 'content-type': 'application/merge-patch+json' },
+      body: JSON.stringify({ custom_metadata: custom }),
+    });
+  /** A user who can read everything, and only patch these resources. */
+  const limitedUser = (patches: readonly string[], reads: readonly string[] = ['*']): string => {
+    const [apiVersion, metadata] = ['rbac.authorization.k8s.io/v1', { name: 'limited' }];
+    const rules = [
+      { apiGroups: ['*'], resources: reads, verbs: ['get', 'list', 'watch'] },
+      { apiGroups: ['*'], resources: patches, verbs: ['patch'] },
+    ];
+    const subject = { kind: 'ServiceAccount', namespace: 'media', name: 'limited' };
+    kubernetes.put({
+      apiVersion: 'v1',
+      kind: 'ServiceAccount',
+      metadata: { ...metadata, namespace: 'media' },
+    });
+    kubernetes.put({ apiVersion, kind: 'ClusterRole', metadata, rules });
+    kubernetes.put({
+      apiVersion,
+      kind: 'ClusterRoleBinding',
+      metadata,
+      roleRef: { kind: 'ClusterRole', ...metadata },
+      subjects: [subject],
+    });
+    return kubernetes.issueToken('media', 'limited');
+  };
+  return { kubernetes, vault, server, run, value, annotate, limitedUser };
+}
+
+test('a person confirms the Vault and the plan, and only the value, its metadata and annotations are written', async () => {
+  const { run, value, vault, server } = await open();
+  const { code, text, logged, writes, reads } = await run(rotate, {
+    types: ['y', 'y'],
+    storeAddress: undefined,
+  });
+  expect(text).toMatch(
+    /context playground and the Vault at .*can’t see other clusters.*reads v7 with your token.*Run this plan\? .*… .*✓ Rotated api-key/s,
+  );
+  expect(text).toContain(`Is ${vault.url} the same Vault that the context playground reads as ${server}?`);
+  expect([code, reads]).toEqual([0, []]);
+  expect(
+    writes.filter((each) => !/^PATCH .*\/(?:kv\/(?:meta)?data|externalsecrets|deployments)\//.test(each)),
+  ).toEqual([]);
+  expect(vault.read(app).data['api-key']).toBe(value());
+  expect(vault.custom(app)['chatelaine-proven']).toContain('8');
+  expect(text + logged).not.toContain(value());
+});
+
+test('nothing is written until the Vault and the plan are both confirmed', async () => {
+  const { run } = await open();
+  for (const [line, options, message] of [
+    [rotate, { types: [''] }, /was not rotated/],
+    [rotate, { types: [] }, /interrupted/],
+    [rotate, {}, /add --yes/],
+    [rotate, { types: ['', 'y'], storeAddress: undefined }, /Nothing shows that/],
+    [rotate, { yes: true, storeAddress: undefined }, /add --store-address http/],
+    [rotate, { yes: true, storeAddress: 'https://other.example.org' }, /Nothing shows that/],
+    [`${rotate} --plan 0123456789ab`, { yes: true }, /plan has changed/],
+    [`secret undo ${app} --version 6`, { yes: true }, /Undo the changes/],
+    [`secret set ${app} api-key`, { yes: true }, /--from-file/],
+    [`secret set ${app} api-key`, { types: ['y', 'first-line\rsecond-line'] }, /several lines/],
+    ['secret rotate media/*', { yes: true }, /requires a running bot.*chatelaine init/s],
+    ['secret rotate network/envoy-gateway', { yes: true }, /certificate requires a running bot/],
+    [`secret policy ${app} --every 90d --auto`, { yes: true }, /schedule requires a running bot/],
+  ] as const) {
+    const { code, text, writes } = await run(line, options);
+    expect.soft(text).toMatch(message);
+    expect.soft(text).not.toContain('-line');
+    expect.soft([code, writes], text).toEqual([1, []]);
+  }
+});
+
+test('a plan that changes during the prompt is shown again', async () => {
+  const { run, vault } = await open();
+  const writeMeanwhile = (): string => (vault.write(app, vault.read(app).data, 'kim') ? 'y' : '');
+  const { text, writes } = await run(rotate, { types: [writeMeanwhile, ''] });
+  expect(text).toMatch(/as v8.*The plan has changed.*as v9/s);
+  expect(writes).toEqual([]);
+});
+
+test('a value that crashes the app is undone with the user’s token, unless they switch that off', async () => {
+  const { run, value, kubernetes } = await open();
+  const old = value();
+  kubernetes.setBehavior(app, { crashes: 'on new value' });
+  const undone = await run(rotate);
+  expect(undone.text).toMatch(/Undid the rotation of api-key.*healthy again/s);
+  expect([undone.code, value(), undone.reads]).toEqual([3, old, [`GET /v1/kv/data/${app}?version=7`]]);
+  const kept = await run(`${rotate} --no-rollback --location vault-only`);
+  expect(kept.text).toContain('you specified --no-rollback');
+  expect(kept.reads).toEqual([]);
+  expect(value()).not.toBe(old);
+});
+
+test('set takes a value at a hidden prompt or from standard input, and undo brings the last one back', async () => {
+  const { run, value } = await open();
+  const typed = await run(`secret set ${app} api-key`, { types: ['y', 'typed-value-1'] });
+  expect([typed.code, value()]).toEqual([0, 'typed-value-1']);
+  expect(typed.text + typed.logged).not.toContain('typed-value-1');
+  const piped = await run(`secret set ${app} api-key --from-file -`, { yes: true, stdin: 'piped-value-2\n' });
+  expect([piped.code, value()]).toEqual([0, 'piped-value-2']);
+  const undone = await run(`secret undo ${app}`, { types: ['y'] });
+  expect([undone.code, value()]).toEqual([0, 'typed-value-1']);
+});
+
+test('a question’s buttons are choices, and a saved answer isn’t reported as a rotation', async () => {
+  const { run, vault, annotate } = await open();
+  await annotate(app, { 'chatelaine-locations': null });
+  const script = await run(rotate);
+  expect(script.text).toContain('also stored outside Vault?');
+  expect(script.text).not.toContain('--plan');
+  expect([script.code, script.writes]).toEqual([1, []]);
+  const saved = await run(rotate, { types: ['1', 'y'] });
+  expect(vault.custom(app)['chatelaine-locations']).toBe('api-key=external');
+  expect(saved.code).toBe(1);
+  await annotate(app, { 'chatelaine-locations': null });
+  expect((await run(rotate, { types: ['2', 'y'] })).code).toBe(0);
+});
+
+test('new provides the first values of an app, and writes no metadata before them', async () => {
+  const { run, kubernetes, vault } = await open();
+  const keys = { N8N_ENCRYPTION_KEY: '?', OPENAI_API_KEY: '?', DB_USER: '?' };
+  for (const each of objectsOf({ name: 'notebook', keys })) kubernetes.put(each);
+  await expect
+    .poll(() => JSON.stringify(kubernetes.object('ExternalSecret', 'media', 'notebook').status))
+    .toContain('False');
+  const line = 'secret new media/notebook';
+  const script = await run(line);
+  expect(script.text).toContain('have data from before?');
+  const mistyped = await run(`${line} --no-old-data`, {
+    yes: true,
+    files: new Map([['OTHER', '-']]),
+    stdin: 'x',
+  });
+  expect(mistyped.text).toContain('isn’t one of the missing ones');
+  const existing = await run(`secret new ${app}`);
+  expect([script, mistyped, existing].flatMap(({ writes }) => writes)).toEqual([]);
+  const files = new Map([['DB_USER', '-']]);
+  const { code, text, writes } = await run(line, {
+    types: ['2', 'y', 'from-the-vendor'],
+    files,
+    stdin: 'notebook\n',
+  });
+  expect(text).toMatch(/get one from OpenAI.*Enter OPENAI_API_KEY.*✓ Created/s);
+  expect(text).not.toContain('from-the-vendor');
+  expect([code, writes[0]]).toEqual([0, 'POST /v1/kv/data/media/notebook']);
+  expect(vault.read('media/notebook').data).toEqual({
+    N8N_ENCRYPTION_KEY: expect.any(String),
+    OPENAI_API_KEY: 'from-the-vendor',
+    DB_USER: 'notebook',
+  });
+});
+
+test('after Ctrl-C, the message and status say what is open, and sync finishes the job', async () => {
+  const { run, vault, value } = await open();
+  const stop = new AbortController();
+  vault.onChange(() => stop.abort(stoppedEarly()));
+  const stopped = await run(rotate, { yes: true, stop });
+  expect(stopped.text).toMatch(/Vault may have a new version.*secret sync media\/jellyfin/s);
+  expect(stopped.text).not.toContain('bot pod');
+  expect((await run(`secret status ${app}`)).text).toContain(`secret sync ${app}`);
+  expect((await run(`secret sync ${app}`)).code).toBe(0);
+  expect(value()).toBe(vault.read(app, 8).data['api-key']);
+});
+
+test('if the token expires after the write, the apps still get the value', async () => {
+  const { run, vault, value } = await open();
+  const token = vault.tokenFor(['chatelaine', 'default'], 3600);
+  vault.onChange(() => vault.expireTokens());
+  const { text } = await run(rotate, { yes: true, token });
+  expect(text).toMatch(/Version 8 is live.*your Vault token is invalid or has expired/s);
+  expect(value()).toBe(vault.read(app, 8).data['api-key']);
+});
+
+test('it stops if a bot is installed while the value is being entered', async () => {
+  const { run, kubernetes } = await open();
+  const metadata = { namespace: 'home', name: 'bot', labels: { 'app.kubernetes.io/name': 'chatelaine' } };
+  const install = () =>
+    kubernetes.put({ apiVersion: 'v1', kind: 'ServiceAccount', metadata }) ? 'typed' : '';
+  const { text, writes } = await run(`secret set ${app} api-key`, { types: ['y', install] });
+  expect(text).toContain('ServiceAccount home/bot');
+  expect(writes).toEqual([]);
+});
+
+test('it stops where a bot is installed, even during the prompt, or if it can’t find out', async () => {
+  const { run, kubernetes, limitedUser } = await open();
+  const kubeToken = limitedUser(
+    ['*'],
+    ['clustersecretstores', 'secretstores', 'externalsecrets', 'deployments'],
+  );
+  const blind = await run(rotate, { yes: true, kubeToken });
+  expect(blind.text).toMatch(/can’t tell whether a bot manages.*list serviceaccounts/);
+  const metadata = { namespace: 'home', name: 'bot', labels: { 'app.kubernetes.io/name': 'chatelaine' } };
+  const install = (): string =>
+    kubernetes.put({ apiVersion: 'v1', kind: 'ServiceAccount', metadata }) ? 'y' : '';
+  const remote = await run(rotate, { types: [install] });
+  expect(remote.text).toMatch(/from elsewhere, as the ServiceAccount home\/bot.*api-key --cluster NAME/s);
+  kubernetes.put({
+    apiVersion: 'apps/v1',
+    kind: 'Deployment',
+    metadata,
+    spec: { ...kubernetes.object('Deployment', 'media', 'sonarr').spec, replicas: 0 },
+  });
+  const local = await run(`secret set ${app} api-key --from-file value.txt`);
+  expect(local.text).toContain(
+    `kubectl exec -n home -i --kubeconfig config deploy/bot -- /nodejs/bin/node /app/chatelaine.js secret set ${app} api-key --from-file - < FILE`,
+  );
+  expect([blind, remote, local].map(({ code, writes }) => [code, writes])).toEqual(
+    Array.from({ length: 3 }, () => [1, []]),
+  );
+});
+
+test.each([
+  ['chatelaine-rotated-at-issuer', 'at its issuer'],
+  ['chatelaine-proven-clusters', 'to another cluster'],
+])('it refuses a path with %s in its metadata', async (key, message) => {
+  const { run, annotate } = await open();
+  await annotate(app, { [key]: 'other=x' });
+  for (const line of [rotate, `secret sync ${app}`, `secret policy ${app} --every 90d`]) {
+    const { text, writes } = await run(line);
+    expect(text).toContain(message);
+    expect(writes).toEqual([]);
+  }
+});
+
+test('it checks the permissions before it writes, and says if the token couldn’t undo', async () => {
+  const { run, vault, limitedUser } = await open();
+  const unsynced = await run(rotate, { yes: true, kubeToken: limitedUser(['deployments']) });
+  expect(unsynced.text).toMatch(/permission to patch ExternalSecret/);
+  const unrestarted = await run(`${rotate} --restart`, {
+    yes: true,
+    kubeToken: limitedUser(['externalsecrets']),
+  });
+  expect(unrestarted.text).toMatch(/permission to patch Deployment/);
+  const token = vault.tokenFor(['chatelaine', 'default'], 300);
+  const undo = await run(`secret undo ${app} --version 6 --confirm`, { yes: true, token });
+  expect(undo.text).toMatch(/token doesn’t have read on kv\/data\/media\/jellyfin/);
+  expect([unsynced, unrestarted, undo].flatMap(({ writes }) => writes)).toEqual([]);
+  const plan = await run(`${rotate} --dry-run`, { token });
+  expect(plan.text).toMatch(/can’t restore v7.*token expires at/s);
+  expect([plan.code, plan.writes]).toEqual([0, []]);
+});

@@ -1,0 +1,74 @@
+/* The current code can run beside the pods of the newest release: it takes the same locks, and writes what they can read. */
+import { beforeAll, describe, expect, test } from 'vitest';
+import type { KubeObject } from '../../../playground/kubernetes/api/kube-object.ts';
+import { Installation } from './support/installation.ts';
+import { violations, withUnknownFields } from './support/json-schema.ts';
+import { hasRecord, journalOf, recordOf, roleOf } from './support/leases.ts';
+import { describeMetrics } from './support/metrics.ts';
+import { locksByOperation, namesWritten, recordLeases } from './support/observations.ts';
+import { missingNames, type NameLists, newestRelease, releases, sortedSet } from './support/releases.ts';
+import { finishWork, startWork } from './support/scenario.ts';
+
+let leases: readonly KubeObject[];
+let names: NameLists;
+let metrics: NameLists;
+beforeAll(async () => {
+  const installation = await Installation.open(newestRelease());
+  try {
+    leases = recordLeases(installation);
+    await installation.startBot();
+    await startWork(installation);
+    await finishWork(installation);
+    names = namesWritten(installation, leases);
+    metrics = describeMetrics(await installation.metrics());
+  } finally {
+    await installation.close();
+  }
+}, 300_000);
+
+describe.each(releases)('release $name', (release) => {
+  test('every operation takes the same locks', () => {
+    expect(missingNames(release.read('locks'), locksByOperation(leases))).toEqual([]);
+  });
+
+  test('annotations, metadata keys, commit statuses and branches keep their names', () => {
+    expect(missingNames(release.read('names'), names)).toEqual([]);
+  });
+
+  test('metrics keep their types, labels, command names and error codes', () => {
+    expect(missingNames(release.read('metrics'), metrics)).toEqual([]);
+  });
+});
+
+/** If 0.5.0 doesn't know one of a batch item's reasons, it shows the item's `why`. Its JSON Schema can't express that. */
+function withoutExplainedReasons(state) {
+  const rotations = state.rotations?.map((item) => (item.why ? { ...item, reasons: undefined } : item));
+  return rotations ? { ...state, rotations } : state;
+}
+
+// The scenario uses no feature that the newest release lacks, so that release must be able to read all it stores.
+// Records may gain fields, because it ignores those. Older releases don't have to read new records.
+describe('the newest release can read', () => {
+  test.each(Object.entries(newestRelease().read('stored/record-schemas')))('%s records', (role, schema) => {
+    const records = leases
+      .filter((lease) => roleOf(lease) === role && hasRecord(lease))
+      .map(recordOf)
+      // 0.4.0 reports this kind of leak as unreadable and leaves it alone. It reads the same leak from Vault.
+      .filter(({ kind }) => !(newestRelease().name === 'eeadc3e7' && role === 'leak' && kind === 'kv-path'));
+    const open = withUnknownFields(schema);
+    expect(sortedSet(records.flatMap((record) => violations(open, record)))).toEqual([]);
+  });
+
+  test.each(Object.entries(newestRelease().read('stored/state-schemas')))(
+    'the state of %s',
+    (kind, schema) => {
+      const journals = leases.filter((lease) => roleOf(lease) === 'journal').map(journalOf);
+      const states = journals
+        .filter((journal) => journal.kind === kind)
+        .map(({ state }) => withoutExplainedReasons(state));
+      expect(states).not.toEqual([]);
+      const open = withUnknownFields(schema);
+      expect(sortedSet(states.flatMap((state) => violations(open, state)))).toEqual([]);
+    },
+  );
+});

@@ -1,0 +1,89 @@
+/* The samples of v0.5.0 that `npm run freeze` doesn't record, and a world with the apps that they are about. */
+import { onTestFinished } from 'vitest';
+import {
+  type JsonObject,
+  type KubeObject,
+  valueAt,
+} from '../../../../playground/kubernetes/api/kube-object.ts';
+import type { World } from '../../../../playground/world.ts';
+import { startReplicaOf } from '../../../support/bot-world.ts';
+import { fastClock } from '../../../support/fast-clock.ts';
+import { eventually } from './installation.ts';
+import { signatureAnnotation, withAnnotation } from './leases.ts';
+import { type MarkedWorld, openMarkedWorld } from './marks.ts';
+import { openRelease } from './releases.ts';
+import { Restorer } from './restore.ts';
+
+const release = openRelease('v0.5.0');
+
+export const holds = JSON.parse(release.text('stored/holds-and-answers.json'));
+
+export interface HoldsWorld extends MarkedWorld {
+  readonly restorer: Restorer;
+  putLease(lease: KubeObject): void;
+}
+
+export async function openHoldsWorld(configuration: object = {}): Promise<HoldsWorld> {
+  const world = await openMarkedWorld({ configuration }, release);
+  const restorer = new Restorer(world, release, 0, holds.edit.capturedAt);
+  // The samples were signed without an agent key. With one, the bot's records have three signatures.
+  const putLease = (lease: KubeObject): void =>
+    restorer.anyLease(withAnnotation(lease, signatureAnnotation, 'bot terminal agent'));
+  return { ...world, restorer, putLease };
+}
+
+/** Tasks that run once a minute run once a second. */
+export async function startBot(world: World): Promise<void> {
+  const clock = fastClock(1);
+  const sleep: typeof clock.sleep = (ms, signal) => clock.sleep(ms === 60_000 ? 1_000 : ms, signal);
+  const bot = await startReplicaOf(world, { clock: { ...clock, sleep } });
+  onTestFinished(() => bot.close());
+}
+
+export interface App {
+  /** The Vault path, which is also the ExternalSecret's `namespace/name`. */
+  readonly path: string;
+  readonly keys: readonly string[];
+  /** The key's name in the Secret, if it differs. */
+  readonly secretKey?: string;
+  /** What each Deployment's container has besides its image. */
+  readonly containers?: Readonly<Record<string, JsonObject>>;
+}
+
+export async function addApp({ vault, kubernetes }: World, app: App): Promise<void> {
+  const { path, keys, secretKey, containers = {} } = app;
+  const [namespace = '', name = ''] = path.split('/');
+  vault.write(path, Object.fromEntries(keys.map((key) => [key, 'a-throw-away-value-0123456789'])), 'admin');
+  kubernetes.put({ apiVersion: 'v1', kind: 'Namespace', metadata: { name: namespace } });
+  kubernetes.put({
+    apiVersion: 'external-secrets.io/v1',
+    kind: 'ExternalSecret',
+    metadata: { namespace, name },
+    spec: {
+      refreshInterval: '1h',
+      secretStoreRef: { kind: 'ClusterSecretStore', name: 'vault' },
+      data: keys.map((property) => ({
+        secretKey: secretKey ?? property,
+        remoteRef: { key: path, property },
+      })),
+    },
+  });
+  await eventually('the Secret', () => kubernetes.object('Secret', namespace, name) !== undefined);
+  for (const [workload, container] of Object.entries(containers)) {
+    const labels = { app: workload };
+    const spec = {
+      containers: [{ name: 'app', image: 'example.org/app:1', ...container }],
+      ...('volumeMounts' in container && { volumes: [{ name, secret: { secretName: name } }] }),
+    };
+    kubernetes.put({
+      apiVersion: 'apps/v1',
+      kind: 'Deployment',
+      metadata: { namespace, name: workload },
+      spec: { replicas: 1, selector: { matchLabels: labels }, template: { metadata: { labels }, spec } },
+    });
+    await eventually(
+      workload,
+      () => valueAt(kubernetes.object('Deployment', namespace, workload), 'status', 'readyReplicas') === 1,
+    );
+  }
+}

@@ -1,0 +1,43 @@
+import { getEventListeners, once } from 'node:events';
+import { createSecureServer } from 'node:http2';
+import type { AddressInfo } from 'node:net';
+import { KubeConfig } from '@kubernetes/client-node';
+import { request } from 'undici';
+import { expect, onTestFinished, test } from 'vitest';
+import { withTimeout } from '../../../../src/adapters/clients/http.ts';
+import { openConnection } from '../../../../src/adapters/clients/kubernetes/connection.ts';
+import { systemClock } from '../../../../src/core/clock.ts';
+import { makeCertificate } from './vault/make-certificate.ts';
+
+test('uses HTTP/1.1 for the API server, even if it offers HTTP/2', async () => {
+  const tls = makeCertificate('localhost');
+  const server = createSecureServer({ ...tls, allowHTTP1: true }, (received, response) =>
+    response.end(received.httpVersion),
+  );
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void server.close());
+  const url = `https://localhost:${(server.address() as AddressInfo).port}`;
+  const config = new KubeConfig();
+  config.loadFromClusterAndUser(
+    { name: 'test', server: url, caData: Buffer.from(tls.cert).toString('base64'), skipTLSVerify: false },
+    { name: 'test', token: 'test' },
+  );
+  const connection = openConnection(config, systemClock, 'test');
+  onTestFinished(() => connection.close());
+  const { dispatcher } = await connection.authorise();
+  expect(await (await request(url, { dispatcher })).body.text()).toBe('1.1');
+});
+
+test.each(['before', 'during'])(
+  'a caller that aborts %s a request aborts it with its reason',
+  async (moment) => {
+    const caller = new AbortController();
+    if (moment === 'before') caller.abort('stopping');
+    const reason = await withTimeout(systemClock, caller.signal, 60_000, async (signal) => {
+      caller.abort('stopping');
+      return signal.reason;
+    });
+    expect(reason).toBe('stopping');
+    expect(getEventListeners(caller.signal, 'abort')).toEqual([]);
+  },
+);

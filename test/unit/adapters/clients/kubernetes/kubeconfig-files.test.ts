@@ -1,0 +1,169 @@
+import { once } from 'node:events';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import { tmpdir } from 'node:os';
+import { delimiter, join } from 'node:path';
+import { afterAll, expect, onTestFinished, test } from 'vitest';
+import { sendOnce } from '../../../../../src/adapters/clients/http.ts';
+import { openConnection } from '../../../../../src/adapters/clients/kubernetes/connection.ts';
+import { loadKubeConfig } from '../../../../../src/adapters/clients/kubernetes/kubeconfig.ts';
+import {
+  applyProxyVariables,
+  showPluginOutput,
+} from '../../../../../src/adapters/clients/kubernetes/personal-kubeconfig.ts';
+import { loadCredentials } from '../../../../../src/adapters/clients/kubernetes/request.ts';
+import { systemClock } from '../../../../../src/core/clock.ts';
+
+const directory = mkdtempSync(join(tmpdir(), 'chatelaine-kubeconfig-'));
+
+afterAll(() => rmSync(directory, { recursive: true }));
+
+/** Undefined stands for a missing file. */
+function load(...contents: readonly (string | Buffer | undefined)[]) {
+  const own = mkdtempSync(join(directory, 'files-'));
+  const files = contents.map((content, index) => {
+    if (content !== undefined) writeFileSync(join(own, `${index}`), content);
+    return join(own, `${index}`);
+  });
+  return loadKubeConfig({ how: 'kubeconfig', file: files.join(delimiter) });
+}
+
+const entries = (
+  port: number,
+) => `clusters: [{ name: default, cluster: { server: 'https://127.0.0.1:${port}', certificate-authority: ca.pem } }]
+users: [{ name: default, user: { token: token-${port} } }]
+contexts: [{ name: default, context: { cluster: default, user: default } }]
+`;
+const complete = (port: number) => `${entries(port)}current-context: default\n`;
+
+test.each([
+  ['two files with the same names', [complete(1), complete(2)]],
+  ['a missing file', [undefined, complete(1)]],
+  ['an empty file', ['', complete(1)]],
+  ['the current context in a later file', [entries(1), 'current-context: default\n']],
+  ['a trailing separator', [`${complete(1)}---\n`]],
+  [
+    'an unused context without a cluster',
+    ["contexts: [{ name: typo, context: { cluster: '' } }]", complete(1)],
+  ],
+  ['an unused cluster without a server', ['clusters: [{ name: old, cluster: {} }]', complete(1)]],
+  ['UTF-16', [Buffer.from(`\ufeff${complete(1)}`, 'utf16le')]],
+])('accepts %s, as kubectl does', (_what, contents) => {
+  const config = load(...contents);
+  expect(config.getCurrentCluster()).toMatchObject({
+    server: 'https://127.0.0.1:1',
+    caFile: expect.stringContaining(directory),
+  });
+  expect(config.getCurrentUser()?.token).toBe('token-1');
+});
+
+test.each([
+  [undefined, '0: file not found'],
+  ['users:\n\t- token: hunter2\n', '0: the YAML is invalid on line 2: the line is indented with a tab'],
+  ['users: [{ name: a, user: { token-file: /missing } }]', '0: a user is invalid'],
+])('names the file and the cause for %j', (content, cause) => {
+  expect(() => load(content)).toThrow(cause);
+});
+
+test.each(['clusters: [{ name: default, cluster: {} }]', 'contexts: [{ name: default, context: {} }]'])(
+  'a later file doesn’t replace the incomplete entry in %j',
+  (content) => {
+    expect(() => load(content, complete(1))).toThrow('doesn’t define a cluster with a server');
+  },
+);
+
+function loadUser(user: object) {
+  return load(
+    complete(1)
+      .replace(', certificate-authority: ca.pem', '')
+      .replace('{ token: token-1 }', JSON.stringify(user)),
+  );
+}
+
+const logIn = (config: ReturnType<typeof load>) =>
+  loadCredentials(openConnection(config, systemClock, 'test'), 'logging in');
+
+test('reads tokenFile, relative to the kubeconfig', async () => {
+  writeFileSync(join(directory, 'token'), 'from-file\n');
+  const { headers } = await logIn(loadUser({ token: 'older', tokenFile: '../token' }));
+  expect(headers['Authorization']).toBe('Bearer from-file');
+});
+
+test('names a credential plugin that is missing', async () => {
+  await expect(logIn(loadUser({ exec: { command: 'no-such-plugin' } }))).rejects.toThrow(
+    /no-such-plugin.* isn’t installed/,
+  );
+});
+
+test('shows what a failing plugin prints, but keeps it out of the error', async () => {
+  const config = loadUser({ exec: { command: 'sh', args: ['-c', 'echo session expired >&2; exit 1'] } });
+  const shown: unknown[] = [];
+  showPluginOutput(config, { write: (text) => shown.push(text) > 0 });
+  await expect(logIn(config)).rejects.toMatchObject({
+    problem: expect.stringMatching(/plugin .sh. failed$/),
+  });
+  expect(shown.join('')).toBe('session expired\n');
+});
+
+test('applies HTTPS_PROXY to the API server', () => {
+  const config = load(complete(1).replace('127.0.0.1', 'api.test'));
+  applyProxyVariables(config, { HTTPS_PROXY: 'http://me:p%40ss@proxy.test:3128' });
+  expect(config.getCurrentCluster()?.proxyUrl).toBe('http://me:p%40ss@proxy.test:3128');
+});
+
+test('finds a plugin relative to the kubeconfig, and gives it KUBERNETES_EXEC_INFO', async () => {
+  const script = `#!/bin/sh\nprintf %s "$KUBERNETES_EXEC_INFO" >"$OUT"\necho '{"status":{"token":"from-plugin"}}'\n`;
+  writeFileSync(join(directory, 'plugin'), script, { mode: 0o755 });
+  const apiVersion = 'client.authentication.k8s.io/v1';
+  const env = [{ name: 'OUT', value: join(directory, 'info') }];
+  const { headers } = await logIn(
+    loadUser({ exec: { apiVersion, command: '../plugin', env, provideClusterInfo: true } }),
+  );
+  expect(headers['Authorization']).toBe('Bearer from-plugin');
+  expect(JSON.parse(readFileSync(join(directory, 'info'), 'utf8'))).toMatchObject({
+    apiVersion,
+    kind: 'ExecCredential',
+    spec: { interactive: false, cluster: { server: 'https://127.0.0.1:1' } },
+  });
+});
+
+/** Returns the headers that a plain HTTP server receives. */
+async function headersSentAs(user: object | undefined) {
+  const server = createServer((request, response) => response.end(JSON.stringify(request.headersDistinct)));
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const url = `http://127.0.0.1:${server.address().port}`;
+  const config = load(
+    JSON.stringify({
+      'current-context': 'x',
+      clusters: [{ name: 'c', cluster: { server: url } }],
+      users: user && [{ name: 'u', user }],
+      contexts: [{ name: 'x', context: { cluster: 'c', user: user && 'u' } }],
+    }),
+  );
+  const connection = openConnection(config, systemClock, 'test');
+  onTestFinished(() => connection.close().then(() => void server.close()));
+  const { headers, dispatcher } = await connection.authorise();
+  return (await sendOnce(dispatcher, { method: 'GET', url, headers, signal: new AbortController().signal }))
+    .body;
+}
+
+test('reaches kubectl proxy, without TLS and without a user', async () => {
+  expect(await headersSentAs(undefined)).toMatchObject({ 'user-agent': ['test'] });
+});
+
+test('refuses plain HTTP to another host', () => {
+  expect(() => load(complete(1).replace('https://127.0.0.1', 'http://api.test'))).toThrow(
+    'must start with https://',
+  );
+});
+
+test('impersonates each group with its own header', async () => {
+  const user = { as: 'ada', 'as-groups': ['ops', 'dev'], 'as-user-extra': { 'a.test/why': ['audit'] } };
+  const headers = await headersSentAs(user);
+  expect(headers).toMatchObject({
+    'impersonate-user': ['ada'],
+    'impersonate-group': ['ops', 'dev'],
+    'impersonate-extra-a.test%2fwhy': ['audit'],
+  });
+  expect(headers).not.toHaveProperty('impersonate-uid');
+});

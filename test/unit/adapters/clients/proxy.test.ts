@@ -1,0 +1,57 @@
+import { expect, onTestFinished, test } from 'vitest';
+import { Transport } from '../../../../src/adapters/clients/http.ts';
+import { proxyFromVariables } from '../../../../src/adapters/clients/proxy-variables.ts';
+import { startBotWorld } from '../../../support/bot-world.ts';
+import { startConnectProxy } from '../../../support/connect-proxy.ts';
+
+test.each([
+  [undefined, false],
+  [['slack', 'git', 'vault'], true],
+])('with proxy.for %j, Slack and Git use the proxy, and Vault does: %s', async (use, isVaultProxied) => {
+  const proxy = await startConnectProxy();
+  const world = await startBotWorld({ configuration: { proxy: { url: proxy.url, for: use } } });
+  onTestFinished(() => world.close());
+  await world.say('/vault doctor');
+  for (const part of [/upgrade: websocket/i, /apps\.connections\.open/, /users\.info/, /\/repos\//])
+    expect(proxy.traffic()).toMatch(part);
+  expect(/x-vault-request/i.test(proxy.traffic())).toBe(isVaultProxied);
+  expect(proxy.traffic()).not.toContain('/apis/');
+});
+
+test.each([
+  [407, 'requires valid credentials'],
+  [403, 'refused or failed'],
+  ['hang up', 'didn’t respond'],
+] as const)('if the proxy answers %s, the error names it, and the write wasn’t sent', async (answer, why) => {
+  const proxy = await startConnectProxy(answer);
+  const transport = new Transport(undefined, { url: proxy.url, credentials: () => 'bot:pass' });
+  onTestFinished(() => transport.close());
+  const request = {
+    method: 'POST',
+    url: proxy.url,
+    headers: {},
+    body: '{}',
+    signal: new AbortController().signal,
+  };
+  await expect(transport.send(request)).rejects.toMatchObject({
+    isSent: false,
+    why: expect.stringContaining(why),
+  });
+  expect(proxy.logins).toEqual([`Basic ${btoa('bot:pass')}`]);
+});
+
+test.each([
+  ['https://api.example.org', '', true],
+  ['https://api.example.org', 'other.test, example.org', false],
+  ['https://api.example.org', 'ample.org', true],
+  ['https://api.example.org:6443', 'api.example.org:443', true],
+  ['https://api.example.org', '*', false],
+  ['https://192.0.2.1:6443', 'bad/range,192.0.2.0/24', false],
+  ['https://127.0.0.1:6443', '', false],
+  ['https://[::1]:6443', '', false],
+])('%s with NO_PROXY=%s uses HTTPS_PROXY: %s', (address, NO_PROXY, isProxied) => {
+  const proxy = proxyFromVariables(address, { https_proxy: 'me:p%40ss@proxy.test:3128', NO_PROXY });
+  expect(proxy && [proxy.url, proxy.credentials?.()]).toEqual(
+    isProxied ? ['http://proxy.test:3128', 'me:p@ss'] : undefined,
+  );
+});

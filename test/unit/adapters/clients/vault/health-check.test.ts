@@ -1,0 +1,119 @@
+import { once } from 'node:events';
+import { writeFile } from 'node:fs/promises';
+import { createServer, type Server } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { afterEach, expect, test } from 'vitest';
+import { connectVault } from '../../../../../src/adapters/clients/vault/connect.ts';
+import { silentLog } from '../../../../../src/core/log.ts';
+import { VaultPath } from '../../../../../src/core/names/names.ts';
+import { fastClock } from './fake-clock.ts';
+import { mount } from './names.ts';
+import { openWorld, type World } from './world.ts';
+
+const call = { signal: new AbortController().signal, requestId: 'r-health' };
+const path = VaultPath.parse('media/jellyfin');
+
+let world: World;
+let server: Server | undefined;
+let skippedMs = 0;
+
+const clock = { ...fastClock, monotonic: () => fastClock.monotonic() + skippedMs };
+
+afterEach(async () => {
+  server?.closeAllConnections();
+  server?.close();
+  await world.close();
+});
+
+async function open() {
+  world = await openWorld({ vault: { clock } });
+  return world.adapter.vault;
+}
+
+const audited = (): number => world.received.filter(({ url }) => !url.includes('/sys/health')).length;
+
+test('an idle bot sends at most six audited requests a minute, and tests its login', async () => {
+  const vault = await open();
+  for (let second = 0; second < 600; second += 2) {
+    expect(await vault.fault(call)).toBeUndefined();
+    skippedMs += 2_000;
+  }
+  expect(audited()).toBeLessThanOrEqual(60);
+  expect(world.count('POST', '/login')).toBe(4);
+  expect(world.count('POST', '/revoke-self')).toBe(3);
+});
+
+test('a write replaces the probe, but a read doesn’t', async () => {
+  const vault = await open();
+  await vault.annotate(path, { note: 'a' }, call);
+  await vault.fault(call);
+  expect(world.count('POST', '/renew-self')).toBe(0);
+  skippedMs += 21_000;
+  await vault.metadata(path, call);
+  await vault.fault(call);
+  expect(world.count('POST', '/renew-self')).toBe(1);
+});
+
+test('a failed request makes the next check send a probe', async () => {
+  const vault = await open();
+  await vault.fault(call);
+  world.standIn.faults.auditFails = true;
+  await expect(vault.metadata(path, call)).rejects.toThrow();
+  expect((await vault.fault(call))?.cause).toBe('requests-failing');
+});
+
+test('a broken login is found although the token works, and stays until a login succeeds', async () => {
+  const vault = await open();
+  await vault.fault(call);
+  await writeFile(world.tokenFile, 'jwt-of-nobody\n');
+  skippedMs += 181_000;
+  expect((await vault.fault(call))?.cause).toBe('login-refused');
+  await vault.annotate(path, { note: 'a' }, call);
+  expect((await vault.fault(call, 0))?.cause).toBe('login-refused');
+  await writeFile(world.tokenFile, 'jwt-of-the-bot\n');
+  expect(await vault.fault(call, 0)).toBeUndefined();
+});
+
+test('a token that Vault no longer knows makes the probe test the login', async () => {
+  const vault = await open();
+  await vault.metadata(path, call);
+  const token = String(
+    world.received.find(({ url }) => url.includes('/metadata/'))?.headers['x-vault-token'],
+  );
+  await fetch(`${world.standIn.url}/v1/auth/token/revoke-self`, {
+    method: 'POST',
+    headers: { 'x-vault-token': token },
+  });
+  await writeFile(world.tokenFile, 'jwt-of-nobody\n');
+  expect((await vault.fault(call))?.cause).toBe('login-refused');
+});
+
+type Status = number | 'hangs' | 'page';
+
+test.each<[string, Status, Status]>([
+  ['writes-failing', 500, 200],
+  ['writes-failing', 'hangs', 200],
+  ['requests-failing', 500, 500],
+  ['requests-hanging', 'hangs', 'hangs'],
+  ['rate-limited', 429, 429],
+  ['unreachable', 503, 503],
+  ['unreachable', 'page', 'page'],
+])('the cause is %s if a write gets %s and a read %s', async (cause, write, read) => {
+  await open();
+  const auth = { client_token: 'token', lease_duration: 900, renewable: true };
+  server = createServer(({ url = '' }, response) => {
+    const status = url.endsWith('/login') ? 200 : url.endsWith('/renew-self') ? write : read;
+    if (status === 'page') response.writeHead(502).end('<html>');
+    else if (status !== 'hangs') response.writeHead(status).end(JSON.stringify({ auth, errors: ['failed'] }));
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const { vault, close } = connectVault({
+    address: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+    mount,
+    auth: { kind: 'kubernetes', mount: 'kubernetes', role: 'chatelaine', tokenFile: world.tokenFile },
+    log: silentLog,
+    clock: fastClock,
+  });
+  expect((await vault.fault(call))?.cause).toBe(cause);
+  await close();
+});

@@ -1,0 +1,27 @@
+import { expect, test } from 'vitest';
+import { serverTime, versionState } from '../../../../../src/adapters/clients/vault/version-state.ts';
+
+const noon = Date.parse('2030-01-01T12:00:00Z');
+
+test.each([
+  ['', false, { state: 'live' }],
+  ['2030-01-01T11:59:59.123456789Z', false, { state: 'deleted', deletedAt: noon - 877 }],
+  ['2030-01-01T11:00:00Z', true, { state: 'destroyed', deletedAt: noon - 3_600_000 }],
+  ['2030-01-01T13:00:00Z', false, { state: 'live', expiresAt: noon + 3_600_000 }],
+  ['2030-01-01T13:00:00Z', true, { state: 'destroyed' }],
+  ['soon', false, { state: 'live', expiresAt: 'unknown' }],
+])('reads deletion_time "%s" with destroyed=%s', (time, destroyed, expected) => {
+  expect(versionState({ deletion_time: time, destroyed }, noon)).toEqual(expected);
+});
+
+test.each([
+  ['ahead', noon + 7_200_000, '2030-01-01T13:00:00Z', 'live'],
+  ['behind', noon - 7_200_000, '2030-01-01T12:00:00.900Z', 'deleted'],
+])('uses the Vault clock when the bot clock is %s', (_skew, botTime, time, state) => {
+  const now = serverTime({ header: () => new Date(noon).toUTCString() }, { now: () => botTime });
+  expect(versionState({ deletion_time: time, destroyed: false }, now).state).toBe(state);
+});
+
+test('uses the bot clock when the response has no Date header', () => {
+  expect(serverTime({ header: () => undefined }, { now: () => noon })).toBe(noon);
+});

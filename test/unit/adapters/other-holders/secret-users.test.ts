@@ -1,0 +1,73 @@
+import { expect, test } from 'vitest';
+import type { HoldersContext } from '../../../../src/adapters/other-holders/context.ts';
+import { explainUnusedSecrets } from '../../../../src/adapters/other-holders/secret-users.ts';
+import { describeReason } from '../../../../src/core/reasons/reason.ts';
+import { call, name } from '../cluster.ts';
+
+const context = {
+  workloads: { summary: () => undefined },
+  secrets: { isArgoCdCredential: (_namespace: string, secret: string) => secret === 'repository' },
+} as unknown as HoldersContext;
+
+/** Explains a Secret whose `token` changes, in a cluster with one object. Without a spec, its kind can't be listed. */
+async function explain(secret: string, kind = '', spec?: object): Promise<readonly string[]> {
+  const namespace = kind.startsWith('Cluster') && kind !== 'Cluster' ? undefined : name(secret).namespace;
+  const found = await explainUnusedSecrets(
+    context,
+    async (source) => {
+      if (source.kind !== kind) return [];
+      if (spec === undefined)
+        return [{ kind: '', name: kind, reason: { code: 'kind-unlisted', error: 'denied' } }];
+      source.inspect({ metadata: { name: 'one', namespace }, spec });
+      return [];
+    },
+    [{ ...name(secret), keys: ['token'] }],
+    call(),
+  );
+  return found.map(({ reason }) => describeReason(reason));
+}
+
+const solver = (key: string) => ({
+  acme: { solvers: [{ dns01: { cloudflare: { apiTokenSecretRef: { name: 'api', key } } } }] },
+});
+
+const storeAuth = (namespace: string) => ({
+  provider: { vault: { auth: { tokenSecretRef: { name: 'api', key: 'token', namespace } } } },
+});
+
+const backup = { barmanObjectStore: { s3Credentials: { accessKeyId: { name: 'api', key: 'token' } } } };
+
+test.each<[string, string, object, string]>([
+  ['shop/api', 'Issuer', solver('token'), 'is used by Issuer shop/one. No restart is needed'],
+  ['shop/api', 'Issuer', solver('other'), 'found no workload'],
+  ['cert-manager/api', 'ClusterIssuer', solver('token'), 'is used by ClusterIssuer one'],
+  ['shop/api', 'ClusterIssuer', solver('token'), 'found no workload'],
+  ['shop/api', 'ClusterSecretStore', storeAuth('shop'), 'is used by ClusterSecretStore one'],
+  ['shop/api', 'ClusterSecretStore', storeAuth('home'), 'found no workload'],
+  ['shop/api', 'HelmRepository', { secretRef: { name: 'api' } }, 'is used by HelmRepository shop/one'],
+  ['shop/api', 'GitRepository', { include: [{ repository: { name: 'api' } }] }, 'found no workload'],
+  ['shop/api', 'Ingress', { tls: [{ secretName: 'api' }] }, 'is used by Ingress shop/one'],
+  [
+    'shop/api',
+    'ReplicationSource',
+    { restic: { repository: 'api' } },
+    'is used by ReplicationSource shop/one',
+  ],
+  ['shop/api', 'Cluster', { backup }, 'Check in its status that CloudNativePG'],
+  ['shop/api', 'Pod', { volumes: [{ secret: { secretName: 'api' } }] }, 'is used by Pod shop/one, which'],
+  ['shop/api', 'Pod', { env: [{ configMapKeyRef: { name: 'api', key: 'token' } }] }, 'found no workload'],
+  ['cd/repository', '', {}, 'is used by Argo CD. No restart is needed'],
+])('Secret %s with a %s (%#)', async (secret, kind, spec, text) => {
+  expect(await explain(secret, kind, spec)).toEqual([expect.stringContaining(text)]);
+});
+
+test('a database user accounts for its Secret', async () => {
+  const managed = { roles: [{ name: 'shop', passwordSecret: { name: 'api' } }] };
+  expect(await explain('shop/api', 'Cluster', { managed })).toEqual([]);
+});
+
+test('a kind that can’t be listed is named', async () => {
+  expect(await explain('shop/api', 'Ingress')).toEqual([
+    expect.stringContaining('couldn’t list Ingress objects'),
+  ]);
+});

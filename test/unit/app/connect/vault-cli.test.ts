@@ -1,0 +1,76 @@
+import { once } from 'node:events';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:https';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, describe, expect, test } from 'vitest';
+import { Transport } from '../../../../src/adapters/clients/http.ts';
+import { readOwnAddress, readOwnTls, readOwnToken } from '../../../../src/app/connect/vault-cli.ts';
+import { makeCertificate } from '../../adapters/clients/vault/make-certificate.ts';
+
+const directory = mkdtempSync(join(tmpdir(), 'chatelaine-vault-cli-'));
+
+afterAll(() => rmSync(directory, { recursive: true }));
+
+function write(name: string, content: string): string {
+  writeFileSync(join(directory, name), content, { mode: 0o755 });
+  return join(directory, name);
+}
+
+test('an empty BAO_ADDR doesn’t hide VAULT_ADDR', () => {
+  expect(readOwnAddress({ BAO_ADDR: '', VAULT_ADDR: 'https://vault.test' })).toBe('https://vault.test');
+});
+
+describe('the token', () => {
+  const helper = `token_helper = "${write('helper', '#!/bin/sh\necho "$1-helper$VAULT_ADDR"\n')}"\n`;
+  const failing = `token_helper = "${write('failing', '#!/bin/sh\necho locked; exit 1\n')}"\n`;
+
+  test.each([
+    ['the variable comes first', { VAULT_TOKEN: 'variable' }, { '.vault': helper }, 'variable'],
+    ['an empty variable is unset', { VAULT_TOKEN: '', BAO_TOKEN: '' }, {}, 'file'],
+    ['the helper gets the address', { VAULT_ADDR: '@a' }, { '.vault': helper }, 'get-helper@a'],
+    ['OpenBao has its own helper', { BAO_ADDR: 'b' }, { '.bao': helper }, 'get-helper'],
+    ['Vault’s helper isn’t asked for BAO_ADDR', { BAO_ADDR: 'b' }, { '.vault': helper }, 'file'],
+    ['VAULT_CONFIG_PATH names the helper', { VAULT_CONFIG_PATH: write('config', helper) }, {}, 'get-helper'],
+    ['a comment names no helper', {}, { '.vault': `# ${helper}` }, 'file'],
+    ['a failing helper’s output is no token', {}, { '.vault': failing }, 'file'],
+  ])('%s', (_what, env, files, expected) => {
+    const HOME = mkdtempSync(join(directory, 'home-'));
+    for (const [name, content] of Object.entries({ '.vault-token': 'file\n', ...files }))
+      writeFileSync(join(HOME, name), content);
+    expect(readOwnToken({ HOME, ...env })).toBe(expected);
+  });
+});
+
+describe('a server with a private certificate for vault.test', () => {
+  const { cert, key } = makeCertificate('vault.test');
+  mkdirSync(join(directory, 'cas/nested'), { recursive: true });
+  const VAULT_CACERT = write('cas/nested/ca.pem', cert);
+  const named = { VAULT_TLS_SERVER_NAME: 'vault.test' };
+
+  test.each([
+    ['no CA', named, 'untrusted certificate'],
+    ['VAULT_CACERT', { ...named, VAULT_CACERT }, '204'],
+    ['VAULT_CACERT_BYTES', { ...named, VAULT_CACERT_BYTES: cert }, '204'],
+    ['VAULT_CAPATH', { ...named, VAULT_CACERT: '', VAULT_CAPATH: join(directory, 'cas') }, '204'],
+    ['another name', { VAULT_CACERT, VAULT_TLS_SERVER_NAME: 'other.test' }, 'ALTNAME_INVALID'],
+    ['an IP address as the name', { VAULT_CACERT, VAULT_TLS_SERVER_NAME: '192.0.2.1' }, 'ALTNAME_INVALID'],
+    ['VAULT_SKIP_VERIFY=true', { VAULT_SKIP_VERIFY: 'true' }, '204'],
+    ['VAULT_SKIP_VERIFY=false', { VAULT_SKIP_VERIFY: 'false' }, 'untrusted certificate'],
+  ])('with %s', async (_what, env, expected) => {
+    const server = createServer({ cert, key }, (_request, response) => response.writeHead(204).end());
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    const transport = new Transport(readOwnTls(env));
+    const url = `https://127.0.0.1:${server.address().port}`;
+    const outcome = await transport
+      .send({ method: 'GET', url, headers: {}, signal: new AbortController().signal })
+      .then(({ status }) => `${status}`, String);
+    await transport.close();
+    server.close();
+    expect(outcome).toContain(expected);
+  });
+});
+
+test('names the variable of a directory that is missing', () => {
+  expect(() => readOwnTls({ BAO_CAPATH: join(directory, 'none') })).toThrow('the directory in BAO_CAPATH');
+});

@@ -1,0 +1,14 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import { expect, test } from 'vitest';
+import { recordChecks } from '../../../../src/app/doctor/record-checks.ts';
+
+test('the doctor knows every kind of record that the source declares', () => {
+  const root = new URL('../../../../src/', import.meta.url);
+  const declared = readdirSync(root, { recursive: true, encoding: 'utf8' })
+    .filter((path) => path.endsWith('.ts'))
+    .flatMap((path) => [
+      ...readFileSync(new URL(path, root), 'utf8').matchAll(/role: '([\w-]+)',\s+schema:/g),
+    ])
+    .map(([, role]) => role);
+  expect(new Set(recordChecks(undefined).map(({ role }) => role))).toEqual(new Set(declared));
+});

@@ -1,0 +1,43 @@
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { readLeaseArguments, runLease } from '../../../src/app/lease.ts';
+
+const id = 'database/readonly/kim/7f3a9c2e';
+const fetch = readLeaseArguments(['fetch', id]) ?? expect.fail('fetch was refused');
+
+test.each([
+  '',
+  'fetch',
+  `deny ${id}`,
+  `approve ${id}`,
+  `approve ${id} --for 0m`,
+  `approve ${id} --for 1h;`,
+  `approve ${id} --for 1h --dry-run`,
+  `fetch ${id} --for 1h`,
+  `fetch ${id}/more`,
+  'fetch database/../kim/1',
+  'fetch database/readonly/$USER/1',
+])('refuses "%s"', (line) => {
+  expect(readLeaseArguments(line.split(' '))).toBeUndefined();
+});
+
+test('says so if no Vault CLI is installed', () => {
+  expect(() => runLease(fetch, {}, false)).toThrow('neither vault nor bao');
+});
+
+test.each([
+  ['opens a shell with the temporary token', 'echo temporary', 0, 'temporary\n'],
+  ['opens no shell if Vault refuses', 'exit 2', 1, ''],
+])('fetch %s', (_what, vault, code, seen) => {
+  const HOME = mkdtempSync(join(tmpdir(), 'chatelaine-lease-'));
+  onTestFinished(() => rmSync(HOME, { recursive: true }));
+  writeFileSync(join(HOME, 'seen'), '');
+  for (const [name, script] of Object.entries({ vault, shell: 'echo "$VAULT_TOKEN" >~/seen; exit 7' }))
+    writeFileSync(join(HOME, name), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
+  expect(
+    runLease(fetch, { HOME, PATH: `${HOME}:/bin`, SHELL: join(HOME, 'shell'), VAULT_TOKEN: 'own' }, true),
+  ).toBe(code);
+  expect(readFileSync(join(HOME, 'seen'), 'utf8')).toBe(seen);
+});

@@ -1,0 +1,59 @@
+import { Readable } from 'node:stream';
+import { expect, onTestFinished, test } from 'vitest';
+import { readValueFile } from '../../../src/app/value-file.ts';
+import { openShell } from '../../scenarios/bot/run-terminal.ts';
+import { openHarness, shownText } from '../../support/harness.ts';
+
+const call = { signal: new AbortController().signal, requestId: 'test' };
+
+const read = (input: string | Buffer, more = {}, file = '-') =>
+  readValueFile(file, Object.assign(Readable.from([Buffer.from(input)]), more), call);
+
+test.each([
+  ['token\r\n', 'token', []],
+  ['\ufefftoken\r\n', 'token', ['mark-dropped']],
+  [' token \r\n', ' token ', ['white-space']],
+  ['token\u00a0', 'token\u00a0', ['white-space']],
+  ['\ufefftoken\n\n', 'token\n\n', ['mark-dropped', 'white-space']],
+  ['token\u200b', 'token\u200b', ['invisible']],
+  ['one\ntwo\n', 'one\ntwo\n', []],
+  ['\ufeffone\r\ntwo\r\n', '\ufeffone\r\ntwo\r\n', ['mark-kept']],
+])('reads %j as %j', async (input, expected, expectedNotes) => {
+  const { value, notes } = await read(input);
+  expect(value.open()).toBe(expected);
+  expect(notes).toEqual(expectedNotes);
+});
+
+test.each([
+  ['is empty', () => read('\ufeff\n')],
+  ['not a UTF-8', () => read(Buffer.from([0xff]))],
+  ['longer than', () => read('x'.repeat(300_000))],
+  ['is a terminal', () => read('x', { isTTY: true })],
+  ['ENOENT', () => read('', {}, 'no-such-file')],
+])('refuses with “%s”', async (problem, attempt) => {
+  await expect(attempt()).rejects.toMatchObject({ problem: expect.stringContaining(problem) });
+});
+
+test('the bot reads no file for a Slack user', async () => {
+  expect(shownText(await openHarness().ask('secret set media/jellyfin --from-file token'))).toContain(
+    'only works in the CLI',
+  );
+});
+
+test('the CLI replaces an expiring token from standard input, and confirms its revocation', async () => {
+  const shell = await openShell({});
+  onTestFinished(() => shell.close());
+  const run = (line: string, input?: string) => shell.run(line.split(' '), { input });
+  await run('secret policy media/jellyfin api-key --location external');
+  expect(
+    await run('secret set media/jellyfin api-key --from-file - --expires 7d', '\ufefffrom-the-vendor\n'),
+  ).toMatchObject({
+    code: 0,
+    out: expect.stringMatching(/^(?=.*byte order mark).*Nothing has tested/s),
+  });
+  expect(shell.world.vault.read('media/jellyfin')?.data['api-key']).toBe('from-the-vendor');
+  expect(await run('secret revoked media/jellyfin api-key')).toMatchObject({ code: 0 });
+  const { code, out } = await run('secret todo media --exit-code --json');
+  expect([code, JSON.parse(out).result.todo]).toMatchObject([3, [{ kind: 'expiring', key: 'api-key' }]]);
+  expect(shell.printed.join()).not.toContain('from-the-vendor');
+}, 180_000);

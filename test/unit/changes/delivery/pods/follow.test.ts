@@ -1,0 +1,279 @@
+import { describe, expect, test } from 'vitest';
+import { PodFollower } from '../../../../../src/changes/delivery/pods/follow.ts';
+import { Peers } from '../../../../../src/changes/delivery/pods/peers.ts';
+import { recheckPods } from '../../../../../src/changes/delivery/pods/recheck.ts';
+import { watchPods } from '../../../../../src/changes/delivery/pods/watch.ts';
+import type { Container, Pod } from '../../../../../src/core/ports/pods.ts';
+import { container, pod } from '../../../../support/pods.ts';
+
+const second = 1_000;
+const workload = { kind: 'StatefulSet', namespace: 'media', name: 'web' };
+const late = { state: 'late', ready: 1, wanted: 2, progress: { code: 'new-pods-not-ready' } };
+
+/** A context whose clock advances only while the bot sleeps. The rollout times out after 100 seconds. */
+function contextWith(podsAt: (seconds: number) => readonly Pod[], state: object = { settleMs: 30 * second }) {
+  let now = 0;
+  const timeout = Promise.withResolvers();
+  const call = { signal: new AbortController().signal };
+  const sleep = async (ms: number) => {
+    now += ms;
+    if (now >= 100 * second) timeout.resolve(late);
+    await new Promise(setImmediate);
+  };
+  return {
+    call,
+    within: () => call,
+    clock: { now: () => now, monotonic: () => now, sleep },
+    state: { rolloutMs: 100 * second, databaseUsers: [], consumers: [], ...state },
+    workloads: { pods: async () => podsAt(now / second), awaitRollout: () => timeout.promise },
+  };
+}
+
+function follow(context: ReturnType<typeof contextWith>, shown: unknown[] = [], more = {}) {
+  const restart = { consumer: workload, ticket: { workload }, newPods: { since: -1, mark: 'op' } };
+  return new PodFollower(context, {
+    ...restart,
+    peers: new Peers(),
+    cancellation: { isRequested: async () => false },
+    warn: async () => {},
+    show: ({ code }) => shown.push(code),
+    ...more,
+  });
+}
+
+const crashed = {
+  runningSince: undefined,
+  lastExit: { exitCode: 1, isOutOfMemory: false, startedAt: 0, finishedAt: 0 },
+};
+
+const crashing = (more: Partial<Pod> = {}) => pod({ containers: [container(crashed)], ...more });
+
+describe('a rollout that runs out of time', () => {
+  test.each([
+    ['fails if one pod is stuck', () => 'web-0', 'failed'],
+    ['is only late if its pods keep being replaced', (at: number) => `web-${Math.floor(at / 15)}`, 'late'],
+  ])('%s', async (_what, nameAt, state) => {
+    const context = contextWith((at) => [pod({ name: 'done' }), pod({ name: nameAt(at), isReady: false })]);
+    expect(await follow(context).untilRolledOut(context.call)).toMatchObject({ state });
+  });
+});
+
+describe('a new pod that never becomes ready', () => {
+  const unready = (more: Partial<Container> = {}) => pod({ isReady: false, containers: [container(more)] });
+  const old = pod({ name: 'old', createdAt: -second });
+  const early = { endsOutagesEarly: true };
+
+  test.each([
+    ['fails after 30 s if it usually starts in 5', [unready()], early, 5, 31],
+    [
+      'isn’t excused by a sidecar’s exit',
+      [
+        pod({
+          isReady: false,
+          containers: [
+            container(),
+            container({ ...crashed, name: 'logs', references: [], restartCount: 1, runningSince: 0 }),
+          ],
+        }),
+      ],
+      early,
+      5,
+      31,
+    ],
+    ['gets four times its usual start', [unready()], early, 20, 81],
+    ['gets the time that its probes allow', [unready({ allowedStartMs: 70 * second })], early, 5, 71],
+    ['gets the whole limit if that is configured', [unready()], {}, 5, 100],
+    [
+      'gets the whole limit if a server has accepted the value',
+      [unready()],
+      { ...early, loginChecks: [{ answer: 'accepted' }] },
+      5,
+      100,
+    ],
+    ['gets the whole limit if its usual start is unknown', [unready()], early, undefined, 100],
+    ['gets the whole limit until its container runs', [unready({ runningSince: undefined })], early, 5, 100],
+    ['gets the whole limit while an old pod serves', [unready(), old], early, 5, 100],
+    [
+      'doesn’t count an old pod that the worker locked out',
+      [unready(), old],
+      { ...early, locksOutOldPods: true },
+      5,
+      31,
+    ],
+    [
+      'doesn’t count an old pod that an operator locked out',
+      [unready(), old],
+      { ...early, databaseUsers: [{ state: 'set' }] },
+      5,
+      31,
+    ],
+  ])('%s', async (_what, pods, state, usual, seconds) => {
+    const context = contextWith(() => pods, state);
+    const consumer = { ...workload, before: { startMs: usual && usual * second } };
+    const result = await follow(context, [], { consumer }).untilRolledOut(context.call);
+    expect(result).toMatchObject({ state: 'failed', reason: { problem: { cause: 'not-ready' } } });
+    expect(context.clock.now()).toBe(seconds * second);
+  });
+
+  test('warns the requester once, long before the limit', async () => {
+    const context = contextWith(() => [unready()]);
+    const warned: number[] = [];
+    const warn = async () => void warned.push(context.clock.now() / second);
+    await follow(context, [], { consumer: { ...workload, before: { startMs: 0 } }, warn }).untilRolledOut(
+      context.call,
+    );
+    expect(warned).toEqual([16]);
+  });
+});
+
+test('an unready old pod that blocks a StatefulSet is named at once', async () => {
+  const context = contextWith(() => [pod({ name: 'web-0', createdAt: -second, isReady: false })]);
+  const warned: unknown[] = [];
+  const warn = async (reason) => void warned.push([context.clock.now() / second, reason]);
+  const reason = { code: 'update-blocked-by-pod', pod: 'web-0' };
+  expect(await follow(context, [], { warn }).untilRolledOut(context.call)).toEqual({ state: 'late', reason });
+  expect(warned).toEqual([[1.2, reason]]);
+});
+
+describe('a crash beside another workload that uses the value', () => {
+  /** A pod that is started again every ten seconds, and exits at once. */
+  const looping = (at: number) => {
+    const startedAt = Math.floor(at / 10) * 10 * second;
+    const lastExit = { ...crashed.lastExit, startedAt, finishedAt: startedAt };
+    return [pod({ isReady: false, containers: [container({ ...crashed, lastExit })] })];
+  };
+
+  test.each([
+    [
+      'counts once it has started after the other switched',
+      (at) => (at < 15 ? { phase: 'starting' } : { phase: 'switched', at: 15 * second }),
+      20,
+    ],
+    ['counts at once if the other crashes too', () => ({ phase: 'crashed', at: 0 }), 0.2],
+    ['counts at once if the other has given up', () => undefined, 0.2],
+    ['counts after a minute without any pod serving', () => ({ phase: 'starting' }), 62],
+  ])('%s', async (_what, cacheAt, seconds) => {
+    const peers = new Peers();
+    const context = contextWith((at) => {
+      peers.report('cache', cacheAt(at));
+      return looping(at);
+    });
+    const result = await follow(context, [], { peers }).untilRolledOut(context.call);
+    expect(result.reason.problem).toMatchObject({ cause: 'crash' });
+    expect(result.reason.problem.excuse).toBeUndefined();
+    expect(context.clock.now()).toBe(seconds * second);
+  });
+
+  test('counts at the rollout limit if an old pod serves and the other never switches', async () => {
+    const peers = new Peers();
+    peers.report('cache', { phase: 'starting' });
+    const context = contextWith((at) => [...looping(at), pod({ name: 'old', createdAt: -second })]);
+    const { reason } = await follow(context, [], { peers }).untilRolledOut(context.call);
+    expect([reason.problem.cause, reason.problem.excuse, context.clock.now()]).toEqual([
+      'crash',
+      undefined,
+      100 * second,
+    ]);
+  });
+
+  test('waits for a third workload that hasn’t been tried since the last switch', () => {
+    const peers = new Peers();
+    peers.report('database', { phase: 'switched', at: 10 });
+    peers.report('api', { phase: 'crashed', at: 5 });
+    expect(peers.isPending('web')).toBe(true);
+    peers.report('api', { phase: 'crashed', at: 15 });
+    expect(peers.isPending('web')).toBe(false);
+  });
+});
+
+test('a workload that can’t create any pod fails before the timeout', async () => {
+  const context = contextWith(() => []);
+  expect(await follow(context).untilRolledOut(context.call)).toMatchObject({
+    reason: { code: 'pods-not-created' },
+  });
+  expect(context.clock.now()).toBeLessThan(40 * second);
+});
+
+test.each([
+  [0.25, 300],
+  [5.25, 6_000],
+])('an old pod that stops after %d s is seen to have stopped after %d ms', async (seconds, seenMs) => {
+  const old = pod({ name: 'old', phase: 'terminating', createdAt: -second });
+  const context = contextWith((at) => (at < seconds ? [pod(), old] : [pod()]), { settleMs: 0 });
+  expect(await follow(context).untilVerified({ replicas: 1 })).toMatchObject({ state: 'ready' });
+  expect(context.clock.now()).toBe(seenMs);
+});
+
+describe('during the settle time', () => {
+  test('a refused login ends the wait', async () => {
+    const loginChecks = [{ state: 'done', version: 2, answer: 'refused', old: 'accepted' }];
+    const context = contextWith(() => [pod()], { settleMs: 30 * second, loginChecks });
+    await follow(context).untilVerified({ replicas: 1 });
+    expect(context.clock.now()).toBe(0);
+  });
+
+  test('a pod that is deleted stops the green card, and the crash of its replacement is reported', async () => {
+    const context = contextWith((at) => (at < 5 ? [pod()] : at < 10 ? [] : [crashing()]));
+    const shown: unknown[] = [];
+    const result = await follow(context, shown).untilVerified({ replicas: 1 });
+    expect(shown.at(-1)).toBe('no-pods');
+    expect(result).toMatchObject({ state: 'failed', reason: { code: 'pod-failing' } });
+  });
+
+  test('a pod that an autoscaler adds isn’t waited for, or counted as verified', async () => {
+    const context = contextWith(() => [pod(), pod({ name: 'added', createdAt: second, isReady: false })]);
+    const result = await follow(context).untilVerified({ replicas: 1 });
+    expect(result).toMatchObject({ state: 'ready', newPods: { createdUntil: 0 } });
+  });
+
+  test('a journal from the previous release gets the default time', async () => {
+    const context = contextWith((at) => [at < 20 ? pod() : crashing()], {});
+    expect(await follow(context).untilVerified({ replicas: 1 })).toMatchObject({ state: 'failed' });
+  });
+});
+
+describe('a verified workload', () => {
+  const verified = {
+    ...workload,
+    by: 'bot',
+    state: 'ready',
+    why: '1 replica',
+    newPods: { since: -1, createdUntil: 0 },
+  };
+  const longUnready = { isReady: false, readinessSince: -60 * second };
+
+  test.each([
+    ['whose pod works', [pod()], 'ready'],
+    ['with a later pod that is slow to start', [pod(), pod({ createdAt: second, ...longUnready })], 'ready'],
+    ['with a later pod that crashes', [pod(), crashing({ createdAt: second })], 'failed'],
+    ['whose pod is no longer ready', [pod(longUnready)], 'failed'],
+    ['whose pods are all terminating', [pod({ phase: 'terminating' })], 'late'],
+    ['with an old pod', [pod(), pod({ createdAt: -second })], 'late'],
+  ])('%s is checked again', async (_what, pods, state) => {
+    expect(
+      await recheckPods(
+        contextWith(() => pods),
+        [verified],
+      ),
+    ).toMatchObject([{ state }]);
+  });
+
+  test('from the previous release is checked again too', async () => {
+    const consumers = await recheckPods(
+      contextWith(() => [crashing()]),
+      [{ ...verified, newPods: undefined }],
+    );
+    expect(consumers).toMatchObject([{ state: 'failed' }]);
+  });
+
+  test('isn’t blamed afterwards for an eviction', async () => {
+    const pods = [pod({ phase: 'evicted', ...longUnready }), pod({ createdAt: second })];
+    expect(
+      await watchPods(
+        contextWith(() => pods),
+        [verified],
+        60 * second,
+      ),
+    ).toBeUndefined();
+  });
+});

@@ -1,0 +1,55 @@
+import { expect, test } from 'vitest';
+import { namesCopiedIn } from '../../../../src/adapters/external-secrets/template/renames.ts';
+import { copyBackCommand } from '../../../../src/changes/lost/copy-back.ts';
+import { lossOf } from '../../../../src/changes/lost/find.ts';
+import { recoveryLines } from '../../../../src/changes/lost/wording.ts';
+import { renderShellCommand } from '../../../../src/core/cards/shell-command.ts';
+import { externalSecret, reads } from '../../../support/fake-cluster.ts';
+
+const token = reads('media/app#token');
+const template = (text: string) => ({ copiedInTemplate: namesCopiedIn({ API: text }) });
+
+function commandFor(more: object, view = {}) {
+  const reader = externalSecret('media/app', ['media/app#token'], { syncedResourceVersion: '1-a', ...more });
+  const command = copyBackCommand(lossOf(reader, token.path, undefined), { mount: 'kv', view }, undefined);
+  return command && renderShellCommand(command, 'hashicorp');
+}
+
+test.each([
+  ['another name', { isPlain: true, reads: [{ ...token, secretKey: 'API' }] }],
+  ['a field in a template', template('{{ .token }}')],
+  ['an index in a template', template('{{ index . "token" }}')],
+])('finds the value under %s', (_what, more) => {
+  expect(commandFor(more)).toContain('{"token": (.["API"] //');
+});
+
+test.each([
+  ['is part of a longer text', template('https://{{ .token }}@example.org')],
+  ['is hashed', template('{{ .token | bcrypt }}')],
+  ['is decoded', { isPlain: true, reads: [{ ...token, decoding: 'Base64' }] }],
+  ['has shell syntax in its name', { isPlain: true, reads: [{ ...token, secretKey: "a'b" }] }],
+  ['is mixed with those of another path', { isPlain: true, reads: ['media/app', 'media/db'].map(reads) }],
+])('gives no command if the value %s', (_what, more) => {
+  expect(commandFor(more)).toBeUndefined();
+});
+
+test('names the cluster, and the CLI of the server', () => {
+  expect(commandFor({ isPlain: true }, { focus: 'staging' })).toMatch(
+    /^kubectl --context staging .* vault kv put/,
+  );
+});
+
+test('gives no partial copy of a path that another ExternalSecret reads whole', () => {
+  const synced = { syncedResourceVersion: '1-a', isPlain: true };
+  const [one, whole] = ['media/app#token', 'media/app'].map((read) =>
+    externalSecret('media/app', [read], synced),
+  );
+  const linesWith = (...readers) =>
+    recoveryLines(
+      lossOf(one, token.path, undefined),
+      { vault: { mount: 'kv' }, view: {}, secretSync: { readersOf: () => readers } },
+      undefined,
+    );
+  expect(JSON.stringify(linesWith(one))).toContain('jq');
+  expect(linesWith(one, whole)).toEqual([expect.stringContaining('in one write')]);
+});

@@ -1,0 +1,116 @@
+import { execFileSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { expect, onTestFinished, test } from 'vitest';
+import { startDueRotations } from '../../../../src/features/rotation/schedule/schedule.ts';
+import { externalSecret, workload } from '../../../support/fake-cluster.ts';
+import {
+  admin,
+  canary,
+  grant,
+  nightContext,
+  openHarness,
+  shell,
+  shownText,
+} from '../../../support/harness.ts';
+import { inSlack } from '../../../support/in-slack.ts';
+import { wordsOf } from '../../../support/read-card.ts';
+
+const path = 'apps/web';
+const marked = { 'chatelaine-encryption-keys': 'DATA_KEY=yes' };
+
+/** Someone has run `vault kv put` without the key. */
+function withoutKey(key = 'DATA_KEY', custom: object = marked, more = {}) {
+  const all = ['read', 'rotate', 'set', 'sync', 'policy'];
+  const harness = openHarness({ grants: [grant(8, shell.id, all, ['*']), grant(9, admin.id, all, ['*'])] });
+  onTestFinished(() => harness.operations.close());
+  const locations = { 'chatelaine-locations': 'a=vault-only' };
+  harness.vault.put(path, { a: canary, [key]: canary }, { ...locations, ...custom }, 1);
+  harness.vault.put('apps/other', { a: canary }, locations, 1);
+  harness.cluster.add(externalSecret(path, [path], more));
+  harness.cluster.add(externalSecret('apps/other', ['apps/other#a'], { targetSecret: 'web' }));
+  harness.cluster.run(workload(path));
+  harness.vault.overwrite(path, { a: canary });
+  async function night(number: number): Promise<string> {
+    const before = harness.messages.length;
+    await startDueRotations(nightContext(harness, number), [
+      { path, key: 'a', names: [path], days: 30, last: '', due: '' },
+    ]);
+    return harness.messages
+      .slice(before)
+      .map((each) => shownText(each.at(-1)!))
+      .join();
+  }
+  return { harness, night, version: (at = path) => harness.vault.store.entry(at)!.current };
+}
+
+const named = 'DATA_KEY (last in v1 of kv/apps/web)';
+
+test.skipIf(!existsSync('/usr/bin/jq'))(
+  'status names the key, and its command copies only that key back',
+  async () => {
+    const card = await withoutKey().harness.ask(`secret status ${path}`);
+    expect(card.state).toBe('warning');
+    expect(wordsOf(card)).toContain(named);
+    const command =
+      /bao kv get -version=1 -format=json -mount=kv apps\/web \| jq -e '(.*)' \| bao kv patch -cas=2 /;
+    const [, filter] = command.exec(wordsOf(card))!;
+    const input = JSON.stringify({ data: { data: { a: 'old', DATA_KEY: 'key' } } });
+    expect(JSON.parse(execFileSync('jq', ['-e', filter], { input, encoding: 'utf8' }))).toEqual({
+      DATA_KEY: 'key',
+    });
+  },
+);
+
+test.each([`rotate ${path} a`, 'rotate apps/other a', `sync ${path} --restart`])(
+  'Slack asks before %s',
+  async (words) => {
+    const { harness } = withoutKey();
+    const card = await inSlack(harness, `secret ${words}`);
+    expect(card.title).toContain('without its encryption key');
+    expect(wordsOf(card)).toContain(named);
+    expect(harness.vault.writes).toEqual([]);
+  },
+);
+
+test('a terminal warns, and rotates', async () => {
+  const { harness, version } = withoutKey();
+  expect(wordsOf(await harness.ask(`secret rotate ${path} a`, shell))).toContain(named);
+  expect(version()).toBe(3);
+});
+
+test('the schedule says so once, and waits until the key is back', async () => {
+  const { harness, night, version } = withoutKey();
+  expect(await night(1)).toContain(named);
+  expect([await night(2), version()]).toEqual(['', 2]);
+  harness.vault.overwrite(path, { a: canary, DATA_KEY: canary });
+  await night(3);
+  expect(version()).toBe(4);
+});
+
+test('a sync ends the warning about a key that was removed on purpose', async () => {
+  const { harness } = withoutKey();
+  await harness.ask(`secret sync ${path} --restart`, shell);
+  expect(wordsOf(await harness.ask(`secret status ${path}`))).not.toContain('DATA_KEY');
+});
+
+test('a marked key is named even if its last version is gone', async () => {
+  const { harness } = withoutKey();
+  Object.assign(harness.vault.store.entry(path).versions.get(1), { destroyed: true });
+  expect(wordsOf(await harness.ask(`secret status ${path}`))).toContain('from a pod that is still running');
+});
+
+test.each([
+  ['a suspected key', true, 'N8N_ENCRYPTION_KEY', {}, {}],
+  ['a key with an unreadable location', true, 'DATA_KEY', { 'chatelaine-locations': 'DATA_KEY=?' }, {}],
+  ['an ordinary key', false, 'DATA_KEY', {}, {}],
+  [
+    'a key that the template leaves out',
+    false,
+    'DATA_KEY',
+    marked,
+    { template: { takes: ['a'], settled: true } },
+  ],
+])('for %s, a warning is %s', async (_, isNamed, key, custom, more) => {
+  const card = await withoutKey(key, custom, more).harness.ask(`secret status ${path}`);
+  expect(wordsOf(card).includes(`${key} (last in v1`)).toBe(isNamed);
+});

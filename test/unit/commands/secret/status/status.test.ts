@@ -1,0 +1,101 @@
+import { describe, expect, test } from 'vitest';
+import { externalSecret } from '../../../../support/fake-cluster.ts';
+import { fault } from '../../../../support/fake-vault.ts';
+import { openHarness, shownText } from '../../../../support/harness.ts';
+import { wordsOf } from '../../../../support/read-card.ts';
+
+describe('secret status', () => {
+  test('shows the Vault versions and each ExternalSecret', async () => {
+    const harness = openHarness();
+    await harness.ask('secret rotate jellyfin');
+    const card = await harness.ask('secret status jellyfin');
+    expect(shownText(card).replace(/\d+ ms ago/, 'AGO')).toMatchInlineSnapshot(`
+      "✓ media/jellyfin: every app has the newest version (v8)
+        Version 8 of kv/media/jellyfin was written AGO at the request of U0ADMIN.
+        Keys   api-key
+        home/homarr: Ready, synced AGO
+        media/jellyfin: Ready, synced AGO
+        Store: ClusterSecretStore vault
+        api-key: stored only in Vault
+        kv/media/jellyfin keeps 10 versions by default.
+        The last delivered version was v8.
+        Only this cluster was checked: 2 ExternalSecrets, 2 workloads.
+        Show usage: /secret uses media/jellyfin
+        History: /secret history media/jellyfin
+        Request ID
+      "
+    `);
+  });
+
+  test.each([
+    [90, 'success'],
+    [2, 'warning'],
+  ])('says that the version the bot wrote expires in %i days', async (days, state) => {
+    const harness = openHarness();
+    harness.vault.store.config.deleteVersionAfter = days * 86_400_000;
+    await harness.ask('secret rotate jellyfin');
+    const card = await harness.ask('secret status jellyfin');
+    expect(card.state).toBe(state);
+    expect(wordsOf(card)).toContain('Vault will delete v8 of kv/media/jellyfin in ');
+    expect(wordsOf(card)).not.toContain('is deleted');
+  });
+
+  test('doesn’t report success while the cluster can’t be watched', async () => {
+    const harness = openHarness();
+    harness.cluster.problems = ['externalsecrets: the connection to the API server was lost'];
+    const card = await harness.ask('secret status media/jellyfin');
+    expect(card.state).toBe('warning');
+    expect(wordsOf(card)).toContain('this information may be out of date');
+  });
+
+  test('shows the cluster’s state if Vault is unreachable', async () => {
+    const harness = openHarness();
+    harness.vault.fails.set('metadata', fault('vault-sealed', 'Vault is sealed'));
+    const card = await harness.ask('secret status media/jellyfin');
+    expect(card.state).toBe('warning');
+    expect(card.title).toBe('Can’t tell whether media/jellyfin is up to date');
+    expect(wordsOf(card)).toContain('Can’t read kv/media/jellyfin: Vault is sealed.');
+  });
+
+  test('names keys that are missing from Vault, and how to set them', async () => {
+    const harness = openHarness();
+    harness.cluster.add(externalSecret('media/jellyfin', ['media/jellyfin#api-key', 'media/jellyfin#smtp']));
+    const card = await harness.ask('secret status media/jellyfin');
+    expect(card.state).toBe('warning');
+    expect(wordsOf(card)).toContain(
+      'media/jellyfin needs “smtp”, which is missing from kv/media/jellyfin. To provide it, run /secret set media/jellyfin smtp',
+    );
+  });
+
+  test('doesn’t advise a sync for an ExternalSecret that has never synced', async () => {
+    const harness = openHarness();
+    const ready = { status: 'False', reason: 'SecretSyncedError', message: 'permission denied' } as const;
+    harness.cluster.add(externalSecret('media/sonarr', ['media/sonarr'], { ready, refreshTime: undefined }));
+    const card = await harness.ask('secret status media/sonarr');
+    expect(wordsOf(card)).toContain('It has never synced. Fix the cause');
+    expect(shownText(card)).not.toMatch(/Run a sync|\/secret sync/);
+  });
+
+  test('doesn’t call a version unverified that it has found everywhere', async () => {
+    const harness = openHarness();
+    const record = `v7=U0ADMIN|ab12cd34|${new Date(Date.now() - 7_200_000).toISOString()}`;
+    harness.vault.put('media/sonarr', { token: 'x' }, { 'chatelaine-versions': record });
+    const card = await harness.ask('secret status media/sonarr');
+    expect(card.state).toBe('success');
+    expect(wordsOf(card)).toContain('The change to v7 is still on the to-do list');
+    expect(wordsOf(card)).not.toContain('hasn’t been verified');
+  });
+
+  test('says who else writes a value', async () => {
+    const harness = openHarness();
+    harness.vault.put('media/sonarr', { token: 'x' }, { 'managed-by': 'external-secrets' });
+    const card = await harness.ask('secret status media/sonarr');
+    expect(card.fields).toContainEqual({ label: 'Written by', value: 'a PushSecret' });
+  });
+
+  test('quotes the error of a failing ExternalSecret', async () => {
+    const card = await openHarness().ask('secret status security/dex');
+    expect(card.state).toBe('warning');
+    expect(wordsOf(card)).toContain('security/dex: “permission denied” (SecretSyncedError)');
+  });
+});

@@ -1,0 +1,135 @@
+import { describe, expect, test } from 'vitest';
+import type { RaftStatus } from '../../../../../src/core/ports/vault.ts';
+import { openHarness, shownText } from '../../../../support/harness.ts';
+import { wordsOf } from '../../../../support/read-card.ts';
+
+describe('vault status', () => {
+  test('shows each node, the login and the stores', async () => {
+    const harness = openHarness();
+    harness.cluster.pointing = [
+      {
+        kind: 'ClusterSecretStore',
+        name: 'vault',
+        ready: { status: 'True', reason: 'Valid', message: 'store validated' },
+      },
+    ];
+    harness.vault.seen = [
+      ...harness.vault.seen,
+      {
+        name: 'vault-2',
+        address: 'http://vault-2:8200',
+        state: 'sealed',
+        unseal: { given: 1, needed: 3, of: 5 },
+      },
+    ];
+    expect(shownText(await harness.ask('vault status'))).toMatchInlineSnapshot(`
+      "▲ vault-2 is sealed, but Vault is still serving secrets
+        2 key holders must each run this command to unseal vault-2:
+        bao operator unseal -address=http://vault-2:8200
+        Replica  State                 Raft
+        vault-0  active                leader
+        vault-1  standby               2 behind
+        vault-2  sealed (1 of 3 keys)
+        Login: as kubernetes, role chatelaine
+        Raft: 2 peers, 2 voters; can’t tolerate a node failure
+        ClusterSecretStore vault is Ready. It is used by 8 ExternalSecrets
+        8 ExternalSecrets overdue for a sync
+        Versions: 2.3.1
+        How to unseal: /vault unseal
+        Request ID
+      "
+    `);
+  });
+
+  test('succeeds if all nodes are healthy, and fails if none is active', async () => {
+    const harness = openHarness();
+    expect((await harness.ask('vault status')).state).toBe('success');
+    harness.vault.seen = harness.vault.seen.map((each) => ({
+      ...each,
+      state: 'unreachable',
+      why: 'refused',
+    }));
+    const card = await harness.ask('vault status');
+    expect(card.state).toBe('failure');
+    expect(card.title).toBe('Vault can’t be reached');
+    expect(shownText(card)).toContain('vault-0 can’t be reached at http://vault-0:8200: refused.');
+    expect(wordsOf(card)).toContain(
+      'If External Secrets can’t reach Vault either, no secrets can be synced.',
+    );
+  });
+
+  test.each<[what: string, raft: RaftStatus, words: string]>([
+    [
+      'a peer that lags',
+      {
+        state: 'known',
+        mayLose: 0,
+        peers: [
+          { name: 'vault-0', role: 'leader', healthy: true, entriesBehind: 0 },
+          { name: 'vault-1', role: 'voter', healthy: false, entriesBehind: 5_200, lastContactMs: 12_300 },
+        ],
+      },
+      'vault-1 is 5200 Raft entries behind the leader. Its last contact with the leader was 12.3 s ago.',
+    ],
+    [
+      'a peer that lost its vote',
+      {
+        state: 'known',
+        mayLose: 0,
+        peers: [
+          { name: 'vault-0', role: 'leader', healthy: true, entriesBehind: 0 },
+          { name: 'vault-1', role: 'non-voter', healthy: true, entriesBehind: 0 },
+        ],
+      },
+      'vault-1 is not a Raft voter.',
+    ],
+    [
+      'a replica that is no peer',
+      {
+        state: 'known',
+        mayLose: 0,
+        peers: [{ name: 'vault-0', role: 'leader', healthy: true, entriesBehind: 0 }],
+      },
+      'vault-1 is unsealed, but is not a Raft peer. It must rejoin the cluster.',
+    ],
+  ])('%s is a warning', async (_what, raft, words) => {
+    const harness = openHarness();
+    harness.vault.raftView = raft;
+    const card = await harness.ask('vault status');
+    expect(card.state).toBe('warning');
+    expect(shownText(card)).toContain(words);
+  });
+
+  test('mentions unknown peers without a warning', async () => {
+    const harness = openHarness();
+    harness.vault.raftView = { state: 'unknown', why: 'Vault’s storage is not Raft' };
+    const card = await harness.ask('vault status');
+    expect(card.state).toBe('success');
+    expect(shownText(card)).toContain('unknown: Vault’s storage is not Raft');
+  });
+
+  test('ignores Raft IDs that differ from the node names', async () => {
+    const harness = openHarness();
+    harness.vault.raftView = {
+      state: 'known',
+      mayLose: 1,
+      peers: [{ name: '0b6f7e2a', role: 'leader', healthy: true, entriesBehind: 0 }],
+    };
+    expect((await harness.ask('vault status')).state).toBe('success');
+  });
+
+  test('reports a failed login and a broken watch', async () => {
+    const harness = openHarness();
+    harness.vault.login = {
+      state: 'failing',
+      method: 'kubernetes',
+      role: 'chatelaine',
+      why: 'permission denied',
+    };
+    harness.cluster.problems = ['ExternalSecrets: forbidden'];
+    const card = await harness.ask('vault status');
+    expect(card.state).toBe('warning');
+    expect(shownText(card)).toContain('failing (kubernetes, role chatelaine): permission denied');
+    expect(wordsOf(card)).toContain('ExternalSecrets: forbidden');
+  });
+});

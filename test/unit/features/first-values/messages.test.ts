@@ -1,0 +1,195 @@
+import { expect, test } from 'vitest';
+import { plainText } from '../../../../src/core/cards/card.ts';
+import { messageCard } from '../../../../src/features/first-values/messages/cards.ts';
+import { offerMessageRecord } from '../../../../src/features/first-values/messages/record.ts';
+import { OfferWatch } from '../../../../src/features/first-values/messages/watch.ts';
+import { markPublished } from '../../../../src/features/incidents/incident.ts';
+import { externalSecret } from '../../../support/fake-cluster.ts';
+import { admin, canary, clock } from '../../../support/harness.ts';
+import { wordsOf } from '../../../support/read-card.ts';
+import { recordsIn } from '../../../support/records.ts';
+import { app, call, openNewApp, waitingSecret } from './new-app.ts';
+
+function openWatch({ waitMs = 3_000, reads = ['#SESSION_SECRET'] } = {}) {
+  const world = openNewApp(reads);
+  const { cluster, leases, view } = world.harness;
+  const data = { isLost: false, isIntact: true, verify: async () => data.isIntact };
+  let laterMs = 0;
+  const watch = new OfferWatch({
+    ports: view,
+    records: recordsIn(leases),
+    clock: { ...clock, now: () => Date.now() + laterMs, monotonic: () => laterMs },
+    waitMs,
+    role: () => 'leader',
+    data: () => data,
+  });
+  watch.store.isLeader = () => true;
+  const cards = () => watch.store.state.incidents.map((each) => messageCard(each, [admin]));
+  async function check(afterMs = 0) {
+    laterMs += afterMs;
+    const failing = cluster.externalSecrets().filter(({ ready }) => ready.message === 'no data');
+    return [
+      ...(await watch.cover(
+        failing.map((each) => ({ ...each, lacksValue: true })),
+        call,
+      )),
+    ];
+  }
+  const addApps = (...names) =>
+    cluster.add(...names.map((name) => waitingSecret(name, [`${name}#SESSION_SECRET`])));
+  return { ...world, watch, data, cards, check, addApps };
+}
+
+test('a new app gets one calm message instead of an alert', async () => {
+  const { check, cards } = openWatch();
+  expect(await check()).toEqual([app]);
+  await check(120_000);
+  expect(cards()).toMatchObject([{ state: 'waiting', title: `${app} needs 1 value at kv/${app}` }]);
+  expect(JSON.stringify(cards())).not.toContain(admin.id);
+});
+
+test('the message waits for the configured time', async () => {
+  const { check, cards } = openWatch({ waitMs: 300_000 });
+  await check();
+  expect(cards()).toEqual([]);
+  await check(300_000);
+  expect(cards()).toHaveLength(1);
+});
+
+test.each([
+  [
+    'has synced before',
+    ({ harness }) => harness.cluster.add(waitingSecret(app, [`${app}#A`], { syncedResourceVersion: '1-a' })),
+  ],
+  [
+    'lacks a value that another Secret still has',
+    ({ harness }) =>
+      harness.cluster.add(
+        externalSecret('media/old', [`${app}#SESSION_SECRET`], { syncedResourceVersion: '1-a' }),
+      ),
+  ],
+  [
+    'reads a path that a PushSecret manages',
+    ({ harness }) => harness.vault.put(app, { x: canary }, { 'managed-by': 'external-secrets' }),
+  ],
+  ['reads a Vault whose versions can’t be compared', ({ data }) => Object.assign(data, { isIntact: false })],
+  ['reads a Vault that has lost data', ({ data }) => Object.assign(data, { isLost: true })],
+])('an ExternalSecret that %s keeps its alert', async (_what, arrange) => {
+  const world = openWatch();
+  arrange(world);
+  expect(await world.check()).toEqual([]);
+  expect(world.cards()).toEqual([]);
+});
+
+test('the buttons go away while Vault may have lost data', async () => {
+  const { check, cards, data } = openWatch();
+  await check();
+  data.isLost = true;
+  await check();
+  expect(cards()[0].actions.map(({ label }) => label)).toEqual(['Status']);
+  data.isLost = false;
+  await check();
+  expect(cards()[0].actions[0].label).toBe('Provide the values');
+});
+
+test('if someone writes the values another way, it closes, and no alert follows before the next sync', async () => {
+  const { check, cards, harness } = openWatch();
+  await check();
+  harness.vault.put(app, { SESSION_SECRET: canary });
+  expect(await check(60_000)).toEqual([app]);
+  expect(cards()).toMatchObject([{ title: `${app} no longer needs values`, actions: [] }]);
+  expect(await check(2 * 3_600_000)).toEqual([]);
+});
+
+test('a namespace gets at most three messages', async () => {
+  const { check, cards, addApps } = openWatch();
+  addApps('home/a', 'home/b', 'home/c');
+  expect(await check()).toHaveLength(3);
+  expect(cards()).toHaveLength(3);
+});
+
+test('a namespace gets at most six messages an hour, and is no crowd by itself', async () => {
+  const { check, cards, addApps, harness } = openWatch();
+  await check();
+  for (const round of [1, 2, 3]) {
+    for (const name of harness.cluster.external.keys())
+      if (name.includes('flood/')) harness.cluster.external.delete(name);
+    addApps(...['a', 'b', 'c', 'd', 'e', 'f'].map((name) => `flood/${name}${round}`));
+    await check(60_000);
+  }
+  expect(cards().filter(({ state }) => state === 'failure')).toEqual([]);
+  expect(cards()).toHaveLength(7);
+});
+
+test('a later crowd gets a new summary', async () => {
+  const { check, cards, addApps, harness } = openWatch();
+  addApps('a/web', 'b/web', 'c/web', 'd/web');
+  await check();
+  for (const name of ['e/web', 'f/web', 'g/web', 'h/web', 'i/web']) {
+    const secret = waitingSecret(name, [`${name}#SESSION_SECRET`]);
+    const since = new Date(Date.now() + 3_600_000).toISOString();
+    harness.cluster.add({ ...secret, ready: { ...secret.ready, since } });
+  }
+  await check(2 * 3_600_000);
+  expect(cards()).toMatchObject([
+    { state: 'info' },
+    { state: 'failure', title: expect.stringContaining('10 apps') },
+  ]);
+});
+
+test('the last app of a summary still gets the question about an empty Vault', async () => {
+  const { check, addApps, harness, watch, provide } = openWatch();
+  const others = ['a/web', 'b/web', 'c/web', 'd/web'];
+  addApps(...others);
+  await check();
+  await recordsIn(harness.leases).of(offerMessageRecord).save(undefined, watch.store.state, call);
+  for (const name of others) harness.cluster.add(externalSecret(name, [`${name}#x`]));
+  expect(wordsOf(await provide())).toContain('Vault may be empty');
+});
+
+test('many apps at once get one summary, which mentions people and offers no values', async () => {
+  const { check, cards, addApps, harness } = openWatch();
+  await check();
+  addApps('a/web', 'b/web', 'c/web', 'd/web');
+  expect(await check()).toHaveLength(5);
+  const [earlier, summary, ...more] = cards();
+  expect([earlier.title, more]).toEqual([expect.stringContaining('one of many apps'), []]);
+  expect(wordsOf(summary)).toMatch(/5 apps lack their values.*@robin.*runbooks\/restore\.md/s);
+  expect(summary.actions.map(({ command }) => command.name)).toEqual(['vault status', 'secret list']);
+  // A restore has brought all but one back.
+  for (const name of ['a/web', 'b/web', 'c/web', 'd/web'])
+    harness.cluster.add(externalSecret(name, [`${name}#x`]));
+  await check(120_000);
+  expect(
+    cards()
+      .map(({ title }) => plainText(title))
+      .slice(1),
+  ).toEqual([expect.stringContaining('1 app lacks')]);
+});
+
+test('in a cluster where nothing has synced, three apps are many', async () => {
+  const { check, cards, addApps, harness } = openWatch();
+  harness.cluster.external.clear();
+  addApps('a/web', 'b/web', 'c/web');
+  await check();
+  expect(cards()).toMatchObject([{ state: 'failure' }]);
+});
+
+test('the operation continues in the message, which the watcher then leaves alone', async () => {
+  const { check, cards, watch, harness } = openWatch();
+  await check();
+  harness.messages.push(cards());
+  watch.store.update((state) => markPublished(state, 1, { message: '0' }, Date.now()));
+  await recordsIn(harness.leases).of(offerMessageRecord).save(undefined, watch.store.state, call);
+  const request = harness.read(cards()[0].actions[0].command.line);
+  await harness.dispatcher.run({
+    ...request,
+    actor: admin,
+    replyTo: { surface: 'slack' },
+    deliveryId: 'press',
+    signal: call.signal,
+  });
+  expect(harness.messages.map((each) => each.at(-1).state)).toEqual(['success']);
+  await check(60_000);
+  expect(cards()).toEqual([]);
+});

@@ -1,0 +1,266 @@
+import { execFileSync } from 'node:child_process';
+import { describe, expect, test } from 'vitest';
+import { plainText } from '../../../../src/core/cards/card.ts';
+import { ChatelaineError } from '../../../../src/core/errors.ts';
+import { handleFirstValues } from '../../../../src/features/first-values/write/start.ts';
+import { escape } from '../../../../src/interfaces/slack/render/mrkdwn.ts';
+import { renderCard } from '../../../../src/interfaces/slack/render/render.ts';
+import { readLocations } from '../../../../src/keys/metadata/locations.ts';
+import { readVerifiedVersion } from '../../../../src/keys/metadata/versions.ts';
+import { workload } from '../../../support/fake-cluster.ts';
+import { canary } from '../../../support/harness.ts';
+import { wordsOf } from '../../../support/read-card.ts';
+import { app, call, openNewApp, waitingSecret } from './new-app.ts';
+
+const generated = expect.stringMatching(/^[A-Za-z0-9]{32}$/);
+const three = ['#JWT_SECRET', '#OPENAI_API_KEY', '#DB_USER'];
+const locations = (metadata, keys) => Object.fromEntries(readLocations(metadata, keys));
+
+test('a waiting pod isn’t restarted, and the result says “created”', async () => {
+  const { provide, harness, stored, metadata } = openNewApp(['#SESSION_SECRET']);
+  const card = await provide();
+  expect([card.state, wordsOf(card)]).toEqual([
+    'success',
+    `Created SESSION_SECRET for ${app}\nSynced ${app}. Deployment ${app} is running.`,
+  ]);
+  expect(stored()).toEqual({ SESSION_SECRET: generated });
+  expect(harness.cluster.restarted).toEqual([]);
+  expect(readVerifiedVersion(await metadata())).toBe(1);
+});
+
+test('a workload that runs without the new key is restarted', async () => {
+  const { provide, harness } = openNewApp(['#SESSION_SECRET']);
+  harness.cluster.run(workload('home/running'), 'notebook');
+  expect((await provide()).state).toBe('success');
+  expect(harness.cluster.restarted).toEqual(['home/running']);
+});
+
+test('an app that keeps crashing is red, and has no undo', async () => {
+  const lastExit = { exitCode: 1, isOutOfMemory: false, startedAt: 1, finishedAt: 2 };
+  const { provide, metadata } = openNewApp(['#SESSION_SECRET'], {
+    started: { runningSince: undefined, restartCount: 3, lastExit },
+  });
+  const card = await provide();
+  expect([card.state, card.title]).toEqual(['failure', `Deployment ${app} crashes with the new values`]);
+  expect(JSON.stringify(card)).not.toMatch(/undo/i);
+  expect(readVerifiedVersion(await metadata())).toBeUndefined();
+});
+
+test('a pod that started before the write, without its optional Secret, isn’t green', async () => {
+  const { offer, press, harness } = openNewApp(['#SESSION_SECRET'], { started: { runningSince: 5_000 } });
+  const pods = harness.cluster.pods.bind(harness.cluster);
+  harness.cluster.pods = async (scope) => {
+    const found = await pods(scope);
+    harness.cluster.containers.set(app, { runningSince: 5_000 });
+    return found;
+  };
+  expect((await press(await offer(), 'Provide')).state).toBe('warning');
+});
+
+describe('with the one-time page', () => {
+  test('one version has the entered and the generated values, and records how each is replaced', async () => {
+    const { provide, enter, stored, metadata, lastCard } = openNewApp(three, { page: true });
+    const link = await provide();
+    expect(stored()).toBeUndefined();
+    expect((await enter(link, new Map([['OPENAI_API_KEY', '2099-01-01']]))).state).toBe('written');
+    await expect.poll(() => lastCard().state).toBe('success');
+    expect(stored()).toEqual({
+      JWT_SECRET: generated,
+      OPENAI_API_KEY: 'entered-OPENAI_API_KEY',
+      DB_USER: 'entered-DB_USER',
+    });
+    expect((await metadata()).currentVersion).toBe(1);
+    expect(locations(await metadata(), Object.keys(stored()))).toEqual({
+      JWT_SECRET: 'vault-only',
+      OPENAI_API_KEY: 'external',
+    });
+    expect(wordsOf(lastCard())).toContain('OPENAI_API_KEY expires on 2099-01-01');
+  });
+
+  test.each([
+    ['Yes', 'entered-N8N_ENCRYPTION_KEY'],
+    ['No', generated],
+  ])(
+    '“%s” about old data decides on the encryption key and the database’s password',
+    async (answer, value) => {
+      const keys = ['N8N_ENCRYPTION_KEY', 'POSTGRES_PASSWORD', 'DB_USER'];
+      const world = openNewApp(
+        keys.map((key) => `#${key}`),
+        { page: true },
+      );
+      world.harness.cluster.readOnce.push('POSTGRES_PASSWORD');
+      await world.enter(await world.press(await world.provide(), answer));
+      expect(world.stored().N8N_ENCRYPTION_KEY).toEqual(value);
+      expect(locations(await world.metadata(), keys)).toEqual({
+        N8N_ENCRYPTION_KEY: 'encryption-key',
+        POSTGRES_PASSWORD: 'shared',
+      });
+    },
+  );
+
+  test('one page serves several paths, also for keys of the same name', async () => {
+    const { provide, enter, stored } = openNewApp(['home/mail#password', 'home/ldap#password'], {
+      page: true,
+    });
+    await enter(await provide());
+    expect([stored('home/mail'), stored('home/ldap')]).toEqual([
+      { password: 'entered-1.mail.password' },
+      { password: 'entered-2.ldap.password' },
+    ]);
+  });
+
+  test('nothing is written if Vault loses data while the page is open', async () => {
+    const { provide, harness } = openNewApp(three, { page: true });
+    const { links } = await provide();
+    const { request } = await harness.store.find(links[0].url.split('/').at(-1), call);
+    const readNotes = async () => [{ code: 'data-lost', names: ['1'] }];
+    const handle = handleFirstValues({ ...harness.view, readNotes });
+    await expect(handle({ request, values: new Map() }, call)).rejects.toThrow('lost');
+    expect(harness.vault.writes).toEqual([]);
+  });
+
+  test('nothing is written if the ExternalSecret changes while the page is open', async () => {
+    const { provide, enter, harness } = openNewApp(three, { page: true });
+    const link = await provide();
+    harness.cluster.add(
+      waitingSecret(
+        app,
+        three.map((each) => `home/elsewhere${each}`),
+      ),
+    );
+    await expect(enter(link)).rejects.toThrow('changed in the meantime');
+    expect(harness.vault.writes).toEqual([]);
+  });
+});
+
+test('a key that someone writes just after the offer was built is kept', async () => {
+  const { offer, press, harness, stored } = openNewApp(['#SESSION_SECRET']);
+  const shown = await offer();
+  const pods = harness.cluster.pods.bind(harness.cluster);
+  harness.cluster.pods = (...args) => {
+    if (stored() === undefined) harness.vault.put(app, { SESSION_SECRET: canary });
+    return pods(...args);
+  };
+  expect(wordsOf(await press(shown, 'Provide'))).toContain('changed in the meantime');
+  expect(stored()).toEqual({ SESSION_SECRET: canary });
+});
+
+describe('without the page', () => {
+  async function startWaiting(world, flags = '') {
+    const result = world.provide(flags);
+    await expect.poll(world.lastCard).toBeDefined();
+    const command = world
+      .lastCard()
+      .lines.map(plainText)
+      .find((line) => line.includes('bao kv'));
+    return { result, command };
+  }
+
+  /** Runs the command in Bash, with a `bao` that prints what it would store. */
+  function runInBash(command: string, input: string) {
+    const bao =
+      'bao() { for each; do case $each in *=@*) echo "${each%%=@*}=$(cat "${each#*=@}")" >&3;; esac; done; }';
+    const output = execFileSync('bash', ['-c', `${bao}; exec 3>&1 >/dev/null; ${command}`], {
+      input,
+      encoding: 'utf8',
+    });
+    return Object.fromEntries(
+      output
+        .trim()
+        .split('\n')
+        .map((line) => line.split(/=(.*)/s, 2)),
+    );
+  }
+
+  test('the command writes the entered keys, and the bot then generates the rest', async () => {
+    const world = openNewApp(three);
+    const { result, command } = await startWaiting(world);
+    const typed = runInBash(command, 'sk\nnotes\n');
+    expect(typed).toEqual({ OPENAI_API_KEY: 'sk', DB_USER: 'notes' });
+    expect(world.stored()).toBeUndefined();
+    world.harness.vault.put(app, typed, {}, 1);
+    const card = await result;
+    expect([card.state, card.title]).toEqual(['success', `Created 3 values for ${app}`]);
+    expect(wordsOf(card)).toContain('--expires DATE');
+    expect(world.stored()).toEqual({ ...typed, JWT_SECRET: generated });
+    expect(readVerifiedVersion(await world.metadata())).toBe(2);
+  });
+
+  test('Slack shows a long command whole', async () => {
+    const world = openNewApp(['#DB_USER', '#DB_HOST', '#DB_NAME', '#OPENAI_API_KEY']);
+    const { command } = await startWaiting(world);
+    expect(JSON.stringify(renderCard(world.lastCard()))).toContain(
+      JSON.stringify(escape(command)).slice(1, -1),
+    );
+  });
+
+  test('a pod that started without the generated keys isn’t verified', async () => {
+    const world = openNewApp([app]);
+    const { result } = await startWaiting(world, '--needs DB_USER --needs JWT_SECRET');
+    const { cluster, vault } = world.harness;
+    const started = { runningSince: Date.now() };
+    cluster.containers.set(app, started);
+    cluster.containers.set = () => cluster.containers;
+    vault.put(app, { DB_USER: 'notes' }, {}, 1);
+    expect((await result).state).toBe('warning');
+    expect(world.stored()).toHaveProperty('JWT_SECRET');
+  });
+
+  test('an empty answer ends the command', async () => {
+    const { command } = await startWaiting(openNewApp(three));
+    expect(() => runInBash(command, 'sk\n\n')).toThrow('Command failed');
+  });
+
+  test('if a partial write would sync, the command generates the other keys itself', async () => {
+    const world = openNewApp([app]);
+    const formats = { A: 'password', B: 'hex', C: 'base64', D: 'base64url', E: 'digits' };
+    const flags = Object.entries(formats).map(([key, kind]) => `--needs ${key} --source ${key}=${kind}:32`);
+    const { result, command } = await startWaiting(world, `--needs DB_USER ${flags.join(' ')}`);
+    const typed = runInBash(command, 'notes\n');
+    expect(typed).toEqual({
+      DB_USER: 'notes',
+      A: generated,
+      B: expect.stringMatching(/^[a-f\d]{32}$/),
+      C: expect.stringMatching(/^[A-Za-z\d+/]{31}=$/),
+      D: expect.stringMatching(/^[\w-]{32}$/),
+      E: expect.stringMatching(/^\d{32}$/),
+    });
+    world.harness.vault.put(app, typed, {}, 1);
+    expect((await result).state).toBe('success');
+    expect(world.stored()).toEqual(typed);
+  });
+
+  test('a value that someone wrote in place of a generated one is kept', async () => {
+    const world = openNewApp(three);
+    const { result } = await startWaiting(world);
+    world.harness.vault.put(app, { JWT_SECRET: canary, OPENAI_API_KEY: 'sk', DB_USER: 'notes' }, {}, 1);
+    await result;
+    expect(world.stored().JWT_SECRET).toBe(canary);
+    expect(locations(await world.metadata(), ['JWT_SECRET'])).toEqual({});
+  });
+
+  test.each([
+    ['a freeze', (harness) => harness.ask('secret freeze home --reason audit')],
+    [
+      'a lost permission',
+      ({ view }) => {
+        view.permissions.require = () => {
+          throw new ChatelaineError({
+            code: 'not-permitted',
+            activity: 'x',
+            problem: 'no',
+            state: '',
+            next: '',
+          });
+        };
+      },
+    ],
+  ])('%s in the meantime stops the generation', async (_what, change) => {
+    const world = openNewApp(three);
+    const { result } = await startWaiting(world);
+    await Promise.resolve(change(world.harness));
+    world.harness.vault.put(app, { OPENAI_API_KEY: 'sk', DB_USER: 'notes' }, {}, 1);
+    expect((await result).state).not.toBe('success');
+    expect(world.stored()).not.toHaveProperty('JWT_SECRET');
+  });
+});

@@ -1,0 +1,47 @@
+import { expect, test } from 'vitest';
+import { systemClock } from '../../../../../src/core/clock.ts';
+import type { VaultFault } from '../../../../../src/core/ports/vault.ts';
+import { VaultEvidence } from '../../../../../src/features/incidents/seal/evidence.ts';
+
+const { signal } = new AbortController();
+
+function open(cause: VaultFault['cause']) {
+  let now = 0;
+  const clock = { ...systemClock, monotonic: () => now };
+  const fault = { cause, why: 'it failed' };
+  const vault = { fault: async () => fault };
+  const evidence = new VaultEvidence({ vault, clock, pollMs: 60_000, confirmMs: 15_000 });
+  const at = (seconds: number) => {
+    now = seconds * 1000;
+    return evidence.read(false, signal);
+  };
+  return { evidence, fault, at };
+}
+
+test.each([
+  ['requests-failing', 15],
+  ['login-refused', 45],
+] as const)('%s is reported after %d seconds', async (cause, seconds) => {
+  const { at } = open(cause);
+  await at(0);
+  expect(await at(seconds - 1)).toBe('unknown');
+  expect(await at(seconds)).toMatchObject({ cause });
+});
+
+test('failures add up across changes of leader, but the time without one doesn’t count', async () => {
+  const { evidence, at } = open('writes-failing');
+  await at(0);
+  await at(10);
+  evidence.reset(false);
+  expect(await at(30)).toBe('unknown');
+  expect(await at(35)).toMatchObject({ cause: 'writes-failing' });
+});
+
+test('a reported cause is only replaced by one that lasts', async () => {
+  const { fault, at } = open('requests-failing');
+  await at(0);
+  await at(60);
+  fault.cause = 'login-refused';
+  expect(await at(65)).toMatchObject({ cause: 'requests-failing' });
+  expect(await at(80)).toMatchObject({ cause: 'login-refused' });
+});

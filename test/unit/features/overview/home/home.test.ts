@@ -1,0 +1,153 @@
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { type Card, plainText } from '../../../../../src/core/cards/card.ts';
+import type { Actor, Namespace, ResourceName } from '../../../../../src/core/names/names.ts';
+import { openGitHarness } from '../../../../support/git-harness.ts';
+import {
+  admin,
+  type Harness,
+  mediaPerson,
+  openHarness,
+  stranger,
+  syncPerson,
+} from '../../../../support/harness.ts';
+import { putSigned } from '../../../../support/records.ts';
+
+const call = { signal: new AbortController().signal, requestId: 'test' };
+
+function pageOf({ dispatcher }: Pick<Harness, 'dispatcher'>, actor: Actor): Promise<readonly Card[]> {
+  return dispatcher.homes.cards(actor, { ...call, actor });
+}
+
+function titles(cards: readonly Card[]): readonly string[] {
+  return cards.map(({ title }) => plainText(title));
+}
+
+const commandsOf = ({ actions = [] }: Card): readonly string[] => actions.map(({ command }) => command.line);
+
+describe('a user’s home page', () => {
+  test('has a button for each permitted action, and reports a healthy state', async () => {
+    const harness = openHarness();
+    const [mine, vault] = await pageOf(harness, mediaPerson);
+    expect(mine?.title).toBe('Nothing needs your attention');
+    expect(mine && commandsOf(mine)).toEqual(['secret rotate']);
+    expect(vault?.title).toBe('Vault is healthy');
+    const [hers] = await pageOf(harness, admin);
+    expect(hers && commandsOf(hers)).toEqual(['secret rotate', 'secret set']);
+    await expect(pageOf(harness, stranger)).rejects.toMatchObject({ code: 'not-permitted' });
+  });
+
+  test('shows a version whose pods are awaited as being checked', async () => {
+    const harness = openHarness({ settings: { rolloutSeconds: 600 } });
+    onTestFinished(() => harness.operations.close());
+    harness.cluster.hanging.add('jellyfin');
+    harness.ask('secret rotate media/jellyfin api-key').catch(() => undefined);
+    await vi.waitUntil(() => harness.cluster.restarted.length > 0, 20_000);
+    const [mine] = await pageOf(harness, admin);
+    expect(mine?.lines?.map(plainText)).toEqual(['Version 8 of media/jellyfin is still being checked.']);
+  });
+
+  test('names failing secrets only to users who can see them', async () => {
+    const harness = openHarness();
+    const name = { namespace: 'security' as Namespace, name: 'dex' as ResourceName };
+    harness.cluster.failed = [
+      {
+        ...name,
+        group: 'denied',
+        bySeal: false,
+        description: 'Vault refuses to let it be read',
+        noSecret: false,
+      },
+    ];
+    expect(await pageOf(harness, admin)).toContainEqual(
+      expect.objectContaining({ state: 'warning', title: 'security/dex can’t be synced' }),
+    );
+    expect(titles(await pageOf(harness, mediaPerson))).not.toContain('security/dex can’t be synced');
+  });
+
+  test('shows an unavailable Vault first, and lists freezes with their authors', async () => {
+    const harness = openHarness();
+    harness.vault.replicas = async () => [{ name: 'vault-0', address: 'a', state: 'sealed' }];
+    await harness.ask('secret freeze media/** --reason maintenance');
+    const cards = await pageOf(harness, syncPerson);
+    expect(cards[0]).toMatchObject({ isLoud: true, title: 'Vault is sealed and can’t serve secrets' });
+    expect(titles(cards)).toContain('Changes to secrets in media/** are frozen');
+  });
+
+  test('asks eligible approvers for approval, but never the requester', async () => {
+    const harness = openGitHarness();
+    await harness.ask('secret new media/jellyseerr api-key --category application');
+    const [hers] = await pageOf(harness, mediaPerson);
+    expect(hers?.title).toBe('1 task needs your attention');
+    expect(hers?.lines?.map(plainText)).toEqual([
+      'Approve pull request #1 to create api-key in media/jellyseerr. Requested by @robin.',
+    ]);
+    expect(hers?.links?.map(({ label }) => label)).toEqual(['Approve #1']);
+    expect(titles(await pageOf(harness, admin))[0]).toBe('Nothing needs your attention');
+    expect(titles(await pageOf(harness, syncPerson))[0]).toBe('Nothing needs your attention');
+  });
+
+  test('lists overdue rotations for users who can run them', async () => {
+    const harness = openHarness();
+    const custom = {
+      'chatelaine-every': 'api-key=30d',
+      'chatelaine-rotated': 'api-key=2020-01-01T00:00:00Z|U1',
+    };
+    harness.vault.put('media/jellyfin', { 'api-key': 'x' }, custom);
+    const [hers] = await pageOf(harness, mediaPerson);
+    expect(hers && commandsOf(hers)[0]).toBe('secret rotate media/jellyfin api-key');
+    expect(titles(await pageOf(harness, syncPerson))[0]).toBe('Nothing needs your attention');
+  });
+
+  test('ends with the last ten visible changes and their authors', async () => {
+    const harness = openHarness();
+    const latestOf = async (actor: Actor): Promise<readonly string[]> =>
+      (await pageOf(harness, actor)).at(-1)?.lines?.map(plainText) ?? [];
+    await harness.ask('secret rotate media/jellyfin', mediaPerson);
+    const rotated = Date.now();
+    await vi.waitUntil(() => Date.now() > rotated, { interval: 1 });
+    harness.vault.overwrite('home/sonarr', { token: 'by hand' });
+    expect((await latestOf(admin))[0]).toMatch(/ someone wrote v8 of home\/sonarr$/);
+    expect((await latestOf(mediaPerson))[0]).toContain(
+      `${mediaPerson.id} rotated api-key in media/jellyfin (v8)`,
+    );
+    expect((await latestOf(mediaPerson)).join('\n')).not.toContain('home/sonarr');
+    await harness.ask('secret freeze media --reason audit');
+    expect((await latestOf(mediaPerson))[0]).toMatch(
+      / froze changes to secrets in media \(reason: “audit”\)$/,
+    );
+  });
+
+  test('says which changes can’t be listed while Vault is sealed', async () => {
+    const harness = openHarness();
+    harness.vault.replicas = async () => [{ name: 'vault-0', address: 'a', state: 'sealed' }];
+    const latest = (await pageOf(harness, admin)).at(-1);
+    expect(latest?.lines).toEqual(['Some recent changes may be missing from this list.']);
+  });
+
+  test('opens while the record of open pages can’t be read, and leaves that record alone', async () => {
+    const harness = openHarness();
+    const lease = putSigned(harness.leases, 'open-homes', 'open-homes', 'another form');
+    await harness.dispatcher.homes.opened(admin.id, call);
+    expect(harness.leases.stored.get(lease.name)).toEqual(lease);
+  });
+
+  test('is known to all pods while it is open', async () => {
+    const harness = openHarness();
+    const other = openHarness({ over: harness });
+    await harness.dispatcher.homes.opened(admin.id, call);
+    await other.dispatcher.homes.opened(mediaPerson.id, call);
+    await harness.dispatcher.homes.opened(admin.id, call);
+    const open = await other.dispatcher.homes.recentlyOpened(call);
+    expect(open.map(({ person }) => person)).toEqual([admin.id, mediaPerson.id]);
+  });
+});
+
+test('finds the one secret that a text mentions, by its full or bare name', () => {
+  const { dispatcher } = openHarness();
+  const named = (text: string): string | undefined => dispatcher.secretNamedIn(text, admin);
+  expect(named('kv/media/sonarr/token is public')).toBe('media/sonarr');
+  expect(named('The key of jellyfin leaked.')).toBe('media/jellyfin');
+  expect(named('sonarr is down')).toBeUndefined();
+  expect(named('my-jellyfin-fork')).toBeUndefined();
+  expect(dispatcher.secretNamedIn('security/dex', mediaPerson)).toBeUndefined();
+});

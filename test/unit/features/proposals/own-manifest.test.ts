@@ -1,0 +1,59 @@
+/** A user has merged their own ExternalSecret, which extracts a path that doesn't exist yet. */
+
+import { expect, test } from 'vitest';
+import { parse } from 'yaml';
+import { objectName } from '../../../support/fake-cluster.ts';
+import { openGitHarness, readWhole } from '../../../support/git-harness.ts';
+import { grant, shownText, syncPerson } from '../../../support/harness.ts';
+
+const withoutTemplate = readWhole.replace(/ {4}template:\n.*\n.*\n/, '');
+
+function merged(text: string) {
+  const harness = openGitHarness({ grants: [grant(9, syncPerson.id, ['propose'], ['media'])] });
+  const name = objectName('media/plex');
+  harness.gitHost.put('kubernetes/apps/media/plex/app/externalsecret.yaml', text);
+  const ready = { status: 'False', reason: 'SecretSyncedError', message: 'no data' };
+  harness.cluster.add({ ...harness.cluster.previewSecret(name, parse(text).spec), ready });
+  harness.cluster.failed = [
+    { ...name, group: 'missing', bySeal: false, description: 'no path', noSecret: true, lacksValue: true },
+  ];
+  const keys = () => [...(harness.vault.secrets.get('media/plex')?.versions.at(-1).keys() ?? [])];
+  return { harness, keys };
+}
+
+test.each([
+  [readWhole, /• claim/],
+  [withoutTemplate, /nothing in the cluster names its keys/],
+])('the to-do list leads to the plan for the first values', async (text, plan) => {
+  const { harness } = merged(text);
+  const { actions } = await harness.ask('secret todo');
+  const { command } = actions.find(({ label }) => label === 'Provide the values of media/plex');
+  expect(shownText(await harness.ask(command))).toMatch(plan);
+});
+
+test.each([
+  ['with', readWhole],
+  ['without', withoutTemplate],
+])('`secret new` needs no pull request %s a template', async (_, text) => {
+  const { harness, keys } = merged(text);
+  expect((await harness.ask('secret new media/plex claim')).state).toBe('success');
+  expect(keys()).toEqual(['claim']);
+  expect(harness.gitHost.did).toEqual([]);
+});
+
+test('a user who may only propose gets the Vault command instead', async () => {
+  const { harness, keys } = merged(withoutTemplate);
+  expect(shownText(await harness.ask('secret new media/plex claim', syncPerson))).toContain('bao kv put');
+  expect(keys()).toEqual([]);
+});
+
+test('`secret new` asks before it overwrites the Secret of a path that was deleted', async () => {
+  const { harness, keys } = merged(withoutTemplate);
+  const secret = harness.cluster.externalSecret(objectName('media/plex'));
+  harness.cluster.add({ ...secret, syncedResourceVersion: '1-abc' });
+  const card = await harness.ask('secret new media/plex claim');
+  expect(shownText(card)).toContain('map_values(@base64d)');
+  expect(keys()).toEqual([]);
+  await harness.ask(card.actions.at(-1).command);
+  expect(keys()).toEqual(['claim']);
+});

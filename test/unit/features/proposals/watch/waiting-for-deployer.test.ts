@@ -1,0 +1,42 @@
+/** A merged proposal that the deployer doesn't apply right away. */
+
+import { expect, test } from 'vitest';
+import { externalSecret } from '../../../../support/fake-cluster.ts';
+import { openGitHarness } from '../../../../support/git-harness.ts';
+import { shownText } from '../../../../support/harness.ts';
+
+const call = { signal: new AbortController().signal, requestId: 'test' };
+
+test('a long wait no longer silences alerts, and still finishes', async () => {
+  const harness = openGitHarness();
+  const sync = Promise.withResolvers<void>();
+  Object.assign(harness.flux, {
+    held: sync.promise,
+    delay: { what: 'someone must sync it', needsPerson: true },
+  });
+  const card = () => harness.messages[0]?.at(-1);
+  await harness.ask('secret new media/jellyseerr token --category application');
+  harness.gitHost.merge(1);
+  await harness.follow(async () => (await harness.proposals.list(call)).length === 0);
+  expect([card().state, shownText(card())]).toEqual([
+    'waiting',
+    expect.stringContaining('Someone must sync it.'),
+  ]);
+
+  harness.cluster.add(externalSecret('media/jellyseerr', ['media/jellyseerr#token']));
+  sync.resolve();
+  await harness.follow(() => card().state === 'success');
+});
+
+test('with no deployer, a change that the cluster can’t show is not a success', async () => {
+  const harness = openGitHarness();
+  harness.flux.sight = { state: 'not-installed' };
+  harness.cluster.add(externalSecret('media/plex', ['media/plex']));
+  const card = () => harness.messages[0]?.at(-1);
+  await harness.ask('secret new media/plex token --category application');
+  await harness.follow(() => card().state === 'warning' || card().state === 'success');
+  expect([card().state, shownText(card())]).toEqual([
+    'warning',
+    expect.stringMatching(/can’t confirm that commit \w+ was applied/i),
+  ]);
+});

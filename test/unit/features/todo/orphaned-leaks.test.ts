@@ -1,0 +1,210 @@
+/** A leak stays on the to-do list after its secret is gone. */
+
+import { describe, expect, test } from 'vitest';
+import { systemClock } from '../../../../src/core/clock.ts';
+import { updateLeakedPaths } from '../../../../src/features/todo/orphaned-leaks.ts';
+import { readAllWork } from '../../../../src/features/todo/read.ts';
+import { MetadataCache } from '../../../../src/keys/catalog/metadata-cache.ts';
+import { externalSecret } from '../../../support/fake-cluster.ts';
+import { openGitHarness } from '../../../support/git-harness.ts';
+import {
+  admin,
+  canary,
+  grant,
+  type Harness,
+  mediaPerson,
+  openHarness,
+  shownText,
+  syncPerson,
+} from '../../../support/harness.ts';
+import { recordsIn } from '../../../support/records.ts';
+
+const call = { signal: new AbortController().signal, requestId: 'test' };
+
+async function leaks(harness: Harness, actor = admin): Promise<readonly string[]> {
+  const parsed = harness.read('secret todo --kind leaked', actor);
+  if (parsed.kind !== 'ready') throw new Error(shownText(parsed.card));
+  const { todo = [] } = (await harness.run(parsed, actor)).facts!();
+  return todo.map(({ path, key, next }) => `${path} ${key} ${next}`);
+}
+
+const leakRecords = ({ leases }: Harness) =>
+  [...leases.stored.keys()].filter((name) => name.startsWith('leak-'));
+
+async function onlyReport(harness: Harness, name: string): Promise<void> {
+  await harness.ask('secret freeze --reason investigating');
+  await harness.ask(`secret leaked ${name} --confirm`);
+  await harness.ask('secret thaw');
+}
+
+async function orphaned(location = 'external'): Promise<Harness> {
+  const harness = openHarness();
+  harness.vault.put('home/sonarr', { token: canary }, { 'chatelaine-locations': `token=${location}` });
+  await onlyReport(harness, 'home/sonarr');
+  harness.cluster.external.delete('home/sonarr');
+  return harness;
+}
+
+async function confirmRevocation(harness: Harness) {
+  const { actions = [] } = await harness.ask('secret todo --kind leaked');
+  return harness.ask(actions[0]!.command);
+}
+
+const open = ['home/sonarr token revoke'];
+
+describe('a leak whose ExternalSecret was deleted', () => {
+  test.each(['external', 'vault-only'])('is listed until its %s value is revoked', async (location) => {
+    const harness = await orphaned(location);
+    expect(await leaks(harness)).toEqual(open);
+    const result = await confirmRevocation(harness);
+    expect(result.state).toBe('success');
+    expect(await leaks(harness)).toEqual([]);
+    await harness.ask(result.actions!.find(({ label }) => label === 'It isn’t revoked')!.command);
+    expect(await leaks(harness)).toEqual(open);
+  });
+
+  test('is listed once while its path is read', async () => {
+    const harness = await orphaned();
+    harness.cluster.add(externalSecret('home/other', ['home/sonarr#token']));
+    expect(await leaks(harness)).toEqual(open);
+  });
+
+  test('can be closed after the ExternalSecret has switched to a path without that key', async () => {
+    const harness = await orphaned();
+    harness.vault.put('home/other', { url: 'https://example.org' });
+    const other = externalSecret('home/sonarr', ['home/other#url']);
+    harness.cluster.add({ ...other, reads: [{ path: 'home/other', how: 'extract' }] });
+    expect((await confirmRevocation(harness)).state).toBe('success');
+    expect(await leaks(harness)).toEqual([]);
+  });
+
+  test('outlives its path in Vault', async () => {
+    const harness = await orphaned();
+    harness.vault.store.remove('home/sonarr', 'somebody');
+    expect(await leaks(harness)).toEqual(open);
+    expect((await harness.ask('secret mark-revoked home/sonarr token')).state).toBe('success');
+    expect(leakRecords(harness)).toEqual([]);
+  });
+
+  test('can be withdrawn', async () => {
+    const harness = await orphaned();
+    await harness.ask('secret leaked home/sonarr --withdraw --confirm');
+    expect(await leaks(harness)).toEqual([]);
+    expect(leakRecords(harness)).toEqual([]);
+  });
+
+  test('is hidden from other teams, and needs the permission and no freeze to be closed', async () => {
+    const harness = openHarness({
+      grants: [
+        grant(3, mediaPerson.id, ['set'], ['media'], ['media/**']),
+        grant(4, mediaPerson.id, ['read'], ['home'], ['home/**']),
+      ],
+    });
+    await onlyReport(harness, 'home/sonarr');
+    harness.cluster.external.delete('home/sonarr');
+    harness.cluster.add(externalSecret('media/tv', ['media/sonarr#token']));
+    expect(await leaks(harness, syncPerson)).toEqual([]);
+    await harness.ask('secret mark-revoked kv/home/sonarr token', mediaPerson);
+    await harness.ask('secret mark-revoked media/tv token --path home/sonarr', mediaPerson);
+    await harness.ask('secret freeze home --reason investigating');
+    expect(shownText(await harness.ask('secret mark-revoked home/sonarr token'))).toContain('frozen');
+    expect(await leaks(harness)).toEqual(open);
+  });
+});
+
+test('a leak outlives a path that is still read, even if someone copies its value back', async () => {
+  const harness = await orphaned();
+  harness.cluster.add(externalSecret('home/sonarr', ['home/sonarr#token']));
+  harness.vault.store.remove('home/sonarr', 'somebody');
+  expect(await leaks(harness)).toEqual(open);
+  const at = Date.now() + 1000;
+  harness.vault.store.write('home/sonarr', { data: { token: canary }, cas: 0, who: 'somebody', at });
+  await onlyReport(harness, 'home/sonarr');
+  await harness.ask('secret leaked home/sonarr --withdraw --confirm');
+  expect(await leaks(harness)).toEqual(open);
+  expect((await confirmRevocation(harness)).state).toBe('warning');
+  expect(await leaks(harness)).toEqual(['home/sonarr token set']);
+});
+
+describe('a revoked value that was copied', () => {
+  const revoke = (harness: Harness) => harness.ask('secret mark-revoked home/sonarr token');
+  const remove = ({ vault }: Harness) => vault.store.remove('home/sonarr', 'somebody');
+  const copyTo = (path: string) => (harness: Harness) => {
+    harness.vault.store.write(path, { data: { token: canary }, cas: 0, who: 'somebody', at: Date.now() + 1 });
+    harness.cluster.add(externalSecret('home/sonarr', [`${path}#token`]));
+  };
+
+  async function after(steps: readonly ((harness: Harness) => unknown)[]): Promise<Harness> {
+    const harness = await orphaned();
+    harness.cluster.add(externalSecret('home/sonarr', ['home/sonarr#token']));
+    for (const step of steps) await step(harness);
+    return harness;
+  }
+
+  test.each([
+    ['back before its revocation', 'home/sonarr', [remove, copyTo('home/sonarr'), revoke]],
+    ['back after its revocation', 'home/sonarr', [remove, revoke, copyTo('home/sonarr')]],
+    ['back after a later deletion', 'home/sonarr', [revoke, remove, copyTo('home/sonarr')]],
+    ['to another path', 'home/moved', [copyTo('home/moved'), confirmRevocation]],
+    ['to another path, from a deleted one', 'home/moved', [copyTo('home/moved'), remove, confirmRevocation]],
+  ])('%s is listed until it is replaced', async (_case, path, steps) => {
+    const harness = await after(steps);
+    expect(shownText(await harness.ask('secret status home/sonarr'))).toContain(
+      'still have the revoked value',
+    );
+    expect(await leaks(harness)).toEqual([`${path} token set`]);
+    await harness.ask('secret rotate home/sonarr token --location vault-only');
+    expect(await leaks(harness)).toEqual([]);
+  });
+
+  test('can be dismissed, and then loses its record', async () => {
+    const harness = await after([remove, copyTo('home/sonarr'), revoke]);
+    await harness.ask('secret dismiss home/sonarr --kind leaked --reason replaced');
+    expect(await leaks(harness)).toEqual([]);
+    const records = recordsIn(harness.leases, { clock: systemClock });
+    const { leakedPaths } = new MetadataCache({ vault: harness.vault, clock: systemClock, records });
+    await updateLeakedPaths({ records, leakedPaths }, [], {
+      secretSync: harness.cluster,
+      clock: systemClock,
+      call,
+    });
+    expect(leakRecords(harness)).toEqual([]);
+  });
+});
+
+test('a leak that its own batch closes leaves no record', async () => {
+  const harness = openHarness();
+  await harness.ask('secret leaked media/jellyfin --confirm');
+  expect(leakRecords(harness)).toEqual([]);
+});
+
+test('the daily pass adds the record for an earlier release’s report, and removes that of a closed leak', async () => {
+  const harness = openHarness();
+  const records = recordsIn(harness.leases, { clock: systemClock });
+  const metadataCache = new MetadataCache({ vault: harness.vault, clock: systemClock, records });
+  const source = { metadataCache, records, secretSync: harness.cluster, clock: systemClock };
+  await onlyReport(harness, 'home/sonarr');
+  for (const name of leakRecords(harness)) harness.leases.stored.delete(name);
+  await onlyReport(harness, 'media/jellyfin');
+  await harness.ask('secret rotate media/jellyfin');
+  const { open: items } = await readAllWork(source, call);
+  await updateLeakedPaths({ records, leakedPaths: metadataCache.leakedPaths }, items, { ...source, call });
+  harness.cluster.external.delete('home/sonarr');
+  expect(leakRecords(harness)).toHaveLength(1);
+  expect((await readAllWork(source, call)).open.filter(({ kind }) => kind === 'leaked')).toMatchObject([
+    { path: 'home/sonarr', isOrphaned: true },
+  ]);
+});
+
+test('remove says that the leak stays, but not in the pull request', async () => {
+  const harness = openGitHarness();
+  expect(shownText(await harness.ask('secret remove media/jellyfin'))).not.toContain('leak');
+  await onlyReport(harness, 'media/jellyfin');
+  for (const name of leakRecords(harness)) harness.leases.stored.delete(name);
+  const preview = await harness.ask('secret remove media/jellyfin');
+  expect(shownText(preview)).toContain('doesn’t revoke it');
+  expect(leakRecords(harness)).toEqual([]);
+  expect(shownText(await harness.ask(preview.actions![0]!.command))).toContain('doesn’t revoke it');
+  expect(leakRecords(harness)).toHaveLength(1);
+  expect(harness.gitHost.texts.join()).not.toContain('leak');
+});

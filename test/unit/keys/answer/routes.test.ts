@@ -1,0 +1,223 @@
+/** Every kind of key gets the same answer on every route. */
+
+import { describe, expect, test } from 'vitest';
+import { startDueRotations } from '../../../../src/features/rotation/schedule/schedule.ts';
+import { externalSecret, workload } from '../../../support/fake-cluster.ts';
+import { admin, canary, nightContext, openHarness, shell, shownText } from '../../../support/harness.ts';
+import { wordsOf } from '../../../support/read-card.ts';
+
+const app = 'home/shelf';
+
+function open(key: string, custom: Record<string, string> = {}, images?: string[]) {
+  const harness = openHarness({ page: true });
+  const overdue = {
+    'chatelaine-every': `${key}=30d`,
+    'chatelaine-rotated': `${key}=2020-01-01T00:00:00Z|U1`,
+  };
+  harness.vault.put(app, { [key]: canary }, { ...overdue, ...custom }, 1);
+  harness.cluster.add(externalSecret(app, [`${app}#${key}`]));
+  harness.cluster.run(workload(app, { images }));
+  let deliveries = 0;
+  async function inSlack(line: string) {
+    deliveries += 1;
+    const { card, operationCard } = await harness.dispatcher.run({
+      ...harness.read(line),
+      actor: admin,
+      replyTo: { surface: 'slack' },
+      deliveryId: `slack-${deliveries}`,
+      signal: new AbortController().signal,
+    });
+    return card ?? operationCard!;
+  }
+  const value = () => harness.vault.secrets.get(app)!.versions.at(-1)!.get(key);
+  return { harness, inSlack, value, key };
+}
+
+type World = ReturnType<typeof open>;
+
+/** Presses the first button each time, and names how that ends. */
+async function followFirstButtons({ inSlack, value }: World, line: string): Promise<string> {
+  let next: string | undefined = line;
+  let last = line;
+  for (let presses = 0; next !== undefined && presses < 4; presses += 1) {
+    if (next.startsWith('secret set')) return 'entered';
+    if (next.startsWith('secret uses')) return 'shown';
+    last = next;
+    next = (await inSlack(next)).actions?.[0]?.command.line;
+    if (value() !== canary) return 'generated';
+  }
+  return /encryption-key|--every never/.test(last) ? 'kept' : `stuck at ${last}`;
+}
+
+const unattended = {
+  'a bulk rotation': ({ harness }: World) => harness.ask('secret rotate home/sh* --confirm'),
+  'a leak': ({ harness }: World) => harness.ask(`secret leaked ${app} --confirm`),
+  async 'the schedule'({ harness, key }: World) {
+    const due = [{ path: app, key, names: [app], days: 30, last: '', due: '' }];
+    await startDueRotations(nightContext(harness, 1), due);
+    return harness.messages.at(-1)!.at(-1)!;
+  },
+};
+
+const stored = (key: string, location: string) => ({ 'chatelaine-locations': `${key}=${location}` });
+
+const confirmed = (key: string) => ({
+  ...stored(key, 'vault-only'),
+  'chatelaine-encryption-keys': `${key}=no`,
+});
+
+/** The key, its metadata, how the first buttons end, and whether a script and unattended work replace it. */
+const kinds = [
+  ['SESSION_SECRET', {}, 'generated', false, false],
+  ['SESSION_SECRET', stored('SESSION_SECRET', 'vault-only'), 'generated', true, true],
+  ['JWT_SIGNING_KEY', {}, 'shown', false, false],
+  ['flavour', {}, 'shown', false, false],
+  ['SMTP_PASSWORD', {}, 'entered', false, false],
+  ['SMTP_PASSWORD', stored('SMTP_PASSWORD', 'shared'), 'entered', false, false],
+  ['RATES_API_TOKEN', {}, 'entered', false, false],
+  ['GITHUB_TOKEN', {}, 'entered', false, false],
+  ['GITHUB_TOKEN', stored('GITHUB_TOKEN', 'vault-only'), 'entered', true, true],
+  ['DB_USER', {}, 'entered', false, false],
+  ['DATABASE_URL', stored('DATABASE_URL', 'vault-only'), 'entered', true, true],
+  ['LLDAP_KEY_SEED', {}, 'kept', false, false],
+  ['LLDAP_KEY_SEED', stored('LLDAP_KEY_SEED', 'vault-only'), 'kept', true, false],
+  ['LLDAP_KEY_SEED', confirmed('LLDAP_KEY_SEED'), 'generated', true, true],
+  ['RESTIC_PASSWORD', stored('RESTIC_PASSWORD', 'vault-only'), 'kept', false, false],
+  ['tls-key-pem', {}, 'entered', false, false],
+  ['tls-key-pem', confirmed('tls-key-pem'), 'entered', true, false],
+  ['SSH_KEY', stored('SSH_KEY', 'vault-only'), 'entered', true, false],
+  ['PASSWORD_HASH', stored('PASSWORD_HASH', 'vault-only'), 'entered', true, false],
+] as const;
+
+describe.each(kinds)('%s with %o', (key, custom, ending, byScript, byNight) => {
+  const rotate = `secret rotate ${app} ${key}`;
+
+  test(`ends as ${ending} if the first button is pressed each time`, async () => {
+    expect(await followFirstButtons(open(key, custom), rotate)).toBe(ending);
+  });
+
+  test('ends the same way from the to-do list', async () => {
+    expect(await followFirstButtons(open(key, custom), `secret todo ${app}`)).toBe(ending);
+  });
+
+  test(`is replaced by a script: ${byScript}`, async () => {
+    const world = open(key, custom);
+    await world.harness.ask(rotate, shell);
+    expect(world.value() !== canary).toBe(byScript);
+  });
+
+  test.each(Object.entries(unattended))(`is replaced by %s: ${byNight}`, async (_name, run) => {
+    const world = open(key, custom);
+    const card = await run(world);
+    expect(world.value() !== canary).toBe(byNight);
+    if (!byNight) expect(shownText(card)).toContain(key);
+  });
+
+  test('is never rotated according to classify only if it is kept', async () => {
+    const card = await open(key, custom).harness.ask(`secret classify ${app}`);
+    expect(wordsOf(card).includes(`${key}: never rotate`)).toBe(ending === 'kept');
+  });
+});
+
+test('the to-do list knows a key by its app’s image, also under a policy for the whole secret', async () => {
+  const custom = { ...stored('SECRET_KEY', 'vault-only'), 'chatelaine-every': '*=30d|each-key' };
+  const { harness } = open('SECRET_KEY', custom, ['gitea/gitea:1']);
+  harness.vault.put(app, { SECRET_KEY: canary, user: canary }, harness.vault.secrets.get(app)!.custom, 1);
+  const { actions } = await harness.ask(`secret todo ${app}`);
+  expect(actions![0]!.command.line).toBe(`secret policy ${app} SECRET_KEY --location encryption-key`);
+});
+
+test('a confirmation that no data depends on a private key leads to entering one', async () => {
+  const { inSlack } = open('tls-key-pem');
+  const question = await inSlack(`secret rotate ${app} tls-key-pem`);
+  const { actions } = await inSlack(question.actions!.find(({ confirms }) => confirms)!.command.line);
+  expect(actions!.map(({ command }) => command.name)).toEqual(['secret set']);
+});
+
+test('a confirmation about data leaves the question about a vendor open', async () => {
+  const key = 'GITHUB_APP_PRIVATE_KEY';
+  const { harness } = open(key);
+  const confirm = `secret policy ${app} ${key} --location vault-only --confirm`;
+  const plan = async () => wordsOf(await harness.ask(`secret rotate ${app} ${key} --dry-run`));
+  await harness.ask(confirm);
+  // This ends the doubt that it is a private key.
+  await harness.ask(`secret rotate ${app} ${key}`, shell);
+  expect(await plan()).toContain('a value from GitHub');
+  await harness.ask(confirm);
+  expect(await plan()).not.toContain('a value from GitHub');
+});
+
+test('the schedule replaces a key that is named like a private key only while the bot’s own value is in it', async () => {
+  const world = open('SSH_KEY', stored('SSH_KEY', 'vault-only'));
+  await world.harness.ask(`secret rotate ${app} SSH_KEY`, shell);
+  const generated = world.value();
+  await unattended['a bulk rotation'](world);
+  expect(world.value()).not.toBe(generated);
+  world.harness.vault.overwrite(app, { SSH_KEY: canary });
+  await unattended['the schedule'](world);
+  expect(world.value()).toBe(canary);
+});
+
+test('a schedule for a private key is saved, with a warning', async () => {
+  const { harness } = open('SSH_KEY', stored('SSH_KEY', 'vault-only'));
+  const card = await harness.ask(`secret policy ${app} SSH_KEY --every 30d --auto`);
+  expect(card.title).toContain('Saved the schedule, but');
+  expect(wordsOf(card)).toContain('private key');
+});
+
+test('after a rotation that broke the app, no first button rotates it again', async () => {
+  const changes = { 'chatelaine-changes': 'v1=action=rotate&keyCount=1&keys=token&outcome=failing' };
+  const world = open('token', { ...stored('token', 'vault-only'), ...changes });
+  const [retry] = (await world.inSlack(`secret todo ${app}`)).actions!;
+  expect(retry!.label).toContain('Review');
+  const question = await world.inSlack(retry!.command.line);
+  expect(wordsOf(question)).toContain('broke its app');
+  expect(question.actions![0]!.opensForm).toBe(true);
+  expect(world.value()).toBe(canary);
+});
+
+test('a key isn’t blamed for a rotation of several keys while its value is in use', async () => {
+  const changes = {
+    'chatelaine-changes': 'v1=action=rotate&keyCount=2&keys=token&keys=other&outcome=failing',
+  };
+  const world = open('token', { ...stored('token', 'vault-only'), ...changes });
+  expect(wordsOf(await world.inSlack(`secret rotate ${app} token`))).not.toContain('broke its app');
+  expect(world.value()).not.toBe(canary);
+});
+
+test('a rotation generates the format that the app needs', async () => {
+  const { harness, value } = open('SECRET_KEY', confirmed('SECRET_KEY'), ['netboxcommunity/netbox:4']);
+  await harness.ask(`secret rotate ${app} SECRET_KEY`);
+  expect(String(value()).length).toBeGreaterThanOrEqual(50);
+});
+
+test('the question has one sentence, the suggested answer, its opposite and a form for the others', async () => {
+  const { lines, actions } = await open('SMTP_PASSWORD').inSlack(`secret rotate ${app} SMTP_PASSWORD`);
+  expect(lines).toHaveLength(1);
+  expect(actions!.map(({ label }) => label).slice(1)).toEqual(['Stored only in Vault, rotate now', 'Other…']);
+});
+
+test('in a terminal, policy only records the answer', async () => {
+  const { harness } = open('SMTP_PASSWORD');
+  const card = await harness.ask(`secret policy ${app} SMTP_PASSWORD --location shared`, shell);
+  expect(card).toMatchObject({ state: 'success', actions: [] });
+});
+
+test('the to-do list offers no replacement for a leaked key that may protect data', async () => {
+  const { harness } = open('APP_KEY', { ...stored('APP_KEY', 'vault-only'), 'chatelaine-every': '' });
+  await harness.ask(`secret leaked ${app} --confirm`);
+  const { actions } = await harness.ask(`secret todo ${app}`);
+  expect(actions![0]!.command.line).toContain('--location encryption-key');
+});
+
+test('a key that doesn’t exist gets no schedule', async () => {
+  const card = await open('token').harness.ask(`secret policy ${app} tokn --every 30d --auto`);
+  expect(card.state).toBe('failure');
+});
+
+test('recording that only Vault has a vendor’s token doesn’t offer to rotate it', async () => {
+  const { actions } = await open('GITHUB_TOKEN').inSlack(
+    `secret policy ${app} GITHUB_TOKEN --location vault-only`,
+  );
+  expect(actions!.map(({ command }) => command.name)).toEqual(['secret set']);
+});

@@ -1,0 +1,138 @@
+import { describe, expect, test } from 'vitest';
+import { findCopies } from '../../../../src/changes/checks/same-login.ts';
+import { KeyName } from '../../../../src/core/names/names.ts';
+import { answerForNewKey } from '../../../../src/keys/answer/read.ts';
+import { valueSources, withLocations } from '../../../../src/keys/values/sources.ts';
+import { externalSecret, workload } from '../../../support/fake-cluster.ts';
+import { admin, canary, openHarness, shell } from '../../../support/harness.ts';
+import { wordsOf } from '../../../support/read-card.ts';
+
+const app = 'home/shelf';
+
+function open(key: string, location?: string, options = {}) {
+  const harness = openHarness(options);
+  harness.vault.put(app, { [key]: canary }, location ? { 'chatelaine-locations': `${key}=${location}` } : {});
+  harness.cluster.add(externalSecret(app, [`${app}#${key}`]));
+  harness.cluster.run(workload(app));
+  const isWritten = () => harness.vault.writes.includes(`patch ${app} ${key}`);
+  return { harness, isWritten, rotate: `secret rotate ${app} ${key}` };
+}
+
+describe.each([
+  ['LLDAP_KEY_SEED', 'protects stored data'],
+  ['GITHUB_TOKEN', 'a value from GitHub'],
+  ['AUTHENTIK_BOOTSTRAP_PASSWORD', 'only at its first start'],
+])('%s, declared as vault-only', (key, warning) => {
+  test('is rotated in Slack only after a question', async () => {
+    const { harness, rotate, isWritten } = open(key, 'vault-only');
+    const { card: question } = await harness.dispatcher.run({
+      ...harness.read(rotate),
+      actor: admin,
+      replyTo: { surface: 'slack' },
+      deliveryId: rotate,
+      signal: new AbortController().signal,
+    });
+    expect(wordsOf(question)).toContain(warning);
+    expect(isWritten()).toBe(false);
+    await harness.ask(question.actions!.at(-1)!.command);
+    expect(isWritten()).toBe(true);
+  });
+
+  test('is rotated by a script, with a warning', async () => {
+    const { harness, rotate } = open(key);
+    expect((await harness.ask(`secret policy ${app} ${key} --location vault-only`, shell)).state).toBe(
+      'success',
+    );
+    const card = await harness.ask(rotate, shell);
+    expect(card.state).toBe('success');
+    expect(wordsOf(card)).toContain(warning);
+  });
+
+  test('has no warning once a person has confirmed it', async () => {
+    const { harness, rotate } = open(key, 'vault-only');
+    await harness.ask(`secret policy ${app} ${key} --location vault-only --confirm`);
+    expect(wordsOf(await harness.ask(rotate))).not.toContain(warning);
+  });
+});
+
+test.each([`secret rotate home/sh* --confirm`, `secret leaked ${app} --confirm`])(
+  '%s skips a key that protects data, and says so',
+  async (line) => {
+    const { harness, isWritten } = open('LLDAP_KEY_SEED', 'vault-only');
+    expect(wordsOf(await harness.ask(line))).toContain('looks like an encryption key');
+    expect(isWritten()).toBe(false);
+  },
+);
+
+test('a script rotates a key that Grafana’s pod gets as ADMIN_PASSWORD, with a warning', async () => {
+  const { harness, rotate } = open('login', 'vault-only');
+  const knownVariables = [{ name: 'ADMIN_PASSWORD', key: 'login' }];
+  harness.cluster.run(workload('home/grafana', { images: ['grafana/grafana:12'], knownVariables }), 'shelf');
+  const card = await harness.ask(rotate, shell);
+  expect(card.state).toBe('success');
+  expect(wordsOf(card)).toContain('Grafana reads login only at its first start');
+});
+
+const steps = /1\. Get a new value from GitHub.*2\. .*Keep the old value/s;
+
+test.each([
+  ['GITHUB_TOKEN', 'external', 'failure'],
+  ['GITHUB_TOKEN', undefined, 'warning'],
+  ['GITHUB_APP_PRIVATE_KEY', 'vault-only', 'warning'],
+])('rotating %s with the location %s is refused with the steps', async (key, location, state) => {
+  const { harness, rotate, isWritten } = open(key, location);
+  const card = await harness.ask(rotate);
+  expect(card.state).toBe(state);
+  expect(wordsOf(card)).toMatch(steps);
+  expect(card.links).toEqual([{ label: 'Open github.com', url: 'https://github.com/settings/apps' }]);
+  expect(card.actions?.[0]?.command.line).toBe(`secret set ${app} ${key}`);
+  expect(isWritten()).toBe(false);
+});
+
+test('the button of an expired token leads to the steps, with the stored link instead of the table’s', async () => {
+  const { harness } = open('GITHUB_TOKEN', 'external', { page: true });
+  await harness.ask(
+    `secret policy ${app} GITHUB_TOKEN --expires 1d --renew-url https://git.example.org/tokens`,
+  );
+  const { actions = [] } = await harness.ask(`secret todo ${app}`);
+  const card = await harness.ask(actions[0]!.command);
+  expect(wordsOf(card)).toMatch(steps);
+  expect(card.links?.map(({ label }) => label)).toEqual(['Open the one-time page', 'Open git.example.org']);
+});
+
+test('a self-hosted app’s token gets the name of its page, and no link', async () => {
+  const { harness, rotate } = open('HASS_TOKEN', 'external');
+  const card = await harness.ask(rotate);
+  expect(wordsOf(card)).toContain('Home Assistant (your profile → Security');
+  expect(card.links).toBeUndefined();
+});
+
+test('a generated user name or vendor’s token isn’t recorded as safe to rotate', () => {
+  const names = KeyName.array().parse(['api-key', 'db-user', 'GITHUB_TOKEN']);
+  const sources = withLocations(
+    valueSources(
+      names.map((key) => answerForNewKey(app, key)),
+      { kind: 'password' },
+    ),
+    {},
+  );
+  expect(sources.map((each) => each.location)).toEqual(['vault-only', undefined, undefined]);
+});
+
+test.each([
+  [true, 'queue-password in shelf'],
+  [false, 'a key that you can’t see'],
+])('a change names the other key of its login, if the requester may see it: %s', (maySee, expected) => {
+  const login = { type: 'redis', url: 'redis://redis.cache.svc:6379' };
+  const checks = [
+    { ...login, path: 'cache', key: 'password' },
+    { ...login, path: 'shelf', key: 'queue-password' },
+    { ...login, path: 'other', key: 'password', user: 'other' },
+  ];
+  const context = {
+    worker: { logins: { checks } },
+    secretSync: { readersOf: () => [{ namespace: 'shelf' }] },
+    permissions: { allows: () => maySee },
+  };
+  expect(findCopies(context, 'cache', ['password'])).toEqual([expected]);
+});

@@ -1,0 +1,105 @@
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { parse } from 'yaml';
+import { changesOf, releaseNotes, writeRelease } from '../../../scripts/release.ts';
+
+const changelog = `# Changelog
+
+## Unreleased
+
+### Added
+- Not yet.
+
+## 1.2.0
+
+### Changed
+- One thing, told
+  in two lines.
+- Another.
+
+### Fixed
+- A third.
+
+## 1.1.0
+`;
+
+test('the release notes contain only that version’s section of the CHANGELOG', () => {
+  const notes = releaseNotes(changelog, '1.2.0');
+  expect(notes).toMatch(/^### Changed\n[^]*- A third\.\n$/);
+  expect(changesOf(notes)).toEqual([
+    { kind: 'changed', description: 'One thing, told in two lines.' },
+    { kind: 'changed', description: 'Another.' },
+    { kind: 'fixed', description: 'A third.' },
+  ]);
+});
+
+test('a heading that Artifact Hub doesn’t know counts as a change', () => {
+  expect(changesOf('### Action required\n- Upgrade.\n')).toEqual([
+    { kind: 'changed', description: 'Upgrade.' },
+  ]);
+});
+
+test.each(['1.1.0', '1.2', '1.3.0'])(
+  'nothing is published for %s, which the CHANGELOG doesn’t describe',
+  (version) => {
+    expect(() => releaseNotes(changelog, version)).toThrow('has no notes');
+  },
+);
+
+test('a release refers to its own image digest, chart and runbooks', () => {
+  const folder = mkdtempSync(join(tmpdir(), 'chatelaine-release-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const digest = `sha256:${'a'.repeat(64)}`;
+  writeRelease(
+    { version: '1.2.0', repository: 'Ada/bots', digest, notes: '### Fixed\n- A thing.\n' },
+    folder,
+  );
+  const read = (file: string) => parse(readFileSync(join(folder, file), 'utf8'));
+  const { image, metrics } = read('chart/values.yaml');
+  expect(image).toMatchObject({ repository: 'ghcr.io/ada/chatelaine', tag: `1.2.0@${digest}` });
+  expect(metrics.rules.runbooks).toBe('https://github.com/Ada/bots/blob/v1.2.0/docs/runbooks');
+  expect(read('chart/Chart.yaml')).toMatchObject({ version: '1.2.0', appVersion: '1.2.0' });
+  const { spec } = read('ocirepository.yaml');
+  expect(spec).toMatchObject({ url: 'oci://ghcr.io/ada/charts/chatelaine', ref: { tag: '1.2.0' } });
+  const signer = 'https://github.com/Ada/bots/.github/workflows/release.yaml@refs/tags/v1.2.0';
+  expect(signer).toMatch(new RegExp(spec.verify.matchOIDCIdentity[0].subject));
+});
+
+test('the release workflow skips attestations in a private repository, where they would fail', () => {
+  const file = join(import.meta.dirname, '../../../.github/workflows/release.yaml');
+  const { steps } = parse(readFileSync(file, 'utf8')).jobs.publish;
+  const attestations = steps.filter(({ uses = '' }) => uses.startsWith('actions/attest'));
+  expect(attestations).toHaveLength(2);
+  for (const step of attestations) expect(step.if).toContain('!github.event.repository.private');
+});
+
+function commandsOf(workflow: string, job: string): string {
+  const file = join(import.meta.dirname, '../../../.github/workflows', workflow);
+  const { steps } = parse(readFileSync(file, 'utf8')).jobs[job];
+  return steps.map(({ run, uses }) => run ?? uses).join('\n');
+}
+
+test('the release workflow attaches the npm package, and packs it before it writes the other files to dist/', () => {
+  expect(commandsOf('release.yaml', 'publish')).toMatch(
+    /npm pack --pack-destination "\$RUNNER_TEMP".*npm run release.*build-push-action.*gh release create .*"\$RUNNER_TEMP\/chatelaine-\$VERSION\.tgz/s,
+  );
+});
+
+test('the test workflow installs micromamba before the servers, so that the Argo CD tests run', () => {
+  expect(commandsOf('tests.yaml', 'real-servers')).toMatch(
+    /setup-micromamba@[0-9a-f]{40}\n.*npm run servers/s,
+  );
+});
+
+test('a release waits for every test job but the one on real pods', () => {
+  const { jobs } = parse(
+    readFileSync(join(import.meta.dirname, '../../../.github/workflows/tests.yaml'), 'utf8'),
+  );
+  const names = Object.keys(jobs);
+  expect(names.filter((name) => commandsOf('tests.yaml', name).includes('test:pods'))).toEqual(['pods']);
+  expect(names.filter((name) => 'if' in jobs[name])).toEqual(['real-servers', 'pods']);
+  expect(jobs['real-servers'].if).toMatch(/^github.ref_type == 'tag' \|\| /);
+  expect(jobs.pods.if).toBe("github.ref_type != 'tag'");
+});

@@ -1,7 +1,6 @@
 /** `secret history`: lists the versions of a secret, using only Vault metadata. */
 
 import { z } from 'zod';
-import { describeAction, describeChangeOutcome } from '../../src/changes/change-cards.ts';
 import { botCommand } from '../../src/core/cards/bot-command.ts';
 import { type Inline, mentionActor, type Text } from '../../src/core/cards/card.ts';
 import { quoted } from '../../src/core/cards/message.ts';
@@ -10,6 +9,7 @@ import type { ResultEntry } from '../../src/core/result/schema.ts';
 import { findBusyPaths } from '../../src/features/overview/checks-in-progress.ts';
 import { secretTarget } from '../../src/interfaces/dispatcher/arguments/schemas.ts';
 import { defineCommand } from '../../src/interfaces/dispatcher/command.ts';
+import { describeAction, describeChangeOutcome } from '../../src/keys/metadata/change-cards.ts';
 import { isHistoryFull, readChanges, type VersionChange } from '../../src/keys/metadata/changes.ts';
 import {
   readVerifiedVersion,

@@ -1,7 +1,6 @@
 /** `secret revoke`: revokes a replaced credential at its issuer. */
 
 import { z } from 'zod';
-import { findSecretToChange } from '../../src/changes/choose-path.ts';
 import { planRevocation } from '../../src/changes/operations/revocation/plan.ts';
 import { checkRevokePermission, revocation } from '../../src/changes/operations/revocation/revocation.ts';
 import { vaultLock } from '../../src/changes/write/vault-lock.ts';
@@ -14,6 +13,7 @@ import {
   secretTarget,
 } from '../../src/interfaces/dispatcher/arguments/schemas.ts';
 import { defineCommand } from '../../src/interfaces/dispatcher/command.ts';
+import { findSecretToChange } from '../../src/keys/selection/choose-path.ts';
 
 const schema = z.object({
   target: secretTarget(),

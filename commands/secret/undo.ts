@@ -1,7 +1,6 @@
 /** `secret undo`: rolls back to an earlier version or database login. */
 
 import { z } from 'zod';
-import { findSecretToChange, pathQuestion } from '../../src/changes/choose-path.ts';
 import { credentialWarnings } from '../../src/changes/issuers/cards.ts';
 import { withPlannedVersions } from '../../src/changes/issuers/replaced.ts';
 import { plannedCredential } from '../../src/changes/issuers/state.ts';
@@ -45,6 +44,7 @@ import {
 } from '../../src/interfaces/dispatcher/command.ts';
 import { typedCommand } from '../../src/interfaces/dispatcher/help.ts';
 import { rereadsArgument } from '../../src/interfaces/dispatcher/plan/mounts.ts';
+import { findSecretToChange, pathQuestion } from '../../src/keys/selection/choose-path.ts';
 import { byHand } from './set.ts';
 
 const schema = z.object({

@@ -4,7 +4,7 @@ import { randomBytes, randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
 import { commands } from '../../commands/index.ts';
 import type { VaultAdapter } from '../adapters/clients/vault/connect.ts';
-import type { KubernetesAdapter } from '../adapters/connect.ts';
+import type { KubernetesAdapter } from '../adapters/cluster/connect.ts';
 import type { DeliveringOperation } from '../changes/delivery/deliveries.ts';
 import { restoreOperation } from '../changes/operations/restore/restore.ts';
 import type { OwnLoginRestore } from '../changes/operations/restore/write.ts';

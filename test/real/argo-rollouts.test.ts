@@ -1,7 +1,7 @@
 /** The bot's access to Argo Rollouts on the real API server. No Rollouts controller runs, so the tests play its part. */
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { connectKubernetes, type KubernetesAdapter } from '../../src/adapters/connect.ts';
+import { connectKubernetes, type KubernetesAdapter } from '../../src/adapters/cluster/connect.ts';
 import { silentLog } from '../../src/core/log.ts';
 import { call, name } from '../unit/adapters/cluster.ts';
 import { identity } from '../unit/adapters/manifests.ts';

@@ -3,7 +3,7 @@ import { writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { connectKubernetes } from '../../src/adapters/connect.ts';
+import { connectKubernetes } from '../../src/adapters/cluster/connect.ts';
 import { federate } from '../../src/adapters/fleet/federated/federate.ts';
 import { silentLog } from '../../src/core/log.ts';
 import { copyTokenCommand } from '../../src/setup/init/cluster/next-steps.ts';

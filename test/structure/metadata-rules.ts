@@ -100,13 +100,13 @@ export const stillReadFacts: Readonly<Record<string, readonly string[]>> = {
   'src/changes/holders/ambiguous-paths.ts': ['findUnverifiedWrites'],
   'src/changes/holders/first-start.ts': ['findUnverifiedWrites'],
   'src/changes/holders/hashes.ts': ['findUnverifiedWrites'],
-  'src/changes/newest-value.ts': [
+  'src/changes/holders/newest-value.ts': [
     'findPendingKeys',
     'findUnverifiedWrites',
     'hadStaleRead',
     'readVerifiedVersion',
   ],
-  'src/changes/pending-passwords.ts': ['readVerifiedVersion'],
+  'src/changes/holders/pending-passwords.ts': ['readVerifiedVersion'],
 };
 
 /** Features ask for the state, so that none grows its own rule. An entry that is no longer needed breaks the rule too. */

@@ -83,7 +83,11 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   'src/adapters': integration,
   'src/adapters/account': integration,
   'src/adapters/admission': integration,
-  'src/adapters/argo-cd': [...integration, 'src/adapters/apply-delays.ts', 'src/adapters/deploy-matching.ts'],
+  'src/adapters/argo-cd': [
+    ...integration,
+    'src/adapters/deployers/apply-delays.ts',
+    'src/adapters/deployers/matching.ts',
+  ],
   'src/adapters/cert-manager': integration,
   'src/adapters/cluster': [...integration, 'src/adapters'],
   'src/adapters/databases': [
@@ -94,7 +98,11 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   ],
   'src/adapters/external-secrets': [...integration, 'src/adapters/flux/ownership.ts'],
   'src/adapters/fleet': ['src/core', 'src/core/ports'],
-  'src/adapters/flux': [...integration, 'src/adapters/apply-delays.ts', 'src/adapters/deploy-matching.ts'],
+  'src/adapters/flux': [
+    ...integration,
+    'src/adapters/deployers/apply-delays.ts',
+    'src/adapters/deployers/matching.ts',
+  ],
   'src/adapters/other-holders': [...integration, 'src/adapters/workloads'],
   'src/adapters/jobs': integration,
   'src/adapters/topology': [

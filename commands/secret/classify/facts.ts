@@ -2,7 +2,7 @@
 
 import { otherHolderFacts } from '../../../src/changes/delivery/facts.ts';
 import { otherHolder } from '../../../src/changes/delivery/inventory.ts';
-import { unsupportedPathHolder } from '../../../src/changes/unsupported-holders.ts';
+import { unsupportedPathHolder } from '../../../src/changes/holders/unsupported-holders.ts';
 import type { ResultFacts } from '../../../src/core/result/schema.ts';
 import { checkUrlOf } from '../../../src/features/discovery/entries.ts';
 import type { EntryProposal } from '../../../src/features/discovery/finding.ts';

@@ -1,11 +1,11 @@
 /** Finds the path for which `secret policy` records an answer about a workload. */
 
-import { findSecretToChange } from '../../../src/changes/choose-path.ts';
 import { say, suggest } from '../../../src/core/cards/message.ts';
 import { ChatelaineError, isKnownError } from '../../../src/core/errors.ts';
 import type { KeyName, VaultPath } from '../../../src/core/names/names.ts';
 import { type Secret, singlePath } from '../../../src/engine/permissions/visible-secrets.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
+import { findSecretToChange } from '../../../src/keys/selection/choose-path.ts';
 import { existingKeys } from '../../../src/keys/selection/existing.ts';
 import { hasKey } from '../../../src/keys/selection/nested.ts';
 import { findVaultKey, keysNamedByReaders, keysUsedByTemplates } from '../../../src/keys/selection/select.ts';

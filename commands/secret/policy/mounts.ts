@@ -3,8 +3,8 @@
 import { keepsPreviousValue } from '../../../src/changes/delivery/plan/restart-decision.ts';
 import { assumedMountStep, objectNamer } from '../../../src/changes/delivery/plan-steps.ts';
 import { formatWorkload } from '../../../src/changes/delivery/state.ts';
+import { recipientsOfKeys } from '../../../src/changes/holders/recipients.ts';
 import { followsAnswer, mayRereadFile, mountsValue } from '../../../src/changes/reading/reading.ts';
-import { recipientsOfKeys } from '../../../src/changes/recipients.ts';
 import { botCommand } from '../../../src/core/cards/bot-command.ts';
 import type { Answer, Card } from '../../../src/core/cards/card.ts';
 import { commandExample } from '../../../src/core/cards/message.ts';

@@ -1,6 +1,5 @@
 /** Changes the policy of one secret, in a single write. */
 
-import { findSecretToChange } from '../../../src/changes/choose-path.ts';
 import type { Answer, Card, Text } from '../../../src/core/cards/card.ts';
 import type { VaultPath } from '../../../src/core/names/names.ts';
 import { planSettings } from '../../../src/core/plan.ts';
@@ -12,6 +11,7 @@ import { independentKeysPatch } from '../../../src/keys/metadata/independent-key
 import { readRotationPolicies } from '../../../src/keys/metadata/rotation-policy.ts';
 import type { SharedDatabases } from '../../../src/keys/metadata/shared-databases.ts';
 import { previewHistory, updateHistory } from '../../../src/keys/metadata/update.ts';
+import { findSecretToChange } from '../../../src/keys/selection/choose-path.ts';
 import { findLeaves, hasKey, readKeyTree } from '../../../src/keys/selection/nested.ts';
 import {
   confirmationLines,

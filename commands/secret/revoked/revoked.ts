@@ -1,7 +1,6 @@
 /** `secret mark-revoked`: records a person's confirmation that a value was revoked at its issuer. */
 
 import { z } from 'zod';
-import { findSecretToChange } from '../../../src/changes/choose-path.ts';
 import { rememberLeaks, updateLeaks } from '../../../src/changes/leaks/memory.ts';
 import {
   planRevocationTests,
@@ -44,6 +43,7 @@ import {
   withOldCredentials,
 } from '../../../src/keys/metadata/values/revoked.ts';
 import { hasLostMetadata, leakedPathsOf } from '../../../src/keys/records/leaked-paths.ts';
+import { findSecretToChange } from '../../../src/keys/selection/choose-path.ts';
 import { issuerEntriesAt } from '../../../src/keys/selection/issuer-entries.ts';
 import { serverOf } from '../../../src/keys/selection/login-checks.ts';
 import { hasNamesake, nameKeyIn } from '../../../src/keys/selection/sources.ts';

@@ -2,7 +2,6 @@
  * Works out, for `secret status`, which ExternalSecrets, workloads and databases have the newest version of a secret.
  */
 
-import { currentLocations } from '../../../src/changes/current-locations.ts';
 import { otherHolder } from '../../../src/changes/delivery/inventory.ts';
 import {
   findHealthProblem,
@@ -15,17 +14,18 @@ import { findDatabaseUsage } from '../../../src/changes/delivery/plan/database-u
 import { keepsPreviousValue } from '../../../src/changes/delivery/plan/restart-decision.ts';
 import { formatWorkload } from '../../../src/changes/delivery/state.ts';
 import { findUnusedSecrets } from '../../../src/changes/delivery/unused-secrets.ts';
+import { currentLocations } from '../../../src/changes/holders/current-locations.ts';
 import {
   hasRead,
   mayHaveReadStale,
   type NewestValue,
   type NewestVersion,
-} from '../../../src/changes/newest-value.ts';
+} from '../../../src/changes/holders/newest-value.ts';
+import { unsupportedPathHolder } from '../../../src/changes/holders/unsupported-holders.ts';
+import { predictVersionEffects } from '../../../src/changes/holders/version-effects.ts';
+import { isBehind, mayHaveReloaded } from '../../../src/changes/holders/workload-values.ts';
 import { withReading } from '../../../src/changes/reading/reading.ts';
-import { unsupportedPathHolder } from '../../../src/changes/unsupported-holders.ts';
 import type { Holder, HolderState, Inventory } from '../../../src/changes/verdict/inventory.ts';
-import { predictVersionEffects } from '../../../src/changes/version-effects.ts';
-import { isBehind, mayHaveReloaded } from '../../../src/changes/workload-values.ts';
 import { isRecoverable } from '../../../src/core/async/interruption.ts';
 import { formatObjectName } from '../../../src/core/names/names.ts';
 import { staleCacheLinesBesideHolders } from '../../../src/core/ports/cluster.ts';

@@ -1,19 +1,19 @@
 /** Reads the status of each Vault path or role of a secret, for `secret status`. */
 
-import type { ActiveUser } from '../../../src/changes/active-user.ts';
 import { findUnverifiedParsing } from '../../../src/changes/checks/substitution.ts';
 import type { OtherHolder } from '../../../src/changes/delivery/state.ts';
-import { findLosses, lossOf } from '../../../src/changes/lost/find.ts';
-import { findRemovedKeys } from '../../../src/changes/lost/removed-keys.ts';
-import { describeLastCopy, recoveryLines, removedKeyLines } from '../../../src/changes/lost/wording.ts';
+import type { ActiveUser } from '../../../src/changes/holders/active-user.ts';
 import {
   type NewestValue,
   type NewestVersion,
   newestDynamicCredentials,
   newestPassword,
   newestVersion,
-} from '../../../src/changes/newest-value.ts';
-import { expiryLines } from '../../../src/changes/version-expiry.ts';
+} from '../../../src/changes/holders/newest-value.ts';
+import { findLosses, lossOf } from '../../../src/changes/lost/find.ts';
+import { findRemovedKeys } from '../../../src/changes/lost/removed-keys.ts';
+import { describeLastCopy, recoveryLines, removedKeyLines } from '../../../src/changes/lost/wording.ts';
+import { expiryLines } from '../../../src/changes/write/version-expiry.ts';
 import { type Field, mentionActor, type Text } from '../../../src/core/cards/card.ts';
 import { quoted } from '../../../src/core/cards/message.ts';
 import { isKnownError } from '../../../src/core/errors.ts';

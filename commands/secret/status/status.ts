@@ -1,8 +1,8 @@
 /** `secret status`: reports whether every workload has the latest version of a secret. */
 
 import { z } from 'zod';
-import { readActiveUser } from '../../../src/changes/active-user.ts';
 import { noteSyncOutages } from '../../../src/changes/delivery/plan/outages.ts';
+import { readActiveUser } from '../../../src/changes/holders/active-user.ts';
 import { isKnownError } from '../../../src/core/errors.ts';
 import { findSecretOrCertificate } from '../../../src/engine/permissions/visible-certificates.ts';
 import { showCertificate } from '../../../src/features/certificates/status-cards.ts';

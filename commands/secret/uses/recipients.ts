@@ -1,7 +1,7 @@
 /** Finds what a path's keys reach, even for a user whose own token can't read Vault. */
 
 import { possibleRecipients, type Recipients } from '../../../src/changes/delivery/plan/recipients.ts';
-import { recipientsOfKeys } from '../../../src/changes/recipients.ts';
+import { recipientsOfKeys } from '../../../src/changes/holders/recipients.ts';
 import { isRecoverable } from '../../../src/core/async/interruption.ts';
 import type { KeyName, VaultPath } from '../../../src/core/names/names.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';

@@ -21,7 +21,7 @@ import {
   firstApplier,
   isAppliedSecret,
   isSameAppliedObject,
-} from '../deploy-matching.ts';
+} from '../deployers/matching.ts';
 import { destinationKey, localDestinations } from './destinations.ts';
 import { futureUnits, type LocalObjects } from './new-directories.ts';
 import type { Application } from './objects.ts';

@@ -2,7 +2,7 @@
 
 import { formatObjectName } from '../../core/names/names.ts';
 import type { AppliedObject, ObjectChange } from '../../core/ports/deployer.ts';
-import { isSameAppliedObject } from '../deploy-matching.ts';
+import { isSameAppliedObject } from '../deployers/matching.ts';
 import { explainArgoFailure } from './explain-failure.ts';
 import type { Application, LastSync, ManagedResource } from './objects.ts';
 

@@ -12,10 +12,10 @@ import type { AdmissionGuard } from '../../core/ports/admission.ts';
 import { resumeCommand } from '../../core/ports/cluster.ts';
 import type { ApplyOutcome, CommitToApply } from '../../core/ports/deployer.ts';
 import type { ReadyCondition } from '../../core/ports/secret-sync.ts';
-import { ApplyDelays, type Delay } from '../apply-delays.ts';
 import { annotateOnce } from '../clients/kubernetes/annotate.ts';
 import { type KubernetesApi, ownAnnotations, undefinedIfMissing } from '../clients/kubernetes/api.ts';
 import { unexpectedResponse } from '../clients/kubernetes/errors.ts';
+import { ApplyDelays, type Delay } from '../deployers/apply-delays.ts';
 import { type Kustomization, readGitSource, readKustomization } from './objects.ts';
 
 export interface ApplyWatchOptions {

@@ -19,7 +19,7 @@ import {
   firstApplier,
   isAppliedSecret,
   isSameAppliedObject,
-} from '../deploy-matching.ts';
+} from '../deployers/matching.ts';
 import type { GitSource, Kustomization } from './objects.ts';
 import type { FluxObjects, FluxStatus } from './status.ts';
 

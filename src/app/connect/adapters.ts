@@ -7,7 +7,11 @@ import type { Connection } from '../../adapters/clients/kubernetes/connection.ts
 import type { ClusterAccess } from '../../adapters/clients/kubernetes/kubeconfig.ts';
 import { createEncrypter } from '../../adapters/clients/sops/write-secret.ts';
 import { connectVault, type VaultAdapter, type VaultOptions } from '../../adapters/clients/vault/connect.ts';
-import { type ClusterOptions, connectKubernetes, type KubernetesAdapter } from '../../adapters/connect.ts';
+import {
+  type ClusterOptions,
+  connectKubernetes,
+  type KubernetesAdapter,
+} from '../../adapters/cluster/connect.ts';
 import type { VaultIdentity } from '../../adapters/external-secrets/stores/stores.ts';
 import type { OwnLoginRestore } from '../../changes/operations/restore/write.ts';
 import type { ValueFiles } from '../../changes/operations/set/from-file.ts';

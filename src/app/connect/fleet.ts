@@ -2,9 +2,9 @@
 
 import type { VaultAdapter } from '../../adapters/clients/vault/connect.ts';
 import { DuplicateVaults } from '../../adapters/clients/vault/duplicate-vaults.ts';
+import { connectCluster, type KubernetesAdapter } from '../../adapters/cluster/connect.ts';
 import { DuplicateClusters } from '../../adapters/cluster/duplicates.ts';
 import { ClusterUsability } from '../../adapters/cluster/usability.ts';
-import { connectCluster, type KubernetesAdapter } from '../../adapters/connect.ts';
 import type { VaultIdentity } from '../../adapters/external-secrets/stores/stores.ts';
 import type { VaultProduct } from '../../core/cards/shell-command.ts';
 import { withLogFields } from '../../core/log.ts';

@@ -3,7 +3,7 @@
 import type { GitAdapter } from '../../adapters/clients/git/connect.ts';
 import type { WebhookDoctorOptions } from '../../adapters/clients/git/webhook-doctor.ts';
 import type { VaultAdapter } from '../../adapters/clients/vault/connect.ts';
-import type { KubernetesAdapter } from '../../adapters/connect.ts';
+import type { KubernetesAdapter } from '../../adapters/cluster/connect.ts';
 import type { Call } from '../../core/async/call.ts';
 import type { DoctorCheck } from '../../core/ports/doctor.ts';
 import { isFleetOfOne } from '../../core/ports/fleet.ts';

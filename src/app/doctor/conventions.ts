@@ -1,6 +1,6 @@
 /** The doctor check that scores the Vault paths of new secrets against those of the existing ones. */
 
-import type { KubernetesAdapter } from '../../adapters/connect.ts';
+import type { KubernetesAdapter } from '../../adapters/cluster/connect.ts';
 import type { Call } from '../../core/async/call.ts';
 import { isKnownError } from '../../core/errors.ts';
 import { isWeak } from '../../core/leave-one-out.ts';

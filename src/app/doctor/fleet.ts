@@ -2,7 +2,7 @@
 
 import { runChecks } from '../../../commands/vault/doctor/run-checks.ts';
 import type { VaultAdapter } from '../../adapters/clients/vault/connect.ts';
-import type { KubernetesAdapter } from '../../adapters/connect.ts';
+import type { KubernetesAdapter } from '../../adapters/cluster/connect.ts';
 import { mergeVaultReads, type VaultReads } from '../../adapters/external-secrets/vault-reads.ts';
 import { type Call, within } from '../../core/async/call.ts';
 import { isKnownError } from '../../core/errors.ts';

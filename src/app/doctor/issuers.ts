@@ -1,7 +1,7 @@
 /** The doctor check for the keys of issuers and login checks in Vault, and for the sources of the admin Secrets. */
 
 import pLimit from 'p-limit';
-import type { KubernetesAdapter } from '../../adapters/connect.ts';
+import type { KubernetesAdapter } from '../../adapters/cluster/connect.ts';
 import type { Call } from '../../core/async/call.ts';
 import { isRecoverable } from '../../core/async/interruption.ts';
 import { type Clock, systemClock } from '../../core/clock.ts';

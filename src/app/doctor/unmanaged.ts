@@ -1,6 +1,6 @@
 /** The doctor check that counts the ExternalSecrets that the bot doesn't manage. */
 
-import type { KubernetesAdapter } from '../../adapters/connect.ts';
+import type { KubernetesAdapter } from '../../adapters/cluster/connect.ts';
 import { type DoctorCheck, findingsFor } from '../../core/ports/doctor.ts';
 import type { OtherExternalSecret } from '../../core/ports/secret-sync.ts';
 import { describeUnmanaged, findUnmanagedSecrets } from '../../keys/catalog/unmanaged-secrets.ts';

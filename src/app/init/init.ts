@@ -10,7 +10,7 @@ import { openSecretCreator } from '../../adapters/clients/kubernetes/create-secr
 import { proxyFromVariables } from '../../adapters/clients/proxy-variables.ts';
 import { createEncrypter } from '../../adapters/clients/sops/write-secret.ts';
 import { openSettings } from '../../adapters/clients/vault/settings.ts';
-import { openSurveyor, type Surveyor } from '../../adapters/survey.ts';
+import { openSurveyor, type Surveyor } from '../../adapters/cluster/survey.ts';
 import { findVaultBarrier } from '../../adapters/vault/barrier.ts';
 import type { Call } from '../../core/async/call.ts';
 import { ChatelaineError } from '../../core/errors.ts';

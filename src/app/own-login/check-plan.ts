@@ -8,7 +8,7 @@ import {
 import { maxConcurrentRequests } from '../../adapters/clients/kubernetes/self-review.ts';
 import type { VaultAdapter } from '../../adapters/clients/vault/connect.ts';
 import { type KvArea, policyPath } from '../../adapters/clients/vault/request.ts';
-import type { Surveyor } from '../../adapters/survey.ts';
+import type { Surveyor } from '../../adapters/cluster/survey.ts';
 import type { Call } from '../../core/async/call.ts';
 import { mapConcurrently } from '../../core/async/map-concurrently.ts';
 import { ChatelaineError, isKnownError } from '../../core/errors.ts';

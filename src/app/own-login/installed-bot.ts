@@ -1,6 +1,6 @@
 /** Stops `--own-login` in a cluster that has a bot, whose freezes, locks and approvals it would bypass. */
 
-import type { Surveyor } from '../../adapters/survey.ts';
+import type { Surveyor } from '../../adapters/cluster/survey.ts';
 import type { Call } from '../../core/async/call.ts';
 import { isRecoverable } from '../../core/async/interruption.ts';
 import { ChatelaineError } from '../../core/errors.ts';

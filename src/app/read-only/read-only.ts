@@ -4,7 +4,7 @@ import { proxyFromVariables } from '../../adapters/clients/proxy-variables.ts';
 import { absentVault } from '../../adapters/clients/vault/absent.ts';
 import type { OwnToken } from '../../adapters/clients/vault/auth.ts';
 import { connectVault } from '../../adapters/clients/vault/connect.ts';
-import { openSurveyor, type Surveyor } from '../../adapters/survey.ts';
+import { openSurveyor, type Surveyor } from '../../adapters/cluster/survey.ts';
 import { ChatelaineError } from '../../core/errors.ts';
 import { oneLine } from '../../core/sanitize.ts';
 import type { Dispatcher } from '../../interfaces/dispatcher/dispatcher-interface.ts';

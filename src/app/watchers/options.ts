@@ -1,7 +1,7 @@
 /** Builds the options of the background watchers from the configuration. */
 
 import type { VaultAdapter } from '../../adapters/clients/vault/connect.ts';
-import type { KubernetesAdapter } from '../../adapters/connect.ts';
+import type { KubernetesAdapter } from '../../adapters/cluster/connect.ts';
 import { hasLostValue } from '../../changes/lost/find.ts';
 import type { DeletionOptions } from '../../changes/operations/revocation/delete-disabled.ts';
 import type { Call } from '../../core/async/call.ts';

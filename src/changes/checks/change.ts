@@ -8,13 +8,13 @@ import type { Attendance } from '../../keys/answer/answer.ts';
 import type { StoredEntries } from '../../keys/metadata/lists.ts';
 import type { RotationLocation } from '../../keys/metadata/locations.ts';
 import type { Refusal, WriteAction } from '../../keys/refusals/refusal.ts';
-import type { ActiveUser } from '../active-user.ts';
 import type { PlanContext } from '../delivery/plan/context.ts';
 import type { DatabaseUsage } from '../delivery/plan/database-usage.ts';
 import type { DeniedRestarts } from '../delivery/plan/denied-restarts.ts';
 import type { DeliveryRequest } from '../delivery/plan/plan.ts';
 import type { Recipients } from '../delivery/plan/recipients.ts';
 import type { DeliveryState } from '../delivery/state.ts';
+import type { ActiveUser } from '../holders/active-user.ts';
 
 export type PathMetadata = Pick<
   SecretMetadata,

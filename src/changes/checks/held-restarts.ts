@@ -20,10 +20,10 @@ import {
   isUnfinished,
   type ReaderProgress,
 } from '../delivery/state.ts';
-import { newestVersion } from '../newest-value.ts';
-import { observeOperators } from '../pending-passwords.ts';
-import { recipientsOfKeys } from '../recipients.ts';
-import { isBehind } from '../workload-values.ts';
+import { newestVersion } from '../holders/newest-value.ts';
+import { observeOperators } from '../holders/pending-passwords.ts';
+import { recipientsOfKeys } from '../holders/recipients.ts';
+import { isBehind } from '../holders/workload-values.ts';
 
 /** A path that a workload uses. The delivery looks after `keys` itself, or after all keys if they are absent. */
 export interface UsedPath {

@@ -2,7 +2,7 @@
 
 import { formatObjectName } from '../../core/names/names.ts';
 import type { Refusal } from '../../keys/refusals/refusal.ts';
-import { checkIdle } from '../active-user.ts';
+import { checkIdle } from '../holders/active-user.ts';
 import type { ChangeCheck, PlannedChange } from './change.ts';
 
 export const roleChecks: readonly ChangeCheck[] = [

@@ -1,12 +1,12 @@
 /** The step in which the worker sets the password that is in Vault in its database. */
 
 import { runsPods } from '../../core/ports/workloads.ts';
+import { versionAfterJob } from '../../engine/worker-job.ts';
 import { credentialRecordsPatch } from '../../keys/metadata/credentials.ts';
 import { isVerifiedEverywhere } from '../delivery/inventory.ts';
 import { listPodsOf } from '../delivery/observe-pods.ts';
 import { uniqueHolders } from '../delivery/other-holders.ts';
 import { unverifiableHolder } from '../delivery/state.ts';
-import { versionAfterJob } from '../worker-job.ts';
 import { askIssuer, type IssuerJobResult, issuerError } from './jobs.ts';
 import { annotateIfPossible } from './prepare.ts';
 import {

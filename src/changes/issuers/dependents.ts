@@ -7,7 +7,7 @@ import type { StoredEntries } from '../../keys/metadata/lists.ts';
 import { readLocations } from '../../keys/metadata/locations.ts';
 import type { PlanContext } from '../delivery/plan/context.ts';
 import { formatWorkload, type OtherHolder, unverifiableHolder } from '../delivery/state.ts';
-import { recipientsOfKeys } from '../recipients.ts';
+import { recipientsOfKeys } from '../holders/recipients.ts';
 
 /** Files and strings that hold a whole login, and passwords that are derived from an access key. */
 const bundleName =

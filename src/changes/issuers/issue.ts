@@ -1,6 +1,6 @@
 /** The step in which the worker creates a credential and writes it to Vault. */
 
-import { versionAfterJob } from '../worker-job.ts';
+import { versionAfterJob } from '../../engine/worker-job.ts';
 import { isWriteFinished } from '../write/write-step.ts';
 import { askIssuer, type IssuerJobResult, issuerError } from './jobs.ts';
 import { readKeyState } from './prepare.ts';

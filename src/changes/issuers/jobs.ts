@@ -4,7 +4,7 @@ import { say, suggest, type Wording } from '../../core/cards/message.ts';
 import { ChatelaineError } from '../../core/errors.ts';
 import type { IssuerAction, IssuerOutcome } from '../../core/ports/issuers.ts';
 import { describeWorkerFailure, type WorkerFailure } from '../../core/ports/worker.ts';
-import { runWorkerJob } from '../worker-job.ts';
+import { runWorkerJob } from '../../engine/worker-job.ts';
 import type { CredentialContext, CredentialProgress, CredentialState } from './state.ts';
 
 export type IssuerJobResult = Exclude<IssuerOutcome, { state: 'running' }> & { readonly isRunning?: true };

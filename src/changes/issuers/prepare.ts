@@ -2,6 +2,7 @@
 
 import { isRecoverableOrFrozen } from '../../core/async/interruption.ts';
 import type { MetadataChange, MetadataPatch, SecretMetadata } from '../../core/ports/vault.ts';
+import { despiteOutage, versionAfterJob } from '../../engine/worker-job.ts';
 import {
   credentialRecordsPatch,
   isDueForDeletion,
@@ -14,7 +15,6 @@ import { updateHistory } from '../../keys/metadata/update.ts';
 import { keysOfEntry } from '../../keys/selection/issuer-entries.ts';
 import type { KeyState } from '../../keys/state/assess.ts';
 import { findOverwrittenKey, keyStateOf, setupOf } from '../../keys/state/read.ts';
-import { despiteOutage, versionAfterJob } from '../worker-job.ts';
 import { askIssuer, issuerError } from './jobs.ts';
 import { versionsToRevoke } from './replaced.ts';
 import {

@@ -3,10 +3,10 @@
 import { isRecoverable } from '../../core/async/interruption.ts';
 import { type ChangeCaveat, isChangeCaveat } from '../../core/ports/issuers.ts';
 import type { WorkerFailure } from '../../core/ports/worker.ts';
+import { versionAfterJob } from '../../engine/worker-job.ts';
 import { credentialRecordsPatch, hasIssuerReceipt } from '../../keys/metadata/credentials.ts';
 import { uniqueHolders } from '../delivery/other-holders.ts';
 import { unverifiableHolder } from '../delivery/state.ts';
-import { versionAfterJob } from '../worker-job.ts';
 import { askIssuer, type IssuerJobResult, issuerError } from './jobs.ts';
 import { annotateIfPossible, readMetadata } from './prepare.ts';
 import { type CredentialProgress, type CredentialWriteContext, saveCredential } from './state.ts';

@@ -7,6 +7,7 @@ import { formatObjectName } from '../../core/names/names.ts';
 import { isReconciled, type Workload } from '../../core/ports/workloads.ts';
 import type { Reason } from '../../core/reasons/reason.ts';
 import { secretsIn } from '../../engine/permissions/visible-secrets.ts';
+import { despiteOutage } from '../../engine/worker-job.ts';
 import { noEntries } from '../../keys/metadata/lists.ts';
 import { issuerEntriesAt, keysOfEntry } from '../../keys/selection/issuer-entries.ts';
 import { keyStateOf, setupOf } from '../../keys/state/read.ts';
@@ -24,8 +25,7 @@ import {
   unverifiableHolder,
 } from '../delivery/state.ts';
 import { unaccountedSecrets } from '../delivery/unused-secrets.ts';
-import { recipientsOfKeys } from '../recipients.ts';
-import { despiteOutage } from '../worker-job.ts';
+import { recipientsOfKeys } from '../holders/recipients.ts';
 import { type CredentialContext, openCredentials } from './state.ts';
 
 /**

@@ -12,7 +12,7 @@ import { otherHolder } from '../delivery/inventory.ts';
 import type { PlanContext } from '../delivery/plan/context.ts';
 import { previewDelivery } from '../delivery/plan/plan.ts';
 import { type DeliveryState, formatWorkload, type OtherHolder } from '../delivery/state.ts';
-import { recipientsOfKeys } from '../recipients.ts';
+import { recipientsOfKeys } from '../holders/recipients.ts';
 
 /**
  * Finds the workloads that may still have the leaked value: those that started using the Secret during the rotation,

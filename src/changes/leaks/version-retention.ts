@@ -10,9 +10,9 @@ import type { MissingProof } from '../../keys/state/proof.ts';
 import { otherHolder } from '../delivery/inventory.ts';
 import type { ObservedConsumer } from '../delivery/observe-pods.ts';
 import { formatWorkload, type OtherHolder } from '../delivery/state.ts';
+import { baseRestartMark, isBehind } from '../holders/workload-values.ts';
 import type { Holder } from '../verdict/inventory.ts';
 import { verdictOf } from '../verdict/verdict.ts';
-import { baseRestartMark, isBehind } from '../workload-values.ts';
 
 export interface RetentionFacts {
   readonly path: VaultPath;

@@ -23,7 +23,7 @@ import { serverOf } from '../../keys/selection/login-checks.ts';
 import type { KeyState } from '../../keys/state/assess.ts';
 import { keyStateOf, setupOf } from '../../keys/state/read.ts';
 import { recordLoginTests, type TestedLogin } from '../../keys/state/record.ts';
-import { touchedByPath } from '../touched-by-path.ts';
+import { touchedByPath } from '../holders/touched-by-path.ts';
 import { runLoginJob } from './job.ts';
 import { hasOutlastedLock, maxRefusals, recentRefusals } from './lockout.ts';
 

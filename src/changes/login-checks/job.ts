@@ -4,7 +4,7 @@ import { isRecoverable } from '../../core/async/interruption.ts';
 import type { LoginRequest, LoginResult } from '../../core/ports/login-checks.ts';
 import { describeWorkerFailure } from '../../core/ports/worker.ts';
 import type { StepContext } from '../../engine/operation.ts';
-import { runWorkerJob } from '../worker-job.ts';
+import { runWorkerJob } from '../../engine/worker-job.ts';
 
 /** Safe to repeat: an equal request finds the first one's results. `error` says why there are none. */
 export async function runLoginJob(

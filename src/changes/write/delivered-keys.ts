@@ -11,8 +11,8 @@ import { keepsPreviousValue } from '../delivery/plan/restart-decision.ts';
 import { type DeliveryState, formatWorkload, type OtherHolder } from '../delivery/state.ts';
 import { findAmbiguousPaths } from '../holders/ambiguous-paths.ts';
 import { findUnconfirmedHashes } from '../holders/hashes.ts';
-import { observeOperators } from '../pending-passwords.ts';
-import { recipientsOfKeys } from '../recipients.ts';
+import { observeOperators } from '../holders/pending-passwords.ts';
+import { recipientsOfKeys } from '../holders/recipients.ts';
 import { isSuccess } from '../verdict/verdict.ts';
 
 type Progress = Pick<DeliveryState, 'readers' | 'databaseUsers' | 'consumers' | 'loginChecks' | 'others'>;

@@ -1,6 +1,5 @@
 /** Lists recent changes, for `secret activity` and the home page. */
 
-import { describeAction, describeChangeOutcome } from '../../changes/change-cards.ts';
 import { botCommand } from '../../core/cards/bot-command.ts';
 import { mentionActor, type Text } from '../../core/cards/card.ts';
 import { quoted } from '../../core/cards/message.ts';
@@ -11,6 +10,7 @@ import {
   type DatedVersion,
   preferredReader,
 } from '../../keys/catalog/metadata-cache.ts';
+import { describeAction, describeChangeOutcome } from '../../keys/metadata/change-cards.ts';
 import { readChanges } from '../../keys/metadata/changes.ts';
 import { findMissingTest } from '../../keys/state/read-replacements.ts';
 import { type FreezeStatus, recentThaws } from '../freeze/state.ts';

@@ -2,7 +2,7 @@
 
 import type { PlanContext } from '../../changes/delivery/plan/context.ts';
 import { formatWorkload } from '../../changes/delivery/state.ts';
-import { recipientsOfKeys } from '../../changes/recipients.ts';
+import { recipientsOfKeys } from '../../changes/holders/recipients.ts';
 import type { SecretMetadata } from '../../core/ports/vault.ts';
 import { findKeysChangedBetween, mayHaveRunOn, readLastRestore } from '../../keys/metadata/restores.ts';
 import { pathStateOf } from '../../keys/state/path.ts';

@@ -22,7 +22,6 @@ import {
   versionSteps,
   writeOf,
 } from '../../changes/operations/version/steps.ts';
-import { despiteOutage } from '../../changes/worker-job.ts';
 import { recordVerified } from '../../changes/write/record.ts';
 import { recordVerifiedVersion } from '../../changes/write/record-version.ts';
 import { touchedByVersion } from '../../changes/write/state.ts';
@@ -44,6 +43,7 @@ import {
 import { secretsIn } from '../../engine/permissions/visible-secrets.ts';
 import { toStored } from '../../engine/records/stored-names.ts';
 import { toStoredError } from '../../engine/stored-error.ts';
+import { despiteOutage } from '../../engine/worker-job.ts';
 import { pausedSchedulePatch } from '../../keys/metadata/rotation-policy.ts';
 import { watchDeliveries } from '../rotation/watch-deliveries.ts';
 import { rollbackCard, rollbackReplies } from './cards.ts';

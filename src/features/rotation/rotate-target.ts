@@ -1,7 +1,6 @@
 /** Decides what the target of `/secret rotate` is: several secrets, a certificate, or one secret. */
 
 import { z } from 'zod';
-import { findSecretToChange } from '../../changes/choose-path.ts';
 import {
   BatchChoices,
   batchChoicesOf,
@@ -21,6 +20,7 @@ import { FreezeScope } from '../../engine/permissions/freeze-scope.ts';
 import { findSecretOrCertificate } from '../../engine/permissions/visible-certificates.ts';
 import type { Secret } from '../../engine/permissions/visible-secrets.ts';
 import type { RotationLocation } from '../../keys/metadata/locations.ts';
+import { findSecretToChange } from '../../keys/selection/choose-path.ts';
 import { findVaultKey, mayRead } from '../../keys/selection/select.ts';
 import { renewCertificate } from '../certificates/renew/renew.ts';
 import { previewOrStartBatch } from './batch/start.ts';

@@ -1,6 +1,5 @@
 /** Refuses a command that a freeze blocks. */
 
-import { findSecretToChange, type PathContext } from '../../changes/choose-path.ts';
 import { isKnownError } from '../../core/errors.ts';
 import { isOutsideRequest } from '../../core/names/locate.ts';
 import { formatObjectName, KeyName, VaultPath } from '../../core/names/names.ts';
@@ -11,6 +10,7 @@ import { frozenError } from '../../features/freeze/frozen-error.ts';
 import { findBlockingFreeze } from '../../features/freeze/state.ts';
 import type { Freezes } from '../../features/freeze/store.ts';
 import { type ChangeView, touchedInClusters, touchedInView } from '../../features/freeze/touched-clusters.ts';
+import { findSecretToChange, type PathContext } from '../../keys/selection/choose-path.ts';
 import type { Command } from './command.ts';
 
 export interface FreezeCheckContext extends PathContext, ChangeView {

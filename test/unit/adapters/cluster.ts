@@ -13,7 +13,7 @@ import {
   connectKubernetes,
   type KubernetesAdapter,
   type KubernetesOptions,
-} from '../../../src/adapters/connect.ts';
+} from '../../../src/adapters/cluster/connect.ts';
 import type { Call } from '../../../src/core/async/call.ts';
 import { ChatelaineError, type ErrorCode } from '../../../src/core/errors.ts';
 import { silentLog } from '../../../src/core/log.ts';

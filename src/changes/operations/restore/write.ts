@@ -11,7 +11,7 @@ import {
   type WorkerFailure,
 } from '../../../core/ports/worker.ts';
 import type { StepContext } from '../../../engine/operation.ts';
-import { runWorkerJob, versionAfterJob } from '../../worker-job.ts';
+import { runWorkerJob, versionAfterJob } from '../../../engine/worker-job.ts';
 import { compareRestored } from '../../write/compare-restored.ts';
 import { isWriteFinished } from '../../write/write-step.ts';
 import type { RestoreState } from './state.ts';

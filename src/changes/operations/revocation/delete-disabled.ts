@@ -12,7 +12,7 @@ import type { CreateGate, Fleet, View } from '../../../engine/operation.ts';
 import { type CredentialRecord, credentialRecordsPatch } from '../../../keys/metadata/credentials.ts';
 import { updateHistory } from '../../../keys/metadata/update.ts';
 import { keyStateOf, setupOf } from '../../../keys/state/read.ts';
-import { touchedByPath } from '../../touched-by-path.ts';
+import { touchedByPath } from '../../holders/touched-by-path.ts';
 
 export interface DeletionOptions {
   readonly fleet: Fleet;

@@ -22,12 +22,12 @@ import type { PlanContext } from '../../delivery/plan/context.ts';
 import { planDelivery } from '../../delivery/plan/plan.ts';
 import { type ConsumerProgress, formatWorkload, type OtherHolder } from '../../delivery/state.ts';
 import { noteAmbiguousPaths } from '../../holders/ambiguous-paths.ts';
+import { inSecretSince, type NewestValue, newestVersion } from '../../holders/newest-value.ts';
+import { recipientsOfKeys } from '../../holders/recipients.ts';
+import { isBehind } from '../../holders/workload-values.ts';
 import { findPossibleCopies, findWorkloadsWithoutId } from '../../issuers/dependents.ts';
 import { plannedCredential } from '../../issuers/state.ts';
 import { planRepeatedLoginChecks } from '../../login-checks/plan.ts';
-import { inSecretSince, type NewestValue, newestVersion } from '../../newest-value.ts';
-import { recipientsOfKeys } from '../../recipients.ts';
-import { isBehind } from '../../workload-values.ts';
 import type { RevocationState } from './state.ts';
 
 interface RevocationRequest {

@@ -13,7 +13,7 @@ import { readVersionRecords } from '../../../keys/metadata/versions.ts';
 import { timeToVerifyMs } from '../../delivery/inventory.ts';
 import { recordDatabaseBaselines } from '../../delivery/steps/await-databases.ts';
 import { recordRolloutBaselines } from '../../delivery/steps/prepare.ts';
-import { withRestoredBaselines } from '../../pending-passwords.ts';
+import { withRestoredBaselines } from '../../holders/pending-passwords.ts';
 import { commandByHand } from '../../write/command-by-hand.ts';
 import { compareRestored } from '../../write/compare-restored.ts';
 import { describeSubject, touchedByVersion, versionFacts } from '../../write/state.ts';

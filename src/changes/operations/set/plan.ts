@@ -19,13 +19,13 @@ import {
 } from '../../../keys/metadata/locations.ts';
 import type { Refusal } from '../../../keys/refusals/refusal.ts';
 import { assertNoRefusal } from '../../../keys/refusals/refusal-error.ts';
+import { findSecretToChange } from '../../../keys/selection/choose-path.ts';
 import { managedKeysAt } from '../../../keys/selection/issuer-entries.ts';
 import { chooseKey, findLeaves, type SecretStructure } from '../../../keys/selection/nested.ts';
 import { findSuspectedEncryptionKeys } from '../../../keys/selection/recognise.ts';
 import { checkValueFitsUrls } from '../../../keys/selection/template-uses.ts';
 import { assertValueArrives, decodingsOf, decodingWarnings } from '../../../keys/values/decoding.ts';
 import { findParsingReleases, substitutionWarnings } from '../../checks/substitution.ts';
-import { findSecretToChange } from '../../choose-path.ts';
 import type { WithLoginChecks } from '../../delivery/logins/state.ts';
 import type { DeliveryChoices } from '../../delivery/plan/choices.ts';
 import type { DatabaseUsage } from '../../delivery/plan/database-usage.ts';

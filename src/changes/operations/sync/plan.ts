@@ -15,11 +15,9 @@ import { assertNoRefusal } from '../../../keys/refusals/refusal-error.ts';
 import { unconfirmedKeys } from '../../../keys/state/assess.ts';
 import { keyStatesOf, setupOf } from '../../../keys/state/read.ts';
 import { findKeysAwaitingUse } from '../../../keys/state/read-replacements.ts';
-import { type ActiveUser, readActiveUser } from '../../active-user.ts';
 import { checkPasswordsSet } from '../../checks/path-checks.ts';
 import { checkRestarts } from '../../checks/restarts.ts';
 import { findUnverifiedParsing } from '../../checks/substitution.ts';
-import { currentLocations } from '../../current-locations.ts';
 import { expectsPods, type ObservedConsumer, observeConsumers } from '../../delivery/observe-pods.ts';
 import { choicesOf, type DeliveryChoices, type RestartMode } from '../../delivery/plan/choices.ts';
 import type { PlanContext } from '../../delivery/plan/context.ts';
@@ -32,12 +30,11 @@ import { unloadedClusters } from '../../delivery/plan/loading-clusters.ts';
 import { planDelivery } from '../../delivery/plan/plan.ts';
 import { keepsPreviousValue, mayRestart } from '../../delivery/plan/restart-decision.ts';
 import { type DatabaseUserProgress, formatWorkload } from '../../delivery/state.ts';
+import { type ActiveUser, readActiveUser } from '../../holders/active-user.ts';
 import { findUnverifiedAmbiguousPaths } from '../../holders/ambiguous-paths.ts';
+import { currentLocations } from '../../holders/current-locations.ts';
 import { findUnverifiedFirstStart } from '../../holders/first-start.ts';
 import { findUnverifiedHashes } from '../../holders/hashes.ts';
-import { planLeakedVersions, planRequestedDeletion } from '../../leaks/finish.ts';
-import { withClientsHeld } from '../../login-checks/clients.ts';
-import { planRepeatedLoginChecks } from '../../login-checks/plan.ts';
 import {
   hasRead,
   mayHaveReadStale,
@@ -45,12 +42,20 @@ import {
   type NewestVersion,
   newestPassword,
   newestVersion,
-} from '../../newest-value.ts';
-import { findUnchangedBaseline } from '../../pending-passwords.ts';
+} from '../../holders/newest-value.ts';
+import { findUnchangedBaseline } from '../../holders/pending-passwords.ts';
+import { unsupportedPathHolder } from '../../holders/unsupported-holders.ts';
+import { predictVersionEffects } from '../../holders/version-effects.ts';
+import {
+  baseRestartMark,
+  isBehind,
+  isRestartedByHand,
+  reliesOnRereading,
+} from '../../holders/workload-values.ts';
+import { planLeakedVersions, planRequestedDeletion } from '../../leaks/finish.ts';
+import { withClientsHeld } from '../../login-checks/clients.ts';
+import { planRepeatedLoginChecks } from '../../login-checks/plan.ts';
 import { withReading } from '../../reading/reading.ts';
-import { unsupportedPathHolder } from '../../unsupported-holders.ts';
-import { predictVersionEffects } from '../../version-effects.ts';
-import { baseRestartMark, isBehind, isRestartedByHand, reliesOnRereading } from '../../workload-values.ts';
 import { findEnteredKeys } from '../set/test-at-issuer.ts';
 import { resyncedSuffix, type SyncState } from './state.ts';
 

@@ -46,6 +46,8 @@ import type { OtherHolder } from '../../delivery/state.ts';
 import { findAmbiguousPaths } from '../../holders/ambiguous-paths.ts';
 import { findFirstStartHolders } from '../../holders/first-start.ts';
 import { findReplacedHashes } from '../../holders/hashes.ts';
+import { withRestoredBaselines } from '../../holders/pending-passwords.ts';
+import { recipientsOfKeys } from '../../holders/recipients.ts';
 import {
   findPossibleCopies,
   findWorkloadsWithoutId,
@@ -54,8 +56,6 @@ import {
 import { planLeakedVersions } from '../../leaks/finish.ts';
 import { withClientsHeld } from '../../login-checks/clients.ts';
 import { planLoginChecks } from '../../login-checks/plan.ts';
-import { withRestoredBaselines } from '../../pending-passwords.ts';
-import { recipientsOfKeys } from '../../recipients.ts';
 import type { VersionState } from '../../write/state.ts';
 
 export interface VersionContext extends PlanContext {

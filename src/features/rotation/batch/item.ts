@@ -1,6 +1,5 @@
 /** Turns one item of a batch into a rotation, unless its value was already replaced. */
 
-import { isActiveUserVerified, readActiveUser } from '../../../changes/active-user.ts';
 import { findDroppedVersion } from '../../../changes/checks/dropped-versions.ts';
 import {
   findHealthProblem,
@@ -13,9 +12,10 @@ import type { PlanContext } from '../../../changes/delivery/plan/context.ts';
 import { recipientsOfCredentials } from '../../../changes/delivery/plan/recipients.ts';
 import { isStuckServer } from '../../../changes/delivery/plan/restart-decision.ts';
 import { isHeldForOtherKey } from '../../../changes/delivery/state.ts';
+import { isActiveUserVerified, readActiveUser } from '../../../changes/holders/active-user.ts';
+import { hasRead, type NewestValue, newestPassword } from '../../../changes/holders/newest-value.ts';
+import { isBehind } from '../../../changes/holders/workload-values.ts';
 import { plannedCredential } from '../../../changes/issuers/state.ts';
-import { hasRead, type NewestValue, newestPassword } from '../../../changes/newest-value.ts';
-import { isBehind } from '../../../changes/workload-values.ts';
 import { credentialsPath, type SecretMetadata, type StaticRole } from '../../../core/ports/vault.ts';
 import { collectNotes } from '../../../core/request-notes.ts';
 import { isRotatedSince } from '../../../keys/metadata/dates.ts';

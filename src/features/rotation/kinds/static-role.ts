@@ -1,7 +1,6 @@
 /** Rotates the password of a static role in Vault's database engine. */
 
 import { z } from 'zod';
-import { assertStillIdle, findUserPairOfIdleRole } from '../../../changes/active-user.ts';
 import { planChange } from '../../../changes/checks/plan-change.ts';
 import { afterDelivery } from '../../../changes/delivery/after-delivery.ts';
 import { singleDelivery } from '../../../changes/delivery/deliveries.ts';
@@ -14,6 +13,7 @@ import { recipientsOfCredentials } from '../../../changes/delivery/plan/recipien
 import { stepsOfDelivery } from '../../../changes/delivery/plan-steps.ts';
 import { otherHoldersOf, touchedByWrite } from '../../../changes/delivery/reach.ts';
 import { deliveryFields } from '../../../changes/delivery/state.ts';
+import { assertStillIdle, findUserPairOfIdleRole } from '../../../changes/holders/active-user.ts';
 import { recordChangingRole } from '../../../changes/write/record-user-pair.ts';
 import { isRecoverable } from '../../../core/async/interruption.ts';
 import { poll } from '../../../core/async/poll.ts';

@@ -4,7 +4,6 @@
  */
 
 import { z } from 'zod';
-import { requireActiveUser } from '../../../changes/active-user.ts';
 import { planChange } from '../../../changes/checks/plan-change.ts';
 import { afterDelivery } from '../../../changes/delivery/after-delivery.ts';
 import { singleDelivery } from '../../../changes/delivery/deliveries.ts';
@@ -17,6 +16,7 @@ import { recipientsOfCredentials } from '../../../changes/delivery/plan/recipien
 import { stepsOfDelivery } from '../../../changes/delivery/plan-steps.ts';
 import { otherHoldersOf } from '../../../changes/delivery/reach.ts';
 import { recheckDelivery } from '../../../changes/delivery/recheck-delivery.ts';
+import { requireActiveUser } from '../../../changes/holders/active-user.ts';
 import { recordSwitch, recordVerifiedSwitch } from '../../../changes/write/record-user-pair.ts';
 import { namespaceOf, VaultPath } from '../../../core/names/names.ts';
 import { noteSteps } from '../../../core/plan.ts';

@@ -2,7 +2,6 @@
  * Plans the work in one cluster (a stage), for a rotation or sync of a secret that has its own value in each cluster.
  */
 
-import { findSecretToChange } from '../../../changes/choose-path.ts';
 import type { PlanContext } from '../../../changes/delivery/plan/context.ts';
 import { planSync } from '../../../changes/operations/sync/plan.ts';
 import { sync } from '../../../changes/operations/sync/sync.ts';
@@ -10,6 +9,7 @@ import type { KeyName } from '../../../core/names/names.ts';
 import type { Vault } from '../../../core/ports/vault.ts';
 import type { Lock } from '../../../engine/operation.ts';
 import { RefusalError } from '../../../keys/refusals/refusal-error.ts';
+import { findSecretToChange } from '../../../keys/selection/choose-path.ts';
 import { kindFor, kindNamed, rotationLocks } from '../kinds/kinds.ts';
 import { type StagedRequest, type StageWork, stateOfWork } from './state.ts';
 

@@ -4,7 +4,7 @@ import {
   connectKubernetes,
   type KubernetesAdapter,
   type KubernetesOptions,
-} from '../../../../src/adapters/connect.ts';
+} from '../../../../src/adapters/cluster/connect.ts';
 import { silentLog } from '../../../../src/core/log.ts';
 import type { SecretRead } from '../../../../src/core/ports/secret-sync.ts';
 import type { Api } from '../../../real/servers/api.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { argoDeployments } from '../../../../src/adapters/argo-cd/deployments.ts';
 import { readApplication, readApplicationSet } from '../../../../src/adapters/argo-cd/objects.ts';
-import { combineDeployments } from '../../../../src/adapters/deployers.ts';
+import { combineDeployments } from '../../../../src/adapters/cluster/deployers.ts';
 import { fluxDeployments } from '../../../../src/adapters/flux/deployments.ts';
 import { gitSource, kustomization, sightOf } from '../../../support/flux-objects.ts';
 import {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { createDeployersCheck } from '../../../../src/adapters/deployers-doctor.ts';
+import { createDeployersCheck } from '../../../../src/adapters/cluster/deployers-doctor.ts';
 import { ChatelaineError } from '../../../../src/core/errors.ts';
 import { call } from '../cluster.ts';
 import { argoApplication, mainBranch, secretOfWeb, sourceAt } from './manifests.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { isActiveUserVerified } from '../../../../src/changes/active-user.ts';
-import { newestVersion } from '../../../../src/changes/newest-value.ts';
+import { isActiveUserVerified } from '../../../../src/changes/holders/active-user.ts';
+import { newestVersion } from '../../../../src/changes/holders/newest-value.ts';
 import { clusterDigest } from '../../../../src/core/cluster-digest.ts';
 import { readSwitchRecord } from '../../../../src/keys/metadata/user-pairs.ts';
 import { withVerifiedClusters } from '../../../../src/keys/metadata/verified-clusters.ts';

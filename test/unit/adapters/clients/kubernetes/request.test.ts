@@ -5,7 +5,7 @@ import { inspect } from 'node:util';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { type Handler, type Received, startHttpStandIn } from '../../../../../playground/http-stand-in.ts';
 import type { ClusterAccess } from '../../../../../src/adapters/clients/kubernetes/kubeconfig.ts';
-import { connectKubernetes } from '../../../../../src/adapters/connect.ts';
+import { connectKubernetes } from '../../../../../src/adapters/cluster/connect.ts';
 import { ChatelaineError } from '../../../../../src/core/errors.ts';
 import { type Log, type LogFields, silentLog } from '../../../../../src/core/log.ts';
 import { call, codeOf, fault, startCluster, until } from '../../cluster.ts';

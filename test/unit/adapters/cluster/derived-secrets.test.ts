@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
-import { derivedHolders } from '../../../src/adapters/derived-secrets.ts';
-import { SecretIndex } from '../../../src/adapters/external-secrets/secret-index.ts';
-import { readGenerator, readStore } from '../../../src/adapters/external-secrets/stores/stores.ts';
-import { readWorkload } from '../../../src/adapters/workloads/workload.ts';
-import { WorkloadIndex } from '../../../src/adapters/workloads/workload-index.ts';
-import { name } from './cluster.ts';
-import { identity, secretSummary } from './manifests.ts';
-import { deployment, podUsing } from './other-holders/objects.ts';
+import { derivedHolders } from '../../../../src/adapters/cluster/derived-secrets.ts';
+import { SecretIndex } from '../../../../src/adapters/external-secrets/secret-index.ts';
+import { readGenerator, readStore } from '../../../../src/adapters/external-secrets/stores/stores.ts';
+import { readWorkload } from '../../../../src/adapters/workloads/workload.ts';
+import { WorkloadIndex } from '../../../../src/adapters/workloads/workload-index.ts';
+import { name } from '../cluster.ts';
+import { identity, secretSummary } from '../manifests.ts';
+import { deployment, podUsing } from '../other-holders/objects.ts';
 
 const source = { ...name('login/client'), keys: ['token'] };
 const stored = { uid: 'u', resourceVersion: '1' };

@@ -1,9 +1,9 @@
 /** Describes a recorded change, for `history`, `activity` and the home page. */
 
-import { quoted } from '../core/cards/message.ts';
-import { count, listKeys } from '../core/text.ts';
-import type { VersionChange } from '../keys/metadata/changes.ts';
-import type { MissingTest } from '../keys/state/read-replacements.ts';
+import { quoted } from '../../core/cards/message.ts';
+import { count, listKeys } from '../../core/text.ts';
+import type { MissingTest } from '../state/read-replacements.ts';
+import type { VersionChange } from './changes.ts';
 
 const actions: Record<VersionChange['action'], (keys: string, restored: string) => string> = {
   create: (keys) => `created ${keys}`,

@@ -1,7 +1,7 @@
 /** Paces the wait for Flux or Argo CD, and decides when a delay is worth reporting. */
 
-import type { Clock } from '../core/clock.ts';
-import type { CommitToApply } from '../core/ports/deployer.ts';
+import type { Clock } from '../../core/clock.ts';
+import type { CommitToApply } from '../../core/ports/deployer.ts';
 
 /** `pending` needs only time, and `blocked` needs a person. `unanswered` means that a controller hasn't handled a request. */
 export interface Delay {

@@ -3,19 +3,19 @@
  * their workloads. Reads only the caches.
  */
 
-import { formatObjectName, type ObjectName } from '../core/names/names.ts';
-import type { SecretLocation, UnverifiableHolder, ValueLocations } from '../core/ports/other-holders.ts';
-import { credentialsPath } from '../core/ports/vault.ts';
-import { readsAnyKey } from '../core/ports/workloads.ts';
-import type { Reason } from '../core/reasons/reason.ts';
-import { readCredential } from './external-secrets/engine-credentials.ts';
-import type { Reference, SecretSummary } from './external-secrets/external-secret.ts';
-import { findMayMatch } from './external-secrets/find.ts';
-import { mayTakeKeys } from './external-secrets/resolve-secret.ts';
-import type { SecretIndex } from './external-secrets/secret-index.ts';
-import type { StoreSummary } from './external-secrets/stores/stores.ts';
-import { readsLocation } from './other-holders/direct-readers.ts';
-import type { WorkloadIndex } from './workloads/workload-index.ts';
+import { formatObjectName, type ObjectName } from '../../core/names/names.ts';
+import type { SecretLocation, UnverifiableHolder, ValueLocations } from '../../core/ports/other-holders.ts';
+import { credentialsPath } from '../../core/ports/vault.ts';
+import { readsAnyKey } from '../../core/ports/workloads.ts';
+import type { Reason } from '../../core/reasons/reason.ts';
+import { readCredential } from '../external-secrets/engine-credentials.ts';
+import type { Reference, SecretSummary } from '../external-secrets/external-secret.ts';
+import { findMayMatch } from '../external-secrets/find.ts';
+import { mayTakeKeys } from '../external-secrets/resolve-secret.ts';
+import type { SecretIndex } from '../external-secrets/secret-index.ts';
+import type { StoreSummary } from '../external-secrets/stores/stores.ts';
+import { readsLocation } from '../other-holders/direct-readers.ts';
+import type { WorkloadIndex } from '../workloads/workload-index.ts';
 
 interface Indexes {
   readonly secrets: SecretIndex;

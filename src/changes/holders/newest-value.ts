@@ -1,17 +1,17 @@
 /** Describes the newest value of a KV path or a database role, and when it reached a Secret. */
 
-import { type KeyName, VaultPath } from '../core/names/names.ts';
-import type { SyncedSecret } from '../core/ports/secret-sync.ts';
-import { credentialsPath, type SecretMetadata, type StaticRole } from '../core/ports/vault.ts';
-import type { Consumer } from '../engine/permissions/visible-secrets.ts';
-import { hadStaleRead } from '../keys/metadata/changes.ts';
-import type { Dated } from '../keys/metadata/dates.ts';
-import { readSeenSecrets } from '../keys/metadata/seen-secrets.ts';
-import { findPendingKeys, findUnverifiedWrites } from '../keys/metadata/unverified-writes.ts';
-import { readVerifiedVersion, readVersionRecords } from '../keys/metadata/versions.ts';
+import { type KeyName, VaultPath } from '../../core/names/names.ts';
+import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
+import { credentialsPath, type SecretMetadata, type StaticRole } from '../../core/ports/vault.ts';
+import type { Consumer } from '../../engine/permissions/visible-secrets.ts';
+import { hadStaleRead } from '../../keys/metadata/changes.ts';
+import type { Dated } from '../../keys/metadata/dates.ts';
+import { readSeenSecrets } from '../../keys/metadata/seen-secrets.ts';
+import { findPendingKeys, findUnverifiedWrites } from '../../keys/metadata/unverified-writes.ts';
+import { readVerifiedVersion, readVersionRecords } from '../../keys/metadata/versions.ts';
+import { lastSyncedBy, maxRefreshDelayMs, roundingMs } from '../delivery/plan/refresh-delay.ts';
+import type { RestartRules } from '../delivery/plan/restart-decision.ts';
 import { type ActiveUser, isActiveUserVerified } from './active-user.ts';
-import { lastSyncedBy, maxRefreshDelayMs, roundingMs } from './delivery/plan/refresh-delay.ts';
-import type { RestartRules } from './delivery/plan/restart-decision.ts';
 
 /** The newest value of a KV path or a database role, with what is known about its delivery. */
 export interface NewestValue extends Pick<RestartRules, 'isOtherLogin'> {

@@ -1,17 +1,17 @@
 /** Chooses the path that a command changes when an ExternalSecret reads several. */
 
-import type { Call } from '../core/async/call.ts';
-import { say, suggest } from '../core/cards/message.ts';
-import { ChatelaineError, isKnownError } from '../core/errors.ts';
-import type { Actor, KeyName, VaultPath } from '../core/names/names.ts';
-import type { KeyTree, Vault } from '../core/ports/vault.ts';
-import { listKeys } from '../core/text.ts';
-import type { Permission, Permissions } from '../engine/permissions/permissions.ts';
-import { pathsOf, type Secret, type Secrets } from '../engine/permissions/visible-secrets.ts';
-import { readKeyTree } from '../keys/selection/nested.ts';
-import { adviceIfValue, mayBeValue } from '../keys/selection/select.ts';
-import { type KeysByPath, sourcesOf } from '../keys/selection/sources.ts';
-import { explainUnknownKeys } from '../keys/selection/unsupported-paths.ts';
+import type { Call } from '../../core/async/call.ts';
+import { say, suggest } from '../../core/cards/message.ts';
+import { ChatelaineError, isKnownError } from '../../core/errors.ts';
+import type { Actor, KeyName, VaultPath } from '../../core/names/names.ts';
+import type { KeyTree, Vault } from '../../core/ports/vault.ts';
+import { listKeys } from '../../core/text.ts';
+import type { Permission, Permissions } from '../../engine/permissions/permissions.ts';
+import { pathsOf, type Secret, type Secrets } from '../../engine/permissions/visible-secrets.ts';
+import { readKeyTree } from './nested.ts';
+import { adviceIfValue, mayBeValue } from './select.ts';
+import { type KeysByPath, sourcesOf } from './sources.ts';
+import { explainUnknownKeys } from './unsupported-paths.ts';
 
 export interface PathContext {
   readonly actor: Actor;

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import { externalSecret, objectName, workload } from '../../support/fake-cluster.ts';
-import { fault } from '../../support/fake-vault.ts';
-import { openHarness } from '../../support/harness.ts';
-import { wordsOf } from '../../support/read-card.ts';
+import { externalSecret, objectName, workload } from '../../../support/fake-cluster.ts';
+import { fault } from '../../../support/fake-vault.ts';
+import { openHarness } from '../../../support/harness.ts';
+import { wordsOf } from '../../../support/read-card.ts';
 
 const refused = { state: 'failed', reason: { code: 'sync-failed', cause: 'permission-denied' } } as const;
 

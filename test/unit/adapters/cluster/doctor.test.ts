@@ -2,11 +2,11 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { parseAllDocuments } from 'yaml';
-import { findExcessPermissions } from '../../../src/adapters/account/excess-permissions.ts';
-import { botPermissions } from '../../../src/adapters/permissions.ts';
-import type { Area, Finding } from '../../../src/core/ports/doctor.ts';
-import type { Replica } from '../../../src/core/ports/vault.ts';
-import { call, manifest, startCluster, type TestCluster, vaultStore } from './cluster.ts';
+import { findExcessPermissions } from '../../../../src/adapters/account/excess-permissions.ts';
+import { botPermissions } from '../../../../src/adapters/cluster/permissions.ts';
+import type { Area, Finding } from '../../../../src/core/ports/doctor.ts';
+import type { Replica } from '../../../../src/core/ports/vault.ts';
+import { call, manifest, startCluster, type TestCluster, vaultStore } from '../cluster.ts';
 
 const rbac = 'rbac.authorization.k8s.io/v1';
 const deployment = {
@@ -69,7 +69,7 @@ function bindRule(cluster: TestCluster, rule: object, namespace?: string): void 
 
 test('the checked permissions match the manifests', () => {
   const text = ['chatelaine.yaml', 'worker.yaml']
-    .map((file) => readFileSync(join(import.meta.dirname, '../../../manifests', file), 'utf8'))
+    .map((file) => readFileSync(join(import.meta.dirname, '../../../../manifests', file), 'utf8'))
     .join('');
   const roles = parseAllDocuments(text)
     .map(

@@ -6,7 +6,7 @@ import { retryWhileUnavailable } from '../core/async/retry.ts';
 import { isTransient } from '../core/errors.ts';
 import type { VaultPath } from '../core/names/names.ts';
 import { workerDeadlineMs } from '../core/ports/worker.ts';
-import type { StepContext } from '../engine/operation.ts';
+import type { StepContext } from './operation.ts';
 
 /** How long the API server or Vault may be unavailable. */
 const outageMs = 60_000;

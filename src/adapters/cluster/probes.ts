@@ -1,15 +1,15 @@
 /** Asks the integration that owns a kind for the probes that test the admission policy on it. */
 
-import type { Call } from '../core/async/call.ts';
-import type { ProtectedKind } from './admission/policy-guard.ts';
-import { argoProbes } from './argo-cd/probes.ts';
-import { certificateProbes } from './cert-manager/probes.ts';
-import type { KubernetesApi } from './clients/kubernetes/api.ts';
-import type { Probe } from './clients/kubernetes/probes.ts';
-import { ClusterCache } from './cluster/cache.ts';
-import { externalSecretsProbes } from './external-secrets/probes.ts';
-import { fluxProbes } from './flux/probes.ts';
-import { workloadProbes } from './workloads/probes.ts';
+import type { Call } from '../../core/async/call.ts';
+import type { ProtectedKind } from '../admission/policy-guard.ts';
+import { argoProbes } from '../argo-cd/probes.ts';
+import { certificateProbes } from '../cert-manager/probes.ts';
+import type { KubernetesApi } from '../clients/kubernetes/api.ts';
+import type { Probe } from '../clients/kubernetes/probes.ts';
+import { externalSecretsProbes } from '../external-secrets/probes.ts';
+import { fluxProbes } from '../flux/probes.ts';
+import { workloadProbes } from '../workloads/probes.ts';
+import { ClusterCache } from './cache.ts';
 
 export async function findProbes(
   api: KubernetesApi,

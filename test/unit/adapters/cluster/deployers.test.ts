@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { createDeployer } from '../../../src/adapters/deployers.ts';
-import { ChatelaineError } from '../../../src/core/errors.ts';
-import { FakeFlux } from '../../support/fake-flux.ts';
-import { gitSource, kustomization, sightOf } from '../../support/flux-objects.ts';
-import { argoApplication } from './argo-cd/manifests.ts';
-import { call, codeOf } from './cluster.ts';
+import { createDeployer } from '../../../../src/adapters/cluster/deployers.ts';
+import { ChatelaineError } from '../../../../src/core/errors.ts';
+import { FakeFlux } from '../../../support/fake-flux.ts';
+import { gitSource, kustomization, sightOf } from '../../../support/flux-objects.ts';
+import { argoApplication } from '../argo-cd/manifests.ts';
+import { call, codeOf } from '../cluster.ts';
 
 /** `applications` is the list of Applications, or the code of the error for listing them. */
 function deployerWith(hasFlux, applications) {

@@ -1,22 +1,22 @@
 /** Determines which of the two database users of a user pair the apps use. */
 
-import { retryWhileUnavailable } from '../core/async/retry.ts';
-import { isKnownError } from '../core/errors.ts';
-import { formatObjectName, type VaultPath } from '../core/names/names.ts';
-import type { SyncedSecret, UserPair, UserPairSide } from '../core/ports/secret-sync.ts';
-import { credentialsPath, type StaticRole } from '../core/ports/vault.ts';
-import type { Secret } from '../engine/permissions/visible-secrets.ts';
-import { noEntries } from '../keys/metadata/lists.ts';
+import { retryWhileUnavailable } from '../../core/async/retry.ts';
+import { isKnownError } from '../../core/errors.ts';
+import { formatObjectName, type VaultPath } from '../../core/names/names.ts';
+import type { SyncedSecret, UserPair, UserPairSide } from '../../core/ports/secret-sync.ts';
+import { credentialsPath, type StaticRole } from '../../core/ports/vault.ts';
+import type { Secret } from '../../engine/permissions/visible-secrets.ts';
+import { noEntries } from '../../keys/metadata/lists.ts';
 import {
   readActiveUserKey,
   readChangingUser,
   readSwitchRecord,
   type SwitchRecord,
-} from '../keys/metadata/user-pairs.ts';
-import type { Refusal } from '../keys/refusals/refusal.ts';
-import { RefusalError } from '../keys/refusals/refusal-error.ts';
-import type { PlanContext } from './delivery/plan/context.ts';
-import { type RecordContext, vaultTimeoutMs } from './write/record-user-pair.ts';
+} from '../../keys/metadata/user-pairs.ts';
+import type { Refusal } from '../../keys/refusals/refusal.ts';
+import { RefusalError } from '../../keys/refusals/refusal-error.ts';
+import type { PlanContext } from '../delivery/plan/context.ts';
+import { type RecordContext, vaultTimeoutMs } from '../write/record-user-pair.ts';
 
 /*
  * A user pair alternates between two users of one database, so that a new password works before the old one is

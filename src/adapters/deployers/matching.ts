@@ -1,7 +1,7 @@
 /** Matches files and objects to Flux Kustomizations and Argo CD Applications, where both follow the same rules. */
 
-import { isInside } from '../core/directories.ts';
-import type { AppliedObject, Applier, DeployCoverage, DeployUnit } from '../core/ports/deployer.ts';
+import { isInside } from '../../core/directories.ts';
+import type { AppliedObject, Applier, DeployCoverage, DeployUnit } from '../../core/ports/deployer.ts';
 
 type BuiltPaths = Pick<DeployUnit, 'path' | 'components'>;
 

@@ -1,21 +1,21 @@
 /** Decides whether a workload has the newest value, from when the containers that read it started. */
 
-import type { Pod } from '../core/ports/pods.ts';
+import type { Pod } from '../../core/ports/pods.ts';
 import {
   ignoresFileUpdates,
   isReconciled,
   readsAnyKey,
   reconcilerOf,
   type Workload,
-} from '../core/ports/workloads.ts';
-import { isWorkloadDoubt } from '../core/reasons/workloads.ts';
-import type { Consumer } from '../engine/permissions/visible-secrets.ts';
-import type { ObservedConsumer } from './delivery/observe-pods.ts';
-import { roundingMs } from './delivery/plan/refresh-delay.ts';
-import { keepsPreviousValue } from './delivery/plan/restart-decision.ts';
+} from '../../core/ports/workloads.ts';
+import { isWorkloadDoubt } from '../../core/reasons/workloads.ts';
+import type { Consumer } from '../../engine/permissions/visible-secrets.ts';
+import type { ObservedConsumer } from '../delivery/observe-pods.ts';
+import { roundingMs } from '../delivery/plan/refresh-delay.ts';
+import { keepsPreviousValue } from '../delivery/plan/restart-decision.ts';
+import { mayRereadFile } from '../reading/reading.ts';
+import { type ReadsValue, valueReadAt } from '../verdict/pod-values.ts';
 import { hasRead, inSecretSince, type NewestValue, wasVerified } from './newest-value.ts';
-import { mayRereadFile } from './reading/reading.ts';
-import { type ReadsValue, valueReadAt } from './verdict/pod-values.ts';
 
 type Answer = 'yes' | 'no' | 'unknown';
 

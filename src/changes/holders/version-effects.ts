@@ -3,16 +3,16 @@
  * that `sync` and `status` agree with the rotation's result.
  */
 
-import { isRecoverable } from '../core/async/interruption.ts';
-import { formatObjectName, type KeyName } from '../core/names/names.ts';
-import type { SyncedSecret } from '../core/ports/secret-sync.ts';
-import type { SyncDoubt } from '../core/reasons/external-secrets.ts';
-import type { Reason } from '../core/reasons/reason.ts';
-import type { Consumer } from '../engine/permissions/visible-secrets.ts';
-import { uniqueHolders } from './delivery/other-holders.ts';
-import type { PlanContext } from './delivery/plan/context.ts';
-import type { Recipients } from './delivery/plan/recipients.ts';
-import { formatWorkload, type OtherHolder, unverifiableHolder } from './delivery/state.ts';
+import { isRecoverable } from '../../core/async/interruption.ts';
+import { formatObjectName, type KeyName } from '../../core/names/names.ts';
+import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
+import type { SyncDoubt } from '../../core/reasons/external-secrets.ts';
+import type { Reason } from '../../core/reasons/reason.ts';
+import type { Consumer } from '../../engine/permissions/visible-secrets.ts';
+import { uniqueHolders } from '../delivery/other-holders.ts';
+import type { PlanContext } from '../delivery/plan/context.ts';
+import type { Recipients } from '../delivery/plan/recipients.ts';
+import { formatWorkload, type OtherHolder, unverifiableHolder } from '../delivery/state.ts';
 import type { NewestValue, NewestVersion, PartialChange } from './newest-value.ts';
 import { recipientsOfKeys } from './recipients.ts';
 

@@ -1,11 +1,11 @@
 /** Finds everything that new values for some keys of a path reach, or should reach and don't. */
 
-import type { KeyName } from '../core/names/names.ts';
-import type { VaultWrite } from '../core/ports/secret-sync.ts';
-import type { PlanContext } from './delivery/plan/context.ts';
-import { possibleChanges, predictRecipients, type Recipients } from './delivery/plan/recipients.ts';
-import { findOverrideHolders } from './overrides/holders.ts';
-import { findReading } from './reading/reading.ts';
+import type { KeyName } from '../../core/names/names.ts';
+import type { VaultWrite } from '../../core/ports/secret-sync.ts';
+import type { PlanContext } from '../delivery/plan/context.ts';
+import { possibleChanges, predictRecipients, type Recipients } from '../delivery/plan/recipients.ts';
+import { findOverrideHolders } from '../overrides/holders.ts';
+import { findReading } from '../reading/reading.ts';
 
 /**
  * Reads key names from Vault. `isWholePath` means that most of the keys don't change, so a setting that a workload

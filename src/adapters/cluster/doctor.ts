@@ -1,21 +1,21 @@
 /** Assembles the doctor checks for the bot's Kubernetes account. */
 
 import { z } from 'zod';
-import type { Call } from '../core/async/call.ts';
-import { isRecoverable } from '../core/async/interruption.ts';
-import { type DoctorCheck, type Finding, findingsFor } from '../core/ports/doctor.ts';
-import type { StoreName } from '../core/ports/secret-sync.ts';
-import { inspectExcessPermissions } from './account/excess-permissions.ts';
-import { checkAccount, namespaceOfAccount } from './account/identity.ts';
-import { inspectLeases } from './account/leases.ts';
-import { inspectMissingPermissions } from './account/missing-permissions.ts';
-import { reinstallCommand, reinstallRemote } from './account/reinstall.ts';
-import { inspectPolicy } from './admission/doctor.ts';
-import type { GuardOptions } from './admission/policy-guard.ts';
-import type { JobContext } from './jobs/cron-job.ts';
+import type { Call } from '../../core/async/call.ts';
+import { isRecoverable } from '../../core/async/interruption.ts';
+import { type DoctorCheck, type Finding, findingsFor } from '../../core/ports/doctor.ts';
+import type { StoreName } from '../../core/ports/secret-sync.ts';
+import { inspectExcessPermissions } from '../account/excess-permissions.ts';
+import { checkAccount, namespaceOfAccount } from '../account/identity.ts';
+import { inspectLeases } from '../account/leases.ts';
+import { inspectMissingPermissions } from '../account/missing-permissions.ts';
+import { reinstallCommand, reinstallRemote } from '../account/reinstall.ts';
+import { inspectPolicy } from '../admission/doctor.ts';
+import type { GuardOptions } from '../admission/policy-guard.ts';
+import type { JobContext } from '../jobs/cron-job.ts';
+import { inspectSnapshots } from '../snapshots/doctor.ts';
+import { inspectWorker } from '../worker/doctor.ts';
 import { botPermissions, remotePermissions } from './permissions.ts';
-import { inspectSnapshots } from './snapshots/doctor.ts';
-import { inspectWorker } from './worker/doctor.ts';
 
 const findings = findingsFor('Kubernetes');
 

@@ -1,12 +1,12 @@
 /** Finds out where a Kubernetes distribution differs from what the chart assumes. */
 
 import { z } from 'zod';
-import type { Call } from '../core/async/call.ts';
-import { isRecoverable } from '../core/async/interruption.ts';
-import { Namespace } from '../core/names/names.ts';
-import type { ClusterSurvey } from '../core/ports/survey.ts';
-import { type KubernetesApi, undefinedIfMissing } from './clients/kubernetes/api.ts';
-import type { Send } from './clients/kubernetes/request.ts';
+import type { Call } from '../../core/async/call.ts';
+import { isRecoverable } from '../../core/async/interruption.ts';
+import { Namespace } from '../../core/names/names.ts';
+import type { ClusterSurvey } from '../../core/ports/survey.ts';
+import { type KubernetesApi, undefinedIfMissing } from '../clients/kubernetes/api.ts';
+import type { Send } from '../clients/kubernetes/request.ts';
 
 const EndpointSlice = z.object({ ports: z.array(z.object({ port: z.int().min(1).max(65_535) })) });
 

@@ -1,10 +1,10 @@
 /** Runs the doctor checks of the deployers that the cluster has. */
 
-import type { Call } from '../core/async/call.ts';
-import { isRecoverable } from '../core/async/interruption.ts';
-import { type Area, type DoctorCheck, type Finding, findingsFor } from '../core/ports/doctor.ts';
-import { type ArgoCheckOptions, inspectArgo } from './argo-cd/doctor.ts';
-import { type FluxCheckOptions, inspectFlux } from './flux/doctor.ts';
+import type { Call } from '../../core/async/call.ts';
+import { isRecoverable } from '../../core/async/interruption.ts';
+import { type Area, type DoctorCheck, type Finding, findingsFor } from '../../core/ports/doctor.ts';
+import { type ArgoCheckOptions, inspectArgo } from '../argo-cd/doctor.ts';
+import { type FluxCheckOptions, inspectFlux } from '../flux/doctor.ts';
 
 const findings = findingsFor('Kubernetes');
 

@@ -1,12 +1,12 @@
 import { describe, expect, test } from 'vitest';
-import type { ObservedConsumer } from '../../../src/changes/delivery/observe-pods.ts';
-import type { NewestValue } from '../../../src/changes/newest-value.ts';
-import { isBehind, mayHaveReloaded } from '../../../src/changes/workload-values.ts';
-import type { ContainerReference, Pod } from '../../../src/core/ports/pods.ts';
-import type { SyncedSecret } from '../../../src/core/ports/secret-sync.ts';
-import type { Workload } from '../../../src/core/ports/workloads.ts';
-import { externalSecret, workload } from '../../support/fake-cluster.ts';
-import { container, pod } from '../../support/pods.ts';
+import type { ObservedConsumer } from '../../../../src/changes/delivery/observe-pods.ts';
+import type { NewestValue } from '../../../../src/changes/holders/newest-value.ts';
+import { isBehind, mayHaveReloaded } from '../../../../src/changes/holders/workload-values.ts';
+import type { ContainerReference, Pod } from '../../../../src/core/ports/pods.ts';
+import type { SyncedSecret } from '../../../../src/core/ports/secret-sync.ts';
+import type { Workload } from '../../../../src/core/ports/workloads.ts';
+import { externalSecret, workload } from '../../../support/fake-cluster.ts';
+import { container, pod } from '../../../support/pods.ts';
 
 /** Times are in seconds after the second in which the value was written. */
 const at = (seconds: number): number => Date.parse('2030-01-01T12:00:00Z') + seconds * 1000;

@@ -1,11 +1,11 @@
 /** Implements the Deployer port for whichever deployers the cluster has: Flux, Argo CD, both or neither. */
 
-import { isKnownError } from '../core/errors.ts';
-import type { DeployCoverage, Deployer, Deployments } from '../core/ports/deployer.ts';
-import { ArgoApplyWatch, type ArgoWatchOptions } from './argo-cd/apply-watch.ts';
-import { argoDeployments } from './argo-cd/deployments.ts';
-import { readArgoObjects } from './argo-cd/status.ts';
-import { firstApplier } from './deploy-matching.ts';
+import { isKnownError } from '../../core/errors.ts';
+import type { DeployCoverage, Deployer, Deployments } from '../../core/ports/deployer.ts';
+import { ArgoApplyWatch, type ArgoWatchOptions } from '../argo-cd/apply-watch.ts';
+import { argoDeployments } from '../argo-cd/deployments.ts';
+import { readArgoObjects } from '../argo-cd/status.ts';
+import { firstApplier } from '../deployers/matching.ts';
 
 interface DeployerOptions extends ArgoWatchOptions {
   readonly flux: Deployer;

@@ -1,8 +1,8 @@
 /** Tells users that Vault's `delete_version_after` setting will delete the newest version of a secret. */
 
-import type { Text } from '../core/cards/card.ts';
-import type { SecretMetadata } from '../core/ports/vault.ts';
-import { describeDuration } from '../core/time.ts';
+import type { Text } from '../../core/cards/card.ts';
+import type { SecretMetadata } from '../../core/ports/vault.ts';
+import { describeDuration } from '../../core/time.ts';
 
 /** Returns no lines if the newest version doesn't expire. `where` includes the mount. */
 export function expiryLines(where: string, { versions }: SecretMetadata, now: number): readonly Text[] {

@@ -1,17 +1,17 @@
 /** Asks the database operators whether they have applied the passwords of an earlier, unverified write. */
 
-import { within } from '../core/async/call.ts';
-import { formatObjectName, type VaultPath } from '../core/names/names.ts';
-import type { DatabaseUser, DatabaseUserName, ValueChange } from '../core/ports/databases.ts';
-import { readChanges } from '../keys/metadata/changes.ts';
-import { createdTimeOf, type Dated } from '../keys/metadata/dates.ts';
-import { databaseUserKey, readAllSeenSecrets } from '../keys/metadata/seen-secrets.ts';
-import { readVerifiedVersion } from '../keys/metadata/versions.ts';
-import type { PlanContext } from './delivery/plan/context.ts';
-import { findDatabaseUsage } from './delivery/plan/database-usage.ts';
-import { roundingMs } from './delivery/plan/refresh-delay.ts';
-import type { DatabaseUserProgress } from './delivery/state.ts';
-import { noSecretSeen } from './delivery/steps/await-databases.ts';
+import { within } from '../../core/async/call.ts';
+import { formatObjectName, type VaultPath } from '../../core/names/names.ts';
+import type { DatabaseUser, DatabaseUserName, ValueChange } from '../../core/ports/databases.ts';
+import { readChanges } from '../../keys/metadata/changes.ts';
+import { createdTimeOf, type Dated } from '../../keys/metadata/dates.ts';
+import { databaseUserKey, readAllSeenSecrets } from '../../keys/metadata/seen-secrets.ts';
+import { readVerifiedVersion } from '../../keys/metadata/versions.ts';
+import type { PlanContext } from '../delivery/plan/context.ts';
+import { findDatabaseUsage } from '../delivery/plan/database-usage.ts';
+import { roundingMs } from '../delivery/plan/refresh-delay.ts';
+import type { DatabaseUserProgress } from '../delivery/state.ts';
+import { noSecretSeen } from '../delivery/steps/await-databases.ts';
 
 type OperatorState = 'applied' | 'unapplied' | 'unknown';
 

@@ -1,8 +1,8 @@
 /** Lists where the current values of a secret are stored, for `sync` and `status`. */
 
-import type { ValueLocations } from '../core/ports/other-holders.ts';
-import type { SyncedSecret } from '../core/ports/secret-sync.ts';
-import type { Secret } from '../engine/permissions/visible-secrets.ts';
+import type { ValueLocations } from '../../core/ports/other-holders.ts';
+import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
+import type { Secret } from '../../engine/permissions/visible-secrets.ts';
 import { inSecretSince, type NewestValue } from './newest-value.ts';
 
 export function currentLocations(

@@ -1,7 +1,7 @@
 /** The rules that keep the difference between one cluster and several out of the features. */
 
+import type { Rule } from './import-rules.ts';
 import { importedPath, type Source } from './read-source.ts';
-import type { Rule } from './rules.ts';
 
 /** The files that may split or join a name such as `staging:media`, by the reason why they handle it as text. */
 export const handleClusterPrefix = {

@@ -1,8 +1,8 @@
 /** The rules that keep the stored form of a path's history in one directory. */
 
 import { Visitor } from 'oxc-parser';
+import type { Rule } from './import-rules.ts';
 import { importedPath, type Source } from './read-source.ts';
-import type { Rule } from './rules.ts';
 
 const codec = 'src/keys/metadata/';
 

@@ -39,6 +39,10 @@ export function readSources(...folders: readonly string[]): readonly Source[] {
     .map((path) => sourceOf(path, readFileSync(join(root, path), 'utf8')));
 }
 
+export function isIn(path: string, folder: string): boolean {
+  return path === folder || path.startsWith(`${folder}/`);
+}
+
 function withoutComments(text: string, { comments }: ParseResult): string {
   const parts: string[] = [];
   let at = 0;

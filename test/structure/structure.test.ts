@@ -1,19 +1,23 @@
-/** Checks the source against the architecture rules in rules.ts. */
+/** Checks the source against the rules in import-rules.ts and rules.ts. */
 
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { commandCases } from '../real/command-cases.ts';
-import { readSources, sourceOf } from './read-source.ts';
 import {
   circles,
+  keepsToItsList,
+  knowsListedSiblings,
+  parts,
+  pointsDown,
+  type Rule,
+} from './import-rules.ts';
+import { readSources, sourceOf } from './read-source.ts';
+import {
   importsPackagesInTheirPlace,
   leavesFluxToItsIntegration,
   namesExportedTwice,
   opensValues,
-  pointsDown,
-  pointsOneWay,
   printsNothing,
-  type Rule,
   readsNoEnvironment,
   standInsHoldNoSecretValue,
   takesSuccessFromTheVerdict,
@@ -25,8 +29,9 @@ const playground = readSources('playground');
 const scripts = readSources('scripts');
 
 const rules: Readonly<Record<string, Rule>> = {
-  'imports point one way': pointsOneWay,
-  'imports between directories point down': pointsDown,
+  'a part imports only from those below it': pointsDown,
+  'a folder imports only the siblings that it lists': knowsListedSiblings,
+  'a restricted folder imports only what it lists': keepsToItsList,
   'libraries that speak to the outside have their place': importsPackagesInTheirPlace,
   'values are opened where they are written': opensValues,
   'stand-ins hold no SecretValue': standInsHoldNoSecretValue,
@@ -51,6 +56,11 @@ describe('the structure', () => {
     expect(
       [...bot, ...playground, ...scripts].filter((each) => !hasHeader(each)).map(({ path }) => path),
     ).toEqual([]);
+  });
+
+  test('CONTRIBUTING.md lists the parts in their order, each with its README', () => {
+    const rows = readFileSync('CONTRIBUTING.md', 'utf8').match(/(?<=^\| \[`\w+`\]\()src\/\w+(?=\/README)/gm);
+    expect(rows).toEqual(parts.filter((each) => each !== 'commands'));
   });
 
   test('there are no import cycles', () => {
@@ -80,75 +90,109 @@ describe('the structure', () => {
 
 describe('the rules detect violations', () => {
   test.each<[string, Rule, string, string]>([
-    ['an import up', pointsOneWay, 'src/core/x.ts', "import type { A } from '../ports/a.ts';"],
-    ['a fact that knows an operation', pointsDown, 'src/secrets/x.ts', "import '../operations/set/a.ts';"],
+    ['an import up', pointsDown, 'src/core/x.ts', "import type { A } from '../engine/a.ts';"],
+    ['a fact that knows an operation', pointsDown, 'src/keys/x.ts', "import '../changes/operations/a.ts';"],
+    ['a re-export of a feature', pointsDown, 'src/engine/x.ts', "export * from '../features/todo/a.ts';"],
+    ['an import that is loaded later', pointsDown, 'src/engine/x.ts', "await import('../keys/a.ts');"],
+    ['a feature that knows an adapter', pointsDown, 'src/features/x.ts', "import '../adapters/flux/a.ts';"],
     [
-      'a port that knows a feature',
+      'a command that knows a client',
       pointsDown,
-      'src/ports/x.ts',
-      "import type { A } from '../login-checks/a.ts';",
+      'commands/x.ts',
+      "import '../src/adapters/clients/http.ts';",
     ],
-    ['a directory without a layer', pointsDown, 'src/new/x.ts', ''],
-    ['a re-export of a feature', pointsOneWay, 'src/engine/x.ts', "export * from '../secrets/a.ts';"],
-    ['one feature that knows another', pointsOneWay, 'src/secrets/x.ts', "import '../proposals/a.ts';"],
-    ['an import that is loaded later', pointsOneWay, 'src/slack/x.ts', "await import('../engine/a.ts');"],
-    ['a command that knows a client', pointsOneWay, 'commands/x.ts', "import '../src/clients/http.ts';"],
-    ['a stand-in that knows a client', pointsOneWay, 'playground/x.ts', "import '../src/clients/http.ts';"],
-    ['the bot that knows the playground', pointsOneWay, 'src/app.ts', "import '../playground/a.ts';"],
-    ['an unlisted sibling', pointsOneWay, 'src/integrations/flux/x.ts', "import '../workloads/a.ts';"],
+    ['a step that knows the worker', pointsDown, 'src/changes/x.ts', "import '../worker/versions.ts';"],
+    ['a worker that knows the engine', pointsDown, 'src/worker/x.ts', "import '../engine/a.ts';"],
+    ['the bot that knows the playground', pointsDown, 'src/app.ts', "import '../playground/a.ts';"],
+    ['a loose file beside the entry points', pointsDown, 'src/x.ts', ''],
+    ['an eleventh part', pointsDown, 'src/new/x.ts', ''],
+    ['a name that knows a port', knowsListedSiblings, 'src/core/x.ts', "import './ports/a.ts';"],
+    [
+      'one feature that knows another',
+      knowsListedSiblings,
+      'src/features/todo/x.ts',
+      "import '../proposals/a.ts';",
+    ],
+    ['an unlisted adapter', knowsListedSiblings, 'src/adapters/flux/x.ts', "import '../workloads/a.ts';"],
     [
       'an import of the assembly',
-      pointsOneWay,
-      'src/integrations/flux/x.ts',
+      knowsListedSiblings,
+      'src/adapters/flux/x.ts',
       "import '../cluster/cache.ts';",
     ],
-    ['an integration without an entry', pointsOneWay, 'src/integrations/new/x.ts', ''],
-    ['a loose file beside the entry points', pointsOneWay, 'src/x.ts', ''],
-    ['a folder that nobody knows', pointsOneWay, 'src/new/x.ts', ''],
+    ['an adapter without an entry', knowsListedSiblings, 'src/adapters/new/x.ts', ''],
+    [
+      'a way around the dispatcher',
+      keepsToItsList,
+      'src/interfaces/slack/x.ts',
+      "import '../../engine/a.ts';",
+    ],
+    [
+      'a worker that knows Kubernetes',
+      keepsToItsList,
+      'src/worker/x.ts',
+      "import '../adapters/clients/kubernetes/a.ts';",
+    ],
+    [
+      'a stand-in that knows a client',
+      keepsToItsList,
+      'playground/x.ts',
+      "import '../src/adapters/clients/http.ts';",
+    ],
     ['files in the domain', importsPackagesInTheirPlace, 'src/core/x.ts', "import 'node:fs';"],
     ['a library in the wrong part', importsPackagesInTheirPlace, 'src/core/x.ts', "import 'undici';"],
     ['part of a library', importsPackagesInTheirPlace, 'commands/x.ts', "import '@slack/web-api/dist/x';"],
-    ['a value opened', opensValues, 'src/slack/x.ts', 'const text = value.open();'],
-    ['a value opened by a name', opensValues, 'src/slack/x.ts', "const text = value['open']();"],
+    ['a value opened', opensValues, 'src/interfaces/slack/x.ts', 'const text = value.open();'],
+    ['a value opened by a name', opensValues, 'src/interfaces/slack/x.ts', "const text = value['open']();"],
     [
       'the Secret writer outside init',
       opensValues,
       'src/app.ts',
-      "import './clients/kubernetes/create-secret.ts';",
+      "import './adapters/clients/kubernetes/create-secret.ts';",
     ],
-    ['a value opened beside its writer', opensValues, 'src/clients/vault/x.ts', 'log(value?.open());'],
+    [
+      'a value opened beside its writer',
+      opensValues,
+      'src/adapters/clients/vault/x.ts',
+      'log(value?.open());',
+    ],
     [
       'a stand-in with a value',
       standInsHoldNoSecretValue,
       'playground/x.ts',
       "import '../src/core/secret-value.ts';",
     ],
-    ['the environment', readsNoEnvironment, 'src/clients/x.ts', "const token = process.env['VAULT_TOKEN'];"],
+    [
+      'the environment',
+      readsNoEnvironment,
+      'src/adapters/clients/x.ts',
+      "const token = process.env['VAULT_TOKEN'];",
+    ],
     [
       'a green card',
       takesSuccessFromTheVerdict,
-      'src/secrets/x.ts',
+      'src/changes/x.ts',
       "({ state: ok ? 'success' : 'warning' });",
     ],
-    ['console', printsNothing, 'src/clients/x.ts', 'console.error(error);'],
-    ['a check for a Flux kind', leavesFluxToItsIntegration, 'src/delivery/x.ts', "kind === 'HelmRelease';"],
+    ['console', printsNothing, 'src/adapters/clients/x.ts', 'console.error(error);'],
+    ['a check for a Flux kind', leavesFluxToItsIntegration, 'src/changes/x.ts', "kind === 'HelmRelease';"],
     [
       'an import of a Flux type',
       leavesFluxToItsIntegration,
       'src/app.ts',
-      "import type { A } from './integrations/flux/objects.ts';",
+      "import type { A } from './adapters/flux/objects.ts';",
     ],
   ])('%s', (_what, rule, path, text) => {
     expect(rule(sourceOf(path, text))).toHaveLength(1);
   });
 
   test.each<[string, Rule, string, string]>([
-    ['words in a comment', opensValues, 'src/slack/x.ts', '// value.open() is for the vault only'],
-    ['the environment in a comment', readsNoEnvironment, 'src/slack/x.ts', '/* process.env */'],
+    ['words in a comment', opensValues, 'src/interfaces/slack/x.ts', '// value.open() is for the vault only'],
+    ['the environment in a comment', readsNoEnvironment, 'src/interfaces/slack/x.ts', '/* process.env */'],
     [
       'an import down',
-      pointsOneWay,
-      'src/slack/x.ts',
+      pointsDown,
+      'src/engine/x.ts',
       "import '../core/a.ts';\nimport './b.ts';\nimport 'zod';",
     ],
   ])('and accept %s', (_what, rule, path, text) => {

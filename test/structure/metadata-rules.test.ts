@@ -16,7 +16,7 @@ function problemsOf(source: Source): readonly string[] {
   );
 }
 
-test('only src/keys/metadata sees raw metadata, only updateHistory writes it, and only key-state judges it', () => {
+test('only src/keys/metadata sees raw metadata, only updateHistory writes it, and only src/keys/state judges it', () => {
   const sources = readSources('src', 'commands');
   expect(sources.flatMap((each) => problemsOf(each).map((text) => `${each.path} ${text}`))).toEqual([]);
   expect(findStaleNames(sources)).toEqual([]);

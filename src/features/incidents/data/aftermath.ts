@@ -33,16 +33,13 @@ const upkeepIntervalMs = 10 * 60_000;
 
 const upkeepRetryMs = 60_000;
 
-/** External Secrets reports whole seconds. */
-const roundingMs = 1_000;
-
 interface AftermathSources extends Pick<DataSources, 'mounts' | 'clock'> {
   readonly pastLeaks: PastLeaks;
   readonly log: Log;
 }
 
 interface SyncFilter {
-  /** The syncs that follow a confirmation deliver the recovered values. */
+  /** The time of a confirmation. */
   readonly before?: string | undefined;
   readonly paths?: ReadonlySet<string>;
 }
@@ -128,15 +125,10 @@ export class Aftermath {
   /** Keeps the time of each Secret's first sync, because a pod that started later has nothing that the Secret lacks. */
   #withSynced(loss: LastLoss, { before, paths }: SyncFilter = {}): LastLoss {
     const { mounts } = this.#sources;
-    // A Secret that didn't fit in the list may have synced earlier too.
-    const isLate = (name: string, at: string): boolean =>
-      !loss.more &&
-      !loss.synced.some((each) => each.name === name) &&
-      Date.parse(at) + roundingMs > Date.parse(before ?? '');
     const found = mounts.flatMap(({ vault: { mount }, cluster, secretSync }) =>
       (cluster.health().ready ? secretSync.externalSecrets() : []).flatMap((secret) => {
-        const [name, at] = [formatObjectName(secret), syncedAfterLossAt(loss, secret)];
-        if (at === undefined || isLate(name, at)) return [];
+        const [name, at] = [formatObjectName(secret), syncedAfterLossAt(loss, secret, before)];
+        if (at === undefined) return [];
         const isWanted = pathsOf(secret).some((path) => paths?.has(fullPath({ mount, path })) ?? true);
         return isWanted ? { name, at } : [];
       }),

@@ -20,7 +20,7 @@ import {
   maxSeenVersions,
   type SeenVersion,
 } from './incidents.ts';
-import { readConfirmation } from './open-losses.ts';
+import { readConfirmation, timeOfConfirmation } from './open-losses.ts';
 import {
   fateOf,
   findLostVersion,
@@ -118,8 +118,7 @@ export class DataObserver {
       [this.#secrets, this.#wasEmpty] = [[], false];
       const confirmation = await readConfirmation(records, { instance, incident }, call);
       if (confirmation === undefined) return undefined;
-      const { by, at = '' } = confirmation;
-      return { code: 'confirmed', by, at: at >= incident.since ? at : undefined };
+      return { code: 'confirmed', by: confirmation.by, at: timeOfConfirmation(incident, confirmation) };
     }
     const nodes = this.#nodes;
     return nodes && (nodes.hasActive || this.#isRequested) ? this.#judge(state, nodes.ids, call) : undefined;

@@ -94,6 +94,14 @@ export async function readConfirmation(
   return record?.since === incident.since ? record : undefined;
 }
 
+/** Ignores the time of an earlier confirmation, which release 0.5.0 leaves in place. */
+export function timeOfConfirmation(
+  { since }: DataIncident,
+  confirmation: DataConfirmation | undefined,
+): string | undefined {
+  return (confirmation?.at ?? '') >= since ? confirmation?.at : undefined;
+}
+
 /** Safe to repeat. Throws Kubernetes errors. */
 export async function saveConfirmation(
   records: RecordStore,

@@ -6,8 +6,8 @@ import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
 import { pathsOf } from '../../../engine/permissions/visible-secrets.ts';
 import type { RecordStore } from '../../../engine/records/records.ts';
 import { isoTime } from '../incident.ts';
-import type { LastLoss } from './incidents.ts';
-import { readDataStates } from './open-losses.ts';
+import { findOpenLoss, type LastLoss } from './incidents.ts';
+import { readConfirmation, readDataStates, timeOfConfirmation } from './open-losses.ts';
 
 interface LossSource {
   readonly records: RecordStore;
@@ -15,13 +15,20 @@ interface LossSource {
   readonly noSigningKey?: unknown;
 }
 
-/** When the Secret was first seen to have synced from the Vault that lost data. If the list was too short, any may have. */
-export function syncedAfterLossAt(loss: LastLoss, secret: SyncedSecret): string | undefined {
+/** External Secrets reports whole seconds. */
+const roundingMs = 1_000;
+
+/**
+ * When the Secret was first seen to have synced from the Vault that lost data. If the list was too short, any may have.
+ * `before` is the time of a confirmation that `loss` doesn't have yet. The syncs that follow it deliver the recovered values.
+ */
+export function syncedAfterLossAt(loss: LastLoss, secret: SyncedSecret, before = ''): string | undefined {
   const { intactAt, confirmedAt, synced, more } = loss;
   const listed = synced.find(({ name }) => name === formatObjectName(secret));
   if (listed !== undefined || (confirmedAt !== undefined && !more)) return listed?.at;
   const at = Date.parse(secret.refreshTime ?? '');
   if (!(at > Date.parse(intactAt)) || pathsOf(secret).length === 0) return undefined;
+  if (!more && at + roundingMs > Date.parse(before)) return undefined;
   return confirmedAt !== undefined && at > Date.parse(confirmedAt) ? confirmedAt : isoTime(at);
 }
 
@@ -34,15 +41,19 @@ export async function readSyncTimes({
   noSigningKey,
 }: LossSource): Promise<ReadonlyMap<string | undefined, (secret: SyncedSecret) => string | undefined>> {
   if (noSigningKey !== undefined) return new Map();
-  const states = await within(call, readTimeoutMs, 'reading incidents', (limited) =>
-    readDataStates(records, limited),
-  );
-  return new Map(
-    states.flatMap(({ instance, state: { lastLoss, earlierLosses } }) => {
-      const losses = [lastLoss, earlierLosses].filter((each) => each !== undefined);
+  return within(call, readTimeoutMs, 'reading incidents', async (limited) => {
+    const found = (await readDataStates(records, limited)).map(async ({ instance, state }) => {
+      const { lastLoss, earlierLosses } = state;
+      const incident = findOpenLoss(state);
+      // The leader only notices a confirmation at its next check.
+      const before =
+        incident &&
+        timeOfConfirmation(incident, await readConfirmation(records, { instance, incident }, limited));
       const syncedAt = (secret: SyncedSecret): string | undefined =>
-        losses.map((each) => syncedAfterLossAt(each, secret)).find((at) => at !== undefined);
-      return losses.length === 0 ? [] : [[instance, syncedAt] as const];
-    }),
-  );
+        (lastLoss && syncedAfterLossAt(lastLoss, secret, before)) ??
+        (earlierLosses && syncedAfterLossAt(earlierLosses, secret));
+      return (lastLoss ?? earlierLosses) ? [[instance, syncedAt] as const] : [];
+    });
+    return new Map((await Promise.all(found)).flat());
+  });
 }

@@ -457,3 +457,11 @@ test('a check for leaks that runs out of time continues where it stopped', async
   expect(t.isOpen()).toBe(false);
   expect(t.alert()).toContain('`token` in kv/apps/slow and `token` in kv/apps/web');
 });
+
+test('a sync that follows a confirmation is no loss, even before the leader’s next check', async () => {
+  const world = await open();
+  await world.lose([]);
+  await world.harness.ask('vault confirm data');
+  world.refresh({ refreshTime: new Date(clock.now() + 2_000).toISOString() });
+  expect([world.isOpen(), await world.isProtected()]).toEqual([true, false]);
+});

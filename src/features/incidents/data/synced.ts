@@ -23,11 +23,20 @@ const roundingMs = 1_000;
  * `before` is the time of a confirmation that `loss` doesn't have yet. The syncs that follow it deliver the recovered values.
  */
 export function syncedAfterLossAt(loss: LastLoss, secret: SyncedSecret, before = ''): string | undefined {
-  const { intactAt, confirmedAt, synced, more } = loss;
+  const { confirmedAt, synced, more } = loss;
   const listed = synced.find(({ name }) => name === formatObjectName(secret));
   if (listed !== undefined || (confirmedAt !== undefined && !more)) return listed?.at;
-  const at = Date.parse(secret.refreshTime ?? '');
-  if (!(at > Date.parse(intactAt)) || pathsOf(secret).length === 0) return undefined;
+  return pathsOf(secret).length === 0
+    ? undefined
+    : unlistedSyncAt(loss, Date.parse(secret.refreshTime ?? ''), before);
+}
+
+function unlistedSyncAt(
+  { intactAt, confirmedAt, more }: LastLoss,
+  at: number,
+  before: string,
+): string | undefined {
+  if (!(at > Date.parse(intactAt))) return undefined;
   if (!more && at + roundingMs > Date.parse(before)) return undefined;
   return confirmedAt !== undefined && at > Date.parse(confirmedAt) ? confirmedAt : isoTime(at);
 }

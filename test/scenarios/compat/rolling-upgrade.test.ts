@@ -5,6 +5,7 @@ import { Installation } from './support/installation.ts';
 import { violations, withUnknownFields } from './support/json-schema.ts';
 import { hasRecord, journalOf, recordOf, roleOf } from './support/leases.ts';
 import { describeMetrics } from './support/metrics.ts';
+import { addNewApps } from './support/new-apps.ts';
 import { locksByOperation, namesWritten, recordLeases } from './support/observations.ts';
 import { missingNames, type NameLists, newestRelease, releases, sortedSet } from './support/releases.ts';
 import { finishWork, startWork } from './support/scenario.ts';
@@ -18,6 +19,7 @@ beforeAll(async () => {
     leases = recordLeases(installation);
     await installation.startBot();
     await startWork(installation);
+    await addNewApps(installation);
     await finishWork(installation);
     names = namesWritten(installation, leases);
     metrics = describeMetrics(await installation.metrics());
@@ -40,21 +42,11 @@ describe.each(releases)('release $name', (release) => {
   });
 });
 
-/** If 0.5.0 doesn't know one of a batch item's reasons, it shows the item's `why`. Its JSON Schema can't express that. */
-function withoutExplainedReasons(state) {
-  const rotations = state.rotations?.map((item) => (item.why ? { ...item, reasons: undefined } : item));
-  return rotations ? { ...state, rotations } : state;
-}
-
 // The scenario uses no feature that the newest release lacks, so that release must be able to read all it stores.
 // Records may gain fields, because it ignores those. Older releases don't have to read new records.
 describe('the newest release can read', () => {
   test.each(Object.entries(newestRelease().read('stored/record-schemas')))('%s records', (role, schema) => {
-    const records = leases
-      .filter((lease) => roleOf(lease) === role && hasRecord(lease))
-      .map(recordOf)
-      // 0.4.0 reports this kind of leak as unreadable and leaves it alone. It reads the same leak from Vault.
-      .filter(({ kind }) => !(newestRelease().name === 'eeadc3e7' && role === 'leak' && kind === 'kv-path'));
+    const records = leases.filter((lease) => roleOf(lease) === role && hasRecord(lease)).map(recordOf);
     const open = withUnknownFields(schema);
     expect(sortedSet(records.flatMap((record) => violations(open, record)))).toEqual([]);
   });
@@ -63,9 +55,7 @@ describe('the newest release can read', () => {
     'the state of %s',
     (kind, schema) => {
       const journals = leases.filter((lease) => roleOf(lease) === 'journal').map(journalOf);
-      const states = journals
-        .filter((journal) => journal.kind === kind)
-        .map(({ state }) => withoutExplainedReasons(state));
+      const states = journals.filter((journal) => journal.kind === kind).map(({ state }) => state);
       expect(states).not.toEqual([]);
       const open = withUnknownFields(schema);
       expect(sortedSet(states.flatMap((state) => violations(open, state)))).toEqual([]);

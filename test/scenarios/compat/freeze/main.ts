@@ -6,13 +6,13 @@ import { join, resolve } from 'node:path';
 import { setControllerRunning } from '../../../../playground/kubernetes/external-secrets/deployment.ts';
 import { people } from '../../../../playground/slack/seed.ts';
 import { type Bundle, buildBundle } from '../../../support/bundle.ts';
-import { externalSecretOf } from '../../bot/apps.ts';
 import { recordOutcomes } from '../outcomes/record.ts';
 import { frozenShapes, sampleClusters } from '../support/clusters-scenario.ts';
 import { eventually, Installation } from '../support/installation.ts';
 import type { JsonSchema } from '../support/json-schema.ts';
 import { roleOf } from '../support/leases.ts';
 import { describeMetrics } from '../support/metrics.ts';
+import { addNewApps } from '../support/new-apps.ts';
 import { locksByOperation, namesWritten, recordLeases } from '../support/observations.ts';
 import { collectRecordFormats, listOperations, unsampledFormats, version } from '../support/product.ts';
 import {
@@ -90,22 +90,6 @@ function freezeFiles(): void {
     readProjectFile('manifests/slack/app-manifest.yaml').match(/(?<=callback_id: )\w+/g) ?? [],
   );
   save('steps', Object.fromEntries([...listOperations()].map(([kind, { steps }]) => [kind, steps])));
-}
-
-/** One gets its first values. The other has no store, and so gets the usual alert. */
-async function addNewApps(installation: Installation): Promise<void> {
-  const { kubernetes } = installation.world;
-  const secretOf = (name: string) => externalSecretOf({ name, keys: { JWT_SECRET: '?' } }, 'media');
-  const orphan = secretOf('orphan');
-  kubernetes.put({
-    ...orphan,
-    spec: { ...orphan.spec, secretStoreRef: { kind: 'SecretStore', name: 'gone' } },
-  });
-  kubernetes.put(secretOf('notebook'));
-  const findButton = () =>
-    /secret new media\/notebook --provide [\w-]+/.exec(JSON.stringify(installation.messages()))?.[0];
-  await eventually('the message about the new app', () => findButton() !== undefined);
-  await installation.run(`/${findButton()}`, people.admin);
 }
 
 /** `withClusters` has the kinds of operations that `freezeClusters` has covered. */

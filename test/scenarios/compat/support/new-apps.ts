@@ -1,0 +1,21 @@
+/* Adds the apps whose ExternalSecrets have never synced to an installation. */
+
+import { people } from '../../../../playground/slack/seed.ts';
+import { externalSecretOf } from '../../bot/apps.ts';
+import { eventually, type Installation } from './installation.ts';
+
+/** One gets its first values. The other has no store, and so gets the usual alert. */
+export async function addNewApps(installation: Installation): Promise<void> {
+  const { kubernetes } = installation.world;
+  const secretOf = (name: string) => externalSecretOf({ name, keys: { JWT_SECRET: '?' } }, 'media');
+  const orphan = secretOf('orphan');
+  kubernetes.put({
+    ...orphan,
+    spec: { ...orphan.spec, secretStoreRef: { kind: 'SecretStore', name: 'gone' } },
+  });
+  kubernetes.put(secretOf('notebook'));
+  const findButton = () =>
+    /secret new media\/notebook --provide [\w-]+/.exec(JSON.stringify(installation.messages()))?.[0];
+  await eventually('the message about the new app', () => findButton() !== undefined);
+  await installation.run(`/${findButton()}`, people.admin);
+}

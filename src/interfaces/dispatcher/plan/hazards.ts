@@ -26,9 +26,13 @@ export function findHazard(
   return canWait && has('undeliverable') ? 'undeliverable' : undefined;
 }
 
+export function mayForceSync({ permission }: Command): boolean {
+  return ['rotate', 'set', 'sync', 'propose'].some((each) => each === permission);
+}
+
 /** Warns a command that can force a sync, while its Vault may have lost data. */
-export async function noteDataLoss(context: CommandContext, { permission }: Command): Promise<void> {
-  if (!['rotate', 'set', 'sync', 'propose'].some((each) => each === permission)) return;
+export async function noteDataLoss(context: CommandContext, command: Command): Promise<void> {
+  if (!mayForceSync(command)) return;
   const { fleet, targetVault, stages, addNote } = context;
   const only = stages === undefined ? targetVault : undefined;
   const losses = await readKnownLosses(context);

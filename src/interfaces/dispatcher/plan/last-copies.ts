@@ -1,6 +1,6 @@
 /** Tells a command which workloads may have the only copy of a value that Vault has lost, and warns before it restarts one. */
 
-import { findLastCopies } from '../../../changes/delivery/pods/last-copies.ts';
+import { findLastCopies, type SyncTimes } from '../../../changes/delivery/pods/last-copies.ts';
 import { formatWorkload } from '../../../changes/delivery/state.ts';
 import { isRecoverable } from '../../../core/async/interruption.ts';
 import { locateName, qualifiedName } from '../../../core/names/locate.ts';
@@ -10,12 +10,19 @@ import type { Consumer } from '../../../engine/permissions/visible-secrets.ts';
 import { readSyncTimes } from '../../../features/incidents/data/synced.ts';
 import type { CommandContext } from '../command.ts';
 
+/** Starts the read that a later check needs, so that it costs no extra round trip. That check reports a failure. */
+export function prefetchSyncTimes(context: CommandContext): Promise<SyncTimes> {
+  const reading = readSyncTimes(context);
+  reading.catch(() => undefined);
+  return reading;
+}
+
 /** `listWorkloads` returns names like those of `nameUsersOf`. If the check fails, this adds a note, and finds none. */
 export async function checkLastCopies(
   context: CommandContext,
   listWorkloads: () => readonly string[] | Promise<readonly string[]>,
+  reading: Promise<SyncTimes> = readSyncTimes(context),
 ): Promise<readonly Consumer[]> {
-  const reading = readSyncTimes(context);
   if (await reading.then(({ size }) => size === 0).catch(() => false)) return [];
   const workloads = await listWorkloads();
   if (workloads.length === 0) return [];
@@ -42,14 +49,18 @@ export function nameLastCopies(
 export async function noteEndangeredCopies(
   context: CommandContext,
   listSteps: () => Promise<readonly PlanStep[]>,
+  reading?: Promise<SyncTimes>,
 ): Promise<void> {
-  const copies = await checkLastCopies(context, async () =>
-    (await listSteps())
-      .filter(({ action }) => action === 'restart')
-      .map(
-        ({ kind, name, cluster }) =>
-          `${kind} ${qualifiedName(locateName({ focus: ClusterName.safeParse(cluster).data }, name))}`,
-      ),
+  const copies = await checkLastCopies(
+    context,
+    async () =>
+      (await listSteps())
+        .filter(({ action }) => action === 'restart')
+        .map(
+          ({ kind, name, cluster }) =>
+            `${kind} ${qualifiedName(locateName({ focus: ClusterName.safeParse(cluster).data }, name))}`,
+        ),
+    reading,
   );
   if (copies.length > 0) context.addNote?.('restarts-last-copies', ...nameLastCopies(context, copies));
 }

@@ -1,5 +1,6 @@
 /** Stops a command between its plan and its first change, if the requester has to see the plan first. */
 
+import type { SyncTimes } from '../../../changes/delivery/pods/last-copies.ts';
 import type { FileValue } from '../../../changes/operations/set/from-file.ts';
 import { type BotCommand, type CommandLine, commandFromLine } from '../../../core/cards/bot-command.ts';
 import type { Action, Answer, Card } from '../../../core/cards/card.ts';
@@ -14,8 +15,8 @@ import type { DispatchRequest } from '../dispatcher-interface.ts';
 import { typedCommand } from '../help.ts';
 import { describeSurprise, type PlanOccasion, planCard } from './cards.ts';
 import { isDryRun, unknownPlan } from './flags.ts';
-import { findHazard, noteDataLoss } from './hazards.ts';
-import { noteEndangeredCopies } from './last-copies.ts';
+import { findHazard, mayForceSync, noteDataLoss } from './hazards.ts';
+import { noteEndangeredCopies, prefetchSyncTimes } from './last-copies.ts';
 import { answerActions, saveAnswers, withoutKnownRereading } from './mounts.ts';
 import { readOnlyContext } from './read-only.ts';
 import { noteStaleReads } from './stale-reads.ts';
@@ -45,14 +46,16 @@ class PlanFound extends Error {
 interface Request extends Pick<DispatchRequest, 'command' | 'rawArgs' | 'replyTo'> {
   /** The notes that the answer has so far. */
   readonly notes: () => readonly StoredNote[];
+  readonly syncTimes?: Promise<SyncTimes> | undefined;
 }
 
 /** Runs a command's handler. A dry run takes the same path as a real run, up to the first change. */
 export async function runReviewed(given: CommandContext, typed: Request, args: unknown): Promise<Answer> {
   if (isReadOnly(typed.command)) return typed.command.run(given, args);
+  const syncTimes = mayForceSync(typed.command) ? prefetchSyncTimes(given) : undefined;
   await noteDataLoss(given, typed.command);
   const routed = withInputKept(given);
-  const request = await takeAnswer(routed, typed, args);
+  const request = { ...(await takeAnswer(routed, typed, args)), syncTimes };
   const { command, rawArgs } = request;
   const context = withReview(isDryRun(rawArgs) ? readOnlyContext(routed) : routed, request);
   try {
@@ -141,7 +144,7 @@ function withReview(context: CommandContext, request: Request): CommandContext {
     );
   };
   const reviewWork = async (work: PlannedWork): Promise<void> => {
-    await noteEndangeredCopies(context, () => stepsOfWork(context, work));
+    await noteEndangeredCopies(context, () => stepsOfWork(context, work), request.syncTimes);
     if (!isDryRun(rawArgs) && rawArgs['plan'] === undefined && !mayAsk(request)) return;
     const steps = await stepsOfWork(context, work);
     if (occasionToShow(context, request, steps) === undefined) return;
@@ -218,7 +221,7 @@ async function completePreview(context: CommandContext, request: Request, answer
   const steps = answer.plan ?? (planned && (await stepsOfWork(context, planned)));
   if (steps === undefined) return answer;
   await noteStaleReads(context, steps);
-  await noteEndangeredCopies(context, async () => steps);
+  await noteEndangeredCopies(context, async () => steps, request.syncTimes);
   if (isDryRun(rawArgs)) return planAnswer(context, steps, 'dry-run', { command: confirmation?.command });
   const withAnswers = { ...card, actions: [...actions, ...answerActions(context, request, steps)] };
   return withPlanId({ ...answer, card: withAnswers }, steps, context);

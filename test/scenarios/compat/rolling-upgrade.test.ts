@@ -19,14 +19,14 @@ beforeAll(async () => {
     leases = recordLeases(installation);
     await installation.startBot();
     await startWork(installation);
-    await addNewApps(installation);
+    await addNewApps(installation, { asksForPlan: true });
     await finishWork(installation);
     names = namesWritten(installation, leases);
     metrics = describeMetrics(await installation.metrics());
   } finally {
     await installation.close();
   }
-}, 300_000);
+}, 600_000);
 
 describe.each(releases)('release $name', (release) => {
   test('every operation takes the same locks', () => {

@@ -16,7 +16,7 @@ import { restoreVersion } from '../../src/worker/restore.ts';
 import { FakeLeases } from '../support/fake-leases.ts';
 import type { FakeVault } from '../support/fake-vault.ts';
 import { openHarness, shownText } from '../support/harness.ts';
-import { followRestoreRunbook } from './restore-runbook.ts';
+import { followRestoreRunbook, readRestoreRunbook } from './restore-runbook.ts';
 import { openProcesses, type Processes } from './servers/processes.ts';
 import { type RaftVault, startEmptyRaft, startRaftVault } from './servers/raft-vault.ts';
 import { until } from './servers/until.ts';
@@ -275,7 +275,10 @@ describe.each([
       const snapshot = join(empty.folder, 'vault.snap');
       await shell(`${cli} operator raft snapshot save ${snapshot}`);
       const nodes = await startEmptyRaft(empty, configuration, cli);
-      const output = await followRestoreRunbook({ lost: cluster, nodes, snapshot, folder: empty.folder });
+      const output = await followRestoreRunbook(
+        { lost: cluster, nodes, snapshot, folder: empty.folder },
+        await readRestoreRunbook(),
+      );
       expect(output).toMatch(/vault-2.*kv\//s);
       const { body } = await vaultCall(nodes[0].address, cluster.rootToken)('GET', `kv/data/${path}`);
       expect(body.data.data).toEqual({ key: 'new' });

@@ -48,7 +48,7 @@ readers=$(query "$objects" --argjson losses "$losses" '
   | def find($kind; $namespace; $name): $all[[$kind, $namespace, $name] | tostring];
   def mayGenerate: any(.data[]?, .dataFrom[]?; .sourceRef.generatorRef != null)
     or any(.target.template | .data[]?, .templateFrom[]?.literal // empty;
-      test("(^|[^\\w.$])(rand(AlphaNum|Alpha|Ascii|Numeric|Bytes|Int)|uuidv4|shuffle|gen(PrivateKey|CA|SelfSignedCert|SignedCert)(WithKey)?)\\b"))
+      test("(^|[^\\w.$])(?:rand(?:AlphaNum|Alpha|Ascii|Numeric|Bytes|Int)|uuidv4|shuffle|gen(?:PrivateKey|(?:CA|SelfSignedCert|SignedCert)(?:WithKey)?))\\b"))
     or any(.target.template.templateFrom[]?; .literal == null);
   [.items[] | select(.kind == "ExternalSecret")
     | .metadata.namespace as $namespace | (.spec.target.name // .metadata.name) as $name

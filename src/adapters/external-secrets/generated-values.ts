@@ -55,9 +55,9 @@ function label(text: string): string {
 
 /**
  * The Sprig functions that make random values, keys or certificates. `bcrypt`, `htpasswd` and `encryptAES` are not
- * listed: their output changes, but it always stands for the same input.
+ * listed: their output changes, but it always stands for the same input. `recover-values.sh` has a copy.
  */
-const randomFunction =
+export const randomFunction =
   /(?<![\w.$])(?:rand(?:AlphaNum|Alpha|Ascii|Numeric|Bytes|Int)|uuidv4|shuffle|gen(?:PrivateKey|(?:CA|SelfSignedCert|SignedCert)(?:WithKey)?))\b/g;
 
 function randomFunctionsOf({ target: { template } }: GeneratingSpec): readonly GeneratedValue[] {

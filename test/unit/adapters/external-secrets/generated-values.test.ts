@@ -1,4 +1,6 @@
+import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
+import { randomFunction } from '../../../../src/adapters/external-secrets/generated-values.ts';
 import { SecretIndex } from '../../../../src/adapters/external-secrets/secret-index.ts';
 import { readGenerator } from '../../../../src/adapters/external-secrets/stores/stores.ts';
 import { findSuspectedEncryptionKeys } from '../../../../src/keys/selection/recognise.ts';
@@ -66,6 +68,16 @@ test.each([
   ],
 ])('what a sync regenerates with %s', (_case, spec, expected) => {
   expect(view(spec)?.generated?.map(({ by, name }) => `${by} ${name}`)).toEqual(expected);
+});
+
+test('recover-values.sh knows the same random functions', () => {
+  const script = readFileSync(
+    new URL('../../../../manifests/vault/recover-values.sh', import.meta.url),
+    'utf8',
+  );
+  // Not every implementation of jq supports lookbehind.
+  const pattern = randomFunction.source.replace('(?<![', '(^|[^');
+  expect(script).toContain(`test(${JSON.stringify(pattern)})`);
 });
 
 test('an ExternalSecret that has never synced has nothing to lose', () => {

@@ -71,6 +71,8 @@ async function noteLastCopies(context: CommandContext, target: string): Promise<
       nameUsersOf(own, own.secrets.find(name, 'sync').readers),
     );
   });
-  if (copies.length > 0) context.addNote?.('last-copies', ...nameLastCopies(context, copies));
-  return copies.length > 0;
+  if (copies?.length === 0) return false;
+  if (copies === undefined) context.addNote?.('restart-withheld');
+  else context.addNote?.('last-copies', ...nameLastCopies(context, copies));
+  return true;
 }

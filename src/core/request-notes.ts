@@ -68,6 +68,8 @@ const wording = {
 
   'data-lost': () =>
     'Vault may have lost data, so the Kubernetes Secrets may have the only copies of some values. A sync overwrites every key of a Secret. See docs/runbooks/restore.md.',
+  'restart-withheld': () =>
+    'Chatelaine restarts nothing until it can check for lost values. If you know that Vault has the right values, add --restart.',
 
   // These name workloads.
   'last-copies': (workloads) =>
@@ -77,7 +79,7 @@ const wording = {
 
   // These name the problem, as a clause.
   'last-copies-unchecked': (problems) =>
-    `Chatelaine couldn’t check whether running pods have the only copy of a value that Vault has lost: ${listInProse(problems)}.`,
+    `Chatelaine couldn’t check whether running pods or their Secrets have the only copy of a value that Vault has lost: ${listInProse(problems)}.`,
   'keys-unlisted': (problems) =>
     `Chatelaine couldn’t list the keys of every version, so it may have missed an encryption key: ${listInProse(problems)}.`,
   'not-remembered': (problems) =>

@@ -6,6 +6,7 @@ import { silentLog } from '../../src/core/log.ts';
 import type { Lease, Leases } from '../../src/core/ports/leases.ts';
 import { RecordStore, type RecordStoreOptions } from '../../src/engine/records/records.ts';
 import { FakeLeases } from './fake-leases.ts';
+import { fault } from './fake-vault.ts';
 
 export const botKeys = {
   bot: ['a-key-of-the-bot'],
@@ -46,4 +47,13 @@ export function putSigned(leases: FakeLeases, name: string, role: string, value:
   const lease = signed({ ...identity, ...spec, labels: {}, annotations: {}, createdAt: time }, role, value);
   leases.stored.set(name, lease);
   return lease;
+}
+
+/** Makes the API server refuse to list one kind of record. */
+export function failListsOf(leases, { role }): void {
+  const list = leases.list.bind(leases);
+  leases.list = (wanted, call) =>
+    JSON.stringify(wanted).includes(role)
+      ? Promise.reject(fault('kubernetes-denied', 'no access'))
+      : list(wanted, call);
 }

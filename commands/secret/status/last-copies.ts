@@ -19,7 +19,7 @@ export async function readLastCopies(
 ): Promise<readonly Consumer[]> {
   const copies = await checkLastCopies(context, () => nameUsersOf(context, readers));
   const names = new Set(readers.map((each) => formatFullName(context.view, each)));
-  return copies.filter(({ reader }) => names.has(formatObjectName(reader)));
+  return (copies ?? []).filter(({ reader }) => names.has(formatObjectName(reader)));
 }
 
 export function withLastCopies(card: Card, target: string, copies: readonly Consumer[]): Card {

@@ -14,6 +14,7 @@ import type { Permission } from '../../engine/permissions/permissions.ts';
 import type { RecordStore } from '../../engine/records/records.ts';
 import type { Discover } from '../../features/discovery/discover.ts';
 import type { Freezes } from '../../features/freeze/store.ts';
+import type { VaultLosses } from '../../features/incidents/data/open-losses.ts';
 import type { ManifestServices, ProposalServices } from '../../features/proposals/services.ts';
 import type { Recovery } from '../../features/recovery/readiness.ts';
 import type { MetadataCache } from '../../keys/catalog/metadata-cache.ts';
@@ -30,6 +31,8 @@ export interface CommandContext extends RequestContext {
   readonly rotations: MetadataCache;
   readonly freezes: Freezes;
   readonly records: RecordStore;
+  /** Reads the record of lost data once for each request, so that all its checks agree. Throws Kubernetes errors. */
+  losses(): Promise<readonly VaultLosses[]>;
   /** Absent if no Slack channel gets alerts. */
   readonly alerts?: { readonly channel: string } | undefined;
   /** Asks a user for values on a one-time web page. Absent if that page is not configured. */

@@ -130,8 +130,9 @@ export function handleFirstValues(options: SetValuesOptions & Pick<Starter, 'rec
     const { actor, requestId, replyTo } = request;
     const asked = parseStored(FirstValuesRequest, request.state);
     const context = { ...options, actor, call, secrets: secretsIn(options, actor) };
+    const notes = (await options.readNotes?.(call)) ?? [];
     // The page can't warn, and a restore would bring the old values back.
-    if ((await options.readNotes?.(call))?.length)
+    if (notes.some(({ code }) => code === 'data-lost'))
       throw dataLostError(shownVaultName(options.fleet, options.view.vault));
     const found = await findOffer(context, asked);
     if (found?.isShown !== true) throw offerChanged(asked.target);
@@ -145,7 +146,7 @@ export function handleFirstValues(options: SetValuesOptions & Pick<Starter, 'rec
           ? writtenOutcome(`Wrote ${answered.subject}`, answered)
           : outcomeOfWrite(result, answered),
       );
-    const starter = { ...context, requestId, replyTo, operationId };
+    const starter = { ...context, requestId, replyTo, operationId, confirmStart: async () => notes };
     const ended = startWrite(starter, state, asked)
       .then((card) => outcomeOfCard(card, answered), refusedOutcome)
       .finally(() => pendingValues.drop(operationId));

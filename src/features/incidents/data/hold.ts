@@ -13,7 +13,7 @@ import { mountViews } from '../../../engine/views.ts';
 import { confirmDataCommand } from './cards.ts';
 import { type DataState, dataRecord, findOpenLoss, stateOfRecord } from './incidents.ts';
 import { type DataMount, DataObserver } from './observe.ts';
-import { lossId, readConfirmation, readKnownLosses } from './open-losses.ts';
+import { lossId, openLossesIn, readConfirmation, readLosses } from './open-losses.ts';
 
 interface HoldOptions {
   readonly records: RecordStore;
@@ -33,10 +33,8 @@ export function createDataChecks(options: HoldOptions): CreateDataCheck {
   const { records, clock } = options;
   return (view, journal) => {
     const instance = otherVaultName(view.fleet, view.view);
-    const startedAt = Date.parse(journal?.startedAt ?? '');
     const warnedAbout = journal?.notes?.find(({ code }) => code === 'data-lost')?.names ?? [];
-    const checkedAt =
-      journal?.takenOver === 0 ? clock.monotonic() - (clock.now() - startedAt) : Number.NEGATIVE_INFINITY;
+    const checkedAt = checkedByRequestAt(clock, journal);
     let [readAt, probeAt] = [checkedAt + trustMs.record, checkedAt + trustMs.probe];
     let isHeld = false;
 
@@ -66,15 +64,27 @@ export function createDataChecks(options: HoldOptions): CreateDataCheck {
   };
 }
 
+/** When the request of an operation read the stored incident in this process, on the monotonic clock. */
+function checkedByRequestAt(clock: Clock, journal: Parameters<CreateDataCheck>[1]): number {
+  if (journal?.takenOver !== 0 || journal.notes?.some(({ code }) => code === 'last-copies-unchecked'))
+    return Number.NEGATIVE_INFINITY;
+  return clock.monotonic() - (clock.now() - Date.parse(journal.startedAt));
+}
+
 /** Returns the warning with which a value from a form passes the hold. */
 export async function readDataLossNotes(
   records: RecordStore,
   { fleet, view }: View,
   call: Call,
 ): Promise<readonly StoredNote[]> {
-  return (await readKnownLosses({ records, call }))
-    .filter(({ instance }) => instance === otherVaultName(fleet, view))
-    .map((loss) => ({ code: 'data-lost', names: [lossId(loss)] }));
+  try {
+    return openLossesIn(await readLosses({ records, call }))
+      .filter(({ instance }) => instance === otherVaultName(fleet, view))
+      .map((loss) => ({ code: 'data-lost', names: [lossId(loss)] }));
+  } catch (error) {
+    if (!isRecoverable(error, call)) throw error;
+    return [{ code: 'last-copies-unchecked', names: [error.problem] }];
+  }
 }
 
 interface UncachedMount extends DataMount {

@@ -39,48 +39,61 @@ export function lossId({ instance, incident: { since } }: OpenLoss): string {
   return instance === undefined ? since : `${instance} ${since}`;
 }
 
-/** Returns the state of each Vault. Throws Kubernetes errors. */
-export async function readDataStates(
-  records: RecordStore,
-  call: Call,
-): Promise<readonly (Pick<OpenLoss, 'instance'> & { readonly state: DataState })[]> {
-  const { readable, rejected } = await records.of(dataRecord).scan(call);
-  return [
-    ...readable.map((each) => ({ lease: each.lease, state: withLossEnded(each.record) })),
-    ...rejected.map((each) => ({ lease: each.lease, state: dataRecord.salvage(each) })),
-  ].map(({ lease, state }) => ({
-    instance: lease.name.slice(dataRecord.role.length + 1) || undefined,
-    state,
-  }));
+/** What is stored about one Vault's losses. */
+export interface VaultLosses extends Pick<OpenLoss, 'instance'> {
+  readonly state: DataState;
+  /** The confirmation of the open incident. The leader only ends that incident at its next check. */
+  readonly confirmation: DataConfirmation | undefined;
 }
 
-/** Throws Kubernetes errors. */
-export async function readOpenLosses(records: RecordStore, call: Call): Promise<readonly OpenLoss[]> {
-  const found = (await readDataStates(records, call)).map(async ({ instance, state }) => {
-    const incident = findOpenLoss(state);
-    const loss = incident && { incident, instance };
-    return loss === undefined || (await readConfirmation(records, loss, call)) ? [] : [loss];
-  });
-  return (await Promise.all(found)).flat();
+interface LossSource {
+  readonly records: RecordStore;
+  readonly call: Call;
+  readonly noSigningKey?: unknown;
 }
 
 const readTimeoutMs = 5_000;
 
-/** For callers that also read the freezes, and so already report Leases that can't be read. */
-export async function readKnownLosses({
+/** Throws Kubernetes errors. */
+export async function readLosses({
   records,
   call,
   noSigningKey,
-}: {
-  readonly records: RecordStore;
-  readonly call: Call;
-  readonly noSigningKey?: unknown;
-}): Promise<readonly OpenLoss[]> {
+}: LossSource): Promise<readonly VaultLosses[]> {
   if (noSigningKey !== undefined) return [];
-  return within(call, readTimeoutMs, 'reading incidents', (limited) =>
-    readOpenLosses(records, limited),
-  ).catch((error: unknown) => {
-    if (!isRecoverable(error, call)) throw error;
+  return within(call, readTimeoutMs, 'reading incidents', (limited) => scanLosses(records, limited));
+}
+
+async function scanLosses(records: RecordStore, call: Call): Promise<readonly VaultLosses[]> {
+  const { readable, rejected } = await records.of(dataRecord).scan(call);
+  const found = [
+    ...readable.map((each) => ({ lease: each.lease, state: withLossEnded(each.record) })),
+    ...rejected.map((each) => ({ lease: each.lease, state: dataRecord.salvage(each) })),
+  ].map(async ({ lease, state }) => {
+    const instance = lease.name.slice(dataRecord.role.length + 1) || undefined;
+    const incident = findOpenLoss(state);
+    const confirmation = incident && (await readConfirmation(records, { instance, incident }, call));
+    return { instance, state, confirmation };
+  });
+  return Promise.all(found);
+}
+
+export function openLossesIn(vaults: readonly VaultLosses[]): readonly OpenLoss[] {
+  return vaults.flatMap(({ instance, state, confirmation }) => {
+    const incident = findOpenLoss(state);
+    return incident === undefined || confirmation !== undefined ? [] : [{ incident, instance }];
+  });
+}
+
+/** Throws Kubernetes errors. */
+export async function readOpenLosses(records: RecordStore, call: Call): Promise<readonly OpenLoss[]> {
+  return openLossesIn(await scanLosses(records, call));
+}
+
+/** For callers that also read the freezes, and so already report Leases that can't be read. */
+export function readKnownLosses(source: LossSource): Promise<readonly OpenLoss[]> {
+  return readLosses(source).then(openLossesIn, (error: unknown) => {
+    if (!isRecoverable(error, source.call)) throw error;
     return [];
   });
 }

@@ -1,19 +1,11 @@
 /** Tells any process which Secrets have synced since Vault lost data. */
 
-import { type Call, within } from '../../../core/async/call.ts';
 import { formatObjectName } from '../../../core/names/names.ts';
 import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
 import { pathsOf } from '../../../engine/permissions/visible-secrets.ts';
-import type { RecordStore } from '../../../engine/records/records.ts';
 import { isoTime } from '../incident.ts';
 import { findOpenLoss, type LastLoss } from './incidents.ts';
-import { readConfirmation, readDataStates, timeOfConfirmation } from './open-losses.ts';
-
-interface LossSource {
-  readonly records: RecordStore;
-  readonly call: Call;
-  readonly noSigningKey?: unknown;
-}
+import { timeOfConfirmation, type VaultLosses } from './open-losses.ts';
 
 /** External Secrets reports whole seconds. */
 const roundingMs = 1_000;
@@ -41,28 +33,19 @@ function unlistedSyncAt(
   return confirmedAt !== undefined && at > Date.parse(confirmedAt) ? confirmedAt : isoTime(at);
 }
 
-const readTimeoutMs = 5_000;
-
-/** Has an entry for each Vault that has lost data. The main Vault has no name. Throws Kubernetes errors. */
-export async function readSyncTimes({
-  records,
-  call,
-  noSigningKey,
-}: LossSource): Promise<ReadonlyMap<string | undefined, (secret: SyncedSecret) => string | undefined>> {
-  if (noSigningKey !== undefined) return new Map();
-  return within(call, readTimeoutMs, 'reading incidents', async (limited) => {
-    const found = (await readDataStates(records, limited)).map(async ({ instance, state }) => {
+/** Has an entry for each Vault that has lost data. The main Vault has no name. */
+export function syncTimesIn(
+  vaults: readonly VaultLosses[],
+): ReadonlyMap<string | undefined, (secret: SyncedSecret) => string | undefined> {
+  return new Map(
+    vaults.flatMap(({ instance, state, confirmation }) => {
       const { lastLoss, earlierLosses } = state;
       const incident = findOpenLoss(state);
-      // The leader only notices a confirmation at its next check.
-      const before =
-        incident &&
-        timeOfConfirmation(incident, await readConfirmation(records, { instance, incident }, limited));
+      const before = incident && timeOfConfirmation(incident, confirmation);
       const syncedAt = (secret: SyncedSecret): string | undefined =>
         (lastLoss && syncedAfterLossAt(lastLoss, secret, before)) ??
         (earlierLosses && syncedAfterLossAt(earlierLosses, secret));
       return (lastLoss ?? earlierLosses) ? [[instance, syncedAt] as const] : [];
-    });
-    return new Map((await Promise.all(found)).flat());
-  });
+    }),
+  );
 }

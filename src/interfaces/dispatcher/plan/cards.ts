@@ -30,6 +30,11 @@ const headings = {
     title: 'This restarts pods that may have the only copy of a value. Run it anyway?',
     label: 'Run anyway',
   },
+  'last-copies-unchecked': {
+    state: 'warning',
+    title: 'Can’t tell whether this destroys the only copy of a value. Run it anyway?',
+    label: 'Run anyway',
+  },
   'removed-key': {
     state: 'warning',
     title: 'This restarts an app without its encryption key. Run it anyway?',

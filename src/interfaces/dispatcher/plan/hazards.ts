@@ -1,17 +1,31 @@
 /** Decides which of a request's notes make Slack ask before the command runs. Elsewhere, they are only warnings. */
 
+import { createHash } from 'node:crypto';
 import type { PlanAction, PlanStep } from '../../../core/plan.ts';
 import type { StoredNote } from '../../../core/request-notes.ts';
-import { lossId, readKnownLosses } from '../../../features/incidents/data/open-losses.ts';
+import { lossId, openLossesIn } from '../../../features/incidents/data/open-losses.ts';
 import type { Command, CommandContext } from '../command.ts';
+import { noteUnchecked } from './last-copies.ts';
+import { planId } from './summary.ts';
 
-/** The code of such a note. */
-export type Hazard = 'data-lost' | 'restarts-last-copies' | 'removed-key' | 'undeliverable';
+/** The notes about values that Vault has lost, from the least serious to the most. */
+const lossHazards = ['last-copies-unchecked', 'restarts-last-copies', 'data-lost'] as const;
+
+export type LossHazard = (typeof lossHazards)[number];
+
+/** The code of a note that makes Slack ask. */
+export type Hazard = LossHazard | 'removed-key' | 'undeliverable';
 
 /** An undo has none of these steps. */
 const newValues: readonly PlanAction[] = ['write', 'rotate-role', 'create-user'];
 
 const overwrites: readonly PlanAction[] = [...newValues, 'restore', 'sync'];
+
+const harmfulActions: Readonly<Record<LossHazard, readonly PlanAction[]>> = {
+  'last-copies-unchecked': [...overwrites, 'restart'],
+  'restarts-last-copies': ['restart'],
+  'data-lost': overwrites,
+};
 
 export function findHazard(
   command: string,
@@ -19,14 +33,45 @@ export function findHazard(
   notes: readonly StoredNote[],
 ): Hazard | undefined {
   const has = (hazard: Hazard): boolean => notes.some(({ code }) => code === hazard);
-  if (has('data-lost') && steps.some(({ action }) => overwrites.includes(action))) return 'data-lost';
-  if (has('restarts-last-copies')) return 'restarts-last-copies';
+  const loss = findLossHazard(steps, notes);
+  if (loss !== undefined) return loss;
   if (has('removed-key')) return 'removed-key';
   const canWait = command !== 'secret leaked' && steps.some(({ action }) => newValues.includes(action));
   return canWait && has('undeliverable') ? 'undeliverable' : undefined;
 }
 
-export function mayForceSync({ permission }: Command): boolean {
+export function findLossHazard(
+  steps: readonly PlanStep[],
+  notes: readonly StoredNote[],
+): LossHazard | undefined {
+  return lossHazards.findLast(
+    (hazard) =>
+      notes.some(({ code }) => code === hazard) &&
+      steps.some(({ action }) => harmfulActions[hazard].includes(action)),
+  );
+}
+
+/** The plan ID for a button. It includes the message's warning, because Vault can lose data before the button is pressed. */
+export function confirmationId(steps: readonly PlanStep[], shown: LossHazard | undefined): string {
+  const id = planId(steps);
+  return shown === undefined
+    ? id
+    : createHash('sha256').update(`${id} ${shown}`).digest('hex').slice(0, id.length);
+}
+
+/** Returns why this ID doesn't confirm the plan. A warning also covers the less serious ones, so the questions come to an end. */
+export function findUnconfirmed(
+  id: unknown,
+  steps: readonly PlanStep[],
+  hazard: LossHazard | undefined,
+): LossHazard | 'changed' | undefined {
+  const levels = [undefined, ...lossHazards];
+  const shown = levels.findIndex((each) => confirmationId(steps, each) === id);
+  if (shown < 0) return 'changed';
+  return levels.indexOf(hazard) > shown ? hazard : undefined;
+}
+
+function mayForceSync({ permission }: Command): boolean {
   return ['rotate', 'set', 'sync', 'propose'].some((each) => each === permission);
 }
 
@@ -35,7 +80,9 @@ export async function noteDataLoss(context: CommandContext, command: Command): P
   if (!mayForceSync(command)) return;
   const { fleet, targetVault, stages, addNote } = context;
   const only = stages === undefined ? targetVault : undefined;
-  const losses = await readKnownLosses(context);
-  const own = losses.filter(({ instance = fleet.main.vault }) => (only ?? instance) === instance);
+  const losses = await context.losses().catch((error: unknown) => noteUnchecked(context, error));
+  const own = openLossesIn(losses ?? []).filter(
+    ({ instance = fleet.main.vault }) => (only ?? instance) === instance,
+  );
   if (own.length > 0) addNote?.('data-lost', ...own.map(lossId));
 }

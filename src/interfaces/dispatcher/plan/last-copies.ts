@@ -1,37 +1,34 @@
 /** Tells a command which workloads may have the only copy of a value that Vault has lost, and warns before it restarts one. */
 
-import { findLastCopies, type SyncTimes } from '../../../changes/delivery/pods/last-copies.ts';
+import { findLastCopies } from '../../../changes/delivery/pods/last-copies.ts';
 import { formatWorkload } from '../../../changes/delivery/state.ts';
 import { isRecoverable } from '../../../core/async/interruption.ts';
 import { locateName, qualifiedName } from '../../../core/names/locate.ts';
 import { ClusterName } from '../../../core/names/names.ts';
 import type { PlanStep } from '../../../core/plan.ts';
 import type { Consumer } from '../../../engine/permissions/visible-secrets.ts';
-import { readSyncTimes } from '../../../features/incidents/data/synced.ts';
+import { syncTimesIn } from '../../../features/incidents/data/synced.ts';
 import type { CommandContext } from '../command.ts';
 
-/** Starts the read that a later check needs, so that it costs no extra round trip. That check reports a failure. */
-export function prefetchSyncTimes(context: CommandContext): Promise<SyncTimes> {
-  const reading = readSyncTimes(context);
-  reading.catch(() => undefined);
-  return reading;
+/** Adds a note about a check that failed. Rethrows an interruption or a bug. */
+export function noteUnchecked({ addNote, call }: CommandContext, error: unknown): undefined {
+  if (!isRecoverable(error, call)) throw error;
+  addNote?.('last-copies-unchecked', error.problem);
 }
 
-/** `listWorkloads` returns names like those of `nameUsersOf`. If the check fails, this adds a note, and finds none. */
+/** `listWorkloads` returns names like those of `nameUsersOf`. If the check fails, this adds a note, and returns undefined. */
 export async function checkLastCopies(
   context: CommandContext,
   listWorkloads: () => readonly string[] | Promise<readonly string[]>,
-  reading: Promise<SyncTimes> = readSyncTimes(context),
-): Promise<readonly Consumer[]> {
+): Promise<readonly Consumer[] | undefined> {
+  const reading = context.losses().then(syncTimesIn);
   if (await reading.then(({ size }) => size === 0).catch(() => false)) return [];
   const workloads = await listWorkloads();
   if (workloads.length === 0) return [];
   try {
     return await findLastCopies(context, await reading, workloads);
   } catch (error) {
-    if (!isRecoverable(error, context.call)) throw error;
-    context.addNote?.('last-copies-unchecked', error.problem);
-    return [];
+    return noteUnchecked(context, error);
   }
 }
 
@@ -49,18 +46,14 @@ export function nameLastCopies(
 export async function noteEndangeredCopies(
   context: CommandContext,
   listSteps: () => Promise<readonly PlanStep[]>,
-  reading?: Promise<SyncTimes>,
 ): Promise<void> {
-  const copies = await checkLastCopies(
-    context,
-    async () =>
-      (await listSteps())
-        .filter(({ action }) => action === 'restart')
-        .map(
-          ({ kind, name, cluster }) =>
-            `${kind} ${qualifiedName(locateName({ focus: ClusterName.safeParse(cluster).data }, name))}`,
-        ),
-    reading,
+  const copies = await checkLastCopies(context, async () =>
+    (await listSteps())
+      .filter(({ action }) => action === 'restart')
+      .map(
+        ({ kind, name, cluster }) =>
+          `${kind} ${qualifiedName(locateName({ focus: ClusterName.safeParse(cluster).data }, name))}`,
+      ),
   );
-  if (copies.length > 0) context.addNote?.('restarts-last-copies', ...nameLastCopies(context, copies));
+  if (copies?.length) context.addNote?.('restarts-last-copies', ...nameLastCopies(context, copies));
 }

@@ -1,6 +1,5 @@
 /** Stops a command between its plan and its first change, if the requester has to see the plan first. */
 
-import type { SyncTimes } from '../../../changes/delivery/pods/last-copies.ts';
 import type { FileValue } from '../../../changes/operations/set/from-file.ts';
 import { type BotCommand, type CommandLine, commandFromLine } from '../../../core/cards/bot-command.ts';
 import type { Action, Answer, Card } from '../../../core/cards/card.ts';
@@ -15,8 +14,15 @@ import type { DispatchRequest } from '../dispatcher-interface.ts';
 import { typedCommand } from '../help.ts';
 import { describeSurprise, type PlanOccasion, planCard } from './cards.ts';
 import { isDryRun, unknownPlan } from './flags.ts';
-import { findHazard, mayForceSync, noteDataLoss } from './hazards.ts';
-import { noteEndangeredCopies, prefetchSyncTimes } from './last-copies.ts';
+import {
+  confirmationId,
+  findHazard,
+  findLossHazard,
+  findUnconfirmed,
+  type LossHazard,
+  noteDataLoss,
+} from './hazards.ts';
+import { noteEndangeredCopies } from './last-copies.ts';
 import { answerActions, saveAnswers, withoutKnownRereading } from './mounts.ts';
 import { readOnlyContext } from './read-only.ts';
 import { noteStaleReads } from './stale-reads.ts';
@@ -46,16 +52,14 @@ class PlanFound extends Error {
 interface Request extends Pick<DispatchRequest, 'command' | 'rawArgs' | 'replyTo'> {
   /** The notes that the answer has so far. */
   readonly notes: () => readonly StoredNote[];
-  readonly syncTimes?: Promise<SyncTimes> | undefined;
 }
 
 /** Runs a command's handler. A dry run takes the same path as a real run, up to the first change. */
 export async function runReviewed(given: CommandContext, typed: Request, args: unknown): Promise<Answer> {
   if (isReadOnly(typed.command)) return typed.command.run(given, args);
-  const syncTimes = mayForceSync(typed.command) ? prefetchSyncTimes(given) : undefined;
   await noteDataLoss(given, typed.command);
   const routed = withInputKept(given);
-  const request = { ...(await takeAnswer(routed, typed, args)), syncTimes };
+  const request = await takeAnswer(routed, typed, args);
   const { command, rawArgs } = request;
   const context = withReview(isDryRun(rawArgs) ? readOnlyContext(routed) : routed, request);
   try {
@@ -140,11 +144,11 @@ function withReview(context: CommandContext, request: Request): CommandContext {
     const { dryRun: _dryRun, plan: _plan, ...rest } = rawArgs;
     const answers = occasion === 'dry-run' ? [] : firstActions(context, request, steps);
     throw new PlanShown(
-      planAnswer(context, steps, occasion, { command: typedCommand(command, rest), answers }),
+      planAnswer(context, steps, occasion, { command: typedCommand(command, rest), answers, request }),
     );
   };
   const reviewWork = async (work: PlannedWork): Promise<void> => {
-    await noteEndangeredCopies(context, () => stepsOfWork(context, work), request.syncTimes);
+    await noteEndangeredCopies(context, () => stepsOfWork(context, work));
     if (!isDryRun(rawArgs) && rawArgs['plan'] === undefined && !mayAsk(request)) return;
     const steps = await stepsOfWork(context, work);
     if (occasionToShow(context, request, steps) === undefined) return;
@@ -173,9 +177,14 @@ function mayAsk({ command: { permission, asksAboutMounts }, rawArgs, replyTo, no
   const changesValues = permission === 'rotate' || permission === 'set' || rawArgs['deleteLeaked'] === true;
   const maySurprise =
     changesValues ||
-    notes().some(({ code }) => code === 'data-lost' || code === 'removed-key') ||
+    notes().some(({ code }) => ['data-lost', 'last-copies-unchecked', 'removed-key'].includes(code)) ||
     asksAboutMounts?.(rawArgs) === true;
   return maySurprise && replyTo['surface'] === 'slack' && rawArgs['confirm'] !== true;
+}
+
+/** Only Slack asks, so a script's plan ID doesn't depend on a warning. */
+function lossToConfirm({ replyTo, notes }: Request, steps: readonly PlanStep[]): LossHazard | undefined {
+  return replyTo['surface'] === 'slack' ? findLossHazard(steps, notes()) : undefined;
 }
 
 function occasionToShow(
@@ -186,7 +195,7 @@ function occasionToShow(
   const confirmed = request.rawArgs['plan'];
   if (isDryRun(request.rawArgs)) return 'dry-run';
   if (confirmed === unknownPlan) return 'unseen';
-  if (confirmed !== undefined) return confirmed === planId(steps) ? undefined : 'changed';
+  if (confirmed !== undefined) return findUnconfirmed(confirmed, steps, lossToConfirm(request, steps));
   if (!mayAsk(request)) return undefined;
   const hazard = findHazard(request.command.name, steps, request.notes());
   return hazard ?? (findSurprises(steps, view.only).length > 0 ? 'surprising' : undefined);
@@ -199,10 +208,16 @@ function planAnswer(
   {
     command: confirmation,
     answers,
-  }: { readonly command: BotCommand | undefined; readonly answers?: readonly Action[] },
+    request,
+  }: {
+    readonly request: Request;
+    readonly command: BotCommand | undefined;
+    readonly answers?: readonly Action[];
+  },
 ): Answer {
   const plan = shownPlan(steps);
-  const command = confirmation?.with({ plan: plan.id });
+  const id = confirmationId(steps, lossToConfirm(request, steps));
+  const command = confirmation?.with({ plan: id });
   return {
     card: planCard(plan, { occasion, command, answers, surprises: findSurprises(steps, view.only) }),
     facts: () => ({ plan }),
@@ -221,22 +236,25 @@ async function completePreview(context: CommandContext, request: Request, answer
   const steps = answer.plan ?? (planned && (await stepsOfWork(context, planned)));
   if (steps === undefined) return answer;
   await noteStaleReads(context, steps);
-  await noteEndangeredCopies(context, async () => steps, request.syncTimes);
-  if (isDryRun(rawArgs)) return planAnswer(context, steps, 'dry-run', { command: confirmation?.command });
+  await noteEndangeredCopies(context, async () => steps);
+  if (isDryRun(rawArgs))
+    return planAnswer(context, steps, 'dry-run', { command: confirmation?.command, request });
   const withAnswers = { ...card, actions: [...actions, ...answerActions(context, request, steps)] };
-  return withPlanId({ ...answer, card: withAnswers }, steps, context);
+  return withPlanId({ ...answer, card: withAnswers }, steps, context, request);
 }
 
 function withPlanId(
   answer: Answer & { readonly card: Card },
   steps: readonly PlanStep[],
   context: CommandContext,
+  request: Request,
 ): Answer {
   const { card } = answer;
   const { actions = [], lines = [] } = card;
   const plan = shownPlan(steps);
+  const id = confirmationId(steps, lossToConfirm(request, steps));
   const bind = (action: Action): Action =>
-    action.confirms ? { ...action, command: action.command.with({ plan: plan.id }) } : action;
+    action.confirms ? { ...action, command: action.command.with({ plan: id }) } : action;
   const surprises = findSurprises(steps, context.view.only).map(describeSurprise);
   return {
     ...answer,

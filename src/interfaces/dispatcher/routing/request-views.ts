@@ -13,6 +13,7 @@ import {
   viewField,
 } from '../../../core/ports/fleet.ts';
 import { secretsIn } from '../../../engine/permissions/visible-secrets.ts';
+import { readLosses, type VaultLosses } from '../../../features/incidents/data/open-losses.ts';
 import { servicesInView } from '../../../features/proposals/services.ts';
 import { metadataCacheOf } from '../../../keys/catalog/metadata-cache.ts';
 import { fieldsOf } from '../arguments/fields.ts';
@@ -24,7 +25,7 @@ import { assertOneStage, type Route, routeTarget } from './route.ts';
 /** The parts of a command's context that don't depend on its view. */
 export type BaseContext = Omit<
   CommandContext,
-  'secrets' | 'rotations' | 'storedView' | 'inView' | 'reviewPlan' | 'reviewWork'
+  'secrets' | 'rotations' | 'storedView' | 'losses' | 'inView' | 'reviewPlan' | 'reviewWork'
 >;
 
 /**
@@ -38,7 +39,12 @@ export async function contextFor(
 ): Promise<CommandContext> {
   const route = await findRoute(base, command, args);
   if ((command.acceptsStages ?? command.repeatsPerStage) !== true) assertOneStage(route);
-  const context = enterView(base, route.view, route.stages);
+  let reading: Promise<readonly VaultLosses[]> | undefined;
+  const context = enterView(
+    { ...base, losses: () => (reading ??= readLosses(base)) },
+    route.view,
+    route.stages,
+  );
   // Check the permission in the chosen mount. So far, the dispatcher has only checked that the actor has it somewhere.
   if (command.spansMounts !== true) context.permissions.require(base.actor, command.permission, {});
   return route.hasTarget
@@ -46,7 +52,11 @@ export async function contextFor(
     : context;
 }
 
-function enterView(base: BaseContext, name: ViewName, stages?: readonly Stage[]): CommandContext {
+function enterView(
+  base: BaseContext & Pick<CommandContext, 'losses'>,
+  name: ViewName,
+  stages?: readonly Stage[],
+): CommandContext {
   const view = base.fleet.viewOf(name);
   const stored = viewField(view);
   const { valueRequests } = base;

@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { plainText } from '../../../../src/core/cards/card.ts';
 import { ChatelaineError } from '../../../../src/core/errors.ts';
 import { handleFirstValues } from '../../../../src/features/first-values/write/start.ts';
+import { dataRecord } from '../../../../src/features/incidents/data/incidents.ts';
 import { escape } from '../../../../src/interfaces/slack/render/mrkdwn.ts';
 import { renderCard } from '../../../../src/interfaces/slack/render/render.ts';
 import { readLocations } from '../../../../src/keys/metadata/locations.ts';
@@ -10,6 +11,7 @@ import { readVerifiedVersion } from '../../../../src/keys/metadata/versions.ts';
 import { workload } from '../../../support/fake-cluster.ts';
 import { canary } from '../../../support/harness.ts';
 import { wordsOf } from '../../../support/read-card.ts';
+import { failListsOf } from '../../../support/records.ts';
 import { app, call, openNewApp, waitingSecret } from './new-app.ts';
 
 const generated = expect.stringMatching(/^[A-Za-z0-9]{32}$/);
@@ -117,6 +119,14 @@ describe('with the one-time page', () => {
     const handle = handleFirstValues({ ...harness.view, readNotes });
     await expect(handle({ request, values: new Map() }, call)).rejects.toThrow('lost');
     expect(harness.vault.writes).toEqual([]);
+  });
+
+  test('a failed check for lost data only adds a warning', async () => {
+    const { provide, enter, harness, lastCard } = openNewApp(three, { page: true });
+    const link = await provide();
+    failListsOf(harness.leases, dataRecord);
+    expect((await enter(link)).state).toBe('written');
+    await expect.poll(() => wordsOf(lastCard())).toContain('couldn’t check');
   });
 
   test('nothing is written if the ExternalSecret changes while the page is open', async () => {

@@ -14,14 +14,15 @@ import {
   updateData,
 } from '../../../../../src/features/incidents/data/incidents.ts';
 import { DataObserver } from '../../../../../src/features/incidents/data/observe.ts';
-import { readSyncTimes } from '../../../../../src/features/incidents/data/synced.ts';
+import { readLosses } from '../../../../../src/features/incidents/data/open-losses.ts';
+import { syncTimesIn } from '../../../../../src/features/incidents/data/synced.ts';
 import { startDueRotations } from '../../../../../src/features/rotation/schedule/schedule.ts';
 import { externalSecret, workload } from '../../../../support/fake-cluster.ts';
 import { fault } from '../../../../support/fake-vault.ts';
 import { canary, clock, nightContext, openHarness, shownText } from '../../../../support/harness.ts';
 import { inSlack } from '../../../../support/in-slack.ts';
 import { wordsOf } from '../../../../support/read-card.ts';
-import { recordsIn } from '../../../../support/records.ts';
+import { failListsOf, recordsIn } from '../../../../support/records.ts';
 
 const path = 'apps/web';
 const call = { signal: new AbortController().signal, requestId: 'test' };
@@ -301,7 +302,7 @@ test('pods that are older than a sync from the restored Vault only restart on re
   cluster.restarted.length = 0;
   const due = [{ path, key: 'other', names: [path], days: 30, last: '', due: '' }];
   const night = nightContext(t.harness, 1);
-  await startDueRotations({ ...night, syncedAfterLoss: await readSyncTimes(night) }, due);
+  await startDueRotations({ ...night, syncedAfterLoss: syncTimesIn(await readLosses(night)) }, due);
   expect(t.vault.store.entry(path).current).toBe(1);
   t.vault.overwrite(path, { token: 'recovered', other: canary });
   expect(shownText(await t.ask(`secret sync ${path}`))).toContain('Chatelaine restarts nothing');
@@ -402,18 +403,88 @@ test('a sync of a workload’s other secret doesn’t restart it', async () => {
   expect(t.cluster.restarted).toEqual([]);
 });
 
-test('an unreadable record of losses stops the schedule, and commands say so', async () => {
+/** The workload is a version behind, so a sync would restart it. */
+async function openWithUnreadableLosses() {
   const t = await open();
-  for (const method of ['get', 'list']) {
-    const read = t.leases[method].bind(t.leases);
-    t.leases[method] = (wanted) =>
-      JSON.stringify(wanted).includes('incident-data')
-        ? Promise.reject(fault('kubernetes-denied', 'no access'))
-        : read(wanted);
+  t.cluster.restartedContainers.set(path, { runningSince: clock.now() - 60_000 });
+  t.vault.overwrite(path, { token: 'newer', other: canary });
+  failListsOf(t.leases, dataRecord);
+  return t;
+}
+
+const unchecked = 'couldn’t check whether running pods';
+
+test('an unreadable record of losses stops the schedule, and commands say so', async () => {
+  const t = await openWithUnreadableLosses();
+  await expect(readLosses(nightContext(t.harness))).rejects.toMatchObject({ code: 'kubernetes-denied' });
+  for (const line of [`status ${path}`, `sync ${path} --no-restart`, `rotate ${path} other`])
+    expect(wordsOf(await t.ask(`secret ${line}`))).toContain(unchecked);
+});
+
+test('without the record of losses, a sync only restarts pods on request', async () => {
+  const t = await openWithUnreadableLosses();
+  const card = await t.ask(`secret sync ${path}`);
+  expect(t.cluster.restarted).toEqual([]);
+  expect(card.state).toBe('warning');
+  expect(wordsOf(card)).toContain('Chatelaine restarts nothing');
+  await t.ask(`secret sync ${path} --restart`);
+  expect(t.cluster.restarted).toHaveLength(1);
+});
+
+test.each([`sync ${path}`, `rotate ${path} other`, `set ${path} other`])(
+  'without the record of losses, Slack asks before `secret %s`',
+  async (line) => {
+    const t = await openWithUnreadableLosses();
+    const card = await inSlack(t.harness, `secret ${line}`);
+    expect(card.title).toContain('Can’t tell whether');
+    expect(wordsOf(card)).toContain(unchecked);
+    expect(t.cluster.marks).toEqual([]);
+  },
+);
+
+const confirmationOf = ({ actions }) => actions.find(({ confirms }) => confirms).command.line;
+
+test.each([`rotate ${path} other --dry-run`, 'rotate apps/*'])(
+  'the button of `secret %s` asks once about a loss that its message didn’t mention',
+  async (line) => {
+    const t = await open();
+    const preview = await inSlack(t.harness, `secret ${line}`);
+    await t.lose([path]);
+    await t.confirm();
+    const question = await inSlack(t.harness, confirmationOf(preview));
+    expect(question.title).toContain('the only copy');
+    expect(t.cluster.restarted).toEqual([]);
+    await inSlack(t.harness, confirmationOf(question));
+    expect(t.cluster.restarted).toHaveLength(1);
+  },
+);
+
+test('a preview’s warning about a loss also covers a less serious one', async () => {
+  const t = await open();
+  await t.lose([path]);
+  const preview = await inSlack(t.harness, 'secret rotate apps/*');
+  await t.confirm();
+  await inSlack(t.harness, confirmationOf(preview));
+  expect(t.cluster.restarted).toHaveLength(1);
+});
+
+test('a script’s plan ID still runs after a loss, with a warning', async () => {
+  const t = await open();
+  const preview = await t.ask(`secret rotate ${path} other --dry-run`);
+  await t.lose([path]);
+  expect(wordsOf(await t.ask(confirmationOf(preview)))).toContain('may have the only copy');
+  expect(t.cluster.restarted).toHaveLength(1);
+});
+
+test('each request lists the record of losses once', async () => {
+  const t = await open();
+  const list = vi.spyOn(t.leases, 'list');
+  for (const count of [1, 2]) {
+    await t.ask(`secret sync ${path}`);
+    expect(
+      list.mock.calls.filter(([wanted]) => JSON.stringify(wanted).includes(dataRecord.role)),
+    ).toHaveLength(count);
   }
-  await expect(readSyncTimes(nightContext(t.harness))).rejects.toMatchObject({ code: 'kubernetes-denied' });
-  for (const line of [`status ${path}`, `sync ${path}`, `rotate ${path} other`])
-    expect(wordsOf(await t.ask(`secret ${line}`))).toContain('couldn’t check whether running pods');
 });
 
 test('the alert says so if Vault refuses to list a leaked version’s keys', async () => {

@@ -3,7 +3,7 @@ import { startWatch } from '../../../../../src/app/watchers/run.ts';
 import { silentLog } from '../../../../../src/core/log.ts';
 import { SecretValue } from '../../../../../src/core/secret-value.ts';
 import { createDataLossCheck } from '../../../../../src/features/incidents/data/doctor.ts';
-import { createDataChecks } from '../../../../../src/features/incidents/data/hold.ts';
+import { createDataChecks, readDataLossNotes } from '../../../../../src/features/incidents/data/hold.ts';
 import { dataRecord, updateData } from '../../../../../src/features/incidents/data/incidents.ts';
 import { newestVersions } from '../../../../../src/features/incidents/data/versions.ts';
 import { externalSecret } from '../../../../support/fake-cluster.ts';
@@ -18,7 +18,7 @@ import {
   shell,
   shownText,
 } from '../../../../support/harness.ts';
-import { recordsIn } from '../../../../support/records.ts';
+import { failListsOf, recordsIn } from '../../../../support/records.ts';
 
 const path = 'media/jellyfin';
 const since = '2021-01-01T00:00:00.000Z';
@@ -88,6 +88,22 @@ test('a value from a form is delivered during the incident, with a warning', asy
   await harness.take({ request, values: new Map([['smtp-password', new SecretValue(canary)]]) }, call);
   await expect.poll(() => harness.cluster.marks).toContain('home/paperless');
   await expect.poll(() => shownText(harness.messages.at(-1).at(-1))).toContain('Vault may have lost data');
+});
+
+test('a command that couldn’t list the incidents is held before its first change', async () => {
+  const harness = openHarness({ checksData: true });
+  await openLoss(harness);
+  failListsOf(harness.leases, dataRecord);
+  expect(shownText(await harness.ask(`secret sync ${path}`, shell))).toContain('Vault may have lost data');
+  expect(harness.cluster.marks).toEqual([]);
+});
+
+test('a value from a form gets a warning if the incidents can’t be listed', async () => {
+  const { leases, view } = openHarness();
+  failListsOf(leases, dataRecord);
+  expect(await readDataLossNotes(recordsIn(leases), view, call)).toEqual([
+    { code: 'last-copies-unchecked', names: ['no access'] },
+  ]);
 });
 
 test('an incident whose Lease was restored holds until a person confirms', async () => {

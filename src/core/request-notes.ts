@@ -69,7 +69,7 @@ const wording = {
   'data-lost': () =>
     'Vault may have lost data, so the Kubernetes Secrets may have the only copies of some values. A sync overwrites every key of a Secret. See docs/runbooks/restore.md.',
   'restart-withheld': () =>
-    'Chatelaine restarts nothing until it can check for lost values. If you know that Vault has the right values, add --restart.',
+    'Chatelaine restarts nothing, because it couldn’t check for lost values. Sync again later, or add --restart if Vault has the right values.',
 
   // These name workloads.
   'last-copies': (workloads) =>
@@ -141,9 +141,17 @@ export function describeRequestNote(code: NoteCode, names: Names): string {
   return wording[code](names);
 }
 
+/** The notes about values that Vault has lost, from the least serious to the most. */
+export const lossHazards = ['last-copies-unchecked', 'restarts-last-copies', 'data-lost'] as const;
+
+/** A warning that the card's button confirms comes first, because Slack cuts off the end of a long message. */
 export function withRequestNotes(card: Card, notes: readonly StoredNote[] = []): Card {
-  const lines = notes.flatMap(({ code, names }) =>
-    Object.hasOwn(wording, code) ? describeRequestNote(code as NoteCode, names) : [],
+  const known = notes.filter(({ code }) => Object.hasOwn(wording, code));
+  if (known.length === 0) return card;
+  const asks = card.actions?.some(({ confirms }) => confirms) === true;
+  const { first = [], last = [] } = Object.groupBy(known, ({ code }) =>
+    asks && lossHazards.some((each) => each === code) ? 'first' : 'last',
   );
-  return lines.length === 0 ? card : { ...card, lines: [...(card.lines ?? []), ...lines] };
+  const describe = ({ code, names }: StoredNote): string => describeRequestNote(code as NoteCode, names);
+  return { ...card, lines: [...first.map(describe), ...(card.lines ?? []), ...last.map(describe)] };
 }

@@ -159,7 +159,7 @@ export class Person {
     const shown = JSON.stringify([first, last]);
     if (!isOwn && !names.some((name) => shown.includes(name))) return undefined;
     // During an outage, the bot asks first. The user then tries again later.
-    if (last.text.includes('may not reach its apps')) return 'refused';
+    if (/may not reach its apps|whether this destroys the only copy/.test(last.text)) return 'refused';
     const state = stateOf(last.text);
     // An undo waits for the rollback, and then goes on.
     return what === 'undo' && state === 'waiting' ? undefined : answers[state];

@@ -2,14 +2,11 @@
 
 import { createHash } from 'node:crypto';
 import type { PlanAction, PlanStep } from '../../../core/plan.ts';
-import type { StoredNote } from '../../../core/request-notes.ts';
+import { lossHazards, type StoredNote } from '../../../core/request-notes.ts';
 import { lossId, openLossesIn } from '../../../features/incidents/data/open-losses.ts';
 import type { Command, CommandContext } from '../command.ts';
 import { noteUnchecked } from './last-copies.ts';
 import { planId } from './summary.ts';
-
-/** The notes about values that Vault has lost, from the least serious to the most. */
-const lossHazards = ['last-copies-unchecked', 'restarts-last-copies', 'data-lost'] as const;
 
 export type LossHazard = (typeof lossHazards)[number];
 
@@ -34,10 +31,10 @@ export function findHazard(
 ): Hazard | undefined {
   const has = (hazard: Hazard): boolean => notes.some(({ code }) => code === hazard);
   const loss = findLossHazard(steps, notes);
-  if (loss !== undefined) return loss;
+  if (loss !== undefined && loss !== 'last-copies-unchecked') return loss;
   if (has('removed-key')) return 'removed-key';
   const canWait = command !== 'secret leaked' && steps.some(({ action }) => newValues.includes(action));
-  return canWait && has('undeliverable') ? 'undeliverable' : undefined;
+  return canWait && has('undeliverable') ? 'undeliverable' : loss;
 }
 
 export function findLossHazard(

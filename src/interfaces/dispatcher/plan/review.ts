@@ -52,6 +52,8 @@ class PlanFound extends Error {
 interface Request extends Pick<DispatchRequest, 'command' | 'rawArgs' | 'replyTo'> {
   /** The notes that the answer has so far. */
   readonly notes: () => readonly StoredNote[];
+  /** Set if an answer has changed the plan that the request named, so that its ID confirms no warning. */
+  readonly isReplanned?: boolean;
 }
 
 /** Runs a command's handler. A dry run takes the same path as a real run, up to the first change. */
@@ -93,7 +95,7 @@ async function takeAnswer(context: CommandContext, request: Request, args: unkno
   if (questions.length === 0 || plan !== planId(steps)) return { ...request, rawArgs };
   await saveAnswers(context, questions, rereads);
   // The answer changes the plan.
-  return { ...request, rawArgs: unbound };
+  return { ...request, rawArgs: unbound, isReplanned: 'plan' in rawArgs };
 }
 
 /** A button has a plan ID, and only answers for the workloads that its message asked about. */
@@ -149,7 +151,8 @@ function withReview(context: CommandContext, request: Request): CommandContext {
   };
   const reviewWork = async (work: PlannedWork): Promise<void> => {
     await noteEndangeredCopies(context, () => stepsOfWork(context, work));
-    if (!isDryRun(rawArgs) && rawArgs['plan'] === undefined && !mayAsk(request)) return;
+    const namesPlan = rawArgs['plan'] !== undefined || request.isReplanned === true;
+    if (!isDryRun(rawArgs) && !namesPlan && !mayAsk(request)) return;
     const steps = await stepsOfWork(context, work);
     if (occasionToShow(context, request, steps) === undefined) return;
     await assertWorkNotFrozen(context, work);
@@ -196,7 +199,7 @@ function occasionToShow(
   if (isDryRun(request.rawArgs)) return 'dry-run';
   if (confirmed === unknownPlan) return 'unseen';
   if (confirmed !== undefined) return findUnconfirmed(confirmed, steps, lossToConfirm(request, steps));
-  if (!mayAsk(request)) return undefined;
+  if (!mayAsk(request)) return request.isReplanned ? lossToConfirm(request, steps) : undefined;
   const hazard = findHazard(request.command.name, steps, request.notes());
   return hazard ?? (findSurprises(steps, view.only).length > 0 ? 'surprising' : undefined);
 }

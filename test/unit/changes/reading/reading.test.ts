@@ -1,6 +1,7 @@
 import { describe, expect, onTestFinished, test } from 'vitest';
 import type { Card } from '../../../../src/core/cards/card.ts';
 import { KeyName, VaultPath } from '../../../../src/core/names/names.ts';
+import { dataRecord } from '../../../../src/features/incidents/data/incidents.ts';
 import { scheduledBatchState } from '../../../../src/features/rotation/schedule/schedule.ts';
 import { workload } from '../../../support/fake-cluster.ts';
 import { openWithLogins } from '../../../support/fake-logins.ts';
@@ -8,6 +9,7 @@ import { FakeWorker } from '../../../support/fake-worker.ts';
 import { admin, type Harness, mediaPerson, openHarness, shell } from '../../../support/harness.ts';
 import { inSlack } from '../../../support/in-slack.ts';
 import { wordsOf } from '../../../support/read-card.ts';
+import { failListsOf } from '../../../support/records.ts';
 
 const path = 'media/jellyfin';
 const rotate = `secret rotate ${path} api-key`;
@@ -110,6 +112,18 @@ describe('a server that mounts its password', () => {
     expect((await harness.ask(rotate)).state).not.toBe('success');
     expect(harness.cluster.restarted).toEqual(['media/store']);
   });
+});
+
+test('an answer about a mounted file doesn’t confirm a later warning about lost data', async () => {
+  const harness = withMount();
+  const { actions } = await inSlack(harness, `${rotate} --confirm --plan ask`);
+  failListsOf(harness.leases, dataRecord);
+  const question = await inSlack(
+    harness,
+    actions.find(({ command }) => 'rereads' in command.args).command.line,
+  );
+  expect(question.title).toContain('the only copy');
+  expect((await press(harness, question, 'Run anyway')).state).toBe('success');
 });
 
 describe.for(['paused', 'denied'])('a server whose restart is %s', (obstacle) => {

@@ -463,6 +463,7 @@ test('a preview’s warning about a loss also covers a less serious one', async 
   const t = await open();
   await t.lose([path]);
   const preview = await inSlack(t.harness, 'secret rotate apps/*');
+  expect(preview.lines[0]).toContain('Vault may have lost data');
   await t.confirm();
   await inSlack(t.harness, confirmationOf(preview));
   expect(t.cluster.restarted).toHaveLength(1);

@@ -8,7 +8,7 @@ import { phraseIn, type ReasonIn, schemaOfReasons, withParameters } from './tabl
 const cluster = z.string().optional();
 
 const causes = {
-  'no-restart-flag': 'you used --no-restart',
+  'no-restart-flag': 'this command ran with restarts turned off',
   'not-permitted': withParameters(
     { namespace: z.string() },
     ({ namespace }) => `you don’t have permission in ${namespace}`,

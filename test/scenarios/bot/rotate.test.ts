@@ -132,7 +132,7 @@ describe('a rotation', () => {
     const quiet = await ask(world, '/secret rotate media/quiet --no-restart');
     expect(quiet.text).toContain('🟠 Deployment media/quiet still uses the old api-key');
     expect(quiet.text).toContain(
-      'Version 2 is in Vault. Deployment media/quiet was not restarted because you used --no-restart.',
+      'Version 2 is in Vault. Deployment media/quiet was not restarted because this command ran with restarts turned off.',
     );
     expect(quiet.text).toContain('✓ home/quiet has v2');
     expect(quiet.text).toContain('✓ media/quiet has v2');

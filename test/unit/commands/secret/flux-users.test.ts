@@ -149,7 +149,7 @@ test('disabling restarts also disables reconciliation', async () => {
   const card = await harness.ask(`${rotation} --no-restart`);
   expect(card.state).toBe('warning');
   expect(shownText(card)).toContain(
-    'Kustomization media/apps was not reconciled because you used --no-restart',
+    'Kustomization media/apps was not reconciled because this command ran with restarts turned off',
   );
   expect(harness.cluster.restarted).toEqual([]);
 });

@@ -7,7 +7,9 @@ import { basename, join } from 'node:path';
 import { serviceAddress } from '../control-plane.ts';
 
 export const nodeName = 'node1';
-export const podNetwork = { bridge: 'pods0', subnet: '10.88.0.0/24', gateway: '10.88.0.1' } as const;
+
+/** No address may be used twice in a run: the node's ARP cache would still point to the pod that has ended. */
+export const podNetwork = { bridge: 'pods0', subnet: '10.88.0.0/16', gateway: '10.88.0.1' } as const;
 
 /** The sandbox's temporary directory. It is in memory, and disappears with the sandbox. */
 export const scratch = '/run/chatelaine';
@@ -37,7 +39,7 @@ export function isolate(): void {
   run('ip', 'address', 'add', `${serviceAddress}/32`, 'dev', 'lo');
   // Without a fixed address, the bridge takes that of a pod, and the other pods lose the node when that pod ends.
   run('ip', 'link', 'add', podNetwork.bridge, 'address', '02:00:00:00:00:01', 'type', 'bridge');
-  run('ip', 'address', 'add', `${podNetwork.gateway}/24`, 'dev', podNetwork.bridge);
+  run('ip', 'address', 'add', `${podNetwork.gateway}/16`, 'dev', podNetwork.bridge);
   run('ip', 'link', 'set', podNetwork.bridge, 'up');
 }
 

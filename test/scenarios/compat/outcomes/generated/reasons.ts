@@ -93,7 +93,7 @@ export const reasons: readonly Reason[] = [
   {
     kind: 'listed-exception',
     changelog: 'that replaces a leaked value restarts the workloads that mount it',
-    why: 'Replacing a leaked value restarts Homarr, which mounts it.',
+    why: 'Replacing a leaked value restarts Homarr or Home Assistant, which mount it.',
     until: '0.5.0',
     history: /secret leaked .*; secret (?:set|rotate|sync) [^;]*$/,
     changes: anyOf(
@@ -101,7 +101,16 @@ export const reasons: readonly Reason[] = [
       /result\.workloads\[\]\.state: no-restart-needed → verified/,
       /restarts\[\]: \(none\) → entry/,
     ),
-    entries: /home\/homarr\b/,
+    entries: /home\/(?:homarr|home-assistant)\b/,
+  },
+  {
+    kind: 'listed-exception',
+    changelog: 'lists leaks of the same date by urgency',
+    why: 'A leaked value that a person must revoke comes before one that couldn’t be tested.',
+    until: '0.5.0',
+    history: /secret leaked .*; secret todo [^;]*$/,
+    changes: /^result\.todo\[order\]: one order → another$/,
+    entries: /^leaked [^;]* admin-user; leaked [^;]* admin-password; undelivered [^;]*$/,
   },
   {
     kind: 'only-adds',

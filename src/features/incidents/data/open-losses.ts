@@ -39,7 +39,7 @@ export function lossId({ instance, incident: { since } }: OpenLoss): string {
   return instance === undefined ? since : `${instance} ${since}`;
 }
 
-/** What is stored about one Vault's losses. */
+/** The stored record of one Vault's data losses. */
 export interface VaultLosses extends Pick<OpenLoss, 'instance'> {
   readonly state: DataState;
   /** The confirmation of the open incident. The leader only ends that incident at its next check. */

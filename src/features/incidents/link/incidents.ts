@@ -127,11 +127,27 @@ function hasSpread({ otherStores: before = 0 }: BrokenLink, { otherStores: now =
   return now > before;
 }
 
+/** How long a new pod of the controller may sync before its Deployment counts it as available. */
+const startupMs = 30_000;
+
+/**
+ * Whether the latest refresh may come from a pod that is about to become available. It then remains evidence for the
+ * all-clear, because the next refresh can be an hour away. A refresh by a pod that has stopped since proves nothing.
+ */
+function mayBeStarting(open: LinkIncident, { problem, lastRefresh = 0 }: BrokenLink, at: number): boolean {
+  const wasDown = open.link.problem.code === 'controller-down' && !open.calmSince && !open.unprovenSince;
+  const awaitsPod = problem.code === 'controller-down' && !problem.deployment.isScaledDown;
+  return wasDown && awaitsPod && at - lastRefresh <= startupMs;
+}
+
 function updateOpen(open: LinkIncident, seen: TimedObservation, rules: LinkRules): LinkIncident {
   const at = isoTime(seen.at);
   const { calmSince, unprovenSince, ...rest } = open;
-  const link = seen.broken.find(({ part }) => part === open.link.part);
-  if (link !== undefined) {
+  const broken = seen.broken.find(({ part }) => part === open.link.part);
+  if (broken !== undefined) {
+    const link = mayBeStarting(open, broken, seen.at)
+      ? { ...broken, lastRefresh: open.link.lastRefresh }
+      : broken;
     if (calmSince === undefined && !hasSpread(open.link, link)) return { ...rest, link };
     const title = rules.describe(link, 'broken').slice(0, 300);
     return addRateLimitedEntry({ ...rest, link }, { at, title, state: 'warning', mention: false });

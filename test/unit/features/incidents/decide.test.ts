@@ -35,8 +35,10 @@ function chainWith(name) {
   return { vaults: new Map(known), sync: none, mounts: new Map() };
 }
 
-function syncCheck(problems) {
-  const health = [{ outages: problems.map((problem) => ({ problem, secrets: [web] })), lastRefresh: 0 }];
+function syncCheck(problems, lastRefresh = 0) {
+  const health = [
+    { outages: problems.map((problem) => ({ problem, secrets: [web] })), lastRefresh, expectsRefresh: true },
+  ];
   return [{ id: 'kv', vault: 'main', caches: { problems: [] }, health, stores: [] }];
 }
 
@@ -77,4 +79,33 @@ test.each([
     { state: none },
   );
   expect(state.incidents).toHaveLength(incidents);
+});
+
+// Each check has its time, the controller's state, and the time of the latest refresh. The times are in seconds.
+test.each([
+  ['counts just before the controller is available', '10 down 9, 20 down 9, 30 up 9', true],
+  ['doesn’t count until the controller is available', '10 down 9, 20 down 9', false],
+  ['doesn’t count from before the alert', '10 down -1, 20 up -1', false],
+  ['doesn’t count if the controller then stayed down', '10 down 9, 40 down 9, 50 up 9', false],
+  ['doesn’t count while the controller is scaled down', '10 off 9, 20 up 9', false],
+  ['doesn’t count for a second all-clear', '10 up 9, 20 down 9, 30 up 9', false],
+  ['doesn’t count if its pod then crashed', '10 up -1, 20 down 15, 30 up 15', false],
+  ['doesn’t count if its pod was stuck, and then stopped', '10 stuck -1, 20 down 15, 30 up 15', false],
+])('a refresh %s', (_, checks, isClear) => {
+  const problems = {
+    up: [],
+    stuck: [{ code: 'overdue' }],
+    down: [{ code: 'controller-down', deployment: { ...web, isScaledDown: false } }],
+    off: [{ code: 'controller-down', deployment: { ...web, isScaledDown: true } }],
+  };
+  const rules = { graceMs: 0, stableMs: 300_000 };
+  const { state } = ['0 off -1', ...checks.split(', ')].reduce(
+    (before, check) => {
+      const [seconds, controller, refreshed] = check.split(' ');
+      const seen = syncCheck(problems[controller], at + Number(refreshed) * 1_000);
+      return decideSync({ ...before, seen, at: at + Number(seconds) * 1_000 }, rules, chainWith('healthy'));
+    },
+    { state: none },
+  );
+  expect(state.incidents.map(({ calmSince }) => calmSince !== undefined)).toEqual([isClear]);
 });

@@ -19,7 +19,7 @@ beforeAll(async () => {
     leases = recordLeases(installation);
     await installation.startBot();
     await startWork(installation);
-    await addNewApps(installation, { asksForPlan: true });
+    await addNewApps(installation);
     await finishWork(installation);
     names = namesWritten(installation, leases);
     metrics = describeMetrics(await installation.metrics());

@@ -39,12 +39,17 @@ const maxLookups = 5;
 /** The alerts about all other failures wait for these lookups. */
 const timeoutMs = 6_000;
 
+/** How long an app's alert waits if the bot can't tell yet whether the app gets a message instead. */
+const undecidedMs = 30_000;
+
 export class OfferWatch {
   readonly store: IncidentStore<OfferMessages>;
   readonly #options: OfferWatchOptions;
   readonly #offers = new LRUCache<string, { readonly at: number; readonly offer: WaitingApp['offer'] }>({
     max: 200,
   });
+  /** Until when the alert may wait, for each ExternalSecret that lacks a value and has never synced. */
+  #deadlines: ReadonlyMap<string, number> = new Map();
   #journalsReadAt = Number.NEGATIVE_INFINITY;
 
   constructor(options: OfferWatchOptions) {
@@ -61,32 +66,66 @@ export class OfferWatch {
   }
 
   /**
-   * Takes the failures that no alert reports yet, and returns the names of those that need none. If it can't find out
-   * more, its messages stay as they are.
+   * Takes the failures that no alert reports yet, and returns the names of those that need none for now. If it can't
+   * find out more, its messages stay as they are.
    */
   async cover(failures: readonly SyncFailure[], call: Call): Promise<ReadonlySet<string>> {
     const lacking = new Set(failures.filter(({ lacksValue }) => lacksValue).map(formatObjectName));
     const { incidents, quiet } = this.store.state;
+    const coveredBefore = coveredNames(this.store.state);
+    let apps: readonly WaitingApp[] = [];
     if (this.store.isLeader() && lacking.size + incidents.length + quiet.length > 0)
-      await within(call, timeoutMs, 'looking for missing values', (limited) =>
+      apps = await within(call, timeoutMs, 'looking for missing values', (limited) =>
         this.#update(lacking, limited),
       ).catch((error: unknown) => {
         if (!isRecoverable(error, call)) throw error;
+        return [];
       });
-    return new Set([...coveredNames(this.store.state)].filter((name) => lacking.has(name)));
+    const unsynced = lacking.size === 0 ? lacking : this.#unsyncedNames();
+    // An app may have synced since its failure was read.
+    const synced = [...coveredBefore].filter((name) => !unsynced.has(name));
+    const undecided = this.#holdUndecided(
+      [...lacking].filter((name) => unsynced.has(name)),
+      apps,
+    );
+    return new Set(
+      [...coveredNames(this.store.state), ...synced, ...undecided].filter((name) => lacking.has(name)),
+    );
   }
 
-  async #update(lacking: ReadonlySet<string>, call: Call): Promise<void> {
+  /**
+   * Returns the names that may still get a message, which an alert would rule out for good. The wait has a limit, so
+   * that a lookup that keeps failing can't suppress the alert.
+   */
+  #holdUndecided(names: readonly string[], apps: readonly WaitingApp[]): readonly string[] {
+    const { clock, data } = this.#options;
+    const now = clock.monotonic();
+    const early = new Set(apps.flatMap(({ isDue, members }) => (isDue ? [] : members)));
+    const decided = new Set(apps.flatMap(({ offer, members }) => (offer === undefined ? [] : members)));
+    const running = new Map([...this.#deadlines].filter(([name]) => !early.has(name)));
+    this.#deadlines = new Map(names.map((name) => [name, running.get(name) ?? now + undecidedMs]));
+    if (data()?.isLost === true) return [];
+    return [...this.#deadlines].flatMap(([name, until]) => (now < until && !decided.has(name) ? name : []));
+  }
+
+  #unsyncedNames(): ReadonlySet<string> {
+    const { secretSync } = this.#options.ports;
+    return new Set(secretSync.externalSecrets().filter(hasNeverSynced).map(formatObjectName));
+  }
+
+  async #update(lacking: ReadonlySet<string>, call: Call): Promise<readonly WaitingApp[]> {
     const { clock, data } = this.#options;
     let seen = await this.#observe(lacking, call);
+    const { apps } = seen;
     const predict = (): OfferMessages => updateMessages(this.store.state, seen);
     if (predict().last > this.store.state.last && (await data()?.verify(call)) === false)
-      seen = { ...seen, apps: seen.apps.map((each) => ({ ...each, isDue: false })) };
+      seen = { ...seen, apps: apps.map((each) => ({ ...each, isDue: false })) };
     const isChanged = !isDeepStrictEqual(predict(), this.store.state);
     const isPosted = this.store.state.incidents.some((each) => each.offer && each.messageRef);
     if (isPosted && (isChanged || clock.monotonic() - this.#journalsReadAt >= refreshMs))
       seen = { ...seen, isTaken: await this.#readTakenMessages(call) };
     if (this.store.isLeader()) this.store.update((state) => updateMessages(state, seen));
+    return apps;
   }
 
   /** An operation that continues in a message has saved that message in its journal before it writes. */
@@ -115,7 +154,7 @@ export class OfferWatch {
       const offer = isNeeded ? await this.#offerFor(app, budget, call) : undefined;
       apps.push({ members, since, isDue, offer, isInCrowd: crowds.has(formatObjectName(app[0])) });
     }
-    const unsynced = new Set(ports.secretSync.externalSecrets().filter(hasNeverSynced).map(formatObjectName));
+    const unsynced = this.#unsyncedNames();
     const { unreachable = [] } = ports.cluster.health();
     const isUnsynced = (name: string): boolean =>
       unsynced.has(name) || unreachable.some((cluster) => cluster === locateName(noFocus, name).cluster);

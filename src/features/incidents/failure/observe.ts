@@ -19,7 +19,7 @@ export interface FailureSources {
   readonly awaitingValues?: (call: Call) => Promise<ReadonlySet<string>>;
   /** The keys that an ExternalSecret reads but Vault lacks. Empty if nothing names the keys of a missing path. */
   readonly missingKeys?: (name: ObjectName, call: Call) => Promise<MissingValues | undefined>;
-  /** Posts the messages about new apps, and returns the names of the failures that those messages cover. */
+  /** Posts the messages about new apps, and returns the names of the failures that have or may get one. */
   readonly offerValues?:
     | ((failures: readonly SyncFailure[], call: Call) => Promise<ReadonlySet<string>>)
     | undefined;

@@ -1,10 +1,11 @@
-import { expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { plainText } from '../../../../src/core/cards/card.ts';
 import { messageCard } from '../../../../src/features/first-values/messages/cards.ts';
 import { offerMessageRecord } from '../../../../src/features/first-values/messages/record.ts';
 import { OfferWatch } from '../../../../src/features/first-values/messages/watch.ts';
 import { markPublished } from '../../../../src/features/incidents/incident.ts';
 import { externalSecret } from '../../../support/fake-cluster.ts';
+import { fault } from '../../../support/fake-vault.ts';
 import { admin, canary, clock } from '../../../support/harness.ts';
 import { wordsOf } from '../../../support/read-card.ts';
 import { recordsIn } from '../../../support/records.ts';
@@ -54,6 +55,52 @@ test('the message waits for the configured time', async () => {
   expect(cards()).toEqual([]);
   await check(300_000);
   expect(cards()).toHaveLength(1);
+});
+
+test('the alert can’t overtake a message that is almost due', async () => {
+  const { check, cards } = openWatch({ waitMs: 3_600_000 });
+  await check();
+  expect(await check(3_000_000)).toEqual([app]);
+  expect(cards()).toEqual([]);
+});
+
+describe.each([
+  [
+    'a lookup fails',
+    ({ harness }) => vi.spyOn(harness.vault, 'versionKeys').mockRejectedValue(fault('deadline-passed')),
+  ],
+  [
+    'a new leader hasn’t read its messages',
+    ({ watch }) => vi.spyOn(watch.store, 'isLeader').mockReturnValue(false),
+  ],
+])('while %s', (_what, obstruct) => {
+  test('the alert waits for the message', async () => {
+    const world = openWatch();
+    const obstacle = obstruct(world);
+    expect(await world.check()).toEqual([app]);
+    expect(world.cards()).toEqual([]);
+    obstacle.mockRestore();
+    await world.check(10_000);
+    expect(world.cards()).toHaveLength(1);
+  });
+
+  test('the alert waits for only 30 seconds', async () => {
+    const world = openWatch();
+    obstruct(world);
+    await world.check();
+    expect(await world.check(29_999)).toEqual([app]);
+    expect(await world.check(1)).toEqual([]);
+    expect(await world.check(1)).toEqual([]);
+  });
+});
+
+test('an app that syncs during a check gets no alert, unless it fails again', async () => {
+  const { check, watch, harness } = openWatch();
+  await check();
+  const failures = [{ ...waitingSecret(app, []), lacksValue: true }];
+  harness.cluster.add(externalSecret(app, [`${app}#SESSION_SECRET`], { syncedResourceVersion: '1-a' }));
+  expect([...(await watch.cover(failures, call))]).toEqual([app]);
+  expect([...(await watch.cover(failures, call))]).toEqual([]);
 });
 
 test.each([

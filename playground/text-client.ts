@@ -103,7 +103,8 @@ class ReplyWatcher {
   readonly #before: ReadonlyMap<string, number>;
   readonly #written = new Map<string, number>();
   readonly #stop: () => void;
-  #lastChange = performance.now();
+  /** The quarters of the quiet period since the last change. A stall counts as one, however long it lasts. */
+  #quietQuarters = 0;
   #wake = (): void => undefined;
 
   constructor(options: Conversation, quietMs = options.quiet ?? defaultQuietMs) {
@@ -112,7 +113,7 @@ class ReplyWatcher {
     this.names = namesOf(options.slack);
     this.#before = new Map(this.#all().map((entry) => [entry.ts, entry.version]));
     this.#stop = options.slack.onChange(() => {
-      this.#lastChange = performance.now();
+      this.#quietQuarters = 0;
       this.#wake();
     });
   }
@@ -146,7 +147,7 @@ class ReplyWatcher {
     for (;;) {
       this.#writeFinal();
       const now = performance.now();
-      const settled = this.#isQuiet(now) ? this.#settled() : undefined;
+      const settled = this.#quietQuarters >= 4 ? this.#settled() : undefined;
       if (settled !== undefined) return settled;
       if (now > deadline) return 'late';
       if (now - began > beginsWithin && this.#answers().length === 0 && !this.#hasOutdatedMessage())
@@ -158,10 +159,6 @@ class ReplyWatcher {
   #settled(): 'final' | 'form' | undefined {
     if (this.#options.slack.modal(this.#options.user) !== undefined) return 'form';
     return this.#isFinal() ? 'final' : undefined;
-  }
-
-  #isQuiet(now: number): boolean {
-    return now - this.#lastChange >= this.#quietMs;
   }
 
   #isFinal(): boolean {
@@ -188,7 +185,10 @@ class ReplyWatcher {
   /** Resolves at the next change, or after a quarter of the quiet period. */
   #nextChange(): Promise<void> {
     return new Promise((resolve) => {
-      const timer = setTimeout(resolve, this.#quietMs / 4);
+      const timer = setTimeout(() => {
+        this.#quietQuarters += 1;
+        resolve();
+      }, this.#quietMs / 4);
       this.#wake = () => {
         clearTimeout(timer);
         resolve();

@@ -19,6 +19,7 @@ import {
   startKubernetes,
 } from './kubernetes/stand-in.ts';
 import { installWorker } from './kubernetes/worker/install.ts';
+import { type SlackClock } from './slack/clock.ts';
 import { app, type SlackSeed } from './slack/seed.ts';
 import { type SlackStandIn, startSlack } from './slack/stand-in.ts';
 import type { Release } from './vault/replicas.ts';
@@ -40,6 +41,7 @@ export interface WorldOptions extends Pick<KubernetesOptions, 'runWorker'> {
   readonly gitSeed?: GitHostSeed;
   readonly vaultRelease?: Release;
   readonly slackSeed?: SlackSeed;
+  readonly slackClock?: SlackClock;
   readonly timing?: Partial<Timing>;
   /** Whether to apply Slack rate limits. Turn this off in tests that send many messages. */
   readonly rateLimits?: boolean;
@@ -173,8 +175,12 @@ export function treesOf(gitHost: GitHostStandIn): ReadTree {
   };
 }
 
-function slackOptions({ slackSeed, rateLimits = true }: WorldOptions): Parameters<typeof startSlack>[0] {
-  return { seed: slackSeed, rateLimits };
+function slackOptions({
+  slackSeed,
+  slackClock,
+  rateLimits = true,
+}: WorldOptions): Parameters<typeof startSlack>[0] {
+  return { seed: slackSeed, clock: slackClock, rateLimits };
 }
 
 function workerSection({ worker, issuers, checks }: WorldOptions): object {

@@ -2,6 +2,7 @@
 
 import { createHmac, randomUUID } from 'node:crypto';
 import type { WebSocket } from 'ws';
+import { type SlackClock } from './clock.ts';
 import { type Fields, isFields } from './shapes.ts';
 import type { Sockets } from './sockets.ts';
 
@@ -21,6 +22,7 @@ interface DeliveryOptions {
   /** If this returns a target, payloads are sent there as signed HTTP requests instead of over Socket Mode. */
   readonly http: () => SignedHttp | undefined;
   readonly scale: number;
+  readonly clock: SlackClock;
   /** Delivers each envelope twice, over the same connection or another one. */
   readonly duplicate: () => false | 'same' | 'other';
 }
@@ -66,12 +68,12 @@ export class Delivery {
     if (connection === undefined) return Promise.resolve('dispatch_failed');
     this.#repeat(envelope, connection);
     return new Promise((resolve) => {
-      const timer = setTimeout(() => {
+      const cancel = this.#options.clock.startTimer(limit, () => {
         this.#waiting.delete(envelope.envelope_id);
         resolve('operation_timeout');
-      }, limit);
+      });
       this.#waiting.set(envelope.envelope_id, (payload) => {
-        clearTimeout(timer);
+        cancel();
         resolve(payload ?? {});
       });
     });

@@ -1,6 +1,7 @@
 /** Tracks the short-lived response URLs and trigger IDs that the mock Slack issues. */
 
 import { randomBytes } from 'node:crypto';
+import { type SlackClock } from './clock.ts';
 
 /** The user action that a response_url or trigger ID was issued for. */
 export interface Origin {
@@ -32,8 +33,10 @@ const triggerMs = 3000;
 export class ShortLivedIds {
   readonly #issued = new Map<string, IssuedId>();
   readonly #scale: number;
+  readonly #clock: SlackClock;
 
-  constructor(scale: number) {
+  constructor(scale: number, clock: SlackClock) {
+    this.#clock = clock;
     this.#scale = scale;
   }
 
@@ -59,14 +62,14 @@ export class ShortLivedIds {
   }
 
   #issue(key: string, origin: Origin, lifeMs: number): void {
-    this.#issued.set(key, { origin, until: performance.now() + lifeMs * this.#scale, uses: 0 });
+    this.#issued.set(key, { origin, until: this.#clock.monotonic() + lifeMs * this.#scale, uses: 0 });
   }
 
   #use(key: string, maxUses: number): Redemption {
     const issued = this.#issued.get(key);
     if (issued === undefined) return { refused: 'unknown' };
     if (issued.uses >= maxUses) return { refused: 'used' };
-    if (performance.now() > issued.until) return { refused: 'expired' };
+    if (this.#clock.monotonic() > issued.until) return { refused: 'expired' };
     issued.uses += 1;
     return { origin: issued.origin };
   }

@@ -7,6 +7,7 @@ import {
   type StandInOptions,
   startHttpStandIn,
 } from '../http-stand-in.ts';
+import { realClock, type SlackClock } from './clock.ts';
 import { type Delivered, Delivery, type SignedHttp } from './delivery.ts';
 import { openHome, sendEvent } from './events.ts';
 import { press, type ShortcutInput, useShortcut } from './interact.ts';
@@ -31,6 +32,8 @@ export interface SlackOptions extends StandInOptions {
    * response_url, and the rate limit windows.
    */
   readonly timeScale?: number;
+  /** Times acknowledgements over Socket Mode, trigger IDs and response URLs. Default: real time. */
+  readonly clock?: SlackClock | undefined;
   /** Whether to apply Slack's rate limits. Default: true. */
   readonly rateLimits?: boolean;
 }
@@ -81,12 +84,12 @@ export interface SlackStandIn {
   onChange(listener: (change: Change) => void): () => void;
   /**
    * Resolves with the result of `condition` as soon as it is neither undefined nor false. After `deadlineMs`
-   * (default: 5 seconds), rejects with an error that mentions `what`.
+   * (default: 40 seconds), rejects with an error that mentions `what`.
    */
   until<T>(condition: () => T | undefined | false, what: string, deadlineMs?: number): Promise<T>;
   /**
    * Resolves with the app's last message that a user sees in a channel, once there is one newer than the ts `after`
-   * and none of them is in progress (🔄). Rejects after `deadlineMs` (default: 5 seconds).
+   * and none of them is in progress (🔄). Rejects after `deadlineMs` (default: 40 seconds).
    */
   settled(
     where: { readonly user: string; readonly channel: string; readonly after?: string },
@@ -103,7 +106,7 @@ export interface SlackStandIn {
 
 /** Starts the mock on 127.0.0.1. */
 export async function startSlack(options: SlackOptions = {}): Promise<SlackStandIn> {
-  const scale = options.timeScale ?? 1;
+  const { timeScale: scale = 1, clock = realClock } = options;
   const workspace = new Workspace(options.seed ?? homelab);
   const route = (received: Received): Reply => answer(received);
   const http = await startHttpStandIn('slack', route, options);
@@ -126,13 +129,14 @@ export async function startSlack(options: SlackOptions = {}): Promise<SlackStand
   const delivery = new Delivery({
     sockets,
     scale,
+    clock,
     duplicate: () => faults.duplicate,
     http: () => target,
   });
   const context: UserActionContext = {
     workspace,
     modals: new Modals(workspace),
-    shortLivedIds: new ShortLivedIds(scale),
+    shortLivedIds: new ShortLivedIds(scale, clock),
     sockets,
     delivery,
     scale,
@@ -174,8 +178,8 @@ export async function startSlack(options: SlackOptions = {}): Promise<SlackStand
     setMember: (channel, user, isMember) => workspace.setMember(channel, user, isMember),
     onChange: (listener) => workspace.onChange(listener),
     until: (condition, what, deadlineMs) =>
-      waitUntil(workspace, condition, { what, deadlineMs: deadlineMs ?? 5000 }),
-    settled: (where, deadlineMs = 5000) =>
+      waitUntil(workspace, condition, { what, deadlineMs: deadlineMs ?? 40_000 }),
+    settled: (where, deadlineMs = 40_000) =>
       waitUntil(workspace, () => lastSettled(workspace, where), { what: 'a card that is final', deadlineMs }),
     deliverTo(http) {
       target = http;

@@ -7,6 +7,16 @@ export interface Clock {
   monotonic(): number;
   /** Resolves after this many milliseconds, or rejects with the signal's reason. */
   sleep(milliseconds: number, signal?: AbortSignal): Promise<void>;
+  /** Times the deadlines of an operation's steps. Default: `startSystemTimer`. */
+  readonly startTimer?: StartTimer | undefined;
+}
+
+/** Calls `expire` after this many milliseconds, without keeping the process alive. Returns a function that cancels it. */
+export type StartTimer = (milliseconds: number, expire: () => void) => () => void;
+
+export function startSystemTimer(milliseconds: number, expire: () => void): () => void {
+  const timer = setTimeout(expire, milliseconds).unref();
+  return () => clearTimeout(timer);
 }
 
 /** The abort reason for a wait that is no longer needed. It is shared, because a new one would capture a stack trace. */

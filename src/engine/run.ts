@@ -440,7 +440,12 @@ class OperationRun {
         'closed',
       within: (milliseconds) => ({
         ...this.#call,
-        signal: withDeadline(this.#call.signal, milliseconds, `${this.#operation.kind} ${this.#id}`).signal,
+        signal: withDeadline(
+          this.#call.signal,
+          milliseconds,
+          `${this.#operation.kind} ${this.#id}`,
+          this.#options.clock.startTimer,
+        ).signal,
       }),
     };
   }

@@ -6,13 +6,13 @@ import { stringify } from 'yaml';
 import type { Received } from '../../playground/http-stand-in.ts';
 import { channels, people } from '../../playground/slack/seed.ts';
 import { converse } from '../../playground/text-client.ts';
-import { waitFor } from '../../playground/wait-for.ts';
 import { startWorld, type World, type WorldOptions } from '../../playground/world.ts';
 import { type Bot, startBot } from '../../src/app.ts';
 import type { Clock } from '../../src/core/clock.ts';
 import { createLog, type Log, silentLog } from '../../src/core/log.ts';
 import { readConfiguration } from '../../src/setup/config/load.ts';
 import { fastClock } from './fast-clock.ts';
+import { waitFor } from './until.ts';
 
 /** A running bot with its mock servers. They communicate over real sockets. */
 export interface BotWorld extends World {
@@ -54,6 +54,7 @@ export async function startBotWith<Servers extends World>(
   const transcript: Received[] = [];
   const world = await startServers({
     rateLimits: false,
+    slackClock: fastClock(1),
     ...options,
     timing: { reconcileMs: 20, spreadMs: 10, rolloutMs: 100, reloaderMs: 20, ...options.timing },
     git: { pollSeconds: 1, ...options.git },

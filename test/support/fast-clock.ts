@@ -1,35 +1,46 @@
-/** A clock that runs faster than real time. */
+/** Simulated time. It counts timer ticks instead of elapsed time, so a process that is starved of CPU misses no deadline. */
 
-import type { Clock } from '../../src/core/clock.ts';
+import type { Clock, StartTimer } from '../../src/core/clock.ts';
 
-/** Real milliseconds between checks for sleepers that are due. */
+/** Real milliseconds between ticks, on an idle machine. */
 const tick = 5;
 
-interface Sleeper {
-  readonly due: number;
-  readonly wake: () => void;
-}
-
-const sleepers = new Set<Sleeper>();
+/** By the tick at which they are due. */
+const timers = new Map<number, Set<() => void>>();
 let ticks = 0;
 
 setInterval(() => {
   ticks += 1;
-  for (const sleeper of sleepers) {
-    if (sleeper.due > ticks) continue;
-    sleepers.delete(sleeper);
-    sleeper.wake();
-  }
+  for (const expire of timers.get(ticks) ?? []) expire();
+  timers.delete(ticks);
 }, tick).unref();
 
+function startTimer(milliseconds: number, expire: () => void): () => void {
+  const due = ticks + (milliseconds > 0 ? Math.ceil(milliseconds / tick) : 1);
+  const together = timers.get(due) ?? new Set();
+  timers.set(due, together.add(expire));
+  return () => void together.delete(expire);
+}
+
+/** Like `AbortSignal.timeout`, in simulated time. */
+export function timeoutSignal(
+  milliseconds: number,
+  reason: Error = new DOMException('The operation was aborted due to timeout', 'TimeoutError'),
+): AbortSignal {
+  const controller = new AbortController();
+  startTimer(milliseconds, () => controller.abort(reason));
+  return controller.signal;
+}
+
 /**
- * Returns a clock that runs `times` as fast as real time, to shorten the pauses between retries. It counts timer
- * ticks instead of elapsed time, so a process that is starved of CPU doesn't miss deadlines.
+ * Returns a clock that runs `times` as fast as real time, to shorten the pauses between retries. `startTimer` keeps the
+ * normal speed, because its deadlines wait for the mock servers.
  */
-export function fastClock(times: number): Clock {
+export function fastClock(times: number): Clock & { readonly startTimer: StartTimer } {
   return {
     now: () => Date.now(),
     monotonic: () => ticks * tick * times,
+    startTimer,
     sleep(milliseconds, signal) {
       return new Promise((resolve, reject) => {
         if (signal?.aborted === true) {
@@ -37,15 +48,13 @@ export function fastClock(times: number): Clock {
           return;
         }
         const stop = (): void => {
-          sleepers.delete(sleeper);
+          cancel();
           reject(signal?.reason as Error);
         };
-        const wake = (): void => {
+        const cancel = startTimer(milliseconds / times, () => {
           signal?.removeEventListener('abort', stop);
           resolve();
-        };
-        const sleeper = { due: ticks + Math.ceil(milliseconds / times / tick), wake };
-        sleepers.add(sleeper);
+        });
         signal?.addEventListener('abort', stop, { once: true });
       });
     },

@@ -20,6 +20,7 @@ import { layoutOfOne, viewpointOfOne } from './fleet-of-one.ts';
 import { gitSource, kustomization, sightOf } from './flux-objects.ts';
 import { admin, type Harness, keepingSurface, mediaPerson, openHarness, type Through } from './harness.ts';
 import { recordsIn } from './records.ts';
+import { waitFor } from './until.ts';
 
 export interface GitHarness extends Harness {
   readonly gitHost: FakeGitHost;
@@ -229,12 +230,8 @@ export function openGitHarness(options: GitHarnessOptions = {}): GitHarness {
     async follow(settled) {
       const stop = new AbortController();
       const running = Promise.all(watch.loops().map((each) => each.run(stop.signal)));
-      const end = performance.now() + 45_000;
       try {
-        while (!(await settled())) {
-          if (performance.now() > end) throw new Error('it did not settle in 45 seconds');
-          await systemClock.sleep(10);
-        }
+        await waitFor(settled, 'the proposals to settle', 45_000, 10);
       } finally {
         stop.abort();
         await running;

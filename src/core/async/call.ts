@@ -1,6 +1,7 @@
 /** The context of a call to another system, with its deadline. */
 
 import { say, suggest } from '../cards/message.ts';
+import { type StartTimer, startSystemTimer } from '../clock.ts';
 import { ChatelaineError } from '../errors.ts';
 import type { Actor } from '../names/names.ts';
 
@@ -12,9 +13,10 @@ export function withDeadline(
   signal: AbortSignal,
   milliseconds: number,
   activity: string,
+  startTimer: StartTimer = startSystemTimer,
 ): { readonly signal: AbortSignal; readonly clear: () => void } {
   const controller = new AbortController();
-  const timer = setTimeout(() => {
+  const clear = startTimer(milliseconds, () => {
     controller.abort(
       new ChatelaineError({
         code: 'deadline-passed',
@@ -25,9 +27,8 @@ export function withDeadline(
         outcomeUnknown: true,
       }),
     );
-  }, milliseconds);
-  timer.unref();
-  return { signal: AbortSignal.any([signal, controller.signal]), clear: () => clearTimeout(timer) };
+  });
+  return { signal: AbortSignal.any([signal, controller.signal]), clear };
 }
 
 /** Runs work with its own deadline: its call is aborted with deadline-passed after this many milliseconds. */

@@ -120,7 +120,7 @@ describe('while a merged change waits for a manual sync', () => {
     const { revision } = await world.gitHost.tree('main');
     refresh();
     const compared = () => world.kubernetes.object('Application', 'argocd', 'paperless').status.sync.revision;
-    await expect.poll(compared, { timeout: 20_000 }).toBe(revision);
+    await expect.poll(compared).toBe(revision);
   }
 
   async function syncHead(): Promise<void> {

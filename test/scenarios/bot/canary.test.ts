@@ -6,7 +6,6 @@ import { commands } from '../../../commands/index.ts';
 import { pageOnLoopback } from '../../../playground/configuration.ts';
 import { app, channels, people } from '../../../playground/slack/seed.ts';
 import { stateOf } from '../../../playground/text-client.ts';
-import { waitFor } from '../../../playground/wait-for.ts';
 import type { CommandRunner } from '../../../src/app/assemble.ts';
 import { startTerminal } from '../../../src/app.ts';
 import { systemClock } from '../../../src/core/clock.ts';
@@ -15,6 +14,8 @@ import type { Dispatcher } from '../../../src/interfaces/dispatcher/dispatcher-i
 import { keyPairKinds } from '../../../src/keys/values/key-pairs.ts';
 import { loadConfiguration } from '../../../src/setup/config/load.ts';
 import { type BotWorld, startBotWorld } from '../../support/bot-world.ts';
+import { timeoutSignal } from '../../support/fast-clock.ts';
+import { waitFor } from '../../support/until.ts';
 import { type App, withApps } from './apps.ts';
 import { ask, askForForm } from './ask.ts';
 import { keepObjects, keptPlaces, ownTokens, receivedPlaces, secretValues } from './everywhere.ts';
@@ -208,7 +209,7 @@ beforeAll(async () => {
       reply: async (_shown, card) => void returned.push(inspect(card, { depth: 12 })),
     },
   );
-  await terminal.ready(AbortSignal.timeout(10_000));
+  await terminal.ready(timeoutSignal(10_000));
 });
 
 afterAll(async () => {
@@ -231,7 +232,7 @@ async function askDispatcher({ parse: read, run }: Dispatcher, line: string): Pr
     actor,
     replyTo: { surface: 'terminal' },
     deliveryId: `${line} ${Math.random()}`,
-    signal: AbortSignal.timeout(10_000),
+    signal: timeoutSignal(10_000),
   });
   returned.push(inspect(answer, { depth: 12, showHidden: true }));
 }

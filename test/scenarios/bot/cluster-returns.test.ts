@@ -9,7 +9,7 @@ test('the first command after a cluster comes back sees it', async () => {
   onTestFinished(() => world.close());
   const status = async () => (await ask(world, '/secret status media/jellyfin')).text;
   world.staging.link.cut('refused');
-  await expect.poll(status, { timeout: 20_000 }).toContain('has no current data');
+  await expect.poll(status).toContain('has no current data');
   // Each command causes a failed attempt, which doubles the pause before the next one.
   for (let attempt = 0; attempt < 7; attempt += 1) await status();
   await world.staging.link.restore();

@@ -91,7 +91,7 @@ test('a password that an init container sets reaches production although staging
 });
 
 test('a static role’s password reaches production although staging is stuck, also in a later sync', async () => {
-  const world = await start({ limits: { rolloutSeconds: 2 } });
+  const world = await start({ timing: { progressDeadlineMs: 600_000 }, limits: { rolloutSeconds: 2 } });
   const { database } = world.vault;
   database.create('wiki', 'wiki');
   await addWiki(world, {

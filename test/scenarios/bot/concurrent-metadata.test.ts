@@ -9,7 +9,7 @@ test('simultaneous policies on HashiCorp Vault are all saved under a Lease, whic
   const keys = ['a-token', 'b-token', 'c-token', 'd-token'];
   await Promise.all(keys.map((key) => world.say(`/secret policy media/jellyfin ${key} --every 30d`)));
   const saved = () => world.vault.custom('media/jellyfin')['chatelaine-every']?.split(',').toSorted();
-  await expect.poll(saved, { timeout: 10_000 }).toEqual(keys.map((key) => `${key}=30d`));
+  await expect.poll(saved).toEqual(keys.map((key) => `${key}=30d`));
   const releases = () =>
     world.transcript.filter(({ method, url }) => method === 'DELETE' && url.includes('/leases/metadata-'));
   await expect.poll(releases).toHaveLength(keys.length);

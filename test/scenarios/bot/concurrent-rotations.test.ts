@@ -1,9 +1,9 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { channels, people } from '../../../playground/slack/seed.ts';
-import { waitFor } from '../../../playground/wait-for.ts';
 import { systemClock } from '../../../src/core/clock.ts';
 import { appName, clusterSeed, vaultSeed } from '../../load/bench/seed-rotations.ts';
 import { startBotWorld } from '../../support/bot-world.ts';
+import { waitFor } from '../../support/until.ts';
 
 const count = 32;
 

@@ -34,7 +34,7 @@ test('the playground offers a button that runs the rollback of a waiting undo', 
   expect(value()).not.toBe(before);
   const undone = ask(world, '/secret undo media/jellyfin');
   const { rows } = panelsOf(world).find(({ id }) => id === 'undo')!;
-  const row = await world.slack.until(() => rows()[0], 'the rollback button', 20_000);
+  const row = await world.slack.until(() => rows()[0], 'the rollback button');
   await row.actions![0].run();
   expect((await undone).state).toBe('success');
   expect(value()).toBe(before);

@@ -1,10 +1,11 @@
-import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { grants, pageOnLoopback } from '../../../playground/configuration.ts';
 import { type JsonObject, type Manifest, valueAt } from '../../../playground/kubernetes/api/kube-object.ts';
 import { seedHomelab } from '../../../playground/kubernetes/seed.ts';
 import { channels, people } from '../../../playground/slack/seed.ts';
 import { type BotWorld, startBotWorld } from '../../support/bot-world.ts';
 import { fastClock } from '../../support/fast-clock.ts';
+import { untilPasses } from '../../support/until.ts';
 import { ask, cardsOf } from './ask.ts';
 
 /*
@@ -73,7 +74,7 @@ beforeAll(async () => {
   });
   world.vault.database.create('linkding', 'linkding_app');
   for (const object of linkding) world.kubernetes.put(object);
-  await vi.waitFor(() => expect(linkdingLogsIn()).toBe(true));
+  await untilPasses(() => expect(linkdingLogsIn()).toBe(true));
 });
 
 afterAll(() => world.close());
@@ -146,7 +147,7 @@ test('another key’s rotation waits for a password that the database lacks, and
   expect((await ask(world, '/secret todo home')).text).toContain('db-password');
 
   world.kubernetes.faults.databaseDown = false;
-  await vi.waitFor(() => expect(canLogIn()).toBe(true));
+  await untilPasses(() => expect(canLogIn()).toBe(true));
   expect((await ask(world, '/secret sync home/paperless')).state).toBe('success');
   expect(world.vault.read('home/paperless', version).deleted).toBeTruthy();
 });
@@ -231,7 +232,7 @@ test('is rotated if the app’s init container sets it on every start, unless it
       template: { metadata: { labels: { app: name } }, spec: { initContainers, containers } },
     },
   });
-  await vi.waitFor(() =>
+  await untilPasses(() =>
     expect(world.kubernetes.secretValue('home', secret, 'INIT_POSTGRES_PASS')).toBe('one'),
   );
   const card = await ask(world, `/secret rotate home/${name} password`);
@@ -291,7 +292,7 @@ test('is rotated with a hint on what to check if the operator reports no status'
   appWithPassword('photoprism', { metadata: { labels: { 'k8s.mariadb.com/watch': '' } } });
   putMariadbUser('photoprism', 'True');
   const uses = async (): Promise<string> => (await ask(world, '/secret uses home/photoprism')).text;
-  await vi.waitFor(async () => expect(await uses()).toContain('mariadb-operator would update'), 10_000);
+  await untilPasses(async () => expect(await uses()).toContain('mariadb-operator would update'), 10_000);
   const card = await ask(world, '/secret rotate home/photoprism');
   expect(card.state).toBe('warning');
   expect(card.text).toContain(
@@ -317,7 +318,7 @@ test('is written only after someone agrees to restart a server that needs a manu
   const onDelete = { updateStrategy: { type: 'OnDelete' } };
   putWorkload('StatefulSet', 'dragonfly', { image: 'dragonfly:1', env }, onDelete);
   const uses = async (): Promise<string> => (await ask(world, '/secret uses home/immich')).text;
-  await vi.waitFor(async () => expect(await uses()).toContain('StatefulSet home/dragonfly'), 10_000);
+  await untilPasses(async () => expect(await uses()).toContain('StatefulSet home/dragonfly'), 10_000);
   const refused = await ask(world, '/secret rotate home/immich');
   expect(refused.text).toContain(
     'StatefulSet home/dragonfly would keep the old password, so logins would fail',
@@ -344,7 +345,7 @@ test('is refused if the server only read it at creation', async () => {
   const env = [{ name: 'POSTGRES_PASSWORD', valueFrom: { secretKeyRef } }];
   putWorkload('StatefulSet', 'wiki-postgres', { image: 'docker.io/library/postgres:18', env });
   const uses = async (): Promise<string> => (await ask(world, '/secret uses home/wiki')).text;
-  await vi.waitFor(async () => expect(await uses()).toContain('StatefulSet home/wiki-postgres'), 10_000);
+  await untilPasses(async () => expect(await uses()).toContain('StatefulSet home/wiki-postgres'), 10_000);
   expect((await ask(world, '/secret rotate home/wiki password')).text).toContain(
     'Change it in the database first, then enter the new value: /secret set home/wiki password',
   );
@@ -354,7 +355,7 @@ test('is rejected if it contains quotes that an init container can’t handle', 
   const version = world.vault.read('home/gatus')?.version;
   const user = people.admin;
   await world.slack.say({ user, channel: channels.platform, text: '/secret set home/gatus password' });
-  const link = await vi.waitFor(() => {
+  const link = await untilPasses(() => {
     const shown = JSON.stringify(world.slack.history);
     const found = /http:\/\/127\.0\.0\.1:\d+\/value\/[\w-]{43}/.exec(shown)?.[0];
     return found ?? expect.fail('no link yet');
@@ -377,7 +378,7 @@ test('is not assumed to be set everywhere once another namespace also reads it',
     spec: borrowed,
   });
   const uses = async (): Promise<string> => (await ask(world, '/secret uses home/gatus')).text;
-  await vi.waitFor(async () => expect(await uses()).toContain('media/borrowed'), 10_000);
+  await untilPasses(async () => expect(await uses()).toContain('media/borrowed'), 10_000);
   expect((await ask(world, '/secret rotate home/gatus password')).text).toContain(
     'Is password in home/gatus also stored outside Vault?',
   );
@@ -442,7 +443,7 @@ describe('that Vault manages', () => {
       spec: { ...spec, refreshPolicy: 'CreatedOnce', target: { name: 'linkding-once' } },
     });
     const uses = async (): Promise<string> => (await ask(world, '/secret uses home/linkding')).text;
-    await vi.waitFor(async () => expect(await uses()).toContain('CreatedOnce'), 10_000);
+    await untilPasses(async () => expect(await uses()).toContain('CreatedOnce'), 10_000);
     expect((await ask(world, '/secret rotate home/linkding')).text).toContain(
       'home/linkding-once would keep the old password, so it would lose access to the database',
     );
@@ -462,7 +463,7 @@ describe('that Vault manages', () => {
       spec: { ...spec, target: { name }, data },
     });
     const status = async (): Promise<string> => (await ask(world, `/secret status home/${name}`)).text;
-    await vi.waitFor(async () => expect(await status()).toContain('SecretSyncedError'), 10_000);
+    await untilPasses(async () => expect(await status()).toContain('SecretSyncedError'), 10_000);
     expect((await ask(world, '/secret rotate home/linkding')).text).toContain(
       'External Secrets can’t sync home/linkding-broken',
     );
@@ -539,9 +540,9 @@ describe('of a dynamic user that Vault creates on each read', () => {
       image: 'app:1',
       envFrom: [{ secretRef: { name: 'reports-secret' } }],
     });
-    await vi.waitFor(() => expect(logsIn(login())).toBe(true));
+    await untilPasses(() => expect(logsIn(login())).toBe(true));
     const uses = async (): Promise<string> => (await ask(world, '/secret uses home/reports')).text;
-    await vi.waitFor(async () => expect(await uses()).toContain('Deployment home/reports'), 10_000);
+    await untilPasses(async () => expect(await uses()).toContain('Deployment home/reports'), 10_000);
   });
 
   test('is listed with its workloads and what revokes it', async () => {

@@ -2,8 +2,8 @@
 
 import { expect, onTestFinished, test } from 'vitest';
 import { namesOf, showEntry, stateOf } from '../../../playground/text-client.ts';
-import { waitFor } from '../../../playground/wait-for.ts';
 import { startBotWorld } from '../../support/bot-world.ts';
+import { waitFor } from '../../support/until.ts';
 import { withApps } from './apps.ts';
 import { ask, cardsOf } from './ask.ts';
 

@@ -4,9 +4,9 @@ import { describe, expect, test } from 'vitest';
 import type { AppBehavior } from '../../../playground/kubernetes/pods/behavior.ts';
 import { people } from '../../../playground/slack/seed.ts';
 import { namesOf, showEntry, stateOf } from '../../../playground/text-client.ts';
-import { waitFor } from '../../../playground/wait-for.ts';
 import { startBotWorld } from '../../support/bot-world.ts';
 import { startFleetWorld } from '../../support/fleet-world.ts';
+import { waitFor } from '../../support/until.ts';
 import { withApps } from './apps.ts';
 import { ask, buttonsOf, cardsOf } from './ask.ts';
 

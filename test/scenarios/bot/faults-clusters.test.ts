@@ -2,7 +2,6 @@
 
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { Received } from '../../../playground/http-stand-in.ts';
-import { waitFor } from '../../../playground/wait-for.ts';
 import { fastClock } from '../../support/fast-clock.ts';
 import {
   appState,
@@ -12,6 +11,7 @@ import {
   startFleetWorld,
   unsealVault,
 } from '../../support/fleet-world.ts';
+import { waitFor } from '../../support/until.ts';
 import { type Answered, ask, nextCard } from './ask.ts';
 import { assertReadable } from './faulty.ts';
 

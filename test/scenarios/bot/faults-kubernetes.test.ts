@@ -1,7 +1,7 @@
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import type { Manifest } from '../../../playground/kubernetes/api/kube-object.ts';
-import { waitFor } from '../../../playground/wait-for.ts';
 import { type BotWorld, startBotWorld } from '../../support/bot-world.ts';
+import { waitFor } from '../../support/until.ts';
 import { type App, withApps } from './apps.ts';
 import { ask } from './ask.ts';
 import {

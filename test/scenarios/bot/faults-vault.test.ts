@@ -1,6 +1,6 @@
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
-import { waitFor } from '../../../playground/wait-for.ts';
 import type { BotWorld } from '../../support/bot-world.ts';
+import { waitFor } from '../../support/until.ts';
 import { expectCard, expectNothingChanged, standing, startFaultyWorld, storeIsReady } from './faulty.ts';
 
 let world: BotWorld;

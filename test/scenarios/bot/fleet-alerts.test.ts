@@ -1,7 +1,6 @@
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { channels, people } from '../../../playground/slack/seed.ts';
 import { namesOf, showEntry } from '../../../playground/text-client.ts';
-import { waitFor } from '../../../playground/wait-for.ts';
 import {
   appState,
   type FleetWorld,
@@ -11,6 +10,7 @@ import {
   startFleetWorld,
   unsealVault,
 } from '../../support/fleet-world.ts';
+import { waitFor } from '../../support/until.ts';
 import { formText } from './ask.ts';
 
 async function start(shape: FleetWorldOptions['shape'], configuration: object = {}) {

@@ -33,7 +33,7 @@ function shown(title: RegExp): Promise<string> {
 async function propose(line: string): Promise<number> {
   const before = world.gitHost.pulls().length;
   const { text } = await world.say(line, people.requester);
-  await expect.poll(() => world.gitHost.pulls().length, { timeout: 10_000, message: text }).toBe(before + 1);
+  await expect.poll(() => world.gitHost.pulls().length, { message: text }).toBe(before + 1);
   return world.gitHost.pulls()[0].number;
 }
 

@@ -11,7 +11,7 @@ import { startTerminal } from '../../../src/app.ts';
 import { silentLog } from '../../../src/core/log.ts';
 import { ToolRunner } from '../../../src/interfaces/terminal/mcp/tool-runner.ts';
 import { readConfiguration } from '../../../src/setup/config/load.ts';
-import { fastClock } from '../../support/fast-clock.ts';
+import { fastClock, timeoutSignal } from '../../support/fast-clock.ts';
 import {
   appState,
   type FleetWorld,
@@ -66,7 +66,7 @@ function startAgent(world: FleetWorld): ToolRunner {
     clock: options.clock,
     async connect(surface) {
       const terminal = await startTerminal(options, surface, 'agent');
-      await terminal.ready(AbortSignal.timeout(30_000));
+      await terminal.ready(timeoutSignal(30_000));
       return terminal;
     },
   });

@@ -31,7 +31,7 @@ test('the message of a waiting operation shows commands for the vault CLI', asyn
   });
   const shown = (): string =>
     JSON.stringify(world.slack.conversation(people.admin, channels.platform).at(-1));
-  await expect.poll(shown, { timeout: 20_000 }).toContain('vault kv rollback -mount=kv');
+  await expect.poll(shown).toContain('vault kv rollback -mount=kv');
 });
 
 test.each(['history', 'status'])(

@@ -2,13 +2,14 @@ import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { stringify } from 'yaml';
 import { channels, people } from '../../../playground/slack/seed.ts';
-import { waitFor } from '../../../playground/wait-for.ts';
 import { runMigrate } from '../../../src/app/migrate.ts';
 import { systemClock } from '../../../src/core/clock.ts';
 import { silentLog } from '../../../src/core/log.ts';
 import { exitCodes } from '../../../src/interfaces/terminal/result.ts';
 import { readConfiguration } from '../../../src/setup/config/load.ts';
 import { type BotWorld, startBotWorld } from '../../support/bot-world.ts';
+import { timeoutSignal } from '../../support/fast-clock.ts';
+import { waitFor } from '../../support/until.ts';
 import {
   acceptAll,
   capturedAt,
@@ -64,7 +65,7 @@ async function migrate({ isTTY = true, configuration = {} } = {}) {
   terminal.input.isTTY = isTTY;
   const code = await runMigrate(
     { loaded, clock: systemClock, log: silentLog, version: 'test' },
-    { ...terminal, isDryRun: false, signal: AbortSignal.timeout(60_000) },
+    { ...terminal, isDryRun: false, signal: timeoutSignal(60_000) },
   );
   return { code, text: terminal.printed() };
 }

@@ -34,7 +34,7 @@ async function start() {
 }
 
 function untilShown(world, line, text) {
-  return expect.poll(async () => (await ask(world, line)).text, { timeout: 20_000 }).toContain(text);
+  return expect.poll(async () => (await ask(world, line)).text).toContain(text);
 }
 
 async function addRole(world, clusters) {

@@ -1,7 +1,8 @@
-import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { channels, people } from '../../../playground/slack/seed.ts';
 import { detailsIn } from '../../../playground/text-client.ts';
 import { type BotWorld, startBotWorld } from '../../support/bot-world.ts';
+import { untilPasses } from '../../support/until.ts';
 
 /*
  * Tests a new secret end to end: requested in Slack, approved and merged on the Git host, applied by Flux,
@@ -93,7 +94,7 @@ describe('a new secret goes from the command to live', () => {
     const asked = { user: people.requester, channel: channels.platform };
     await world.slack.say({ ...asked, text: '/secret new media/wizarr api-key --category application' });
     const find = () => world.gitHost.pulls().find(({ title }) => title.includes('media/wizarr'));
-    const { number } = await vi.waitFor(() => find() ?? expect.fail('no pull request yet'), 50_000);
+    const { number } = await untilPasses(() => find() ?? expect.fail('no pull request yet'), 50_000);
     world.gitHost.as('ada').review(number, 'approve');
     await world.gitHost.as('ada').merge(number, 'squash');
     await expect.poll(() => world.vault.read('media/wizarr'), { timeout: 50_000 }).toBeDefined();

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { listAt, type Manifest, objectsAt } from '../../../playground/kubernetes/api/kube-object.ts';
-import { waitFor } from '../../../playground/wait-for.ts';
 import { type BotWorld, startBotWorld } from '../../support/bot-world.ts';
+import { waitFor } from '../../support/until.ts';
 import { manifest } from '../../unit/adapters/cluster.ts';
 import { annotating, deployment, ownedBy, podUsing } from '../../unit/adapters/other-holders/objects.ts';
 

@@ -1,11 +1,12 @@
 import { readFile } from 'node:fs/promises';
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { grants, pageOnLoopback } from '../../../playground/configuration.ts';
 import type { Manifest } from '../../../playground/kubernetes/api/kube-object.ts';
 import { addLoginsInTurn, externalSecretInTurn, setActiveUser } from '../../../playground/stand-in-scene.ts';
 import { type BotWorld, startBotWorld } from '../../support/bot-world.ts';
 import { fastClock } from '../../support/fast-clock.ts';
+import { untilPasses } from '../../support/until.ts';
 import { ask, pressAndSee } from './ask.ts';
 
 /* Tests user pairs: two database users alternate, so that neither old nor new pods ever fail to log in. */
@@ -25,7 +26,7 @@ beforeAll(async () => {
     },
   });
   await addLoginsInTurn(world);
-  await vi.waitFor(() => expect(logsIn(login())).toBe(true));
+  await untilPasses(() => expect(logsIn(login())).toBe(true));
   // Rotation requires that all apps were verified to use the same login.
   await ask(world, '/secret sync home/wallabag --restart');
 });
@@ -184,7 +185,7 @@ test('adds a second user to a single-user app with a pull request', async () => 
   const { spec } = parse(single) as Manifest;
   world.kubernetes.put({ ...applied, spec });
   const mealie = () => world.kubernetes.secretValue('home', 'mealie-secret', 'username');
-  await vi.waitFor(() => expect(mealie()).toBe('mealie'));
+  await untilPasses(() => expect(mealie()).toBe('mealie'));
 
   const refused = await ask(world, '/secret rotate home/mealie --overlap');
   expect(refused.text).toContain('This secret has no second database user');

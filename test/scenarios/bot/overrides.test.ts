@@ -1,11 +1,12 @@
 /** A workload that overrides a shared key, through the whole bot. */
 
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, test } from 'vitest';
 import { grants } from '../../../playground/configuration.ts';
 import { seedHomelab } from '../../../playground/kubernetes/seed.ts';
 import { homelab } from '../../../playground/vault/seed.ts';
 import { type BotWorld, startBotWorld } from '../../support/bot-world.ts';
 import { fastClock } from '../../support/fast-clock.ts';
+import { untilPasses } from '../../support/until.ts';
 import { ask, pressAndSee } from './ask.ts';
 
 const key = 'REDIS_PASSWORD';
@@ -100,7 +101,7 @@ beforeAll(async () => {
       grants: grants.map((each) => ({ ...each, paths: ['**'] })),
     },
   });
-  await vi.waitFor(() => {
+  await untilPasses(() => {
     for (const each of Object.keys(setups))
       expect(world.kubernetes.object('Secret', each, 'own')).toBeDefined();
   }, 20_000);
@@ -179,7 +180,7 @@ test('a confirmation doesn’t cover another source of the variable', async () =
   expect((await run('policy', 'changed', confirmation)).state).toBe('success');
   const env = [{ name: key, valueFrom: { secretKeyRef: { name: 'by-hand', key } } }];
   world.kubernetes.put(deployment('changed', 'two', { ...from('shared'), env }));
-  await vi.waitFor(
+  await untilPasses(
     async () => expect((await run('uses', 'changed')).text).toContain('for Secret by-hand overrides it'),
     20_000,
   );

@@ -3,8 +3,8 @@ import type { AppBehavior } from '../../../playground/kubernetes/pods/behavior.t
 import { people } from '../../../playground/slack/seed.ts';
 import type { Entry } from '../../../playground/slack/shapes.ts';
 import { namesOf, showEntry, stateOf } from '../../../playground/text-client.ts';
-import { waitFor } from '../../../playground/wait-for.ts';
 import { startBotWorld } from '../../support/bot-world.ts';
+import { waitFor } from '../../support/until.ts';
 import { type App, withApps } from './apps.ts';
 import { ask, buttonsOf, cardsOf } from './ask.ts';
 

@@ -1,8 +1,8 @@
 import { expect, onTestFinished, test } from 'vitest';
 import type { Received } from '../../../playground/http-stand-in.ts';
-import { waitFor } from '../../../playground/wait-for.ts';
 import { appName, clusterSeed, vaultSeed } from '../../load/bench/seed-rotations.ts';
 import { startBotWorld } from '../../support/bot-world.ts';
+import { waitFor } from '../../support/until.ts';
 
 /** Reduces a request to its method and resource. Returns nothing for requests that depend on timing. */
 function summarize({ method, url, server, headers, body }: Received): readonly string[] {

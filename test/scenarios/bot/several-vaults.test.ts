@@ -29,12 +29,10 @@ test('commands to run by hand, and errors, name their Vault', async () => {
   expect((await ask(world, '/secret get media/preview')).text).toMatch(/kv get[^]*the staging Vault/);
   void ask(world, '/secret set staging:media/jellyfin api-key').catch(() => undefined);
   await expect
-    .poll(
-      () =>
-        JSON.stringify(
-          world.slack.channelsOf(people.admin).map(({ id }) => world.slack.conversation(people.admin, id)),
-        ),
-      { timeout: 20_000 },
+    .poll(() =>
+      JSON.stringify(
+        world.slack.channelsOf(people.admin).map(({ id }) => world.slack.conversation(people.admin, id)),
+      ),
     )
     .toMatch(/kv patch[^]*the staging Vault/);
 
@@ -77,7 +75,7 @@ test('vault status shows only the stores of clusters that the user may read', as
   });
   await until('the bot to be ready', () => bot.problems().length === 0);
   const status = async () => (await ask(world, '/vault status')).text;
-  await expect.poll(status, { timeout: 20_000 }).toContain('staging:vault');
+  await expect.poll(status).toContain('staging:vault');
   expect(await status()).not.toContain('production:');
 });
 
@@ -87,7 +85,7 @@ test('an unreachable cluster is mentioned once', async () => {
   for (const command of ['status', 'uses']) {
     const mentions = async () =>
       (await ask(world, `/secret ${command} media/prowlarr`)).text.match(/cluster staging/g);
-    await expect.poll(mentions, { timeout: 20_000 }).toHaveLength(1);
+    await expect.poll(mentions).toHaveLength(1);
   }
 });
 

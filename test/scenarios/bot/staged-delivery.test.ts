@@ -14,7 +14,11 @@ let world: FleetWorld;
 afterEach(() => world.close());
 
 async function open(options: FleetWorldOptions = {}) {
-  world = await startFleetWorld({ limits: { rolloutSeconds: 2 }, ...options });
+  world = await startFleetWorld({
+    timing: { progressDeadlineMs: 600_000 },
+    limits: { rolloutSeconds: 2 },
+    ...options,
+  });
   const states = () => [appState(world.staging), appState(world.production)];
   return { states, before: states() };
 }
@@ -92,7 +96,7 @@ describe('a path that both clusters read', () => {
     }
     const status = async () =>
       (await world.say('/secret status media/lagging')).text.match(/lagging: Ready/g);
-    await expect.poll(status, { timeout: 20_000 }).toHaveLength(2);
+    await expect.poll(status).toHaveLength(2);
     world.vault.faults.standbyLag = 1;
     const rotated = await ask(world, '/secret rotate media/lagging api-key --location vault-only --confirm');
     expect(rotated.text).toContain('standby');

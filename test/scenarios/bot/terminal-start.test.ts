@@ -7,6 +7,7 @@ import { systemClock } from '../../../src/core/clock.ts';
 import { silentLog } from '../../../src/core/log.ts';
 import { createTerminalSurface } from '../../../src/interfaces/terminal/terminal-surface.ts';
 import { readConfiguration } from '../../../src/setup/config/load.ts';
+import { timeoutSignal } from '../../support/fast-clock.ts';
 
 test('the CLI doesn’t wait for its caches if the API server refuses connections', async () => {
   const world = await startWorld();
@@ -22,5 +23,5 @@ test('the CLI doesn’t wait for its caches if the API server refuses connection
     createTerminalSurface({ write: () => undefined }),
   );
   onTestFinished(() => runner.close());
-  await expect(runner.ready(AbortSignal.timeout(60_000))).resolves.toBeUndefined();
+  await expect(runner.ready(timeoutSignal(60_000))).resolves.toBeUndefined();
 });

@@ -1,11 +1,12 @@
 /** Unusual but real cluster setups, through the whole bot: which Secrets change, what restarts, and what the card claims. */
 
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, test } from 'vitest';
 import { grants } from '../../../playground/configuration.ts';
 import { seedHomelab } from '../../../playground/kubernetes/seed.ts';
 import { homelab } from '../../../playground/vault/seed.ts';
 import { type BotWorld, startBotWorld } from '../../support/bot-world.ts';
 import { fastClock } from '../../support/fast-clock.ts';
+import { untilPasses } from '../../support/until.ts';
 import { ask } from './ask.ts';
 
 const homelabStore = { kind: 'ClusterSecretStore', name: 'vault' };
@@ -336,7 +337,7 @@ function trackChanges(objects, ...kinds: string[]) {
 test.each(setups.map((setup) => [setup.title, setup]))(
   '%s',
   async (_title, { objects, paths, command, state, changed, restarted, expectedText }) => {
-    await vi.waitFor(
+    await untilPasses(
       () => expect([...snapshot(objects, ['ExternalSecret']).values()]).not.toContain(undefined),
       20_000,
     );
@@ -399,7 +400,7 @@ test('Slack asks before it changes a value that the Vault server reads, and a sc
 
 test('a sync restarts the app of a ClusterExternalSecret once its ExternalSecret has refreshed', async () => {
   const token = () => world.kubernetes.secretValue('hooks', 'app', 'token');
-  await vi.waitFor(() => expect(token()).toBeDefined(), 20_000);
+  await untilPasses(() => expect(token()).toBeDefined(), 20_000);
   const restarted = trackChanges(generated, 'Deployment');
 
   const rotation = await ask(world, '/secret rotate hooks/app token --confirm', { about: 'hooks/app' });
@@ -407,9 +408,9 @@ test('a sync restarts the app of a ClusterExternalSecret once its ExternalSecret
 
   // The refresh time has whole seconds, so only a refresh in a later second shows that it came after the write.
   const writtenAt = Date.now();
-  await vi.waitFor(() => expect(Date.now()).toBeGreaterThan(writtenAt + 2_000), 5_000);
+  await untilPasses(() => expect(Date.now()).toBeGreaterThan(writtenAt + 2_000), 5_000);
   world.kubernetes.put(clusterExternalSecret('1s'));
-  await vi.waitFor(() => expect(token()).toBe(world.vault.read('hooks/app')?.data.token), 20_000);
+  await untilPasses(() => expect(token()).toBe(world.vault.read('hooks/app')?.data.token), 20_000);
 
   const sync = await ask(world, '/secret sync hooks/app --restart', { about: 'hooks/app' });
   expect([sync.state, restarted()], sync.text).toEqual(['success', ['hooks/app']]);

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { waitFor } from '../../../playground/wait-for.ts';
 import { type BotWorld, startBotWorld } from '../../support/bot-world.ts';
+import { waitFor } from '../../support/until.ts';
 import { manifest, vaultStore } from '../../unit/adapters/cluster.ts';
 import { data } from '../../unit/adapters/manifests.ts';
 

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { freePort } from '../../../playground/free-port.ts';
 import { people } from '../../../playground/slack/seed.ts';
-import { waitFor } from '../../../playground/wait-for.ts';
 import { type BotWorld, startBotWorld } from '../../support/bot-world.ts';
+import { waitFor } from '../../support/until.ts';
 
 /* The Git host is polled only once an hour here, so any earlier update must come from a webhook. */
 

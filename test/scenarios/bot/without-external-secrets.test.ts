@@ -3,8 +3,8 @@
 import { expect, onTestFinished, test } from 'vitest';
 import type { KubernetesFaults } from '../../../playground/kubernetes/faults.ts';
 import { channels, people } from '../../../playground/slack/seed.ts';
-import { waitFor } from '../../../playground/wait-for.ts';
 import { startBotWorld } from '../../support/bot-world.ts';
+import { waitFor } from '../../support/until.ts';
 import { ask } from './ask.ts';
 
 test.each<[string, (faults: KubernetesFaults) => unknown]>([

@@ -10,9 +10,9 @@ import type { Received } from '../../../playground/http-stand-in.ts';
 import type { KubeObject } from '../../../playground/kubernetes/api/kube-object.ts';
 import { channels, people } from '../../../playground/slack/seed.ts';
 import { stateOf } from '../../../playground/text-client.ts';
-import { waitFor } from '../../../playground/wait-for.ts';
 import { ClusterLog } from '../../load/storm/cluster-log.ts';
 import { type AppState, appState, clustersOf } from '../../support/fleet-world.ts';
+import { waitFor } from '../../support/until.ts';
 import { type KillableBot, startHere } from './killable-bot.ts';
 
 const patienceMs = 60_000;

@@ -2,10 +2,10 @@ import pLimit from 'p-limit';
 import { describe, expect, it } from 'vitest';
 import type { Received } from '../../../playground/http-stand-in.ts';
 import { channels, people } from '../../../playground/slack/seed.ts';
-import { waitFor } from '../../../playground/wait-for.ts';
 import { startWorld } from '../../../playground/world.ts';
 import type { Bot } from '../../../src/app.ts';
 import { startReplicaOf } from '../../support/bot-world.ts';
+import { waitFor } from '../../support/until.ts';
 import { type KillableBot, startAsProcess, startHere } from './killable-bot.ts';
 
 /** One side effect of a rotation, as the servers see it. */

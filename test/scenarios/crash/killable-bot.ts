@@ -1,6 +1,5 @@
 /** Starts a bot that a test will kill. */
 
-import { waitFor } from '../../../playground/wait-for.ts';
 import type { World } from '../../../playground/world.ts';
 import type { Clock } from '../../../src/core/clock.ts';
 import { startProxy } from '../../real/servers/record-proxy.ts';
@@ -8,6 +7,7 @@ import { startReplicaOf } from '../../support/bot-world.ts';
 import { buildBundle } from '../../support/bundle.ts';
 import { fastClock } from '../../support/fast-clock.ts';
 import { startBotProcess } from '../../support/start-bot.ts';
+import { waitFor } from '../../support/until.ts';
 
 /** A bot that is ready. The caller must block its requests until `kill` has resolved. */
 export interface KillableBot {

@@ -4,10 +4,10 @@ import { argoCdConfiguration } from '../../../playground/configuration.ts';
 import type { Received } from '../../../playground/http-stand-in.ts';
 import { syncByHand } from '../../../playground/kubernetes/argo-cd/user-actions.ts';
 import { channels, people } from '../../../playground/slack/seed.ts';
-import { waitFor } from '../../../playground/wait-for.ts';
 import { startWorld, type World } from '../../../playground/world.ts';
 import type { Bot } from '../../../src/app.ts';
 import { startReplicaOf } from '../../support/bot-world.ts';
+import { waitFor } from '../../support/until.ts';
 import { type KillableBot, startHere } from './killable-bot.ts';
 
 /* The bot dies while it waits for Argo CD. Another bot must finish the proposal, and only after the change is applied. */

@@ -4,8 +4,8 @@ import { pageOnLoopback } from '../../../playground/configuration.ts';
 import { type PageServer, startPage } from '../../../playground/page/server.ts';
 import { slackPanel } from '../../../playground/page/slack-panel.ts';
 import { channels, people } from '../../../playground/slack/seed.ts';
-import { waitFor } from '../../../playground/wait-for.ts';
 import { type BotWorld, startBotWorld } from '../../support/bot-world.ts';
+import { waitFor } from '../../support/until.ts';
 import { noChromium, type Opened, openPage, say, startChromium, takePicture } from './start-chromium.ts';
 
 /*
@@ -62,11 +62,7 @@ async function link(context: TestContext, line = '/secret set media/jellyfin api
       .flatMap((entry) => JSON.stringify(entry).match(/http:\/\/127\.0\.0\.1:\d+\/value\/[\w-]{43}/g) ?? []);
   const before = links();
   await world.slack.say({ user, channel: channels.platform, text: line });
-  return world.slack.until(
-    () => links().find((each) => !before.includes(each)),
-    `a link for ${line}`,
-    20_000,
-  );
+  return world.slack.until(() => links().find((each) => !before.includes(each)), `a link for ${line}`);
 }
 
 function cards(): readonly string[] {

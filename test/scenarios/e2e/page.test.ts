@@ -5,6 +5,7 @@ import { type PageServer, startPage } from '../../../playground/page/server.ts';
 import { slackPanel, slackSwitches } from '../../../playground/page/slack-panel.ts';
 import { channels, people } from '../../../playground/slack/seed.ts';
 import { type SlackStandIn, startSlack } from '../../../playground/slack/stand-in.ts';
+import { fastClock } from '../../support/fast-clock.ts';
 import { startEchoApp } from '../playground/slack/echo-app.ts';
 import { noChromium, type Opened, openPage, say, startChromium } from './start-chromium.ts';
 
@@ -78,7 +79,7 @@ const form = {
 
 beforeAll(async () => {
   browser = await startChromium();
-  slack = await startSlack({ timeScale: 0.3 });
+  slack = await startSlack({ clock: fastClock(1), timeScale: 0.3 });
   app = await startEchoApp(slack, defineEcho);
   server = await startPage({
     slack,

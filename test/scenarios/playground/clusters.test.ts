@@ -3,6 +3,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import type { RemoteCluster } from '../../../playground/clusters/remote-cluster.ts';
 import { type FleetShape, startClustersWorld } from '../../../playground/clusters/world.ts';
 import { readOptions } from '../../../playground/options.ts';
+import { timeoutSignal } from '../../support/fast-clock.ts';
 import { appState, clustersOf } from '../../support/fleet-world.ts';
 
 async function start(shape: FleetShape) {
@@ -14,7 +15,7 @@ async function start(shape: FleetShape) {
 async function statusOfList({ connection }: RemoteCluster, timeoutMs = 10_000): Promise<number> {
   const response = await fetch(`${connection.server}/apis/external-secrets.io/v1/externalsecrets`, {
     headers: { authorization: `Bearer ${readFileSync(connection.tokenFile, 'utf8')}`, connection: 'close' },
-    signal: AbortSignal.timeout(timeoutMs),
+    signal: timeoutSignal(timeoutMs),
   });
   await response.text();
   return response.status;

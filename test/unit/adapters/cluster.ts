@@ -18,7 +18,9 @@ import type { Call } from '../../../src/core/async/call.ts';
 import { ChatelaineError, type ErrorCode } from '../../../src/core/errors.ts';
 import { silentLog } from '../../../src/core/log.ts';
 import { Namespace, type ObjectName, ResourceName } from '../../../src/core/names/names.ts';
+import { timeoutSignal } from '../../support/fast-clock.ts';
 import { SyncedVault } from '../../support/synced-vault.ts';
+import { waitFor } from '../../support/until.ts';
 import { identity } from './manifests.ts';
 
 type Manifest = KubernetesSeed['objects'][number];
@@ -85,7 +87,7 @@ export async function startCluster({
   onTestFinished(() => server.close());
   const connect = (more: Partial<KubernetesOptions> = {}) => connectTo(server, { ...options, ...more });
   const adapter = await connect();
-  if (impatient !== true) await adapter.ready(AbortSignal.timeout(10_000));
+  if (impatient !== true) await adapter.ready(timeoutSignal(10_000));
   return { standIn: server, adapter, vault, received, connect };
 }
 
@@ -115,11 +117,8 @@ async function connectTo(
 
 /** A call that times out after this many milliseconds, as an operation step does. */
 export function call(milliseconds = 10_000): Call {
-  const controller = new AbortController();
-  const timer = setTimeout(() => controller.abort(fault('deadline-passed')), milliseconds);
-  timer.unref();
   return {
-    signal: controller.signal,
+    signal: timeoutSignal(milliseconds, fault('deadline-passed')),
     requestId: '7f3a9c01',
     actor: { id: 'U024BE7LH', name: 'requester', surface: 'slack' },
   };
@@ -142,11 +141,7 @@ export function name(text: string): ObjectName {
 
 /** Throws after ten seconds. */
 export async function until(holds: () => boolean | Promise<boolean>, what: string): Promise<void> {
-  const end = performance.now() + 10_000;
-  while (!(await holds())) {
-    if (performance.now() > end) throw new Error(`not within ten seconds: ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, 5));
-  }
+  await waitFor(holds, what, 10_000, 5);
 }
 
 /** The code of the error that a promise rejects with. */

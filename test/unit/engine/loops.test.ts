@@ -1,12 +1,13 @@
 import { expect, test } from 'vitest';
-import { waitFor } from '../../../playground/wait-for.ts';
 import { systemClock } from '../../../src/core/clock.ts';
 import { silentLog } from '../../../src/core/log.ts';
 import { supervise } from '../../../src/engine/loops.ts';
+import { waitFor } from '../../support/until.ts';
 
 test('a loop that fails is reported and restarted, and stops when it is closed', async () => {
   let runs = 0;
   let ended = false;
+  const pause = Promise.withResolvers<void>();
   const loops = supervise(
     [
       {
@@ -19,10 +20,11 @@ test('a loop that fails is reported and restarted, and stops when it is closed',
         },
       },
     ],
-    { clock: { ...systemClock, sleep: (_, stop) => systemClock.sleep(50, stop) }, log: silentLog },
+    { clock: { ...systemClock, sleep: () => pause.promise }, log: silentLog },
   );
   await waitFor(() => loops.problems().length > 0, 'a problem', 5_000);
   expect(loops.problems()).toEqual(['seal monitoring stopped (Error), and will restart within 1.0 s']);
+  pause.resolve();
   await waitFor(() => runs === 2 && loops.problems().length === 0, 'a second run', 5_000);
   await loops.close();
   expect([runs, ended]).toEqual([2, true]);

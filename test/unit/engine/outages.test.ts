@@ -1,8 +1,8 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import { plainText } from '../../../src/core/cards/card.ts';
-import { systemClock } from '../../../src/core/clock.ts';
 import type { Lease, Leases } from '../../../src/core/ports/leases.ts';
 import { Journal } from '../../../src/engine/journal/journal.ts';
+import { fastClock } from '../../support/fast-clock.ts';
 import { recordsIn } from '../../support/records.ts';
 import {
   fault,
@@ -188,19 +188,20 @@ describe('a journal', () => {
       create: async (lease) => ({ ...lease, uid: '1', resourceVersion: '1', createdAt: lease.renewTime }),
       replace: () => never,
     } satisfies Partial<Leases>;
+    const clock = fastClock(5);
     const options = {
       records: recordsIn(leases as unknown as Leases),
-      clock: systemClock,
+      clock,
       holder: 'a',
       durationSeconds: 6,
     };
     const call = { signal: new AbortController().signal, requestId: 'r' };
-    const begun = performance.now();
+    const begun = clock.monotonic();
     const journal = await Journal.begin(options, 'x', entry, call);
     journal.startRenewing(call);
     await until('it is given up', () => journal.signal.aborted);
     expect(journal.signal.reason).toMatchObject({ code: 'lease-lost' });
-    expect(performance.now() - begun).toBeLessThan(6_000);
+    expect(clock.monotonic() - begun).toBeLessThan(6_000);
     expect(journal.removed).toBe(false);
   });
 });

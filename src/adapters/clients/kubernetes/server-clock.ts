@@ -37,6 +37,10 @@ export class ServerClock implements Clock {
     return this.#machine.sleep(milliseconds, signal);
   }
 
+  get startTimer(): Clock['startTimer'] {
+    return this.#machine.startTimer;
+  }
+
   /** Call this before sending a request, and pass the response's `Date` header to the returned function. */
   startReading(): (date: unknown) => void {
     const before = this.#machine.now();

@@ -1,8 +1,8 @@
 /* Adds the apps that the playground's homelab lacks, so that every kind of rotation has a target. */
 import { type JsonObject, valueAt } from '../../../../playground/kubernetes/api/kube-object.ts';
 import { addLoginsInTurn } from '../../../../playground/stand-in-scene.ts';
-import { waitFor } from '../../../../playground/wait-for.ts';
 import type { World } from '../../../../playground/world.ts';
+import { waitFor } from '../../../support/until.ts';
 
 /** Adds home/wallabag (two logins), home/miniflux (a static role) and home/reports (a dynamic role). */
 export async function addDatabaseApps(world: World): Promise<void> {

@@ -5,8 +5,8 @@ import { accounts } from '../../../../playground/git-host/seed.ts';
 import type { Received } from '../../../../playground/http-stand-in.ts';
 import { channels, people } from '../../../../playground/slack/seed.ts';
 import { stateOf } from '../../../../playground/text-client.ts';
-import { waitFor } from '../../../../playground/wait-for.ts';
 import { withBot } from '../../../load/bench/with-bot.ts';
+import { waitFor } from '../../../support/until.ts';
 import {
   postedMessages,
   storedRecords,

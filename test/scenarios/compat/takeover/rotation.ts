@@ -4,10 +4,10 @@ import assert from 'node:assert/strict';
 import { type Received, startHttpStandIn } from '../../../../playground/http-stand-in.ts';
 import { channels, people } from '../../../../playground/slack/seed.ts';
 import { stateOf } from '../../../../playground/text-client.ts';
-import { waitFor } from '../../../../playground/wait-for.ts';
 import { appName, clusterSeed, vaultSeed } from '../../../load/bench/seed-rotations.ts';
 import type { Child } from '../../../load/bench/start-child.ts';
 import { withBot } from '../../../load/bench/with-bot.ts';
+import { waitFor } from '../../../support/until.ts';
 import { type Takeover, takeoverOptions, takeoverTimeoutMs, withSecondBot } from './bots.ts';
 
 const app = appName(0);

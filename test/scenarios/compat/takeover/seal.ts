@@ -5,9 +5,9 @@ import type { Received } from '../../../../playground/http-stand-in.ts';
 import { seedHomelab } from '../../../../playground/kubernetes/seed.ts';
 import { channels } from '../../../../playground/slack/seed.ts';
 import { stateOf } from '../../../../playground/text-client.ts';
-import { waitFor } from '../../../../playground/wait-for.ts';
 import { isSealPoll } from '../../../load/bench/measure-seal.ts';
 import { withBot } from '../../../load/bench/with-bot.ts';
+import { waitFor } from '../../../support/until.ts';
 import {
   postedMessages,
   storedRecords,

@@ -10,6 +10,7 @@ import type { SecretRead } from '../../../../src/core/ports/secret-sync.ts';
 import type { Api } from '../../../real/servers/api.ts';
 import { until } from '../../../real/servers/until.ts';
 import type { VaultCall } from '../../../real/support.ts';
+import { timeoutSignal } from '../../../support/fast-clock.ts';
 import { type Contents, namespace } from './run-contract.ts';
 
 export async function fillAndConnect(
@@ -45,7 +46,7 @@ export async function fillAndConnect(
     vault: { addresses: [spec.provider.vault.server], mount: 'kv' },
     log: silentLog,
   });
-  await adapter.ready(AbortSignal.timeout(60_000));
+  await adapter.ready(timeoutSignal(60_000));
   for (const [name, secret] of Object.entries(contents.deployments)) {
     const isSynced = async () =>
       adapter.secretSync.externalSecret({ namespace, name: secret })?.ready.status === 'True';

@@ -82,7 +82,7 @@ export function runVaultContract(name: string, getServer: () => ContractServer):
       const token = (JSON.parse(made.text) as { auth: { client_token: string } }).auth.client_token;
       const look = async (): Promise<number> => (await send('GET', 'auth/token/lookup-self', token)).status;
       expect(await look()).toBe(200);
-      await expect.poll(look, { timeout: 10_000, interval: 100 }).toBe(403);
+      await expect.poll(look, { interval: 100 }).toBe(403);
     });
 
     describe('once sealed', () => {

@@ -434,7 +434,7 @@ describe('a sealed Vault', () => {
     const invalid = {
       conditions: [{ status: 'False', reason: 'InvalidProviderConfig', message: 'unable to create client' }],
     };
-    await expect.poll(store, { timeout: 5_000 }).toMatchObject(invalid);
+    await expect.poll(store).toMatchObject(invalid);
     await until(
       () =>
         lastEvent()?.['message'] ===
@@ -454,7 +454,7 @@ describe('a sealed Vault', () => {
       metadata: { name: 'vault', annotations: { 'chatelaine.dev/look-again': '1' } },
     };
     world.kubernetes.put(annotated);
-    await expect.poll(store, { timeout: 5_000 }).toMatchObject({ conditions: [{ reason: 'Valid' }] });
+    await expect.poll(store).toMatchObject({ conditions: [{ reason: 'Valid' }] });
     const expected = await force('c');
     await until(() => isSynced(expected));
   });

@@ -6,6 +6,7 @@ import {
   type KubernetesStandIn,
   startKubernetes,
 } from '../../../../playground/kubernetes/stand-in.ts';
+import { timeoutSignal } from '../../../support/fast-clock.ts';
 import { SyncedVault } from '../../../support/synced-vault.ts';
 
 /** Short enough to wait for, but long enough to observe intermediate states. */
@@ -107,11 +108,11 @@ export function callAsAdmin(
 
 /** Waits until a condition holds, and returns its result. Throws after five seconds. */
 export async function until<T>(what: () => T | undefined | false): Promise<T> {
-  const end = performance.now() + 5_000;
+  const deadline = timeoutSignal(5_000);
   for (;;) {
     const found = what();
     if (found !== undefined && found !== false) return found;
-    if (performance.now() > end) throw new Error(`it never came: ${what.toString()}`);
+    if (deadline.aborted) throw new Error(`it never came: ${what.toString()}`);
     await new Promise((resolve) => setTimeout(resolve, 5));
   }
 }

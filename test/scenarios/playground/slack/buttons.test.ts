@@ -2,6 +2,7 @@ import type { App, BlockButtonAction } from '@slack/bolt';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { channels, people } from '../../../../playground/slack/seed.ts';
 import { type SlackStandIn, startSlack } from '../../../../playground/slack/stand-in.ts';
+import { fastClock } from '../../../support/fast-clock.ts';
 import { callApi } from './call-api.ts';
 import { startEchoApp } from './echo-app.ts';
 
@@ -28,7 +29,7 @@ const blocks = [
 
 beforeEach(async () => {
   pressed = [];
-  slack = await startSlack({ timeScale: 0.05 });
+  slack = await startSlack({ clock: fastClock(1), timeScale: 0.05 });
   app = await startEchoApp(slack, (bolt) => {
     bolt.action<BlockButtonAction>('history', async ({ ack, body }) => {
       pressed.push(body);

@@ -2,6 +2,7 @@ import type { App, SlackViewAction } from '@slack/bolt';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { channels, people } from '../../../../playground/slack/seed.ts';
 import { type SlackStandIn, startSlack } from '../../../../playground/slack/stand-in.ts';
+import { fastClock } from '../../../support/fast-clock.ts';
 import { callApi } from './call-api.ts';
 import { startEchoApp } from './echo-app.ts';
 
@@ -51,7 +52,7 @@ beforeEach(async () => {
   submitted = [];
   closedWith = [];
   answer = (ack) => ack();
-  slack = await startSlack({ timeScale: 0.1 });
+  slack = await startSlack({ clock: fastClock(1), timeScale: 0.1 });
   app = await startEchoApp(slack, (bolt) => {
     bolt.command('/secret', async ({ ack, command }) => {
       triggers.push(command.trigger_id);
@@ -97,8 +98,7 @@ describe('a trigger', () => {
 
   it('expires after three seconds', async () => {
     const trigger_id = await trigger();
-    const past = performance.now() + 320;
-    await expect.poll(() => performance.now() > past).toBe(true);
+    await fastClock(1).sleep(320);
     expect((await call('views.open', { trigger_id, view: modal() })).body.error).toBe('expired_trigger_id');
   });
 });

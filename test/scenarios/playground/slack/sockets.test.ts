@@ -3,6 +3,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
 import { app, channels, homelab, people } from '../../../../playground/slack/seed.ts';
 import { type SlackOptions, type SlackStandIn, startSlack } from '../../../../playground/slack/stand-in.ts';
+import { fastClock } from '../../../support/fast-clock.ts';
 import { callApi } from './call-api.ts';
 
 const closing: (() => Promise<unknown>)[] = [];
@@ -23,7 +24,7 @@ interface Peer {
 }
 
 async function start(options: SlackOptions = {}): Promise<SlackStandIn> {
-  const slack = await startSlack({ timeScale: 0.05, ...options });
+  const slack = await startSlack({ clock: fastClock(1), timeScale: 0.05, ...options });
   closing.push(() => slack.close());
   return slack;
 }
@@ -149,7 +150,7 @@ describe('an envelope', () => {
 describe('an event', () => {
   it('is sent only to a subscribed app, and retried until it is acknowledged', async () => {
     const slack = await start({
-      timeScale: 0.001,
+      timeScale: 0.01,
       seed: { ...homelab, app: { ...homelab.app, events: ['app_mention'] } },
     });
     expect(await slack.event({ type: 'message' })).toBeUndefined();

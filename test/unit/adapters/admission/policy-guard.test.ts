@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { PolicyGuard } from '../../../../src/adapters/admission/policy-guard.ts';
-import { fastClock } from '../../../support/fast-clock.ts';
+import { fastClock, timeoutSignal } from '../../../support/fast-clock.ts';
+import { untilPasses } from '../../../support/until.ts';
 import { call, codeOf, fault, manifest, name, startCluster, vaultStore } from '../cluster.ts';
 
 const dryRuns = (received: readonly { readonly method: string; readonly url: string }[]) =>
@@ -48,13 +49,13 @@ describe('the policy guard', () => {
     const state = async () => (await adapter.cluster.policyStatus('ExternalSecret', call())).state;
     expect(await state()).toBe('not-enforced');
     standIn.faults.noAdmissionPolicy = false;
-    await expect.poll(state, { timeout: 1_000 }).toBe('enforced');
+    await untilPasses(async () => expect(await state()).toBe('enforced'), 1_000);
   });
 
   test('is not fooled by the refusal of another policy', async () => {
     const { connect } = await startCluster({ objects: [manifest('media/jellyfin')] });
     const adapter = await connect({ policy: 'of-somebody-else' });
-    await adapter.ready(AbortSignal.timeout(10_000));
+    await adapter.ready(timeoutSignal(10_000));
     expect(await adapter.cluster.policyStatus('ExternalSecret', call())).toMatchObject({
       state: 'unknown',
       why: expect.stringContaining('another admission policy') as string,

@@ -6,6 +6,7 @@ import { findExcessPermissions } from '../../../../src/adapters/account/excess-p
 import { botPermissions } from '../../../../src/adapters/cluster/permissions.ts';
 import type { Area, Finding } from '../../../../src/core/ports/doctor.ts';
 import type { Replica } from '../../../../src/core/ports/vault.ts';
+import { timeoutSignal } from '../../../support/fast-clock.ts';
 import { call, manifest, startCluster, type TestCluster, vaultStore } from '../cluster.ts';
 
 const rbac = 'rbac.authorization.k8s.io/v1';
@@ -98,7 +99,7 @@ test('the checked permissions match the manifests', () => {
 
 test('a healthy cluster has no problems, and the inspection changes nothing', async () => {
   const cluster = await startCluster({ objects });
-  await expect.poll(async () => problemsIn(await inspect(cluster)), { timeout: 20_000 }).toEqual([]);
+  await expect.poll(async () => problemsIn(await inspect(cluster))).toEqual([]);
   const found = await inspect(cluster);
   expect(found.filter(({ state }) => state === 'ok').map(({ what }) => what)).toEqual([
     'the API server is reachable',
@@ -226,7 +227,7 @@ describe('the cluster inspection reports', () => {
       standIn: { now: () => new Date(Date.now() + 600_000) },
     });
     const adapter = await connect();
-    await adapter.ready(AbortSignal.timeout(10_000));
+    await adapter.ready(timeoutSignal(10_000));
     const [kubernetes] = adapter.inspectors({ replicas: async () => [] });
     await kubernetes?.inspect(call());
     expect(adapter.clock.now() - Date.now()).toBeGreaterThan(590_000);
@@ -308,9 +309,7 @@ describe('the External Secrets inspection reports', () => {
     cluster.vault.isSealed = true;
     cluster.standIn.put(storeWith({ caProvider: {} }));
     await expect
-      .poll(async () => problemsIn(await inspect(cluster, vaults, 'External Secrets')).join('\n'), {
-        timeout: 5_000,
-      })
+      .poll(async () => problemsIn(await inspect(cluster, vaults, 'External Secrets')).join('\n'))
       .toContain(
         'error: External Secrets: ClusterSecretStore vault is not Ready, so External Secrets can’t sync from it (InvalidProviderConfig: unable to create client',
       );
@@ -319,7 +318,7 @@ describe('the External Secrets inspection reports', () => {
   test('ExternalSecrets that fail, with the reason', async () => {
     const cluster = await startCluster({ objects: [...objects, manifest('media/gone')] });
     await expect
-      .poll(async () => problemsIn(await inspect(cluster)), { timeout: 5_000 })
+      .poll(async () => problemsIn(await inspect(cluster)))
       .toEqual([
         'warning: External Secrets: an ExternalSecret is failing (the secret does not exist) (media/gone)',
       ]);
@@ -372,8 +371,7 @@ describe('the External Secrets inspection reports', () => {
       options: { vault: { addresses: [server], mount: 'kv' } },
     });
     const wrong = async (): Promise<string> => problemsIn(await inspect(cluster, replicas)).join('\n');
-    const poll = { timeout: 5_000 };
-    await (wanted === '' ? expect.poll(wrong, poll).toBe('') : expect.poll(wrong, poll).toContain(wanted));
+    await (wanted === '' ? expect.poll(wrong).toBe('') : expect.poll(wrong).toContain(wanted));
   });
 });
 

@@ -4,8 +4,10 @@ import { call, codeOf, startCluster, type TestCluster } from '../cluster.ts';
 
 const where = ['vault-snapshots', 'vault-snapshots'] as const;
 
-async function open(): Promise<TestCluster & { readonly snapshots: Snapshots }> {
-  const cluster = await startCluster();
+async function open(
+  setup: Parameters<typeof startCluster>[0] = {},
+): Promise<TestCluster & { readonly snapshots: Snapshots }> {
+  const cluster = await startCluster(setup);
   const { snapshots } = cluster.adapter;
   if (snapshots === undefined) throw new Error('no snapshots');
   return { ...cluster, snapshots };
@@ -55,7 +57,9 @@ describe('snapshots', () => {
   });
 
   test('are reported as late on timeout, and as gone if the Job was deleted', async () => {
-    const { snapshots, standIn } = await open();
+    const { snapshots, standIn } = await open({
+      standIn: { timing: { reconcileMs: 20, rolloutMs: 600_000 } },
+    });
     const ticket = await snapshots.start('0a1b2c3d', call());
     expect(await snapshots.awaitEnd(ticket, call(1))).toEqual({ state: 'late' });
     standIn.remove('Job', 'vault-snapshots', ticket.job);

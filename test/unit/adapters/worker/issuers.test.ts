@@ -134,7 +134,7 @@ test('no Job starts behind a closed gate, or without its own admission policy', 
 
 test('the doctor checks each issuer’s Job, entries and admin Secret', async () => {
   const { inspect, kubernetes, vault, key } = await open();
-  await expect.poll(inspect, { timeout: 20_000 }).toEqual(Array(8).fill(expect.stringMatching(/^ok/)));
+  await expect.poll(inspect).toEqual(Array(8).fill(expect.stringMatching(/^ok/)));
   const check = kubernetes.object('Job', namespace, 'issuer-garage-29000000');
   const reader = kubernetes.object('ExternalSecret', 'home', 'wiki');
   if (!check || !reader) throw new Error('not installed');
@@ -150,7 +150,7 @@ test('the doctor checks each issuer’s Job, entries and admin Secret', async ()
   });
   vault.write(key.path, { [key.secretKey]: 'only-the-secret' }, 'test');
   await expect
-    .poll(async () => (await inspect()).filter((line) => line.startsWith('error')), { timeout: 20_000 })
+    .poll(async () => (await inspect()).filter((line) => line.startsWith('error')))
     .toEqual(
       [
         /not enforced.*issuer-job-only/,

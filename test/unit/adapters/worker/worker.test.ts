@@ -217,7 +217,7 @@ test('the doctor checks the worker’s policy, its last login and its installati
   const problems = async (): Promise<readonly string[]> =>
     (await inspect()).filter((line) => !line.startsWith('ok'));
   await expect
-    .poll(inspect, { timeout: 20_000 })
+    .poll(inspect)
     .toEqual([
       'ok: the admission policy limits the bot to the worker Job (restore-job-only allowed a dry run of that Job, and denied a different one)',
       'ok: the worker can log in to Vault (the Job restore-29000000 succeeded)',
@@ -229,7 +229,7 @@ test('the doctor checks the worker’s policy, its last login and its installati
   for (const { name } of vault.replicas) vault.seal(name);
   kubernetes.put({ ...test, status: {} });
   await expect
-    .poll(problems, { timeout: 20_000 })
+    .poll(problems)
     .toEqual([expect.stringMatching(/^error: the worker failed its login test.*Vault is sealed/)]);
   const [failed] = kubernetes.objects('Job', namespace);
   if (failed === undefined) throw new Error('no failed test');

@@ -3,6 +3,7 @@ import type { Received } from '../../../../playground/http-stand-in.ts';
 import type { KubernetesStandIn } from '../../../../playground/kubernetes/stand-in.ts';
 import { Namespace, ResourceName } from '../../../../src/core/names/names.ts';
 import type { WorkloadKind, WorkloadName } from '../../../../src/core/ports/workloads.ts';
+import { timeoutSignal } from '../../../support/fast-clock.ts';
 import { call, codeOf, fault, name, startCluster, until } from '../cluster.ts';
 
 const kinds = ['Deployment', 'StatefulSet', 'DaemonSet'] as const;
@@ -73,7 +74,7 @@ describe('a restart', () => {
       standIn: { gate },
     });
     const paused = await connect();
-    await paused.ready(AbortSignal.timeout(10_000));
+    await paused.ready(timeoutSignal(10_000));
     const old = codeOf(paused.workloads.restart(named('Deployment'), 'op-old', call()));
     await until(() => wake !== undefined, 'the pause');
     await adapter.workloads.restart(named('Deployment'), 'op-new', call());

@@ -1,6 +1,6 @@
 /** The schedule rotates on behalf of a user only while that user is a member of the workspace. */
 
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { startConfiguredWatch } from '../../../../src/app/watchers/options.ts';
 import { ChatelaineError } from '../../../../src/core/errors.ts';
 import { silentLog } from '../../../../src/core/log.ts';
@@ -8,6 +8,7 @@ import { lastScheduledRun } from '../../../../src/features/rotation/schedule/sch
 import { fastClock } from '../../../support/fast-clock.ts';
 import { admin, keepingSurface, nightContext, openHarness, shownText } from '../../../support/harness.ts';
 import { recordsIn } from '../../../support/records.ts';
+import { until, untilPasses } from '../../../support/until.ts';
 
 /** Starts the watchers with one overdue key that `admin` scheduled. Resolves when the night's result is posted. */
 async function runNight(checkMember, harness = openHarness()) {
@@ -57,12 +58,13 @@ async function runNight(checkMember, harness = openHarness()) {
     { checkMember, threads: surface, cards: surface, refreshHomes: async () => {} },
   );
   onTestFinished(() => watch.close());
-  const result = await vi.waitUntil(
+  const result = await untilPasses(
     () =>
       harness.messages
         .flatMap((message) => message.slice(-1))
-        .find((card) => card.state === 'success' || shownText(card).includes('full members')),
-    { timeout: 20_000 },
+        .find((card) => card.state === 'success' || shownText(card).includes('full members')) ??
+      expect.fail('no result yet'),
+    20_000,
   );
   return { state: result.state, writes: harness.vault.writes };
 }
@@ -91,7 +93,7 @@ test('the schedule of a deactivated user rotates nothing, and posts the reason o
       next: '',
     });
   }, harness);
-  await vi.waitUntil(() => nights >= 3, { timeout: 20_000 });
+  await until('three nights have passed', () => nights >= 3);
   expect(harness.messages.flat().filter((card) => shownText(card).includes('full members'))).toHaveLength(1);
   expect(night).toEqual({ state: 'failure', writes: [] });
 });

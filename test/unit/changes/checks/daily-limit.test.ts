@@ -1,4 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest';
+import { timeoutSignal } from '../../../support/fast-clock.ts';
 import { openHarness } from '../../../support/harness.ts';
 import { wordsOf } from '../../../support/read-card.ts';
 
@@ -14,7 +15,7 @@ async function openAtLimit(maxVersions = 10) {
   });
   await harness.ask(rotate);
   const version = async () =>
-    (await harness.vault.metadata('media/jellyfin', { signal: AbortSignal.timeout(5_000) })).currentVersion;
+    (await harness.vault.metadata('media/jellyfin', { signal: timeoutSignal(5_000) })).currentVersion;
   return { harness, version };
 }
 

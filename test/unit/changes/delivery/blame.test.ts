@@ -2,6 +2,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { describeLockOut } from '../../../../src/changes/delivery/cards/lock-out.ts';
 import { readChanges } from '../../../../src/keys/metadata/changes.ts';
 import { FakeWorker } from '../../../support/fake-worker.ts';
+import { timeoutSignal } from '../../../support/fast-clock.ts';
 import { openHarness } from '../../../support/harness.ts';
 import { wordsOf } from '../../../support/read-card.ts';
 
@@ -24,7 +25,7 @@ async function rotate(command: string, worker: FakeWorker | undefined, startErro
       isReady: pod.containers[0]?.startError === undefined,
     }));
   const card = await harness.ask(command);
-  const metadata = await harness.vault.metadata(name, { signal: AbortSignal.timeout(5_000) });
+  const metadata = await harness.vault.metadata(name, { signal: timeoutSignal(5_000) });
   return { card, version: metadata.currentVersion, outcome: readChanges(metadata).get(8)?.outcome };
 }
 

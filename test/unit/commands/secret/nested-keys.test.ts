@@ -1,10 +1,11 @@
-import { describe, expect, test, vi } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { KeyName, VaultPath } from '../../../../src/core/names/names.ts';
 import type { SecretRead } from '../../../../src/core/ports/secret-sync.ts';
 import { SecretValue } from '../../../../src/core/secret-value.ts';
 import { externalSecret, reads, workload } from '../../../support/fake-cluster.ts';
 import { canary, type Harness, openHarness, shownText } from '../../../support/harness.ts';
 import { wordsOf, writesBesideLeakRecords } from '../../../support/read-card.ts';
+import { untilPasses } from '../../../support/until.ts';
 
 const call = { signal: new AbortController().signal, requestId: 'test' };
 const path = VaultPath.parse('wiki/config');
@@ -141,7 +142,7 @@ describe('secrets with structure', () => {
   test('undo restores a whole version, objects included', async () => {
     const harness = harnessWith({ smtp });
     const undoing = harness.ask('secret undo wiki/wiki --version 6');
-    await vi.waitFor(() => expect(harness.messages.flat().map(wordsOf).join()).toContain('kv rollback'));
+    await untilPasses(() => expect(harness.messages.flat().map(wordsOf).join()).toContain('kv rollback'));
     harness.vault.overwrite(path, { smtp });
     expect((await undoing).state).toBe('success');
   });

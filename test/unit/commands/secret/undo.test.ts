@@ -11,6 +11,7 @@ import {
   shownText,
 } from '../../../support/harness.ts';
 import { wordsOf } from '../../../support/read-card.ts';
+import { untilPasses } from '../../../support/until.ts';
 
 /** Starts an undo, and resolves once its message shows the rollback command. */
 async function startUndo(harness: Harness, flags = '') {
@@ -147,7 +148,7 @@ describe('secret undo', () => {
     expect((await harness.ask(command, outsider)).state).toBe('failure');
     await harness.ask(command.line.replace('media/jellyfin', 'home/sonarr'), outsider);
     const metadata = vi.spyOn(harness.vault, 'metadata');
-    await expect.poll(() => metadata.mock.calls.length, { timeout: 5_000 }).toBeGreaterThan(1);
+    await untilPasses(() => expect(metadata.mock.calls.length).toBeGreaterThan(1), 5_000);
     harness.vault.overwrite('media/jellyfin', { 'api-key': canary });
     expect((await result).state).toBe('success');
   });

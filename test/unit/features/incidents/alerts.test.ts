@@ -2,8 +2,8 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { channels, people } from '../../../../playground/slack/seed.ts';
 import type { Entry } from '../../../../playground/slack/shapes.ts';
 import { namesOf, showEntry } from '../../../../playground/text-client.ts';
-import { waitFor } from '../../../../playground/wait-for.ts';
 import { type BotWorld, startBotWorld } from '../../../support/bot-world.ts';
+import { waitFor } from '../../../support/until.ts';
 
 let world: BotWorld;
 

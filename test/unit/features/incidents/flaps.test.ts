@@ -1,6 +1,7 @@
 import { afterEach, expect, test } from 'vitest';
-import { waitFor } from '../../../../playground/wait-for.ts';
+import { systemClock } from '../../../../src/core/clock.ts';
 import type { Replica } from '../../../../src/core/ports/vault.ts';
+import { waitFor } from '../../../support/until.ts';
 import { says, startWatchWorld, thread, type WatchWorld } from './watch-world.ts';
 
 const flaps = 1_000;
@@ -27,7 +28,8 @@ test('a node that flaps a thousand times gets one message with a short thread', 
   timeout: 100_000,
 }, async () => {
   const watched = new FlappingVault();
-  world = await startWatchWorld({ pollMs: 1, leaseSeconds: 30, watched });
+  // The simulated clock would round each of the pauses up to a tick.
+  world = await startWatchWorld({ pollMs: 1, leaseSeconds: 30, watched, clock: systemClock });
   world.startReplica('first');
   const message = () => says(world.messages[0]);
   const changes = () => Number(/The status changed (\d+) times/.exec(message())?.[1] ?? 0);

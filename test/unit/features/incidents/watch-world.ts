@@ -2,7 +2,7 @@ import { startVault, type VaultStandIn } from '../../../../playground/vault/stan
 import { connectVault } from '../../../../src/adapters/clients/vault/connect.ts';
 import { startWatch, type Watch } from '../../../../src/app/watchers/run.ts';
 import { type Card, plainText } from '../../../../src/core/cards/card.ts';
-import { systemClock } from '../../../../src/core/clock.ts';
+import type { Clock } from '../../../../src/core/clock.ts';
 import { silentLog } from '../../../../src/core/log.ts';
 import type { VaultMount } from '../../../../src/core/names/names.ts';
 import type { Leases } from '../../../../src/core/ports/leases.ts';
@@ -13,6 +13,7 @@ import { MetadataCache } from '../../../../src/keys/catalog/metadata-cache.ts';
 import { FakeCluster } from '../../../support/fake-cluster.ts';
 import { FakeLeases } from '../../../support/fake-leases.ts';
 import { fault } from '../../../support/fake-vault.ts';
+import { fastClock } from '../../../support/fast-clock.ts';
 import { layoutOfOne } from '../../../support/fleet-of-one.ts';
 import { recordsIn } from '../../../support/records.ts';
 
@@ -92,6 +93,7 @@ class AlwaysDue extends MetadataCache {
 export interface WatchWorldOptions {
   /** Replaces the mock Vault. */
   readonly watched?: Pick<Vault, 'replicas'>;
+  readonly clock?: Clock;
   readonly stableMs?: number;
   readonly pollMs?: number;
   readonly leaseSeconds?: number;
@@ -105,6 +107,7 @@ export async function startWatchWorld(options: WatchWorldOptions = {}): Promise<
     leaseSeconds = 0.4,
     cluster = new FakeCluster(),
     watched,
+    clock = fastClock(1),
   } = options;
   const vault = await startVault({});
   const leases = new AbsentLeases();
@@ -137,7 +140,7 @@ export async function startWatchWorld(options: WatchWorldOptions = {}): Promise<
         holder: name,
         durationSeconds: leaseSeconds,
         graceMs,
-        clock: systemClock,
+        clock,
         log: silentLog,
         alerts: {
           fleet: layoutOfOne,
@@ -166,7 +169,7 @@ export async function startWatchWorld(options: WatchWorldOptions = {}): Promise<
             },
             metadataCache: new (world.rotate ? AlwaysDue : MetadataCache)({
               vault: adapter.vault,
-              clock: systemClock,
+              clock,
               records: recordsIn(reached),
             }),
           }),
@@ -174,13 +177,13 @@ export async function startWatchWorld(options: WatchWorldOptions = {}): Promise<
           surface: channelOf(world, messages, () => world.slackDown || dead.has(name)),
           place: { surface: 'slack', channel: 'C0PLATFORM' },
           mention: [{ id: 'U0ADA0001', name: 'ada', surface: 'slack' }],
-          freezes: new Freezes({ records: recordsIn(reached), clock: systemClock }),
+          freezes: new Freezes({ records: recordsIn(reached), clock }),
           weekly: { day: 'monday', hour: 9, zone: 'UTC' },
           awaitingValues: async () => new Set(['media/merged']),
           pollMs,
           stableMs,
           failingMs: 200,
-          clock: systemClock,
+          clock,
           log: silentLog,
         },
       });

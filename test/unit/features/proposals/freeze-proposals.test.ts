@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { type Card, plainText } from '../../../../src/core/cards/card.ts';
 import { externalSecret } from '../../../support/fake-cluster.ts';
 import { fault } from '../../../support/fake-vault.ts';
+import { timeoutSignal } from '../../../support/fast-clock.ts';
 import { type GitHarness, openGitHarness } from '../../../support/git-harness.ts';
 import { wordsOf } from '../../../support/read-card.ts';
 
@@ -11,7 +12,7 @@ const ask = 'secret new media/jellyseerr api-key --category application';
 const titleOf = (harness: GitHarness): string => plainText(lastOf(harness).title);
 const lastOf = (harness: GitHarness): Card => harness.messages[0]?.at(-1) as Card;
 const kept = (harness: GitHarness) =>
-  harness.proposals.list({ signal: AbortSignal.timeout(1_000), requestId: 'x' });
+  harness.proposals.list({ signal: timeoutSignal(1_000), requestId: 'x' });
 /** Operations that follow a merge or a close. */
 const following = (harness: GitHarness): readonly string[] =>
   [...harness.leases.stored.keys()].filter((name) => /^op-[0-9a-f]+[ab]$/.test(name));

@@ -8,6 +8,7 @@ import { deletedPathRecords } from '../../../../src/features/proposals/deleted-p
 import { remindDeletedPaths } from '../../../../src/features/proposals/watch/destroy-reminder.ts';
 import { externalSecret, objectName } from '../../../support/fake-cluster.ts';
 import { fault } from '../../../support/fake-vault.ts';
+import { timeoutSignal } from '../../../support/fast-clock.ts';
 import { type GitHarness, openGitHarness, readByName, readWhole } from '../../../support/git-harness.ts';
 import { mediaPerson, shownText } from '../../../support/harness.ts';
 import { recordsIn } from '../../../support/records.ts';
@@ -205,7 +206,7 @@ test('a reminder that fails does not block others, and one that Slack will never
     at: '2026-01-01T00:00:00.000Z',
     until: '2026-01-31T00:00:00.000Z',
   });
-  const call = { signal: AbortSignal.timeout(5_000), requestId: 'x' };
+  const call = { signal: timeoutSignal(5_000), requestId: 'x' };
   for (const id of ['aaaaaaaa', 'bbbbbbbb', 'cccccccc']) {
     harness.vault.put(`media/${id}`, { claim: 'x' });
     await harness.vault.deleteVersions(VaultPath.parse(`media/${id}`), [1, 2, 3, 4, 5, 6, 7]);

@@ -4,6 +4,7 @@ import { BranchName } from '../../../../src/core/names/git.ts';
 import type { CardChange } from '../../../../src/core/ports/surface.ts';
 import type { Role } from '../../../../src/engine/leader-election.ts';
 import { externalSecret } from '../../../support/fake-cluster.ts';
+import { timeoutSignal } from '../../../support/fast-clock.ts';
 import { type GitHarness, openGitHarness, readByName } from '../../../support/git-harness.ts';
 import { admin, grant, shownText, syncPerson } from '../../../support/harness.ts';
 
@@ -230,7 +231,7 @@ describe('a sole admin', () => {
 test('a merge that no one approves in time expires without a write', async () => {
   const harness = await proposed(add, { expiryDays: 0 });
   harness.gitHost.merge(1, 'ada');
-  const call = { signal: AbortSignal.timeout(5_000), requestId: 'x' };
+  const call = { signal: timeoutSignal(5_000), requestId: 'x' };
   await harness.follow(async () => (await harness.proposals.list(call)).length === 0);
   expect(titleOf(harness)).toBe('Add another-key to media/jellyfin: merged, but not approved in time');
   expect(harness.vault.writes).toEqual([]);

@@ -40,9 +40,7 @@ async function set(harness: Harness, flags = ''): Promise<Card> {
   const { request } = (await harness.store.find(links![0]!.url.split('/').at(-1)!, call))!;
   const at = harness.messages.length;
   await harness.take({ request, values: new Map([[request.fields[0]!, new SecretValue('new')]]) }, call);
-  await expect
-    .poll(() => JSON.stringify(harness.messages[at]?.at(-1)?.details), { timeout: 20_000 })
-    .toMatch(/Took/);
+  await expect.poll(() => JSON.stringify(harness.messages[at]?.at(-1)?.details)).toMatch(/Took/);
   return harness.messages[at]!.at(-1)!;
 }
 

@@ -4,6 +4,7 @@ import { app, channels, people } from '../../../../playground/slack/seed.ts';
 import { silentLog } from '../../../../src/core/log.ts';
 import { connectSlack } from '../../../../src/interfaces/slack/connect.ts';
 import { fastClock } from '../../../support/fast-clock.ts';
+import { untilPasses, waitFor } from '../../../support/until.ts';
 import {
   closeAll,
   everything,
@@ -63,7 +64,7 @@ describe('connections', () => {
       slack.disconnect('refresh_requested', 'one');
       await expect.poll(() => logged.some(({ message }) => message === 'Slack connection ended')).toBe(true);
       expect((await slack.say({ ...robin, text: '/secret list' })).kind).toBe('acknowledged');
-      await expect.poll(() => bot.health(), { timeout: 20_000 }).toEqual({ connections: 2, problems: [] });
+      await untilPasses(() => expect(bot.health()).toEqual({ connections: 2, problems: [] }), 20_000);
     } finally {
       await Promise.all(others.map((each) => each.close()));
     }
@@ -73,7 +74,7 @@ describe('connections', () => {
     const { slack, bot } = await startBot({ clock: fastClock(4) });
     slack.dropSockets();
     await expect.poll(() => bot.health().connections, { interval: 5 }).toBe(0);
-    await slack.until(() => slack.connections === 2, 'two connections again', 4_000);
+    await waitFor(() => slack.connections === 2, 'two connections again', 4_000);
     expect((await slack.say({ ...robin, text: '/secret list' })).kind).toBe('acknowledged');
   });
 
@@ -85,10 +86,10 @@ describe('connections', () => {
       const { slack, bot } = await startBot({ clock: fastClock(4) });
       slack.faults.refuseOpen = true;
       slack.disconnect('link_disabled', 'all');
-      await expect.poll(() => bot.health().problems.join(), { timeout: 4_000 }).toContain('internal_error');
+      await untilPasses(() => expect(bot.health().problems.join()).toContain('internal_error'), 4_000);
       expect(bot.health().connections).toBe(0);
       slack.faults.refuseOpen = false;
-      await slack.until(() => slack.connections === 2, 'two connections again', 8_000);
+      await waitFor(() => slack.connections === 2, 'two connections again', 8_000);
       expect(unhandled).toEqual([]);
     } finally {
       process.off('unhandledRejection', hear);
@@ -99,9 +100,9 @@ describe('connections', () => {
     const { slack, bot } = await startBot({ clock: fastClock(4) });
     slack.faults.down = true;
     slack.dropSockets();
-    await expect.poll(() => bot.health().problems.length, { timeout: 4_000 }).toBe(2);
+    await untilPasses(() => expect(bot.health().problems.length).toBe(2), 4_000);
     slack.faults.down = false;
-    await slack.until(() => slack.connections === 2, 'two connections again', 8_000);
+    await waitFor(() => slack.connections === 2, 'two connections again', 8_000);
   });
 
   test('are opened as soon as Slack answers, if it is down at the start', async () => {
@@ -111,8 +112,8 @@ describe('connections', () => {
     await expect.poll(() => bot.health().problems.length).toBeGreaterThan(0);
     slack.faults.down = false;
     await starting;
-    await slack.until(() => slack.connections === 2, 'two connections', 8_000);
-    await expect.poll(() => bot.health().problems, { timeout: 4_000 }).toEqual([]);
+    await waitFor(() => slack.connections === 2, 'two connections', 8_000);
+    await untilPasses(() => expect(bot.health().problems).toEqual([]), 4_000);
     await slack.say({ ...robin, text: '/secret list' });
     await expect.poll(() => dispatcher.requests.length).toBe(1);
   });

@@ -6,7 +6,7 @@ import { app, channels, homelab, people } from '../../../../playground/slack/see
 import { toSlackError } from '../../../../src/interfaces/slack/api/errors.ts';
 import { connectSlack } from '../../../../src/interfaces/slack/connect.ts';
 import { createBoltLogger } from '../../../../src/interfaces/slack/receive/bolt-logger.ts';
-import { fastClock } from '../../../support/fast-clock.ts';
+import { fastClock, timeoutSignal } from '../../../support/fast-clock.ts';
 import {
   closeAll,
   everything,
@@ -67,11 +67,11 @@ test('neither tokens nor typed text appear in logs, errors or output, and no ans
   await bot.surface.show(place, card, call).catch(keepError);
   slack.faults.rateLimited = 3;
   slack.disconnect('link_disabled', 'all');
-  await slack.until(() => slack.connections === 2 && slack.faults.rateLimited === 0, 'connections', 8_000);
+  await slack.until(() => slack.connections === 2 && slack.faults.rateLimited === 0, 'connections');
   slack.faults.down = true;
   slack.dropSockets();
   await expect.poll(() => bot.health().problems.length).toBe(2);
-  await bot.surface.show(place, card, { ...call, signal: AbortSignal.timeout(20) }).catch(keepError);
+  await bot.surface.show(place, card, { ...call, signal: timeoutSignal(20) }).catch(keepError);
   slack.faults.down = false;
   await bot.close();
   for (const spy of spies) spy.mockRestore();

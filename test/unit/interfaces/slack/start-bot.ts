@@ -14,6 +14,7 @@ import {
   type SlackAdapter,
   type SlackOptions,
 } from '../../../../src/interfaces/slack/connect.ts';
+import { fastClock } from '../../../support/fast-clock.ts';
 import { type FakeDispatcher, fakeDispatcher } from './fake-dispatcher.ts';
 
 export interface Bot {
@@ -51,7 +52,7 @@ export async function prepareBot(
   options: Partial<SlackOptions> = {},
   standIn: StandInOptions = {},
 ): Promise<Bot> {
-  const slack = await startSlack(standIn);
+  const slack = await startSlack({ clock: fastClock(1), ...standIn });
   cleanups.push(() => slack.close());
   const logged: LogLine[] = [];
   const bot = connectSlack({

@@ -11,6 +11,7 @@ import { systemClock } from '../../../../src/core/clock.ts';
 import { silentLog } from '../../../../src/core/log.ts';
 import { exitCodes } from '../../../../src/interfaces/terminal/result.ts';
 import { startBotWorld } from '../../../support/bot-world.ts';
+import { timeoutSignal } from '../../../support/fast-clock.ts';
 
 let world: World;
 let folder: string;
@@ -52,7 +53,7 @@ async function run(config: string, words: readonly string[] = [], output: 'text'
   const context = {
     style: { colours: false, width: 100 },
     output,
-    signal: AbortSignal.timeout(60_000),
+    signal: timeoutSignal(60_000),
     write: (more: string) => void (text += more),
   };
   const code = await runDoctor(

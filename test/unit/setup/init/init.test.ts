@@ -12,7 +12,7 @@ import { commandLine } from '../../../../src/app/init/init.ts';
 import { silentLog } from '../../../../src/core/log.ts';
 import { reachesEveryPath } from '../../../../src/engine/permissions/check-permission.ts';
 import { readConfiguration } from '../../../../src/setup/config/load.ts';
-import { fastClock } from '../../../support/fast-clock.ts';
+import { fastClock, timeoutSignal } from '../../../support/fast-clock.ts';
 import { readSops } from '../../adapters/clients/sops/read-sops.ts';
 import { addVaultPods, type Laptop, openLaptop } from './run-init.ts';
 
@@ -205,7 +205,7 @@ test('the doctor finds nothing wrong with the generated files', async () => {
   const context = {
     style: { colours: false, width: 200 },
     output: 'text' as const,
-    signal: AbortSignal.timeout(60_000),
+    signal: timeoutSignal(60_000),
     write: (more: string) => void (text += more),
   };
   await runDoctor({ config: file, clock: fastClock(1), log: silentLog, version: 'test' }, context, []);

@@ -8,7 +8,7 @@ import type { World } from '../../../../playground/world.ts';
 import { type InstallOptions, runInit } from '../../../../src/app/init/init.ts';
 import { ChatelaineError } from '../../../../src/core/errors.ts';
 import { silentLog } from '../../../../src/core/log.ts';
-import { fastClock } from '../../../support/fast-clock.ts';
+import { fastClock, timeoutSignal } from '../../../support/fast-clock.ts';
 import { rowNumbers } from './row-numbers.ts';
 
 /** A person's laptop: a clone of the homelab's repository, and a kubeconfig. */
@@ -143,7 +143,7 @@ async function initialise(world: World, { clone, kubeconfig, replies, run }: Ses
     },
     input,
     write,
-    signal: run.signal ?? AbortSignal.timeout(60_000),
+    signal: run.signal ?? timeoutSignal(60_000),
     folder: join(clone),
     script: 'src/main.ts',
     ownFolder: join(import.meta.dirname, '../../../..'),

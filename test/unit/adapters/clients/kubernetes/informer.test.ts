@@ -11,6 +11,7 @@ import {
   VaultPath,
 } from '../../../../../src/core/names/names.ts';
 import type { SecretSync } from '../../../../../src/core/ports/secret-sync.ts';
+import { timeoutSignal } from '../../../../support/fast-clock.ts';
 import { codeOf, manifest, name, startCluster, until, vaultStore } from '../../cluster.ts';
 
 const path = VaultPath.parse('media/jellyfin');
@@ -84,9 +85,9 @@ describe('the cache', () => {
     ]) {
       expect(await codeOf(Promise.resolve().then(() => void ask()))).toBe('cache-not-ready');
     }
-    expect(await codeOf(late.ready(AbortSignal.timeout(20)))).toMatch(/Timeout/);
+    expect(await codeOf(late.ready(timeoutSignal(20)))).toMatch(/Timeout/);
     cluster.standIn.faults.down = false;
-    await late.ready(AbortSignal.timeout(10_000));
+    await late.ready(timeoutSignal(10_000));
     expect(readers(late.secretSync)).toEqual(['media/jellyfin']);
   });
 

@@ -8,6 +8,7 @@ import type { ClusterAccess } from '../../../../../src/adapters/clients/kubernet
 import { connectKubernetes } from '../../../../../src/adapters/cluster/connect.ts';
 import { ChatelaineError } from '../../../../../src/core/errors.ts';
 import { type Log, type LogFields, silentLog } from '../../../../../src/core/log.ts';
+import { timeoutSignal } from '../../../../support/fast-clock.ts';
 import { call, codeOf, fault, startCluster, until } from '../../cluster.ts';
 import { identity } from '../../manifests.ts';
 
@@ -277,7 +278,7 @@ describe('cluster access', () => {
     const file = join(folder, 'config');
     writeFileSync(file, standIn.kubeconfig());
     const adapter = await connect({ how: 'kubeconfig', file, context: 'playground' });
-    await adapter.ready(AbortSignal.timeout(10_000));
+    await adapter.ready(timeoutSignal(10_000));
     await adapter.close();
     expect(await codeOf(connect({ how: 'kubeconfig', file, context: 'elsewhere' }))).toBe('config-invalid');
     rmSync(folder, { recursive: true });

@@ -89,5 +89,5 @@ export async function faultOf(work: Promise<unknown>, code: ErrorCode): Promise<
 
 /** Waits for a condition: `await eventually(() => …).toBe(…)`. Its timeout is long enough for a very busy machine. */
 export function eventually<T>(look: () => T): ReturnType<typeof expect.poll<T>> {
-  return expect.poll(look, { interval: 2, timeout: 10_000 });
+  return expect.poll(look, { interval: 2 });
 }

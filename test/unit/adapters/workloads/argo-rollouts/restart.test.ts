@@ -3,6 +3,7 @@ import { retryOnConflict } from '../../../../../src/changes/delivery/steps/sync.
 import { retryWhileUnavailable } from '../../../../../src/core/async/retry.ts';
 import { systemClock } from '../../../../../src/core/clock.ts';
 import type { WorkloadName } from '../../../../../src/core/ports/workloads.ts';
+import { timeoutSignal } from '../../../../support/fast-clock.ts';
 import { reasonSaying } from '../../../../support/reasons.ts';
 import { call, codeOf, name, startCluster, type TestCluster, until } from '../../cluster.ts';
 
@@ -62,7 +63,7 @@ async function restart(cluster: TestCluster, mark: string, timeoutMs = 10_000) {
   const baseline = await requestRestart(cluster, mark);
   return cluster.adapter.workloads.awaitRollout(baseline, {
     ...call(),
-    signal: AbortSignal.timeout(timeoutMs),
+    signal: timeoutSignal(timeoutMs),
   });
 }
 
@@ -161,9 +162,7 @@ describe('workloadRef', () => {
     const baseline = await workloads.watchRollout(web, call());
     cluster.standIn.put(deployment(0, annotations, template('app:2')));
     await until(() => stored(cluster)?.status?.['phase'] === 'Paused', 'the pause');
-    expect(
-      await workloads.awaitRollout(baseline, { ...call(), signal: AbortSignal.timeout(500) }),
-    ).toMatchObject({
+    expect(await workloads.awaitRollout(baseline, { ...call(), signal: timeoutSignal(500) })).toMatchObject({
       state: 'late',
       progress: { code: 'update-paused' },
     });
@@ -177,7 +176,7 @@ describe('the bot becomes ready', () => {
     const cluster = await startCluster({ objects: [deployment(1)] });
     cluster.standIn.faults.missingGroups.add('argoproj.io');
     const adapter = await cluster.connect();
-    await adapter.ready(AbortSignal.timeout(10_000));
+    await adapter.ready(timeoutSignal(10_000));
     expect(users({ ...cluster, adapter })).toMatchObject([{ kind: 'Deployment' }]);
   });
 
@@ -187,7 +186,7 @@ describe('the bot becomes ready', () => {
     const rules = role.rules.filter(({ resources }) => !resources.includes('rollouts'));
     cluster.standIn.put({ ...role, rules });
     const adapter = await cluster.connect();
-    await adapter.ready(AbortSignal.timeout(10_000));
+    await adapter.ready(timeoutSignal(10_000));
     expect(users({ ...cluster, adapter })).toEqual([]);
     expect(await holders({ ...cluster, adapter })).toContain('ReplicaSet');
   });

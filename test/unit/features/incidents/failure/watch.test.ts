@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { waitFor } from '../../../../../playground/wait-for.ts';
 import type { SyncFailure } from '../../../../../src/core/ports/secret-sync.ts';
 import { objectName } from '../../../../support/fake-cluster.ts';
 import { fault } from '../../../../support/fake-vault.ts';
+import { waitFor } from '../../../../support/until.ts';
 import { says, startWatchWorld, thread, type WatchWorld } from '../watch-world.ts';
 
 let world: WatchWorld;

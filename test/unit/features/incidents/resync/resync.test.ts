@@ -1,5 +1,4 @@
 import { afterEach, describe, expect, test } from 'vitest';
-import { waitFor } from '../../../../../playground/wait-for.ts';
 import type { Call } from '../../../../../src/core/async/call.ts';
 import { systemClock } from '../../../../../src/core/clock.ts';
 import { formatObjectName, type ObjectName } from '../../../../../src/core/names/names.ts';
@@ -14,7 +13,9 @@ import { everything } from '../../../../../src/engine/permissions/freeze-scope.t
 import { Freezes } from '../../../../../src/features/freeze/store.ts';
 import { externalSecret, FakeCluster } from '../../../../support/fake-cluster.ts';
 import { fault } from '../../../../support/fake-vault.ts';
+import { timeoutSignal } from '../../../../support/fast-clock.ts';
 import { recordsIn } from '../../../../support/records.ts';
+import { waitFor } from '../../../../support/until.ts';
 import { says, startWatchWorld, thread, type WatchWorld } from '../watch-world.ts';
 
 const failed = (since = new Date()): ReadyCondition => ({
@@ -281,7 +282,7 @@ describe('after an unseal', () => {
     world.startReplica('first');
     const by = { id: 'U0ADA0001', name: 'ada', surface: 'slack' } as const;
     const freeze = { scope: everything, by, since: new Date().toISOString(), reason: 'trouble' };
-    const call = { signal: AbortSignal.timeout(5_000), requestId: 'r' };
+    const call = { signal: timeoutSignal(5_000), requestId: 'r' };
     await new Freezes({ records: recordsIn(world.leases), clock: systemClock }).freeze(freeze, call);
     await sealAll();
     unsealAll();

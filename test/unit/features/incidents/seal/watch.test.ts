@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { waitFor } from '../../../../../playground/wait-for.ts';
 import { putSigned } from '../../../../support/records.ts';
+import { waitFor } from '../../../../support/until.ts';
 import { says, startWatchWorld, thread, type WatchWorld } from '../watch-world.ts';
 
 let world: WatchWorld;

@@ -1,5 +1,4 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { waitFor } from '../../../../../playground/wait-for.ts';
 import { type Card, plainText } from '../../../../../src/core/cards/card.ts';
 import { type Clock, systemClock } from '../../../../../src/core/clock.ts';
 import { silentLog } from '../../../../../src/core/log.ts';
@@ -11,6 +10,7 @@ import { FakeLeases } from '../../../../support/fake-leases.ts';
 import { FakeSnapshots } from '../../../../support/fake-snapshots.ts';
 import { fault } from '../../../../support/fake-vault.ts';
 import { recordsIn } from '../../../../support/records.ts';
+import { waitFor } from '../../../../support/until.ts';
 
 const hour = 3_600_000;
 const start = Date.parse('2026-11-24T12:00:00Z');

@@ -1,4 +1,4 @@
-import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { type Card, plainText } from '../../../../../src/core/cards/card.ts';
 import type { Actor, Namespace, ResourceName } from '../../../../../src/core/names/names.ts';
 import { openGitHarness } from '../../../../support/git-harness.ts';
@@ -11,6 +11,7 @@ import {
   syncPerson,
 } from '../../../../support/harness.ts';
 import { putSigned } from '../../../../support/records.ts';
+import { until } from '../../../../support/until.ts';
 
 const call = { signal: new AbortController().signal, requestId: 'test' };
 
@@ -41,7 +42,7 @@ describe('a user’s home page', () => {
     onTestFinished(() => harness.operations.close());
     harness.cluster.hanging.add('jellyfin');
     harness.ask('secret rotate media/jellyfin api-key').catch(() => undefined);
-    await vi.waitUntil(() => harness.cluster.restarted.length > 0, 20_000);
+    await until('the app restarts', () => harness.cluster.restarted.length > 0);
     const [mine] = await pageOf(harness, admin);
     expect(mine?.lines?.map(plainText)).toEqual(['Version 8 of media/jellyfin is still being checked.']);
   });
@@ -104,7 +105,7 @@ describe('a user’s home page', () => {
       (await pageOf(harness, actor)).at(-1)?.lines?.map(plainText) ?? [];
     await harness.ask('secret rotate media/jellyfin', mediaPerson);
     const rotated = Date.now();
-    await vi.waitUntil(() => Date.now() > rotated, { interval: 1 });
+    await until('the time has changed', () => Date.now() > rotated);
     harness.vault.overwrite('home/sonarr', { token: 'by hand' });
     expect((await latestOf(admin))[0]).toMatch(/ someone wrote v8 of home\/sonarr$/);
     expect((await latestOf(mediaPerson))[0]).toContain(

@@ -4,6 +4,7 @@ import { formatObjectName } from '../../../../../src/core/names/names.ts';
 import { externalSecret } from '../../../../support/fake-cluster.ts';
 import { gitHostFault } from '../../../../support/fake-git-host.ts';
 import { fault } from '../../../../support/fake-vault.ts';
+import { timeoutSignal } from '../../../../support/fast-clock.ts';
 import { type GitHarness, openGitHarness } from '../../../../support/git-harness.ts';
 import { admin, mediaPerson } from '../../../../support/harness.ts';
 import { wordsOf } from '../../../../support/read-card.ts';
@@ -43,9 +44,7 @@ describe('a new secret', () => {
     expect(
       harness.gitHost.fileAt(branchOf(harness), file?.replace('externalsecret', 'kustomization')),
     ).toContain('  - ./externalsecret.yaml\n  - ./helmrelease.yaml\n');
-    expect(
-      (await harness.proposals.list({ signal: AbortSignal.timeout(1_000), requestId: 'x' })).length,
-    ).toBe(1);
+    expect((await harness.proposals.list({ signal: timeoutSignal(1_000), requestId: 'x' })).length).toBe(1);
     expect(harness.vault.writes).toEqual([]);
   });
 
@@ -133,7 +132,7 @@ describe('a new secret', () => {
       ),
       expect.stringMatching(/^media\/jellyseerr has been created\n@robin: No app uses this secret yet/),
     ]);
-    const call = { signal: AbortSignal.timeout(1_000), requestId: 'x' };
+    const call = { signal: timeoutSignal(1_000), requestId: 'x' };
     await expect.poll(() => harness.proposals.list(call)).toEqual([]);
   });
 
@@ -154,7 +153,7 @@ describe('a new secret', () => {
     ]);
     expect(harness.vault.writes).toEqual([]);
     expect(harness.gitHost.branches()).toEqual(['main']);
-    const call = { signal: AbortSignal.timeout(1_000), requestId: 'x' };
+    const call = { signal: timeoutSignal(1_000), requestId: 'x' };
     await expect.poll(() => harness.proposals.list(call)).toEqual([]);
     expect(plainText((await harness.ask(ask)).title)).toContain('waiting for approval');
     expect(lastOf(harness).links?.[0]?.label).toBe('Open pull request #2');

@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { externalSecret, workload } from '../../../../support/fake-cluster.ts';
 import { gitHostFault } from '../../../../support/fake-git-host.ts';
+import { timeoutSignal } from '../../../../support/fast-clock.ts';
 import { readByName } from '../../../../support/git-harness.ts';
 import { grant, mediaPerson, shownText, syncPerson } from '../../../../support/harness.ts';
 import { entry, file, folder, listing, openReview } from './review.ts';
@@ -116,7 +117,7 @@ test('the message shows the new destination before the merge', async () => {
   expect(review.text()).toContain('write token to kv/media/requests');
   expect(review.text()).not.toContain('kv/media/jellyseerr');
   // A pod of the previous release ignores the summary, and must still find the plan.
-  const [{ record }] = await review.harness.proposals.list({ signal: AbortSignal.timeout(5_000) });
+  const [{ record }] = await review.harness.proposals.list({ signal: timeoutSignal(5_000) });
   expect(record.path).toBe(planned);
 });
 
@@ -163,7 +164,7 @@ describe('a key that the reviewer added', () => {
     const review = await asked({ page: true });
     const link = (await review.harness.ask(review.card().actions[1].command)).links[0];
     const { request } = await review.harness.store.find(link.url.split('/').at(-1), {
-      signal: AbortSignal.timeout(5_000),
+      signal: timeoutSignal(5_000),
     });
     expect(request.subject.where).toBe('kv/media/requests');
   });

@@ -7,7 +7,7 @@ import { SlackError } from '../../../../../src/interfaces/slack/api/errors.ts';
 import { createCardSurface } from '../../../../../src/interfaces/slack/messages/card-surface.ts';
 import { sendCard } from '../../../../../src/interfaces/slack/messages/post.ts';
 import type { SlackMessage } from '../../../../../src/interfaces/slack/render/render.ts';
-import { fastClock } from '../../../../support/fast-clock.ts';
+import { fastClock, timeoutSignal } from '../../../../support/fast-clock.ts';
 import { cards } from '../cards.ts';
 import { ada, closeAll, prepareBot, robin, startBot, visibleMessages } from '../start-bot.ts';
 
@@ -194,7 +194,7 @@ describe('the surface', () => {
   test('throws slack-unreachable if Slack can’t be reached', async () => {
     const { slack, bot } = await prepareBot();
     await slack.close();
-    const ended = AbortSignal.timeout(50);
+    const ended = timeoutSignal(50);
     await expect(bot.surface.show(place, working, { ...call, signal: ended })).rejects.toMatchObject({
       code: 'slack-unreachable',
     });

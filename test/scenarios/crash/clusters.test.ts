@@ -11,6 +11,7 @@ import type { KubeObject } from '../../../playground/kubernetes/api/kube-object.
 import { channels, people } from '../../../playground/slack/seed.ts';
 import { stateOf } from '../../../playground/text-client.ts';
 import { ClusterLog } from '../../load/storm/cluster-log.ts';
+import { fastClock } from '../../support/fast-clock.ts';
 import { type AppState, appState, clustersOf } from '../../support/fleet-world.ts';
 import { waitFor } from '../../support/until.ts';
 import { type KillableBot, startHere } from './killable-bot.ts';
@@ -91,6 +92,7 @@ function afterOneRotation({ version = 0, restarts }: AppState): AppState {
 
 async function startWorld(shape: FleetShape, trap: Trap): Promise<ClustersWorld> {
   const world = await startClustersWorld({
+    slackClock: fastClock(1),
     shape,
     gate: trap.gate,
     rateLimits: false,

@@ -5,6 +5,7 @@ import { channels, people } from '../../../playground/slack/seed.ts';
 import { startWorld } from '../../../playground/world.ts';
 import type { Bot } from '../../../src/app.ts';
 import { startReplicaOf } from '../../support/bot-world.ts';
+import { fastClock } from '../../support/fast-clock.ts';
 import { waitFor } from '../../support/until.ts';
 import { type KillableBot, startAsProcess, startHere } from './killable-bot.ts';
 
@@ -82,6 +83,7 @@ describe('a bot that is killed', () => {
 async function killAt({ effect, moment }: (typeof points)[number]): Promise<void> {
   const trap: { botToKill?: KillableBot; death?: Promise<void>; isCut: boolean } = { isCut: false };
   const world = await startWorld({
+    slackClock: fastClock(1),
     rateLimits: false,
     timing: { reconcileMs: 20, spreadMs: 5, rolloutMs: 100, reloaderMs: 20 },
     configuration: {

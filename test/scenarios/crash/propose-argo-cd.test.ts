@@ -7,6 +7,7 @@ import { channels, people } from '../../../playground/slack/seed.ts';
 import { startWorld, type World } from '../../../playground/world.ts';
 import type { Bot } from '../../../src/app.ts';
 import { startReplicaOf } from '../../support/bot-world.ts';
+import { fastClock } from '../../support/fast-clock.ts';
 import { waitFor } from '../../support/until.ts';
 import { type KillableBot, startHere } from './killable-bot.ts';
 
@@ -83,6 +84,7 @@ test.concurrent.each(crashes)(
 async function play({ command, after, manual, expectApplied }: Crash): Promise<void> {
   const trap: { botToKill?: KillableBot; death?: Promise<void>; isCut: boolean } = { isCut: false };
   const world = await startWorld({
+    slackClock: fastClock(1),
     deployer: 'argocd',
     rateLimits: false,
     timing: { reconcileMs: 20, spreadMs: 5, rolloutMs: 100, reloaderMs: 20 },

@@ -54,6 +54,7 @@ export class Installation<Servers extends World = World> {
   static async open(release: Release): Promise<Installation> {
     const requests: Received[] = [];
     const world = await startWorld({
+      slackClock: fastClock(1),
       ...quickServers,
       record: (request) => void requests.push(request),
     });
@@ -81,6 +82,7 @@ export class Installation<Servers extends World = World> {
     const requests: Received[] = [];
     const ports = await reservePorts();
     const world = await startClustersWorld({
+      slackClock: fastClock(1),
       ...quickServers,
       shape,
       worker: true,

@@ -19,7 +19,7 @@ import {
   startKubernetes,
 } from './kubernetes/stand-in.ts';
 import { installWorker } from './kubernetes/worker/install.ts';
-import { type SlackClock } from './slack/clock.ts';
+import type { SlackClock } from './slack/clock.ts';
 import { app, type SlackSeed } from './slack/seed.ts';
 import { type SlackStandIn, startSlack } from './slack/stand-in.ts';
 import type { Release } from './vault/replicas.ts';

@@ -2,7 +2,7 @@
 
 import { createHmac, randomUUID } from 'node:crypto';
 import type { WebSocket } from 'ws';
-import { type SlackClock } from './clock.ts';
+import type { SlackClock } from './clock.ts';
 import { type Fields, isFields } from './shapes.ts';
 import type { Sockets } from './sockets.ts';
 

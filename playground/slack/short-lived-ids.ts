@@ -1,7 +1,7 @@
 /** Tracks the short-lived response URLs and trigger IDs that the mock Slack issues. */
 
 import { randomBytes } from 'node:crypto';
-import { type SlackClock } from './clock.ts';
+import type { SlackClock } from './clock.ts';
 
 /** The user action that a response_url or trigger ID was issued for. */
 export interface Origin {

@@ -31,7 +31,7 @@ export interface CommandContext extends RequestContext {
   readonly rotations: MetadataCache;
   readonly freezes: Freezes;
   readonly records: RecordStore;
-  /** Reads the record of lost data once for each request, so that all its checks agree. Throws Kubernetes errors. */
+  /** Reads the record of lost data. A request keeps its first successful read. Throws Kubernetes errors. */
   losses(): Promise<readonly VaultLosses[]>;
   /** Absent if no Slack channel gets alerts. */
   readonly alerts?: { readonly channel: string } | undefined;

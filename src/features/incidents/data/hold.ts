@@ -13,7 +13,7 @@ import { mountViews } from '../../../engine/views.ts';
 import { confirmDataCommand } from './cards.ts';
 import { type DataState, dataRecord, findOpenLoss, stateOfRecord } from './incidents.ts';
 import { type DataMount, DataObserver } from './observe.ts';
-import { lossId, openLossesIn, readConfirmation, readLosses } from './open-losses.ts';
+import { lossId, lossNotes, readConfirmation, readLosses } from './open-losses.ts';
 
 interface HoldOptions {
   readonly records: RecordStore;
@@ -72,19 +72,13 @@ function checkedByRequestAt(clock: Clock, journal: Parameters<CreateDataCheck>[1
 }
 
 /** Returns the warning with which a value from a form passes the hold. */
-export async function readDataLossNotes(
+export function readDataLossNotes(
   records: RecordStore,
   { fleet, view }: View,
   call: Call,
 ): Promise<readonly StoredNote[]> {
-  try {
-    return openLossesIn(await readLosses({ records, call }))
-      .filter(({ instance }) => instance === otherVaultName(fleet, view))
-      .map((loss) => ({ code: 'data-lost', names: [lossId(loss)] }));
-  } catch (error) {
-    if (!isRecoverable(error, call)) throw error;
-    return [{ code: 'last-copies-unchecked', names: [error.problem] }];
-  }
+  const own = otherVaultName(fleet, view);
+  return lossNotes(readLosses({ records, call }), ({ instance }) => instance === own, call);
 }
 
 interface UncachedMount extends DataMount {

@@ -4,6 +4,7 @@ import { z } from 'zod';
 import { type Call, within } from '../../../core/async/call.ts';
 import { isRecoverable } from '../../../core/async/interruption.ts';
 import { StoredActor } from '../../../core/names/names.ts';
+import type { NoteCode } from '../../../core/request-notes.ts';
 import type { RecordKind, RecordStore } from '../../../engine/records/records.ts';
 import { isFromTerminal } from '../../../engine/records/signature.ts';
 import { timestamp } from '../incident.ts';
@@ -54,12 +55,24 @@ interface LossSource {
 
 const readTimeoutMs = 5_000;
 
-/** Throws Kubernetes errors. */
-export async function readLosses({
-  records,
-  call,
-  noSigningKey,
-}: LossSource): Promise<readonly VaultLosses[]> {
+/** Tries twice, because a failure holds back restarts and the schedule. Throws Kubernetes errors. */
+export function readLosses(source: LossSource): Promise<readonly VaultLosses[]> {
+  return readOnce(source).catch((error: unknown) => {
+    if (!isRecoverable(error, source.call)) throw error;
+    return readOnce(source);
+  });
+}
+
+/** Shares a successful read among the checks of one request. After a failure, each later check tries once more. */
+export function shareLosses(source: LossSource): () => Promise<readonly VaultLosses[]> {
+  let reading: Promise<readonly VaultLosses[]> | undefined;
+  return () => {
+    reading = reading?.catch(() => readOnce(source)) ?? readLosses(source);
+    return reading;
+  };
+}
+
+async function readOnce({ records, call, noSigningKey }: LossSource): Promise<readonly VaultLosses[]> {
   if (noSigningKey !== undefined) return [];
   return within(call, readTimeoutMs, 'reading incidents', (limited) => scanLosses(records, limited));
 }
@@ -78,11 +91,28 @@ async function scanLosses(records: RecordStore, call: Call): Promise<readonly Va
   return Promise.all(found);
 }
 
-export function openLossesIn(vaults: readonly VaultLosses[]): readonly OpenLoss[] {
+function openLossesIn(vaults: readonly VaultLosses[]): readonly OpenLoss[] {
   return vaults.flatMap(({ instance, state, confirmation }) => {
     const incident = findOpenLoss(state);
     return incident === undefined || confirmation !== undefined ? [] : [{ incident, instance }];
   });
+}
+
+/** Returns the warning about the open losses that concern a request, or about a read that failed. */
+export async function lossNotes(
+  reading: Promise<readonly VaultLosses[]>,
+  isOwn: (loss: OpenLoss) => boolean,
+  call: Call,
+): Promise<readonly { code: NoteCode; names: string[] }[]> {
+  try {
+    const names = openLossesIn(await reading)
+      .filter(isOwn)
+      .map(lossId);
+    return names.length === 0 ? [] : [{ code: 'data-lost', names }];
+  } catch (error) {
+    if (!isRecoverable(error, call)) throw error;
+    return [{ code: 'last-copies-unchecked', names: [error.problem] }];
+  }
 }
 
 /** Throws Kubernetes errors. */
@@ -92,7 +122,7 @@ export async function readOpenLosses(records: RecordStore, call: Call): Promise<
 
 /** For callers that also read the freezes, and so already report Leases that can't be read. */
 export function readKnownLosses(source: LossSource): Promise<readonly OpenLoss[]> {
-  return readLosses(source).then(openLossesIn, (error: unknown) => {
+  return readOnce(source).then(openLossesIn, (error: unknown) => {
     if (!isRecoverable(error, source.call)) throw error;
     return [];
   });

@@ -3,9 +3,8 @@
 import { createHash } from 'node:crypto';
 import type { PlanAction, PlanStep } from '../../../core/plan.ts';
 import { lossHazards, type StoredNote } from '../../../core/request-notes.ts';
-import { lossId, openLossesIn } from '../../../features/incidents/data/open-losses.ts';
+import { lossNotes, type OpenLoss } from '../../../features/incidents/data/open-losses.ts';
 import type { Command, CommandContext } from '../command.ts';
-import { noteUnchecked } from './last-copies.ts';
 import { planId } from './summary.ts';
 
 export type LossHazard = (typeof lossHazards)[number];
@@ -75,11 +74,8 @@ function mayForceSync({ permission }: Command): boolean {
 /** Warns a command that can force a sync, while its Vault may have lost data. */
 export async function noteDataLoss(context: CommandContext, command: Command): Promise<void> {
   if (!mayForceSync(command)) return;
-  const { fleet, targetVault, stages, addNote } = context;
+  const { fleet, targetVault, stages, addNote, call } = context;
   const only = stages === undefined ? targetVault : undefined;
-  const losses = await context.losses().catch((error: unknown) => noteUnchecked(context, error));
-  const own = openLossesIn(losses ?? []).filter(
-    ({ instance = fleet.main.vault }) => (only ?? instance) === instance,
-  );
-  if (own.length > 0) addNote?.('data-lost', ...own.map(lossId));
+  const isOwn = ({ instance = fleet.main.vault }: OpenLoss): boolean => (only ?? instance) === instance;
+  for (const { code, names } of await lossNotes(context.losses(), isOwn, call)) addNote?.(code, ...names);
 }

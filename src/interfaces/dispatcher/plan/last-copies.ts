@@ -10,12 +10,6 @@ import type { Consumer } from '../../../engine/permissions/visible-secrets.ts';
 import { syncTimesIn } from '../../../features/incidents/data/synced.ts';
 import type { CommandContext } from '../command.ts';
 
-/** Adds a note about a check that failed. Rethrows an interruption or a bug. */
-export function noteUnchecked({ addNote, call }: CommandContext, error: unknown): undefined {
-  if (!isRecoverable(error, call)) throw error;
-  addNote?.('last-copies-unchecked', error.problem);
-}
-
 /** `listWorkloads` returns names like those of `nameUsersOf`. If the check fails, this adds a note, and returns undefined. */
 export async function checkLastCopies(
   context: CommandContext,
@@ -28,7 +22,9 @@ export async function checkLastCopies(
   try {
     return await findLastCopies(context, await reading, workloads);
   } catch (error) {
-    return noteUnchecked(context, error);
+    if (!isRecoverable(error, context.call)) throw error;
+    context.addNote?.('last-copies-unchecked', error.problem);
+    return undefined;
   }
 }
 

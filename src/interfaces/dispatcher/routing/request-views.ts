@@ -13,7 +13,7 @@ import {
   viewField,
 } from '../../../core/ports/fleet.ts';
 import { secretsIn } from '../../../engine/permissions/visible-secrets.ts';
-import { readLosses, type VaultLosses } from '../../../features/incidents/data/open-losses.ts';
+import { shareLosses } from '../../../features/incidents/data/open-losses.ts';
 import { servicesInView } from '../../../features/proposals/services.ts';
 import { metadataCacheOf } from '../../../keys/catalog/metadata-cache.ts';
 import { fieldsOf } from '../arguments/fields.ts';
@@ -39,12 +39,7 @@ export async function contextFor(
 ): Promise<CommandContext> {
   const route = await findRoute(base, command, args);
   if ((command.acceptsStages ?? command.repeatsPerStage) !== true) assertOneStage(route);
-  let reading: Promise<readonly VaultLosses[]> | undefined;
-  const context = enterView(
-    { ...base, losses: () => (reading ??= readLosses(base)) },
-    route.view,
-    route.stages,
-  );
+  const context = enterView({ ...base, losses: shareLosses(base) }, route.view, route.stages);
   // Check the permission in the chosen mount. So far, the dispatcher has only checked that the actor has it somewhere.
   if (command.spansMounts !== true) context.permissions.require(base.actor, command.permission, {});
   return route.hasTarget

@@ -403,16 +403,45 @@ test('a sync of a workload’s other secret doesn’t restart it', async () => {
   expect(t.cluster.restarted).toEqual([]);
 });
 
+function timeOutLists({ leases }, times: number): void {
+  const list = leases.list.bind(leases);
+  let left = times;
+  leases.list = (wanted, ...rest) =>
+    wanted.value === dataRecord.role && left-- > 0
+      ? Promise.reject(fault('deadline-passed'))
+      : list(wanted, ...rest);
+}
+
 /** The workload is a version behind, so a sync would restart it. */
-async function openWithUnreadableLosses() {
+async function openBehind() {
   const t = await open();
   t.cluster.restartedContainers.set(path, { runningSince: clock.now() - 60_000 });
   t.vault.overwrite(path, { token: 'newer', other: canary });
+  return t;
+}
+
+async function openWithUnreadableLosses() {
+  const t = await openBehind();
   failListsOf(t.leases, dataRecord);
   return t;
 }
 
 const unchecked = 'couldn’t check whether running pods';
+
+test.each([1, 2])('a sync restarts the pods after %i slow lists of the record of losses', async (times) => {
+  const t = await openBehind();
+  timeOutLists(t, times);
+  expect((await t.ask(`secret sync ${path}`)).state).toBe('success');
+  expect(t.cluster.restarted).toEqual([path]);
+});
+
+test('one slow list of that record causes no question, and doesn’t stop the schedule', async () => {
+  const t = await openBehind();
+  timeOutLists(t, 1);
+  expect(wordsOf(await inSlack(t.harness, `secret sync ${path}`))).not.toContain(unchecked);
+  timeOutLists(t, 1);
+  expect(await readLosses(nightContext(t.harness))).toHaveLength(1);
+});
 
 test('an unreadable record of losses stops the schedule, and commands say so', async () => {
   const t = await openWithUnreadableLosses();

@@ -1,7 +1,7 @@
 /** `secret sync`: delivers the current version in Vault to the cluster. */
 
 import { z } from 'zod';
-import { restartModeOf } from '../../src/changes/delivery/plan/choices.ts';
+import { type RestartHold, restartModeOf } from '../../src/changes/delivery/plan/choices.ts';
 import { nameUsersOf } from '../../src/changes/delivery/pods/last-copies.ts';
 import { planSync } from '../../src/changes/operations/sync/plan.ts';
 import { sync as syncOperation } from '../../src/changes/operations/sync/sync.ts';
@@ -51,8 +51,13 @@ export const sync = defineCommand({
   positional: ['target'],
   acceptsStages: true,
   async handler(context, { target, restart, regenerate, deleteLeaked }) {
-    const isHeld = restart === undefined && (await noteLastCopies(context, target));
-    const options = { regenerate, deleteLeaked, mode: restartModeOf(isHeld ? false : restart) };
+    const hold = restart === undefined ? await noteLastCopies(context, target) : undefined;
+    const options = {
+      regenerate,
+      deleteLeaked,
+      hold,
+      mode: restartModeOf(hold === undefined ? restart : false),
+    };
     if (context.stages !== undefined)
       return startStaged(context, context.stages, { action: 'sync', ...options, properties: [] });
     const secret = context.secrets.find(target, 'sync');
@@ -63,16 +68,16 @@ export const sync = defineCommand({
   },
 });
 
-/** Returns whether a restart could destroy the only copy of a value that Vault has lost. */
-async function noteLastCopies(context: CommandContext, target: string): Promise<boolean> {
+/** Returns a hold if a restart could destroy the only copy of a value that Vault has lost. */
+async function noteLastCopies(context: CommandContext, target: string): Promise<RestartHold | undefined> {
   const copies = await checkLastCopies(context, () => {
     const stages = context.stages?.map((each) => [context.inView(each.view), each.target] as const);
     return (stages ?? [[context, target] as const]).flatMap(([own, name]) =>
       nameUsersOf(own, own.secrets.find(name, 'sync').readers),
     );
   });
-  if (copies?.length === 0) return false;
+  if (copies?.length === 0) return undefined;
   if (copies === undefined) context.addNote?.('restart-withheld');
   else context.addNote?.('last-copies', ...nameLastCopies(context, copies));
-  return true;
+  return copies === undefined ? 'losses-unreadable' : 'last-copies';
 }

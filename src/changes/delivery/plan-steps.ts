@@ -16,7 +16,7 @@ import { describeLoss } from './cards/kept-versions.ts';
 import { consumerState, otherHolder } from './inventory.ts';
 import { loginPlanSteps } from './logins/facts.ts';
 import {
-  isKeptOnRequest,
+  hasRestartsOff,
   isStuckServer,
   skipIfSecretIsStale,
   skipIfServerIsStale,
@@ -39,7 +39,7 @@ export function stepsOfDelivery(
   viewer: PlanViewer,
 ): readonly PlanStep[] {
   const { readers, databaseUsers, consumers, loginChecks = [], others = [], path } = delivery;
-  const stuckServers = consumers.some(isKeptOnRequest) ? [] : consumers.filter(isStuckServer);
+  const stuckServers = consumers.some(hasRestartsOff) ? [] : consumers.filter(isStuckServer);
   const isOneAtATime = clustersInRolloutOrder(delivery, viewer.view).length > 0;
   const rolloutClusterOf = (each: ConsumerProgress): string | false | undefined =>
     isOneAtATime && locate(viewer.view, each).cluster;

@@ -9,6 +9,8 @@ const cluster = z.string().optional();
 
 const causes = {
   'no-restart-flag': 'this command ran with restarts turned off',
+  'last-copies': 'running pods may have the only copy of a value',
+  'losses-unreadable': 'Chatelaine couldn’t read its record of lost data',
   'not-permitted': withParameters(
     { namespace: z.string() },
     ({ namespace }) => `you don’t have permission in ${namespace}`,

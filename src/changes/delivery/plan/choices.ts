@@ -16,6 +16,11 @@ export type DeliveryChoices = Readonly<z.infer<typeof DeliveryChoices>>;
 
 export type RestartMode = DeliveryChoices['mode'];
 
+/** Why the mode is `none` although the user didn't choose that. */
+export const RestartHold = z.enum(['last-copies', 'losses-unreadable']);
+
+export type RestartHold = z.infer<typeof RestartHold>;
+
 /** The choices that a bulk rotation accepts. It refuses the others. */
 export const BatchChoices = DeliveryChoices.omit({ mode: true, regenerate: true });
 

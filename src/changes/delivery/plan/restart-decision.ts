@@ -18,9 +18,10 @@ import type { Consumer } from '../../../engine/permissions/visible-secrets.ts';
 import { ConsumerProgress, type DeliveryState, formatWorkload, isUnfinished } from '../state.ts';
 import { canLogIn } from '../steps/await-databases.ts';
 import { isGuarded, type PolicyLookup, policyProblem } from './admission-policy.ts';
-import type { DeliveryChoices } from './choices.ts';
+import { type DeliveryChoices, RestartHold } from './choices.ts';
 
 export interface RestartRules extends DeliveryChoices {
+  readonly hold?: RestartHold | undefined;
   /**
    * Whether the apps switch to another login or key. If so, workloads that mount the Secret as a file restart too.
    * Threat: an app reads its login from the file only at startup, and is locked out when that login is revoked.
@@ -125,9 +126,9 @@ function outcomeWithoutReloader(
 
 function reasonNotToRestart(
   workload: Workload,
-  { mode, isOtherLogin, allowed, policyStatusOf }: ConsumerRules,
+  { mode, hold, isOtherLogin, allowed, policyStatusOf }: ConsumerRules,
 ): Reason | undefined {
-  if (mode === 'none') return skippedBecause(workload, { code: 'no-restart-flag' });
+  if (mode === 'none') return skippedBecause(workload, { code: hold ?? 'no-restart-flag' });
   if (mode === 'needed' && isOtherLogin !== true && !needsRestart(workload))
     return reasonToKeepRunning(workload);
   if (!allowed(workload.namespace))
@@ -186,7 +187,7 @@ export function skipRestart(consumer: ConsumerProgress, cause: SkipCause): Consu
 }
 
 function skippedBecause({ kind }: Pick<WorkloadName, 'kind'>, cause: SkipCause): Reason {
-  return { code: isReconciled(kind) ? 'reconcile-skipped' : 'restart-skipped', cause };
+  return isReconciled(kind) ? { code: 'reconcile-skipped', cause } : { code: 'restart-skipped', cause };
 }
 
 /** Anyone with permission to write a new version may also restart the workloads that need it. */
@@ -222,14 +223,17 @@ export function skipIfLockedOut(
   return skipRestart(consumer, { code: 'database-not-updated' });
 }
 
-/** Whether it is a server that needs a restart, and that the bot can't restart although the user didn't forbid it. */
+/** Whether it is a server that needs a restart, and that the bot can't restart although restarts are turned on. */
 export function isStuckServer(consumer: ConsumerProgress): boolean {
   const { isServer, by, outdated } = consumer;
-  return isServer === true && by === 'nobody' && outdated === true && !isKeptOnRequest(consumer);
+  return isServer === true && by === 'nobody' && outdated === true && !hasRestartsOff(consumer);
 }
 
-export function isKeptOnRequest({ reason }: ConsumerProgress): boolean {
-  return reason?.code === 'restart-skipped' && reason.cause.code === 'no-restart-flag';
+export function hasRestartsOff({ reason }: ConsumerProgress): boolean {
+  return (
+    reason?.code === 'restart-skipped' &&
+    ['no-restart-flag', ...RestartHold.options].includes(reason.cause.code)
+  );
 }
 
 /** Skips a client's restart if its server keeps the old value, because the new pods couldn't log in. */

@@ -19,7 +19,12 @@ import { checkPasswordsSet } from '../../checks/path-checks.ts';
 import { checkRestarts } from '../../checks/restarts.ts';
 import { findUnverifiedParsing } from '../../checks/substitution.ts';
 import { expectsPods, type ObservedConsumer, observeConsumers } from '../../delivery/observe-pods.ts';
-import { choicesOf, type DeliveryChoices, type RestartMode } from '../../delivery/plan/choices.ts';
+import {
+  choicesOf,
+  type DeliveryChoices,
+  type RestartHold,
+  type RestartMode,
+} from '../../delivery/plan/choices.ts';
 import type { PlanContext } from '../../delivery/plan/context.ts';
 import {
   type DatabaseUsage,
@@ -60,6 +65,7 @@ import { findEnteredKeys } from '../set/test-at-issuer.ts';
 import { resyncedSuffix, type SyncState } from './state.ts';
 
 interface SyncOptions extends DeliveryChoices {
+  readonly hold?: RestartHold | undefined;
   readonly deleteLeaked?: boolean | undefined;
 }
 
@@ -163,6 +169,7 @@ export async function planSync(
     },
     {
       ...choicesOf(options),
+      hold: options.hold,
       isOtherLogin: login !== undefined,
       // A database password must reach all clusters at once. A user pair is exempt: both of its users can log in, so
       // the clusters can be updated one after the other.

@@ -167,7 +167,8 @@ function waitingLines(
 /** Builds the button that runs the user's command again for one cluster. */
 function continueAction({ request }: StagedState, { target }: StoredStage): Action {
   const { action, properties, recipeOptions, path, overlap } = request;
-  const flags = flagsToRepeat(request);
+  // The next command decides again whether to hold back the restarts.
+  const flags = flagsToRepeat(request.hold === undefined ? request : { ...request, mode: 'needed' });
   const command =
     action === 'rotate'
       ? botCommand('secret rotate', {

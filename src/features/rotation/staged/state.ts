@@ -6,7 +6,7 @@ import type {
   SingleDeliverySchema,
   SingleDeliveryState,
 } from '../../../changes/delivery/deliveries.ts';
-import { DeliveryChoices } from '../../../changes/delivery/plan/choices.ts';
+import { DeliveryChoices, RestartHold } from '../../../changes/delivery/plan/choices.ts';
 import { sync } from '../../../changes/operations/sync/sync.ts';
 import { KeyName, VaultPath } from '../../../core/names/names.ts';
 import { ViewName } from '../../../core/ports/fleet.ts';
@@ -23,6 +23,7 @@ import { rotationOperations } from '../kinds/kinds.ts';
 export const StagedRequest = z.strictObject({
   action: z.enum(['rotate', 'sync']),
   ...DeliveryChoices.shape,
+  hold: RestartHold.optional(),
   deleteLeaked: z.boolean().optional(),
   properties: z.array(KeyName).default([]),
   path: VaultPath.optional(),

@@ -450,6 +450,21 @@ test('an unreadable record of losses stops the schedule, and commands say so', a
     expect(wordsOf(await t.ask(`secret ${line}`))).toContain(unchecked);
 });
 
+test('the plan of a sync says why it skips a restart', async () => {
+  const t = await open();
+  await t.lose([path]);
+  await t.confirm();
+  t.vault.overwrite(path, { token: 'newer', other: canary });
+  async function reasonFor(flags: string): Promise<string> {
+    const { facts } = await t.harness.run(t.harness.read(`secret sync ${path} ${flags}`));
+    return facts().plan.steps.find(({ kind }) => kind === 'Deployment').reason;
+  }
+  expect(await reasonFor('--dry-run')).toBe('last-copies');
+  failListsOf(t.leases, dataRecord);
+  expect(await reasonFor('--dry-run')).toBe('losses-unreadable');
+  expect(await reasonFor('--dry-run --no-restart')).toBe('no-restart-flag');
+});
+
 test('without the record of losses, a sync only restarts pods on request', async () => {
   const t = await openWithUnreadableLosses();
   const card = await t.ask(`secret sync ${path}`);

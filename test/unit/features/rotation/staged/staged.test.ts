@@ -39,6 +39,7 @@ test('a request expires only before its first stage has written', () => {
 
 test.each([
   [{ action: 'sync', mode: 'all', regenerate: true }, 'secret sync production:media/wiki --restart'],
+  [{ action: 'sync', mode: 'none', hold: 'losses-unreadable' }, 'secret sync production:media/wiki'],
   [
     { action: 'rotate', mode: 'none', regenerate: true, rollback: true, properties: ['token'] },
     'secret rotate production:media/wiki token --no-restart --rollback',

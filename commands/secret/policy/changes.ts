@@ -17,7 +17,7 @@ import {
 } from '../../../src/core/ports/vault.ts';
 import { plural, quoteIfWord } from '../../../src/core/text.ts';
 import type { Secret } from '../../../src/engine/permissions/visible-secrets.ts';
-import { findReplaceable } from '../../../src/features/rotation/kinds/kv-eligibility.ts';
+import { findReplaceable, type Replaceable } from '../../../src/features/rotation/kinds/kv-eligibility.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
 import { encryptionKeyQuestion } from '../../../src/keys/answer/cards.ts';
 import { locationsPatch, secretKeysAmong } from '../../../src/keys/metadata/locations.ts';
@@ -181,23 +181,29 @@ export async function planInterval(
   // Scheduled rotations run with the permissions of the user who set the schedule. So the schedule names each key
   // instead of covering the whole path, where it would also apply to keys that someone else adds later.
   const candidates = keys.length === 0 ? findLeaves(tree).names : keys;
-  const { replaceable, lockedOut, protections } = await findReplaceable(
+  const found = await findReplaceable(
     { secretSync, deployer, workloads, databases, call, permissions, actor, view, worker },
     { target: name, path, metadata, tree },
     candidates,
   );
-  // Earlier releases saved a schedule for these keys, so the reply only says that it will skip them.
-  const skipped = [...protections].flatMap(([key, { code }]) =>
-    code === 'private-key' || code === 'password-hash' ? key : [],
-  );
-  const names = [...replaceable, ...skipped];
+  const names = keysToSchedule(found, keys.length > 0);
   if (names.length === 0 || keys.length > 0)
     assertNoRefusal(
-      [...protections].map(([key, refusal]) => (skipped.includes(key) ? undefined : refusal)),
+      [...found.protections].map(([key, refusal]) => (names.includes(key) ? undefined : refusal)),
       `scheduling the rotation of ${name}`,
     );
-  if (names.length === 0) throw notAutomaticError(name, candidates, lockedOut);
+  if (names.length === 0) throw notAutomaticError(name, candidates, found.lockedOut);
   return (newest) => rotationPolicyPatch(newest, names, parseDays(every), { autoBy: actor.id });
+}
+
+/** Includes keys that the schedule will skip, with a warning, because earlier releases accepted them. */
+function keysToSchedule(
+  { replaceable, onlyByName, dataKeys }: Replaceable,
+  areNamed: boolean,
+): readonly KeyName[] {
+  const accepted = [...replaceable, ...onlyByName];
+  // A new row in the table mustn't make the command fail for the other keys that it names.
+  return areNamed && accepted.length > 0 ? [...new Set([...accepted, ...dataKeys])] : accepted;
 }
 
 /** An expiry date belongs to a value, so its key must exist. Throws no-such-property, limit-reached. */

@@ -19,6 +19,10 @@ export interface Replaceable {
   readonly lockedOut: readonly KeyName[];
   /** The keys that are left out for another reason than their database or location, each with that reason. */
   readonly protections: ReadonlyMap<KeyName, Refusal>;
+  /** The keys that are left out, although a command that names them would replace them. */
+  readonly onlyByName: readonly KeyName[];
+  /** The keys that are left out because the table says that they protect data. */
+  readonly dataKeys: readonly KeyName[];
 }
 
 const aboutLocation: readonly GuardName[] = ['database', 'elsewhere', 'no-location', 'key-pair'];
@@ -36,11 +40,9 @@ export async function findReplaceable(
   const databases = await findDatabaseUsage(context, change, context.call);
   const lockedOut = keys.filter((name) => locksOut(name, databases));
   // Unattended work only replaces values, so a key that is still missing is judged as one that exists.
+  const answers = answersAt(context, { ...secret, databases, isNew: false }, keys);
   const obstructions = new Map(
-    answersAt(context, { ...secret, databases, isNew: false }, keys).map((answer) => [
-      answer.key,
-      findObstruction([answer], 'unattended'),
-    ]),
+    answers.map((answer) => [answer.key, findObstruction([answer], 'unattended')]),
   );
   const replaceable = keys.filter(
     (name) => obstructions.get(name) === undefined && !lockedOut.includes(name),
@@ -49,5 +51,16 @@ export async function findReplaceable(
   const protections = [...obstructions].flatMap(([name, found]) =>
     found === undefined || aboutLocation.includes(found.guard) ? [] : [[name, found.refusal] as const],
   );
-  return { replaceable: [...managed, ...replaceable], lockedOut, protections: new Map(protections) };
+  return {
+    replaceable: [...managed, ...replaceable],
+    lockedOut,
+    protections: new Map(protections),
+    onlyByName: answers
+      .filter(
+        (each) =>
+          obstructions.get(each.key) !== undefined && findObstruction([each], 'command') === undefined,
+      )
+      .map(({ key }) => key),
+    dataKeys: keys.filter((name) => obstructions.get(name)?.guard === 'data'),
+  };
 }

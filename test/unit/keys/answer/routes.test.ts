@@ -165,6 +165,35 @@ test('a schedule for a private key is saved, with a warning', async () => {
   expect(wordsOf(card)).toContain('private key');
 });
 
+describe('a schedule for a key that the table says protects data', () => {
+  const openWith = (custom) => open('SECRET_KEY', custom, ['healthchecks/healthchecks:v3.10']);
+
+  test.each([app, `${app} SECRET_KEY`])('is saved with a warning, and skips the key: %s', async (words) => {
+    const world = openWith(stored('SECRET_KEY', 'vault-only'));
+    const { harness } = world;
+    const { outcome, card } = await harness.run(harness.read(`secret policy ${words} --every 9d --auto`));
+    expect(outcome).toBe('warning');
+    expect(wordsOf(card)).toContain('looks like an encryption key');
+    expect((await harness.vault.metadata(app)).custom['chatelaine-every']).toBe(`SECRET_KEY=9d|${admin.id}`);
+    await unattended['the schedule'](world);
+    expect(world.value()).toBe(canary);
+  });
+
+  test('is refused without a location, unless the command names another key too', async () => {
+    const { harness } = openWith(stored('token', 'vault-only'));
+    harness.vault.overwrite(app, { SECRET_KEY: canary, token: canary });
+    const schedule = (keys) => harness.ask(`secret policy ${app} ${keys} --every 9d --auto`);
+    expect((await schedule('SECRET_KEY')).state).toBe('failure');
+    expect((await schedule('SECRET_KEY token')).title).toContain('Saved the schedule, but');
+  });
+
+  test('is refused once the key is marked', async () => {
+    const { harness } = openWith({});
+    await harness.ask(`secret policy ${app} SECRET_KEY --location encryption-key`);
+    expect((await harness.ask(`secret policy ${app} SECRET_KEY --every 9d --auto`)).state).toBe('failure');
+  });
+});
+
 test('after a rotation that broke the app, no first button rotates it again', async () => {
   const changes = { 'chatelaine-changes': 'v1=action=rotate&keyCount=1&keys=token&outcome=failing' };
   const world = open('token', { ...stored('token', 'vault-only'), ...changes });

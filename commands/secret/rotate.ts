@@ -112,7 +112,7 @@ export const rotate = defineCommand({
   needsPerson: ({ location, confirm, rereads, regenerate }) =>
     (location ?? confirm ?? rereads) !== undefined || regenerate === true,
   asksAboutMounts: () => true,
-  args: args satisfies WiredTo<typeof args, RotateArguments, 'rereads'>,
+  args: args satisfies WiredTo<typeof args, RotateArguments>,
   acceptsCertificates: true,
   positional: ['target', 'properties'],
   moreOptions: ['kind', 'length', 'alphabet', 'restart'],
@@ -120,7 +120,7 @@ export const rotate = defineCommand({
   // Skip the dispatcher's permission check for one mount, because planning checks the permission for each secret.
   spansMounts: true,
   viewFor: (fleet, { target }) => (isBatchTarget(target) ? defaultView(fleet) : undefined),
-  handler: (context, { rereads: _answer, ...values }): Promise<Answer> =>
+  handler: (context, values): Promise<Answer> =>
     rotateTarget({ ...context, assertApproved: createFirstValueCheck(context), formatCommand }, values),
 });
 

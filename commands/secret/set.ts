@@ -91,7 +91,18 @@ export const set = defineCommand({
   positional: ['target', 'properties'],
   async handler(
     context,
-    { target, properties: keys, expires, fromFile, restart, reason, regenerate, replaceEncryptionKey, path },
+    {
+      target,
+      properties: keys,
+      expires,
+      fromFile,
+      restart,
+      rereads,
+      reason,
+      regenerate,
+      replaceEncryptionKey,
+      path,
+    },
   ) {
     const mode = restartModeOf(restart);
     const date = futureDate(expires, context.clock.now());
@@ -99,6 +110,7 @@ export const set = defineCommand({
       target,
       keys,
       mode,
+      rereads,
       reason,
       regenerate,
       replaceEncryptionKey: replaceEncryptionKey || undefined,
@@ -134,7 +146,7 @@ function futureDate(typed: string | undefined, now: number): string | undefined 
 
 async function enterOnPage(
   context: CommandContext,
-  { mode, reason, regenerate, replaceEncryptionKey }: SetOptions,
+  { mode, rereads, reason, regenerate, replaceEncryptionKey }: SetOptions,
   {
     state,
     requests,
@@ -161,6 +173,7 @@ async function enterOnPage(
     target: state.target,
     properties: fields,
     mode,
+    rereads,
     reason,
     ...(regenerate === true ? { regenerate } : {}),
     path: state.path,

@@ -111,9 +111,9 @@ export const undo: Command = defineCommand({
   writes: true,
   needsPerson: () => true,
   asksAboutMounts: () => true,
-  args: schema satisfies WiredTo<typeof schema, UndoRequest, 'cancel' | 'rereads'>,
+  args: schema satisfies WiredTo<typeof schema, UndoRequest, 'cancel'>,
   positional: ['target'],
-  handler: (context, { cancel, rereads: _answer, ...request }) =>
+  handler: (context, { cancel, ...request }) =>
     cancel === undefined ? startUndo(context, request) : cancelUndo(context, request, cancel),
 });
 
@@ -123,6 +123,7 @@ interface UndoRequest {
   readonly overlap?: boolean;
   readonly reason?: string;
   readonly regenerate?: boolean;
+  readonly rereads?: boolean;
   readonly path?: VaultPath;
   readonly confirm?: boolean;
   readonly from?: number;
@@ -218,7 +219,7 @@ async function planRestore(
   request: UndoRequest,
   chosen: ChosenRestore,
 ): Promise<RestoreState> {
-  const { reason, regenerate } = request;
+  const { reason, regenerate, rereads } = request;
   const path = singlePath(secret, context.vault.mount);
   const { restores, keys, effects, issuers, current } = chosen;
   const planned = await planSet(context, {
@@ -227,6 +228,7 @@ async function planRestore(
     mode: 'needed',
     reason,
     regenerate,
+    rereads,
     path,
     isRestore: true,
     restores,

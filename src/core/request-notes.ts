@@ -72,6 +72,8 @@ const wording = {
     'Chatelaine restarts nothing, because it couldn’t check for lost values. Sync again later, or add --restart if Vault has the right values.',
 
   // These name workloads.
+  'answer-not-saved': (workloads) =>
+    `Your answer about the mounted files of ${listInProse(workloads)} only applies to this command. It wasn’t saved, because that requires the policy permission.`,
   'last-copies': (workloads) =>
     `Chatelaine restarts nothing, because ${listInProse(workloads)} may have the only copy of a value that Vault has lost. Once Vault has the right values, sync again with --restart.`,
   'restarts-last-copies': (workloads) =>

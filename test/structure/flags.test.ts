@@ -7,7 +7,7 @@ import { readSources } from './read-source.ts';
 const sources = readSources('commands').filter(({ code }) => code.includes('defineCommand('));
 
 /** The dispatcher handles these. */
-const sharedFlags = ['dryRun', 'plan', 'rereads'];
+const sharedFlags = ['dryRun', 'plan'];
 
 function definitionIn({ parsed }) {
   const { init } = parsed.program.body

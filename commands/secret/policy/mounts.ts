@@ -97,11 +97,13 @@ function chooseWorkloads(
       .filter((each) => name === undefined || namesOf(each).includes(name)),
     formatWorkload,
   );
+  const maySave = ({ namespace }: Workload): boolean =>
+    permissions.allows(actor, 'policy', { namespace, path });
+  const needsAnswer = (each: Workload): boolean =>
+    mayRereadFile(each) && (each.mostlyRereads !== true || maySave(each));
   // A workload that needs no answer mustn't make the command fail for one that does.
-  const isSpare = (each: Workload): boolean =>
-    !mayRereadFile(each) &&
-    (name !== undefined || !permissions.allows(actor, 'policy', { namespace: each.namespace, path }));
-  const chosen = visible.some(mayRereadFile) ? visible.filter((each) => !isSpare(each)) : visible;
+  const isSpare = (each: Workload): boolean => !needsAnswer(each) && (name !== undefined || !maySave(each));
+  const chosen = visible.some(needsAnswer) ? visible.filter((each) => !isSpare(each)) : visible;
   const isAmbiguous = name !== undefined && new Set(chosen.map((each) => namesOf(each).join())).size > 1;
   if (chosen.length > 0 && !isAmbiguous) return chosen;
   throw new ChatelaineError({

@@ -136,7 +136,9 @@ export function mayHaveReadStandby({ reason }: ReaderProgress): boolean {
 }
 
 /** Formats a workload as `Deployment media/jellyfin`. */
-export function formatWorkload(each: Pick<ConsumerProgress, 'kind' | 'namespace' | 'name'>): string {
+export function formatWorkload(
+  each: Pick<ConsumerProgress, 'namespace' | 'name'> & { readonly kind: string },
+): string {
   return `${each.kind} ${formatObjectName(each)}`;
 }
 

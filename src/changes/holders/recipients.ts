@@ -2,6 +2,7 @@
 
 import type { KeyName } from '../../core/names/names.ts';
 import type { VaultWrite } from '../../core/ports/secret-sync.ts';
+import type { DeliveryChoices } from '../delivery/plan/choices.ts';
 import type { PlanContext } from '../delivery/plan/context.ts';
 import { possibleChanges, predictRecipients, type Recipients } from '../delivery/plan/recipients.ts';
 import { findOverrideHolders } from '../overrides/holders.ts';
@@ -13,7 +14,7 @@ import { findReading } from '../reading/reading.ts';
  */
 export async function recipientsOfKeys(
   context: Omit<PlanContext, 'settings'>,
-  write: VaultWrite,
+  { rereads, ...write }: VaultWrite & Pick<DeliveryChoices, 'rereads'>,
   isWholePath = write.keys === undefined,
 ): Promise<Recipients> {
   const { secretSync, vault, call } = context;
@@ -22,7 +23,7 @@ export async function recipientsOfKeys(
   const secretKeys = new Map(changes.map((each) => [each.reader, each.keys]));
   const complete = await findReading(
     context,
-    { path: write.path, keys: write.keys, secretKeysOf: (reader) => secretKeys.get(reader) },
+    { path: write.path, keys: write.keys, rereads, secretKeysOf: (reader) => secretKeys.get(reader) },
     [...consumers, ...possibleConsumers],
   );
   const recipients = {

@@ -8,6 +8,7 @@ import type { Consumer } from '../../engine/permissions/visible-secrets.ts';
 import { readMountAnswer } from '../../keys/metadata/mount-answers.ts';
 import { replacesLeakInPods } from '../../keys/state/leaks-in-use.ts';
 import { setupOf } from '../../keys/state/read.ts';
+import type { DeliveryChoices } from '../delivery/plan/choices.ts';
 import { formatWorkload } from '../delivery/state.ts';
 import { type ChangedValues, findServers, type ReadingContext } from './servers.ts';
 
@@ -31,7 +32,7 @@ export function mayRereadFile(workload: Workload): boolean {
 /** Returns a function that adds what is known to a consumer. Only reads Vault if there may be an answer to find. */
 export async function findReading(
   context: ReadingContext,
-  change: ChangedValues,
+  change: ChangedValues & Pick<DeliveryChoices, 'rereads'>,
   consumers: readonly Consumer[],
 ): Promise<<Each extends Consumer>(consumer: Each) => Each> {
   const [servers, metadata] = await Promise.all([
@@ -45,7 +46,8 @@ export async function findReading(
   const readingOf = (workload: Workload): ReadingTime | undefined => {
     if (servers.has(formatWorkload(workload))) return 'as-server';
     if (metadata === undefined || !followsAnswer(workload)) return undefined;
-    const rereads = isLeakInPods ? false : readMountAnswer(metadata, context.view, workload);
+    const unsaved = workload.mostlyRereads && change.rereads;
+    const rereads = isLeakInPods ? false : (readMountAnswer(metadata, context.view, workload) ?? unsaved);
     if (rereads === undefined) return undefined;
     return rereads ? 'continuously' : 'at-start';
   };

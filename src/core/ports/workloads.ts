@@ -205,6 +205,8 @@ export interface Workload extends WorkloadName {
   readonly isServerFor?: (keys: readonly string[] | undefined) => boolean;
   /** When its program reads the value. Absent if nobody knows. */
   readonly reading?: ReadingTime;
+  /** Set if its program rereads most mounted files, so that an unsaved answer counts. */
+  readonly mostlyRereads?: true;
   /** Lists what may hide a key of the Secret from a container. Absent if no variable has several sources. */
   readonly overridesOf?: (key: string) => readonly Override[];
   /** Set if it runs a Vault or OpenBao server. */

@@ -10,6 +10,8 @@ export const DeliveryChoices = z.object({
   regenerate: z.boolean().optional(),
   /** Whether to undo a rotation that breaks an app. By default, the configuration decides. */
   rollback: z.boolean().optional(),
+  /** An answer about mounted files that the requester can't save. It only covers workloads with `mostlyRereads`. */
+  rereads: z.boolean().optional(),
 });
 
 export type DeliveryChoices = Readonly<z.infer<typeof DeliveryChoices>>;

@@ -68,6 +68,7 @@ export const SetRequest = z.strictObject({
   mode: z.enum(['needed', 'all', 'none']),
   reason: z.string().optional(),
   regenerate: z.literal(true).optional(),
+  rereads: z.boolean().optional(),
   path: VaultPath,
   /** Absent unless the flag was given, because older releases reject a request with this field. */
   replaceEncryptionKey: z.literal(true).optional(),

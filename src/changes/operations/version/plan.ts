@@ -106,8 +106,12 @@ export async function planVersion(context: VersionContext, request: VersionReque
   const target = secret.name;
   const activity = `${actionWording[action].activity} ${target}`;
   const { metadata, tree, existing, keys, created, affected } = await planKeys(context, request, activity);
-  const recipients = await recipientsOfKeys(context, { path, keys: affected, tree }, request.isRestore);
-  const { issuers, waiting } = request;
+  const { issuers, waiting, rereads } = request;
+  const recipients = await recipientsOfKeys(
+    context,
+    { path, keys: affected, tree, rereads },
+    request.isRestore,
+  );
   const rules = {
     ...choicesOf(request),
     waiting,

@@ -1,8 +1,10 @@
 /** Asks whether the workloads of a plan reread a mounted file, and saves the answer. */
 
 import { z } from 'zod';
+import { formatWorkload } from '../../../changes/delivery/state.ts';
 import type { Action } from '../../../core/cards/card.ts';
 import type { MountQuestion, PlanStep } from '../../../core/plan.ts';
+import { noteUnusedFlags } from '../../../core/unused-flags.ts';
 import { type Consumer, pathsOf } from '../../../engine/permissions/visible-secrets.ts';
 import { frozenError } from '../../../features/freeze/frozen-error.ts';
 import { findBlockingFreeze } from '../../../features/freeze/state.ts';
@@ -20,6 +22,36 @@ export function rereadsArgument(
   return z.boolean().optional().meta({ title: 'Rereads its file', description, isAskedLater: true });
 }
 
+function maySave(context: CommandContext, { view, path, workload: { namespace } }: MountQuestion): boolean {
+  return context.inView(view).permissions.allows(context.actor, 'policy', { namespace, path });
+}
+
+/** Whether the requester can answer without saving. Release 0.5.0 didn't ask about these programs, so it needed no permission. */
+function isForThisRunOnly(context: CommandContext, question: MountQuestion): boolean {
+  if (maySave(context, question)) return false;
+  const { secrets, secretSync } = context.inView(question.view);
+  return secrets
+    .consumersOf(secretSync.readersOf(question.path))
+    .some(
+      ({ workload }) =>
+        workload.mostlyRereads && formatWorkload(workload) === formatWorkload(question.workload),
+    );
+}
+
+/** Groups a plan's questions by whether their answer is to be saved. Adds a note if it isn't, or if there is no question. */
+export function divideQuestions(
+  context: CommandContext,
+  steps: readonly PlanStep[],
+  rereads: boolean,
+): Partial<Record<'saved' | 'unsaved', readonly MountQuestion[]>> {
+  const questions = questionsIn(steps);
+  noteUnusedFlags(context, 'no-open-mount', { [rereads ? 'rereads' : 'no-rereads']: questions.length === 0 });
+  const groups = Object.groupBy(questions, (each) => (isForThisRunOnly(context, each) ? 'unsaved' : 'saved'));
+  for (const { workload } of groups.unsaved ?? [])
+    context.addNote?.('answer-not-saved', formatWorkload(workload));
+  return groups;
+}
+
 /** Returns the buttons that save an answer and repeat the request, or none if the requester can't answer. */
 export function answerActions(
   context: CommandContext,
@@ -27,9 +59,12 @@ export function answerActions(
   steps: readonly PlanStep[],
 ): readonly Action[] {
   const questions = questionsIn(steps);
-  const mayAnswer = ({ view, path, workload: { namespace } }: MountQuestion): boolean =>
-    context.inView(view).permissions.allows(context.actor, 'policy', { namespace, path });
-  if (questions.length === 0 || !command.asksAboutMounts?.(rawArgs) || !questions.every(mayAnswer)) return [];
+  if (
+    questions.length === 0 ||
+    !command.asksAboutMounts?.(rawArgs) ||
+    !questions.every((each) => maySave(context, each))
+  )
+    return [];
   const answer = (rereads: boolean): Action['command'] =>
     typedCommand(command, { ...rawArgs, rereads, plan: planId(steps) });
   return [

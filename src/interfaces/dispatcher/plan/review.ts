@@ -7,7 +7,6 @@ import { mapBotCommands, mapTexts } from '../../../core/cards/commands.ts';
 import { ChatelaineError } from '../../../core/errors.ts';
 import type { PlanStep } from '../../../core/plan.ts';
 import type { StoredNote } from '../../../core/request-notes.ts';
-import { noteUnusedFlags } from '../../../core/unused-flags.ts';
 import type { PlannedWork } from '../../../engine/operation.ts';
 import { type Command, type CommandContext, isReadOnly } from '../command.ts';
 import type { DispatchRequest } from '../dispatcher-interface.ts';
@@ -23,11 +22,11 @@ import {
   noteDataLoss,
 } from './hazards.ts';
 import { noteEndangeredCopies } from './last-copies.ts';
-import { answerActions, saveAnswers, withoutKnownRereading } from './mounts.ts';
+import { answerActions, divideQuestions, saveAnswers, withoutKnownRereading } from './mounts.ts';
 import { readOnlyContext } from './read-only.ts';
 import { noteStaleReads } from './stale-reads.ts';
 import { assertWorkNotFrozen, stepsOfWork } from './steps.ts';
-import { findSurprises, planId, questionsIn, shownPlan } from './summary.ts';
+import { findSurprises, planId, shownPlan } from './summary.ts';
 
 /** Ends a handler early. It isn't a `ChatelaineError`, so no handler catches it. */
 class PlanShown extends Error {
@@ -57,11 +56,11 @@ interface Request extends Pick<DispatchRequest, 'command' | 'rawArgs' | 'replyTo
 }
 
 /** Runs a command's handler. A dry run takes the same path as a real run, up to the first change. */
-export async function runReviewed(given: CommandContext, typed: Request, args: unknown): Promise<Answer> {
-  if (isReadOnly(typed.command)) return typed.command.run(given, args);
+export async function runReviewed(given: CommandContext, typed: Request, parsed: unknown): Promise<Answer> {
+  if (isReadOnly(typed.command)) return typed.command.run(given, parsed);
   await noteDataLoss(given, typed.command);
   const routed = withInputKept(given);
-  const request = await takeAnswer(routed, typed, args);
+  const [request, args] = await takeAnswer(routed, typed, parsed);
   const { command, rawArgs } = request;
   const context = withReview(isDryRun(rawArgs) ? readOnlyContext(routed) : routed, request);
   try {
@@ -83,19 +82,39 @@ function withInputKept(context: CommandContext): CommandContext {
   };
 }
 
-/** Saves `--rereads` for the workloads that the plan asks about. Returns the request that is left to run. */
-async function takeAnswer(context: CommandContext, request: Request, args: unknown): Promise<Request> {
-  const { rereads, ...rawArgs } = request.rawArgs;
-  if (typeof rereads !== 'boolean' || !request.command.asksAboutMounts?.(rawArgs)) return request;
-  if (isDryRun(rawArgs)) throw answerInDryRun();
-  const steps = await findPlan(readOnlyContext(answeredIn(context, request)), request.command, args);
-  const questions = questionsIn(steps);
+/**
+ * Saves `--rereads` for the workloads that the plan asks about. Returns the request that is left to run, and its
+ * arguments. Both only keep the flag if an answer counts without being saved.
+ */
+async function takeAnswer(
+  context: CommandContext,
+  request: Request,
+  typed: unknown,
+): Promise<[Request, unknown]> {
+  const rereads = answerIn(request);
+  if (rereads === undefined) return [request, typed];
+  const { command } = request;
+  const { rereads: _flag, ...others } = request.rawArgs;
+  const { rereads: _answer, ...unanswered } = typed as Readonly<Record<string, unknown>>;
+  const planning = readOnlyContext(answeredIn(context, request));
+  const steps = await findPlan(planning, command, unanswered);
+  const { saved, unsaved } = divideQuestions(context, steps, rereads);
+  const [rawArgs, args] = unsaved ? [request.rawArgs, typed] : [others, unanswered];
   const { plan = planId(steps), ...unbound } = rawArgs;
-  noteUnusedFlags(context, 'no-open-mount', { [rereads ? 'rereads' : 'no-rereads']: questions.length === 0 });
-  if (questions.length === 0 || plan !== planId(steps)) return { ...request, rawArgs };
-  await saveAnswers(context, questions, rereads);
+  const bound = { ...request, rawArgs };
+  if (plan !== planId(steps)) return [bound, args];
+  if (saved) await saveAnswers(context, saved, rereads);
+  // An unsaved answer comes back with every button, which must still be able to confirm its plan.
+  else if (!unsaved || plan === planId(await findPlan(planning, command, args))) return [bound, args];
   // The answer changes the plan.
-  return { ...request, rawArgs: unbound, isReplanned: 'plan' in rawArgs };
+  return [{ ...request, rawArgs: unbound, isReplanned: 'plan' in rawArgs }, args];
+}
+
+function answerIn({ command, rawArgs }: Request): boolean | undefined {
+  const { rereads } = rawArgs;
+  if (typeof rereads !== 'boolean' || !command.asksAboutMounts?.(rawArgs)) return undefined;
+  if (isDryRun(rawArgs)) throw answerInDryRun();
+  return rereads;
 }
 
 /** A button has a plan ID, and only answers for the workloads that its message asked about. */

@@ -1,12 +1,13 @@
 import { describe, expect, onTestFinished, test } from 'vitest';
 import type { Card } from '../../../../src/core/cards/card.ts';
 import { KeyName, VaultPath } from '../../../../src/core/names/names.ts';
+import { SecretValue } from '../../../../src/core/secret-value.ts';
 import { dataRecord } from '../../../../src/features/incidents/data/incidents.ts';
 import { scheduledBatchState } from '../../../../src/features/rotation/schedule/schedule.ts';
-import { workload } from '../../../support/fake-cluster.ts';
+import { externalSecret, workload } from '../../../support/fake-cluster.ts';
 import { openWithLogins } from '../../../support/fake-logins.ts';
 import { FakeWorker } from '../../../support/fake-worker.ts';
-import { admin, type Harness, mediaPerson, openHarness, shell } from '../../../support/harness.ts';
+import { admin, grant, type Harness, mediaPerson, openHarness, shell } from '../../../support/harness.ts';
 import { inSlack } from '../../../support/in-slack.ts';
 import { wordsOf } from '../../../support/read-card.ts';
 import { failListsOf } from '../../../support/records.ts';
@@ -321,5 +322,92 @@ describe('a workload that mounts a leaked value', () => {
     expect(await openLeaks(harness)).toBe(0);
     await harness.ask(rotate);
     expect(harness.cluster.restarted.filter((each) => each === 'media/store')).toHaveLength(1);
+  });
+});
+
+describe('a program that rereads most files, without the policy permission', () => {
+  const mostly = { mostlyRereads: true };
+  const grants = [
+    grant(3, mediaPerson.id, ['read', 'rotate', 'set'], ['*'], ['**']),
+    grant(4, mediaPerson.id, ['policy'], ['home'], ['**']),
+  ];
+  const open = () => withMount(mostly, openHarness({ grants, page: true, worker: new FakeWorker() }));
+  const ask = (harness: Harness, line: string) => inSlack(harness, line, mediaPerson);
+  const confirm = (harness: Harness, { actions }: Card) =>
+    ask(harness, actions.find(({ confirms }) => confirms).command.line);
+
+  test.for([
+    ['--rereads', false],
+    ['--no-rereads', true],
+  ])('obeys %s once, and says so', async ([flag, isRestarted]) => {
+    const harness = open();
+    const card = await ask(harness, `${rotate} ${flag}`);
+    expect(card.state).toBe('success');
+    expect(wordsOf(card)).toContain('wasn’t saved');
+    expect(harness.cluster.restarted.includes('media/store')).toBe(isRestarted);
+    expect((await answersIn(harness)) ?? '').not.toContain('media/store');
+  });
+
+  test.for(['secret rotate media/j*', `secret undo ${path}`])(
+    'the button of `%s` keeps the answer',
+    async (line) => {
+      const harness = open();
+      await confirm(harness, await ask(harness, `${line} --no-rereads`));
+      expect(harness.cluster.restarted).toContain('media/store');
+    },
+  );
+
+  test('the one-time page keeps the answer', async () => {
+    const harness = open();
+    const call = { signal: new AbortController().signal, requestId: 'test' };
+    const { links } = await ask(harness, `secret set ${path} api-key --no-rereads`);
+    const { request } = await harness.store.find(links[0].url.split('/').at(-1), call);
+    await harness.take(
+      { request, values: new Map([['api-key', new SecretValue('an-entered-value')]]) },
+      call,
+    );
+    await expect.poll(() => harness.cluster.restarted).toContain('media/store');
+  });
+
+  test.for(['--rereads', '--no-rereads'])('with %s, another question is asked only once', async (flag) => {
+    const harness = open();
+    harness.cluster.run(workload('media/vault', { isVaultServer: true }), 'jellyfin');
+    await confirm(harness, await ask(harness, `${rotate} ${flag}`));
+    expect(versionOf(harness)).toBe(8);
+  });
+
+  test('is restarted during a leak, whatever the answer', async () => {
+    const harness = open();
+    await harness.ask(`secret policy ${path} api-key --location external`);
+    await harness.ask(`secret leaked ${path} --confirm`);
+    await harness.ask(`secret policy ${path} api-key --location vault-only`);
+    // The answer is about the other secret of the batch.
+    harness.vault.put('media/jobs', { token: 'x' }, { 'chatelaine-locations': 'token=vault-only' }, 1);
+    harness.cluster.add(externalSecret('media/jobs', ['media/jobs#token']));
+    harness.cluster.run(workload('media/jobs', { uses: ['volume'], ...mostly }));
+    expect(wordsOf(await ask(harness, 'secret rotate media/j* --rereads --confirm'))).toContain(
+      'wasn’t saved',
+    );
+    expect(harness.cluster.restarted).toContain('media/store');
+  });
+
+  test('doesn’t lift the refusal for another app', async () => {
+    const harness = open();
+    harness.cluster.run(workload('media/other', { uses: ['volume'] }), 'jellyfin');
+    expect((await ask(harness, `${rotate} --rereads`)).state).toBe('failure');
+  });
+
+  test('doesn’t keep `policy` from saving the answer for another app', async () => {
+    const harness = open();
+    harness.cluster.add(externalSecret('home/wiki', [`${path}#api-key`]));
+    harness.cluster.run(workload('home/wiki', { uses: ['volume'] }));
+    await ask(harness, 'secret policy home/wiki --rereads');
+    expect(await answersIn(harness)).toContain('Deployment/home/wiki=yes');
+  });
+
+  test('someone with that permission still saves the answer', async () => {
+    const harness = open();
+    await harness.ask(`${rotate} --rereads`);
+    expect(await answersIn(harness)).toBe('Deployment/media/store=yes');
   });
 });

@@ -19,9 +19,9 @@ export const monitoring: readonly Product[] = [
       logins: [adminLogin(/^GF_SECURITY_ADMIN_PASSWORD$/, 'admin', /^(?:GF_)?SECURITY_ADMIN_USER$/)],
     },
   },
-  // Both reread most `*_file` settings, but not their configuration, so neither has a `mountedValue`.
-  { name: 'Prometheus' },
-  { name: 'Alertmanager' },
+  // Both reread most `*_file` settings, but not their configuration.
+  { name: 'Prometheus', mountedValue: 'mostly-reread' },
+  { name: 'Alertmanager', mountedValue: 'mostly-reread' },
   // It reads a `HOMEPAGE_FILE_` variable's file whenever it loads its configuration, which it does for each request.
   { name: 'Homepage', mountedValue: 'reread' },
   {

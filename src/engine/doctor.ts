@@ -5,10 +5,12 @@ import { type DoctorCheck, type Finding, findingsFor, listSome } from '../core/p
 import type { Lease } from '../core/ports/leases.ts';
 import { journals } from './journal/entry.ts';
 import { type Operation, whyNotResumable } from './operation.ts';
-import type { RecordKind, RecordStore } from './records/records.ts';
+import { isOptionalRole, type RecordKind, type RecordStore } from './records/records.ts';
 import type { RejectedRecord } from './records/rejected.ts';
 
-type Problem = Pick<RejectedRecord, 'lease' | 'problem' | 'reason'>;
+interface Problem extends Pick<RejectedRecord, 'lease' | 'reason'> {
+  readonly problem: RejectedRecord['problem'] | 'ignored';
+}
 
 /** A kind of record, with its type erased so that all kinds fit in one list. */
 export interface RecordCheck {
@@ -54,7 +56,8 @@ export function createStoredRecordInspector(
   function problemOf(lease: Lease): Problem | undefined {
     const known = checks.find(({ role }) => role === records.roleOf(lease));
     if (known !== undefined) return known.check(records, lease);
-    const problem = records.isSigned(lease) ? 'unreadable' : 'unsigned';
+    const ifSigned = isOptionalRole(records.roleOf(lease)) ? 'ignored' : 'unreadable';
+    const problem = records.isSigned(lease) ? ifSigned : 'unsigned';
     return { lease, problem, reason: 'contains a record type that this release doesn’t support' };
   }
 
@@ -63,10 +66,11 @@ export function createStoredRecordInspector(
     async inspect(call) {
       try {
         const problems = (await records.listRecords(call)).flatMap((lease) => problemOf(lease) ?? []);
-        const { unsigned, unreadable } = Object.groupBy(problems, ({ problem }) => problem);
+        const { unsigned, unreadable, ignored } = Object.groupBy(problems, ({ problem }) => problem);
         return [
           unsignedFinding(unsigned),
           ...(unreadable === undefined ? [] : [unreadableFinding(unreadable)]),
+          ...(ignored === undefined ? [] : [ignoredFinding(ignored)]),
         ];
       } catch (error) {
         if (!isKnownError(error)) throw error;
@@ -98,5 +102,13 @@ function unreadableFinding(unreadable: readonly Problem[]): Finding {
       maxListed,
     ),
     'Upgrade Chatelaine to the release that wrote these records. As a last resort, review each Lease and delete it.',
+  );
+}
+
+function ignoredFinding(ignored: readonly Problem[]): Finding {
+  return findings.note(
+    'some Leases contain optional records of a newer release, which this release ignores',
+    listSome(ignored.map(({ lease }) => lease.name)),
+    'They block nothing. Keep them for your next upgrade.',
   );
 }

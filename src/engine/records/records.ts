@@ -25,7 +25,7 @@ import { keepUnknownFields, safeParseStored } from './unknown-fields.ts';
 
 /** One kind of record. */
 export interface RecordKind<T> {
-  /** The value of the role label on its Leases, and the prefix of their names. */
+  /** The value of the role label on its Leases, and the prefix of their names. See also `isOptionalRole`. */
   readonly role: string;
   readonly schema: z.ZodType<T>;
   /** Absent if there is only one record of this kind. */
@@ -75,6 +75,14 @@ const signedByTerminal = 'was signed with a terminal key on behalf of another us
 /** Returns the labels for a Lease that holds no record. */
 export function labelsFor(role: string): Readonly<Record<string, string>> {
   return { [roleLabel]: role };
+}
+
+/**
+ * Whether a release that doesn't know this kind of record may ignore it. The role says so because it is signed, and
+ * can't change later. A record of an open leak, a freeze or a hold must never have such a role.
+ */
+export function isOptionalRole(role: string | undefined): boolean {
+  return role?.startsWith('optional-') === true;
 }
 
 const rolesWithoutRecord: readonly (string | undefined)[] = ['leader', 'lock'];

@@ -1,6 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { recordChecks } from '../../../../src/app/doctor/record-checks.ts';
+import { isOptionalRole } from '../../../../src/engine/records/records.ts';
 
 test('the doctor knows every kind of record that the source declares', () => {
   const root = new URL('../../../../src/', import.meta.url);
@@ -11,4 +12,13 @@ test('the doctor knows every kind of record that the source declares', () => {
     ])
     .map(([, role]) => role);
   expect(new Set(recordChecks(undefined).map(({ role }) => role))).toEqual(new Set(declared));
+});
+
+// Never add a kind that records an open leak, a freeze or a hold.
+test('an older release may ignore only these kinds of record', () => {
+  expect(
+    recordChecks(undefined)
+      .map(({ role }) => role)
+      .filter(isOptionalRole),
+  ).toEqual([]);
 });

@@ -331,6 +331,26 @@ test('the doctor lists unreadable signed records separately from unsigned ones',
   ]);
 });
 
+describe('an optional record', () => {
+  const role = 'optional-memo';
+  const statesIn = async (leases: FakeLeases, checks = []) =>
+    (await createStoredRecordInspector(recordsIn(leases), checks).inspect(call)).map(({ state }) => state);
+
+  test('only gets a note from a doctor that doesn’t know its kind', async () => {
+    const leases = new FakeLeases();
+    putSigned(leases, role, role, []);
+    expect(await statesIn(leases)).toEqual(['ok', 'note']);
+    expect(await statesIn(leases, [checkOf({ ...notes, role })])).toEqual(['ok', 'error']);
+  });
+
+  test('can’t be made by changing the label of another record', async () => {
+    const leases = new FakeLeases();
+    const lease = putSigned(leases, 'freeze', 'freeze', {});
+    leases.stored.set('freeze', { ...lease, labels: { 'chatelaine.dev/role': role } });
+    expect(await statesIn(leases)).toEqual(['error']);
+  });
+});
+
 test('refuses a bot key that is also a terminal key', () => {
   const keys = {
     bot: 'b'.repeat(64),

@@ -8,6 +8,7 @@ import { runForResult } from '../../support/terminal.ts';
 import { snapshot } from '../record.ts';
 import type { Build } from './builds.ts';
 import { factsOf } from './records.ts';
+import { describeGenerated } from './values.ts';
 import { settle, type WorldName } from './worlds.ts';
 
 export interface Sequence {
@@ -19,6 +20,8 @@ export interface Sequence {
 
 export interface Step {
   readonly line: string;
+  /** What follows the value on standard input. */
+  readonly inputEnding?: string;
   /** Default: the CLI runs the line. */
   readonly perform?: (stage: Stage) => Promise<Outcome>;
 }
@@ -70,15 +73,21 @@ async function runLine({ build, world }: Stage, line: string, input: string): Pr
   return outcome;
 }
 
-async function observe(stage: Stage, { line, perform }: Step, input: string): Promise<Observation> {
+async function observe(
+  stage: Stage,
+  { line, perform, inputEnding = '' }: Step,
+  input: string,
+): Promise<Observation> {
   const { world } = stage;
   const before = stateOf(world);
-  const { manifests = [], ...outcome } = await (perform?.(stage) ?? runLine(stage, line, input));
+  const { manifests = [], ...outcome } = await (perform?.(stage) ??
+    runLine(stage, line, input + inputEnding));
   await settle(world);
   const after = stateOf(world);
   const originOf = (value: unknown): string => {
-    if (value === input) return 'entered';
-    return before.storedValues.has(value) ? 'restored' : `generated, ${String(value).length} characters`;
+    const text = String(value);
+    if (text.includes(input)) return `entered, as ${JSON.stringify(text.replace(input, 'VALUE'))}`;
+    return before.storedValues.has(value) ? 'restored' : describeGenerated(text);
   };
   const writes = changedNames(before.written, after.written).map((name): Entry => {
     const [kind, value] = [name.split(' ')[0], after.written.get(name)];

@@ -16,8 +16,8 @@ const setup = globSync(
     'src/setup/init/vault/*.ts',
     'test/scenarios/compat/support/*.ts',
     'test/scenarios/compat/outcomes/{record,world}.ts',
-    'test/scenarios/compat/outcomes/generated/{added-apps,builds,observe,records,worlds}.ts',
-    'test/scenarios/compat/outcomes/generated/fixed/{bot,checkable-apps,init,key-kinds}.ts',
+    'test/scenarios/compat/outcomes/generated/{added-apps,builds,observe,records,values,worlds}.ts',
+    'test/scenarios/compat/outcomes/generated/fixed/{bot,checkable-apps,init,key-kinds,sequences}.ts',
   ].map((pattern) => join(repositoryRoot, pattern)),
 );
 

@@ -1,5 +1,6 @@
 /* The sequences that every comparison starts with: routes that the generator lacks, and cases too rare to be drawn. */
 import type { Sequence, Step } from '../observe.ts';
+import { revealingLength } from '../values.ts';
 import { firstButtons, night } from './bot.ts';
 import { init } from './init.ts';
 
@@ -26,6 +27,21 @@ export const fixedSequences: readonly Sequence[] = [
     steps: [
       init({ ...installed, edits: { valuesFrom: [{ kind: 'ConfigMap', name: 'chatelaine-values' }] } }),
     ],
+  },
+  {
+    name: 'values-generated',
+    world: 'flux',
+    steps: ['', ' --alphabet url-safe'].map((flag) => ({
+      line: `secret rotate media/jellyfin api-key --length ${revealingLength}${flag}`,
+    })),
+  },
+  {
+    name: 'values-entered',
+    world: 'flux',
+    steps: ['\n', '\r\n', '\na second line\n'].map((inputEnding) => ({
+      line: 'secret set media/plex claim-token --from-file -',
+      inputEnding,
+    })),
   },
   {
     name: 'override',

@@ -69,18 +69,25 @@ describe.each(releases)('release $name', (release) => {
   });
 });
 
-describe('the incidents, edits and key states of eeadc3e7', () => {
+describe('the samples of eeadc3e7 and v0.6.0 that a freeze doesn’t record', () => {
   const { evidence, promises, incidents, edit } = JSON.parse(
     openRelease('eeadc3e7').text('stored/states-and-incidents.json'),
   );
+  const { offer, waiting, link, restore, unused, parsed } = JSON.parse(
+    openRelease('v0.6.0').text('stored/first-values-and-restores.json'),
+  );
 
-  test.each([...incidents.leases, edit.lease])('$metadata.name parses without loss', async (lease) => {
+  test.each([
+    ...incidents.leases,
+    ...[edit, offer, waiting, link].map(({ lease }) => lease),
+    ...['memory', 'loss', 'ended', 'confirmation'].map((name) => restore[name]),
+  ])('$metadata.name parses without loss', async (lease) => {
     const format = await formatOf(roleOf(lease));
     const keys = { ...signingKeys, AGENT_KEYS: 'unused' };
     expect({ record: format.decode(lease, keys) }).toMatchObject({ record: recordOf(lease) });
   });
 
-  test.each([...Object.entries(evidence.journals), ...Object.entries(promises.journals)])(
+  test.each([evidence, promises, unused, parsed].flatMap(({ journals }) => Object.entries(journals)))(
     'the journal %s parses without loss',
     (_name, { kind, state }) => {
       expect(operations.get(kind)?.parse(state)).toMatchObject(state);

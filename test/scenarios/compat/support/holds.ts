@@ -20,15 +20,19 @@ export const holds = JSON.parse(release.text('stored/holds-and-answers.json'));
 
 export interface HoldsWorld extends MarkedWorld {
   readonly restorer: Restorer;
-  putLease(lease: KubeObject): void;
+  putLease(lease: KubeObject, options?: { readonly keepsTimes?: boolean }): void;
 }
 
-export async function openHoldsWorld(configuration: object = {}): Promise<HoldsWorld> {
+/** The times in restored samples are moved, so that `capturedAt` is now. */
+export async function openHoldsWorld(
+  configuration: object = {},
+  capturedAt: string = holds.edit.capturedAt,
+): Promise<HoldsWorld> {
   const world = await openMarkedWorld({ configuration }, release);
-  const restorer = new Restorer(world, release, 0, holds.edit.capturedAt);
+  const restorer = new Restorer(world, release, 0, capturedAt);
   // The samples were signed without an agent key. With one, the bot's records have three signatures.
-  const putLease = (lease: KubeObject): void =>
-    restorer.anyLease(withAnnotation(lease, signatureAnnotation, 'bot terminal agent'));
+  const putLease = (lease: KubeObject, options = {}): void =>
+    restorer.anyLease(withAnnotation(lease, signatureAnnotation, 'bot terminal agent'), options);
   return { ...world, restorer, putLease };
 }
 
@@ -38,6 +42,7 @@ export async function startBot(world: World): Promise<void> {
   const sleep: typeof clock.sleep = (ms, signal) => clock.sleep(ms === 60_000 ? 1_000 : ms, signal);
   const bot = await startReplicaOf(world, { clock: { ...clock, sleep } });
   onTestFinished(() => bot.close());
+  await eventually('the bot to be ready', () => bot.problems().length === 0);
 }
 
 export interface App {

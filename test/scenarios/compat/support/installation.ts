@@ -165,16 +165,19 @@ export class Installation<Servers extends World = World> {
     await reviewer.merge(pullRequest);
   }
 
-  /** Submits a value on the one-time page. */
-  async enterValue(link: string, value: string): Promise<void> {
-    const page = await (await fetch(this.url('page', link))).text();
-    const field = /<(?:input|textarea)[^>]* name="([^"]+)"/.exec(page)?.[1];
-    if (field === undefined) throw new Error('the one-time page has no form');
-    const body = new FormData();
-    body.set(field, value);
-    const headers = { origin: this.url('page') };
-    await (await fetch(this.url('page', link), { method: 'POST', headers, body })).text();
+  enterValue(link: string, value: string): Promise<void> {
+    return enterValue(this.url('page'), link, value);
   }
+}
+
+/** Submits a value on the one-time page. */
+export async function enterValue(origin: string, link: string, value: string): Promise<void> {
+  const page = await (await fetch(origin + link)).text();
+  const field = /<(?:input|textarea)[^>]* name="([^"]+)"/.exec(page)?.[1];
+  if (field === undefined) throw new Error('the one-time page has no form');
+  const body = new FormData();
+  body.set(field, value);
+  await (await fetch(origin + link, { method: 'POST', headers: { origin }, body })).text();
 }
 
 export function eventually(what: string, condition: () => boolean | Promise<boolean>): Promise<void> {

@@ -67,12 +67,11 @@ export class Restorer {
   }
 
   /** The API server assigns a new uid, so the record is signed again. */
-  anyLease(frozen: KubeObject): void {
+  anyLease(frozen: KubeObject, { keepsTimes = false } = {}): void {
     const { kubernetes } = this.#world;
     const { name, namespace, labels, annotations } = frozen.metadata;
-    const created = kubernetes.put(
-      this.#translate({ ...frozen, metadata: { name, namespace, labels, annotations } }),
-    );
+    const lease = { ...frozen, metadata: { name, namespace, labels, annotations } };
+    const created = kubernetes.put(keepsTimes ? lease : this.#translate(lease));
     if (!hasRecord(created)) return;
     const signature = signatureFor(created, this.#release.read('about').keys);
     kubernetes.put(withAnnotation(created, signatureAnnotation, signature));

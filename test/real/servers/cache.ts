@@ -33,7 +33,8 @@ export function cacheFolder(target: Target): string {
   hash
     .update(JSON.stringify([target.module, target.ldflags, target.programs.map((p) => p.package)]))
     .update(JSON.stringify([target.files, process.platform, process.arch]))
-    .update(target.tags ?? '');
+    .update(target.tags ?? '')
+    .update(JSON.stringify(target.omits, (_, each) => (each instanceof RegExp ? each.source : each)) ?? '');
   return join(cacheRoot(), `${target.name}-${target.version}-${hash.digest('hex').slice(0, 12)}`);
 }
 

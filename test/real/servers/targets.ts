@@ -1,5 +1,7 @@
 /** Lists the real servers that the tests use, with their pinned versions. */
 
+import { certManager, externalSecrets, flux, type Omissions, openBao } from './omissions.ts';
+
 /** A program that a target builds. */
 export interface Program {
   readonly name: string;
@@ -30,6 +32,7 @@ export interface Target {
   readonly goModOf?: string;
   /** The module whose go.sum covers all of the target's dependencies. Without it, the target has no Go build. */
   readonly module?: Module;
+  readonly omits?: Omissions;
   readonly ldflags?: string;
   /** Build tags. */
   readonly tags?: string;
@@ -106,6 +109,7 @@ export const targets: readonly Target[] = [
       version: 'v0.0.0-20250828202315-f9407a27fbee',
       sum: 'h1:TqHCYIwKxup9rYGBlqYdC23EdZ0q5QJCa1KYVyVWyDU=',
     },
+    omits: openBao,
     ldflags: `${strip} -X github.com/openbao/openbao/version.fullVersion=2.4.0`,
     programs: [
       {
@@ -126,6 +130,7 @@ export const targets: readonly Target[] = [
       version: 'v0.20.4',
       sum: 'h1:HhNAjWfFEshhItphr28SGsHzf2bUP7uDAOVLg76uNAg=',
     },
+    omits: externalSecrets,
     ldflags: strip,
     programs: [
       {
@@ -191,6 +196,7 @@ export const targets: readonly Target[] = [
       version: 'v1.9.6',
       sum: 'h1:XB+G3A0mky0j5uVHZWv4oSlS2RvZBoNIUhstIvY0JKE=',
     },
+    omits: flux,
     ldflags: strip,
     programs: [
       {
@@ -213,6 +219,8 @@ export const targets: readonly Target[] = [
       version: 'v1.11.5',
       sum: 'h1:K2LurvwIE4hIhODQZnkOW6ljYe3lVMAliS/to+gI05o=',
     },
+    omits: certManager,
+    isUnoptimized: true,
     ldflags: `${strip} -X github.com/cert-manager/cert-manager/pkg/util.AppVersion=v1.11.5`,
     programs: [
       {
@@ -235,6 +243,7 @@ export const targets: readonly Target[] = [
       version: 'v1.30.2',
       sum: 'h1:l/7my8Oz98KxP/lXd0RHSfXLhaQH0avJeKiMIK151iM=',
     },
+    isUnoptimized: true,
     ldflags: strip,
     programs: [{ name: 'cloudnative-pg', package: '.', variable: 'CHATELAINE_TEST_CLOUDNATIVE_PG' }],
     files: [{ from: 'config/crd/bases', to: 'crds' }],

@@ -13,7 +13,7 @@ export function copyState(state: Readonly<Record<string, unknown>>): Record<stri
   const lists = Object.entries(state).filter(
     (entry): entry is [string, unknown[]] => Array.isArray(entry[1]) && entry[1].length >= longList,
   );
-  const copy = structuredClone({ ...state, ...Object.fromEntries(lists.map(([key]) => [key, undefined])) });
+  const copy = deepCopy({ ...state, ...Object.fromEntries(lists.map(([key]) => [key, undefined])) });
   for (const [key, items] of lists) {
     let list: unknown;
     Object.defineProperty(copy, key, { get: () => (list ??= items.map(toImmutable)) });
@@ -29,9 +29,19 @@ export function isImmutable(item: unknown): item is object {
 /** Returns a frozen copy of a list item, or the item itself if it is immutable already. */
 export function toImmutable(item: unknown): unknown {
   if (!isObject(item) || immutable.has(item)) return item;
-  const copy = structuredClone(item);
+  const copy = deepCopy(item);
   freezeDeeply(copy);
   immutable.add(copy);
+  return copy;
+}
+
+/** A state is almost all plain data, which this copies several times as fast as `structuredClone`. */
+function deepCopy<T>(value: T): T {
+  if (!isObject(value)) return value;
+  if (Array.isArray(value)) return value.map(deepCopy) as T;
+  if (Object.getPrototypeOf(value) !== Object.prototype) return structuredClone(value);
+  const copy = { ...value };
+  for (const key in copy) copy[key] = deepCopy(copy[key]);
   return copy;
 }
 

@@ -86,8 +86,14 @@ const appsWithoutSecrets = (signer: object): readonly App[] => [
   },
 ];
 
+/** The YAML of each manifest, by its JSON. Tests start hundreds of homelabs, and writing YAML is slow. */
+const written = new Map<string, string>();
+
 function document(comment: string, manifest: object): string {
-  return `---\n# yaml-language-server: $schema=${comment}\n${stringify(manifest, { version: '1.1', lineWidth: 0 })}`;
+  const json = JSON.stringify(manifest);
+  const yaml = written.get(json) ?? stringify(manifest, { version: '1.1', lineWidth: 0 });
+  written.set(json, yaml);
+  return `---\n# yaml-language-server: $schema=${comment}\n${yaml}`;
 }
 
 const sopsOf = (recipient: string): string => `---

@@ -98,15 +98,23 @@ export async function applyCrds(
 const crdsOf = new Map<string, Promise<readonly Crd[]>>();
 
 /**
- * Drops versions that are neither served nor stored. They make up half of the text, and the API server would process
- * them all.
+ * Drops the descriptions, and versions that are neither served nor stored. They make up most of the text, and the API
+ * server would process it all.
  */
 async function readCrds(path: string, change: (text: string) => string): Promise<readonly Crd[]> {
   const crds = parseManifests(change(await readFile(path, 'utf8'))).map((crd) => Crd.parse(crd));
   return crds.map((crd) => {
     const versions = crd.spec.versions.filter(({ served, storage }) => served || storage);
-    return { ...crd, spec: { ...crd.spec, versions } };
+    return {
+      ...crd,
+      spec: { ...crd.spec, versions: JSON.parse(JSON.stringify(versions, withoutDescription)) },
+    };
   });
+}
+
+/** A field that is itself named `description` has a schema as its value, and stays. */
+function withoutDescription(key: string, value: unknown): unknown {
+  return key === 'description' && typeof value === 'string' ? undefined : value;
 }
 
 /** Returns a function that finds an object's API path. It runs discovery once per API group. */

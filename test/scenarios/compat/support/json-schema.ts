@@ -108,7 +108,14 @@ export function withUnknownFields(schema: JsonSchema): JsonSchema {
   return JSON.parse(JSON.stringify(schema, (key, value) => (isClosed(key, value) ? undefined : value)));
 }
 
-const ajv = new Ajv({ strict: false, validateFormats: false, allErrors: true, unicodeRegExp: false });
+const ajv = new Ajv({
+  strict: false,
+  validateFormats: false,
+  allErrors: true,
+  unicodeRegExp: false,
+  // Optimising the validators of the large state schemas takes far longer than running them.
+  code: { optimize: false },
+});
 
 /** Returns one line for each rule of the schema that the value breaks. */
 export function violations(schema: JsonSchema, value: unknown): readonly string[] {

@@ -2,21 +2,28 @@ import { globSync } from 'node:fs';
 import { join } from 'node:path';
 import { defineConfig } from 'vitest/config';
 import { LongestFirst } from './test/support/longest-first.ts';
+import { slowUnitTests } from './test/support/slow-unit-tests.ts';
 
 // Every worker loads the same libraries and sources, so cache their compiled code between runs.
 process.env['NODE_COMPILE_CACHE'] ??= join(import.meta.dirname, 'node_modules', '.cache', 'node');
 
 /** The slow tests that need no real server. Most start a whole bot with its mock servers, or several. */
-const scenarios = ['test/scenarios/**/*.test.ts', 'test/load/storm/*.test.ts'];
-
-/** `npm test` runs these scenarios, which cover the main job end to end. */
-const mainJob = [
-  'test/scenarios/bot/rotate.test.ts',
-  'test/scenarios/bot/rollback.test.ts',
-  'test/scenarios/model/history.test.ts',
+const scenarios = [
+  'test/scenarios/**/*.test.ts',
+  'test/{load/storm,package/bundle,real/servers}/*.test.ts',
+  ...slowUnitTests,
 ];
 
+/** `npm test` runs these scenarios, which cover a rotation, an undo and first values end to end. */
+const mainJob = ['test/scenarios/bot/confirm-and-undo.test.ts', 'test/scenarios/bot/first-values.test.ts'];
+
 const slow = globSync(scenarios, { cwd: import.meta.dirname, exclude: mainJob });
+
+/** all.test.ts runs these. */
+const structure = globSync('test/structure/*.test.ts', {
+  cwd: import.meta.dirname,
+  exclude: ['**/all.test.ts'],
+});
 
 const onMocks = {
   globalSetup: ['test/support/bundle.ts', 'test/scenarios/e2e/browser-for-all.ts'],
@@ -28,7 +35,12 @@ const onMocks = {
 
 export default defineConfig({
   test: {
-    reporters: ['minimal', './test/support/servers-reporter.ts', './test/support/plain-reporter.ts'],
+    reporters: [
+      'minimal',
+      './test/support/servers-reporter.ts',
+      './test/support/budget-reporter.ts',
+      './test/support/plain-reporter.ts',
+    ],
     setupFiles: [
       './test/support/well-formed-payloads.ts',
       './test/support/seed-properties.ts',
@@ -60,11 +72,16 @@ export default defineConfig({
         test: {
           ...onMocks,
           name: 'unit',
+          setupFiles: ['./test/support/measure-file.ts'],
+          // Each worker loads the whole source, which costs as much as fifty test files.
+          maxWorkers: 3,
+          sequence: { groupOrder: 1 },
           include: ['test/**/*.test.ts'],
           exclude: [
             'test/{real,package}/*.test.ts',
-            'test/real/{pods,reference}/**',
+            'test/real/{pods,reference,shared-cluster}/**',
             'test/load/bench/**',
+            ...structure,
             ...slow,
           ],
         },
@@ -74,7 +91,7 @@ export default defineConfig({
         extends: true,
         test: {
           name: 'real',
-          include: ['test/real/*.test.ts'],
+          include: ['test/real/*.test.ts', 'test/real/shared-cluster/all.test.ts'],
           globalSetup: ['test/support/bundle.ts'],
           // Each wait has its own, shorter deadline, whose error names the condition.
           testTimeout: 900_000,
@@ -82,7 +99,7 @@ export default defineConfig({
           expect: { poll: { timeout: 80_000 } },
           // Each file starts its own servers, so files can share the modules that a worker has loaded.
           isolate: false,
-          maxWorkers: 3,
+          maxWorkers: 4,
         },
       },
       {

@@ -164,7 +164,9 @@ export const commandCases: Readonly<Record<string, CommandCase>> = {
   'bao kv metadata delete -mount=${} ${}': { fill: [['kv', 'media/app']] },
   '(IFS= read -rs V && printf %s "$V" | bao kv ${} ${}=-)': { runBy: 'test/real/new-secret.test.ts' },
   '(${} && bao kv ${} -cas=${} -mount=${} ${} ${})': { runBy: 'test/real/pods/first-values.ts' },
-  '(${} && ${} | bao kv patch -method=patch ${} -)': { runBy: 'test/real/nested-keys.test.ts' },
+  '(${} && ${} | bao kv patch -method=patch ${} -)': {
+    runBy: 'test/real/shared-cluster/nested-keys.test.ts',
+  },
   '(${} && bao kv ${} ${})': { runBy: 'test/real/new-secret.test.ts' },
 
   'bao operator init -address=${}': { fill: [['$RAFT_0']] },

@@ -2,6 +2,7 @@
 
 import { existsSync } from 'node:fs';
 import { expect, test } from 'vitest';
+import { slowUnitTests } from '../support/slow-unit-tests.ts';
 import { readSources, sourceOf } from './read-source.ts';
 import { textsIn } from './shown-commands.ts';
 
@@ -17,6 +18,10 @@ function missingPaths({ parsed }) {
 test('every path in a rule exists', () => {
   expect(rules.length).toBeGreaterThanOrEqual(4);
   expect(rules.flatMap(missingPaths)).toEqual([]);
+});
+
+test('every slow unit test exists', () => {
+  expect(slowUnitTests.filter((path) => !existsSync(path))).toEqual([]);
 });
 
 test('a missing path is found in a list, in a key and in a template', () => {

@@ -28,12 +28,19 @@ export function sourceOf(path: string, text: string): Source {
   return { path, text, code: withoutComments(text, parsed), parsed, imports: importsOf(path, text, parsed) };
 }
 
-/** Parses every TypeScript file under these directories. */
+const parsedFolders = new Map<string, readonly Source[]>();
+
+/** Parses every TypeScript file under these directories, once per process. */
 export function readSources(...folders: readonly string[]): readonly Source[] {
-  return globSync(
-    folders.map((folder) => `${folder}/**/*.ts`),
-    { cwd: root },
-  )
+  return folders.toSorted().flatMap((folder) => {
+    const sources = parsedFolders.get(folder) ?? readFolder(folder);
+    parsedFolders.set(folder, sources);
+    return sources;
+  });
+}
+
+function readFolder(folder: string): readonly Source[] {
+  return globSync(`${folder}/**/*.ts`, { cwd: root })
     .map((path) => path.replaceAll('\\', '/'))
     .toSorted()
     .map((path) => sourceOf(path, readFileSync(join(root, path), 'utf8')));

@@ -1,5 +1,6 @@
 /** Finds the commands of other programs that the bot shows to users. */
 
+import { type Program, Visitor } from 'oxc-parser';
 import type { Source } from './read-source.ts';
 
 /*
@@ -25,16 +26,17 @@ export function shownCommands({ parsed }: Source): readonly string[] {
   });
 }
 
-export function textsIn(node: unknown): readonly string[] {
-  if (Array.isArray(node)) return node.flatMap(textsIn);
-  if (typeof node !== 'object' || node === null) return [];
-  const { type, value, quasis } = node as Record<string, unknown>;
-  const inside = Object.values(node).flatMap(textsIn);
-  if (type === 'Literal' && typeof value === 'string') return [value];
-  return type === 'TemplateLiteral' ? [templateText(quasis), ...inside] : inside;
-}
+const knownTexts = new WeakMap<Program, readonly string[]>();
 
-function templateText(quasis: unknown): string {
-  const parts = quasis as readonly { readonly value: { readonly cooked: string } }[];
-  return parts.map(({ value }) => value.cooked).join('${}');
+/** Every string and template in a file. */
+export function textsIn(file: Program): readonly string[] {
+  const known = knownTexts.get(file);
+  if (known !== undefined) return known;
+  const texts: string[] = [];
+  new Visitor({
+    Literal: ({ value }) => void (typeof value === 'string' && texts.push(value)),
+    TemplateLiteral: ({ quasis }) => void texts.push(quasis.map(({ value }) => value.cooked).join('${}')),
+  }).visit(file);
+  knownTexts.set(file, texts);
+  return texts;
 }

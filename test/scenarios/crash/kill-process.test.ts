@@ -106,7 +106,7 @@ async function killAt({ effect, moment }: (typeof points)[number]): Promise<void
       if (trap.isCut) throw new Error('the connection is gone');
     },
   });
-  // Use SIGKILL at the most critical point. test/real/crash always uses it.
+  // Use SIGKILL at the most critical point. test/real/shared-cluster/crash always uses it.
   const unknown = effect.name === 'the version is written';
   const first = await (unknown ? startAsProcess : startHere)(world);
   let second: Bot | undefined;

@@ -1,11 +1,12 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { channels, people } from '../../playground/slack/seed.ts';
-import { converse } from '../../playground/text-client.ts';
-import { buildBundle } from '../support/bundle.ts';
-import { keepReplicas, startSite } from './bot-world.ts';
-import { bot } from './servers/cluster.ts';
-import { until } from './servers/until.ts';
-import { policyInForce, readSecretAsAdmin, useCluster, vaultCall, writeBotFiles } from './support.ts';
+import { channels, people } from '../../../playground/slack/seed.ts';
+import { converse } from '../../../playground/text-client.ts';
+import { buildBundle } from '../../support/bundle.ts';
+import { keepReplicas, startSite } from '../bot-world.ts';
+import { bot } from '../servers/cluster.ts';
+import { until } from '../servers/until.ts';
+import { policyInForce, readSecretAsAdmin, vaultCall, writeBotFiles } from '../support.ts';
+import { useSharedCluster } from './cluster.ts';
 
 const token = (app, more = {}) => ({
   data: [{ secretKey: 'token', remoteRef: { key: `kv/data/media/${app}`, property: 'token', ...more } }],
@@ -27,7 +28,7 @@ const specs = {
   encoded: token('encoded', { decodingStrategy: 'Base64' }),
 };
 
-const cluster = useCluster(async ({ adminApi, vault }) => {
+const cluster = useSharedCluster(async ({ adminApi, vault }) => {
   const asRoot = vaultCall(vault.address, vault.rootToken);
   await adminApi.need('POST', '/api/v1/namespaces', { metadata: { name: 'media' } });
   await adminApi.need('POST', `/apis/${generatorRef.apiVersion}/namespaces/media/passwords`, {

@@ -1,21 +1,22 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { signing, signingKeys } from '../../playground/configuration.ts';
-import { app, channels, people } from '../../playground/slack/seed.ts';
-import { type SlackStandIn, startSlack } from '../../playground/slack/stand-in.ts';
-import { converse } from '../../playground/text-client.ts';
-import { buildBundle } from '../support/bundle.ts';
-import { type BotProcess, startBotProcess } from '../support/start-bot.ts';
-import { externalSecret } from './kubernetes-world.ts';
-import type { Api } from './servers/api.ts';
-import { bot } from './servers/cluster.ts';
-import { startKubelet } from './servers/kubelet.ts';
-import { until } from './servers/until.ts';
-import { policyInForce, useCluster, vaultAsBot, vaultCall, writeBotFiles } from './support.ts';
+import { signing, signingKeys } from '../../../playground/configuration.ts';
+import { app, channels, people } from '../../../playground/slack/seed.ts';
+import { type SlackStandIn, startSlack } from '../../../playground/slack/stand-in.ts';
+import { converse } from '../../../playground/text-client.ts';
+import { buildBundle } from '../../support/bundle.ts';
+import { type BotProcess, startBotProcess } from '../../support/start-bot.ts';
+import { externalSecret } from '../kubernetes-world.ts';
+import type { Api } from '../servers/api.ts';
+import { bot } from '../servers/cluster.ts';
+import { startKubelet } from '../servers/kubelet.ts';
+import { until } from '../servers/until.ts';
+import { policyInForce, vaultAsBot, vaultCall, writeBotFiles } from '../support.ts';
+import { useSharedCluster } from './cluster.ts';
 
 const secretPath = '/api/v1/namespaces/media/secrets/from-vault-jellyfin';
 const before = 'the-value-before-rotation';
 
-const cluster = useCluster(async ({ adminApi, vault }) => {
+const cluster = useSharedCluster(async ({ adminApi, vault }) => {
   const asRoot = vaultCall(vault.address, vault.rootToken);
   await asRoot('POST', 'kv/data/jellyfin', {
     options: { cas: 0 },

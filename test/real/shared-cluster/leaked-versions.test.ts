@@ -1,16 +1,17 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { channels, people } from '../../playground/slack/seed.ts';
-import { converse } from '../../playground/text-client.ts';
-import { ask, pressAndSee } from '../scenarios/bot/ask.ts';
-import { buildBundle } from '../support/bundle.ts';
-import { addWebhook } from './admission-webhook.ts';
-import { type BotSite, keepReplicas, startSite } from './bot-world.ts';
-import { idleDeploymentOf } from './cluster-repositories.ts';
-import { bot } from './servers/cluster.ts';
-import { until } from './servers/until.ts';
-import { policyInForce, useCluster, vaultCall, writeBotFiles } from './support.ts';
+import { channels, people } from '../../../playground/slack/seed.ts';
+import { converse } from '../../../playground/text-client.ts';
+import { ask, pressAndSee } from '../../scenarios/bot/ask.ts';
+import { buildBundle } from '../../support/bundle.ts';
+import { addWebhook } from '../admission-webhook.ts';
+import { type BotSite, keepReplicas, startSite } from '../bot-world.ts';
+import { idleDeploymentOf } from '../cluster-repositories.ts';
+import { bot } from '../servers/cluster.ts';
+import { until } from '../servers/until.ts';
+import { policyInForce, vaultCall, writeBotFiles } from '../support.ts';
+import { useSharedCluster } from './cluster.ts';
 
-const cluster = useCluster(async ({ adminApi }) => {
+const cluster = useSharedCluster(async ({ adminApi }) => {
   await adminApi.need('POST', '/api/v1/namespaces', {
     apiVersion: 'v1',
     kind: 'Namespace',

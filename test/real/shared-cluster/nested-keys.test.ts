@@ -1,24 +1,25 @@
 import { execFileSync } from 'node:child_process';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { signing, signingKeys } from '../../playground/configuration.ts';
-import { app, channels, people } from '../../playground/slack/seed.ts';
-import { type SlackStandIn, startSlack } from '../../playground/slack/stand-in.ts';
-import { converse } from '../../playground/text-client.ts';
-import { commandByHand } from '../../src/changes/write/command-by-hand.ts';
-import { renderShellCommand } from '../../src/core/cards/shell-command.ts';
-import { KeyName, VaultPath } from '../../src/core/names/names.ts';
-import { buildBundle } from '../support/bundle.ts';
-import { type BotProcess, startBotProcess } from '../support/start-bot.ts';
-import { externalSecret } from './kubernetes-world.ts';
-import { bot } from './servers/cluster.ts';
-import { programPath } from './servers/locate.ts';
-import { until } from './servers/until.ts';
-import { policyInForce, useCluster, vaultCall, writeBotFiles } from './support.ts';
+import { signing, signingKeys } from '../../../playground/configuration.ts';
+import { app, channels, people } from '../../../playground/slack/seed.ts';
+import { type SlackStandIn, startSlack } from '../../../playground/slack/stand-in.ts';
+import { converse } from '../../../playground/text-client.ts';
+import { commandByHand } from '../../../src/changes/write/command-by-hand.ts';
+import { renderShellCommand } from '../../../src/core/cards/shell-command.ts';
+import { KeyName, VaultPath } from '../../../src/core/names/names.ts';
+import { buildBundle } from '../../support/bundle.ts';
+import { type BotProcess, startBotProcess } from '../../support/start-bot.ts';
+import { externalSecret } from '../kubernetes-world.ts';
+import { bot } from '../servers/cluster.ts';
+import { programPath } from '../servers/locate.ts';
+import { until } from '../servers/until.ts';
+import { policyInForce, vaultCall, writeBotFiles } from '../support.ts';
+import { useSharedCluster } from './cluster.ts';
 
 const before = 'the-value-before-rotation';
 const generated = expect.stringMatching(/^[A-Za-z0-9]{32}$/);
 
-const cluster = useCluster(async ({ adminApi, vault }) => {
+const cluster = useSharedCluster(async ({ adminApi, vault }) => {
   await vaultCall(vault.address, vault.rootToken)('POST', 'kv/data/wiki', {
     options: { cas: 0 },
     data: {

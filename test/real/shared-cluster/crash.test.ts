@@ -1,15 +1,16 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { Received } from '../../playground/http-stand-in.ts';
-import { channels, people } from '../../playground/slack/seed.ts';
-import { type Bundle, buildBundle } from '../support/bundle.ts';
-import { sample } from '../support/sample.ts';
-import type { BotProcess } from '../support/start-bot.ts';
-import { addApp, addLeaseNamespace, appSynced, type BotSite, startSite, valuesOf } from './bot-world.ts';
-import { Pool } from './pool.ts';
-import { bot } from './servers/cluster.ts';
-import { startKubelet } from './servers/kubelet.ts';
-import { until } from './servers/until.ts';
-import { policyInForce, useCluster, writeBotFiles } from './support.ts';
+import type { Received } from '../../../playground/http-stand-in.ts';
+import { channels, people } from '../../../playground/slack/seed.ts';
+import { type Bundle, buildBundle } from '../../support/bundle.ts';
+import { sample } from '../../support/sample.ts';
+import type { BotProcess } from '../../support/start-bot.ts';
+import { addApp, addLeaseNamespace, appSynced, type BotSite, startSite, valuesOf } from '../bot-world.ts';
+import { Pool } from '../pool.ts';
+import { bot } from '../servers/cluster.ts';
+import { startKubelet } from '../servers/kubelet.ts';
+import { until } from '../servers/until.ts';
+import { policyInForce, writeBotFiles } from '../support.ts';
+import { useSharedCluster } from './cluster.ts';
 
 /** One side effect of a rotation, as the servers see it. */
 interface Effect {
@@ -79,7 +80,7 @@ const namespaces = Array.from({ length: width }, (_, index) => `chatelaine-${ind
 const lanes: Lane[] = [];
 const free = new Pool<Lane>();
 
-const cluster = useCluster(async (made) => {
+const cluster = useSharedCluster(async (made) => {
   const { adminApi } = made;
   const media = { apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'media' } };
   await adminApi.need('POST', '/api/v1/namespaces', media);

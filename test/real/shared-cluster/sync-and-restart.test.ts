@@ -1,22 +1,16 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { syncedResourceVersion } from '../../src/adapters/external-secrets/sync/synced-version.ts';
-import { fillAndConnect } from '../scenarios/contract/cluster/fill.ts';
-import { namespace, runClusterContract } from '../scenarios/contract/cluster/run-contract.ts';
-import { externalSecret, parent, paths, prepareWorld } from './kubernetes-world.ts';
-import type { Answer, Api } from './servers/api.ts';
-import { bot } from './servers/cluster.ts';
-import { startKubelet } from './servers/kubelet.ts';
-import { until } from './servers/until.ts';
-import {
-  policyInForce,
-  useCluster,
-  type VaultCall,
-  vaultAsBot,
-  vaultCall,
-  writeBotFiles,
-} from './support.ts';
+import { syncedResourceVersion } from '../../../src/adapters/external-secrets/sync/synced-version.ts';
+import { fillAndConnect } from '../../scenarios/contract/cluster/fill.ts';
+import { namespace, runClusterContract } from '../../scenarios/contract/cluster/run-contract.ts';
+import { externalSecret, parent, paths, prepareWorld } from '../kubernetes-world.ts';
+import type { Answer, Api } from '../servers/api.ts';
+import { bot } from '../servers/cluster.ts';
+import { startKubelet } from '../servers/kubelet.ts';
+import { until } from '../servers/until.ts';
+import { policyInForce, type VaultCall, vaultAsBot, vaultCall, writeBotFiles } from '../support.ts';
+import { useSharedCluster } from './cluster.ts';
 
-const cluster = useCluster(({ adminApi }) => prepareWorld(adminApi));
+const cluster = useSharedCluster(({ adminApi }) => prepareWorld(adminApi));
 let asBot: Api;
 let vaultBot: VaultCall;
 

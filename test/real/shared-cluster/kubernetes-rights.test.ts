@@ -1,11 +1,12 @@
 import { beforeAll, describe, expect, test } from 'vitest';
-import { canary, externalSecret, parent, paths, prepareWorld } from './kubernetes-world.ts';
-import type { Api } from './servers/api.ts';
-import { bot } from './servers/cluster.ts';
-import { until } from './servers/until.ts';
-import { policyInForce, useCluster } from './support.ts';
+import { canary, externalSecret, parent, paths, prepareWorld } from '../kubernetes-world.ts';
+import type { Api } from '../servers/api.ts';
+import { bot } from '../servers/cluster.ts';
+import { until } from '../servers/until.ts';
+import { policyInForce } from '../support.ts';
+import { useSharedCluster } from './cluster.ts';
 
-const cluster = useCluster(({ adminApi }) => prepareWorld(adminApi));
+const cluster = useSharedCluster(({ adminApi }) => prepareWorld(adminApi));
 let asBot: Api;
 
 beforeAll(async () => {

@@ -1,20 +1,21 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { Received } from '../../playground/http-stand-in.ts';
-import { channels, people } from '../../playground/slack/seed.ts';
-import { type Bundle, buildBundle } from '../support/bundle.ts';
-import type { BotProcess } from '../support/start-bot.ts';
-import { addApp, appSynced, type BotSite, startSite, valuesOf } from './bot-world.ts';
-import { bot } from './servers/cluster.ts';
-import { startKubelet } from './servers/kubelet.ts';
-import { until } from './servers/until.ts';
-import { policyInForce, useCluster, writeBotFiles } from './support.ts';
+import type { Received } from '../../../playground/http-stand-in.ts';
+import { channels, people } from '../../../playground/slack/seed.ts';
+import { type Bundle, buildBundle } from '../../support/bundle.ts';
+import type { BotProcess } from '../../support/start-bot.ts';
+import { addApp, appSynced, type BotSite, startSite, valuesOf } from '../bot-world.ts';
+import { bot } from '../servers/cluster.ts';
+import { startKubelet } from '../servers/kubelet.ts';
+import { until } from '../servers/until.ts';
+import { policyInForce, writeBotFiles } from '../support.ts';
+import { useSharedCluster } from './cluster.ts';
 
 // Slack picks a connection at random. This many attempts should reach both pods.
 const twice = Array.from({ length: 10 }, (_, index) => `twice-${index}`);
 const apps = [...twice, 'both', 'frozen'];
 const mostAsked = 14;
 
-const cluster = useCluster(async (made) => {
+const cluster = useSharedCluster(async (made) => {
   const media = { apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'media' } };
   await made.adminApi.need('POST', '/api/v1/namespaces', media);
   await Promise.all(apps.map((app) => addApp(made, app, { 'api-key': `first-of-${app}` })));

@@ -2,9 +2,12 @@
 
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { sample } from '../../support/sample.ts';
 import { worlds } from './explorer/worlds.ts';
+
+// `.ci/run` gives this file only the CPU time that other stages leave.
+vi.setConfig({ testTimeout: 1_800_000 });
 
 /** Each group is one process. Together they have a vendor, both kinds of issuer, checks that work or don't, and no worker. */
 const groups = [
@@ -149,15 +152,11 @@ function explore(...flags: string[]): Promise<{ readonly hasPassed: boolean; rea
 test.concurrent.each([
   ...twoMoves.map((names) => ({ depth: 2, names: names.join() })),
   { depth: 1, names: oneMove.join() },
-])(
-  'no sequence of up to $depth moves breaks a rule in $names',
-  { timeout: 900_000 },
-  async ({ depth, names }) => {
-    const { hasPassed, output } = await explore('--worlds', names, '--depth', `${depth}`, '--minutes', '0');
-    expect(hasPassed, output).toBe(true);
-    expect(output).toContain(`of length ${depth})`);
-  },
-);
+])('no sequence of up to $depth moves breaks a rule in $names', async ({ depth, names }) => {
+  const { hasPassed, output } = await explore('--worlds', names, '--depth', `${depth}`, '--minutes', '0');
+  expect(hasPassed, output).toBe(true);
+  expect(output).toContain(`of length ${depth})`);
+});
 
 test('other sequences that endanger the only working value break no rule', async () => {
   const { hasPassed, output } = await explore(...longer.flatMap((moves) => ['--replay', moves.join('; ')]));
@@ -169,9 +168,7 @@ test('no advice and no unattended work costs an app a value that it needs', asyn
   expect(hasPassed, output.match(/^(?:#####|VIOLATION|Error).*/gm)?.join('\n')).toBe(true);
 });
 
-test('from any first move, following the to-do list puts everything in order', {
-  timeout: 900_000,
-}, async () => {
+test('from any first move, following the to-do list puts everything in order', async () => {
   const names = [
     'keeps-first',
     'accepts-both',

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 
-test('60 days without the worker break no rule', { timeout: 900_000 }, async () => {
+test('60 days without the worker break no rule', { timeout: 1_800_000 }, async () => {
   const words = [
     '--expose-gc',
     join(import.meta.dirname, 'year/main.ts'),

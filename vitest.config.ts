@@ -93,6 +93,8 @@ export default defineConfig({
           name: 'real',
           include: ['test/real/*.test.ts', 'test/real/shared-cluster/all.test.ts'],
           globalSetup: ['test/support/bundle.ts'],
+          // Dozens of Go servers run at once. With one thread each, they need a quarter less CPU time.
+          env: { GOMAXPROCS: '1' },
           // Each wait has its own, shorter deadline, whose error names the condition.
           testTimeout: 900_000,
           hookTimeout: 900_000,

@@ -70,6 +70,7 @@ export async function openProcesses(): Promise<Processes> {
 function spawnServer({ name, program, args, env, user }: Start, folder: string): ChildProcess {
   // Append, so that a restarted server continues its log.
   const log = openSync(join(folder, `${name}.log`), 'a');
+  const { PATH = '', GOMAXPROCS } = process.env;
   try {
     return spawn(program, args, {
       ...user,
@@ -77,7 +78,7 @@ function spawnServer({ name, program, args, env, user }: Start, folder: string):
       detached: true,
       // Don't inherit the environment: a developer's VAULT_ADDR or KUBECONFIG must not reach a test server. Don't
       // share TMPDIR either: on startup, kustomize-controller removes the working directories of other instances.
-      env: { PATH: process.env['PATH'] ?? '', HOME: folder, TMPDIR: folder, ...lazyCollector, ...env },
+      env: { PATH, GOMAXPROCS, HOME: folder, TMPDIR: folder, ...lazyCollector, ...env },
       stdio: ['ignore', log, log],
     });
   } finally {

@@ -73,7 +73,7 @@ const wording = {
 
   // These name workloads.
   'answer-not-saved': (workloads) =>
-    `Your answer about the mounted files of ${listInProse(workloads)} only applies to this command. It wasn’t saved, because that requires the policy permission.`,
+    `Your answer about the mounted files of ${listInProse(workloads)} wasn’t saved, because that requires the policy permission. Later commands and scheduled rotations won’t follow it.`,
   'last-copies': (workloads) =>
     `Chatelaine restarts nothing, because ${listInProse(workloads)} may have the only copy of a value that Vault has lost. Once Vault has the right values, sync again with --restart.`,
   'restarts-last-copies': (workloads) =>

@@ -203,7 +203,10 @@ function keysToSchedule(
 ): readonly KeyName[] {
   const accepted = [...replaceable, ...onlyByName];
   // A new row in the table mustn't make the command fail for the other keys that it names.
-  return areNamed && accepted.length > 0 ? [...new Set([...accepted, ...dataKeys])] : accepted;
+  if (areNamed && accepted.length > 0) return [...new Set([...accepted, ...dataKeys])];
+  // The schedule only skips such a key while it recognises the app, so don't add one that nobody meant.
+  const others = accepted.filter((key) => !dataKeys.includes(key));
+  return others.length > 0 ? others : accepted;
 }
 
 /** An expiry date belongs to a value, so its key must exist. Throws no-such-property, limit-reached. */

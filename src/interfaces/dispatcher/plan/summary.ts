@@ -1,6 +1,7 @@
 /** Reduces a list of steps to the plan that the requester sees, with its ID and its surprises. */
 
 import { createHash } from 'node:crypto';
+import { RestartHold } from '../../../changes/delivery/plan/choices.ts';
 import { formatObjectName } from '../../../core/names/names.ts';
 import { type MountQuestion, noWayBack, type PlanAction, type PlanStep } from '../../../core/plan.ts';
 import type { ResultFacts } from '../../../core/result/schema.ts';
@@ -22,10 +23,15 @@ export function planId(steps: readonly PlanStep[]): string {
   const identities = steps
     .filter(({ action }) => action !== 'note' && action !== 'manual')
     .map(({ message: _message, isHidden: _isHidden, question: _question, instead: _instead, ...step }) =>
-      JSON.stringify(step),
+      // A held restart has the effect of `--no-restart`, and release 0.6.0 gives both the same ID.
+      JSON.stringify(isHeld(step) ? { ...step, reason: 'no-restart-flag' } : step),
     );
   const text = [...new Set(identities)].toSorted().join('\n');
   return createHash('sha256').update(text).digest('hex').slice(0, 12);
+}
+
+function isHeld({ reason }: Pick<PlanStep, 'reason'>): boolean {
+  return RestartHold.options.some((hold) => hold === reason);
 }
 
 /** Nobody is asked about a workload that they may not see. */

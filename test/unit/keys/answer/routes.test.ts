@@ -187,6 +187,15 @@ describe('a schedule for a key that the table says protects data', () => {
     expect((await schedule('SECRET_KEY token')).title).toContain('Saved the schedule, but');
   });
 
+  test('is left out of a schedule for the whole secret, if that has another key', async () => {
+    const { harness } = openWith({ 'chatelaine-locations': 'SECRET_KEY=vault-only,token=vault-only' });
+    harness.vault.overwrite(app, { SECRET_KEY: canary, token: canary });
+    await harness.ask(`secret policy ${app} --every 9d --auto`);
+    expect((await harness.vault.metadata(app)).custom['chatelaine-every']).toBe(
+      `SECRET_KEY=30d,token=9d|${admin.id}`,
+    );
+  });
+
   test('is refused once the key is marked', async () => {
     const { harness } = openWith({});
     await harness.ask(`secret policy ${app} SECRET_KEY --location encryption-key`);

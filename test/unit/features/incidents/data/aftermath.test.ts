@@ -455,14 +455,17 @@ test('the plan of a sync says why it skips a restart', async () => {
   await t.lose([path]);
   await t.confirm();
   t.vault.overwrite(path, { token: 'newer', other: canary });
+  const ids = new Set();
   async function reasonFor(flags: string): Promise<string> {
     const { facts } = await t.harness.run(t.harness.read(`secret sync ${path} ${flags}`));
+    ids.add(facts().plan.id);
     return facts().plan.steps.find(({ kind }) => kind === 'Deployment').reason;
   }
   expect(await reasonFor('--dry-run')).toBe('last-copies');
   failListsOf(t.leases, dataRecord);
   expect(await reasonFor('--dry-run')).toBe('losses-unreadable');
   expect(await reasonFor('--dry-run --no-restart')).toBe('no-restart-flag');
+  expect(ids.size).toBe(1);
 });
 
 test('without the record of losses, a sync only restarts pods on request', async () => {

@@ -46,7 +46,10 @@ function loadBundle(isPlayground: boolean): void {
  */
 function runWithPackagedNode(): void {
   const node = findPackagedNode();
-  const advice = `Install Node.js ${minBundleNode}, or reinstall Chatelaine with --include=optional --allow-scripts=node.`;
+  // npm 11 passes --allow-scripts on to the `npm install` that downloads the binary, which refuses it.
+  const flags =
+    '--include=optional --ignore-scripts=false. Add --allow-scripts=node only with npm 12 or later';
+  const advice = `Install Node.js ${minBundleNode}, or reinstall Chatelaine with ${flags}.`;
   if (node === undefined) return fail(`npm did not install the Node.js that Chatelaine runs on. ${advice}`);
   const child = spawn(node, process.argv.slice(1), { stdio: 'inherit' });
   const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;

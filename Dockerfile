@@ -31,6 +31,7 @@ RUN ["/nodejs/bin/node", "/src/scripts/write-code-cache.ts", "/app"]
 FROM --platform=$TARGETPLATFORM gcr.io/distroless/nodejs24-debian13:nonroot@sha256:b8cec4b2f2126ff7bd034ec9ac207ffb3272667dfdc48376e3b035d3270549ba
 WORKDIR /app
 COPY --from=cache /app/ ./
+COPY LICENSE /
 # For `chatelaine docs`, which looks next to the bundle's directory, as in the npm package.
 COPY README.md SECURITY.md CHANGELOG.md /
 COPY docs /docs

@@ -32,11 +32,18 @@ jobs:
       - run: npm run test:scenarios
       - run: npm run test:storm -- --people 16
       - run: npm run image -- chatelaine:test
-      - run: docker run --rm --read-only --cap-drop ALL chatelaine:test help
+      # The launcher answers a plain `help` without loading the program. Without settings, the bot and the worker start,
+      # say what is missing, and fail. The default shell has no `pipefail`, so grep decides the result.
+      - name: Start the CLI, the bot and the worker in the image
+        run: |
+          docker run --rm --read-only --cap-drop ALL chatelaine:test secret --help
+          docker run --rm --read-only --cap-drop ALL chatelaine:test 2>&1 | grep '^chatelaine: reading the configuration'
+          docker run --rm --read-only --cap-drop ALL --entrypoint /nodejs/bin/node chatelaine:test /app/worker.js restore | grep '^The worker failed: .* configured'
   package:
-    name: Installation on Node 20
+    name: Installation
     runs-on: ubuntu-24.04
-    timeout-minutes: 15
+    # A release installs with every supported pair of Node and npm.
+    timeout-minutes: 45
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with: { persist-credentials: false }
@@ -70,7 +77,7 @@ jobs:
       - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
         with: { node-version: 24, cache: npm }
       - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
-        with: { go-version: stable, cache: false }
+        with: { go-version: 1.26.8, cache: false }
       # Argo CD comes only from conda-forge. Without micromamba, its tests would be skipped.
       - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
         with: { micromamba-version: 2.9.0-0, init-shell: none, generate-run-shell: false }
@@ -103,7 +110,7 @@ jobs:
       - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
         with: { node-version: 24, cache: npm }
       - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
-        with: { go-version: stable, cache: false }
+        with: { go-version: 1.26.8, cache: false }
       # Argo CD comes only from conda-forge. Without micromamba, its tests would be skipped.
       - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
         with: { micromamba-version: 2.9.0-0, init-shell: none, generate-run-shell: false }

@@ -1,6 +1,6 @@
 # A tag v1.2.3 publishes the image ghcr.io/OWNER/chatelaine:1.2.3 and the chart ghcr.io/OWNER/charts/chatelaine:1.2.3, where OWNER
 # owns this repository. Both are signed with the identity of this workflow, so there is no signing key to steal. The npm
-# package is attached to the GitHub release.
+# package is attached to the GitHub release, and published to npm if the owner has switched that on. See docs/publishing.md.
 name: Release
 on:
   push:
@@ -23,6 +23,8 @@ jobs:
       packages: write # image and chart
       id-token: write # the identity that signs
       attestations: write # how they were built
+    outputs:
+      checksum: ${{ steps.pack.outputs.checksum }}
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with: { persist-credentials: false }
@@ -31,7 +33,15 @@ jobs:
         with: { node-version: 24, package-manager-cache: false }
       - run: npm ci
       # This empties dist/, so it must run before the release files are written there.
-      - run: npm pack --pack-destination "$RUNNER_TEMP"
+      # package.json is private, so that nobody publishes a clone by accident. Provenance requires the repository's URL.
+      - id: pack
+        run: |
+          npm pkg delete private
+          npm pkg set repository.type=git "repository.url=git+$GITHUB_SERVER_URL/$GITHUB_REPOSITORY.git"
+          npm pack --pack-destination "$RUNNER_TEMP"
+          git restore package.json
+          cd "$RUNNER_TEMP"
+          echo "checksum=$(sha256sum chatelaine-*.tgz)" >> "$GITHUB_OUTPUT"
       # Registries accept only lowercase names.
       - id: names
         run: |
@@ -110,4 +120,30 @@ jobs:
             dist/release/ocirepository.yaml "$RUNNER_TEMP/chatelaine-$VERSION.tgz#npm package"
         env:
           VERSION: ${{ steps.names.outputs.version }}
+          GH_TOKEN: ${{ github.token }}
+  # A separate job can be run again without publishing the image and the chart again.
+  npm:
+    needs: publish
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    permissions:
+      contents: read
+      id-token: write # npm trusts this workflow's identity, so there is no token
+    steps:
+      - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
+        with: { node-version: 24, package-manager-cache: false }
+      # Anyone with write access can replace a release's files, so check that this is the one that was built above.
+      - name: Publish the CLI to npm
+        run: |
+          if [ "$PUBLISH_NPM" != true ]; then
+            echo "::notice::Skipped publishing to npm, because the repository variable PUBLISH_NPM isn't true. See docs/publishing.md."
+            exit 0
+          fi
+          tarball=chatelaine-${GITHUB_REF_NAME#v}.tgz
+          gh release download "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY" --pattern "$tarball"
+          sha256sum --check <<< "$CHECKSUM"
+          npm publish "./$tarball" --provenance --access public
+        env:
+          PUBLISH_NPM: ${{ vars.PUBLISH_NPM }}
+          CHECKSUM: ${{ needs.publish.outputs.checksum }}
           GH_TOKEN: ${{ github.token }}

@@ -10,7 +10,7 @@ import { basename, join } from 'node:path';
 const { env } = process;
 
 /**
- * Works around a problem in `npm install --global GIT_URL`. npm clones the repository into its cache and runs a
+ * Works around `npm install --global GIT_URL` in npm 10 and 11. npm clones the repository into its cache and runs a
  * second `npm install` there. That inner command inherits `--global`, so instead of installing the dependencies, it
  * creates a symlink from the global package directory to the clone. The outer command would then extract the package
  * through the symlink into the clone, and delete it together with the clone.

@@ -1,133 +1,145 @@
-/** Installs the package with the machine's own Node and npm, as a user does, and runs the installed command. */
+/** Tests the built program as people get it: installed with the documented commands, or in the image. */
 
-import { execFile, spawn } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { cp, mkdtemp, readdir, readFile, rm } from 'node:fs/promises';
+import { cp, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { basename, delimiter, dirname, join } from 'node:path';
-import { promisify } from 'node:util';
+import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { homelabFiles } from '../../playground/git-host/seed.ts';
 import { people } from '../../playground/slack/seed.ts';
 import { startWorld } from '../../playground/world.ts';
 import { version } from '../../src/version.ts';
+import { isFullRun, sample } from '../support/sample.ts';
 import { openLaptop } from '../unit/setup/init/run-init.ts';
+import { createRepository } from './repository.ts';
+import { openShell, type Shell } from './shell.ts';
+import { type Toolchain, toolchains } from './toolchain.ts';
+import { runStep } from './workflow-step.ts';
 
 const root = join(import.meta.dirname, '../..');
+const readme = await readFile(join(root, 'README.md'), 'utf8');
+const guide = await readFile(join(root, 'docs/install-cli.md'), 'utf8');
+
+const [playgroundCommand = '', testCommand = '', linkCommand = '', pageCommand = '', sayCommand = ''] = [
+  ...readme.matchAll(/^```sh\n([^`]*)\n```/gm),
+].flatMap(([, block = '']) => block.split('\n'));
+
+/** The pair that depends on both the packaged Node.js and npm's permission to download it. */
+const strictest: Toolchain = { node: 22, npm: 12 };
+const sampled = sample(toolchains, ({ node, npm }) => node === strictest.node && npm === strictest.npm);
+const installTimeoutMs = 600_000;
+
 let folder = '';
-
-/** Leaves out what `npm run` adds to the environment, above all the checkout's Node 24. */
-const fromNpmRun =
-  /^(?:npm_(?:package|lifecycle|config_(?:local_prefix|global_prefix|prefix|strict))|INIT_CWD)/;
-const path = (process.env['PATH'] ?? '').split(delimiter).filter((each) => !each.includes('node_modules'));
-const ownAccess = /^(?:VAULT|BAO)_/;
-const env = {
-  ...Object.fromEntries(
-    Object.entries(process.env).filter(([name]) => !fromNpmRun.test(name) && !ownAccess.test(name)),
-  ),
-  // Without a configuration, the CLI would use the developer's own cluster.
-  KUBECONFIG: '/dev/null',
-  PATH: [dirname(process.env['npm_node_execpath'] ?? '/usr/bin/node'), ...path].join(delimiter),
-};
-
-function run(program: string, args: readonly string[], cwd = folder) {
-  return promisify(execFile)(program, args, { cwd, env });
-}
+let tarball = '';
+let repository = '';
+let fromGit: Shell;
 
 beforeAll(async () => {
   folder = await mkdtemp(join(tmpdir(), 'chatelaine-package-'));
+  tarball = join(folder, `chatelaine-${version}.tgz`);
+  repository = join(folder, 'repository');
+  await createRepository(root, repository);
+  [fromGit] = await Promise.all([
+    // This npm needs the workaround in scripts/prepare.js.
+    installCopy('GIT_URL', { node: 20, npm: 11 }),
+    openShell(folder, strictest).then((user) => user.run(`npm pack --pack-destination '${folder}'`, root)),
+  ]);
 });
 
 afterAll(() => rm(folder, { recursive: true, force: true }));
 
-async function packTarball(): Promise<string> {
-  await run('npm', ['pack', '--pack-destination', folder], root);
-  return join(folder, `chatelaine-${version}.tgz`);
+/** Runs the command that the guide's table has for this source and this npm. */
+async function installCopy(source: 'TARBALL' | 'GIT_URL', toolchain: Toolchain): Promise<Shell> {
+  const commands = guide.match(new RegExp(`npm install --global [^|]*${source}`, 'g'));
+  const command = commands?.[toolchain.npm < 12 ? 0 : 1];
+  if (command === undefined) throw new Error(`the guide has no command for ${source}`);
+  const user = await openShell(folder, toolchain);
+  await user.run(command.replace(source, `'${source === 'TARBALL' ? tarball : `git+file://${repository}`}'`));
+  return user;
 }
 
-/** Commits a copy of the working tree, so that uncommitted changes are tested too. */
-async function createRepository(): Promise<string> {
-  const copy = join(folder, 'repository');
-  const filter = (file: string): boolean => !['.git', 'node_modules', 'dist'].includes(basename(file));
-  await cp(root, copy, { recursive: true, filter });
-  await run('git', ['init', '--quiet'], copy);
-  await run('git', ['add', '--all'], copy);
-  await run(
-    'git',
-    ['-c', 'user.name=Test', '-c', 'user.email=test@example.org', 'commit', '-qm', 'Copy'],
-    copy,
+async function expectWorkingCli(user: Shell): Promise<void> {
+  expect((await user.run('chatelaine --version')).stdout).toBe(`chatelaine ${version}\n`);
+  // Unlike the version, this needs Node 24.
+  expect((await user.run('chatelaine docs SECURITY.md')).stdout).toMatch(/^# Security/);
+}
+
+async function expectCompleteCopy(user: Shell): Promise<void> {
+  expect((await readdir(user.installed)).toSorted()).toEqual([
+    'CHANGELOG.md',
+    'LICENSE',
+    'README.md',
+    'SECURITY.md',
+    'dist',
+    'docs',
+    'manifests',
+    'node_modules',
+    'package.json',
+  ]);
+  // Every copy has the same files, so it is enough to test the longer commands with one.
+  for (const name of ['dist', 'docs', 'manifests']) {
+    const { stdout } = await user.run(`diff -rq ${name} '${join(user.installed, name)}' 2>&1 || true`, root);
+    expect(stdout).toBe('');
+  }
+  await expectWorkingCli(user);
+}
+
+async function expectGreenMessage(user: Shell, command: string): Promise<void> {
+  const { stdout, stderr } = await user.run(command);
+  expect(stderr).toBe('');
+  expect(stdout).not.toContain('will finish');
+  expect(stdout.match(/^(?:✅|🔄|⏳|🟠|🔴)/gmu)?.at(-1)).toBe('✅');
+}
+
+function withoutNpmCi(command: string): string {
+  return command.replace(/^npm ci && /, '');
+}
+
+describe.each(sampled)('with Node $node and npm $npm', { timeout: installTimeoutMs }, (toolchain) => {
+  test.concurrent('a tarball installs a complete copy', async () => {
+    await expectCompleteCopy(await installCopy('TARBALL', toolchain));
+  });
+
+  if (isFullRun) {
+    test.concurrent('the README’s commands work in a new clone', async () => {
+      const user = await openShell(folder, toolchain);
+      await user.run(`git clone --quiet '${repository}' . && ${linkCommand}`);
+      await expectWorkingCli(user);
+      const inClone = sayCommand.replace('chatelaine playground', `${withoutNpmCi(playgroundCommand)} --`);
+      await expectGreenMessage(user, inClone);
+      const { stdout } = await user.run(`${withoutNpmCi(testCommand)} -- test/unit/core/closest-match`);
+      expect(stdout).toMatch(/[1-9]\d* passed, 0 failed/);
+      await user.run('rm -r node_modules');
+    });
+  } else {
+    test.concurrent('the README’s command links this checkout', async () => {
+      const user = await openShell(folder, toolchain);
+      // `npm ci` would delete the modules of the running tests.
+      expect(withoutNpmCi(linkCommand)).not.toContain('npm ci');
+      await user.run(withoutNpmCi(linkCommand), root);
+      await expectWorkingCli(user);
+    });
+  }
+});
+
+if (isFullRun) {
+  test.each<Toolchain>([{ node: 20, npm: 10 }, strictest])(
+    'a Git URL installs a complete copy with Node $node and npm $npm',
+    { timeout: installTimeoutMs },
+    async (toolchain) => expectCompleteCopy(await installCopy('GIT_URL', toolchain)),
   );
-  return copy;
 }
 
-const readme = await readFile(join(root, 'README.md'), 'utf8');
+// One at a time, because a bot that gets too little CPU time logs timeouts.
+describe('installed from a Git URL with Node 20 and npm 11', () => {
+  test('contains only built files, the manual and the manifests', () => expectCompleteCopy(fromGit));
 
-const readmeCommands = [...readme.matchAll(/^```sh\n([^`]*)\n```/gm)].flatMap(([, block = '']) =>
-  block.split('\n').map((line) => line.replace(/ +#.*/, '')),
-);
+  test('the README’s conversation ends with a finished, green message', () =>
+    expectGreenMessage(fromGit, sayCommand));
 
-const [installCommand, pageCommand = '', ...conversations] = readmeCommands.filter(
-  (line) => !line.startsWith('npm ci'),
-);
-
-/** The environment of a shell in which `npm install --global` writes to the test's directory. */
-function shellEnv(name: string): NodeJS.ProcessEnv {
-  const prefix = join(folder, name);
-  return {
-    ...env,
-    PATH: [join(prefix, 'bin'), env.PATH].join(delimiter),
-    npm_config_prefix: prefix,
-    npm_config_prefer_offline: 'true',
-    npm_config_audit: 'false',
-  };
-}
-
-function runInShell(name: string, script: string) {
-  return promisify(execFile)('sh', ['-ec', script], { cwd: folder, env: shellEnv(name) });
-}
-
-describe.concurrent.each([
-  ['tarball', async () => `npm install --global '${await packTarball()}'`],
-  [
-    'git-url',
-    async () => `git clone '${await createRepository()}' chatelaine && cd chatelaine\n${installCommand}`,
-  ],
-])('installed from a %s', (name, installScript) => {
-  const chatelaine = (...args: string[]) => run(join(folder, name, 'bin', 'chatelaine'), args);
-
-  beforeAll(async () => {
-    await runInShell(name, await installScript());
-  });
-
-  test('contains only built files, the manual and the manifests', async () => {
-    const files = await readdir(join(folder, name, 'lib/node_modules/chatelaine'));
-    expect(files.toSorted()).toEqual([
-      'CHANGELOG.md',
-      'LICENSE',
-      'README.md',
-      'SECURITY.md',
-      'dist',
-      'docs',
-      'manifests',
-      'node_modules',
-      'package.json',
-    ]);
-    expect((await chatelaine('--version')).stdout).toBe(`chatelaine ${version}\n`);
-  });
-
-  test('prints SECURITY.md', async () => {
-    expect((await chatelaine('docs', 'SECURITY.md')).stdout).toMatch(/^# Security/);
-  });
-
-  test.each(conversations)('the README’s `%s` ends with a finished, green message', async (command) => {
-    const { stdout, stderr } = await runInShell(name, command);
-    expect(stderr).toBe('');
-    expect(stdout).not.toContain('will finish');
-    expect(stdout.match(/^(?:✅|🔄|⏳|🟠|🔴)/gmu)?.at(-1)).toBe('✅');
-  });
-
-  test.runIf(name === 'git-url')('the README’s playground serves its page until Ctrl-C', async () => {
-    const child = spawn('sh', ['-c', `exec ${pageCommand}`], { cwd: folder, env: shellEnv(name) });
+  test('the README’s playground serves its page until Ctrl-C', async () => {
+    const child = spawn('sh', ['-c', `exec ${pageCommand}`], { cwd: folder, env: fromGit.env });
     try {
       const [first] = await Promise.race([once(child.stdout, 'data'), once(child.stderr, 'data')]);
       const url = /http:\/\/127\.0\.0\.1:\d+/.exec(readme)?.[0] ?? 'no URL';
@@ -140,17 +152,18 @@ describe.concurrent.each([
   });
 
   test.each([
-    ['--deployer', 'argocd', 'Restarted media/jellyfin'],
-    ['--clusters', '2', 'production:media/jellyfin'],
-  ])('rotates a secret in the playground with %s %s', async (flag, value, expected) => {
-    const say = ['--say', '/secret rotate media/jellyfin api-key'];
-    const { stdout } = await chatelaine('playground', flag, value, ...say);
+    ['--deployer argocd', 'Restarted media/jellyfin'],
+    ['--clusters 2', 'production:media/jellyfin'],
+  ])('rotates a secret in the playground with %s', async (flag, expected) => {
+    const { stdout } = await fromGit.run(
+      `chatelaine playground ${flag} --say '/secret rotate media/jellyfin api-key'`,
+    );
     expect(stdout).toMatch(/✅ .*api-key/);
     expect(stdout).toContain(expected);
   });
 
   test('a refused --say exits with 1', async () => {
-    await expect(chatelaine('playground', '--say', '/secret nonsense')).rejects.toMatchObject({
+    await expect(fromGit.run(`chatelaine playground --say '/secret nonsense'`)).rejects.toMatchObject({
       code: 1,
       stdout: expect.stringContaining('nonsense'),
     });
@@ -169,8 +182,8 @@ describe.concurrent.each([
         '../answers.yaml',
         `{ administrators: [${people.admin}], gitHost: gitea, chart: example }`,
       );
-      const args = ['init', '--yes', '--answers', '../answers.yaml', '--kubeconfig', laptop.kubeconfig];
-      await expect(run(join(folder, name, 'bin', 'chatelaine'), args, laptop.clone)).rejects.toMatchObject({
+      const command = `chatelaine init --yes --answers ../answers.yaml --kubeconfig '${laptop.kubeconfig}'`;
+      await expect(fromGit.run(command, laptop.clone)).rejects.toMatchObject({
         code: 1,
         stdout: expect.stringContaining('provide the tokens'),
       });
@@ -181,5 +194,29 @@ describe.concurrent.each([
       await laptop.remove();
       await world.close();
     }
+  });
+});
+
+describe.concurrent('the Tests workflow’s check of the image', () => {
+  /** Runs the step on a copy of the build, with a shell function in place of Docker. */
+  async function check(broken?: string): Promise<number> {
+    const app = await mkdtemp(join(folder, 'app-'));
+    await cp(join(root, 'dist'), app, { recursive: true });
+    if (broken !== undefined) await writeFile(join(app, broken), 'throw new Error("broken");');
+    const docker = `docker() {
+      local program=chatelaine.js
+      until [ "$1" = chatelaine:test ]; do [ "$1" != --entrypoint ] || program=; shift; done
+      shift
+      '${process.execPath}' $program "\${@#/app/}"
+    }`;
+    return (await runStep('tests.yaml', 'docker run', { cwd: app, stubs: docker })).code;
+  }
+
+  test('passes a working build', async () => {
+    expect(await check()).toBe(0);
+  });
+
+  test.each(['main.js', 'worker.js'])('fails if %s is broken', async (file) => {
+    expect(await check(file)).toBe(1);
   });
 });

@@ -1,4 +1,4 @@
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { globSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
@@ -102,4 +102,19 @@ test('a release waits for every test job but the one on real pods', () => {
   expect(names.filter((name) => 'if' in jobs[name])).toEqual(['real-servers', 'pods']);
   expect(jobs['real-servers'].if).toMatch(/^github.ref_type == 'tag' \|\| /);
   expect(jobs.pods.if).toBe("github.ref_type != 'tag'");
+});
+
+test('the test workflow pins Go', () => {
+  const text = readFileSync(join(import.meta.dirname, '../../../.github/workflows/tests.yaml'), 'utf8');
+  expect([...new Set(text.match(/(?<=go-version: )[^,\s]+/g))]).toEqual([
+    expect.stringMatching(/^1\.\d+\.\d+$/),
+  ]);
+});
+
+test('no page gets the CLI from npm by its name, which anyone could register', () => {
+  const cwd = join(import.meta.dirname, '../../..');
+  const pages = globSync(['*.md', '{docs,manifests,scripts}/**/*.md'], { cwd });
+  expect(pages).toContain('docs/install-cli.md');
+  const byName = /\b(?:npx|npm (?:exec|install|i))(?: -\S+)* chatelaine(?![\w-])/;
+  expect(pages.filter((page) => byName.test(readFileSync(join(cwd, page), 'utf8')))).toEqual([]);
 });

@@ -85,7 +85,7 @@ jobs:
         uses: actions/cache/restore@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
         with:
           path: ~/.cache/chatelaine/servers
-          key: servers-${{ runner.arch }}-${{ hashFiles('test/real/servers/targets.ts', 'test/real/servers/*/go.mod', 'test/real/servers/*/main.go') }}
+          key: servers-${{ runner.arch }}-${{ hashFiles('test/real/servers/targets.ts', 'test/real/servers/omissions.ts', 'test/real/servers/*/go.mod', 'test/real/servers/*/main.go') }}
           restore-keys: servers-${{ runner.arch }}-
       - run: npm ci
       - run: npm run servers
@@ -117,7 +117,7 @@ jobs:
       - uses: actions/cache/restore@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
         with:
           path: ~/.cache/chatelaine/servers
-          key: servers-${{ runner.arch }}-${{ hashFiles('test/real/servers/targets.ts', 'test/real/servers/*/go.mod', 'test/real/servers/*/main.go') }}
+          key: servers-${{ runner.arch }}-${{ hashFiles('test/real/servers/targets.ts', 'test/real/servers/omissions.ts', 'test/real/servers/*/go.mod', 'test/real/servers/*/main.go') }}
           restore-keys: servers-${{ runner.arch }}-
       - run: npm ci
       - run: npm run servers

@@ -1,6 +1,6 @@
 /* Finds the changes between two versions of a JSON Schema that would break existing documents. */
 import { isDeepStrictEqual } from 'node:util';
-import { Ajv } from 'ajv';
+import { Ajv, type ValidateFunction } from 'ajv';
 
 export interface JsonSchema {
   readonly $ref?: string;
@@ -113,13 +113,28 @@ const ajv = new Ajv({
   validateFormats: false,
   allErrors: true,
   unicodeRegExp: false,
-  // Optimising the validators of the large state schemas takes far longer than running them.
-  code: { optimize: false },
+  inlineRefs: false,
 });
+
+const validators = new WeakMap<JsonSchema, ValidateFunction>();
+
+/** Defines each object schema once. A state's schema repeats its parts so often that compiling it would take a minute. */
+function withSharedParts(schema: JsonSchema): JsonSchema {
+  const indexes = new Map<string, number>();
+  const parts: unknown[] = [];
+  const root = JSON.parse(JSON.stringify(schema), (key, value) => {
+    if (key === '' || value?.type !== 'object') return value;
+    const text = JSON.stringify(value);
+    if (!indexes.has(text)) indexes.set(text, parts.push(value) - 1);
+    return { $ref: `#/sharedParts/${indexes.get(text)}` };
+  });
+  return { ...root, sharedParts: parts };
+}
 
 /** Returns one line for each rule of the schema that the value breaks. */
 export function violations(schema: JsonSchema, value: unknown): readonly string[] {
-  const validate = ajv.compile(schema);
+  const validate = validators.get(schema) ?? ajv.compile(withSharedParts(schema));
+  validators.set(schema, validate);
   if (validate(value)) return [];
   return (validate.errors ?? []).map(
     ({ instancePath, keyword, params }) => `${instancePath}: ${keyword} ${JSON.stringify(params)}`,

@@ -17,6 +17,7 @@ const capturedSeparately = [
   'logins-and-leaks',
   'states-and-incidents',
   'holds-and-answers',
+  'first-values-and-restores',
 ].map((name) => `stored/${name}.json`);
 
 test('the current code can be frozen, and every line of every release does what it did', async ({

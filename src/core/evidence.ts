@@ -1,0 +1,29 @@
+/** Defines what it takes to call something finished. An empty list or a missing record never does. */
+
+import type { Actor } from './names/names.ts';
+
+export type NonEmpty<Item> = readonly [Item, ...Item[]];
+
+export function isNonEmpty<Item>(items: readonly Item[]): items is NonEmpty<Item> {
+  return items.length > 0;
+}
+
+/** Why something may be shown as finished, or its record deleted: what the bot saw, or a person's word. */
+export type Closed<Seen = unknown> =
+  | { readonly by: 'evidence'; readonly saw: NonEmpty<Seen> }
+  | { readonly by: 'person'; readonly who: Pick<Actor, 'id'> };
+
+/** The result of a search for open work. It separates "there is none" from "couldn't look". */
+export interface Survey<Found, Seen = unknown, Gap = unknown> {
+  readonly found: readonly Found[];
+  readonly checked: readonly Seen[];
+  /** What should have been checked too, but couldn't be. */
+  readonly gaps: readonly Gap[];
+}
+
+/** Returns undefined unless the survey checked something, missed nothing and found nothing. */
+export function closeSurvey<Seen>({ found, checked, gaps }: Survey<unknown, Seen>): Closed<Seen> | undefined {
+  return found.length + gaps.length === 0 && isNonEmpty(checked)
+    ? { by: 'evidence', saw: checked }
+    : undefined;
+}

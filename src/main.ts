@@ -23,7 +23,7 @@ import { findBotNamespace } from './app/read-only/installed.ts';
 import { type CliMode, openReadOnlyMode } from './app/read-only/read-only.ts';
 import { readValueFile } from './app/value-file.ts';
 import { type Bot, startBot, startTerminal } from './app.ts';
-import type { ValueFiles } from './changes/operations/set/from-file.ts';
+import type { ValueFiles } from './changes/entry/terminal.ts';
 import { waitUntil } from './core/async/poll.ts';
 import { plainText } from './core/cards/card.ts';
 import { renderBotCommands } from './core/cards/commands.ts';

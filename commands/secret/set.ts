@@ -3,13 +3,14 @@
 import { z } from 'zod';
 import { affectedFields } from '../../src/changes/delivery/cards/workloads.ts';
 import { restartModeOf } from '../../src/changes/delivery/plan/choices.ts';
+import { commandByHand } from '../../src/changes/entry/command.ts';
+import { commandDeadline } from '../../src/changes/entry/wait.ts';
 import { setByHand } from '../../src/changes/operations/set/by-hand.ts';
 import { setAtPrompt, setFromFile } from '../../src/changes/operations/set/from-file.ts';
 import { revocationWarnings } from '../../src/changes/operations/set/issued-values.ts';
 import { planSet, type SetOptions } from '../../src/changes/operations/set/plan.ts';
 import type { SetRequest } from '../../src/changes/operations/set/set.ts';
 import { type SetByHandState, type SetState, setType } from '../../src/changes/operations/set/state.ts';
-import { commandByHand } from '../../src/changes/write/command-by-hand.ts';
 import { describeSubject } from '../../src/changes/write/state.ts';
 import { vaultLockKey } from '../../src/changes/write/vault-lock.ts';
 import type { Call } from '../../src/core/async/call.ts';
@@ -32,9 +33,6 @@ import { type CommandContext, defineCommand } from '../../src/interfaces/dispatc
 import { rereadsArgument } from '../../src/interfaces/dispatcher/plan/mounts.ts';
 import type { ValueSubject } from '../../src/keys/values/request.ts';
 import { valueLinkCard } from '../../src/keys/values/request-cards.ts';
-
-/** How long the bot waits for the user to write the value with the Vault CLI. */
-const byHandTimeoutMs = 60 * 60_000;
 
 const schema = z.object({
   target: secretTarget(),
@@ -197,13 +195,8 @@ export async function byHand(
   const { vault, clock } = context;
   const byHand: SetByHandState = {
     ...state,
-    command: renderShellCommand(
-      commandByHand(
-        state,
-        state.properties.map(({ name }) => name),
-      ),
-    ),
-    until: new Date(clock.now() + byHandTimeoutMs).toISOString(),
+    command: renderShellCommand(commandByHand(state.mount, [state])),
+    until: commandDeadline(clock.now()),
     lock: vaultLockKey(vault, state.path),
     ...more,
   };

@@ -1,6 +1,7 @@
 /** `secret undo`: rolls back to an earlier version or database login. */
 
 import { z } from 'zod';
+import { restoreCommand } from '../../src/changes/entry/command.ts';
 import { credentialWarnings } from '../../src/changes/issuers/cards.ts';
 import { withPlannedVersions } from '../../src/changes/issuers/replaced.ts';
 import { plannedCredential } from '../../src/changes/issuers/state.ts';
@@ -14,7 +15,6 @@ import { type RestoreState, restoreType } from '../../src/changes/operations/res
 import { endWaitOfHolder } from '../../src/changes/operations/restore/take-over.ts';
 import { planSet, type SetContext } from '../../src/changes/operations/set/plan.ts';
 import type { SetState } from '../../src/changes/operations/set/state.ts';
-import { restoreCommand } from '../../src/changes/write/command-by-hand.ts';
 import { vaultLock } from '../../src/changes/write/vault-lock.ts';
 import type { Answer } from '../../src/core/cards/card.ts';
 import { say, suggest } from '../../src/core/cards/message.ts';

@@ -6,12 +6,13 @@ import { commands } from '../../commands/index.ts';
 import type { VaultAdapter } from '../adapters/clients/vault/connect.ts';
 import type { KubernetesAdapter } from '../adapters/cluster/connect.ts';
 import type { DeliveringOperation } from '../changes/delivery/deliveries.ts';
+import type { PageOptions } from '../changes/entry/page.ts';
+import type { ValueFiles } from '../changes/entry/terminal.ts';
 import { restoreOperation } from '../changes/operations/restore/restore.ts';
 import type { OwnLoginRestore } from '../changes/operations/restore/write.ts';
 import { revocation } from '../changes/operations/revocation/revocation.ts';
 import { setByHand } from '../changes/operations/set/by-hand.ts';
-import type { ValueFiles } from '../changes/operations/set/from-file.ts';
-import { handleSetValues, type SetValuesOptions, setOperation } from '../changes/operations/set/set.ts';
+import { handleSetValues, setOperation } from '../changes/operations/set/set.ts';
 import { sync } from '../changes/operations/sync/sync.ts';
 import { PendingValues } from '../changes/write/pending-values.ts';
 import type { Clock } from '../core/clock.ts';
@@ -217,7 +218,7 @@ export async function assemble(
     };
   const writerIn = (
     view: typeof shared & Pick<RequestContext, 'operations' | 'storedView'>,
-  ): SetValuesOptions => ({
+  ): PageOptions => ({
     ...view,
     approved: (call) => approvedValues(view, call),
     assertApproved: createFirstValueCheck(view),

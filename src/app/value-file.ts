@@ -2,7 +2,7 @@
 
 import { createReadStream } from 'node:fs';
 import { addAbortSignal, type Readable } from 'node:stream';
-import { type FileNote, type FileValue, valueFileError } from '../changes/operations/set/from-file.ts';
+import { type FileNote, type FileValue, valueFileError } from '../changes/entry/terminal.ts';
 import type { Call } from '../core/async/call.ts';
 import { SecretValue } from '../core/secret-value.ts';
 import { decodeValue, findValueProblem, maxValueBytes, notTextProblem } from '../keys/values/entered.ts';

@@ -162,12 +162,10 @@ export const commandCases: Readonly<Record<string, CommandCase>> = {
   'bao kv get -mount=${} -field=${} ${}': { fill: [['kv', 'key', 'media/app']] },
   'bao kv rollback -mount=${} -version=${} ${}': { fill: [['kv', '1', 'media/app']] },
   'bao kv metadata delete -mount=${} ${}': { fill: [['kv', 'media/app']] },
-  '(IFS= read -rs V && printf %s "$V" | bao kv ${} ${}=-)': { runBy: 'test/real/new-secret.test.ts' },
   '(${} && bao kv ${} -cas=${} -mount=${} ${} ${})': { runBy: 'test/real/pods/first-values.ts' },
   '(${} && ${} | bao kv patch -method=patch ${} -)': {
     runBy: 'test/real/shared-cluster/nested-keys.test.ts',
   },
-  '(${} && bao kv ${} ${})': { runBy: 'test/real/new-secret.test.ts' },
 
   'bao operator init -address=${}': { fill: [['$RAFT_0']] },
   'bao operator unseal -address=${}': { fill: [['$RAFT_0']], typed: ['$SHARE_0', '$SHARE_1', '$SHARE_2'] },

@@ -13,8 +13,8 @@ import {
   type KubernetesAdapter,
 } from '../../adapters/cluster/connect.ts';
 import type { VaultIdentity } from '../../adapters/external-secrets/stores/stores.ts';
+import type { ValueFiles } from '../../changes/entry/terminal.ts';
 import type { OwnLoginRestore } from '../../changes/operations/restore/write.ts';
-import type { ValueFiles } from '../../changes/operations/set/from-file.ts';
 import type { Clock } from '../../core/clock.ts';
 import { ChatelaineError } from '../../core/errors.ts';
 import type { Log } from '../../core/log.ts';

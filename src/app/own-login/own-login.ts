@@ -1,7 +1,7 @@
 /** Starts the CLI with `--own-login` and no configuration file: the bot's engine, with the user's own credentials. */
 
 import { proxyFromVariables } from '../../adapters/clients/proxy-variables.ts';
-import type { FileValue, ValueFiles } from '../../changes/operations/set/from-file.ts';
+import type { FileValue, ValueFiles } from '../../changes/entry/terminal.ts';
 import type { Answer } from '../../core/cards/card.ts';
 import { isKnownError } from '../../core/errors.ts';
 import { isSameVault } from '../../core/names/vault-address.ts';

@@ -1,6 +1,6 @@
 /** Gets the values that a person provides. A request is planned more than once, so each value is kept for the next time. */
 
-import { type FileValue, type ValueFiles, valueFileError } from '../../changes/operations/set/from-file.ts';
+import { type FileValue, type ValueFiles, valueFileError } from '../../changes/entry/terminal.ts';
 import type { Call } from '../../core/async/call.ts';
 import type { KeyName } from '../../core/names/names.ts';
 import type { Questions } from '../../interfaces/terminal/questions.ts';

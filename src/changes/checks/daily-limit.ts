@@ -13,7 +13,7 @@ import type { Refusal } from '../../keys/refusals/refusal.ts';
 import { chooseKey } from '../../keys/selection/nested.ts';
 import { findDroppedWorkingVersion, type KeyState } from '../../keys/state/assess.ts';
 import { pathStateOf } from '../../keys/state/path.ts';
-import { commandByHand } from '../write/command-by-hand.ts';
+import { commandByHand } from '../entry/command.ts';
 import type { KvWrite, PathMetadata } from './change.ts';
 
 interface LimitedWrite
@@ -76,7 +76,7 @@ export function checkDailyLimit(
 function commandFor({ mount, path, keys, tree, metadata }: LimitedWrite): ShellCommand | undefined {
   if (tree === undefined && keys.some((key) => key.includes('.'))) return undefined;
   const properties = keys.map((key) => chooseKey(tree ?? new Map(), key));
-  return commandByHand({ mount, path, before: metadata.currentVersion, properties }, keys);
+  return commandByHand(mount, [{ path, before: metadata.currentVersion, properties }]);
 }
 
 /** A leak gets one write beyond the limit. An undo is never refused, so it doesn't use that one up. */

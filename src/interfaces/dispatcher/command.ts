@@ -1,7 +1,7 @@
 /** Defines what a command is. */
 
 import type { z } from 'zod';
-import type { ValueFiles } from '../../changes/operations/set/from-file.ts';
+import type { ValueFiles } from '../../changes/entry/terminal.ts';
 import type { Answer, Text } from '../../core/cards/card.ts';
 import type { ChatelaineError } from '../../core/errors.ts';
 import type { Actor, RoleName } from '../../core/names/names.ts';

@@ -4,7 +4,7 @@ import { signing, signingKeys } from '../../../playground/configuration.ts';
 import { app, channels, people } from '../../../playground/slack/seed.ts';
 import { type SlackStandIn, startSlack } from '../../../playground/slack/stand-in.ts';
 import { converse } from '../../../playground/text-client.ts';
-import { commandByHand } from '../../../src/changes/write/command-by-hand.ts';
+import { commandByHand } from '../../../src/changes/entry/command.ts';
 import { renderShellCommand } from '../../../src/core/cards/shell-command.ts';
 import { KeyName, VaultPath } from '../../../src/core/names/names.ts';
 import { buildBundle } from '../../support/bundle.ts';
@@ -162,9 +162,9 @@ describe('nested keys on real servers', () => {
       const { address, rootToken } = cluster().vault;
       const { body } = await vaultCall(address, rootToken)('GET', 'kv/metadata/wiki');
       const name = KeyName.parse('smtp.password');
-      const where = { mount: 'kv', path: VaultPath.parse('wiki'), before: body.data.current_version };
+      const where = { path: VaultPath.parse('wiki'), before: body.data.current_version };
       const command = renderShellCommand(
-        commandByHand({ ...where, properties: [{ name, isNested: true }] }, [name]),
+        commandByHand('kv', [{ ...where, properties: [{ name, isNested: true }] }]),
       );
       const password = `"typed" $with \\ ${cli}`;
       execFileSync('bash', ['-c', command.replace('| bao ', `| ${await programPath(cli)} `)], {

@@ -1,20 +1,17 @@
 /** The operation that delivers a version that a person writes with the Vault CLI. */
 
-import { isDeepStrictEqual } from 'node:util';
 import { isRecoverable } from '../../../core/async/interruption.ts';
-import { poll } from '../../../core/async/poll.ts';
 import { retryWhileUnavailable } from '../../../core/async/retry.ts';
 import { say, suggest } from '../../../core/cards/message.ts';
 import { renderShellCommand } from '../../../core/cards/shell-command.ts';
 import { ChatelaineError } from '../../../core/errors.ts';
-import type { VaultPath } from '../../../core/names/names.ts';
-import { defineOperation, lockWithRetry, type StepContext } from '../../../engine/operation.ts';
+import { defineOperation, type StepContext } from '../../../engine/operation.ts';
 import { readVersionRecords } from '../../../keys/metadata/versions.ts';
 import { timeToVerifyMs } from '../../delivery/inventory.ts';
 import { recordDatabaseBaselines } from '../../delivery/steps/await-databases.ts';
-import { recordRolloutBaselines } from '../../delivery/steps/prepare.ts';
+import { commandByHand } from '../../entry/command.ts';
+import { awaitCommand } from '../../entry/wait.ts';
 import { withRestoredBaselines } from '../../holders/pending-passwords.ts';
-import { commandByHand } from '../../write/command-by-hand.ts';
 import { compareRestored } from '../../write/compare-restored.ts';
 import { describeSubject, touchedByVersion, versionFacts } from '../../write/state.ts';
 import { isWriteFinished } from '../../write/write-step.ts';
@@ -26,12 +23,6 @@ import { noteProvenKeys } from './issued-values.ts';
 import { checkSet } from './plan.ts';
 import { stepsOfSet } from './plan-steps.ts';
 import { SetByHandState } from './state.ts';
-
-/** Milliseconds between two reads of the path's metadata. */
-const pollMs = 5_000;
-
-/** How long to wait for another operation to release the path's lock. */
-const lockTimeoutMs = 15 * 60_000;
 
 /**
  * Waits, without holding a lock, for someone to write a version with the Vault CLI. Then takes the lock, delivers the
@@ -65,10 +56,17 @@ export const setByHand = defineOperation({
 async function wait(context: StepContext<SetByHandState>): Promise<void> {
   if (isWriteFinished(context.state.write)) return;
   for (;;) {
-    await retryWhileUnavailable(context.clock, context.call, () => context.lock([]));
-    const { before, path, lock: key, target, properties: keys } = context.state;
-    if (!(await awaitVersion(context))) throw nobodyWrote(context.state);
-    await lockWithRetry(context, { key, what: `delivering the new version of ${target}` }, lockTimeoutMs);
+    const { before, mount, path, lock: key, target, until } = context.state;
+    const hasWritten = await awaitCommand(context, {
+      until,
+      pollMs: 5_000,
+      locks: [{ key, what: `delivering the new version of ${target}` }],
+      isWritten: async () =>
+        (await context.vault.metadata(path, context.within(10_000))).currentVersion > before,
+      assertWanted: () => assertNotCancelled(context),
+      databaseBaselines: () => renewDatabaseBaselines(context),
+    });
+    if (!hasWritten) throw nobodyWrote(context.state);
     const metadata = await retryWhileUnavailable(context.clock, context.call, () =>
       context.vault.metadata(path, context.call),
     );
@@ -77,8 +75,7 @@ async function wait(context: StepContext<SetByHandState>): Promise<void> {
     const written = Array.from({ length: version - before }, (_, index) => before + 1 + index);
     if (!written.every((each) => recorded.has(each))) return saveWrite(context, version);
     if (context.state.restores !== undefined) throw changedMeanwhile(context.state, version);
-    const names = keys.map(({ name }) => name);
-    const command = commandByHand({ ...context.state, before: version }, names);
+    const command = commandByHand(mount, [{ ...context.state, before: version }]);
     await context.save({ before: version, command: renderShellCommand(command) });
   }
 }
@@ -134,32 +131,6 @@ function nobodyWrote({ mount, path, before, target, ...state }: SetByHandState):
   });
 }
 
-/**
- * Waits for a version newer than `before`, even while Vault is unavailable. Returns false once `until` has passed.
- * Safe to repeat.
- *
- * External Secrets may sync the version, and Reloader may restart its workloads, before the bot notices it. The
- * rollout baselines are therefore taken at the last poll that didn't find the version. The same applies to the Secret
- * versions that database operators have seen.
- */
-async function awaitVersion(context: StepContext<SetByHandState>): Promise<boolean> {
-  const { path, before, until } = context.state;
-  const timeLeftMs = (): number => Date.parse(until) - context.clock.now();
-  return poll(context, { intervalMs: () => Math.max(0, Math.min(pollMs, timeLeftMs())) }, async () => {
-    const baselines = {
-      consumers: await recordRolloutBaselines(context),
-      databaseUsers: await renewDatabaseBaselines(context).catch(keepUnlessAborted(context)),
-    };
-    const version = await currentVersion(context, path);
-    if (version !== undefined && version > before) return true;
-    await assertNotCancelled(context);
-    const { consumers, databaseUsers } = context.state;
-    if (version !== undefined && !isDeepStrictEqual(baselines, { consumers, databaseUsers }))
-      context.update(baselines);
-    return timeLeftMs() <= 0 ? false : undefined;
-  });
-}
-
 async function renewDatabaseBaselines(
   context: StepContext<SetByHandState>,
 ): Promise<SetByHandState['databaseUsers']> {
@@ -168,23 +139,4 @@ async function renewDatabaseBaselines(
   if (restores === undefined || users.length === 0) return users;
   const metadata = await context.vault.metadata(path, context.within(10_000));
   return withRestoredBaselines(context, users, { path, metadata, restores });
-}
-
-function keepUnlessAborted({ call, state }: StepContext<SetByHandState>) {
-  return (error: unknown): SetByHandState['databaseUsers'] => {
-    if (!isRecoverable(error, call)) throw error;
-    return state.databaseUsers;
-  };
-}
-
-async function currentVersion(
-  work: Pick<StepContext<never>, 'vault' | 'call' | 'within'>,
-  path: VaultPath,
-): Promise<number | undefined> {
-  try {
-    return (await work.vault.metadata(path, work.within(10_000))).currentVersion;
-  } catch (error) {
-    if (!isRecoverable(error, work.call)) throw error;
-    return undefined;
-  }
 }

@@ -1,22 +1,15 @@
 /** The operation that delivers values that a person entered on the one-time page. */
 
 import { z } from 'zod';
-import type { Call } from '../../../core/async/call.ts';
 import { KeyName, VaultPath } from '../../../core/names/names.ts';
-import type { StoredNote } from '../../../core/request-notes.ts';
 import { defineOperation, type StepContext } from '../../../engine/operation.ts';
-import { secretsVisibleTo } from '../../../engine/permissions/visible-secrets.ts';
 import { parseStored } from '../../../engine/records/unknown-fields.ts';
-import { type StartContext, start } from '../../../engine/start.ts';
-import { type ValueHandler, writeOperationId } from '../../../keys/values/request.ts';
+import { start } from '../../../engine/start.ts';
+import { type ValueHandler } from '../../../keys/values/request.ts';
 import type { DeliveringOperation } from '../../delivery/deliveries.ts';
 import { timeToVerifyMs } from '../../delivery/inventory.ts';
-import {
-  type AnsweredRequest,
-  outcomeOfCard,
-  outcomeOfWrite,
-  refusedOutcome,
-} from '../../write/entry-outcome.ts';
+import { handlePage, type PageOptions } from '../../entry/page.ts';
+import type { EntryWrite } from '../../entry/write.ts';
 import { failedWriteResult, type PendingValues } from '../../write/pending-values.ts';
 import { describeSubject, touchedByVersion } from '../../write/state.ts';
 import { vaultLock } from '../../write/vault-lock.ts';
@@ -24,7 +17,7 @@ import { versionDelivery } from '../version/deliveries.ts';
 import { afterVersion, versionSteps, writeVersion } from '../version/steps.ts';
 import { setCard } from './cards.ts';
 import { noteProvenKeys } from './issued-values.ts';
-import { checkSet, planSet, type SetContext } from './plan.ts';
+import { checkSet, planSet, type SetContext, type SetOptions } from './plan.ts';
 import { stepsOfSet } from './plan-steps.ts';
 import { SetState, setType } from './state.ts';
 import { testAtIssuer } from './test-at-issuer.ts';
@@ -50,14 +43,6 @@ export function setOperation(pendingValues: PendingValues): DeliveringOperation 
   });
 }
 
-export interface SetValuesOptions
-  extends Omit<SetContext, 'actor' | 'call' | 'secrets'>,
-    Pick<StartContext, 'operations' | 'storedView'> {
-  readonly pendingValues: PendingValues;
-  /** Returns the warnings that the dispatcher would add to a command. */
-  readonly readNotes?: (call: Call) => Promise<readonly StoredNote[]>;
-}
-
 /**
  * The request that `secret set` stores until the value is entered. Threat: anyone with a signing key can forge a
  * request. It is therefore validated when it is read, and the permission is checked again before the write.
@@ -76,40 +61,23 @@ export const SetRequest = z.strictObject({
 
 export type SetRequest = z.infer<typeof SetRequest>;
 
-/**
- * Handles the values that a person entered for `secret set`. It checks the permission again, plans again from the
- * current version, and starts the operation that writes and delivers the values. It responds as soon as the write has
- * finished.
- */
-export function handleSetValues(options: SetValuesOptions): ValueHandler {
-  const { pendingValues, secretSync, workloads, permissions, vault } = options;
-  return async ({ request, values, expiries }, call) => {
-    const { actor, requestId, replyTo } = request;
-    const id = writeOperationId(request);
+export function handleSetValues(options: PageOptions): ValueHandler {
+  return handlePage(options, (context, { request, values, expiries }) => {
     const { properties: keys, ...setOptions } = parseStored(SetRequest, request.state);
-    const secrets = secretsVisibleTo({ actor, secretSync, workloads, permissions, mount: vault.mount });
     const expiryOf = (key: KeyName): string | undefined =>
       expiries?.has(key) ? expiries.get(key) : request.subject.expires || undefined;
-    const state = await planSet(
-      { ...options, actor, call, secrets },
-      { ...setOptions, keys, values, expiryOf },
-    );
-    const notes = (await options.readNotes?.(call)) ?? [];
-    const answered: AnsweredRequest = { subject: describeSubject(state), target: state.target, request };
-    const writeOutcome = pendingValues.add(id, values).then((result) => outcomeOfWrite(result, answered));
-    const lock = vaultLock(vault, state.path, `setting ${state.target}`);
-    const starting = {
-      ...options,
-      actor,
-      requestId,
-      replyTo,
-      operationId: id,
-      confirmStart: async () => notes,
-    };
-    const operationOutcome = start(starting, setType, state, [lock])
-      .then((card) => outcomeOfCard(card, answered), refusedOutcome)
-      .finally(() => pendingValues.drop(id));
-    return Promise.race([writeOutcome, operationOutcome]);
+    return planSetWrite(context, { ...setOptions, keys, values, expiryOf });
+  });
+}
+
+export async function planSetWrite(context: SetContext, options: SetOptions): Promise<EntryWrite> {
+  const state = await planSet(context, options);
+  const lock = vaultLock(context.vault, state.path, `setting ${state.target}`);
+  return {
+    subject: describeSubject(state),
+    target: state.target,
+    start: (starter, warnings) =>
+      start(starter, setType, { ...state, warnings: [...warnings, ...state.warnings] }, [lock]),
   };
 }
 

@@ -1,15 +1,12 @@
-/** Builds the one Vault CLI command with which a person writes the entered values of an app. */
+/** Decides which of an app's first values a person writes with the Vault CLI. */
 
-import { commandByHand } from '../../../changes/write/command-by-hand.ts';
-import { renderShellCommand, type ShellCommand, shell } from '../../../core/cards/shell-command.ts';
+import { type CommandKey, commandByHand } from '../../../changes/entry/command.ts';
+import { commandDeadline } from '../../../changes/entry/wait.ts';
+import { renderShellCommand } from '../../../core/cards/shell-command.ts';
 import type { SecretSync, SyncedSecret } from '../../../core/ports/secret-sync.ts';
-import { encodedByteCount, type Recipe } from '../../../keys/values/generate.ts';
-import type { OfferedKey } from '../offer/keys.ts';
 import { enteredKeys, type FirstValuesState, namesOfKeys, type PathWrite } from './state.ts';
 
-const timeoutMs = 60 * 60_000;
-
-/** Makes the operation wait for that command. */
+/** Makes the operation wait for their command. */
 export function withVaultCommand(
   secretSync: Pick<SecretSync, 'readersOf'>,
   state: FirstValuesState,
@@ -19,11 +16,11 @@ export function withVaultCommand(
     const isEarly = secretSync.readersOf(each.path).some((reader) => wouldSyncEarly(reader, each));
     return isEarly ? { ...each, isGeneratedLocally: true } : each;
   });
-  const command = paths
+  const writes = paths
     .filter(({ keys }) => enteredKeys(keys).length > 0)
-    .map((each) => renderShellCommand(commandForPath(state.mount, each)))
-    .join(' && ');
-  return { ...state, paths, byHand: { command, until: new Date(now + timeoutMs).toISOString() } };
+    .map((each) => ({ ...each, properties: keysOfCommand(each) }));
+  const command = renderShellCommand(commandByHand(state.mount, writes));
+  return { ...state, paths, byHand: { command, until: commandDeadline(now) } };
 }
 
 /** Whether the entered values alone would make a Secret that lacks some of its keys. */
@@ -38,36 +35,11 @@ function wouldSyncEarly({ reads, templateInputs = [] }: SyncedSecret, { path, ke
   return readsAll && !generated.some((key) => required.includes(key));
 }
 
-/** Values only pass through variables and pipes, as in `commandByHand`. An empty one ends the command. */
-function commandForPath(mount: string, write: PathWrite): ShellCommand {
-  const { path, before, properties, isGeneratedLocally } = write;
-  const keys = isGeneratedLocally ? write.keys : enteredKeys(write.keys);
-  const own = properties.filter(({ name }) => namesOfKeys(keys).includes(name));
-  if (own.some(({ isNested }) => isNested))
-    return commandByHand({ mount, path, before, properties: own }, namesOfKeys(keys));
-  const pipes = keys.map(({ name }, at) => `${name}=@<(printf %s "$V${at}")`);
-  const verb = before === 0 ? 'put' : 'patch';
-  return shell`(${keys.map(fillVariable).join(' && ')} && bao kv ${verb} -cas=${before} -mount=${mount} ${path} ${pipes.join(' ')})`;
-}
-
-function fillVariable({ id, recipe }: OfferedKey, at: number): string {
-  return recipe === undefined
-    ? `printf '${id}: ' && IFS= read -rs V${at} && echo && [ -n "$V${at}" ]`
-    : `V${at}=$(${generatorOf(recipe)}) && [ \${#V${at}} -eq ${recipe.length} ]`;
-}
-
-/** Letters and digits are part of every alphabet. */
-function generatorOf(recipe: Recipe): string {
-  const { kind, length } = recipe;
-  const draw = (characters: string): string =>
-    `head -c ${length * 256} /dev/urandom | LC_ALL=C tr -dc ${characters} | cut -c1-${length}`;
-  const encode = `head -c ${encodedByteCount(recipe)} /dev/urandom | base64`;
-  return {
-    password: draw('A-Za-z0-9'),
-    hex: draw('a-f0-9'),
-    digits: draw('0-9'),
-    base64: `${encode} | tr -dc A-Za-z0-9+/=`,
-    base64url: `${encode} | tr +/ _- | tr -dc A-Za-z0-9_-`,
-    uuid: 'uuidgen | tr A-F a-f',
-  }[kind];
+function keysOfCommand({ keys, properties, isGeneratedLocally }: PathWrite): readonly CommandKey[] {
+  return (isGeneratedLocally ? keys : enteredKeys(keys)).map(({ name, id, recipe }) => ({
+    ...properties.find((each) => each.name === name),
+    name,
+    label: id,
+    recipe,
+  }));
 }

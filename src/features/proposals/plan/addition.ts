@@ -1,9 +1,9 @@
 /** Plans a pull request that adds keys to an existing secret. */
 
 import { assertIssuedKeysEntered } from '../../../changes/checks/path-checks.ts';
+import { commandByHand } from '../../../changes/entry/command.ts';
 import type { ApprovedKeys } from '../../../changes/operations/set/plan.ts';
 import { assertCanAdd } from '../../../changes/operations/version/plan.ts';
-import { commandByHand } from '../../../changes/write/command-by-hand.ts';
 import { say, storedCommand, suggest, type Wording } from '../../../core/cards/message.ts';
 import type { ShellCommand } from '../../../core/cards/shell-command.ts';
 import { ChatelaineError, isKnownError } from '../../../core/errors.ts';
@@ -151,7 +151,10 @@ async function planManifest(
     assertNoneExists(keys, existing, `${vault.mount}/${path}`, formatFullName(context.view, target));
   if (plan.files.length === 0 && plan.notes.length > 0) {
     const before = await currentVersionOf(context, path);
-    throw nothingToApprove(plan, commandByHand({ mount: vault.mount, path, before }, keys));
+    throw nothingToApprove(
+      plan,
+      commandByHand(vault.mount, [{ path, before, properties: keys.map((name) => ({ name })) }]),
+    );
   }
   return plan;
 }

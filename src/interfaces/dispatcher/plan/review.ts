@@ -1,6 +1,6 @@
 /** Stops a command between its plan and its first change, if the requester has to see the plan first. */
 
-import type { FileValue } from '../../../changes/operations/set/from-file.ts';
+import type { FileValue } from '../../../changes/entry/terminal.ts';
 import { type BotCommand, type CommandLine, commandFromLine } from '../../../core/cards/bot-command.ts';
 import type { Action, Answer, Card } from '../../../core/cards/card.ts';
 import { mapBotCommands, mapTexts } from '../../../core/cards/commands.ts';

@@ -4,7 +4,7 @@ import { chmod, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { commandByHand } from '../../../../src/changes/write/command-by-hand.ts';
+import { commandByHand } from '../../../../src/changes/entry/command.ts';
 import { renderShellCommand, type ShellCommand } from '../../../../src/core/cards/shell-command.ts';
 import { KeyName, VaultPath } from '../../../../src/core/names/names.ts';
 
@@ -23,7 +23,7 @@ for each in "$@"; do
 done
 `;
 const where = { mount: 'kv', path: VaultPath.parse('home/paperless'), before: 7 };
-const named = (...names: readonly string[]): readonly KeyName[] => names.map((name) => KeyName.parse(name));
+const named = (...names: readonly string[]) => names.map((name) => ({ name: KeyName.parse(name) }));
 
 let folder = '';
 beforeAll(async () => {
@@ -48,9 +48,10 @@ function typing(typed: ShellCommand, lines: readonly string[]): Promise<readonly
 }
 
 describe('a manual command', () => {
-  test('passes a single value unchanged on standard input', async () => {
+  test('passes a single value unchanged', async () => {
     const value = `  a 'b' "c" $d \\e @f `;
-    expect(await typing(commandByHand(where, named('smtp')), [value])).toEqual([
+    expect(await typing(commandByHand('kv', [{ ...where, properties: named('smtp') }]), [value])).toEqual([
+      'smtp: ',
       'kv',
       'patch',
       '-cas=7',
@@ -63,7 +64,7 @@ describe('a manual command', () => {
   test('prompts for several values by name, and passes each through its own pipe', async () => {
     const values = [' one $x', `{"two": '\\n'}`, '-'];
     const said = await typing(
-      commandByHand({ ...where, before: 0 }, named('smtp', '.env', 'tls.crt')),
+      commandByHand('kv', [{ ...where, before: 0, properties: named('smtp', '.env', 'tls.crt') }]),
       values,
     );
     expect(said).toEqual([
@@ -86,8 +87,10 @@ describe('a manual command', () => {
     async () => {
       const [nested, flat] = [`a 'b' "c" $d \\e`, 'flat'];
       const names = named('smtp.password', 'tls.key');
-      const properties = names.map((name, at) => (at === 0 ? { name, isNested: true as const } : { name }));
-      const said = await typing(commandByHand({ ...where, properties }, names), [nested, flat]);
+      const properties = names.map(({ name }, at) =>
+        at === 0 ? { name, isNested: true as const } : { name },
+      );
+      const said = await typing(commandByHand('kv', [{ ...where, properties }]), [nested, flat]);
       expect(said.slice(2, -1)).toEqual([
         'kv',
         'patch',
@@ -101,6 +104,8 @@ describe('a manual command', () => {
   );
 
   test('runs only if all values were entered', async () => {
-    await expect(typing(commandByHand(where, named('a', 'b')), ['only one'])).rejects.toThrow();
+    await expect(
+      typing(commandByHand('kv', [{ ...where, properties: named('a', 'b') }]), ['only one']),
+    ).rejects.toThrow();
   });
 });

@@ -4,7 +4,6 @@ import { z } from 'zod';
 import type { BotCommand } from '../../src/core/cards/bot-command.ts';
 import type { Answer } from '../../src/core/cards/card.ts';
 import { defaultView } from '../../src/core/ports/fleet.ts';
-import { createFirstValueCheck } from '../../src/features/proposals/first-values.ts';
 import {
   isBatchTarget,
   type RotateArguments,
@@ -120,8 +119,7 @@ export const rotate = defineCommand({
   // Skip the dispatcher's permission check for one mount, because planning checks the permission for each secret.
   spansMounts: true,
   viewFor: (fleet, { target }) => (isBatchTarget(target) ? defaultView(fleet) : undefined),
-  handler: (context, values): Promise<Answer> =>
-    rotateTarget({ ...context, assertApproved: createFirstValueCheck(context), formatCommand }, values),
+  handler: (context, values): Promise<Answer> => rotateTarget({ ...context, formatCommand }, values),
 });
 
 function formatCommand(values: RotateArguments): BotCommand {

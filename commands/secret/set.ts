@@ -20,7 +20,7 @@ import { ChatelaineError } from '../../src/core/errors.ts';
 import { parseFutureExpiry } from '../../src/core/expiry-date.ts';
 import type { PlannedWork } from '../../src/engine/operation.ts';
 import { start } from '../../src/engine/start.ts';
-import { approvedValues, createFirstValueCheck } from '../../src/features/proposals/first-values.ts';
+import { approvedValues } from '../../src/features/proposals/first-values.ts';
 import { expiresArgument } from '../../src/interfaces/dispatcher/arguments/expiry.ts';
 import { regenerateArgument } from '../../src/interfaces/dispatcher/arguments/regenerate.ts';
 import {
@@ -115,11 +115,7 @@ export const set = defineCommand({
       chosenPath: path,
       expiryOf: () => date,
     };
-    const planning = {
-      ...context,
-      approved: (call: Call) => approvedValues(context, call),
-      assertApproved: createFirstValueCheck(context),
-    };
+    const planning = { ...context, approved: (call: Call) => approvedValues(context, call) };
     if (fromFile !== undefined) return setFromFile(planning, options, fromFile);
     const state = await planSet(planning, options);
     const prompted = await setAtPrompt(planning, options, state);

@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import { type RestartHold, restartModeOf } from '../../src/changes/delivery/plan/choices.ts';
-import { nameUsersOf } from '../../src/changes/delivery/pods/last-copies.ts';
+import { nameLastCopies, nameUsersOf } from '../../src/changes/delivery/pods/last-copies.ts';
 import { planSync } from '../../src/changes/operations/sync/plan.ts';
 import { sync as syncOperation } from '../../src/changes/operations/sync/sync.ts';
 import { botCommand } from '../../src/core/cards/bot-command.ts';
@@ -11,7 +11,7 @@ import { startStaged } from '../../src/features/rotation/staged/start.ts';
 import { regenerateArgument } from '../../src/interfaces/dispatcher/arguments/regenerate.ts';
 import { secretTarget } from '../../src/interfaces/dispatcher/arguments/schemas.ts';
 import { type CommandContext, defineCommand } from '../../src/interfaces/dispatcher/command.ts';
-import { checkLastCopies, nameLastCopies } from '../../src/interfaces/dispatcher/plan/last-copies.ts';
+import { checkLastCopies } from '../../src/interfaces/dispatcher/plan/last-copies.ts';
 
 const schema = z.object({
   target: secretTarget(),

@@ -135,8 +135,8 @@ type Planning = CommandContext & SetContext;
 async function startUndo(context: CommandContext, request: UndoRequest): Promise<Answer> {
   const { target, version, overlap, path } = request;
   assertOwnLoginApplies(context, request);
-  // Disable the approval checks. They only guard the first value of a new key, and an undo writes none.
-  const planning = { ...context, approved: async () => [], assertApproved: async () => undefined };
+  // An undo writes no key of a merged pull request.
+  const planning = { ...context, approved: async () => [] };
   if (path === undefined && overlap !== true)
     assertPathIsClear(context.secrets.identify(target, 'set'), version);
   const secret = await findSecretToChange(context, { target, permission: 'set', keys: [], path });
@@ -259,7 +259,7 @@ async function restoreVersion(
   const { target, path, before, restores, writer, effects, ...planned } = state;
   const lock = vaultLock(context.vault, path, `undoing the change to ${target}`);
   const takeOver = (work: PlannedWork): Promise<void> =>
-    endWaitOfHolder(context, state, lock, () => context.reviewWork(work));
+    endWaitOfHolder(context, state, lock, async () => void (await context.reviewWork(work)));
   if (writer === 'worker' && context.worker === undefined) {
     const command = renderShellCommand(restoreCommand(state, restores));
     // With a cluster in front of the name, the flag still skips the question about the other clusters.

@@ -38,9 +38,10 @@ import { handleFirstValues } from '../features/first-values/write/start.ts';
 import { firstValuesType } from '../features/first-values/write/state.ts';
 import { createGates } from '../features/freeze/gate.ts';
 import { Freezes } from '../features/freeze/store.ts';
-import { createDataChecks, readDataLossNotes } from '../features/incidents/data/hold.ts';
+import { createPassGate } from '../features/gate/gate.ts';
+import { createDataChecks } from '../features/incidents/data/hold.ts';
 import { type ApplyOptions, applyOperation } from '../features/proposals/apply/apply.ts';
-import { approvedValues, createFirstValueCheck } from '../features/proposals/first-values.ts';
+import { approvedValues } from '../features/proposals/first-values.ts';
 import { bootstrapValueHandler } from '../features/proposals/plan/bootstrap-values.ts';
 import { proposeOperation } from '../features/proposals/propose/propose.ts';
 import { type ProposalServices, servicesInView } from '../features/proposals/services.ts';
@@ -157,6 +158,7 @@ export async function assemble(
     ...shared,
     records,
     createGate: createGates(shared),
+    passGate: createPassGate({ records, gitops }),
     createDataCheck: createDataChecks({ records, clock }),
     surface: surfaceWithVaultCli(surface, connections.productOf),
     kinds,
@@ -221,9 +223,7 @@ export async function assemble(
   ): PageOptions => ({
     ...view,
     approved: (call) => approvedValues(view, call),
-    assertApproved: createFirstValueCheck(view),
     settings: configuration.limits,
-    readNotes: (call) => readDataLossNotes(records, view, call),
     pendingValues,
   });
   return {

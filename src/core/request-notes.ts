@@ -57,6 +57,8 @@ const wording = {
   'format-breaks-url': safeFormat('a template puts the value into a URL without escaping it'),
   'same-login': (keys) =>
     `Another check names the same login for ${listInProse(keys)}. That copy isn’t changed, so its apps are locked out until you give it the new value too.`,
+  'old-data': (keys) =>
+    `If the app has data from before, such as a database, volume or backup, that only works with the old ${plural(keys.length, 'value', 'values')} of ${listInProse(keys)}.`,
   'half-of-tls-pair': (keys) =>
     `This changes only one half of a TLS Secret. Unless the new value belongs to the current ${listInProse(keys)}, set that too, or the certificate can’t be served.`,
 
@@ -100,7 +102,10 @@ const wording = {
   'entry-not-applied': (problems) => problems.join(' '),
   'generated-anyway': (problems) => `${problems.join(' ')} To enter a value instead, use --kind typed.`,
   'unsupported-path': (problems) => problems.join(' '),
-  'value-lost': (losses) => `Before this command: ${losses.join('. ')}. The new value overwrites that copy.`,
+  'value-lost': (losses) => `${losses.join('. ')}, until the new value overwrites it.`,
+  'encryption-key-lost': (losses) =>
+    `${losses.join('. ')}, until the new value overwrites it. It may be an encryption key, without which the app can’t read its stored data.`,
+  'drops-version': (losses) => `${losses.join('. ')}.`,
 
   // These name nothing, because the word may be a value.
   'word-omitted': () =>
@@ -143,17 +148,12 @@ export function describeRequestNote(code: NoteCode, names: Names): string {
   return wording[code](names);
 }
 
-/** The notes about values that Vault has lost, from the least serious to the most. */
-export const lossHazards = ['last-copies-unchecked', 'restarts-last-copies', 'data-lost'] as const;
-
-/** A warning that the card's button confirms comes first, because Slack cuts off the end of a long message. */
+/** Leaves out a note that the card has already, as one of the gate's questions. */
 export function withRequestNotes(card: Card, notes: readonly StoredNote[] = []): Card {
-  const known = notes.filter(({ code }) => Object.hasOwn(wording, code));
-  if (known.length === 0) return card;
-  const asks = card.actions?.some(({ confirms }) => confirms) === true;
-  const { first = [], last = [] } = Object.groupBy(known, ({ code }) =>
-    asks && lossHazards.some((each) => each === code) ? 'first' : 'last',
-  );
-  const describe = ({ code, names }: StoredNote): string => describeRequestNote(code as NoteCode, names);
-  return { ...card, lines: [...first.map(describe), ...(card.lines ?? []), ...last.map(describe)] };
+  const { lines = [] } = card;
+  const added = notes
+    .filter(({ code }) => Object.hasOwn(wording, code))
+    .map(({ code, names }) => describeRequestNote(code as NoteCode, names))
+    .filter((line) => !lines.includes(line));
+  return added.length === 0 ? card : { ...card, lines: [...lines, ...added] };
 }

@@ -1,7 +1,7 @@
 /** Runs an operation as part of another, with its state stored in the parent's journal. */
 
 import type { z } from 'zod';
-import type { Operation, StepContext } from './operation.ts';
+import { changeOf, type Operation, type StepContext } from './operation.ts';
 import type { Touched } from './permissions/freeze-scope.ts';
 
 /** Selects part of an operation's state. */
@@ -56,7 +56,12 @@ export function childContext<Whole, Schema extends z.ZodObject>(
   const write = (whole: Readonly<Whole>, change: Partial<z.infer<Schema>>): Partial<Whole> =>
     child.replace(whole, { ...read(whole), ...change });
   const ports = parent.portsFor(() => touchedByChild(child.operation, read(parent.state)));
-  return narrowContext(parent, { read, write }, { ...ports, id: `${parent.id}-${child.index + 1}` });
+  const passGate = parent.gateFor(() => changeOf(child.operation, read(parent.state)));
+  return narrowContext(
+    parent,
+    { read, write },
+    { ...ports, passGate, id: `${parent.id}-${child.index + 1}` },
+  );
 }
 
 /** Where a parent stores the index of its child's next step. */

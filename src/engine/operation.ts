@@ -7,6 +7,7 @@ import type { Card, CardState } from '../core/cards/card.ts';
 import type { Clock } from '../core/clock.ts';
 import type { Log } from '../core/log.ts';
 import type { Actor } from '../core/names/names.ts';
+import type { Permit } from '../core/permit.ts';
 import type { PlannedOperation, PlanStep } from '../core/plan.ts';
 import type { Certificates } from '../core/ports/certificates.ts';
 import type { Cluster } from '../core/ports/cluster.ts';
@@ -22,6 +23,7 @@ import type { Vault } from '../core/ports/vault.ts';
 import type { Workloads } from '../core/ports/workloads.ts';
 import type { AddNote, StoredNote } from '../core/request-notes.ts';
 import type { ResultFacts } from '../core/result/schema.ts';
+import type { Answers, Change } from './gate.ts';
 import type { JournalEntry, JournalState } from './journal/entry.ts';
 import type { Touched } from './permissions/freeze-scope.ts';
 import type { Permissions } from './permissions/permissions.ts';
@@ -73,6 +75,8 @@ export interface Operation<State extends z.ZodObject = z.ZodObject, Delivery = u
    * operation with 'no secret' is never stopped by a freeze.
    */
   readonly touches: 'no secret' | ((state: z.infer<State>) => Touched);
+  /** Tells the gate what the operation still has to do. With 'no value', it can neither write, sync nor restart. */
+  readonly change: 'no value' | ((state: z.infer<State>) => Change);
   /** Set if it neither changes nor delivers a value in Vault, so that it may continue after Vault has lost data. */
   readonly ignoresLostData?: true;
   /**
@@ -194,6 +198,11 @@ export interface StepContext<State> extends Context {
     view: ViewName,
     change: Partial<Whole>,
   ): Promise<StepContext<Whole>>;
+  /** Runs the guards again, and throws if a finding that nobody has confirmed would lose a value. */
+  passGate(): Promise<Permit>;
+  /** Returns `passGate` for a child's change. */
+  gateFor(change: () => Change): () => Promise<Permit>;
+  readonly answers: Answers;
   /** Returns ports whose freeze check covers `touches` instead of everything that the operation changes. */
   portsFor(touches: () => Touched, view?: ViewName): Ports;
   /** Changes the state and shows it, without saving it. Use it for progress that can be read again after a crash. */
@@ -289,6 +298,7 @@ export interface StartRequest {
   readonly locks: readonly Lock[];
   /** Shown on every card of the operation. */
   readonly notes?: readonly StoredNote[];
+  readonly answers?: Answers | undefined;
   /** Receives the final state, if the operation ends in this process. */
   readonly onFinalState?: (final: FinalState) => void;
 }
@@ -373,10 +383,31 @@ export interface RequestContext extends Context, Pick<StartRequest, 'onFinalStat
   readonly settings: Settings;
   /** The view that the request's operation stores, and so runs in. Undefined for the default of a fleet of one. */
   readonly storedView: ViewName | undefined;
-  /** Ends the command by throwing if the requester has to see the plan first. Absent outside commands. */
-  reviewWork?(work: PlannedWork): Promise<void>;
+  /** Takes a plan through the gate. Ends the command by throwing if the requester has to see it first. Absent outside commands. */
+  reviewWork?(work: PlannedWork): Promise<PassedPlan>;
   /** Throws if it is too late to start. Otherwise returns the notes for the operation's card. Absent outside commands. */
   confirmStart?(): Promise<readonly StoredNote[]>;
+}
+
+export interface PassedPlan {
+  readonly permit: Permit;
+  /** Work that starts later has to keep them. */
+  readonly answers: Answers;
+}
+
+/** features/gate implements this. */
+export type PassGate = (
+  context: Context,
+  change: Change,
+  confirmed: Pick<JournalEntry, 'answers' | 'notes'>,
+) => Promise<{ readonly permit: Permit; readonly warnings: readonly StoredNote[] }>;
+
+export function changeOf<Schema extends z.ZodObject>(
+  { kind, change }: Operation<Schema>,
+  state: z.infer<Schema>,
+): Change {
+  if (change === 'no value') throw new Error(`${kind} has declared that it changes no value`);
+  return change(state);
 }
 
 /** The configured limits for commands. */
@@ -474,11 +505,7 @@ export type DataCheck = (call: Call) => Promise<void>;
 /** `journal` is absent for a background task. */
 export type CreateDataCheck = (
   view: View,
-  journal?: {
-    readonly startedAt: string;
-    readonly takenOver: number;
-    readonly notes?: readonly StoredNote[] | undefined;
-  },
+  journal?: Pick<JournalEntry, 'startedAt' | 'takenOver' | 'notes' | 'answers'>,
 ) => DataCheck;
 
 /** A freeze check that always passes, for operations that change no secret. */

@@ -401,6 +401,7 @@ function createEntry(request: StartRequest, startedAt: string): JournalEntry {
     messageRef: request.messageRef,
     continues: request.continues,
     view: request.view,
+    ...(request.answers && { answers: request.answers }),
     ...(request.notes?.length ? { notes: [...request.notes] } : {}),
     startedAt,
     locks: [...request.locks].toSorted((a, b) => a.key.localeCompare(b.key)),

@@ -3,13 +3,15 @@
 import { isDeepStrictEqual } from 'node:util';
 import { type Call, withDeadline } from '../core/async/call.ts';
 import { isInterruption } from '../core/async/interruption.ts';
-import { waitUntil } from '../core/async/poll.ts';
+import { poll } from '../core/async/poll.ts';
 import type { Card } from '../core/cards/card.ts';
 import { internalError } from '../core/cards/error-card.ts';
 import { ChatelaineError, describeUnknown, isKnownError } from '../core/errors.ts';
+import type { Permit } from '../core/permit.ts';
 import type { ViewName } from '../core/ports/fleet.ts';
 import { describeDuration } from '../core/time.ts';
 import { cancellationId } from './cancellation.ts';
+import type { Change } from './gate.ts';
 import { copyState } from './journal/copy-state.ts';
 import { type JournalEntry, readJournalState } from './journal/entry.ts';
 import type { Journal } from './journal/journal.ts';
@@ -17,6 +19,7 @@ import { acquireLocks, releaseLocks } from './locks.ts';
 import {
   type CreateDataCheck,
   type CreateGate,
+  changeOf,
   type DataCheck,
   type EndedOperation,
   type FinalState,
@@ -24,6 +27,7 @@ import {
   type Operation,
   type OperationStart,
   openGate,
+  type PassGate,
   type Ports,
   type StepContext,
   type View,
@@ -31,6 +35,7 @@ import {
 import type { Touched } from './permissions/freeze-scope.ts';
 import { toStored } from './records/stored-names.ts';
 import { hasUnknownFields, keepUnknownFields, parseStored } from './records/unknown-fields.ts';
+import { passWithJournal, reusingPermits } from './run-gate.ts';
 import { RunMessage, type RunMessageOptions } from './run-message.ts';
 import { toStoredError } from './stored-error.ts';
 import { openStoredView } from './views.ts';
@@ -40,6 +45,7 @@ const maxCorrections = 10;
 
 export interface RunOptions extends RunMessageOptions {
   readonly createGate: CreateGate;
+  readonly passGate: PassGate;
   readonly createDataCheck?: CreateDataCheck;
   /** Whether this process takes over the operations of dead pods, and watches ended ones. The CLI doesn't. */
   readonly takesOver: boolean;
@@ -129,6 +135,8 @@ class OperationRun {
   /** By the name of the Vault. All gates share them. */
   readonly #dataChecks = new Map<string, DataCheck | undefined>();
   #heldLocks: JournalEntry['locks'];
+  /** A permit only counts under the locks with which it was given. */
+  #passGate: (() => Promise<Permit>) | undefined;
 
   constructor(options: RunOptions, operation: Operation, journal: Journal, shutdownCall: Call) {
     this.#options = options;
@@ -206,7 +214,7 @@ class OperationRun {
     try {
       this.#enter(this.#journal.entry.view);
       this.#gate.prefetch(dispatcherReadMs);
-      await this.#checkPermission();
+      await this.#onceCached(() => this.#operation.check(this.#stepContext()));
       for (const [index, step] of this.#operation.steps.entries()) {
         if (index < this.#journal.entry.step) continue;
         await this.#gate.pass(this.#call);
@@ -276,22 +284,26 @@ class OperationRun {
     return toStored(schema, keepUnknownFields(schema, this.#journal.entry.state, this.#state));
   }
 
-  /**
-   * Checks the requester's permission, waiting for the cluster cache if needed. A pod that has just started doesn't
-   * know yet which ExternalSecrets read a path, and the permission may depend on that.
-   */
-  async #checkPermission(): Promise<void> {
+  /** A pod that has just started doesn't know yet which ExternalSecrets read a path. Permissions and guards depend on that. */
+  async #onceCached<Result>(check: () => Result | Promise<Result>): Promise<Result> {
     const { clock } = this.#options;
     const deadline = clock.monotonic() + cacheTimeoutMs;
-    await waitUntil({ clock, call: this.#call }, { intervalMs: cachePauseMs }, () => {
+    const { result } = await poll({ clock, call: this.#call }, { intervalMs: cachePauseMs }, async () => {
       try {
-        this.#operation.check(this.#stepContext());
-        return true;
+        return { result: await check() };
       } catch (error) {
         if (!isKnownError(error, 'cache-not-ready') || clock.monotonic() > deadline) throw error;
-        return false;
+        return undefined;
       }
     });
+    return result;
+  }
+
+  #gateFor(change: () => Change): () => Promise<Permit> {
+    const { clock, passGate } = this.#options;
+    return reusingPermits(clock, () =>
+      this.#onceCached(() => passWithJournal(passGate, this.#journal, this.#stepContext(), change())),
+    );
   }
 
   /**
@@ -401,7 +413,7 @@ class OperationRun {
 
   #stepContext(): StepContext<State> {
     const { clock, log } = this.#options;
-    const { takenOver, actor, requestId, replyTo } = this.#journal.entry;
+    const { takenOver, actor, requestId, replyTo, answers = [] } = this.#journal.entry;
     const current = (): State => copyState(this.#state);
     return {
       id: this.#id,
@@ -426,6 +438,12 @@ class OperationRun {
         this.message.showProgress();
       },
       lock: (locks) => this.#lock(locks),
+      answers,
+      gateFor: (change) => this.#gateFor(change),
+      passGate: () => {
+        this.#passGate ??= this.#gateFor(() => changeOf(this.#operation, this.#state));
+        return this.#passGate();
+      },
       portsFor: (touches, name) => {
         const view = name === undefined ? this.#unguardedView : this.#options.fleet.viewOf(name);
         return portsOf(this.#createGate(touches, view).guard(view));
@@ -457,6 +475,7 @@ class OperationRun {
   async #lock(locks: Parameters<StepContext<State>['lock']>[0]): Promise<void> {
     const sorted = [...locks].toSorted((a, b) => a.key.localeCompare(b.key));
     if (isDeepStrictEqual(sorted, this.#heldLocks)) return;
+    this.#passGate = undefined;
     await releaseLocks(this.#options, this.#journal, this.#call);
     this.#heldLocks = [];
     await this.#journal.save({ locks: sorted }, this.#call);

@@ -17,7 +17,7 @@ export interface StartContext
       RequestContext,
       'actor' | 'requestId' | 'replyTo' | 'storedView' | 'reviewWork' | 'confirmStart'
     >,
-    Pick<StartRequest, 'onFinalState'> {
+    Pick<StartRequest, 'onFinalState' | 'answers'> {
   readonly outline?: Pick<PlannedWork, 'parts' | 'warnings'>;
   readonly operations: Pick<Operations, 'start'>;
   /** The operation ID (default: the request ID). A request that is delivered twice must produce the same ID. */
@@ -38,10 +38,10 @@ export async function start<Schema extends z.ZodObject>(
 ): Promise<Card | undefined> {
   const { actor, requestId, replyTo, operationId: id = requestId, replaces, onFinalState } = context;
   // A dry run ends here, and so does a request whose plan has to be confirmed: see dispatcher/plan/review.ts.
-  await context.reviewWork?.({ kind, state, ...context.outline });
+  const { answers = [] } = (await context.reviewWork?.({ kind, state, ...context.outline })) ?? context;
   const notes = await context.confirmStart?.();
   const request = { id, kind, state, locks, view: context.storedView, actor, requestId, replyTo, notes };
   const predecessor = replaces && { continues: replaces.id, messageRef: replaces.messageRef };
   // operations.ts saves the journal and takes the locks. Then run.ts runs the steps.
-  return context.operations.start({ ...request, ...predecessor, onFinalState });
+  return context.operations.start({ ...request, ...predecessor, answers, onFinalState });
 }

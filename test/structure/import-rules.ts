@@ -114,7 +114,14 @@ const siblings: Readonly<Record<string, readonly string[]>> = {
   'src/features/todo': ['src/features/freeze'],
   'src/features/proposals': ['src/features/freeze'],
   'src/features/first-values': ['src/features/incidents', 'src/features/proposals'],
-  'src/features/rotation': ['src/features/certificates', 'src/features/freeze', 'src/features/todo'],
+  'src/features/gate': ['src/features/first-values', 'src/features/incidents', 'src/features/proposals'],
+  'src/features/rotation': [
+    'src/features/gate',
+    'src/features/incidents',
+    'src/features/certificates',
+    'src/features/freeze',
+    'src/features/todo',
+  ],
   'src/features/rollback': ['src/features/rotation'],
   'src/features/overview': ['src/features/'],
 

@@ -6,10 +6,13 @@ import type { View } from '../../src/engine/operation.ts';
 import { createOperations, type OperationsOptions } from '../../src/engine/operations.ts';
 import { createGates } from '../../src/features/freeze/gate.ts';
 import { Freezes } from '../../src/features/freeze/store.ts';
+import { createPassGate } from '../../src/features/gate/gate.ts';
+import type { ProposalServices } from '../../src/features/proposals/services.ts';
 import { onlyView } from './fleet-of-one.ts';
 
-interface EngineOptions extends Omit<OperationsOptions, keyof View | 'createGate' | 'log'> {
+interface EngineOptions extends Omit<OperationsOptions, keyof View | 'createGate' | 'passGate' | 'log'> {
   readonly ports: Omit<View, 'view' | 'fleet'>;
+  readonly gitops?: ProposalServices | undefined;
   readonly log?: Log | undefined;
   /** Decide when a check for freezes is stale, and time its pauses. The default is the engine's clock. */
   readonly freezeClocks?: { readonly stale: Clock; readonly pauses: Clock };
@@ -21,6 +24,12 @@ export function startEngine({ ports, log = silentLog, freezeClocks, ...options }
   const view = onlyView(ports);
   const freezes = new Freezes({ records, clock: freezeClocks?.stale ?? clock });
   const createGate = createGates({ ...view, freezes, clock: freezeClocks?.pauses ?? clock });
-  const operations = createOperations({ ...options, ...view, log, createGate });
+  const operations = createOperations({
+    ...options,
+    ...view,
+    log,
+    createGate,
+    passGate: createPassGate(options),
+  });
   return { ...view, records, clock, log, freezes, createGate, operations };
 }

@@ -23,8 +23,8 @@ import { permissionsFrom } from '../../src/engine/permissions/check-permission.t
 import { type Grant, type Permission, permissionNames } from '../../src/engine/permissions/permissions.ts';
 import type { RecordStore } from '../../src/engine/records/records.ts';
 import { handleFirstValues } from '../../src/features/first-values/write/start.ts';
-import { createDataChecks, readDataLossNotes } from '../../src/features/incidents/data/hold.ts';
-import { approvedValues, createFirstValueCheck } from '../../src/features/proposals/first-values.ts';
+import { createDataChecks } from '../../src/features/incidents/data/hold.ts';
+import { approvedValues } from '../../src/features/proposals/first-values.ts';
 import { bootstrapValueHandler } from '../../src/features/proposals/plan/bootstrap-values.ts';
 import type { ProposalServices } from '../../src/features/proposals/services.ts';
 import { Confirmations } from '../../src/features/recovery/confirmations.ts';
@@ -196,6 +196,7 @@ export function openHarness(
   };
   const { operations, freezes } = startEngine({
     records,
+    gitops,
     createDataCheck: options.checksData ? createDataChecks({ records, clock }) : undefined,
     ports: {
       gitHost,
@@ -242,11 +243,9 @@ export function openHarness(
   });
   const writer = {
     approved: (call) => approvedValues({ gitops, gitHost }, call),
-    assertApproved: createFirstValueCheck({ gitops, gitHost }),
     ...view,
     settings: { ...settings, ...options.settings },
     operations,
-    readNotes: (call) => readDataLossNotes(records, view, call),
     pendingValues: hand,
     clock,
   };

@@ -1,9 +1,7 @@
 /** `secret new NAME` without keys: provides the values that an ExternalSecret in the cluster is waiting for. */
 
 import { z } from 'zod';
-import { guardLostValues, LostValueError } from '../../../src/changes/lost/guard.ts';
 import type { Call } from '../../../src/core/async/call.ts';
-import { botCommand } from '../../../src/core/cards/bot-command.ts';
 import type { Answer, Card } from '../../../src/core/cards/card.ts';
 import { say, suggest } from '../../../src/core/cards/message.ts';
 import { ChatelaineError } from '../../../src/core/errors.ts';
@@ -28,8 +26,7 @@ import {
   SourceEntry,
 } from '../../../src/features/first-values/offer/request.ts';
 import { provideValues } from '../../../src/features/first-values/write/start.ts';
-import { namesOfKeys } from '../../../src/features/first-values/write/state.ts';
-import { approvedValues, createFirstValueCheck } from '../../../src/features/proposals/first-values.ts';
+import { approvedValues } from '../../../src/features/proposals/first-values.ts';
 import type { RawArguments } from '../../../src/interfaces/dispatcher/arguments/raw.ts';
 import { reasonArgument, typedName } from '../../../src/interfaces/dispatcher/arguments/schemas.ts';
 import {
@@ -40,7 +37,6 @@ import {
   type WiredTo,
 } from '../../../src/interfaces/dispatcher/command.ts';
 import { assertOneStage, routeTarget } from '../../../src/interfaces/dispatcher/routing/route.ts';
-import { existingKeyNames } from '../../../src/keys/selection/existing.ts';
 
 /** The value of `--provide` that only shows the plan. */
 const showOnly = 'ask';
@@ -142,11 +138,7 @@ export const firstValues = defineCommand({
     if (!found.isShown) return { card: showOffer(context, found.offer, request) };
     const question = await findQuestion(context, found, { ...given, ...request });
     if (question !== undefined) return question;
-    const planning = {
-      ...context,
-      approved: (call: Call) => approvedValues(context, call),
-      assertApproved: createFirstValueCheck(context),
-    };
+    const planning = { ...context, approved: (call: Call) => approvedValues(context, call) };
     return provideValues(planning, found, request);
   },
 });
@@ -182,28 +174,7 @@ async function findQuestion(
   }
   if (args.oldData === undefined && keysOfOffer(offer).some(needsNewApp))
     return { card: oldDataQuestion(offer, args) };
-  return askAboutLosses(context, found, args);
-}
-
-async function askAboutLosses(
-  context: CommandContext,
-  { offer }: FoundOffer,
-  args: Arguments,
-): Promise<Answer | undefined> {
-  try {
-    for (const { path, keys } of offer.paths) {
-      const existing = await existingKeyNames(context.vault, path, context.call);
-      await guardLostValues(
-        context,
-        { target: offer.target, path, keys: namesOfKeys(keys), existing },
-        args.confirm,
-      );
-    }
-    return undefined;
-  } catch (error) {
-    if (!(error instanceof LostValueError) || context.actor.surface !== 'slack') throw error;
-    return error.asQuestion(botCommand('secret new', { ...args, confirm: true }));
-  }
+  return undefined;
 }
 
 const choices = {

@@ -1,8 +1,6 @@
 /** `secret new`: opens a pull request that creates a secret, or adds keys to an existing one. */
 
 import { z } from 'zod';
-import { guardLostValues, LostValueError } from '../../../src/changes/lost/guard.ts';
-import { botCommand } from '../../../src/core/cards/bot-command.ts';
 import type { Answer } from '../../../src/core/cards/card.ts';
 import { isKnownError } from '../../../src/core/errors.ts';
 import { KeyName, ResourceName, VaultPath } from '../../../src/core/names/names.ts';
@@ -17,7 +15,6 @@ import { askForValues } from '../../../src/features/proposals/plan/bootstrap-val
 import { planEdit } from '../../../src/features/proposals/plan/edit.ts';
 import { type NewSecretRequest, planWithGuess } from '../../../src/features/proposals/plan/new.ts';
 import { withCardNotes } from '../../../src/features/proposals/plan/state.ts';
-import type { ProposeState } from '../../../src/features/proposals/proposal.ts';
 import { startProposal } from '../../../src/features/proposals/propose/propose.ts';
 import { generateAddedKeys } from '../../../src/features/proposals/revisions/added-keys.ts';
 import type { RawArguments } from '../../../src/interfaces/dispatcher/arguments/raw.ts';
@@ -28,11 +25,9 @@ import {
   type WiredTo,
 } from '../../../src/interfaces/dispatcher/command.ts';
 import { locationMeanings } from '../../../src/keys/metadata/locations.ts';
-import { existingKeyNames } from '../../../src/keys/selection/existing.ts';
 import { alphabets, valueKinds } from '../../../src/keys/values/generate.ts';
 import {
   generatedLocations,
-  generatedSources,
   keyNamesOf,
   userProvidedNames,
   type ValueSourceKind,
@@ -294,7 +289,7 @@ export const newSecret = defineCommand({
     const context = secret === undefined ? inMountOfStore(routed, args) : routed;
     const notes = unusedMountLines(args);
     try {
-      if (secret !== undefined) return await addToExisting(context, request, secret, args);
+      if (secret !== undefined) return await addToExisting(context, request, secret);
       // A bootstrap secret's values are encrypted into the pull request, so they are needed now. Other values are
       // entered after the merge.
       if (category === 'bootstrap' && userProvidedNames(request.sources).length > 0)
@@ -340,32 +335,12 @@ async function addToExisting(
   context: CommandContext,
   request: NewSecretRequest,
   secret: SyncedSecret,
-  args: z.infer<typeof schema>,
 ): Promise<Answer> {
   if (request.directory !== undefined) context.addNote?.('existing-file', '--directory');
   if (request.store !== undefined) context.addNote?.('existing-file', '--store');
   const card = await generateAddedKeys(context, request);
   if (card !== undefined) return { card };
   const state = await planAddition(context, request, secret);
-  const question = await askAboutLostValues(context, state, args);
-  if (question !== undefined) return question;
   const start = state.files.length === 0 ? applyWithoutPullRequest : startProposal;
   return { operationCard: await start(context, state) };
-}
-
-async function askAboutLostValues(
-  context: CommandContext,
-  { path, sources, progress: { target } }: ProposeState,
-  args: z.infer<typeof schema>,
-): Promise<Answer | undefined> {
-  if (path === undefined) return undefined;
-  const keys = keyNamesOf(generatedSources(sources));
-  const existing = await existingKeyNames(context.vault, path, context.call);
-  try {
-    await guardLostValues(context, { target, path, keys, existing }, args.confirm);
-    return undefined;
-  } catch (error) {
-    if (!(error instanceof LostValueError) || context.actor.surface !== 'slack') throw error;
-    return error.asQuestion(botCommand('secret new', { ...args, confirm: true }));
-  }
 }

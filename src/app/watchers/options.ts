@@ -20,8 +20,6 @@ import { openStoredView } from '../../engine/views.ts';
 import { createGates } from '../../features/freeze/gate.ts';
 import type { Freezes } from '../../features/freeze/store.ts';
 import { createDataChecks } from '../../features/incidents/data/hold.ts';
-import { readLosses } from '../../features/incidents/data/open-losses.ts';
-import { syncTimesIn } from '../../features/incidents/data/synced.ts';
 import { defaultApplyTimeoutMs } from '../../features/proposals/proposal.ts';
 import { type ProposalServices, servicesInView } from '../../features/proposals/services.ts';
 import { secretsAwaitingValues } from '../../features/proposals/stored-proposals.ts';
@@ -282,7 +280,6 @@ async function rotateDue(
     return await startDueRotations(
       {
         ...ports,
-        syncedAfterLoss: syncTimesIn(await readLosses({ records, call })),
         ...store,
         operations: inMonthlyThread({ ...store, operations }, night),
         freezes,

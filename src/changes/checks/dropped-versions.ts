@@ -19,7 +19,7 @@ interface Writes {
 
 /** Only reads the names of keys, and only of a version that would be dropped. */
 export async function findDroppedVersion(
-  context: PlanContext,
+  context: Omit<PlanContext, 'secrets' | 'settings'>,
   { path, metadata, mountLimit, count }: Writes,
 ): Promise<DroppedVersion | undefined> {
   const { currentVersion, ownMaxVersions = 0 } = metadata;

@@ -2,11 +2,10 @@
 
 import { isKnownError } from '../../core/errors.ts';
 import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
+import type { WorkloadName } from '../../core/ports/workloads.ts';
 import { pathsOf } from '../../engine/permissions/visible-secrets.ts';
 import type { PlanContext } from '../delivery/plan/context.ts';
-import { type ConsumerProgress, type DeliveryState, formatWorkload } from '../delivery/state.ts';
-import { findRemovedKeys } from '../lost/removed-keys.ts';
-import { nameRemovedKey } from '../lost/wording.ts';
+import { type DeliveryState, formatWorkload } from '../delivery/state.ts';
 import { type UsedPath, withRestartsHeld } from './held-restarts.ts';
 
 /** Returns the delivery without the restarts that have to wait, unless they are forced. Changes nothing. */
@@ -16,16 +15,14 @@ export async function checkRestarts<State extends Pick<DeliveryState, 'readers' 
   own: readonly UsedPath[],
   isForced = false,
 ): Promise<State> {
+  if (isForced) return state;
   const restarted = state.consumers.filter(({ by }) => by === 'bot' || by === 'reloader');
-  const readers = readersUsedBy(context, restarted);
-  const paths = await readPaths(context, readers, own);
-  await Promise.all(paths.map((each) => noteRemovedKeys(context, each, readers)));
-  return isForced ? state : withRestartsHeld(context, state, paths);
+  return withRestartsHeld(context, state, await readPaths(context, readersUsedBy(context, restarted), own));
 }
 
-function readersUsedBy(
-  { secretSync, workloads }: PlanContext,
-  consumers: readonly ConsumerProgress[],
+export function readersUsedBy(
+  { secretSync, workloads }: Pick<PlanContext, 'secretSync' | 'workloads'>,
+  consumers: readonly WorkloadName[],
 ): readonly SyncedSecret[] {
   if (consumers.length === 0) return [];
   const namespaces = new Set(consumers.map(({ namespace }) => namespace));
@@ -39,8 +36,8 @@ function readersUsedBy(
     );
 }
 
-async function readPaths(
-  { vault, call }: PlanContext,
+export async function readPaths(
+  { vault, call }: Pick<PlanContext, 'vault' | 'call'>,
   readers: readonly SyncedSecret[],
   own: readonly UsedPath[],
 ): Promise<readonly UsedPath[]> {
@@ -60,24 +57,4 @@ async function readPaths(
     }
   });
   return (await Promise.all(paths)).flat();
-}
-
-async function noteRemovedKeys(
-  context: PlanContext,
-  used: UsedPath,
-  readers: readonly SyncedSecret[],
-): Promise<void> {
-  const { addNote, permissions, actor, vault } = context;
-  if (addNote === undefined) return;
-  const isVisible = readers.some(
-    (each) =>
-      pathsOf(each).includes(used.path) &&
-      permissions.allows(actor, 'read', { namespace: each.namespace, path: used.path }),
-  );
-  for (const removed of await findRemovedKeys(context, used, readers))
-    if (!used.keys?.includes(removed.key))
-      addNote(
-        'removed-key',
-        isVisible ? nameRemovedKey(removed, vault.mount) : 'a key that you don’t have access to',
-      );
 }

@@ -1,7 +1,5 @@
 /** Writes the values that a person has submitted on the one-time page. */
 
-import type { Call } from '../../core/async/call.ts';
-import type { StoredNote } from '../../core/request-notes.ts';
 import { secretsIn } from '../../engine/permissions/visible-secrets.ts';
 import type { StartContext } from '../../engine/start.ts';
 import { type EnteredValues, type ValueHandler, writeOperationId } from '../../keys/values/request.ts';
@@ -14,8 +12,6 @@ export interface PageOptions
   extends Omit<SetContext, 'actor' | 'call' | 'secrets'>,
     Pick<StartContext, 'operations' | 'storedView'> {
   readonly pendingValues: PendingValues;
-  /** Returns the warnings that the dispatcher would add to a command. */
-  readonly readNotes?: (call: Call) => Promise<readonly StoredNote[]>;
 }
 
 /**
@@ -24,15 +20,14 @@ export interface PageOptions
  */
 export function handlePage(
   options: PageOptions,
-  plan: (context: SetContext, entered: EnteredValues, notes: readonly StoredNote[]) => Promise<EntryWrite>,
+  plan: (context: SetContext, entered: EnteredValues) => Promise<EntryWrite>,
 ): ValueHandler {
   const { pendingValues } = options;
   return async (entered, call) => {
     const { request, values } = entered;
     const { actor, requestId, replyTo } = request;
     const context = { ...options, actor, call, secrets: secretsIn(options, actor) };
-    const notes = (await options.readNotes?.(call)) ?? [];
-    const write = await plan(context, entered, notes);
+    const write = await plan(context, entered);
     const operationId = writeOperationId(request);
     const answered = { ...write, request };
     const written = pendingValues
@@ -43,7 +38,7 @@ export function handlePage(
           : outcomeOfWrite(result, answered),
       );
     const ended = write
-      .start({ ...context, requestId, replyTo, operationId, confirmStart: async () => notes }, [])
+      .start({ ...context, requestId, replyTo, operationId, answers: request.answers }, [])
       .then((card) => outcomeOfCard(card, answered), refusedOutcome)
       .finally(() => pendingValues.drop(operationId));
     return Promise.race([written, ended]);

@@ -62,7 +62,7 @@ export async function enterAtPrompt(
 ): Promise<Answer | undefined> {
   const { valueFiles, call } = context;
   if (valueFiles?.prompt === undefined) return undefined;
-  const review = async (): Promise<void> => context.reviewWork?.(shown);
+  const review = async (): Promise<void> => void (await context.reviewWork?.(shown));
   return writeEntered(context, valueFiles, await valueFiles.prompt({ ...asked, review }, call), plan);
 }
 

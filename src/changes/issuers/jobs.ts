@@ -2,6 +2,7 @@
 
 import { say, suggest, type Wording } from '../../core/cards/message.ts';
 import { ChatelaineError } from '../../core/errors.ts';
+import { permitted } from '../../core/permit.ts';
 import type { IssuerAction, IssuerOutcome } from '../../core/ports/issuers.ts';
 import { describeWorkerFailure, type WorkerFailure } from '../../core/ports/worker.ts';
 import { runWorkerJob } from '../../engine/worker-job.ts';
@@ -17,7 +18,7 @@ interface JobOptions {
 
 /** Safe to repeat, because the same request finds the same Job. */
 export async function askIssuer(
-  context: Pick<CredentialContext, 'worker' | 'id' | 'clock' | 'call' | 'within'> & {
+  context: Pick<CredentialContext, 'worker' | 'id' | 'clock' | 'call' | 'within' | 'passGate'> & {
     readonly state: Pick<CredentialState, 'path'>;
   },
   { issuer, secretKey }: CredentialProgress,
@@ -30,7 +31,7 @@ export async function askIssuer(
   const id = [context.id, secretKey, action.action, attempt].join(' ');
   const request = { ...action, id, entry: { issuer, secretKey, path: context.state.path } };
   const outcome = await runWorkerJob(context, {
-    start: (call) => issuers.start(request, call),
+    start: async (call) => issuers.start(request, permitted(await context.passGate(), call)),
     wait: (call) => issuers.awaitOutcome(request, call),
     onRefused,
   });

@@ -14,7 +14,7 @@ import type { UnprovenVersions } from '../delivery/state.ts';
 
 /** `keys` has the keys of each readable version. */
 export async function findMissingProofsOfPath(
-  context: PlanContext,
+  context: Omit<PlanContext, 'secrets' | 'settings'>,
   path: VaultPath,
   metadata: Dated,
   keys: ReadonlyMap<number, readonly KeyPath[]>,

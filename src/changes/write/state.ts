@@ -4,13 +4,15 @@ import { z } from 'zod';
 import { KeyName, VaultPath } from '../../core/names/names.ts';
 import type { ResultFacts } from '../../core/result/schema.ts';
 import { nameKeys } from '../../core/text.ts';
+import type { Change, Route } from '../../engine/gate.ts';
 import type { Touched } from '../../engine/permissions/freeze-scope.ts';
 import type { ValueWrite } from '../../keys/metadata/values/writes.ts';
 import type { KeyChoice } from '../../keys/selection/nested.ts';
+import { changeOfDelivery } from '../delivery/change.ts';
 import { deliveryFacts, writeStates } from '../delivery/facts.ts';
 import { touchedByWrite } from '../delivery/reach.ts';
 import { type DeliveryState, deliveryFields } from '../delivery/state.ts';
-import { WriteProgress } from './write-step.ts';
+import { isWriteFinished, WriteProgress } from './write-step.ts';
 
 const DroppedVersion = z.strictObject({
   key: KeyName,
@@ -45,6 +47,7 @@ export interface VersionState extends DeliveryState, Pick<ValueWrite, 'issued' |
   readonly confirms?: KeyName[] | undefined;
   readonly unusedKeys?: KeyName[] | undefined;
   readonly created?: KeyName[] | undefined;
+  readonly createsNoKey?: true | undefined;
   readonly recorded?: boolean | undefined;
   readonly unrecorded?: string | undefined;
   readonly untracked?: 'writer-unknown' | 'metadata-full' | undefined;
@@ -80,6 +83,8 @@ export const versionFields = {
   unusedKeys: z.array(KeyName).optional(),
   /** The keys with a check that get their first value. */
   created: z.array(KeyName).optional(),
+  /** Set if the planned version has every key, so that the gate needn't read them again. */
+  createsNoKey: z.literal(true).optional(),
   /** Whether the author of this version is recorded in custom_metadata. */
   recorded: z.boolean().optional(),
   /** The reason why the version's metadata could not be saved, for the card. */
@@ -101,6 +106,23 @@ export function describeKeys({ properties: keys }: Pick<VersionState, 'propertie
 /** Everything that the operation changes, so that it can be checked against freezes. */
 export function touchedByVersion(state: VersionState): Touched {
   return [...touchedByWrite(state), state.path];
+}
+
+/** A rotation generates its values, and any other route's are entered or restored. */
+export function changeOfVersion(route: Route, state: VersionState): Change {
+  const { path, properties, restores, createsNoKey, write } = state;
+  const keys = properties.map(({ name }) => name);
+  const [generated, entered] = route === 'rotate' ? [keys, []] : [[], keys];
+  const how = createsNoKey ? 'replace' : 'create';
+  return changeOfDelivery(route, state, [
+    {
+      path,
+      generated,
+      entered,
+      how: restores === undefined ? how : 'restore',
+      isDone: isWriteFinished(write),
+    },
+  ]);
 }
 
 export function versionFacts(state: VersionState): ResultFacts {

@@ -7,6 +7,7 @@ import { retryDuringElection } from '../../core/async/retry.ts';
 import { say, suggest } from '../../core/cards/message.ts';
 import { ChatelaineError, isKnownError } from '../../core/errors.ts';
 import { VaultPath } from '../../core/names/names.ts';
+import { type Permit, permitted } from '../../core/permit.ts';
 import type { KeyTree, SecretValues, Vault } from '../../core/ports/vault.ts';
 import type { StepContext } from '../../engine/operation.ts';
 import { existingKeys } from '../../keys/selection/existing.ts';
@@ -49,7 +50,7 @@ export interface WriteOptions {
 /** A step of an operation that has `write` in its state. */
 type WriteContext = Pick<
   StepContext<{ readonly write?: WriteProgress | undefined }>,
-  'state' | 'save' | 'vault' | 'call' | 'clock'
+  'state' | 'save' | 'vault' | 'call' | 'clock' | 'passGate'
 >;
 
 /**
@@ -138,14 +139,18 @@ async function send(
 ): Promise<Outcome | undefined> {
   const { vault, call } = context;
   const mayBeWritten = progressOf(context).state === 'intended';
+  const passing = retryDuringElection(context, 'read', () => context.passGate(), timeoutMs);
+  // The guards read while the intent is saved. Their refusal is handled below.
+  passing.catch(() => undefined);
   // Save the intent before writing. A successful save also confirms that no other bot pod has taken over.
   await context.save({ write: { state: 'intended' } });
-  const write = (): Promise<{ readonly version: number }> =>
+  const write = (permit: Permit): Promise<{ readonly version: number }> =>
     newest === 0
-      ? vault.create(path, values, call)
-      : vault.patch(path, nestValues(values, keys), newest, call);
+      ? vault.create(path, values, permitted(permit, call))
+      : vault.patch(path, nestValues(values, keys), newest, permitted(permit, call));
   try {
-    const { version } = await retryDuringElection(context, 'write', write, timeoutMs);
+    const permit = await passing;
+    const { version } = await retryDuringElection(context, 'write', () => write(permit), timeoutMs);
     return { state: 'written', version };
   } catch (error) {
     // Treat a freeze like a refusal by Vault: nothing was sent, so the saved intent is withdrawn below.

@@ -2,6 +2,7 @@
 
 import type { Call } from '../async/call.ts';
 import type { KeyName, VaultPath } from '../names/names.ts';
+import type { PermittedCall } from '../permit.ts';
 import type { AppType } from '../presets/changes.ts';
 import type { PolicyStatus } from './admission.ts';
 import type { LoginChecks } from './login-checks.ts';
@@ -48,7 +49,7 @@ export interface Issuers {
   policyStatus(entry: IssuerEntry, call: Call): Promise<PolicyStatus>;
 
   /** Creates the Job. Counts as a write, is safe to repeat, and throws like `Worker.startRestore`. */
-  start(request: IssuerRequest, call: Call): Promise<void>;
+  start(request: IssuerRequest, call: PermittedCall): Promise<void>;
 
   /** Waits until the request's Job has ended, like `Worker.awaitRestore`. An `issue` is done once it has written. */
   awaitOutcome(request: IssuerRequest, call: Call): Promise<IssuerOutcome>;

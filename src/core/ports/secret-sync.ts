@@ -9,6 +9,7 @@ import {
   type ResourceName,
   type VaultPath,
 } from '../names/names.ts';
+import type { PermittedCall } from '../permit.ts';
 import type { SyncDoubt } from '../reasons/external-secrets.ts';
 import type { Reason } from '../reasons/reason.ts';
 import type { UpdateBlocker } from '../reasons/update-blockers.ts';
@@ -86,7 +87,7 @@ export interface SecretSync {
    * Throws would-regenerate if the sync would lose a generated value that isn't named in `regenerates`. Also throws
    * policy-not-enforced, kubernetes-missing, kubernetes-denied.
    */
-  forceSync(target: SyncTarget, mark: string, call: Call): Promise<SyncTicket>;
+  forceSync(target: SyncTarget, mark: string, call: PermittedCall): Promise<SyncTicket>;
   /** Waits until the status reflects the forced sync. Returns the state 'late' if the call times out first. */
   awaitSync(ticket: SyncTicket, call: Call): Promise<SyncOutcome>;
 

@@ -3,6 +3,7 @@
 import type { Call } from '../async/call.ts';
 import { type ShellCommand, shell, type VaultProduct } from '../cards/shell-command.ts';
 import type { KeyName, RoleName, VaultMount, VaultPath } from '../names/names.ts';
+import type { PermittedCall } from '../permit.ts';
 import type { SecretValue } from '../secret-value.ts';
 import { count } from '../text.ts';
 
@@ -39,14 +40,19 @@ export interface Vault {
   list(prefix: VaultPath | '', call: Call): Promise<readonly string[]>;
 
   /** Writes version 1 of a new path (cas=0). Not safe to repeat: a second call throws vault-conflict. */
-  create(path: VaultPath, values: SecretValues, call: Call): Promise<WrittenVersion>;
+  create(path: VaultPath, values: SecretValues, call: PermittedCall): Promise<WrittenVersion>;
 
   /**
    * Changes some keys and keeps the others, if the current version is still `cas`. Never retried automatically.
    * Throws vault-conflict if someone else wrote first, vault-missing, vault-deleted, and vault-no-answer if the
    * request was sent but got no response, in which case the write may or may not have happened.
    */
-  patch(path: VaultPath, values: Tree<SecretValue>, cas: number, call: Call): Promise<WrittenVersion>;
+  patch(
+    path: VaultPath,
+    values: Tree<SecretValue>,
+    cas: number,
+    call: PermittedCall,
+  ): Promise<WrittenVersion>;
 
   /** Changes custom_metadata without losing a concurrent change. Features call `updateHistory`. Safe to repeat. */
   annotate(path: VaultPath, change: MetadataChange, call: Call): Promise<void>;
@@ -68,7 +74,7 @@ export interface Vault {
    * vault-denied and vault-missing, the rotation may have happened or may still happen; only a changed `lastRotation`
    * verifies it.
    */
-  rotateRole(role: StaticRole, call: Call): Promise<void>;
+  rotateRole(role: StaticRole, call: PermittedCall): Promise<void>;
 
   /**
    * Returns the limits that Vault puts on this person's use of a dynamic role. Safe to repeat. Throws vault-missing

@@ -3,6 +3,7 @@
 import { z } from 'zod';
 import type { Call } from '../async/call.ts';
 import type { VaultPath } from '../names/names.ts';
+import type { PermittedCall } from '../permit.ts';
 import type { PolicyStatus } from './admission.ts';
 
 /** The worker for one KV mount. Views have none unless the worker is enabled. */
@@ -18,7 +19,7 @@ export interface Worker {
    * keeps a second Job from writing. Throws policy-not-enforced, kubernetes-missing (the worker isn't installed),
    * kubernetes-denied and kubernetes-unreachable. Only after the last one may the Job exist.
    */
-  startRestore(request: RestoreRequest, call: Call): Promise<void>;
+  startRestore(request: RestoreRequest, call: PermittedCall): Promise<void>;
 
   /**
    * Waits until the request's Job has ended, which takes at most `workerDeadlineMs`. A Job that can't start is

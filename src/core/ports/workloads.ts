@@ -4,6 +4,7 @@ import type { Call } from '../async/call.ts';
 import { type ShellCommand, shell } from '../cards/shell-command.ts';
 import { namespaceFlags } from '../names/cluster-prefix.ts';
 import type { ObjectName, QualifiedNamespace, ResourceName } from '../names/names.ts';
+import type { PermittedCall } from '../permit.ts';
 import type { CreationRefusal } from '../reasons/pods.ts';
 import type { Reason } from '../reasons/reason.ts';
 import type { RolloutProgress } from '../reasons/rollouts.ts';
@@ -44,7 +45,7 @@ export interface Workloads {
    * reconcile a Kustomization. `mark` identifies this request, so repeating the call with the same `mark` starts no
    * second rollout. Throws policy-not-enforced, kubernetes-missing, kubernetes-denied.
    */
-  restart(workload: WorkloadName, mark: string, call: Call): Promise<RolloutBaseline>;
+  restart(workload: WorkloadName, mark: string, call: PermittedCall): Promise<RolloutBaseline>;
   /**
    * Tests the restart of a workload that runs pods, with a server-side dry run. Returns undefined unless admission
    * control or RBAC rejects it: the real restart outlasts or reports any other failure.

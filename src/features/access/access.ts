@@ -25,6 +25,7 @@ export const access = defineOperation({
   planSteps: ({ role, length }) => [
     { action: 'request-access', name: formatRole(role), settings: { for: length } },
   ],
+  change: 'no value',
   touches: 'no secret',
   isPending: ({ fetchUntil }) => fetchUntil === undefined,
   steps: [

@@ -25,6 +25,7 @@ import {
 import { ViewName } from '../../core/ports/fleet.ts';
 import { describeReason, type Reason, StoredReason } from '../../core/reasons/reason.ts';
 import { listKeys } from '../../core/text.ts';
+import { Answers } from '../../engine/gate.ts';
 import type { StepContext } from '../../engine/operation.ts';
 import {
   KeptPlace,
@@ -225,6 +226,7 @@ export const ProposalRecord = z.strictObject({
   view: ViewName.optional(),
   branch: BranchName,
   ...changeFields,
+  answers: Answers.optional(),
   /** The commit that the bot pushed to the branch. Absent for a manual edit. */
   commit: CommitId.optional(),
   /** The base branch's head when the change was last proposed again because of a conflict. */

@@ -1,8 +1,13 @@
 /** Works out what a proposal affects, for freezes and permission checks. */
 
+import { changeOfDelivery } from '../../changes/delivery/change.ts';
+import type { DeliveryState } from '../../changes/delivery/state.ts';
+import { isWriteFinished, type WriteProgress } from '../../changes/write/write-step.ts';
 import { namesakeIn, qualifiedNamespace } from '../../core/names/locate.ts';
 import { namespaceOf } from '../../core/names/names.ts';
+import type { Change, Route } from '../../engine/gate.ts';
 import type { StepContext } from '../../engine/operation.ts';
+import { generatedSources, keyNamesOf, locationsOf } from '../../keys/values/sources.ts';
 import { ProposalRecord } from './proposal.ts';
 
 /**
@@ -43,4 +48,28 @@ export function checkProposer({
   permissions.require(actor, permission, { namespace: object.namespace, path });
   if (progress.database !== undefined)
     permissions.require(actor, permission, { namespace: namespaceOf(progress.database), path });
+}
+
+/** The entered values aren't part of it, because `set` writes them. */
+export function changeOfProposal(
+  route: Route,
+  state: Pick<ProposalRecord, 'progress' | 'object' | 'path' | 'sources'> &
+    Partial<Pick<DeliveryState, 'readers'>> & { readonly write?: WriteProgress | undefined },
+): Change {
+  const { progress, object, path, sources, readers = [], write } = state;
+  const generated = keyNamesOf(generatedSources(sources));
+  const delivery = { target: progress.target, readers, consumers: [] };
+  if (path === undefined || generated.length === 0) return changeOfDelivery(route, delivery);
+  const secret = { namespace: object.namespace, name: progress.secret ?? object.name };
+  return changeOfDelivery(route, delivery, [
+    {
+      path,
+      generated,
+      entered: [],
+      how: 'add',
+      isDone: write !== undefined && isWriteFinished(write),
+      encryptionKeys: generated.filter((key) => locationsOf(sources).get(key) === 'encryption-key'),
+      newSecret: progress.change === 'new' ? secret : undefined,
+    },
+  ]);
 }

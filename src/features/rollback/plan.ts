@@ -91,10 +91,8 @@ function credentialsOf(context: PlanContext, item: RollbackItem): Pick<RestoreSt
 function planDelivery(context: PlanContext, item: RollbackItem, mode: RestartMode): Promise<VersionPlan> {
   const { target, path, keys } = item;
   const secret = context.secrets.find(target, permissionOf(item), keys, path);
-  // A restore creates no key, so there is nothing to approve.
-  const planning = { ...context, assertApproved: async (): Promise<void> => undefined };
   const issuers = issuersOf(context, item);
-  return planVersion(planning, {
+  return planVersion(context, {
     secret,
     path,
     keys,

@@ -24,13 +24,14 @@ import {
 } from '../../changes/operations/version/steps.ts';
 import { recordVerified } from '../../changes/write/record.ts';
 import { recordVerifiedVersion } from '../../changes/write/record-version.ts';
-import { touchedByVersion } from '../../changes/write/state.ts';
+import { changeOfVersion, touchedByVersion } from '../../changes/write/state.ts';
 import { vaultLock } from '../../changes/write/vault-lock.ts';
 import { isRecoverableOrFrozen } from '../../core/async/interruption.ts';
 import { poll } from '../../core/async/poll.ts';
 import { retryWhileUnavailable } from '../../core/async/retry.ts';
 import { type Actor, namespaceOf } from '../../core/names/names.ts';
 import { narrowContext } from '../../engine/child.ts';
+import { noEffects } from '../../engine/gate.ts';
 import {
   defineOperation,
   lockWithRetry,
@@ -84,6 +85,10 @@ export function rollbackOperation(options: RollbackOptions): DeliveringOperation
     planSteps: () => [],
     card: (state, status) => rollbackCard(state, status, options),
     check: checkPermission,
+    change(state) {
+      const { restore, target = '' } = currentItem(state) ?? {};
+      return restore ? changeOfVersion('automatic-undo', restore) : noEffects('automatic-undo', target);
+    },
     touches(state) {
       const item = currentItem(state);
       if (item === undefined) return [];

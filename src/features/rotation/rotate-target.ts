@@ -7,8 +7,6 @@ import {
   type DeliveryFlags,
   restartModeOf,
 } from '../../changes/delivery/plan/choices.ts';
-import { LostValueError } from '../../changes/lost/guard.ts';
-import type { VersionContext } from '../../changes/operations/version/plan.ts';
 import type { BotCommand } from '../../core/cards/bot-command.ts';
 import type { Answer } from '../../core/cards/card.ts';
 import { ChatelaineError, isKnownError } from '../../core/errors.ts';
@@ -43,7 +41,7 @@ export interface RotateArguments extends RecipeOptions, DeliveryFlags {
 
 type SingleArguments = Omit<RotateArguments, 'before'>;
 
-interface RotateContext extends StagedContext, Pick<VersionContext, 'assertApproved'> {
+interface RotateContext extends StagedContext {
   /** Set if the target has its own value in each cluster. Each stage is one of those secrets. */
   readonly stages?: readonly Stage[] | undefined;
   /** Builds the command that a button runs to rotate with these arguments. */
@@ -169,7 +167,7 @@ async function rotateAsBatch(
 }
 
 async function rotateOne(context: RotateContext, args: SingleArguments): Promise<Answer> {
-  const { target, properties: keys, reason, confirm, ...flags } = args;
+  const { target, properties: keys, reason, confirm: _confirm, ...flags } = args;
   const options = rotationOptions(args);
   const { recipeOptions, path } = options;
   const find = (): Secret => context.secrets.identify(target, 'rotate', keys);
@@ -183,16 +181,8 @@ async function rotateOne(context: RotateContext, args: SingleArguments): Promise
   const secret = await findSecretToChange(context, { target, permission: 'rotate', keys, path });
   noteKeysOfOthers(context, secret, keys);
   try {
-    return await startRotation(context, {
-      attendance: 'command',
-      secret,
-      keys,
-      ...options,
-      overwritesLost: confirm,
-    });
+    return await startRotation(context, { attendance: 'command', secret, keys, ...options });
   } catch (error) {
-    if (error instanceof LostValueError && context.actor.surface === 'slack')
-      return error.asQuestion(context.formatCommand({ ...args, confirm: true }));
     if (!isKnownError(error, 'location-unknown')) throw error;
     const chosen = path ?? secret.paths.find((each) => each === found.secret.namedPath);
     // The question supplies the location, and only keys have one, so `--overlap` doesn't apply.

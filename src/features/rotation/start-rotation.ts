@@ -1,6 +1,6 @@
 /** Starts the rotation of one secret, of whichever kind applies. */
 
-import type { VersionContext } from '../../changes/operations/version/plan.ts';
+import type { PlanContext } from '../../changes/delivery/plan/context.ts';
 import type { Answer } from '../../core/cards/card.ts';
 import { type StartContext, start } from '../../engine/start.ts';
 import type { RotationRequest } from './kinds/definition.ts';
@@ -8,7 +8,7 @@ import { kindFor, rotationLocks } from './kinds/kinds.ts';
 
 /** Plans the rotation and runs it. If the rotation is refused, this throws before anything has changed. */
 export async function startRotation(
-  context: VersionContext & StartContext,
+  context: PlanContext & StartContext,
   request: RotationRequest,
 ): Promise<Answer> {
   const kind = kindFor(request, context);

@@ -9,7 +9,7 @@ import type { PlanStep } from '../../core/plan.ts';
 import type { DoctorCheck } from '../../core/ports/doctor.ts';
 import type { Stage, ViewName } from '../../core/ports/fleet.ts';
 import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
-import type { Fleet, PlannedWork, RequestContext } from '../../engine/operation.ts';
+import type { Fleet, PassedPlan, PlannedWork, RequestContext } from '../../engine/operation.ts';
 import type { Permission } from '../../engine/permissions/permissions.ts';
 import type { RecordStore } from '../../engine/records/records.ts';
 import type { Discover } from '../../features/discovery/discover.ts';
@@ -58,7 +58,7 @@ export interface CommandContext extends RequestContext {
    */
   reviewPlan(steps: readonly PlanStep[]): void;
   /** Like `reviewPlan`, for an operation that starts later. `start` calls it too. */
-  reviewWork(work: PlannedWork): Promise<void>;
+  reviewWork(work: PlannedWork): Promise<PassedPlan>;
 }
 
 interface CommandDefinition<Args extends z.ZodObject>

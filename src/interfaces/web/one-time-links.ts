@@ -13,6 +13,7 @@ import type { Clock } from '../../core/clock.ts';
 import type { LinkState } from '../../core/link-state.ts';
 import { KeyName, StoredActor } from '../../core/names/names.ts';
 import { ViewName } from '../../core/ports/fleet.ts';
+import { Answers } from '../../engine/gate.ts';
 import type { RecordKind, RecordStore, Records, StoredRecord } from '../../engine/records/records.ts';
 import { isFromTerminal } from '../../engine/records/signature.ts';
 import { viewFormats } from '../../engine/view-formats.ts';
@@ -65,6 +66,7 @@ const StoredRequest = z.strictObject({
   state: z.record(z.string(), z.unknown()),
   expires: z.iso.datetime(),
   spent: z.boolean(),
+  answers: Answers.optional(),
   view: ViewName.optional(),
 });
 

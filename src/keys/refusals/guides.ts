@@ -33,7 +33,6 @@ const sections: readonly { readonly guide: string; readonly codes: readonly Refu
   },
   { guide: 'special-cases.md#tls-secrets', codes: ['value-in-tls-secret'] },
   { guide: 'special-cases.md#old-encryption-keys', codes: ['encryption-key-dropped'] },
-  { guide: 'special-cases.md#removed-encryption-keys', codes: ['encryption-key-removed'] },
   { guide: 'special-cases.md#pinned-versions', codes: ['pinned-version-dropped'] },
   { guide: 'login-checks.md#what-a-test-counts-for', codes: ['value-refused', 'working-version-dropped'] },
   {

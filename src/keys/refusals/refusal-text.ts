@@ -110,10 +110,6 @@ const texts: { readonly [Code in RefusalCode]: (parameters: RefusalParameters[Co
     problem: `a new version could make Vault discard v${version}, which may have the last copy of an old value of ${key}. Old data and backups may need it`,
     next: `The schedule continues once a Vault admin has raised the limit: ${raiseLimitCommand(where, maxVersions)}. If nothing needs the old key, delete v${version} and the versions before it instead.`,
   }),
-  'encryption-key-removed': ({ target, keys }) => ({
-    problem: `the app would restart without ${listInProse(keys)}, which a write outside Chatelaine removed`,
-    next: say`The schedule skips this path until you have copied it back, or synced without it. For the command, run ${suggest('secret status', { target })}.`,
-  }),
   'no-reader-updates': ({ readers, hidden }) => {
     const problems = readers.map(
       ({ reader, blocker }) =>
@@ -177,10 +173,6 @@ const texts: { readonly [Code in RefusalCode]: (parameters: RefusalParameters[Co
   'encryption-key': ({ target, key }) => ({
     problem: `\`${key}\` is marked as an encryption key, so a new value would make the app’s stored data unreadable`,
     next: `Follow the app’s own procedure for changing its encryption key. Then enter the new key for ${target} by running the \`set\` command with \`--replace-encryption-key\`.`,
-  }),
-  'value-lost': ({ target, loss, mayEncrypt }) => ({
-    problem: `${loss}. A new value would overwrite it${mayEncrypt ? ', and it may be an encryption key, without which the app can’t read its stored data' : ''}`,
-    next: say`For a command that copies it back, run ${suggest('secret status', { target })}. If nothing needs the old value, run this command again with \`--confirm\`.`,
   }),
   'not-secret': ({ target, key }) => ({
     problem: `\`${key}\` is marked as not a secret, so the app doesn’t expect a random value`,

@@ -76,10 +76,6 @@ export interface RefusalParameters {
   'working-version-dropped': OfKey & { readonly version: number };
   'encryption-key-dropped': OfKey &
     Pick<SecretMetadata, 'maxVersions'> & { readonly where: string; readonly version: number };
-  /** Each of `keys` also says where it last was. */
-  'encryption-key-removed': OfSecret & { readonly keys: readonly string[] };
-  /** `loss` is a sentence without a full stop. */
-  'value-lost': OfSecret & { readonly loss: string; readonly mayEncrypt: boolean };
   'key-removed': OfSecret & { readonly keys: readonly KeyName[] };
   'no-first-value': OfReader & { readonly keys: readonly KeyName[] };
   'key-is-object': OfKey & { readonly action: WriteAction; readonly nested: readonly KeyName[] };

@@ -23,8 +23,6 @@ export const remedies: Readonly<Record<RefusalCode, Remedy>> = {
   'server-not-restartable': 'setup',
   'working-version-dropped': 'wait',
   'encryption-key-dropped': 'setup',
-  'encryption-key-removed': 'wait',
-  'value-lost': 'answer',
   'key-removed': 'none',
   'no-first-value': 'setup',
   'key-is-object': 'setup',

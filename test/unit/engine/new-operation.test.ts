@@ -8,7 +8,12 @@ import { versionDelivery } from '../../../src/changes/operations/version/deliver
 import { planVersion } from '../../../src/changes/operations/version/plan.ts';
 import { writeStep } from '../../../src/changes/operations/version/plan-steps.ts';
 import { afterVersion, versionSteps, writeVersion } from '../../../src/changes/operations/version/steps.ts';
-import { touchedByVersion, versionFacts, versionFields } from '../../../src/changes/write/state.ts';
+import {
+  changeOfVersion,
+  touchedByVersion,
+  versionFacts,
+  versionFields,
+} from '../../../src/changes/write/state.ts';
 import { vaultLock } from '../../../src/changes/write/vault-lock.ts';
 import { KeyName, namespaceOf, VaultPath } from '../../../src/core/names/names.ts';
 import { SecretValue } from '../../../src/core/secret-value.ts';
@@ -34,6 +39,7 @@ const operation = defineOperation({
   }),
   check: ({ state: { target, path }, permissions, actor }) =>
     permissions.require(actor, 'rotate', { namespace: namespaceOf(target), path }),
+  change: (state) => changeOfVersion('rotate', state),
   touches: touchedByVersion,
   deliveries: (state) => [versionDelivery(state, 'generated')],
   planSteps: (state, context) => [writeStep(state, context), ...stepsOfDelivery(state, context)],
@@ -58,8 +64,7 @@ const command = defineCommand({
   async handler(context, { target }) {
     const secret = context.secrets.find(target, 'rotate', [key]);
     const path = VaultPath.parse(secret.paths[0]);
-    const planning = { ...context, assertApproved: async (): Promise<void> => undefined };
-    const plan = await planVersion(planning, { secret, path, keys: [key], mode: 'needed', action: 'rotate' });
+    const plan = await planVersion(context, { secret, path, keys: [key], mode: 'needed', action: 'rotate' });
     const state = { ...plan.state, properties: [{ name: key }] };
     const lock = vaultLock(context.vault, path, `rotating ${target}`);
     return { operationCard: await start(context, operation, state, [lock]) };

@@ -4,6 +4,7 @@ import { DailyLoginTest, type DailyTestOptions } from '../../../changes/login-ch
 import { type Call, within } from '../../../core/async/call.ts';
 import { isRecoverable } from '../../../core/async/interruption.ts';
 import { mapConcurrently } from '../../../core/async/map-concurrently.ts';
+import { exemptPermit, permitted } from '../../../core/permit.ts';
 import type { IssuerEntry, WorkerTaskName } from '../../../core/ports/issuers.ts';
 import type { LoginAnswer } from '../../../core/ports/login-checks.ts';
 import { type WorkerFailure, workerDeadlineMs } from '../../../core/ports/worker.ts';
@@ -94,7 +95,7 @@ function testEntry({ id, call }: Attempt, { vault, worker }: View, entry: Issuer
   return orError(call, async () => {
     const { currentVersion: current } = await vault.metadata(entry.path, call);
     const request = { action: 'check', id: `${id} ${entry.path}`, entry, current } as const;
-    await worker?.issuers?.start(request, call);
+    await worker?.issuers?.start(request, permitted(exemptPermit('issuer-upkeep'), call));
     const outcome = await within(call, workerDeadlineMs, 'testing an issuer', async (limited) =>
       worker?.issuers?.awaitOutcome(request, limited),
     );

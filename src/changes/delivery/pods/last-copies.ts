@@ -52,3 +52,14 @@ export async function findLastCopies(
   });
   return (await Promise.all(found)).flat();
 }
+
+export function nameLastCopies(
+  { permissions, actor }: Pick<Context, 'permissions' | 'actor'>,
+  copies: readonly Consumer[],
+): readonly string[] {
+  return copies.map(({ workload }) =>
+    permissions.allows(actor, 'read', { namespace: workload.namespace })
+      ? formatWorkload(workload)
+      : 'a workload in another namespace',
+  );
+}

@@ -9,6 +9,7 @@ import { settleAll } from '../../../core/async/promises.ts';
 import { retryWhileUnavailable } from '../../../core/async/retry.ts';
 import { isKnownError } from '../../../core/errors.ts';
 import { formatObjectName } from '../../../core/names/names.ts';
+import { type Permit, permitted } from '../../../core/permit.ts';
 import { type RolloutBaseline, type RolloutOutcome, runsPods } from '../../../core/ports/workloads.ts';
 import { errorReason, type Reason, withClause } from '../../../core/reasons/reason.ts';
 import { isPaused } from '../../../core/reasons/rollouts.ts';
@@ -43,6 +44,7 @@ const maxConcurrentRestarts = 8;
 /** One workload's restart. */
 interface Restart {
   readonly context: StepContext<DeliveryState>;
+  readonly permit: Permit;
   /** A time at which the workload's Secrets had the new value. */
   readonly since: number;
   readonly show: (consumer: ConsumerProgress) => void;
@@ -66,6 +68,7 @@ export async function restartConsumers(
   const updated = new Set(context.state.readers.filter(isUpToDate).map(formatObjectName));
   const since = context.clock.now();
   await awaitDatabases(context, updated);
+  const permit = await context.passGate();
   const limit = pLimit(maxConcurrentRestarts);
   const peers = new Peers();
   const cancellation = new WaitCancellation(context, waitSubject);
@@ -103,7 +106,7 @@ export async function restartConsumers(
       try {
         const verify = await limit(() => {
           show({ ...consumer, state: 'working' });
-          return restartOrWatch({ context, since, show, peers, cancellation }, consumer);
+          return restartOrWatch({ context, permit, since, show, peers, cancellation }, consumer);
         });
         const result = await verify();
         if (result.state !== 'ready') peers.report(name, undefined);
@@ -194,7 +197,7 @@ async function awaitReloader({ context }: Restart, consumer: ConsumerProgress): 
 }
 
 async function rollOut(
-  { context, since, show, peers, cancellation }: Restart,
+  { context, permit, since, show, peers, cancellation }: Restart,
   consumer: ConsumerProgress,
 ): Promise<Verification> {
   // Each workload has its own timeout, so that a stuck rollout doesn't use up the time of queued ones.
@@ -205,7 +208,7 @@ async function rollOut(
     (await retryWhileUnavailable(
       context.clock,
       call,
-      () => context.workloads.restart(workloadNameOf(consumer), mark, call),
+      () => context.workloads.restart(workloadNameOf(consumer), mark, permitted(permit, call)),
       retryOnConflict,
     ));
   if (!runsPods(consumer.kind)) {

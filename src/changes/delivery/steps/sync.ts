@@ -1,12 +1,12 @@
 /** The delivery step that syncs ExternalSecrets. */
 
 import pLimit from 'p-limit';
-import type { Call } from '../../../core/async/call.ts';
 import { isRecoverable } from '../../../core/async/interruption.ts';
 import { settleAll } from '../../../core/async/promises.ts';
 import { retryWhileUnavailable } from '../../../core/async/retry.ts';
 import { isKnownError } from '../../../core/errors.ts';
 import { formatObjectName } from '../../../core/names/names.ts';
+import { type PermittedCall, permitted } from '../../../core/permit.ts';
 import { notLiveReason, type SyncOutcome, type VaultWrite } from '../../../core/ports/secret-sync.ts';
 import { errorReason, type Reason, reasonOf, withClause } from '../../../core/reasons/reason.ts';
 import type { StepContext } from '../../../engine/operation.ts';
@@ -33,7 +33,7 @@ const maxConcurrentSyncs = 16;
  */
 export async function syncReaders(context: StepContext<SyncedState>, write?: VaultWrite): Promise<void> {
   const limit = pLimit(maxConcurrentSyncs);
-  const call = context.within(context.state.syncMs);
+  const call = permitted(await context.passGate(), context.within(context.state.syncMs));
   const readers = [...context.state.readers];
   const update = (index: number, reader: ReaderProgress): void => {
     readers[index] = reader;
@@ -48,7 +48,7 @@ export async function syncReaders(context: StepContext<SyncedState>, write?: Vau
 }
 
 interface SyncOptions {
-  readonly call: Call;
+  readonly call: PermittedCall;
   readonly limit: ReturnType<typeof pLimit>;
   readonly write: VaultWrite | undefined;
   readonly update: (reader: ReaderProgress) => void;

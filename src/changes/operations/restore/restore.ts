@@ -6,7 +6,7 @@ import { timeToVerifyMs } from '../../delivery/inventory.ts';
 import { applyPasswords } from '../../issuers/apply.ts';
 import { finishAtIssuers } from '../../issuers/finish.ts';
 import { writeWithCredentials } from '../../issuers/prepare.ts';
-import { touchedByVersion } from '../../write/state.ts';
+import { changeOfVersion, touchedByVersion } from '../../write/state.ts';
 import { checkSet } from '../set/plan.ts';
 import { stepsOfSet } from '../set/plan-steps.ts';
 import { versionDelivery } from '../version/deliveries.ts';
@@ -22,6 +22,7 @@ export function restoreOperation(ownLogin?: OwnLoginRestore): DeliveringOperatio
     check: checkSet,
     deliveries: (state) => [versionDelivery(state, 'existing')],
     planSteps: stepsOfSet,
+    change: (state) => changeOfVersion('undo', state),
     touches: touchedByVersion,
     timeToVerifyMs,
     isPending: ({ write }) => write.state === 'waiting',

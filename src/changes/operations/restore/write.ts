@@ -1,8 +1,8 @@
 /** The step that gets an earlier version written as the newest one. The bot never sees its values. */
 
-import type { Call } from '../../../core/async/call.ts';
 import { say, suggest } from '../../../core/cards/message.ts';
 import { ChatelaineError } from '../../../core/errors.ts';
+import { type Permit, type PermittedCall, permitted } from '../../../core/permit.ts';
 import type { ViewName } from '../../../core/ports/fleet.ts';
 import {
   describeWorkerFailure,
@@ -11,7 +11,7 @@ import {
   type WorkerFailure,
 } from '../../../core/ports/worker.ts';
 import type { StepContext } from '../../../engine/operation.ts';
-import { runWorkerJob, versionAfterJob } from '../../../engine/worker-job.ts';
+import { despiteOutage, runWorkerJob, versionAfterJob } from '../../../engine/worker-job.ts';
 import { compareRestored } from '../../write/compare-restored.ts';
 import { isWriteFinished } from '../../write/write-step.ts';
 import type { RestoreState } from './state.ts';
@@ -20,7 +20,7 @@ import type { RestoreState } from './state.ts';
 export type OwnLoginRestore = (
   view: ViewName,
   request: RestoreRequest,
-  call: Call,
+  call: PermittedCall,
 ) => Promise<RestoreOutcome>;
 
 type RestoreContext = StepContext<RestoreState>;
@@ -34,8 +34,9 @@ export async function writeRestored(context: RestoreContext, ownLogin?: OwnLogin
   if (isWriteFinished(write)) return;
   const isResumed = write.state === 'intended';
   const started = context.clock.monotonic();
+  const permit = await despiteOutage(context, () => context.passGate());
   await context.save({ write: { state: 'intended' } });
-  const outcome = await attempt(context, isResumed, ownLogin);
+  const outcome = await attempt(context, permit, isResumed, ownLogin);
   const tookMs = Math.round(context.clock.monotonic() - started);
   if (outcome.state === 'restored')
     return context.save({ write: { state: 'written', version: outcome.version, tookMs } });
@@ -53,6 +54,7 @@ export async function writeRestored(context: RestoreContext, ownLogin?: OwnLogin
 
 async function attempt(
   context: RestoreContext,
+  permit: Permit,
   isResumed: boolean,
   ownLogin: OwnLoginRestore | undefined,
 ): Promise<RestoreOutcome> {
@@ -60,10 +62,10 @@ async function attempt(
   const request = { id, path: state.path, version: state.restores, current: state.before };
   // A bot pod that takes over from the CLI has neither the user's token nor their consent to use the worker.
   if (state.writer === 'requester')
-    return ownLogin?.(view, request, call) ?? { state: 'unconfirmed', reason: 'killed' };
+    return ownLogin?.(view, request, permitted(permit, call)) ?? { state: 'unconfirmed', reason: 'killed' };
   if (worker === undefined) return { state: 'not-written', reason: 'invalid-request' };
   return runWorkerJob(context, {
-    start: (each) => worker.startRestore(request, each),
+    start: (each) => worker.startRestore(request, permitted(permit, each)),
     wait: (each) => worker.awaitRestore(request, each),
     onRefused: isResumed ? undefined : () => context.save({ write: { state: 'waiting' } }),
   });

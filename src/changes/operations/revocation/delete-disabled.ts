@@ -4,6 +4,7 @@ import { type Call, within } from '../../../core/async/call.ts';
 import { isRecoverableOrFrozen } from '../../../core/async/interruption.ts';
 import type { Clock } from '../../../core/clock.ts';
 import type { Log } from '../../../core/log.ts';
+import { exemptPermit, permitted } from '../../../core/permit.ts';
 import { viewOfMount } from '../../../core/ports/fleet.ts';
 import type { IssuerEntry, IssuerOutcome } from '../../../core/ports/issuers.ts';
 import { workerDeadlineMs } from '../../../core/ports/worker.ts';
@@ -83,7 +84,7 @@ async function deleteDue(
       current,
       isConfirmed: true,
     } as const;
-    await issuers.start(request, call);
+    await issuers.start(request, permitted(exemptPermit('issuer-upkeep'), call));
     const outcome = await within(call, workerDeadlineMs, 'deleting a credential', (each) =>
       issuers.awaitOutcome(request, each),
     );

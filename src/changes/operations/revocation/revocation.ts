@@ -5,6 +5,7 @@ import type { VaultWrite } from '../../../core/ports/secret-sync.ts';
 import { defineOperation, type StepContext } from '../../../engine/operation.ts';
 import { keysOfEntry } from '../../../keys/selection/issuer-entries.ts';
 import { afterDelivery } from '../../delivery/after-delivery.ts';
+import { changeOfDelivery } from '../../delivery/change.ts';
 import { singleDelivery } from '../../delivery/deliveries.ts';
 import { deliveryFacts } from '../../delivery/facts.ts';
 import { prepareClusters } from '../../delivery/pipeline.ts';
@@ -26,6 +27,7 @@ export const revocation = defineOperation({
   check: checkRevokePermission,
   deliveries: (state) => [singleDelivery(state, 'existing')],
   planSteps: (state, viewer) => stepsWithCredentials(state, viewer),
+  change: (state) => changeOfDelivery('revoke', state),
   touches: (state) => [...touchedByWrite(state), state.path],
   isPending: ({ credentials = [], readers }) =>
     credentials.every(({ state }) => state === 'waiting') &&

@@ -13,7 +13,7 @@ import { commandByHand } from '../../entry/command.ts';
 import { awaitCommand } from '../../entry/wait.ts';
 import { withRestoredBaselines } from '../../holders/pending-passwords.ts';
 import { compareRestored } from '../../write/compare-restored.ts';
-import { describeSubject, touchedByVersion, versionFacts } from '../../write/state.ts';
+import { changeOfVersion, describeSubject, touchedByVersion, versionFacts } from '../../write/state.ts';
 import { isWriteFinished } from '../../write/write-step.ts';
 import { undoCard } from '../restore/by-hand-cards.ts';
 import { versionDelivery } from '../version/deliveries.ts';
@@ -37,6 +37,7 @@ export const setByHand = defineOperation({
   check: checkSet,
   deliveries: (state) => [versionDelivery(state, state.restores === undefined ? 'entered' : 'existing')],
   planSteps: stepsOfSet,
+  change: (state) => changeOfVersion(state.restores === undefined ? 'set' : 'undo', state),
   touches: touchedByVersion,
   timeToVerifyMs,
   ...afterVersion,

@@ -28,10 +28,10 @@ import { assertValueArrives, decodingsOf, decodingWarnings } from '../../../keys
 import { findParsingReleases, substitutionWarnings } from '../../checks/substitution.ts';
 import type { WithLoginChecks } from '../../delivery/logins/state.ts';
 import type { DeliveryChoices } from '../../delivery/plan/choices.ts';
+import type { PlanContext } from '../../delivery/plan/context.ts';
 import type { DatabaseUsage } from '../../delivery/plan/database-usage.ts';
 import { otherHoldersOf } from '../../delivery/reach.ts';
-import { reportOverwrittenLoss } from '../../lost/guard.ts';
-import { planVersion, type VersionContext, type VersionPlan, type VersionRequest } from '../version/plan.ts';
+import { planVersion, type VersionPlan, type VersionRequest } from '../version/plan.ts';
 import { planIssuedValues } from './issued-values.ts';
 import type { SetState } from './state.ts';
 
@@ -53,7 +53,7 @@ export interface SetOptions extends DeliveryChoices, Pick<VersionRequest, 'issue
   readonly isRestore?: true;
 }
 
-export interface SetContext extends VersionContext {
+export interface SetContext extends PlanContext {
   approved(call: Call): Promise<readonly ApprovedKeys[]>;
 }
 
@@ -94,7 +94,6 @@ export async function planSet(context: SetContext, options: SetOptions): Promise
   // A restore also replaces the keys inside objects.
   const changed = options.isRestore ? [...new Set([...replaced, ...findLeaves(tree).names])] : replaced;
   const suspected = findSuspectedEncryptionKeys(context, path, changed);
-  const lost = options.isRestore ? undefined : await reportOverwrittenLoss(context, { path, keys, existing });
   return {
     ...state,
     ...parsing,
@@ -102,7 +101,6 @@ export async function planSet(context: SetContext, options: SetOptions): Promise
     ...issuedValues(metadata, { keys, replaced, external: externalKeysOf(state) }, options),
     ...originOf(context, { target: secret.name, path, metadata, tree }, replaced, options),
     warnings: [
-      ...(lost === undefined ? [] : [`${lost.loss}. The value that you enter overwrites it.`]),
       ...encryptionWarnings(metadata, changed, suspected),
       ...locationWarnings(
         metadata,

@@ -11,7 +11,7 @@ import { timeToVerifyMs } from '../../delivery/inventory.ts';
 import { handlePage, type PageOptions } from '../../entry/page.ts';
 import type { EntryWrite } from '../../entry/write.ts';
 import { failedWriteResult, type PendingValues } from '../../write/pending-values.ts';
-import { describeSubject, touchedByVersion } from '../../write/state.ts';
+import { changeOfVersion, describeSubject, touchedByVersion } from '../../write/state.ts';
 import { vaultLock } from '../../write/vault-lock.ts';
 import { versionDelivery } from '../version/deliveries.ts';
 import { afterVersion, versionSteps, writeVersion } from '../version/steps.ts';
@@ -30,6 +30,7 @@ export function setOperation(pendingValues: PendingValues): DeliveringOperation 
     check: checkSet,
     deliveries: (state) => [versionDelivery(state, 'entered')],
     planSteps: stepsOfSet,
+    change: (state) => changeOfVersion('set', state),
     touches: touchedByVersion,
     timeToVerifyMs,
     isPending: ({ write }) => write.state === 'waiting',

@@ -9,6 +9,7 @@ import type { ResultEntry, ResultFacts } from '../../../core/result/schema.ts';
 import { defineOperation, type StepContext } from '../../../engine/operation.ts';
 import { confirmation, usage } from '../../../keys/state/record.ts';
 import { afterDelivery } from '../../delivery/after-delivery.ts';
+import { changeOfDelivery } from '../../delivery/change.ts';
 import { singleDelivery } from '../../delivery/deliveries.ts';
 import { deliveryFacts } from '../../delivery/facts.ts';
 import { isVerifiedEverywhere } from '../../delivery/inventory.ts';
@@ -49,6 +50,7 @@ export const sync = defineOperation({
   check,
   deliveries: (state) => [singleDelivery(state, 'existing')],
   planSteps: stepsOfSync,
+  change: (state) => changeOfDelivery('sync', state),
   touches: (state) => [...touchedByDelivery(state), ...(state.leakedVersions ?? []).map(({ path }) => path)],
   ...afterDelivery,
   steps: [

@@ -1,6 +1,5 @@
 /** Plans the write of a new KV version, or refuses it. */
 
-import type { Call } from '../../../core/async/call.ts';
 import { isKnownError } from '../../../core/errors.ts';
 import { formatObjectName, type KeyName, type VaultPath } from '../../../core/names/names.ts';
 import { hasOnePassword } from '../../../core/ports/issuers.ts';
@@ -15,6 +14,7 @@ import { readLocations, secretKeysAmong } from '../../../keys/metadata/locations
 import { findPendingKeys } from '../../../keys/metadata/unverified-writes.ts';
 import { hasOutsideWrites } from '../../../keys/metadata/values/records.ts';
 import { readVerifiedVersion } from '../../../keys/metadata/versions.ts';
+import type { Refusal } from '../../../keys/refusals/refusal.ts';
 import { assertNoRefusal } from '../../../keys/refusals/refusal-error.ts';
 import { existingKeys } from '../../../keys/selection/existing.ts';
 import { loginChecksAt } from '../../../keys/selection/login-checks.ts';
@@ -58,11 +58,6 @@ import { withClientsHeld } from '../../login-checks/clients.ts';
 import { planLoginChecks } from '../../login-checks/plan.ts';
 import type { VersionState } from '../../write/state.ts';
 
-export interface VersionContext extends PlanContext {
-  /** Throws if these keys don't exist in Vault yet, and creating them is still waiting for someone else's approval. */
-  assertApproved(path: VaultPath, names: readonly KeyName[], call: Call): Promise<void>;
-}
-
 export interface VersionRequest
   extends DeliveryChoices,
     Pick<KvWrite, 'action' | 'location' | 'hasFormat' | 'issuers' | 'attendance' | 'isLeak'> {
@@ -72,6 +67,8 @@ export interface VersionRequest
   readonly keys: readonly KeyName[];
   /** Keys of a merged proposal. They may be written even if nothing in the cluster reads them yet. */
   readonly approved?: readonly KeyName[];
+  /** Set if the request may only replace values. */
+  readonly refuseMissing?: (keys: readonly KeyName[]) => Refusal;
   readonly waiting?: RestartRules['waiting'];
   readonly reason?: string | undefined;
   /** The whole path goes back to an earlier version, so `keys` are its top-level keys, objects included. */
@@ -100,7 +97,7 @@ export interface VersionPlan {
  * Finds everything that new values for one path will affect, or throws the reason for refusing. Changes nothing. A
  * key that is missing from Vault is accepted if an ExternalSecret reads it.
  */
-export async function planVersion(context: VersionContext, request: VersionRequest): Promise<VersionPlan> {
+export async function planVersion(context: PlanContext, request: VersionRequest): Promise<VersionPlan> {
   const { vault } = context;
   const { secret, path, mode, action, location, hasFormat, attendance, isLeak, restores } = request;
   const target = secret.name;
@@ -182,7 +179,7 @@ export async function planVersion(context: VersionContext, request: VersionReque
 }
 
 async function planKeys(
-  context: VersionContext,
+  context: PlanContext,
   request: VersionRequest,
   activity: string,
 ): Promise<
@@ -218,14 +215,14 @@ async function planKeys(
   // Check again: if the request named no key, `chooseKeys` has only just selected it.
   assertPlain(keys);
   const created = keys.filter((name) => !existing.includes(name));
-  if (created.length > 0) await context.assertApproved(path, created, context.call);
+  if (created.length > 0) assertNoRefusal([request.refuseMissing?.(created)], activity);
   // A restore may bring back keys that the current version lacks.
   const affected = [...keys, ...(request.isRestore ? expected : [])];
   return { metadata, tree, existing, keys, created, affected };
 }
 
 /** The requester may have meant a key in such a path too. */
-function noteUnsupportedPaths({ addNote, vault }: VersionContext, { secret, keys }: VersionRequest): void {
+function noteUnsupportedPaths({ addNote, vault }: PlanContext, { secret, keys }: VersionRequest): void {
   const lines = linesAboutKeys(secret.target, vault.mount, keys);
   if (lines.length > 0) addNote?.('unsupported-path', ...lines);
 }
@@ -235,12 +232,13 @@ function planForKeys(
   context: PlanContext,
   { path, finishesLeak }: VersionRequest,
   { metadata, keys, created }: Pick<VersionPlan, 'metadata' | 'keys'> & { readonly created: KeyName[] },
-): Pick<VersionState, 'confirms' | 'created' | 'leakedVersions'> {
+): Pick<VersionState, 'confirms' | 'created' | 'createsNoKey' | 'leakedVersions'> {
   const states = keyStatesOf(setupOf(context, path), metadata);
   const confirms = unconfirmedKeys(states).filter((key) => keys.includes(key));
   return {
     ...(confirms.length > 0 && { confirms }),
     ...(loginChecksAt(context, path, created).length > 0 && { created }),
+    ...(created.length === 0 && { createsNoKey: true }),
     ...(finishesLeak === true && planLeakedVersions(context, [{ path, metadata, written: keys }])),
   };
 }
@@ -311,14 +309,14 @@ function isCheckedElsewhere({
   return keys.some((key) => passwordKeys(databases).includes(key) || locations.get(key) === 'shared');
 }
 
-async function readPath(
-  { vault, call }: PlanContext,
+/** A restore doesn't build on the newest version, so for it that one `mayBeDeleted`. */
+export async function readPath(
+  { vault, call }: Pick<PlanContext, 'vault' | 'call'>,
   path: VaultPath,
-  isRestore = false,
+  mayBeDeleted = false,
 ): Promise<{ readonly metadata: PathMetadata; readonly tree: KeyTree }> {
   try {
-    // A restore doesn't build on the newest version, so that one may be deleted.
-    const readTree = isRestore ? existingKeys : readKeyTree;
+    const readTree = mayBeDeleted ? existingKeys : readKeyTree;
     const [metadata, tree] = await Promise.all([vault.metadata(path, call), readTree(vault, path, call)]);
     return { metadata, tree };
   } catch (error) {
@@ -357,7 +355,7 @@ export async function assertCanAdd(
 
 /** Finds what may keep the old value, or be unable to use the new one, whatever the pods show. */
 async function findUnverifiableHolders(
-  context: VersionContext,
+  context: PlanContext,
   { target, action }: { readonly target: string; readonly action: VersionRequest['action'] },
   facts: Parameters<typeof findDependents>[2] & { readonly existing: readonly KeyName[] },
 ): Promise<readonly OtherHolder[]> {
@@ -372,7 +370,7 @@ async function findUnverifiableHolders(
 }
 
 function findUnverifiableAfterRestore(
-  context: VersionContext,
+  context: PlanContext,
   { secret, path, keys, restores }: VersionRequest,
   metadata: PathMetadata,
 ): readonly OtherHolder[] {

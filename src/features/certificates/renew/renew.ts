@@ -58,6 +58,7 @@ export const renew = defineOperation({
     { action: 'renew', ...stepObject({ ...state, kind: 'Certificate' }, viewer), secret: state.secret },
   ],
   ignoresLostData: true,
+  change: 'no value',
   touches: (state) => [state.namespace, formatObjectName(state)],
   steps: [
     { name: 'ask', run: requestRenewal },

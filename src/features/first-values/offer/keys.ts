@@ -89,15 +89,19 @@ function recipeFor(answer: KeyAnswer, source: ValueKind | 'generate', length: nu
   return length === undefined ? (answer.format ?? createRecipe({})) : createRecipe({ length });
 }
 
+export function isNamedLikeDatabaseLogin({ appearance, key }: KeyAnswer): boolean {
+  return appearance.kind === 'login' && isDatabaseLogin(upperSnakeCase(key));
+}
+
 function kindOf(
   { answer, isDatabasePassword, issuer }: MissingKey,
   isGenerated: boolean,
 ): OfferedKey['kind'] {
-  const { how, reason, appearance, key } = answer;
+  const { how, reason, appearance } = answer;
   if (issuer !== undefined) return 'issued';
   if (how === 'setting') return how;
   const kind = (how === 'enter' ? lineKinds[reason.kind] : undefined) ?? lineKinds[appearance.kind];
-  const isNamedLikeOne = isGenerated && kind === 'login' && isDatabaseLogin(upperSnakeCase(key));
+  const isNamedLikeOne = isGenerated && kind === 'login' && isNamedLikeDatabaseLogin(answer);
   return isDatabasePassword || isNamedLikeOne ? 'database' : (kind ?? 'unknown');
 }
 

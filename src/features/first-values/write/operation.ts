@@ -1,6 +1,7 @@
 /** The operation that writes an app's first values, and waits until the app runs. */
 
 import { afterDelivery } from '../../../changes/delivery/after-delivery.ts';
+import { changeOfDelivery } from '../../../changes/delivery/change.ts';
 import type { DeliveringOperation } from '../../../changes/delivery/deliveries.ts';
 import { prepareClusters } from '../../../changes/delivery/pipeline.ts';
 import { stepsOfDelivery } from '../../../changes/delivery/plan-steps.ts';
@@ -17,6 +18,7 @@ import {
 import { failedWriteResult, type PendingValues } from '../../../changes/write/pending-values.ts';
 import { recordVersion } from '../../../changes/write/record.ts';
 import { retractVerifiedVersion } from '../../../changes/write/record-version.ts';
+import { isWriteFinished } from '../../../changes/write/write-step.ts';
 import { noteSteps, type PlanStep } from '../../../core/plan.ts';
 import type { MetadataPatch, SecretValues } from '../../../core/ports/vault.ts';
 import type { Random } from '../../../core/secret-value.ts';
@@ -58,6 +60,18 @@ export function firstValuesOperation(sources: Sources): DeliveringOperation {
     // There is no earlier value to go back to.
     deliveries: () => [],
     planSteps,
+    change: (state) =>
+      changeOfDelivery(
+        'first-values',
+        state,
+        state.paths.map(({ path, keys, write }) => ({
+          path,
+          generated: namesOfKeys(keys.filter(({ recipe }) => recipe !== undefined)),
+          entered: namesOfKeys(enteredKeys(keys)),
+          how: 'create',
+          isDone: isWriteFinished(write),
+        })),
+      ),
     touches: (state) => [...touchedByWrite(state), ...state.paths.map(({ path }) => path)],
     isPending: ({ paths, byHand }) =>
       byHand === undefined && paths.every(({ write }) => write.state === 'waiting'),

@@ -5,14 +5,13 @@ import { enterAtPrompt, type ValueFiles } from '../../../changes/entry/terminal.
 import type { EntryWrite } from '../../../changes/entry/write.ts';
 import type { SetContext } from '../../../changes/operations/set/plan.ts';
 import type { Answer, Card } from '../../../core/cards/card.ts';
-import { shownVaultName } from '../../../core/ports/fleet.ts';
-import type { PlannedWork } from '../../../engine/operation.ts';
+import type { PassedPlan, PlannedWork } from '../../../engine/operation.ts';
 import type { RecordStore } from '../../../engine/records/records.ts';
 import { parseStored } from '../../../engine/records/unknown-fields.ts';
 import { type StartContext, start } from '../../../engine/start.ts';
 import { type ValueHandler, type ValueRequests } from '../../../keys/values/request.ts';
 import { valueLinkCard } from '../../../keys/values/request-cards.ts';
-import { dataLostError } from '../../incidents/data/hold.ts';
+import { createDataChecks } from '../../incidents/data/hold.ts';
 import { findOfferMessage } from '../messages/record.ts';
 import { describeSource } from '../offer/cards.ts';
 import { withOldValues } from '../offer/offer.ts';
@@ -29,7 +28,7 @@ export type ProvideContext = Starter &
   SetContext & {
     readonly valueRequests?: ValueRequests | undefined;
     readonly valueFiles?: ValueFiles | undefined;
-    reviewWork(work: PlannedWork): Promise<void>;
+    reviewWork(work: PlannedWork): Promise<PassedPlan>;
   };
 
 function acceptOffer({ app, offer }: FoundOffer, { oldData, reason }: FirstValuesRequest): AcceptedOffer {
@@ -111,12 +110,11 @@ async function startWrite(
 
 /** Builds the offer again, and only writes if it is still the one that the person saw. */
 export function handleFirstValues(options: PageOptions & Pick<Starter, 'records'>): ValueHandler {
-  return handlePage(options, async (planning, { request, values, expiries }, notes) => {
+  return handlePage(options, async (planning, { request, values, expiries }) => {
     const asked = parseStored(FirstValuesRequest, request.state);
     const context = { ...options, ...planning };
-    // The page can't warn, and a restore would bring the old values back.
-    if (notes.some(({ code }) => code === 'data-lost'))
-      throw dataLostError(shownVaultName(options.fleet, options.view.vault));
+    // Even after a warning, these wait for Vault's data, because a restore would bring the old values back.
+    await createDataChecks(context)(context.fleet.viewOf(context.view))(context.call);
     const found = await findOffer(context, asked);
     if (found?.isShown !== true) throw offerChanged(asked.target);
     return planWrite(context, { ...acceptOffer(found, asked), values, expiries }, asked);

@@ -6,14 +6,14 @@ import { commandExample } from '../../../core/cards/message.ts';
 import type { Clock } from '../../../core/clock.ts';
 import { ChatelaineError } from '../../../core/errors.ts';
 import { otherVaultName, shownVaultName } from '../../../core/ports/fleet.ts';
-import type { StoredNote } from '../../../core/request-notes.ts';
+import { findingId } from '../../../engine/gate.ts';
 import type { CreateDataCheck, View } from '../../../engine/operation.ts';
 import type { RecordStore } from '../../../engine/records/records.ts';
 import { mountViews } from '../../../engine/views.ts';
 import { confirmDataCommand } from './cards.ts';
 import { type DataState, dataRecord, findOpenLoss, stateOfRecord } from './incidents.ts';
 import { type DataMount, DataObserver } from './observe.ts';
-import { lossId, lossNotes, readConfirmation, readLosses } from './open-losses.ts';
+import { lossId, readConfirmation } from './open-losses.ts';
 
 interface HoldOptions {
   readonly records: RecordStore;
@@ -43,7 +43,8 @@ export function createDataChecks(options: HoldOptions): CreateDataCheck {
       const record = stored && stateOfRecord(stored);
       const incident = record && findOpenLoss(record);
       if (incident !== undefined) {
-        if (warnedAbout.includes(lossId({ instance, incident }))) return false;
+        const id = lossId({ instance, incident });
+        if (warnedAbout.includes(id) || journal?.answers?.includes(findingId('data-lost', id))) return false;
         return (await readConfirmation(records, { instance, incident }, call)) === undefined;
       }
       const began = clock.monotonic();
@@ -69,16 +70,6 @@ function checkedByRequestAt(clock: Clock, journal: Parameters<CreateDataCheck>[1
   if (journal?.takenOver !== 0 || journal.notes?.some(({ code }) => code === 'last-copies-unchecked'))
     return Number.NEGATIVE_INFINITY;
   return clock.monotonic() - (clock.now() - Date.parse(journal.startedAt));
-}
-
-/** Returns the warning with which a value from a form passes the hold. */
-export function readDataLossNotes(
-  records: RecordStore,
-  { fleet, view }: View,
-  call: Call,
-): Promise<readonly StoredNote[]> {
-  const own = otherVaultName(fleet, view);
-  return lossNotes(readLosses({ records, call }), ({ instance }) => instance === own, call);
 }
 
 interface UncachedMount extends DataMount {

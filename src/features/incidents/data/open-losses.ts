@@ -4,7 +4,6 @@ import { z } from 'zod';
 import { type Call, within } from '../../../core/async/call.ts';
 import { isRecoverable } from '../../../core/async/interruption.ts';
 import { StoredActor } from '../../../core/names/names.ts';
-import type { NoteCode } from '../../../core/request-notes.ts';
 import type { RecordKind, RecordStore } from '../../../engine/records/records.ts';
 import { isFromTerminal } from '../../../engine/records/signature.ts';
 import { timestamp } from '../incident.ts';
@@ -91,28 +90,11 @@ async function scanLosses(records: RecordStore, call: Call): Promise<readonly Va
   return Promise.all(found);
 }
 
-function openLossesIn(vaults: readonly VaultLosses[]): readonly OpenLoss[] {
+export function openLossesIn(vaults: readonly VaultLosses[]): readonly OpenLoss[] {
   return vaults.flatMap(({ instance, state, confirmation }) => {
     const incident = findOpenLoss(state);
     return incident === undefined || confirmation !== undefined ? [] : [{ incident, instance }];
   });
-}
-
-/** Returns the warning about the open losses that concern a request, or about a read that failed. */
-export async function lossNotes(
-  reading: Promise<readonly VaultLosses[]>,
-  isOwn: (loss: OpenLoss) => boolean,
-  call: Call,
-): Promise<readonly { code: NoteCode; names: string[] }[]> {
-  try {
-    const names = openLossesIn(await reading)
-      .filter(isOwn)
-      .map(lossId);
-    return names.length === 0 ? [] : [{ code: 'data-lost', names }];
-  } catch (error) {
-    if (!isRecoverable(error, call)) throw error;
-    return [{ code: 'last-copies-unchecked', names: [error.problem] }];
-  }
 }
 
 /** Throws Kubernetes errors. */

@@ -7,6 +7,7 @@ import { waitUntil } from '../../../core/async/poll.ts';
 import type { Clock } from '../../../core/clock.ts';
 import type { Log } from '../../../core/log.ts';
 import { formatObjectName } from '../../../core/names/names.ts';
+import { exemptPermit, permitted } from '../../../core/permit.ts';
 import type { Cluster } from '../../../core/ports/cluster.ts';
 import {
   describeGenerated,
@@ -201,7 +202,11 @@ export class ResyncRun {
         const secret = bySeal ? secretSync.externalSecret({ namespace, name }) : undefined;
         if (secret === undefined || this.#isFromIncident(secret.ready.since)) continue;
         if (reasonNotToSync(secret, stores) === undefined)
-          await secretSync.forceSync({ namespace, name }, this.#mark(0), call);
+          await secretSync.forceSync(
+            { namespace, name },
+            this.#mark(0),
+            permitted(exemptPermit('resync'), call),
+          );
       }
     }).catch((error: unknown) => {
       if (!isRecoverable(error, { signal })) throw error;
@@ -291,7 +296,11 @@ export class ResyncRun {
     try {
       // External Secrets retries too. Syncing an ExternalSecret that has recovered would delay those that haven't.
       if (secretSync.externalSecret({ namespace, name })?.ready.status === 'True') return;
-      const ticket = await secretSync.forceSync({ namespace, name }, this.#mark(round), roundCall);
+      const ticket = await secretSync.forceSync(
+        { namespace, name },
+        this.#mark(round),
+        permitted(exemptPermit('resync'), roundCall),
+      );
       const outcome = await this.#withTimeout(signal, (call) => secretSync.awaitSync(ticket, call));
       if (outcome.state === 'failed' || outcome.state === 'late')
         this.#reasons.set(fullName, describeReason(outcome.reason));

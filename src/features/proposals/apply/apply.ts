@@ -12,7 +12,6 @@ import { type StartContext, start } from '../../../engine/start.ts';
 import { readChanges } from '../../../keys/metadata/changes.ts';
 import { readVerifiedVersion, readVersionRecords } from '../../../keys/metadata/versions.ts';
 import { keyNamesOf, userProvidedNames } from '../../../keys/values/sources.ts';
-import { createFirstValueCheck } from '../first-values.ts';
 import { valueMissing } from '../plan/addition.ts';
 import { stepsOfApply } from '../plan-steps.ts';
 import {
@@ -22,7 +21,7 @@ import {
   ProposalRecord,
   type ProposeState,
 } from '../proposal.ts';
-import { checkProposer, touchedByProposal } from '../scope.ts';
+import { changeOfProposal, checkProposer, touchedByProposal } from '../scope.ts';
 import {
   type ProposalContext,
   type ProposalServices,
@@ -56,6 +55,7 @@ export function applyOperation({ random, gitops }: ApplyOptions): DeliveringOper
     // Keys that are new or removed have no earlier value to go back to.
     deliveries: () => [],
     planSteps: stepsOfApply,
+    change: (state) => changeOfProposal(state.progress.proposal === undefined ? 'new-key' : 'merge', state),
     touches: touchedByProposal,
     // Notify the requester at the end only if there was a pull request. Without one, the change is applied right
     // after their command.
@@ -151,8 +151,7 @@ export function stateAfterMerge(
   return { progress, object, path, sources, commit, readers: [], consumers: [], ...limits, ...removal };
 }
 
-type ApplyRequest = StartContext &
-  Pick<ProposalContext, 'settings' | 'permissions' | 'call' | 'gitops' | 'gitHost'>;
+type ApplyRequest = StartContext & Pick<ProposalContext, 'settings' | 'permissions'>;
 
 /**
  * Generates and writes the values for keys that are already in Git, but still missing in Vault. Git doesn't change,
@@ -167,14 +166,11 @@ export async function applyWithoutPullRequest(
   request: ApplyRequest,
   planned: ProposeState,
 ): Promise<Card | undefined> {
-  const { actor, settings, permissions, call } = request;
+  const { actor, settings, permissions } = request;
   const { progress, object, path, sources, base } = planned;
   const userProvided = userProvidedNames(sources);
   if (userProvided.length > 0) throw valueMissing(progress.target, userProvided);
-  if (path !== undefined) {
-    permissions.require(actor, 'rotate', { namespace: object.namespace, path });
-    await createFirstValueCheck(request)(path, keyNamesOf(sources), call);
-  }
+  if (path !== undefined) permissions.require(actor, 'rotate', { namespace: object.namespace, path });
   const merged = { state: 'done' as const, text: `already merged in ${base.slice(0, 7)}` };
   const state = stateAfterMerge({ ...planned, progress: { ...progress, merged } }, base, {
     syncMs: settings.syncSeconds * 1000,

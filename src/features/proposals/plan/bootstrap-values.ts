@@ -8,7 +8,7 @@ import {
 } from '../../../changes/write/entry-outcome.ts';
 import type { Answer, Card } from '../../../core/cards/card.ts';
 import { ChatelaineError } from '../../../core/errors.ts';
-import type { PlannedWork } from '../../../engine/operation.ts';
+import type { PassedPlan, PlannedWork } from '../../../engine/operation.ts';
 import { parseStored } from '../../../engine/records/unknown-fields.ts';
 import {
   type ValueHandler,
@@ -32,7 +32,7 @@ import { withCardNotes } from './state.ts';
 export async function askForValues(
   context: ProposalContext & {
     readonly valueRequests?: ValueRequests;
-    reviewWork(work: PlannedWork): Promise<void>;
+    reviewWork(work: PlannedWork): Promise<PassedPlan>;
   },
   request: NewSecretRequest,
   moreNotes: readonly string[],

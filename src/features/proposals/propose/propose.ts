@@ -25,7 +25,7 @@ import { type SharingContext, withSharingClusters } from '../plan/shared-files.t
 import { withSignatureWarning } from '../plan/signed-commits.ts';
 import { stepsOfProposal } from '../plan-steps.ts';
 import { ProposeState } from '../proposal.ts';
-import { checkProposer, touchedByProposal } from '../scope.ts';
+import { changeOfProposal, checkProposer, touchedByProposal } from '../scope.ts';
 import {
   type ProposalServices,
   requireGitHost,
@@ -74,6 +74,7 @@ export function proposeOperation(gitops: ProposalServices | undefined): Deliveri
     deliveries: () => [],
     planSteps: stepsOfProposal,
     ignoresLostData: true,
+    change: (state) => changeOfProposal('pull-request', state),
     touches: touchedByProposal,
     check: checkProposer,
     lastingCard,
@@ -227,7 +228,7 @@ async function handOver(
   const { progress, object, path, branch, commit, files, sources, edit } = context.state;
   const now = context.clock.now();
   const expiresAt = new Date(now + expiryDays * dayMs).toISOString();
-  const { id, actor, requestId, replyTo } = context;
+  const { id, actor, requestId, replyTo, answers } = context;
   const messageRef = await context.messageRef();
   const record = {
     id,
@@ -247,6 +248,7 @@ async function handOver(
     // A bootstrap secret's values are already in its encrypted file.
     sources: path === undefined ? [] : sources,
     edit,
+    ...(answers.length > 0 && { answers }),
   };
   const call = context.within(leaseTimeoutMs);
   await retryWhileUnavailable(context.clock, call, () => proposals.keep(record, call));

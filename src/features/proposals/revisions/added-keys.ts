@@ -5,7 +5,7 @@ import type { Card } from '../../../core/cards/card.ts';
 import { ChatelaineError } from '../../../core/errors.ts';
 import { type CommitId, formatObjectName, type VaultPath } from '../../../core/names/names.ts';
 import { listKeys, plural } from '../../../core/text.ts';
-import type { PlannedWork } from '../../../engine/operation.ts';
+import type { PassedPlan, PlannedWork } from '../../../engine/operation.ts';
 import { existingKeyNames } from '../../../keys/selection/existing.ts';
 import { keyNamesOf, userProvidedNames } from '../../../keys/values/sources.ts';
 import { applyType, stateAfterMerge } from '../apply/apply.ts';
@@ -24,7 +24,7 @@ import { isInMount, targetInView } from '../views.ts';
  * undefined unless a merged proposal is waiting for a decision on every requested key.
  */
 export async function generateAddedKeys(
-  context: ProposalContext & { reviewWork(work: PlannedWork): Promise<void> },
+  context: ProposalContext & { reviewWork(work: PlannedWork): Promise<PassedPlan> },
   request: NewSecretRequest,
 ): Promise<Card | undefined> {
   const { actor, permissions, secretSync, call } = context;
@@ -55,9 +55,12 @@ export async function generateAddedKeys(
   };
   const updated = { ...record, sources, progress };
   const timeouts = { applyMs: defaultApplyTimeoutMs, syncMs: context.settings.syncSeconds * 1000 };
-  await context.reviewWork({ kind: applyType.kind, state: stateAfterMerge(updated, merged, timeouts) });
+  const { answers } = await context.reviewWork({
+    kind: applyType.kind,
+    state: stateAfterMerge(updated, merged, timeouts),
+  });
   const checkRequestedAt = new Date(context.clock.now()).toISOString();
-  if ((await gitops.proposals.change(stored, { ...updated, checkRequestedAt }, call)) === undefined)
+  if ((await gitops.proposals.change(stored, { ...updated, answers, checkRequestedAt }, call)) === undefined)
     throw changedMeanwhile(activity);
   return {
     state: 'info',

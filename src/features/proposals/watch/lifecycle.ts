@@ -125,6 +125,7 @@ async function startApply(
     requestId,
     replyTo,
     replaces: { id, messageRef },
+    answers: record.answers,
   };
   void start(request, applyType, stateAfterMerge(record, commit, context))
     .then(() => {

@@ -15,6 +15,7 @@ export const takeSnapshot = defineOperation({
   check: ({ permissions, actor }) => permissions.require(actor, 'snapshot', {}),
   deliveries: () => [],
   planSteps: ({ cronJob, vault }) => [{ action: 'snapshot', kind: 'CronJob', name: cronJob, vault }],
+  change: 'no value',
   touches: 'no secret',
   steps: [
     { name: 'ask', run: createJob },

@@ -7,6 +7,7 @@ import { ChatelaineError, isKnownError } from '../../../core/errors.ts';
 import type { Actor } from '../../../core/names/names.ts';
 import { type DailyHours, isWithin } from '../../../core/time.ts';
 import { touchedByChild } from '../../../engine/child.ts';
+import { noEffects } from '../../../engine/gate.ts';
 import { defineOperation, type StepContext } from '../../../engine/operation.ts';
 import { notificationOf } from '../../../engine/operation-message.ts';
 import type { Touched } from '../../../engine/permissions/freeze-scope.ts';
@@ -70,6 +71,7 @@ export function batchOperation(schedule?: Schedule): DeliveringOperation<typeof 
     },
     deliveries: batchDeliveries,
     planSteps: stepsOfBatch,
+    change: ({ scope }) => noEffects('rotate', scope),
     touches: touchedByBatch,
     isPending: ({ current, rotations }) =>
       current === undefined && rotations.every(({ state }) => state === 'waiting'),

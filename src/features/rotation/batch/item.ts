@@ -19,6 +19,7 @@ import { plannedCredential } from '../../../changes/issuers/state.ts';
 import { credentialsPath, type SecretMetadata, type StaticRole } from '../../../core/ports/vault.ts';
 import { collectNotes } from '../../../core/request-notes.ts';
 import { isRotatedSince } from '../../../keys/metadata/dates.ts';
+import type { Refusal } from '../../../keys/refusals/refusal.ts';
 import { assertNoRefusal, RefusalError } from '../../../keys/refusals/refusal-error.ts';
 import { issuerEntriesAt, type WorkerPort } from '../../../keys/selection/issuer-entries.ts';
 import { pathStateOf } from '../../../keys/state/path.ts';
@@ -90,16 +91,10 @@ export async function planItem(
   options: BatchOptions,
 ): Promise<PlannedRotation> {
   const request = await requestFor(context, item, options);
-  const { target } = item;
-  const { keys } = request;
-  // The planner calls `assertApproved` only for keys that don't exist in Vault. A batch selects existing keys, so
-  // such a key must have been removed in the meantime. Refuse it, because a batch only replaces values and never
-  // creates them.
-  const assertApproved = async (): Promise<void> => {
-    throw new RefusalError({ code: 'key-removed', target, keys }, `rotating ${target}`);
-  };
+  // A batch selects existing keys, so a missing one was removed in the meantime.
+  const refuseMissing = (): Refusal => ({ code: 'key-removed', target: item.target, keys: request.keys });
   const kind = batchKindFor(request, context);
-  return { kind, state: await kind.plan({ ...context, assertApproved }, request) };
+  return { kind, state: await kind.plan(context, { ...request, refuseMissing }) };
 }
 
 async function requestFor(
@@ -154,16 +149,8 @@ export async function planScheduledItem(
     throw new RefusalError({ code: 'restart-held', target }, `rotating ${target}`);
   if (planned.state.consumers.some(isStuckServer))
     throw new RefusalError({ code: 'server-not-restartable', target }, `rotating ${target}`);
-  const [keys, problems] = ['removed-key', 'undeliverable'].map(
-    (wanted) => notes.list().find(({ code }) => code === wanted)?.names,
-  );
-  assertNoRefusal(
-    [
-      problems && { code: 'undeliverable', target, problems },
-      keys && { code: 'encryption-key-removed', target, keys },
-    ],
-    `rotating ${target}`,
-  );
+  const problems = notes.list().find(({ code }) => code === 'undeliverable')?.names;
+  assertNoRefusal([problems && { code: 'undeliverable', target, problems }], `rotating ${target}`);
   return planned;
 }
 

@@ -1,8 +1,9 @@
 /** Plans the rotation of a credential that an issuer manages. */
 
+import type { PlanContext } from '../../../changes/delivery/plan/context.ts';
 import { withPlannedVersions } from '../../../changes/issuers/replaced.ts';
 import { plannedCredential } from '../../../changes/issuers/state.ts';
-import { planVersion, type VersionContext } from '../../../changes/operations/version/plan.ts';
+import { planVersion } from '../../../changes/operations/version/plan.ts';
 import { ChatelaineError } from '../../../core/errors.ts';
 import { utcDate } from '../../../core/expiry-date.ts';
 import type { IssuerEntry } from '../../../core/ports/issuers.ts';
@@ -22,7 +23,7 @@ import type { CredentialRotationState } from './state.ts';
 
 /** Throws if the rotation is refused. Changes nothing. */
 export async function planCredentialRotation(
-  context: VersionContext,
+  context: PlanContext,
   request: RotationRequest,
 ): Promise<CredentialRotationState> {
   const { secret, recipeOptions = {}, isLeak, rollback } = request;
@@ -97,7 +98,7 @@ function expiriesOf(
 }
 
 /** A request needn't name a key if the path has no other secret. */
-async function chooseEntry(context: VersionContext, { secret, keys }: RotationRequest): Promise<IssuerEntry> {
+async function chooseEntry(context: PlanContext, { secret, keys }: RotationRequest): Promise<IssuerEntry> {
   const { vault, call, actor } = context;
   const target = secret.name;
   const path = singlePath(secret, vault.mount);

@@ -19,7 +19,7 @@ import { generatedKey, writeStep } from '../../../changes/operations/version/pla
 import { afterVersion, versionSteps, writeVersion } from '../../../changes/operations/version/steps.ts';
 import { recordVersion } from '../../../changes/write/record.ts';
 import { recordAuthor } from '../../../changes/write/record-version.ts';
-import { touchedByVersion, versionFacts } from '../../../changes/write/state.ts';
+import { changeOfVersion, touchedByVersion, versionFacts } from '../../../changes/write/state.ts';
 import { trackValues } from '../../../changes/write/track-values.ts';
 import { isRecoverable, isRecoverableOrFrozen } from '../../../core/async/interruption.ts';
 import type { KeyName } from '../../../core/names/names.ts';
@@ -61,6 +61,7 @@ export const credentialRotation = defineRotation({
           recipe ? generatedKey({ name, recipe }) : { name },
         ),
       }),
+    change: (state) => changeOfVersion('rotate', state),
     touches: touchedByVersion,
     timeToVerifyMs,
     isPending: ({ write }) => write.state === 'waiting',

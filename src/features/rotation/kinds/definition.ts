@@ -7,7 +7,7 @@ import type { DeliveryChoices } from '../../../changes/delivery/plan/choices.ts'
 import type { PlanContext } from '../../../changes/delivery/plan/context.ts';
 import type { TargetedDelivery } from '../../../changes/delivery/state.ts';
 import { visibilityFor } from '../../../changes/delivery/visible-state.ts';
-import type { VersionContext, VersionRequest } from '../../../changes/operations/version/plan.ts';
+import type { VersionRequest } from '../../../changes/operations/version/plan.ts';
 import type { Visibility } from '../../../changes/verdict/inventory.ts';
 import { verdictOf } from '../../../changes/verdict/verdict.ts';
 import { ChatelaineError } from '../../../core/errors.ts';
@@ -26,7 +26,9 @@ import type { CredentialRotationState } from '../issuer/state.ts';
 import { type BatchReason, describeUnverified } from './batch-reasons.ts';
 
 /** A request to rotate one secret, from a command, a batch or the schedule. */
-export interface RotationRequest extends DeliveryChoices, Pick<VersionRequest, 'finishesLeak'> {
+export interface RotationRequest
+  extends DeliveryChoices,
+    Pick<VersionRequest, 'finishesLeak' | 'refuseMissing'> {
   readonly attendance: Attendance;
   readonly secret: Secret;
   /** The arguments after the secret's name: KV keys, or the name of a database role. */
@@ -48,8 +50,6 @@ export interface RotationRequest extends DeliveryChoices, Pick<VersionRequest, '
    */
   readonly location?: RotationLocation | undefined;
   readonly reason?: string | undefined;
-  /** Whether a person has agreed to overwrite the last copy of a value that Vault has lost. */
-  readonly overwritesLost?: boolean | undefined;
   /** Whether a person has reported the old value as leaked. */
   readonly isLeak?: boolean;
   /** Whether to revoke a leaked credential at its issuer before the apps have the new one. */
@@ -72,7 +72,7 @@ export interface RotationDefinition<Schema extends z.ZodObject> {
   /** Whether this kind handles the request. It is asked only if no earlier kind in kinds.ts does. */
   applies(request: RotationRequest, ports: WorkerPort): boolean;
   /** Returns the operation's initial state, or throws if the rotation is refused. Changes nothing. */
-  plan(context: VersionContext, request: RotationRequest): Promise<z.infer<Schema>>;
+  plan(context: PlanContext, request: RotationRequest): Promise<z.infer<Schema>>;
   /** The Vault paths that no other operation may change while this one runs. */
   locks(state: z.infer<Schema>): readonly string[];
   /**

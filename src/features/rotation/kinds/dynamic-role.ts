@@ -3,6 +3,7 @@
 import { z } from 'zod';
 import { planChange } from '../../../changes/checks/plan-change.ts';
 import { afterDelivery } from '../../../changes/delivery/after-delivery.ts';
+import { changeOfDelivery } from '../../../changes/delivery/change.ts';
 import { singleDelivery } from '../../../changes/delivery/deliveries.ts';
 import { deliveryFacts } from '../../../changes/delivery/facts.ts';
 import { timeToVerifyMs } from '../../../changes/delivery/inventory.ts';
@@ -86,6 +87,7 @@ export const dynamicRoleRotation = defineRotation({
       ),
       ...stepsOfDelivery(state, viewer),
     ],
+    change: (state) => changeOfDelivery('rotate', state),
     touches: (state) => [...touchedByDelivery(state), ...state.roles.map(newUserPath)],
     timeToVerifyMs,
     isPending: ({ readers }) => readers.every(({ state }) => state === 'waiting'),

@@ -1,9 +1,9 @@
 /** Selects the keys of a KV path that a batch or a schedule may replace without asking. */
 
+import type { PlanContext } from '../../../changes/delivery/plan/context.ts';
 import type { DatabaseContext } from '../../../changes/delivery/plan/database-trust.ts';
 import { findDatabaseUsage } from '../../../changes/delivery/plan/database-usage.ts';
 import { noteAmbiguousPaths } from '../../../changes/holders/ambiguous-paths.ts';
-import type { VersionContext } from '../../../changes/operations/version/plan.ts';
 import type { KeyName } from '../../../core/names/names.ts';
 import { findObstruction } from '../../../keys/answer/answer.ts';
 import type { GuardName } from '../../../keys/answer/guards.ts';
@@ -28,7 +28,7 @@ export interface Replaceable {
 const aboutLocation: readonly GuardName[] = ['database', 'elsewhere', 'no-location', 'key-pair'];
 
 export async function findReplaceable(
-  context: DatabaseContext & AnswerPorts & Pick<VersionContext, 'addNote'>,
+  context: DatabaseContext & AnswerPorts & Pick<PlanContext, 'addNote'>,
   secret: KeysOfPath,
   all: readonly KeyName[],
 ): Promise<Replaceable> {

@@ -10,13 +10,17 @@ import { formatWorkload } from '../../../changes/delivery/state.ts';
 import { deleteAndConfirm, describeKept, findRetention } from '../../../changes/leaks/delete-versions.ts';
 import { summariseUnproven } from '../../../changes/leaks/missing-proofs.ts';
 import type { Retention } from '../../../changes/leaks/version-retention.ts';
-import { guardLostValues } from '../../../changes/lost/guard.ts';
 import { versionDelivery } from '../../../changes/operations/version/deliveries.ts';
-import { planVersion, type VersionContext } from '../../../changes/operations/version/plan.ts';
+import { planVersion } from '../../../changes/operations/version/plan.ts';
 import { generatedKey, writeStep } from '../../../changes/operations/version/plan-steps.ts';
 import { afterVersion, versionSteps, writeVersion } from '../../../changes/operations/version/steps.ts';
 import type { Visibility } from '../../../changes/verdict/inventory.ts';
-import { touchedByVersion, type VersionState, versionFacts } from '../../../changes/write/state.ts';
+import {
+  changeOfVersion,
+  touchedByVersion,
+  type VersionState,
+  versionFacts,
+} from '../../../changes/write/state.ts';
 import { namespaceOf, VaultPath } from '../../../core/names/names.ts';
 import type { MetadataPatch } from '../../../core/ports/vault.ts';
 import type { StepContext } from '../../../engine/operation.ts';
@@ -69,6 +73,7 @@ export const kvRotation = defineRotation({
         message: describeKeyReason(each),
       })),
     ],
+    change: (state) => changeOfVersion('rotate', state),
     touches: touchedByVersion,
     timeToVerifyMs,
     isPending: ({ write }) => write.state === 'waiting',
@@ -114,7 +119,7 @@ function newLocationsPatch(
 }
 
 /** Finds everything that a rotation will affect, or throws if the rotation is refused. Changes nothing. */
-async function planKvRotation(context: VersionContext, request: RotationRequest): Promise<KvRotationState> {
+async function planKvRotation(context: PlanContext, request: RotationRequest): Promise<KvRotationState> {
   const { secret, location, recipeOptions = {} } = request;
   const path = singlePath(secret, context.vault.mount);
   const hasFormat = recipeOptions.kind !== undefined;
@@ -143,7 +148,6 @@ async function planKvRotation(context: VersionContext, request: RotationRequest)
     ...(cautions.length > 0 && { cautions: cautions }),
   };
   checkRotatePermission({ ...context, state });
-  await guardLostValues(context, { ...plan, target: secret.name, path }, request.overwritesLost);
   return state;
 }
 

@@ -3,6 +3,7 @@
 import { z } from 'zod';
 import { planChange } from '../../../changes/checks/plan-change.ts';
 import { afterDelivery } from '../../../changes/delivery/after-delivery.ts';
+import { changeOfDelivery } from '../../../changes/delivery/change.ts';
 import { singleDelivery } from '../../../changes/delivery/deliveries.ts';
 import { deliveryFacts, writeStates } from '../../../changes/delivery/facts.ts';
 import { timeToVerifyMs } from '../../../changes/delivery/inventory.ts';
@@ -21,6 +22,7 @@ import { retryWhileUnavailable } from '../../../core/async/retry.ts';
 import { say, suggest } from '../../../core/cards/message.ts';
 import { ChatelaineError, isKnownError } from '../../../core/errors.ts';
 import { namespaceOf, RoleName, VaultMount, VaultPath } from '../../../core/names/names.ts';
+import { permitted } from '../../../core/permit.ts';
 import type { PlanStep } from '../../../core/plan.ts';
 import { credentialsPath, type StaticRole } from '../../../core/ports/vault.ts';
 import type { ResultFacts } from '../../../core/result/schema.ts';
@@ -127,6 +129,7 @@ export const staticRoleRotation = defineRotation({
       }),
     deliveries: (state) => [singleDelivery(state, 'static-role')],
     planSteps: (state, viewer) => [roleStep(state, viewer), ...stepsOfDelivery(state, viewer)],
+    change: (state) => ({ ...changeOfDelivery('rotate', state), hasWritten: !isRoleUnchanged(state) }),
     touches: touchedByRole,
     timeToVerifyMs,
     isPending: isRoleUnchanged,
@@ -187,9 +190,10 @@ export async function setInDatabase(context: StepContext<StaticRoleState>): Prom
 async function requestRotation(context: StepContext<StaticRoleState>): Promise<void> {
   const { vault, call, state } = context;
   const isFirst = state.rotation.state === 'waiting';
+  const permit = await context.passGate();
   await context.save({ rotation: { state: 'intended' } });
   try {
-    await vault.rotateRole(state.role, call);
+    await vault.rotateRole(state.role, permitted(permit, call));
   } catch (error) {
     const isRefused = isKnownError(error, 'vault-denied', 'vault-missing', 'frozen', 'data-lost');
     if (isRefused && isFirst) await context.save({ rotation: { state: 'waiting' } });

@@ -6,6 +6,7 @@
 import { z } from 'zod';
 import { planChange } from '../../../changes/checks/plan-change.ts';
 import { afterDelivery } from '../../../changes/delivery/after-delivery.ts';
+import { changeOfDelivery } from '../../../changes/delivery/change.ts';
 import { singleDelivery } from '../../../changes/delivery/deliveries.ts';
 import { deliveryFacts, writeStates } from '../../../changes/delivery/facts.ts';
 import { isVerifiedEverywhere, timeToVerifyMs } from '../../../changes/delivery/inventory.ts';
@@ -150,6 +151,10 @@ export const userPairRotation = defineRotation({
       ...noteSteps(state.target, state.warnings ?? []),
       ...stepsOfDelivery(state, viewer),
     ],
+    change: (state) => ({
+      ...changeOfDelivery('rotate', state),
+      hasWritten: state.switchState !== 'waiting',
+    }),
     touches: touchedBySwitch,
     timeToVerifyMs,
     isPending: ({ rotation, switchState, isUndo }) =>
@@ -183,6 +188,7 @@ async function switchActiveUser(context: StepContext<UserPairState>): Promise<vo
   // The restart annotations use this operation's ID, so that a later sync can tell which workloads have the new
   // login.
   const consumers = state.consumers.map((each) => ({ ...each, mark: undefined }));
+  await context.passGate();
   await context.save({ switchState: 'intended', consumers });
   await recordSwitch(context, { ...state, operation: context.id }, { isSwitch: true });
   await context.save({ switchState: 'done' });

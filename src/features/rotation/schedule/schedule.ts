@@ -2,11 +2,9 @@
 
 import { z } from 'zod';
 import { planContextOf } from '../../../changes/delivery/plan/context.ts';
-import { findLastCopies, nameUsersOf, type SyncTimes } from '../../../changes/delivery/pods/last-copies.ts';
-import { formatWorkload } from '../../../changes/delivery/state.ts';
 import type { Call } from '../../../core/async/call.ts';
 import { transientCodes } from '../../../core/errors.ts';
-import { formatObjectName, KeyName, VaultPath } from '../../../core/names/names.ts';
+import { KeyName, VaultPath } from '../../../core/names/names.ts';
 import { isFullyVisible } from '../../../core/ports/cluster.ts';
 import { type DailyHours, isWithin, localTime } from '../../../core/time.ts';
 import { everyWhileLeading, type Loop } from '../../../engine/loops.ts';
@@ -16,6 +14,7 @@ import { type StartContext, start } from '../../../engine/start.ts';
 import { type OverdueRotation, preferredReader } from '../../../keys/catalog/metadata-cache.ts';
 import { splitByIssuer, type WorkerPort } from '../../../keys/selection/issuer-entries.ts';
 import type { Freezes } from '../../freeze/store.ts';
+import { shareLosses } from '../../incidents/data/open-losses.ts';
 import { defaultCheckIntervalMs, type ReminderOptions } from '../../todo/reminder/reminder.ts';
 import { batchType } from '../batch/batch.ts';
 import { waitingItem } from '../batch/item.ts';
@@ -175,7 +174,6 @@ export function scheduledBatchState(
 interface NightContext extends StartContext, Context, Pick<RequestContext, 'settings'> {
   readonly records: RecordStore;
   readonly freezes: Freezes;
-  readonly syncedAfterLoss?: SyncTimes;
 }
 
 /** Rotates the overdue values as one batch, with the actor's permissions. Posts nothing if there is no news. */
@@ -185,25 +183,8 @@ export function startDueRotations(
 ): Promise<ScheduledOutcome> {
   return withReportedProblems(context, due, async (reported) => {
     const ready = due.filter((each) => !reported.isWaiting(each, context.clock.now()));
-    return runBatch(context, await withoutLastCopies(context, ready), reported);
+    return runBatch(context, ready, reported);
   });
-}
-
-/** Leaves out what would restart the pods that may have the only copy of a value. The alert has named their Secrets. */
-async function withoutLastCopies(
-  context: NightContext,
-  due: readonly OverdueRotation[],
-): Promise<readonly OverdueRotation[]> {
-  const { secretSync, syncedAfterLoss } = context;
-  if (!syncedAfterLoss?.size) return due;
-  const dueNames = new Set(due.flatMap(({ names }) => names));
-  const readers = secretSync.externalSecrets().filter((each) => dueNames.has(formatObjectName(each)));
-  const copies = await findLastCopies(context, syncedAfterLoss, nameUsersOf(context, readers));
-  const kept = new Set(copies.map(({ workload }) => formatWorkload(workload)));
-  const held = readers
-    .filter((each) => nameUsersOf(context, [each]).some((name) => kept.has(name)))
-    .map(formatObjectName);
-  return due.filter(({ names }) => !names.some((name) => held.includes(name)));
 }
 
 async function runBatch(
@@ -211,7 +192,7 @@ async function runBatch(
   due: readonly OverdueRotation[],
   reported: ReportedProblems,
 ): Promise<ScheduledOutcome> {
-  const { settings, freezes, clock } = context;
+  const { settings, clock } = context;
   const all = due.map(({ role, ...each }) =>
     role === undefined
       ? {
@@ -222,7 +203,9 @@ async function runBatch(
       : { role, target: preferredReader(each) },
   );
   const state = scheduledBatchState(all, { since: new Date(clock.now()).toISOString(), settings }, context);
-  const planning = { ...planContextOf(context, settings), freezes };
+  const planning = { ...context, ...planContextOf(context, settings), losses: shareLosses(context) };
+  // Unlike a command, the schedule doesn't start without the record of lost data.
+  await planning.losses();
   const selected = await selectForTonight(planning, state.rotations, due, reported);
   if (selected.length === 0) return 'continue';
   // If the batch doesn't end in this pod, another pod is still running it and its result is unknown.

@@ -4,18 +4,22 @@ import type { PlanContext } from '../../../changes/delivery/plan/context.ts';
 import { isRecoverable } from '../../../core/async/interruption.ts';
 import { isTransient, transientCodes } from '../../../core/errors.ts';
 import { touchedByChild } from '../../../engine/child.ts';
+import { changeOf } from '../../../engine/operation.ts';
 import type { OverdueRotation } from '../../../keys/catalog/metadata-cache.ts';
 import { findFailingKeys } from '../../../keys/metadata/unverified-writes.ts';
 import { RefusalError } from '../../../keys/refusals/refusal-error.ts';
 import { findBlockingFreeze } from '../../freeze/state.ts';
 import type { Freezes } from '../../freeze/store.ts';
 import { touchedInClusters } from '../../freeze/touched-clusters.ts';
+import { inspect, losesValue } from '../../gate/gate.ts';
+import { type GuardContext, unchecked } from '../../gate/guard.ts';
+import type { FindingCode } from '../../gate/rules.ts';
 import type { PlannedRotation } from '../batch/running.ts';
 import { type ItemRotation, isRoleItem, maxScheduledPaths, vaultPathOfItem } from '../batch/state.ts';
 import { type Forecast, forecast, isUndeliverable } from './forecast.ts';
 import type { ReportedProblems } from './reported.ts';
 
-type SelectionContext = PlanContext & { readonly freezes: Freezes };
+type SelectionContext = PlanContext & GuardContext & { readonly freezes: Freezes };
 
 export interface Candidate {
   readonly item: ItemRotation;
@@ -38,13 +42,33 @@ export async function selectForTonight(
     const forecasts = rest === undefined ? [] : await forecast(context, rest);
     // An outage or a failing sync has its own alert, and a freeze was announced.
     if (forecasts.some(isUndeliverable)) continue;
-    for (const each of forecasts) {
-      const candidate = candidateOf(each, due);
-      if (!isAlreadyReported(candidate, each, reported) && !(await isFrozen(context, each.plan)))
-        selected.push(candidate);
-    }
+    for (const each of forecasts) selected.push(...(await selectIfNews(context, each, due, reported)));
   }
   return selected.toSorted((a, b) => turnOf(a) - turnOf(b)).slice(0, maxScheduledPaths);
+}
+
+async function selectIfNews(
+  context: SelectionContext,
+  found: Forecast,
+  due: readonly OverdueRotation[],
+  reported: ReportedProblems,
+): Promise<readonly Candidate[]> {
+  const stop = await findStop(context, found);
+  // The alert about the lost data has named those pods' Secrets.
+  if (stop === 'restarts-last-copies') return [];
+  const candidate = { ...candidateOf(found, due), ...(stop && { cause: stop }) };
+  return isAlreadyReported(candidate, found, reported) || (await isFrozen(context, found.plan))
+    ? []
+    : [candidate];
+}
+
+/** Predicts why the gate will stop the rotation. */
+async function findStop(context: SelectionContext, { plan }: Forecast): Promise<FindingCode | undefined> {
+  if (plan === undefined) return undefined;
+  const findings = await inspect(context, changeOf(plan.kind.operation, plan.state)).catch((error: unknown) =>
+    unchecked(error, context),
+  );
+  return findings.find(losesValue)?.code;
 }
 
 /** An outage stops the batch, so the refusals come before it. */

@@ -8,7 +8,7 @@ import { sync } from '../../../changes/operations/sync/sync.ts';
 import type { KeyName } from '../../../core/names/names.ts';
 import type { Vault } from '../../../core/ports/vault.ts';
 import type { Lock } from '../../../engine/operation.ts';
-import { RefusalError } from '../../../keys/refusals/refusal-error.ts';
+import type { Refusal } from '../../../keys/refusals/refusal.ts';
 import { findSecretToChange } from '../../../keys/selection/choose-path.ts';
 import { kindFor, kindNamed, rotationLocks } from '../kinds/kinds.ts';
 import { type StagedRequest, type StageWork, stateOfWork } from './state.ts';
@@ -26,14 +26,14 @@ export async function planStage(
   if (action === 'sync')
     return { kind: sync.kind, state: await planSync(context, context.secrets.find(target, 'sync'), options) };
   const secret = await findSecretToChange(context, { target, permission: 'rotate', keys, path });
-  // Refuse to generate a key that has no value yet. A first value may need an approval, which the bot can't check
-  // when it plans a later cluster in the middle of the operation.
-  const assertApproved = async (_path: unknown, created: readonly KeyName[]): Promise<void> => {
-    throw new RefusalError({ code: 'no-first-value', reader: target, keys: created }, `rotating ${target}`);
-  };
-  const request = { ...options, attendance: 'command', secret, keys, path } as const;
+  const refuseMissing = (created: readonly KeyName[]): Refusal => ({
+    code: 'no-first-value',
+    reader: target,
+    keys: created,
+  });
+  const request = { ...options, attendance: 'command', secret, keys, path, refuseMissing } as const;
   const kind = kindFor(request, context);
-  return { kind: kind.operation.kind, state: await kind.plan({ ...context, assertApproved }, request) };
+  return { kind: kind.operation.kind, state: await kind.plan(context, request) };
 }
 
 /** Returns the locks on the Vault paths that a stage rotates. A stage that only syncs needs none. */

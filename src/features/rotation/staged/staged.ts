@@ -10,6 +10,7 @@ import { isWatched } from '../../../changes/delivery/pods/watch.ts';
 import { blocksLaterClusters } from '../../../changes/delivery/rollout-order.ts';
 import { type ConsumerProgress, isBroken } from '../../../changes/delivery/state.ts';
 import { childContext, runChild, touchedByChild } from '../../../engine/child.ts';
+import { noEffects } from '../../../engine/gate.ts';
 import { defineOperation, type StepContext, type WatchContext } from '../../../engine/operation.ts';
 import { notificationOf } from '../../../engine/operation-message.ts';
 import { secretsIn } from '../../../engine/permissions/visible-secrets.ts';
@@ -32,6 +33,7 @@ export const staged = defineOperation({
   },
   deliveries: stageDeliveries,
   planSteps: stepsOfStages,
+  change: ({ request, target }) => noEffects(request.action, target),
   touches(state) {
     const work = currentWork(state);
     return work === undefined ? [] : touchedByChild(operationOf(work), stateOfWork(work));

@@ -32,13 +32,13 @@ export async function startStaged(
   ask?: Ask,
 ): Promise<Answer> {
   const plans: StageWork[] = [];
-  // A rotation is planned for every cluster up front, so that it doesn't start if it can't finish. A sync is safe to
-  // repeat, so only its first cluster is planned, and it goes as far as it can.
-  for (const stage of request.action === 'rotate' ? stages : stages.slice(0, 1)) {
+  for (const stage of stages) {
     try {
       plans.push(await planStage(context.inView(stage.view), stage.target, request));
     } catch (error) {
       if (!isKnownError(error)) throw error;
+      // A rotation doesn't start if it can't finish. A sync is safe to repeat, so it goes as far as it can.
+      if (request.action === 'sync' && plans.length > 0) break;
       const question = await ask?.(error, stage);
       if (question !== undefined) return question;
       throw inStage(error, stage);
@@ -59,7 +59,9 @@ export async function startStaged(
     current: 0,
     step: 0,
   };
-  const parts = plans.map((plan, index) => ({ ...plan, target: stages[index]?.target ?? '' }));
+  const parts = stages.flatMap(({ target, view }, index) =>
+    plans[index] ? { ...plans[index], target, view } : [],
+  );
   return {
     operationCard: await start(
       { ...context, outline: { parts } },

@@ -5,6 +5,9 @@ import { type Action, type Card, formatMarkup, storedMentions, type Text } from 
 import { guideLine } from '../../../core/cards/packaged-files.ts';
 import { noWayBack, type PlanAction, type PlanKey, type PlanStep, planActions } from '../../../core/plan.ts';
 import { count, listInProse, nameOrCount, plural, quoteIfWord } from '../../../core/text.ts';
+import type { GateFinding } from '../../../features/gate/gate.ts';
+import type { Finding } from '../../../features/gate/guard.ts';
+import { describeFindings, questionAbout } from '../../../features/gate/wording.ts';
 import type { ShownPlan, Surprise } from './summary.ts';
 
 const headings = {
@@ -18,26 +21,6 @@ const headings = {
   surprising: {
     state: 'warning',
     title: 'This may not do what you expect. Run it anyway?',
-    label: 'Run anyway',
-  },
-  'data-lost': {
-    state: 'warning',
-    title: 'This may overwrite the only copy of a value. Run it anyway?',
-    label: 'Run anyway',
-  },
-  'restarts-last-copies': {
-    state: 'warning',
-    title: 'This restarts pods that may have the only copy of a value. Run it anyway?',
-    label: 'Run anyway',
-  },
-  'last-copies-unchecked': {
-    state: 'warning',
-    title: 'Can’t tell whether this destroys the only copy of a value. Run it anyway?',
-    label: 'Run anyway',
-  },
-  'removed-key': {
-    state: 'warning',
-    title: 'This restarts an app without its encryption key. Run it anyway?',
     label: 'Run anyway',
   },
   undeliverable: {
@@ -63,11 +46,13 @@ const rules: Readonly<Partial<Record<Surprise['code'], { readonly guide: string 
 };
 
 /** Why a plan is shown instead of run. */
-export type PlanOccasion = keyof typeof headings;
+export type PlanOccasion = keyof typeof headings | GateFinding;
 
 interface PlanCardOptions {
   readonly occasion: PlanOccasion;
   readonly surprises: readonly Surprise[];
+  /** What the gate asks about. */
+  readonly findings: readonly Finding[];
   /** Runs exactly this plan. Absent if there is nothing to run. */
   readonly command: BotCommand | undefined;
   /** The buttons before the one that runs the plan. */
@@ -79,7 +64,7 @@ const warnings: readonly PlanAction[] = ['note', 'skip', 'unverifiable', 'manual
 
 export function planCard(
   { steps, hiddenSteps }: ShownPlan,
-  { occasion, surprises, command, answers = [] }: PlanCardOptions,
+  { occasion, surprises, findings, command, answers = [] }: PlanCardOptions,
 ): Card {
   const { state, title, label } = headingFor(occasion, surprises);
   const changes = steps.filter(({ action }) => !warnings.includes(action));
@@ -94,6 +79,7 @@ export function planCard(
     state: isBlocked ? 'warning' : state,
     title,
     lines: [
+      ...describeFindings(findings),
       ...surprises.map(describeSurprise),
       ...(occasion === 'dry-run' ? [] : ['Nothing has changed yet.']),
       ...(isEmpty ? [emptyLine] : []),
@@ -112,6 +98,7 @@ function headingFor(
   occasion: PlanOccasion,
   [only, another]: readonly Surprise[],
 ): Pick<Card, 'state' | 'title'> & { readonly label: string } {
+  if (typeof occasion === 'object') return { state: 'warning', ...questionAbout(occasion) };
   if (occasion !== 'surprising' || only?.code !== 'mounted-file' || another !== undefined)
     return headings[occasion];
   const names = nameOrCount(only.workloads, 'workload');

@@ -7,21 +7,16 @@ import { mapBotCommands, mapTexts } from '../../../core/cards/commands.ts';
 import { ChatelaineError } from '../../../core/errors.ts';
 import type { PlanStep } from '../../../core/plan.ts';
 import type { StoredNote } from '../../../core/request-notes.ts';
-import type { PlannedWork } from '../../../engine/operation.ts';
+import type { PassedPlan, PlannedWork } from '../../../engine/operation.ts';
+import { passedPlan } from '../../../features/gate/gate.ts';
+import { describeFindings, warningsAbout } from '../../../features/gate/wording.ts';
+import type { ValueRequests } from '../../../keys/values/request.ts';
 import { type Command, type CommandContext, isReadOnly } from '../command.ts';
 import type { DispatchRequest } from '../dispatcher-interface.ts';
 import { typedCommand } from '../help.ts';
 import { describeSurprise, type PlanOccasion, planCard } from './cards.ts';
+import { RequestFindings } from './findings.ts';
 import { isDryRun, unknownPlan } from './flags.ts';
-import {
-  confirmationId,
-  findHazard,
-  findLossHazard,
-  findUnconfirmed,
-  type LossHazard,
-  noteDataLoss,
-} from './hazards.ts';
-import { noteEndangeredCopies } from './last-copies.ts';
 import { answerActions, divideQuestions, saveAnswers, withoutKnownRereading } from './mounts.ts';
 import { readOnlyContext } from './read-only.ts';
 import { noteStaleReads } from './stale-reads.ts';
@@ -51,16 +46,26 @@ class PlanFound extends Error {
 interface Request extends Pick<DispatchRequest, 'command' | 'rawArgs' | 'replyTo'> {
   /** The notes that the answer has so far. */
   readonly notes: () => readonly StoredNote[];
+  readonly findings: RequestFindings;
   /** Set if an answer has changed the plan that the request named, so that its ID confirms no warning. */
   readonly isReplanned?: boolean;
 }
 
 /** Runs a command's handler. A dry run takes the same path as a real run, up to the first change. */
-export async function runReviewed(given: CommandContext, typed: Request, parsed: unknown): Promise<Answer> {
+export async function runReviewed(
+  given: CommandContext,
+  typed: Omit<Request, 'findings'>,
+  parsed: unknown,
+): Promise<Answer> {
   if (isReadOnly(typed.command)) return typed.command.run(given, parsed);
-  await noteDataLoss(given, typed.command);
+  // The gate needs this record, so it is read while the command plans.
+  if (mayForceSync(typed.command)) given.losses().catch(() => undefined);
   const routed = withInputKept(given);
-  const [request, args] = await takeAnswer(routed, typed, parsed);
+  const [request, args] = await takeAnswer(
+    routed,
+    { ...typed, findings: new RequestFindings(typed) },
+    parsed,
+  );
   const { command, rawArgs } = request;
   const context = withReview(isDryRun(rawArgs) ? readOnlyContext(routed) : routed, request);
   try {
@@ -69,6 +74,10 @@ export async function runReviewed(given: CommandContext, typed: Request, parsed:
     if (error instanceof PlanShown) return error.answer;
     throw error;
   }
+}
+
+function mayForceSync({ permission }: Command): boolean {
+  return ['rotate', 'set', 'sync', 'propose'].some((each) => each === permission);
 }
 
 /** The handler may run twice, but standard input can only be read once. */
@@ -158,7 +167,7 @@ async function findPlan(
 }
 
 function withReview(context: CommandContext, request: Request): CommandContext {
-  const { command, rawArgs } = request;
+  const { command, rawArgs, findings } = request;
   const reviewPlan = (steps: readonly PlanStep[]): void => {
     const occasion = occasionToShow(context, request, steps);
     if (occasion === undefined) return;
@@ -168,17 +177,36 @@ function withReview(context: CommandContext, request: Request): CommandContext {
       planAnswer(context, steps, occasion, { command: typedCommand(command, rest), answers, request }),
     );
   };
-  const reviewWork = async (work: PlannedWork): Promise<void> => {
-    await noteEndangeredCopies(context, () => stepsOfWork(context, work));
+  const reviewWork = async (work: PlannedWork): Promise<PassedPlan> => {
+    await findings.inspect(context, work);
     const namesPlan = rawArgs['plan'] !== undefined || request.isReplanned === true;
-    if (!isDryRun(rawArgs) && !namesPlan && !mayAsk(request)) return;
-    const steps = await stepsOfWork(context, work);
-    if (occasionToShow(context, request, steps) === undefined) return;
-    await assertWorkNotFrozen(context, work);
-    await noteStaleReads(context, steps);
-    reviewPlan(steps);
+    const steps = (isDryRun(rawArgs) || namesPlan || mayAsk(request)) && (await stepsOfWork(context, work));
+    if (steps && occasionToShow(context, request, steps) !== undefined) {
+      await assertWorkNotFrozen(context, work);
+      await noteStaleReads(context, steps);
+      reviewPlan(steps);
+    }
+    return passedPlan(findings.all);
   };
-  return { ...context, reviewPlan, reviewWork, inView: (view) => withReview(context.inView(view), request) };
+  return {
+    ...context,
+    reviewPlan,
+    reviewWork,
+    valueRequests: context.valueRequests && withFindings(context.valueRequests, findings),
+    inView: (view) => withReview(context.inView(view), request),
+  };
+}
+
+/** The one-time page repeats the warnings, and its write needs the answers. */
+function withFindings(requests: ValueRequests, findings: RequestFindings): ValueRequests {
+  return {
+    ...requests,
+    ask(request, call) {
+      const { answers } = passedPlan(findings.all);
+      const warnings = [...warningsAbout(findings.warnings), ...request.subject.warnings];
+      return requests.ask({ ...request, subject: { ...request.subject, warnings }, answers }, call);
+    },
+  };
 }
 
 /** An answer about a mounted file also runs the plan, so a safer step comes before it. */
@@ -187,26 +215,28 @@ function firstActions(
   request: Request,
   steps: readonly PlanStep[],
 ): readonly Action[] {
-  const instead = steps.find((step) => step.instead && step.isHidden !== true)?.instead;
+  const instead =
+    request.findings.questions.find((each) => each.instead)?.instead ??
+    steps.find((step) => step.instead && step.isHidden !== true)?.instead;
   const answers = answerActions(context, request, steps);
   return instead === undefined
     ? answers
     : [{ ...instead, style: 'primary' }, ...answers.map(({ style: _style, ...answer }) => answer)];
 }
 
-/** Scripts and agents can't answer a question, and only a new value, a schedule, a deletion or a lost value can bring a surprise. */
-function mayAsk({ command: { permission, asksAboutMounts }, rawArgs, replyTo, notes }: Request): boolean {
+/** Only a new value, a schedule, a deletion or a finding of the gate can bring a surprise. */
+function mayAsk({ command: { permission, asksAboutMounts }, rawArgs, findings }: Request): boolean {
+  if (findings.questions.length > 0) return !findings.isConfirmed;
   const changesValues = permission === 'rotate' || permission === 'set' || rawArgs['deleteLeaked'] === true;
-  const maySurprise =
-    changesValues ||
-    notes().some(({ code }) => ['data-lost', 'last-copies-unchecked', 'removed-key'].includes(code)) ||
-    asksAboutMounts?.(rawArgs) === true;
-  return maySurprise && replyTo['surface'] === 'slack' && rawArgs['confirm'] !== true;
+  return (
+    (changesValues || asksAboutMounts?.(rawArgs) === true) && findings.canAsk && rawArgs['confirm'] !== true
+  );
 }
 
-/** Only Slack asks, so a script's plan ID doesn't depend on a warning. */
-function lossToConfirm({ replyTo, notes }: Request, steps: readonly PlanStep[]): LossHazard | undefined {
-  return replyTo['surface'] === 'slack' ? findLossHazard(steps, notes()) : undefined;
+/** A leak can't wait for an outage to end, and an undo brings no new value. */
+function isUndeliverable({ command, notes }: Request, steps: readonly PlanStep[]): boolean {
+  const isNew = steps.some(({ action }) => ['write', 'rotate-role', 'create-user'].includes(action));
+  return isNew && command.name !== 'secret leaked' && notes().some(({ code }) => code === 'undeliverable');
 }
 
 function occasionToShow(
@@ -217,10 +247,12 @@ function occasionToShow(
   const confirmed = request.rawArgs['plan'];
   if (isDryRun(request.rawArgs)) return 'dry-run';
   if (confirmed === unknownPlan) return 'unseen';
-  if (confirmed !== undefined) return findUnconfirmed(confirmed, steps, lossToConfirm(request, steps));
-  if (!mayAsk(request)) return request.isReplanned ? lossToConfirm(request, steps) : undefined;
-  const hazard = findHazard(request.command.name, steps, request.notes());
-  return hazard ?? (findSurprises(steps, view.only).length > 0 ? 'surprising' : undefined);
+  if (confirmed !== undefined) return request.findings.findUnconfirmed(confirmed, steps);
+  const [question] = request.findings.questions;
+  if (!mayAsk(request)) return request.isReplanned ? question : undefined;
+  if (question !== undefined) return question;
+  if (isUndeliverable(request, steps)) return 'undeliverable';
+  return findSurprises(steps, view.only).length > 0 ? 'surprising' : undefined;
 }
 
 function planAnswer(
@@ -238,10 +270,16 @@ function planAnswer(
   },
 ): Answer {
   const plan = shownPlan(steps);
-  const id = confirmationId(steps, lossToConfirm(request, steps));
+  const id = request.findings.confirmationId(steps);
   const command = confirmation?.with({ plan: id });
   return {
-    card: planCard(plan, { occasion, command, answers, surprises: findSurprises(steps, view.only) }),
+    card: planCard(plan, {
+      occasion,
+      command,
+      answers,
+      findings: request.findings.questions,
+      surprises: findSurprises(steps, view.only),
+    }),
     facts: () => ({ plan }),
     ...(occasion === 'dry-run' && { outcome: 'planned' }),
   };
@@ -258,7 +296,7 @@ async function completePreview(context: CommandContext, request: Request, answer
   const steps = answer.plan ?? (planned && (await stepsOfWork(context, planned)));
   if (steps === undefined) return answer;
   await noteStaleReads(context, steps);
-  await noteEndangeredCopies(context, async () => steps);
+  if (planned !== undefined) await request.findings.inspect(context, planned);
   if (isDryRun(rawArgs))
     return planAnswer(context, steps, 'dry-run', { command: confirmation?.command, request });
   const withAnswers = { ...card, actions: [...actions, ...answerActions(context, request, steps)] };
@@ -274,13 +312,17 @@ function withPlanId(
   const { card } = answer;
   const { actions = [], lines = [] } = card;
   const plan = shownPlan(steps);
-  const id = confirmationId(steps, lossToConfirm(request, steps));
+  const id = request.findings.confirmationId(steps);
   const bind = (action: Action): Action =>
     action.confirms ? { ...action, command: action.command.with({ plan: id }) } : action;
   const surprises = findSurprises(steps, context.view.only).map(describeSurprise);
   return {
     ...answer,
-    card: { ...card, lines: [...surprises, ...lines], actions: actions.map(bind) },
+    card: {
+      ...card,
+      lines: [...describeFindings(request.findings.questions), ...surprises, ...lines],
+      actions: actions.map(bind),
+    },
     facts: () => ({ ...answer.facts?.(), plan }),
   };
 }

@@ -11,7 +11,7 @@ import { silentLog } from '../../../../src/core/log.ts';
 import { dayMs } from '../../../../src/core/time.ts';
 import { permissionsFrom } from '../../../../src/engine/permissions/check-permission.ts';
 import { permissionNames } from '../../../../src/engine/permissions/permissions.ts';
-import { approvedValues, createFirstValueCheck } from '../../../../src/features/proposals/first-values.ts';
+import { approvedValues } from '../../../../src/features/proposals/first-values.ts';
 import { Confirmations } from '../../../../src/features/recovery/confirmations.ts';
 import { createDispatcher } from '../../../../src/interfaces/dispatcher/dispatcher.ts';
 import { createRequestStore } from '../../../../src/interfaces/web/one-time-links.ts';
@@ -115,7 +115,6 @@ export function startBot({ vault, cluster, leases, jobs, worker, channel, errors
       ...shared,
       operations,
       approved: (call) => approvedValues({}, call),
-      assertApproved: createFirstValueCheck({}),
     }),
     async close() {
       await watch.close();

@@ -3,6 +3,7 @@ import { hasLostValue } from '../../../../src/changes/lost/find.ts';
 import { scheduledBatchState } from '../../../../src/features/rotation/schedule/schedule.ts';
 import { externalSecret, objectName, workload } from '../../../support/fake-cluster.ts';
 import { admin, canary, grant, openHarness, shell } from '../../../support/harness.ts';
+import { inSlack } from '../../../support/in-slack.ts';
 import { wordsOf, writesBesideLeakRecords } from '../../../support/read-card.ts';
 
 const path = 'media/flows';
@@ -69,7 +70,7 @@ describe.each<[keyof typeof losses, string]>([
     `secret leaked ${path} --confirm`,
   ])('%s writes no value', async (line) => {
     const { harness } = open(loss);
-    await harness.ask(line);
+    await inSlack(harness, line);
     expect(writesBesideLeakRecords(harness).filter((each) => !each.startsWith('annotate'))).toEqual([]);
   });
 
@@ -121,12 +122,12 @@ describe('an ExternalSecret that extracts a path, finds no data and stays Ready'
 describe.each(['a deleted path', 'a removed key'] as const)('generating a value after %s', (loss) => {
   test('needs an answer in Slack', async () => {
     const { harness, isWritten } = open(loss);
-    const card = await harness.ask(`secret rotate ${path} token --length 40`);
+    const card = await inSlack(harness, `secret rotate ${path} token --length 40`);
     expect(wordsOf(card)).toContain(lastCopy);
     expect(isWritten()).toBe(false);
     const { command } = card.actions.at(-1);
     expect(command.line).toContain('--length 40');
-    await harness.ask(command);
+    await inSlack(harness, command.line);
     expect(isWritten()).toBe(true);
   });
 
@@ -154,7 +155,7 @@ describe.each(['a deleted path', 'a removed key'] as const)('generating a value 
     'needs none with %j',
     async (more) => {
       const { harness, isWritten } = open(loss, 'token', more);
-      await harness.ask(`secret rotate ${path} token`);
+      await inSlack(harness, `secret rotate ${path} token`);
       expect(isWritten()).toBe(true);
     },
   );
@@ -163,7 +164,7 @@ describe.each(['a deleted path', 'a removed key'] as const)('generating a value 
 test('a key that was added to the spec, and that no version has, is new', async () => {
   const { harness, isWritten } = open('a removed key', 'token', { secretHolds: 'earlier-spec' });
   harness.vault.put(path, { other: canary });
-  await harness.ask(`secret rotate ${path} token`);
+  await inSlack(harness, `secret rotate ${path} token`);
   expect(isWritten()).toBe(true);
 });
 

@@ -20,6 +20,8 @@ import { FakeVault, fault } from '../../../support/fake-vault.ts';
 const path = VaultPath.parse('media/jellyfin');
 const name = KeyName.parse('api-key');
 
+const passGate = async () => ({});
+
 interface State {
   readonly write?: WriteProgress | undefined;
 }
@@ -97,6 +99,7 @@ async function play(
       get state() {
         return state;
       },
+      passGate,
       save: (change: State) =>
         strike('save', () => {
           state = { ...state, ...change };
@@ -225,7 +228,7 @@ describe('a new key', () => {
     const vault = new FakeVault(Date.now);
     vault.put(path, { smtp: { password: 'theirs' } });
     const call = { signal: new AbortController().signal, requestId: 'test' };
-    const context = { state: {}, save: async () => undefined, vault, call, clock: sleepingClock() };
+    const context = { state: {}, passGate, save: async () => undefined, vault, call, clock: sleepingClock() };
     const values = new Map([[KeyName.parse('smtp.password'), new SecretValue('ours')]]);
     await expect(writeValues(context, values, { target: 'media/jellyfin', path })).rejects.toMatchObject({
       code: 'vault-conflict',

@@ -2,7 +2,6 @@ import { execFileSync } from 'node:child_process';
 import { describe, expect, test } from 'vitest';
 import { plainText } from '../../../../src/core/cards/card.ts';
 import { ChatelaineError } from '../../../../src/core/errors.ts';
-import { handleFirstValues } from '../../../../src/features/first-values/write/start.ts';
 import { dataRecord } from '../../../../src/features/incidents/data/incidents.ts';
 import { escape } from '../../../../src/interfaces/slack/render/mrkdwn.ts';
 import { renderCard } from '../../../../src/interfaces/slack/render/render.ts';
@@ -10,6 +9,7 @@ import { readLocations } from '../../../../src/keys/metadata/locations.ts';
 import { readVerifiedVersion } from '../../../../src/keys/metadata/versions.ts';
 import { workload } from '../../../support/fake-cluster.ts';
 import { canary } from '../../../support/harness.ts';
+import { openLoss } from '../../../support/lost-data.ts';
 import { wordsOf } from '../../../support/read-card.ts';
 import { failListsOf } from '../../../support/records.ts';
 import { app, call, openNewApp, waitingSecret } from './new-app.ts';
@@ -115,9 +115,8 @@ describe('with the one-time page', () => {
     const { provide, harness } = openNewApp(three, { page: true });
     const { links } = await provide();
     const { request } = await harness.store.find(links[0].url.split('/').at(-1), call);
-    const readNotes = async () => [{ code: 'data-lost', names: ['1'] }];
-    const handle = handleFirstValues({ ...harness.view, readNotes });
-    await expect(handle({ request, values: new Map() }, call)).rejects.toThrow('lost');
+    await openLoss(harness);
+    await expect(harness.take({ request, values: new Map() }, call)).rejects.toThrow('lost');
     expect(harness.vault.writes).toEqual([]);
   });
 

@@ -5,6 +5,7 @@ import { parse } from 'yaml';
 import { objectName } from '../../../support/fake-cluster.ts';
 import { openGitHarness, readWhole } from '../../../support/git-harness.ts';
 import { grant, shownText, syncPerson } from '../../../support/harness.ts';
+import { inSlack } from '../../../support/in-slack.ts';
 
 const withoutTemplate = readWhole.replace(/ {4}template:\n.*\n.*\n/, '');
 
@@ -51,9 +52,9 @@ test('`secret new` asks before it overwrites the Secret of a path that was delet
   const { harness, keys } = merged(withoutTemplate);
   const secret = harness.cluster.externalSecret(objectName('media/plex'));
   harness.cluster.add({ ...secret, syncedResourceVersion: '1-abc' });
-  const card = await harness.ask('secret new media/plex claim');
+  const card = await inSlack(harness, 'secret new media/plex claim');
   expect(shownText(card)).toContain('map_values(@base64d)');
   expect(keys()).toEqual([]);
-  await harness.ask(card.actions.at(-1).command);
+  await inSlack(harness, card.actions.at(-1).command.line);
   expect(keys()).toEqual(['claim']);
 });

@@ -15,7 +15,6 @@ import {
 } from '../../../../../src/features/incidents/data/incidents.ts';
 import { DataObserver } from '../../../../../src/features/incidents/data/observe.ts';
 import { readLosses } from '../../../../../src/features/incidents/data/open-losses.ts';
-import { syncTimesIn } from '../../../../../src/features/incidents/data/synced.ts';
 import { startDueRotations } from '../../../../../src/features/rotation/schedule/schedule.ts';
 import { externalSecret, workload } from '../../../../support/fake-cluster.ts';
 import { fault } from '../../../../support/fake-vault.ts';
@@ -302,7 +301,7 @@ test('pods that are older than a sync from the restored Vault only restart on re
   cluster.restarted.length = 0;
   const due = [{ path, key: 'other', names: [path], days: 30, last: '', due: '' }];
   const night = nightContext(t.harness, 1);
-  await startDueRotations({ ...night, syncedAfterLoss: syncTimesIn(await readLosses(night)) }, due);
+  await startDueRotations(night, due);
   expect(t.vault.store.entry(path).current).toBe(1);
   t.vault.overwrite(path, { token: 'recovered', other: canary });
   expect(shownText(await t.ask(`secret sync ${path}`))).toContain('Chatelaine restarts nothing');
@@ -445,7 +444,9 @@ test('one slow list of that record causes no question, and doesn’t stop the sc
 
 test('an unreadable record of losses stops the schedule, and commands say so', async () => {
   const t = await openWithUnreadableLosses();
-  await expect(readLosses(nightContext(t.harness))).rejects.toMatchObject({ code: 'kubernetes-denied' });
+  await expect(startDueRotations(nightContext(t.harness), [])).rejects.toMatchObject({
+    code: 'kubernetes-denied',
+  });
   for (const line of [`status ${path}`, `sync ${path} --no-restart`, `rotate ${path} other`])
     expect(wordsOf(await t.ask(`secret ${line}`))).toContain(unchecked);
 });
@@ -524,10 +525,10 @@ test('a script’s plan ID still runs after a loss, with a warning', async () =>
   expect(t.cluster.restarted).toHaveLength(1);
 });
 
-test('each request lists the record of losses once', async () => {
+test('each request lists the record of losses once for its plan, and once before its change', async () => {
   const t = await open();
   const list = vi.spyOn(t.leases, 'list');
-  for (const count of [1, 2]) {
+  for (const count of [2, 4]) {
     await t.ask(`secret sync ${path}`);
     expect(
       list.mock.calls.filter(([wanted]) => JSON.stringify(wanted).includes(dataRecord.role)),

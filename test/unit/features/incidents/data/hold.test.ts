@@ -3,7 +3,7 @@ import { startWatch } from '../../../../../src/app/watchers/run.ts';
 import { silentLog } from '../../../../../src/core/log.ts';
 import { SecretValue } from '../../../../../src/core/secret-value.ts';
 import { createDataLossCheck } from '../../../../../src/features/incidents/data/doctor.ts';
-import { createDataChecks, readDataLossNotes } from '../../../../../src/features/incidents/data/hold.ts';
+import { createDataChecks } from '../../../../../src/features/incidents/data/hold.ts';
 import { dataRecord, updateData } from '../../../../../src/features/incidents/data/incidents.ts';
 import { newestVersions } from '../../../../../src/features/incidents/data/versions.ts';
 import { externalSecret } from '../../../../support/fake-cluster.ts';
@@ -18,18 +18,11 @@ import {
   shell,
   shownText,
 } from '../../../../support/harness.ts';
+import { openLoss, lostAt as since } from '../../../../support/lost-data.ts';
 import { failListsOf, recordsIn } from '../../../../support/records.ts';
 
 const path = 'media/jellyfin';
-const since = '2021-01-01T00:00:00.000Z';
 const call = { signal: new AbortController().signal, requestId: 'test' };
-
-function openLoss({ leases }: Harness, instance?: string) {
-  const state = updateData(dataRecord.empty, { code: 'other-cluster' }, Date.parse(since));
-  return recordsIn(leases)
-    .of({ ...dataRecord, instance })
-    .save(undefined, state, call);
-}
 
 function checkOf({ leases, view }: Harness, journal?: object) {
   return createDataChecks({ records: recordsIn(leases), clock })(
@@ -78,11 +71,12 @@ test.each([
   expect(await checkOf(harness, journal)).toBe(expected);
 });
 
-test('a value from a form is delivered during the incident, with a warning', async () => {
+test('a value from a form is delivered during an incident that its link warned of', async () => {
   const harness = openHarness({ checksData: true, page: true });
+  await openLoss(harness);
   const { links } = await harness.ask('secret set home/paperless smtp-password');
   const { request } = await harness.store.find(links[0].url.split('/').at(-1), call);
-  await openLoss(harness);
+  expect(request.subject.warnings.join()).toContain('Vault may have lost data');
   const patch = harness.vault.patch.bind(harness.vault);
   harness.vault.patch = (...args) => clock.sleep(1_100, call.signal).then(() => patch(...args));
   await harness.take({ request, values: new Map([['smtp-password', new SecretValue(canary)]]) }, call);
@@ -96,14 +90,6 @@ test('a command that couldn’t list the incidents is held before its first chan
   failListsOf(harness.leases, dataRecord);
   expect(shownText(await harness.ask(`secret sync ${path}`, shell))).toContain('Vault may have lost data');
   expect(harness.cluster.marks).toEqual([]);
-});
-
-test('a value from a form gets a warning if the incidents can’t be listed', async () => {
-  const { leases, view } = openHarness();
-  failListsOf(leases, dataRecord);
-  expect(await readDataLossNotes(recordsIn(leases), view, call)).toEqual([
-    { code: 'last-copies-unchecked', names: ['no access'] },
-  ]);
 });
 
 test('an incident whose Lease was restored holds until a person confirms', async () => {

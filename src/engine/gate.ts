@@ -1,0 +1,62 @@
+/** What an operation tells the gate about its change. features/gate has the guards and their rules. */
+
+import { createHash } from 'node:crypto';
+import { z } from 'zod';
+import type { KeyName, ObjectName, VaultPath } from '../core/names/names.ts';
+import type { WorkloadName } from '../core/ports/workloads.ts';
+
+export type Route =
+  | 'rotate'
+  | 'set'
+  | 'undo'
+  | 'automatic-undo'
+  | 'first-values'
+  | 'new-key'
+  | 'pull-request'
+  | 'merge'
+  | 'sync'
+  | 'revoke';
+
+/** A new version of a KV path. */
+export interface PlannedWrite {
+  readonly path: VaultPath;
+  readonly generated: readonly KeyName[];
+  readonly entered: readonly KeyName[];
+  /**
+   * replace: the plan found every key, and check-and-set keeps it so. restore: the whole path goes back. create: some
+   * keys may be new. add: they are new, and go into whichever version is the newest by then.
+   */
+  readonly how: 'replace' | 'restore' | 'create' | 'add';
+  readonly isDone: boolean;
+  /** The keys that the requester has called encryption keys. */
+  readonly encryptionKeys?: readonly KeyName[];
+  /** A Secret that will get the values, although its ExternalSecret may not exist yet. */
+  readonly newSecret?: ObjectName | undefined;
+}
+
+/** The effects of an operation. It lists only the syncs and restarts that are still to come. */
+export interface Change {
+  /** Selects the exceptions. No guard sees it. */
+  readonly route: Route;
+  readonly target: string;
+  readonly writes: readonly PlannedWrite[];
+  readonly syncs: readonly ObjectName[];
+  readonly restarts: readonly WorkloadName[];
+  /** Whether Vault already has a new value or password from it. */
+  readonly hasWritten: boolean;
+}
+
+/** For an operation that only changes something through its children, each of which passes the gate itself. */
+export function noEffects(route: Route, target: string): Change {
+  return { route, target, writes: [], syncs: [], restarts: [], hasWritten: false };
+}
+
+/** The IDs of the findings that a person has confirmed, or that a script was warned of. */
+export const Answers = z.array(z.string().max(12)).readonly();
+
+export type Answers = z.infer<typeof Answers>;
+
+/** It covers what was found, so an answer is no use for another finding of the same kind. */
+export function findingId(code: string, subject: string): string {
+  return createHash('sha256').update(`${code} ${subject}`).digest('base64url').slice(0, 12);
+}

@@ -1,0 +1,107 @@
+/** The gate: runs the guards on a change, and decides from rules.ts what their findings mean for it. */
+
+import { readPath } from '../../changes/operations/version/plan.ts';
+import type { Permit } from '../../core/permit.ts';
+import { type Change, findingId, type PlannedWrite } from '../../engine/gate.ts';
+import type { PassedPlan, PassGate } from '../../engine/operation.ts';
+import { findLeaves } from '../../keys/selection/nested.ts';
+import { shareLosses } from '../incidents/data/open-losses.ts';
+import { servicesInView } from '../proposals/services.ts';
+import type { Creation, Finding, Guard, GuardContext } from './guard.ts';
+import { lastCopy } from './guards/last-copy.ts';
+import { lastCopyInPods, lostData } from './guards/lost-data.ts';
+import { approval, limits, oldData } from './guards/new-keys.ts';
+import { removedKey } from './guards/removed-key.ts';
+import { exceptions, type GuardName, rules } from './rules.ts';
+import { confirmationError, notesOf, stoppedError } from './wording.ts';
+
+const guards: Readonly<Record<GuardName, Guard>> = {
+  approval,
+  lostData,
+  lastCopy,
+  lastCopyInPods,
+  removedKey,
+  limits,
+  oldData,
+};
+
+const permit = {} as Permit;
+
+export interface GateFinding extends Finding, Pick<Change, 'target'> {
+  readonly id: string;
+  /** Whether a plan only gets a warning, even in Slack. */
+  readonly isWarning: boolean;
+}
+
+export function bySeriousness(a: Finding, b: Finding): number {
+  const order = Object.keys(rules);
+  return order.indexOf(a.code) - order.indexOf(b.code);
+}
+
+function hasEffects({ writes, syncs, restarts }: Change): boolean {
+  return writes.some(({ isDone }) => !isDone) || syncs.length + restarts.length > 0;
+}
+
+/** Returns the most serious finding first. Throws a guard's refusal, and Vault's errors if the change may create a key. */
+export async function inspect(context: GuardContext, whole: Change): Promise<readonly GateFinding[]> {
+  const { route, ...change } = whole;
+  const creations = (await Promise.all(change.writes.map((each) => findCreation(context, each)))).flat();
+  const found = Object.entries(guards).map(async ([name, guard]) => {
+    const exception = exceptions[route][name as GuardName];
+    if (exception !== undefined && 'skips' in exception) return [];
+    return (await guard({ ...change, creations }, context)).map((each) => ({
+      ...each,
+      id: findingId(each.code, each.subject),
+      target: change.target,
+      isWarning: exception !== undefined || !hasEffects(whole),
+    }));
+  });
+  return (await Promise.all(found)).flat().toSorted(bySeriousness);
+}
+
+async function findCreation(context: GuardContext, write: PlannedWrite): Promise<readonly Creation[]> {
+  if (write.isDone || write.how === 'replace' || write.how === 'restore') return [];
+  const { metadata, tree } = await readPath(context, write.path, true);
+  const existing = findLeaves(tree).names;
+  const generated = write.generated.filter((key) => !existing.includes(key));
+  const entered = write.entered.filter((key) => !existing.includes(key));
+  const keys = [...generated, ...entered];
+  return keys.length === 0 ? [] : [{ ...write, generated, entered, keys, existing, tree, metadata }];
+}
+
+/** Throws if a script needs `--confirm`. */
+export function assertScriptMayRun(findings: readonly GateFinding[]): void {
+  const found = findings.find(({ code, isWarning }) => !isWarning && rules[code].script === 'confirm');
+  if (found !== undefined) throw confirmationError(found);
+}
+
+/** For a plan whose requester has seen all of these, or has been warned. */
+export function passedPlan(findings: readonly GateFinding[]): PassedPlan {
+  return { permit, answers: findings.map(({ id }) => id) };
+}
+
+/** Whether the finding stops a change that nobody can be asked about. */
+export function losesValue({ code }: Finding): boolean {
+  return rules[code].nobody === 'stop';
+}
+
+/** Creates the pass just before an effect, when it is too late to ask. */
+export function createPassGate({ records, gitops }: Pick<GuardContext, 'records' | 'gitops'>): PassGate {
+  return async (context, change, { answers, notes = [] }) => {
+    // A journal from release 0.6.0 has no answers. It has passed that release's checks, and its notes were confirmed.
+    const isOld = answers === undefined;
+    if (!hasEffects(change) || (isOld && change.hasWritten)) return { permit, warnings: [] };
+    const services = {
+      records,
+      gitops: isOld ? undefined : servicesInView(gitops, context.view),
+      losses: shareLosses({ records, call: context.call }),
+    };
+    const findings = await inspect({ ...context, ...services }, change);
+    const isAnswered = ({ id, code }: GateFinding): boolean =>
+      answers?.includes(id) ??
+      notes.some((note) => note.code === (code === 'encryption-key-lost' ? 'value-lost' : code));
+    const stop = findings.find((each) => losesValue(each) && !isAnswered(each));
+    if (stop !== undefined) throw stop.error ?? stoppedError(stop, change);
+    return { permit, warnings: notesOf(findings.filter((each) => losesValue(each) || !isAnswered(each))) };
+  };
+}

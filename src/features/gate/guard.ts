@@ -1,0 +1,56 @@
+/** What a guard is given, and what it answers. */
+
+import type { PathMetadata } from '../../changes/checks/change.ts';
+import { isRecoverable } from '../../core/async/interruption.ts';
+import type { Action, Text } from '../../core/cards/card.ts';
+import type { ChatelaineError } from '../../core/errors.ts';
+import type { KeyName } from '../../core/names/names.ts';
+import type { KeyTree } from '../../core/ports/vault.ts';
+import type { Change, PlannedWrite } from '../../engine/gate.ts';
+import type { Context, RequestContext } from '../../engine/operation.ts';
+import type { RecordStore } from '../../engine/records/records.ts';
+import type { VaultLosses } from '../incidents/data/open-losses.ts';
+import type { ProposalServices } from '../proposals/services.ts';
+import type { FindingCode } from './rules.ts';
+
+export interface GuardContext extends Context, Pick<RequestContext, 'addNote'> {
+  readonly records: RecordStore;
+  readonly gitops?: ProposalServices | undefined;
+  /** Throws Kubernetes errors. */
+  losses(): Promise<readonly VaultLosses[]>;
+}
+
+/** A write that is still to come, reduced to the keys that Vault doesn't have. */
+export interface Creation extends PlannedWrite {
+  /** `generated` and `entered`. */
+  readonly keys: readonly KeyName[];
+  readonly existing: readonly KeyName[];
+  readonly tree: KeyTree;
+  readonly metadata: PathMetadata;
+}
+
+export interface InspectedChange extends Omit<Change, 'route'> {
+  readonly creations: readonly Creation[];
+}
+
+export interface Finding {
+  readonly code: FindingCode;
+  /** Identifies what was found, and may name what the requester can't see. It mustn't change while the finding holds. */
+  readonly subject: string;
+  /** For the note with this code. */
+  readonly names: readonly string[];
+  /** More lines for Slack's question, and its first button. */
+  readonly advice?: readonly Text[];
+  readonly instead?: Action | undefined;
+  /** Replaces the usual error if the finding stops the change. */
+  readonly error?: ChatelaineError;
+}
+
+/** Changes nothing. Throws to refuse a change that no answer could allow. */
+export type Guard = (change: InspectedChange, context: GuardContext) => Promise<readonly Finding[]>;
+
+/** The answer of a guard whose read has failed. */
+export function unchecked(error: unknown, { call }: GuardContext): readonly Finding[] {
+  if (!isRecoverable(error, call)) throw error;
+  return [{ code: 'last-copies-unchecked', subject: '', names: [error.problem] }];
+}

@@ -1,0 +1,50 @@
+/** The guard against a new key that would replace the last copy of a lost value, which is in a Secret. */
+
+import { findLosses, type Loss } from '../../../changes/lost/find.ts';
+import { describeLastCopy, recoveryLines } from '../../../changes/lost/wording.ts';
+import { botCommand } from '../../../core/cards/bot-command.ts';
+import { formatFullName } from '../../../core/names/locate.ts';
+import { isConfirmedRotatable, readLocations } from '../../../keys/metadata/locations.ts';
+import { findSuspectedEncryptionKeys } from '../../../keys/selection/recognise.ts';
+import type { Creation, Finding, Guard, GuardContext } from '../guard.ts';
+
+export const lastCopy: Guard = async ({ creations, target }, context) =>
+  (await Promise.all(creations.map((each) => findOverwritten(context, each, target)))).flat();
+
+async function findOverwritten(
+  context: GuardContext,
+  creation: Creation,
+  target: string,
+): Promise<readonly Finding[]> {
+  const { secretSync, permissions, actor, view } = context;
+  const { path, keys, existing } = creation;
+  const { losses, metadata } = await findLosses(context, secretSync.readersOf(path), path, existing);
+  const hit = losses.filter((each) => each.isWholePath || each.keys.some((key) => keys.includes(key)));
+  const isVisible = ({ reader: { namespace } }: Loss): boolean =>
+    permissions.allows(actor, 'read', { namespace });
+  return hit.map((loss) => {
+    // The other keys of a hidden ExternalSecret stay hidden.
+    const own = loss.keys.filter((key) => keys.includes(key));
+    return {
+      code: mayLoseEncryptionKey(context, loss, creation) ? 'encryption-key-lost' : 'value-lost',
+      subject: `${formatFullName(view, loss.reader)} ${path}`,
+      names: [isVisible(loss) ? describeLastCopy(loss) : describeLastCopy({ ...loss, keys: own }, true)],
+      advice: loss === hit.find(isVisible) ? recoveryLines(loss, context, metadata) : [],
+      instead: { label: 'Status', command: botCommand('secret status', { target }) },
+    };
+  });
+}
+
+function mayLoseEncryptionKey(
+  context: GuardContext,
+  { reader, path, keys, isWholePath }: Loss,
+  { keys: created, metadata }: Creation,
+): boolean {
+  const lost = isWholePath ? [...keys, ...created] : keys.filter((key) => created.includes(key));
+  const users = isWholePath ? context.workloads.workloadsUsing(reader.namespace, reader.targetSecret) : [];
+  return (
+    [...readLocations(metadata, lost).values()].includes('encryption-key') ||
+    findSuspectedEncryptionKeys(context, path, lost).some((key) => !isConfirmedRotatable(metadata, key)) ||
+    users.some(({ encryptionKeys }) => encryptionKeys !== undefined)
+  );
+}

@@ -1,0 +1,45 @@
+/** The guard against a restart without a key that someone has removed from any of the workload's paths. */
+
+import { readersUsedBy, readPaths } from '../../../changes/checks/restarts.ts';
+import { findRemovedKeys } from '../../../changes/lost/removed-keys.ts';
+import { nameRemovedKey } from '../../../changes/lost/wording.ts';
+import { isKnownError, isTransient } from '../../../core/errors.ts';
+import { pathsOf } from '../../../engine/permissions/visible-secrets.ts';
+import { type Guard, unchecked } from '../guard.ts';
+
+export const removedKey: Guard = async (change, context) => {
+  try {
+    return await findRemoved(change, context);
+  } catch (error) {
+    // The engine waits for the cache, and a write waits for Vault. Both then pass the gate again.
+    const isUnwritten = change.writes.some(({ isDone }) => !isDone);
+    if (isKnownError(error, 'cache-not-ready') || (isUnwritten && isTransient(error))) throw error;
+    return unchecked(error, context);
+  }
+};
+
+const findRemoved: Guard = async ({ restarts, writes }, context) => {
+  const { permissions, actor, vault } = context;
+  // A sync fails if a key that it names is missing, so only a read of a whole path can drop one.
+  const readers = readersUsedBy(context, restarts).filter(({ reads }) =>
+    reads.some((read) => !read.property),
+  );
+  const paths = await readPaths(context, readers, []);
+  const found = await Promise.all(paths.map((each) => findRemovedKeys(context, each, readers)));
+  return found.flat().flatMap((removed) => {
+    const { path, key } = removed;
+    const write = writes.find((each) => each.path === path);
+    // The plan of an undo names the keys that it removes.
+    if (write && (write.how === 'restore' || [...write.generated, ...write.entered].includes(key))) return [];
+    const isVisible = readers.some(
+      (each) =>
+        pathsOf(each).includes(path) &&
+        permissions.allows(actor, 'read', { namespace: each.namespace, path }),
+    );
+    return {
+      code: 'removed-key',
+      subject: `${context.view.vault} ${vault.mount}/${path} ${key}`,
+      names: [isVisible ? nameRemovedKey(removed, vault.mount) : 'a key that you don’t have access to'],
+    };
+  });
+};

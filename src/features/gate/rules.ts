@@ -1,0 +1,64 @@
+/** What the gate does with each finding, and the routes' exceptions. Slack asks about every finding. */
+
+import type { NoteCode } from '../../core/request-notes.ts';
+import type { Route } from '../../engine/gate.ts';
+
+export type GuardName =
+  | 'approval'
+  | 'lostData'
+  | 'lastCopy'
+  | 'lastCopyInPods'
+  | 'removedKey'
+  | 'limits'
+  | 'oldData';
+
+interface Rule {
+  /** For the CLI and MCP. `confirm` stops without `--confirm`, and so would break a script that a release ran. */
+  readonly script: 'warn' | 'confirm';
+  /** For the schedule, and for whatever is only found after the plan was confirmed. Only a lost value may stop them. */
+  readonly nobody: 'warn' | 'stop';
+  /** Set if going ahead means that the doubt was unfounded, so the result needs no warning. */
+  readonly isDoubt?: true;
+}
+
+/** From the most serious finding to the least. */
+export const rules = {
+  'encryption-key-lost': { script: 'confirm', nobody: 'stop' },
+  'value-lost': { script: 'warn', nobody: 'stop' },
+  'data-lost': { script: 'warn', nobody: 'stop' },
+  'restarts-last-copies': { script: 'warn', nobody: 'stop' },
+  'removed-key': { script: 'warn', nobody: 'stop' },
+  'drops-version': { script: 'warn', nobody: 'stop' },
+  'last-copies-unchecked': { script: 'warn', nobody: 'warn' },
+  'old-data': { script: 'warn', nobody: 'warn', isDoubt: true },
+} as const satisfies Partial<Record<NoteCode, Rule>>;
+
+export type FindingCode = keyof typeof rules;
+
+export function isSettledByAnswer(code: FindingCode): boolean {
+  return 'isDoubt' in rules[code];
+}
+
+/** `skips` leaves the guard out. With `warns`, a plan gets a warning instead of a question. Both give the reason. */
+type Exception = { readonly skips: string } | { readonly warns: string };
+
+const repairsAnOutage = {
+  skips: 'It repairs an outage, and restarts only what its rotation was allowed to.',
+};
+
+/** A route gets every guard that it doesn't list here. */
+export const exceptions: Readonly<Record<Route, Partial<Record<GuardName, Exception>>>> = {
+  rotate: {},
+  set: { lastCopy: { warns: 'This is how a person puts a lost value back.' } },
+  undo: {},
+  'automatic-undo': { lastCopyInPods: repairsAnOutage, removedKey: repairsAnOutage },
+  'first-values': { oldData: { skips: 'Its offer asks first, because the answer changes the plan.' } },
+  'new-key': {},
+  'pull-request': {
+    approval: { skips: 'It asks for the approval, and writes nothing.' },
+    lostData: { warns: 'It writes nothing, and its merge waits for the data.' },
+  },
+  merge: { approval: { skips: 'It only starts once its own pull request is approved.' } },
+  sync: {},
+  revoke: {},
+};

@@ -1,0 +1,73 @@
+/** The gate's questions and errors. core/request-notes.ts describes each finding. */
+
+import type { Text } from '../../core/cards/card.ts';
+import { say, suggest } from '../../core/cards/message.ts';
+import { ChatelaineError } from '../../core/errors.ts';
+import { collectNotes, describeRequestNote, type StoredNote } from '../../core/request-notes.ts';
+import type { Change } from '../../engine/gate.ts';
+import type { Finding } from './guard.ts';
+import type { FindingCode } from './rules.ts';
+
+type Found = Finding & Pick<Change, 'target'>;
+
+/** `label` is that of the button that goes ahead. */
+export function questionAbout({ code, target }: Found): { readonly title: string; readonly label: string } {
+  const anyway = (text: string) => ({ title: `${text}. Run it anyway?`, label: 'Run anyway' });
+  const overwrites = anyway(`A new value would overwrite the last copy in ${target}`);
+  const questions: Readonly<Record<FindingCode, typeof overwrites>> = {
+    'encryption-key-lost': overwrites,
+    'value-lost': overwrites,
+    'data-lost': anyway('This may overwrite the only copy of a value'),
+    'restarts-last-copies': anyway('This restarts pods that may have the only copy of a value'),
+    'removed-key': anyway('This restarts an app without its encryption key'),
+    'drops-version': anyway('This makes Vault drop a version that is still needed'),
+    'last-copies-unchecked': anyway('Can’t tell whether this destroys the only copy of a value'),
+    'old-data': { title: `Does ${target} have data from before?`, label: 'No, it is new' },
+  };
+  return questions[code];
+}
+
+export function notesOf(findings: readonly Finding[]): readonly StoredNote[] {
+  const notes = collectNotes();
+  for (const { code, names } of findings) notes.add(code, ...names);
+  return notes.list();
+}
+
+export function warningsAbout(findings: readonly Finding[]): readonly string[] {
+  return notesOf(findings).map(({ code, names }) => describeRequestNote(code as FindingCode, names));
+}
+
+export function describeFindings(findings: readonly Finding[]): readonly Text[] {
+  return [...warningsAbout(findings), ...new Set(findings.flatMap(({ advice = [] }) => advice))];
+}
+
+function problemOf({ code, names }: Finding): string {
+  return `this change could lose a value. ${describeRequestNote(code, names).replace(/\.$/, '')}`;
+}
+
+export function confirmationError(found: Found): ChatelaineError {
+  const { target } = found;
+  return new ChatelaineError({
+    code: 'not-rotatable',
+    activity: `generating a value for ${target}`,
+    problem: problemOf(found),
+    state: 'Nothing was changed.',
+    next: say`For a command that copies it into Vault, run ${suggest('secret status', { target })}. If nothing needs the old value, run this command again with \`--confirm\`.`,
+  });
+}
+
+export function stoppedError(found: Found, { writes, hasWritten, route }: Change): ChatelaineError {
+  const { target } = found;
+  const command = route === 'merge' ? 'secret new' : undefined;
+  const again = hasWritten ? 'secret sync' : command;
+  return new ChatelaineError({
+    code: 'not-rotatable',
+    activity: `changing ${target}`,
+    problem: problemOf(found),
+    state: writes.length > 0 && !hasWritten ? 'Nothing was written.' : 'Chatelaine stopped before that.',
+    next:
+      again === undefined
+        ? say`Check it with ${suggest('secret status', { target })}. To go ahead anyway, ask for the change again.`
+        : say`Check it with ${suggest('secret status', { target })}. To go ahead anyway, run ${suggest(again, { target })}.`,
+  });
+}

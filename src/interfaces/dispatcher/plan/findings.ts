@@ -1,0 +1,80 @@
+/** Takes a command's plan through the gate, and ties its confirmation to what the gate has found. */
+
+import { createHash } from 'node:crypto';
+import { mapConcurrently } from '../../../core/async/map-concurrently.ts';
+import type { PlanStep } from '../../../core/plan.ts';
+import { uniqueBy } from '../../../core/unique-by.ts';
+import type { PlannedWork } from '../../../engine/operation.ts';
+import { assertScriptMayRun, bySeriousness, type GateFinding, inspect } from '../../../features/gate/gate.ts';
+import { isSettledByAnswer } from '../../../features/gate/rules.ts';
+import type { CommandContext } from '../command.ts';
+import type { DispatchRequest } from '../dispatcher-interface.ts';
+import { planId } from './summary.ts';
+
+const maxConcurrentParts = 8;
+
+/** Release 0.6.0 has these in its buttons' IDs. Each also covers the earlier ones, so the questions come to an end. */
+const lossLevels = [undefined, 'last-copies-unchecked', 'restarts-last-copies', 'data-lost'] as const;
+
+/** What the gate has found during one request. */
+export class RequestFindings {
+  /** Scripts and agents can't answer a question. */
+  readonly canAsk: boolean;
+  /** Whether `--confirm` stands for the answers. That of `revoke` answers a question of its own. */
+  readonly isConfirmed: boolean;
+  readonly #inspected = new WeakSet<object>();
+  all: readonly GateFinding[] = [];
+
+  constructor({ command, rawArgs, replyTo }: Pick<DispatchRequest, 'command' | 'rawArgs' | 'replyTo'>) {
+    this.canAsk = replyTo['surface'] === 'slack';
+    this.isConfirmed = rawArgs['confirm'] === true && command.name !== 'secret revoke';
+  }
+
+  /** Adds a note for each finding. Throws if the work is refused, or if a script needs `--confirm`. */
+  async inspect(context: CommandContext, work: PlannedWork): Promise<void> {
+    if (this.#inspected.has(work.state)) return;
+    const found = await mapConcurrently([...(work.parts ?? []), work], maxConcurrentParts, async (part) => {
+      const { change } = context.operations.definitionOf(part.kind);
+      if (change === 'no value') return [];
+      return inspect(part.view === undefined ? context : context.inView(part.view), change(part.state));
+    });
+    // Of two parts with the same finding, the one that asks must win.
+    const all = [...this.all, ...found.flat()].toSorted((a, b) => Number(b.isWarning) - Number(a.isWarning));
+    this.all = uniqueBy(all, ({ id }) => id).toSorted(bySeriousness);
+    if (!this.canAsk && !this.isConfirmed) assertScriptMayRun(this.all);
+    for (const { code, names } of this.warnings) context.addNote?.(code, ...names);
+    this.#inspected.add(work.state);
+  }
+
+  get questions(): readonly GateFinding[] {
+    return this.canAsk ? this.all.filter(({ isWarning }) => !isWarning) : [];
+  }
+
+  /** What is still worth saying once the plan runs. */
+  get warnings(): readonly GateFinding[] {
+    const isAsked = this.canAsk && !this.isConfirmed;
+    return this.all.filter(({ code, isWarning }) => !(isAsked && !isWarning && isSettledByAnswer(code)));
+  }
+
+  /** The ID for a button that runs the plan. It covers the questions, so a new finding is a new question. */
+  confirmationId(steps: readonly PlanStep[]): string {
+    return this.#idsOf(planId(steps))[0] ?? '';
+  }
+
+  /** Returns why this ID doesn't confirm the plan. */
+  findUnconfirmed(id: unknown, steps: readonly PlanStep[]): GateFinding | 'changed' | undefined {
+    return this.#idsOf(planId(steps)).some((each) => each === id)
+      ? undefined
+      : (this.questions[0] ?? 'changed');
+  }
+
+  #idsOf(plan: string): readonly string[] {
+    const { questions } = this;
+    const level = lossLevels.findLastIndex((each) => questions.some(({ code }) => code === each));
+    const others = questions.flatMap(({ code, id }) => (lossLevels.some((each) => each === code) ? [] : id));
+    return lossLevels.slice(Math.max(0, level)).map((each) => {
+      const text = [plan, each ?? [], others.toSorted()].flat().join(' ');
+      return text === plan ? plan : createHash('sha256').update(text).digest('hex').slice(0, plan.length);
+    });
+  }
+}

@@ -11,7 +11,10 @@
 #   CLI        bao (default) or vault
 #   STORE_URL  the `server` of this Vault's stores, if your stores have several
 #   LOST_AT    when Vault last had all its data, such as 2030-01-31T02:14:00Z (default: from the bot's Lease in this cluster)
-# A Secret that synced after that, and before `save`, has Vault's old values. It never counts as a match.
+#   PREFER     vault, if the Secrets have first values from a rebuilt cluster, or secrets, if they came from this Vault.
+#              Without it, `write` skips each path for which it can't tell.
+# A Secret that synced after LOST_AT, and before `save`, may have old or leaked values. Its copy is never written, and
+# never counts as a match.
 # Values only pass through pipes and shell variables. They are never printed, saved to disk or passed to a program as
 # arguments.
 set -eu
@@ -34,10 +37,16 @@ case ${LOST_AT:-0000-00-00T00:00:00Z} in [0-9][0-9][0-9][0-9]-??-??T??:??:??*Z) 
   exit 2
   ;;
 esac
+case ${PREFER:-} in '' | vault | secrets) ;; *)
+  echo 'PREFER must be vault or secrets.' >&2
+  exit 2
+  ;;
+esac
 leases=$(kubectl get leases --all-namespaces -l chatelaine.dev/role=incident-data -o json 2>/dev/null) || leases='{}'
-losses=$(query "$leases" 'if (env.LOST_AT // "") != "" then [{ lastLoss: { intactAt: env.LOST_AT } }]
-  else [.items[]?.metadata.annotations["chatelaine.dev/record"] // empty | fromjson?] end
-  | if . == [] then null else map(.lastLoss // empty | { intactAt, confirmedAt }) end')
+records=$(query "$leases" '[.items[]?.metadata.annotations["chatelaine.dev/record"] // empty | fromjson?]')
+losses=$(query "$records" 'if (env.LOST_AT // "") != "" then [{ lastLoss: { intactAt: env.LOST_AT } }] else . end
+  | if . == [] then null else map((.lastLoss // empty | { intactAt, confirmedAt }),
+      (.earlierLosses // empty | { intactAt, confirmedAt, only: [.synced[].name | sub(".*:"; "")] })) end')
 case $1-$losses in compare-null | write-null | verify-null)
   echo 'The bot has no readable record of lost data in this cluster. If External Secrets ran after the loss, set LOST_AT.' >&2 ;;
 esac
@@ -60,7 +69,15 @@ readers=$(query "$objects" --argjson losses "$losses" '
           and (.refreshPolicy == "OnChange" or (.refreshInterval // "1h" | test("[1-9]")))),
         live: find("Secret"; $namespace; $name), saved: find("Secret"; $namespace; "\($name)-before-restore") }
     | (if .saved then .saved.metadata.annotations["chatelaine.dev/synced-at"] else .syncedAt end // "")[:19] as $at
-    | .isOverwritten = (.store != null and any($losses[]?; $at > .intactAt[:19] and $at <= (.confirmedAt // "9")[:19]))]')
+    | "\($namespace)/\(.externalSecret)" as $listed
+    | .isOverwritten = (.store != null and any($losses[]?;
+        $at > .intactAt[:19] and $at <= (.confirmedAt // "9")[:19] and (.only == null or any(.only[]; . == $listed))))]')
+
+case $1-$(query "$readers" 'any(.saved or .live)') in save-false | verify-false)
+  echo 'No ExternalSecret in this cluster has a Secret, so there was nothing to check. Is the kubectl context right?'
+  exit
+  ;;
+esac
 
 if [ "$1" = save ]; then
   copies=$(query "$readers" 'unique_by(.id)[] | select(.live and .saved == null)
@@ -91,13 +108,22 @@ if [ "$1" = verify ]; then
     | if .saved == null then "\(.id) has no saved copy"
       elif .syncedAt <= .saved.metadata.creationTimestamp and .isSyncable
       then "\(.id) has not synced yet"
+      elif .isOverwritten then empty
       else .saved.data // {} | to_entries[] | select(.value != $reader.live.data[.key])
+        | select(env.PREFER != "vault" or $reader.store == null or $reader.live.data[.key] == null)
         | "\($reader.id): \(.key) differs from its saved copy" end,
-      (select(.isOverwritten) | "Check \(.id): it synced after Vault lost data, so its copy may be old. Its running pods may have newer values.")')
+      (select(.isOverwritten and env.PREFER != "vault")
+        | "Check \(.id): it synced after Vault lost data, so do not store its copy, which may be old or leaked. Its running pods may have newer values.")')
   query "$readers" '.[] | select(.saved and .store and (.isSyncable | not) and .syncedAt <= .saved.metadata.creationTimestamp)
     | select(any(.spec | .data[]?, .dataFrom[]?; .sourceRef.generatorRef == null))
     | "Skipped \(.id): without a sync, only `compare` can tell whether Vault has its values."'
-  echo "${problems:-Every Secret has its saved values.}"
+  result='Every Secret has its saved values.'
+  [ "${PREFER:-}" != vault ] || result=$(query "$readers" '(.[] | select(.saved and .saved.data != .live.data)
+    | "Restart the workloads of \(.id): it now has the restored values."), "Every Secret has its saved keys."')
+  echo "${problems:-$result}"
+  case ${PREFER:-}-$problems in -*' differs '*)
+    echo 'If the apps got first values in a rebuilt cluster, store no copy, and set PREFER=vault.' >&2 ;;
+  esac
   [ -z "$problems" ]
   exit
 fi
@@ -110,6 +136,13 @@ case $servers in
 '') echo 'No Secret comes from this Vault. Check your kubectl context, and STORE_URL if you set it.' >&2; exit 1 ;;
 *' '*) echo "Set STORE_URL, and run this once for each URL that leads to this Vault: $servers" >&2; exit 1 ;;
 esac
+
+# While a loss is open, the bot's record names the Vault that the Secrets came from.
+vault_status=$("$cli" status -format=json 2>/dev/null) || vault_status='{}'
+origin=$(query "[$vault_status, $records]" '.[0].cluster_id as $id
+  | [.[1][] | select(any(.incidents[]?; .endedAt == null)).clusterId // empty]
+  | if . == [] then "unknown" elif any(. == $id) then "same" else "other" end')
+built_at=$(query "$objects" '[.items[].metadata.creationTimestamp // empty] | min // ""')
 
 # Traces each key of a Secret to its key in Vault. An entry has no path if its value may have been transformed.
 entries=$(query "$readers" '
@@ -129,14 +162,17 @@ entries=$(query "$readers" '
         | "\($mount)/data/\(if $key | startswith("\($mount)/") then $key | ltrimstr("\($mount)/") | ltrimstr("data/") else $key end)" end;
   [.[] | . as $reader | (.saved // .live).data // {} | to_entries[] | . as { $key, $value } | $reader
     | select(.spec.target.template.data[$key] // "{{" | contains("{{"))
-    | { from: "\($key) in Secret \(.id)", isOverwritten, syncedAt: ([.syncedAt, .saved.metadata.creationTimestamp // empty] | min) } + (
+    | { from: "\($key) in Secret \(.id)", isOverwritten, createdAt: (.live // .saved).metadata.creationTimestamp,
+        syncedAt: ([.syncedAt, .saved.metadata.creationTimestamp // empty] | min) } + (
       (select(.store and .store.version != "v1" and (.store.namespace // "") == (env.VAULT_NAMESPACE // ""))
         | select(($value | @base64d | @base64) == $value)
         | source(variable($key)) as $source
         | { path: dataPath($source.key | ltrimstr("/")), key: $source.property, value: ($value | @base64d) }
         | select(.path | test("\\A\\w[\\w.@+=~-]*(/\\w[\\w.@+=~-]*)+\\z"))) // {})]')
 
-unchecked=$(query "$entries" '.[] | select(.path == null) | "Check \(.from): it is not a plain copy of one key in Vault"')
+unchecked=$(query "$entries" '.[] | select(.path == null) | "Check \(.from): " + (
+  if .isOverwritten then "the Secret synced after Vault lost data, so do not store its copy"
+  else "it is not a plain copy of one key in Vault" end)')
 [ -z "$unchecked" ] || echo "$unchecked"
 paths=$(query "$entries" 'map(.path // empty) | unique[]')
 for path in $paths; do
@@ -148,17 +184,22 @@ for path in $paths; do
     *) echo "Could not read $path. $error" >&2; exit 1 ;;
     esac
   }
-  plan=$(query "[$stored, $entries]" --arg path "$path" '.[0].data as { $data, $metadata }
+  plan=$(query "[$stored, $entries]" --arg path "$path" --arg origin "$origin" --arg builtAt "$built_at" '
+    .[0].data as { $data, $metadata }
     | def isMatch: $data[.key] != null and .value == ($data[.key] | tostring);
-    [.[1][] | select(.path == $path)] as $own
-    | [$own[] | select(.isOverwritten and isMatch)
-      | .doubt = "the Secret synced after Vault lost data, so its running pods may have a newer value"] as $overwritten
-    | [$own[] | select(isMatch | not)]
+    [.[1][] | select(.path == $path and (env.PREFER != "vault" or $data[.key] == null))] as $own
+    | [$own[] | select(.isOverwritten)
+      | .doubt = "the Secret synced after Vault lost data, so do not store its copy. Its running pods may have a newer value"] as $overwritten
+    | [$own[] | select(.isOverwritten or isMatch | not)]
+    # A Secret may never have had a value that is older than its cluster, or that comes from another Vault.
+    | (env.PREFER != "secrets" and $origin != "same" and any($data[.key] != null
+        and $metadata.created_time[:19] < (if $origin == "other" then .createdAt else $builtAt end)[:19])) as $mayBeFirst
     | group_by(.key) | map((map(.value) | unique | length) as $count | (map(.from) | join(", ")) as $from
       | max_by(.syncedAt) | .from = $from | .doubt = (
         if $count > 1 then "the Secrets have different values"
         elif $metadata and $data == null then "the secret is deleted in Vault"
         elif .syncedAt < $metadata.created_time[:19] then "Vault was written after the last sync"
+        elif $mayBeFirst then "the Secret may have first values from a rebuilt cluster. If so, set PREFER=vault, and otherwise PREFER=secrets"
         elif $data[.key] == null and (.key | test("\\A[\\w-]+\\z") | not) then "the key may be nested"
         elif $data[.key] != null and ($data[.key] | type) != "string" then "the value in Vault is not a string"
         else null end))
@@ -173,5 +214,7 @@ for path in $paths; do
   fi
   query "$plan" --arg verb "$verb" '.changes[] | "\($verb) \(.key) in \(.path), from \(.from)"'
 done
-echo 'All other keys match Vault.'
+query "$entries" 'select(any(.isOverwritten) and env.PREFER != "vault")
+  | "If those Secrets last synced while Vault still had its data, their copies are good: set LOST_AT to the real time of the loss."'
+if [ "${PREFER:-}" = vault ]; then echo 'All other keys keep their values in Vault.'; else echo 'All other keys match Vault.'; fi
 [ "$1" = compare ] || [ -z "$unchecked" ]

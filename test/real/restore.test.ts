@@ -169,6 +169,9 @@ describe('the Raft state', () => {
 describe('the restore', () => {
   test('recovers the lost data with the runbook’s commands', async () => {
     const [name = ''] = await readdir(snapshots);
+    const idAt = async (address: string) =>
+      (await vaultCall(address)('GET', 'sys/seal-status')).body.cluster_id;
+    const clusterId: string = await idAt(lost.address);
     await lost.close();
     await Promise.all(lost.replicas.map((each) => lost.kill(each)));
     restored = await startEmptyRaft(after, configuration);
@@ -182,6 +185,8 @@ describe('the restore', () => {
     const asAdministrator = vaultCall(first.address, lost.rootToken);
     const { body } = await asAdministrator('GET', 'kv/data/media/jellyfin');
     expect(body.data.data).toEqual({ password: canary });
+    // recover-values.sh recognises the restored Vault by this ID.
+    expect(await idAt(first.address)).toMatch(clusterId);
   });
 
   test('makes all three nodes voting peers', async () => {

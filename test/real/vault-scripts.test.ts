@@ -32,7 +32,11 @@ afterAll(() => processes?.stop());
 const read = async (path: string) => (await asRoot('GET', path)).body.data;
 const login = () => ({ VAULT_ADDR: vault.address, VAULT_TOKEN: vault.rootToken });
 
-function run(script: string, args: string[] = [], token = vault.rootToken, cli = vault.program) {
+function run(
+  script: string,
+  args: string[] = [],
+  { token = vault.rootToken, cli = vault.program, prefer = '' } = {},
+) {
   const { folder } = processes;
   const env = {
     ...login(),
@@ -40,6 +44,7 @@ function run(script: string, args: string[] = [], token = vault.rootToken, cli =
     PATH: `${folder}:${process.env['PATH']}`,
     HOME: folder,
     BAO: cli,
+    PREFER: prefer,
     CLI: vault.program,
   };
   const file = join(import.meta.dirname, '../../manifests/vault', script);
@@ -87,7 +92,7 @@ test('init vault and setup.sh agree on the snapshot role, and keep the settings 
   );
   await asRoot('POST', 'sys/policies/acl/blind', { policy });
   const { auth } = (await asRoot('POST', 'auth/token/create', { policies: ['blind'] })).body;
-  expect(run('setup.sh', [], auth.client_token)).toEqual({
+  expect(run('setup.sh', [], { token: auth.client_token })).toEqual({
     status: 0,
     text: expect.stringContaining('Skipped auth/kubernetes/role/external-secrets'),
   });
@@ -98,7 +103,7 @@ test('init vault and setup.sh agree on the snapshot role, and keep the settings 
   const cli = join(processes.folder, 'outside-pod');
   const addFlag = '[ "$1 $2" != "write auth/kubernetes/config" ] || set -- "$@" disable_local_ca_jwt=true';
   writeFileSync(cli, `#!/bin/sh\n${addFlag}\nexec '${vault.program}' "$@"\n`, { mode: 0o755 });
-  expect(run('setup.sh', [], auth.client_token, cli).status).toBe(0);
+  expect(run('setup.sh', [], { token: auth.client_token, cli }).status).toBe(0);
   expect(await read('auth/kubernetes/config')).toBeDefined();
   expect(await read('auth/kubernetes/role/external-secrets')).toMatchObject({ audience: 'vault' });
 });
@@ -108,7 +113,7 @@ test('setup.sh stops at a read that fails for another reason than a permission',
   writeFileSync(cli, '#!/bin/sh\ncase "$*" in read*sys/policies/*) echo "Code: 500." >&2; exit 2 ;; esac\n', {
     mode: 0o755,
   });
-  expect(run('setup.sh', [], vault.rootToken, cli)).toEqual({
+  expect(run('setup.sh', [], { cli })).toEqual({
     status: 1,
     text: expect.stringContaining('Code: 500.'),
   });
@@ -137,8 +142,8 @@ function synced(name: string, spec: object, values: Record<string, string>, year
   ];
 }
 
-function recover(action: string, objects: readonly object[], lastLoss?: object) {
-  const annotations = { 'chatelaine.dev/record': JSON.stringify({ lastLoss }) };
+function recover(action: string, objects: readonly object[], record = {}, prefer = '') {
+  const annotations = { 'chatelaine.dev/record': JSON.stringify(record) };
   const provider = { vault: { server: vault.address, path: 'kv' } };
   const items = [
     { kind: 'ClusterSecretStore', metadata: { name: 'vault' }, spec: { provider } },
@@ -146,7 +151,7 @@ function recover(action: string, objects: readonly object[], lastLoss?: object) 
     ...objects,
   ];
   writeFileSync(join(processes.folder, 'objects.json'), JSON.stringify({ items }));
-  return run('recover-values.sh', [action]);
+  return run('recover-values.sh', [action], { prefer });
 }
 
 const reading = (property: string, more = {}) => ({
@@ -245,23 +250,78 @@ withJq('recover-values.sh saves each Secret, and reports an earlier copy instead
 
 withJq.each([
   ['Every Secret has its saved values.', 0, 'new', 2999],
-  ['apps/a: key differs from its saved copy', 1, 'old', 2999],
+  [
+    'apps/a: key differs from its saved copy\nIf the apps got first values in a rebuilt cluster, store no copy, and set PREFER=vault.',
+    1,
+    'old',
+    2999,
+  ],
   ['apps/a has not synced yet', 1, 'new', 2019],
 ])('recover-values.sh verifies: %s', (line, status, key, year) => {
   const objects = [...synced('a', reading('a'), { key }, year), secret('a-before-restore', { key: 'new' })];
   expect(recover('verify', objects)).toEqual({ status, text: `${line}\n` });
 });
 
-withJq('recover-values.sh still compares a Secret that synced after the loss', () => {
-  const copy = secret('a-before-restore', { key: 'new' });
-  const annotations = { 'chatelaine.dev/synced-at': '2019-06-01T00:00:00Z' };
-  const objects = [
-    ...synced('a', reading('a'), { key: 'old' }),
-    { ...copy, metadata: { ...copy.metadata, annotations } },
-  ];
-  expect(recover('verify', objects, { intactAt: '2019-05-01T00:00:00.000Z' }).text).toMatch(
-    /^apps\/a: key differs.*\nCheck apps\/a/,
-  );
+/** An app that extracts the path of its name. It was created, synced and saved after every write to Vault. */
+function savedApp(name: string, saved: Record<string, string>, live = saved) {
+  const annotations = { 'chatelaine.dev/synced-at': '2998-01-01T00:00:00Z' };
+  return [
+    ...synced(name, { dataFrom: [{ extract: { key: name } }] }, live),
+    secret(`${name}-before-restore`, saved),
+  ].map((each) => ({
+    ...each,
+    metadata: { ...each.metadata, annotations, creationTimestamp: '2998-01-01T00:00:00Z' },
+  }));
+}
+
+const loss = { intactAt: '2997-01-01T00:00:00.000Z', synced: [{ name: 'apps/leaked' }] };
+
+withJq.each(['lastLoss', 'earlierLosses'])(
+  'recover-values.sh never proposes a copy that synced after %s',
+  async (field) => {
+    await asRoot('POST', 'kv/data/leaked', { data: { key: 'replacement' } });
+    const objects = savedApp('leaked', { key: 'leaked' }, { key: 'replacement' });
+    for (const action of ['write', 'verify']) {
+      const { status, text } = recover(action, objects, { [field]: loss }, 'secrets');
+      expect(text).toMatch(/^Check .*do not store its copy/);
+      expect(text).not.toMatch(/differs|Wrote/);
+      expect(status).toBe(1);
+    }
+  },
+);
+
+const [restored, inSecret] = [{ key: 'restored' }, { key: 'first', added: 'first' }];
+
+withJq.each([
+  ['asks in a newer cluster', {}, 1, restored],
+  ['asks if the Secret came from another Vault', { origin: 'other', isOld: true }, 1, restored],
+  ['asks if the bot has accepted this Vault since', { origin: 'same', endedAt: 'earlier' }, 1, restored],
+  ['writes if the Secret came from this Vault', { origin: 'same' }, 0, inSecret],
+  ['writes with PREFER=secrets', { prefer: 'secrets' }, 0, inSecret],
+  ['only adds keys with PREFER=vault', { prefer: 'vault' }, 0, { ...inSecret, ...restored }],
+  ['refuses another answer', { prefer: 'Vault' }, 2, restored],
+])('recover-values.sh, for what may be first values, %s', async (_what, facts, status, data) => {
+  const { origin, endedAt, isOld, prefer } = facts;
+  await asRoot('POST', 'kv/data/rebuilt', { data: restored });
+  const clusterId = origin === 'same' ? (await asRoot('GET', 'sys/health')).body.cluster_id : origin;
+  const objects = [...savedApp('rebuilt', inSecret), ...(isOld ? [secret('old', {})] : [])];
+  const result = recover('write', objects, { clusterId, incidents: [{ endedAt }] }, prefer);
+  expect(result.status, result.text).toBe(status);
+  expect(result.text.includes('may have first values')).toBe(status === 1);
+  expect((await read('kv/data/rebuilt')).data).toEqual(data);
+});
+
+withJq('recover-values.sh expects other values with PREFER=vault, but no lost key', () => {
+  const verify = (live) => recover('verify', savedApp('rebuilt', inSecret, live), {}, 'vault');
+  expect(verify({ ...inSecret, ...restored })).toEqual({
+    status: 0,
+    text: expect.stringMatching(/^Restart the workloads of apps\/rebuilt/),
+  });
+  expect(verify(restored)).toEqual({ status: 1, text: 'apps/rebuilt: added differs from its saved copy\n' });
+});
+
+withJq.each(['save', 'verify'])('recover-values.sh %s claims nothing without a Secret', (action) => {
+  expect(recover(action, []).text).toContain('nothing to check');
 });
 
 withJq.each([
@@ -281,7 +341,7 @@ withJq.each([
     { ...copy, metadata: { ...copy.metadata, annotations } },
   ];
   for (const action of ['write', 'verify']) {
-    const { status, text } = recover(action, objects, lastLoss);
+    const { status, text } = recover(action, objects, { lastLoss });
     expect(status, text).toBe(expected);
     expect(/apps\/a.* synced after Vault lost data/.test(text), text).toBe(expected === 1);
   }

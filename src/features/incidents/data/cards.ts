@@ -110,8 +110,10 @@ function leakLines(leaks: ReturnedLeaks | undefined): readonly Text[] {
   ];
 }
 
-const migrationLine =
-  'If you meant to move to a new Vault or OpenBao, don’t restore or empty it. Check the copy with docs/runbooks/restore.md#after-a-migration instead.';
+const otherVaultLines = [
+  'Did you restore Vault after giving a rebuilt cluster first values? Then keep Vault’s values, and don’t copy those of the Secrets or pods: see docs/runbooks/restore.md#after-a-rebuild.',
+  'If you meant to move to a new Vault or OpenBao, don’t restore or empty it. Check the copy with docs/runbooks/restore.md#after-a-migration instead.',
+];
 
 /** Names no path, so that anyone may see it. */
 export function lossCard({ code }: DataLoss, health: readonly SyncHealth[], vault: string | undefined): Card {
@@ -126,7 +128,7 @@ export function lossCard({ code }: DataLoss, health: readonly SyncHealth[], vaul
         'Then follow docs/runbooks/restore.md. Chatelaine starts no resync or scheduled rotation until someone runs ',
         confirmCommand,
       ],
-      ...(code === 'other-cluster' ? [migrationLine] : []),
+      ...(code === 'other-cluster' ? otherVaultLines : []),
     ],
     actions: [{ label: 'Resume syncs', command: confirmCommand.with({ plan: 'ask' }) }],
   };

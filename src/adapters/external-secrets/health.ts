@@ -3,7 +3,12 @@
 import type { Clock } from '../../core/clock.ts';
 import type { Namespace, ObjectName, ResourceName } from '../../core/names/names.ts';
 import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
-import type { SyncHealth, SyncOutage, SyncProblem } from '../../core/ports/sync-health.ts';
+import {
+  type SyncHealth,
+  type SyncOutage,
+  type SyncProblem,
+  terminationMs,
+} from '../../core/ports/sync-health.ts';
 import { parseDuration } from '../../core/time.ts';
 import type { SecretIndex } from './secret-index.ts';
 import { checkedMountOf } from './stores/stores.ts';
@@ -31,9 +36,6 @@ const stalledMs = 90_000;
 
 /** How late a refresh may be while others sync. A busy controller can have a long queue. */
 const backlogMs = 15 * 60_000;
-
-/** How long a pod may keep working after its Deployment has stopped counting it. */
-const terminationMs = 45_000;
 
 /** Only the leader keeps testing the webhook, so another pod's result must expire. */
 const webhookResultMs = 60_000;

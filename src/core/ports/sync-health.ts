@@ -269,3 +269,6 @@ export function loginAdvice({ method, mountPath = 'kubernetes', role, secret }: 
       return 'Check the credentials in the store’s `auth` section';
   }
 }
+
+/** How long a pod may keep working after its Deployment has stopped counting it. */
+export const terminationMs = 45_000;

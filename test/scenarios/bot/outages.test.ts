@@ -97,7 +97,18 @@ test('an all-clear offers to finish the interrupted changes, except those withou
   const before = world.kubernetes.valuesOf('media/jellyfin');
 
   await turn('kubernetes-controller', false);
-  await expect.poll(alerts).toContain('The outage interrupted a change to media/jellyfin.');
+  // The waiting syncs may end before the controller's Deployment is available, and only a later one ends the alert.
+  const alertsAfterSync = (): string => {
+    const plex = world.kubernetes.object('ExternalSecret', 'home', 'plex');
+    world.kubernetes.put({
+      ...plex,
+      metadata: { ...plex.metadata, annotations: { 'force-sync': `${Date.now()}` } },
+    });
+    return alerts();
+  };
+  await expect
+    .poll(alertsAfterSync, { interval: 1_000 })
+    .toContain('The outage interrupted a change to media/jellyfin.');
   const label = 'Finish the change';
   const allClear = world.slack
     .conversation(people.admin, channels.media)

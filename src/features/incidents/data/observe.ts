@@ -178,26 +178,24 @@ export class DataObserver {
     const fresh = [...this.#justSynced(secrets), ...(await this.#newerInCache(seen, call))];
     // A new version must not replace the evidence of a restore that came before it.
     const isProbeDue = fresh.length > 0 || now - this.#probedAt >= probeIntervalMs;
-    let paths = [...(this.isInDoubt ? seen : seen.slice(0, Number(isProbeDue))), ...fresh];
+    const paths = [...(this.isInDoubt ? seen : seen.slice(0, Number(isProbeDue))), ...fresh];
     let readings = await this.#read(paths, call);
+    // A version that Vault refuses to show stays on record, so the others must stand in for it.
+    if (isProbeDue && !this.isInDoubt && seen[0] && fateOf(seen[0], readings) === 'unread')
+      readings = await this.#read([...seen.slice(1), ...fresh], call);
     if (seen.some((each) => ['deleted', 'rolled-back'].includes(fateOf(each, readings)))) {
       this.#doubts += 1;
       await clock.sleep(standbyLagMs, call.signal);
-      paths = [...seen, ...fresh];
-      readings = await this.#read(paths, call);
+      readings = await this.#read([...seen, ...fresh], call);
       const lost = findLostVersion(seen, readings, (each) => this.#isInUse(each));
       if (lost !== undefined) return { lost };
     }
     this.#secrets = secrets;
     if (isProbeDue) this.#probedAt = now;
-    if (isProbeDue || this.isInDoubt) this.#intactAt = startedAt;
-    const asked = new Set(paths.map(fullPath));
-    return {
-      versions: newestVersions(
-        seen.filter((each) => !asked.has(fullPath(each))),
-        readings,
-      ),
-    };
+    const hasCompared = seen.length === 0 || readings.length > 0;
+    if (hasCompared && (isProbeDue || this.isInDoubt)) this.#intactAt = startedAt;
+    const unread = seen.filter((each) => fateOf(each, readings) === 'unread');
+    return { versions: newestVersions(unread, readings) };
   }
 
   /** A forced sync follows each write, whichever process made it. */

@@ -4,7 +4,7 @@
  */
 
 import { z } from 'zod';
-import { SyncProblem } from '../../../core/ports/sync-health.ts';
+import { SyncProblem, terminationMs } from '../../../core/ports/sync-health.ts';
 import {
   addRateLimitedEntry,
   earliest,
@@ -131,13 +131,14 @@ function hasSpread({ otherStores: before = 0 }: BrokenLink, { otherStores: now =
 const startupMs = 30_000;
 
 /**
- * Whether the latest refresh may come from a pod that is about to become available. It then remains evidence for the
- * all-clear, because the next refresh can be an hour away. A refresh by a pod that has stopped since proves nothing.
+ * Whether the latest refresh comes from a pod that is catching up, or about to become available. It then remains evidence
+ * for the all-clear, because the next refresh can be an hour away. A refresh by a pod that may be stopping proves nothing.
  */
-function mayBeStarting(open: LinkIncident, { problem, lastRefresh = 0 }: BrokenLink, at: number): boolean {
-  const wasDown = open.link.problem.code === 'controller-down' && !open.calmSince && !open.unprovenSince;
-  const awaitsPod = problem.code === 'controller-down' && !problem.deployment.isScaledDown;
-  return wasDown && awaitsPod && at - lastRefresh <= startupMs;
+function isRecovering(open: LinkIncident, { problem, lastRefresh = 0 }: BrokenLink, at: number): boolean {
+  if (open.calmSince || open.unprovenSince || at - lastRefresh > startupMs) return false;
+  if (problem.code !== 'controller-down') return problem.code === 'overdue';
+  const isOldPodGone = lastRefresh > Date.parse(open.since) + terminationMs;
+  return open.link.problem.code === 'controller-down' && !problem.deployment.isScaledDown && isOldPodGone;
 }
 
 function updateOpen(open: LinkIncident, seen: TimedObservation, rules: LinkRules): LinkIncident {
@@ -145,7 +146,7 @@ function updateOpen(open: LinkIncident, seen: TimedObservation, rules: LinkRules
   const { calmSince, unprovenSince, ...rest } = open;
   const broken = seen.broken.find(({ part }) => part === open.link.part);
   if (broken !== undefined) {
-    const link = mayBeStarting(open, broken, seen.at)
+    const link = isRecovering(open, broken, seen.at)
       ? { ...broken, lastRefresh: open.link.lastRefresh }
       : broken;
     if (calmSince === undefined && !hasSpread(open.link, link)) return { ...rest, link };

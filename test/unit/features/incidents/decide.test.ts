@@ -84,6 +84,13 @@ test.each([
 // Each check has its time, the controller's state, and the time of the latest refresh. The times are in seconds.
 test.each([
   ['counts just before the controller is available', '10 down 9, 20 down 9, 30 up 9', true],
+  ['doesn’t count while the old pod may be stopping', '0 down -1, 10 down 9, 20 up 9', false],
+  ['counts while the controller catches up', '0 stuck -99, 10 stuck 9, 20 up 9', true],
+  [
+    'doesn’t count if the controller then got stuck again',
+    '0 stuck -99, 10 stuck 9, 50 stuck 9, 60 up 9',
+    false,
+  ],
   ['doesn’t count until the controller is available', '10 down 9, 20 down 9', false],
   ['doesn’t count from before the alert', '10 down -1, 20 up -1', false],
   ['doesn’t count if the controller then stayed down', '10 down 9, 40 down 9, 50 up 9', false],
@@ -99,7 +106,10 @@ test.each([
     off: [{ code: 'controller-down', deployment: { ...web, isScaledDown: true } }],
   };
   const rules = { graceMs: 0, stableMs: 300_000 };
-  const { state } = ['0 off -1', ...checks.split(', ')].reduce(
+  const { state } = [
+    ...(checks.startsWith('0') ? [] : ['-60 off -61', '0 off -1']),
+    ...checks.split(', '),
+  ].reduce(
     (before, check) => {
       const [seconds, controller, refreshed] = check.split(' ');
       const seen = syncCheck(problems[controller], at + Number(refreshed) * 1_000);

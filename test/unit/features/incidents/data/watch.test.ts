@@ -121,6 +121,25 @@ test('the all-clear waits until the versions can be compared', async () => {
   await expect.poll(t.channel).toContain('Vault has recovered');
 });
 
+test('a version that Vault refuses to show is compared later', async () => {
+  const t = await open();
+  const { metadata } = t.world;
+  await t.seal();
+  t.restoreSnapshot();
+  t.world.metadata = () => Promise.reject(fault('vault-denied'));
+  t.node.state = 'active';
+  await expect.poll(t.channel).toContain('Vault has recovered');
+  t.world.metadata = metadata;
+  t.cluster.add(externalSecret(path, [`${path}#api-key`], { syncedResourceVersion: '2-b' }));
+  await expect.poll(t.channel).toContain('Vault has lost recent changes');
+});
+
+test('the alert about another Vault asks whether the Secrets have first values', async () => {
+  const t = await open();
+  t.node.clusterId = 'restored';
+  await expect.poll(t.channel).toMatch(/first values\? Then keep Vault’s values.*#after-a-rebuild/);
+});
+
 test('a restore while the bot is stopped is noticed, and commands then ask or warn', async () => {
   const { harness, ...t } = await open();
   await t.watch.close();

@@ -3,7 +3,13 @@
 import pLimit from 'p-limit';
 import type { Call } from '../../core/async/call.ts';
 import { shell } from '../../core/cards/shell-command.ts';
-import { type Finding, findingsFor, listSome, type MakeProblem } from '../../core/ports/doctor.ts';
+import {
+  beyondLimit,
+  type Finding,
+  findingsFor,
+  listSome,
+  type MakeProblem,
+} from '../../core/ports/doctor.ts';
 import type {
   BotNamespace,
   BotNamespaces,
@@ -29,11 +35,26 @@ export async function inspectExcessPermissions(
   {
     botNamespaces,
     namespaces,
-  }: { readonly botNamespaces: BotNamespaces; readonly namespaces: readonly string[] },
+  }: { readonly botNamespaces: BotNamespaces; readonly namespaces: readonly string[] | undefined },
   call: Call,
 ): Promise<readonly Finding[]> {
   const ours = Object.values(botNamespaces);
-  const checked = [...new Set([...ours, ...namespaces])].slice(0, maxNamespaces);
+  const wanted = [...new Set([...ours, ...(namespaces ?? [])])];
+  const checked = wanted.slice(0, maxNamespaces);
+  const gaps =
+    namespaces === undefined
+      ? [
+          findings.notRun(
+            'whether the ServiceAccount has extra permissions in other namespaces',
+            'the namespaces couldn’t be listed',
+          ),
+        ]
+      : beyondLimit(
+          'Kubernetes',
+          'namespaces in the check for extra permissions',
+          wanted.length,
+          maxNamespaces,
+        );
   const limit = pLimit(maxConcurrentRequests);
   const answers = await Promise.all(
     checked.map((namespace) => limit(async () => ({ namespace, ...(await rulesIn(api, namespace, call)) }))),
@@ -68,8 +89,8 @@ export async function inspectExcessPermissions(
       harmless,
       findings.warning,
     ),
-    ...(harmful.length + harmless.length > 0
-      ? []
+    ...(harmful.length + harmless.length + gaps.length > 0
+      ? gaps
       : [
           findings.ok(
             'the ServiceAccount has no extra permissions',

@@ -52,7 +52,7 @@ export async function inspectPolicy(
     ...results.flatMap(({ kind, guard: status }) =>
       status.state === 'unknown' && !optionalKinds.includes(kind)
         ? [
-            findings.unknown(
+            (status.hasNone ? findings.unknown : findings.notRun)(
               `whether the admission policy is enforced for ${kind}`,
               status.why,
               status.hasNone

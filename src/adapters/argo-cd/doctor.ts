@@ -40,8 +40,11 @@ export async function inspectArgo(options: ArgoCheckOptions, call: Call): Promis
     ...(await checkRevertedAnnotations(options, call)),
   ];
   const evidence = `${count(applications.length, 'Application')}, ${withSecrets.length} with ExternalSecrets`;
+  const summary = applications.some(({ syncStatus }) => syncStatus !== 'Unknown')
+    ? findings.ok('Argo CD is deploying to this cluster', evidence)
+    : findings.notRun('whether Argo CD is deploying to this cluster', 'no Application has a sync status');
   return [
-    ...(problems.length > 0 ? problems : [findings.ok('Argo CD is deploying to this cluster', evidence)]),
+    ...(problems.length > 0 ? problems : [summary]),
     ...note(
       'some Applications don’t sync automatically, so a merged change waits until someone syncs it',
       withSecrets.filter(({ isAutomated }) => !isAutomated),

@@ -1,6 +1,5 @@
 /** Doctor checks for cert-manager. */
 
-import type { Call } from '../../core/async/call.ts';
 import { isRecoverable } from '../../core/async/interruption.ts';
 import { botCommand } from '../../core/cards/bot-command.ts';
 import { shell } from '../../core/cards/shell-command.ts';
@@ -24,8 +23,18 @@ export function createCertificatesCheck(certificates: Certificates, clock: Clock
             findings.ok('cert-manager is not installed', 'the API server has no Certificate resource type'),
           ];
         }
+        const issuers = await certificates.issuers(call);
+        const pending = [...issuers, ...list.certificates].filter(({ ready }) => ready.status === 'Unknown');
         const found = [
-          ...(await checkIssuers(certificates, call)),
+          ...(pending.length === 0
+            ? []
+            : [
+                findings.notRun(
+                  'whether all certificates and their Issuers are Ready',
+                  `cert-manager has reported no status for ${listSome(pending.map(({ name }) => name))}`,
+                ),
+              ]),
+          ...checkIssuers(issuers),
           ...checkCertificates(list.certificates, clock.now()),
         ];
         const evidence = count(list.certificates.length, 'Certificate');
@@ -40,8 +49,8 @@ export function createCertificatesCheck(certificates: Certificates, clock: Clock
   };
 }
 
-async function checkIssuers(certificates: Certificates, call: Call): Promise<readonly Finding[]> {
-  const failing = (await certificates.issuers(call)).filter(({ ready }) => ready.status === 'False');
+function checkIssuers(issuers: Awaited<ReturnType<Certificates['issuers']>>): readonly Finding[] {
+  const failing = issuers.filter(({ ready }) => ready.status === 'False');
   if (failing.length === 0) return [];
   return [
     findings.warning(

@@ -72,7 +72,7 @@ async function inspectAccount(options: ClusterCheckOptions, call: Call): Promise
   };
   const answer = await api.review('SelfSubjectReview', {}, 'looking up the bot’s Kubernetes user', call);
   const username = Review.safeParse(answer).data?.status.userInfo.username ?? 'nobody';
-  const namespaces = (await options.namespaces(call)) ?? [];
+  const namespaces = await options.namespaces(call);
   const { permissions, fix, accountNamespace } = expectationsOf(options, username);
   const parts = await Promise.all([
     inspectMissingPermissions(api, permissions, { botNamespaces, fix }, call),

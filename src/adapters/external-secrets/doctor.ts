@@ -109,7 +109,7 @@ async function inspectServed(api: KubernetesApi, call: Call): Promise<readonly F
     : [findings.error(found.problem, found.evidence, found.next)];
 }
 
-/** Stores have their own check. The check for failing ExternalSecrets reports caches that can't be filled. */
+/** Stores have their own check. */
 async function inspectOperator(
   { outages }: ExternalSecretsCheckOptions,
   call: Call,
@@ -118,7 +118,11 @@ async function inspectOperator(
     if (!isRecoverable(error, call)) throw error;
     return undefined;
   });
-  return (found ?? [])
+  if (found === undefined)
+    return [
+      findings.notRun('whether External Secrets is running', 'the bot has no current data from the cluster'),
+    ];
+  return found
     .filter(({ problem }) => problem.code !== 'store-not-ready')
     .map(({ problem, secrets }) =>
       (problem.code === 'controller-down' ? findings.error : findings.warning)(

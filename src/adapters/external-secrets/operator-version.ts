@@ -20,7 +20,7 @@ export async function inspectOperatorVersion(api: KubernetesApi, call: Call): Pr
     return checkOperatorImages(await listOperatorImages(api, 'External Secrets', labelSelector, call));
   } catch (error) {
     if (!isRecoverable(error, call)) throw error;
-    return [findings.unknown(question, error.problem, advice)];
+    return [findings.notRun(question, error.problem, advice)];
   }
 }
 

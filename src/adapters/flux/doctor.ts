@@ -164,6 +164,8 @@ function checkOthers({ kustomizations, sources }: FluxObjects): readonly Finding
         ]),
   ];
   if (found.length > 0) return found;
+  if (!kustomizations.some(({ ready, applied }) => ready.status === 'True' || applied !== undefined))
+    return [findings.notRun('whether Flux is applying changes', 'no Kustomization has been applied yet')];
   const decrypting = kustomizations.filter(({ decryption }) => decryption !== undefined);
   const evidence = `${kustomizations.length} Kustomizations, ${decrypting.length} with decryption; ${sources.length} GitRepositories`;
   return [findings.ok('Flux is applying changes from Git', evidence)];

@@ -23,7 +23,7 @@ export async function checkJobPolicy(
   const guard = await new JobGuard(context).check(call);
   if (guard.state === 'enforced') return checkCopyIsAllowed(context, cronJob, call);
   if (guard.state === 'unknown')
-    return findings.unknown(`whether the admission policy is enforced for ${title} Jobs`, guard.why, fix);
+    return findings.notRun(`whether the admission policy is enforced for ${title} Jobs`, guard.why, fix);
   return findings.error(
     `the admission policy is not enforced for Jobs, so the bot could run any Job in the ${purpose} namespace`,
     `a test Job that ${policy} should have denied was accepted. The policy, its binding or its Deny action is missing`,

@@ -95,3 +95,11 @@ export function listSome(names: readonly string[], limit = 3): string {
   const left = names.length - limit;
   return left > 0 ? `${names.slice(0, limit).join(', ')} and ${left} more` : names.join(', ');
 }
+
+/** Says so if a check stopped at its limit. `what` is a plural noun, such as "namespaces". */
+export function beyondLimit(area: Area, what: string, total: number, limit: number): readonly Finding[] {
+  if (total <= limit) return [];
+  return [
+    findingsFor(area).unknown(`${total - limit} of ${total} ${what}`, `the doctor checks only ${limit}`),
+  ];
+}

@@ -2,7 +2,13 @@
 
 import { z } from 'zod';
 import type { Log } from '../../core/log.ts';
-import { type DoctorCheck, type Finding, findingsFor, listSome } from '../../core/ports/doctor.ts';
+import {
+  beyondLimit,
+  type DoctorCheck,
+  type Finding,
+  findingsFor,
+  listSome,
+} from '../../core/ports/doctor.ts';
 import { createSlackCall, eventScopes, type Fetch, methodScopes, type SlackCall } from './api/client.ts';
 import { type SlackError, toSlackError } from './api/errors.ts';
 import { isUnknownPerson } from './membership-check.ts';
@@ -173,11 +179,16 @@ async function inspectPeople(
 ): Promise<readonly Finding[]> {
   const checked = [...people].slice(0, maxPeople);
   const unserved: string[] = [];
+  const unanswered: string[] = [];
   for (const [id, where] of checked) {
     const answer = await call('users.info', { user: id }).catch(toSlackError);
     const why = isSlackError(answer) ? unknownReason(answer) : ineligibleReason(answer);
     if (why !== undefined) unserved.push(`${id} in ${where} ${why}`);
+    else if (isSlackError(answer)) unanswered.push(`${id}: ${answer.code}`);
   }
+  const gaps = [...beyondLimit('Slack', 'configured users', people.size, maxPeople)];
+  if (unanswered.length > 0)
+    gaps.push(findings.notRun('whether all configured users are workspace members', listSome(unanswered)));
   if (unserved.length > 0) {
     return [
       findings.warning(
@@ -185,10 +196,11 @@ async function inspectPeople(
         listSome(unserved),
         'Correct the user IDs in groups and grants. You can copy an ID from the user’s Slack profile.',
       ),
+      ...gaps,
     ];
   }
-  return checked.length === 0
-    ? []
+  return checked.length === 0 || gaps.length > 0
+    ? gaps
     : [findings.ok('all configured users are workspace members', `${checked.length} checked with Slack`)];
 }
 

@@ -35,19 +35,22 @@ export interface DatabasesCheckOptions {
 
 export const findings = findingsFor('Databases');
 
-/**
- * Awaits `seen`, and returns `otherwise` if it fails with a known error. The error isn't reported here, because other
- * doctor checks already report its cause: the API server, Vault or a missing permission.
- */
+/** One run of the checks. `gaps` collects the reasons why reads failed. */
+export interface Inspection extends Call {
+  readonly gaps: Set<string>;
+}
+
+/** Returns `otherwise` after a known error, so that the other checks still run. Missing permissions have their own checks. */
 export async function withFallback<Seen>(
   seen: Promise<Seen>,
   otherwise: Seen,
-  { signal }: Call,
+  { signal, gaps }: Inspection,
 ): Promise<Seen> {
   try {
     return await seen;
   } catch (error) {
     if (!isRecoverable(error, { signal })) throw error;
+    if (error.code !== 'kubernetes-denied' && error.code !== 'vault-denied') gaps.add(error.problem);
     return otherwise;
   }
 }

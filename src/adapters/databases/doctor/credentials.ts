@@ -1,7 +1,6 @@
 /** Finds the database credentials that ExternalSecrets read from Vault. */
 
 import { z } from 'zod';
-import type { Call } from '../../../core/async/call.ts';
 import { formatObjectName } from '../../../core/names/names.ts';
 import { listSome } from '../../../core/ports/doctor.ts';
 import { credentialsPath, type Replica, type StaticRole } from '../../../core/ports/vault.ts';
@@ -28,7 +27,7 @@ import {
   type VaultIdentity,
 } from '../../external-secrets/stores/stores.ts';
 import { SecretTemplate, vaultKeysInTemplate } from '../../external-secrets/template/template.ts';
-import { type DatabasesCheckOptions, withFallback } from './context.ts';
+import { type DatabasesCheckOptions, type Inspection, withFallback } from './context.ts';
 
 /** The credentials that one ExternalSecret reads from one role. */
 export interface Credential extends EngineCredential {
@@ -47,7 +46,7 @@ interface CredentialSource extends VaultClient {
 export async function findCredentials(
   { api, send, vault }: DatabasesCheckOptions,
   replicas: readonly Replica[],
-  call: Call,
+  call: Inspection,
 ): Promise<readonly Credential[]> {
   // Also match stores that point at a single Vault node.
   const identity = { ...vault, addresses: [...vault.addresses, ...replicas.map(({ address }) => address)] };
@@ -74,7 +73,7 @@ export async function findCredentials(
 async function listGenerators(
   send: Send,
   identity: VaultIdentity,
-  call: Call,
+  call: Inspection,
 ): Promise<readonly Generator[]> {
   const read = (object: unknown): Generator | undefined => {
     try {

@@ -1,10 +1,10 @@
 /** Assembles the doctor checks for credentials from the Vault database engine. */
 
-import type { DoctorCheck } from '../../../core/ports/doctor.ts';
+import type { DoctorCheck, Finding } from '../../../core/ports/doctor.ts';
 import { uniqueBy } from '../../../core/unique-by.ts';
 import { checkStandbyReads, type VaultClient } from '../../external-secrets/stores/standby-reads.ts';
 import { listOperatedUsers } from '../operated-users.ts';
-import { type DatabasesCheckOptions, withFallback } from './context.ts';
+import { type DatabasesCheckOptions, findings, withFallback } from './context.ts';
 import { type Credential, findCredentials } from './credentials.ts';
 import { checkLifetimes, checkRevokedOnRead, checkTokens, findShortLived } from './dynamic-roles.ts';
 import { checkStaleAfterExpiry, checkStaleAfterRotation, findStaleWorkloads } from './stale-workloads.ts';
@@ -17,10 +17,15 @@ import { checkPasswordSetTwice, checkTtl, readRoles } from './static-roles.ts';
 export function createDatabasesCheck(options: DatabasesCheckOptions): DoctorCheck {
   return {
     area: 'Databases',
-    async inspect(call) {
+    async inspect(request) {
+      const call = { ...request, gaps: new Set<string>() };
+      const unchecked = (): readonly Finding[] =>
+        [...call.gaps]
+          .slice(0, 1)
+          .map((why) => findings.notRun('whether all database credentials stay valid', why));
       const replicas = await options.replicas(call);
       const logins = await findCredentials(options, replicas, call);
-      if (logins.length === 0) return [];
+      if (logins.length === 0) return unchecked();
       const [roles, shortLived, users, stale] = await Promise.all([
         readRoles(options, logins, call),
         findShortLived(options, logins, call),
@@ -36,6 +41,7 @@ export function createDatabasesCheck(options: DatabasesCheckOptions): DoctorChec
         ...checkStaleAfterRotation(stale, roles),
         ...checkStaleAfterExpiry(stale),
         ...checkStandbyReads(clientsOf(logins), replicas),
+        ...unchecked(),
       ];
     },
   };

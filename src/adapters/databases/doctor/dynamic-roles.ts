@@ -1,12 +1,11 @@
 /** Checks that each dynamic database user stays valid until External Secrets fetches its replacement. */
 
 import pLimit from 'p-limit';
-import type { Call } from '../../../core/async/call.ts';
 import type { Text } from '../../../core/cards/card.ts';
 import { shell } from '../../../core/cards/shell-command.ts';
 import { formatObjectName } from '../../../core/names/names.ts';
 import { type Finding, listSome } from '../../../core/ports/doctor.ts';
-import { type DatabasesCheckOptions, findings, maxRoles, withFallback } from './context.ts';
+import { type DatabasesCheckOptions, findings, type Inspection, maxRoles, withFallback } from './context.ts';
 import { type Credential, describeCredentials, refreshMs } from './credentials.ts';
 
 /**
@@ -40,7 +39,7 @@ interface ShortLived {
 export async function findShortLived(
   { dynamicRole }: DatabasesCheckOptions,
   logins: readonly Credential[],
-  call: Call,
+  call: Inspection,
 ): Promise<readonly ShortLived[]> {
   const made = logins.filter(({ kind, through }) => kind === 'dynamic' && through.isGenerator);
   const limit = pLimit(6);

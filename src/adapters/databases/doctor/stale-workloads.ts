@@ -1,13 +1,12 @@
 /** Checks for workloads that nothing restarts when their database credentials change. */
 
-import type { Call } from '../../../core/async/call.ts';
 import { botCommand } from '../../../core/cards/bot-command.ts';
 import { shell } from '../../../core/cards/shell-command.ts';
 import { formatObjectName } from '../../../core/names/names.ts';
 import { type Finding, listSome } from '../../../core/ports/doctor.ts';
 import { credentialsPath } from '../../../core/ports/vault.ts';
 import type { Workload } from '../../../core/ports/workloads.ts';
-import { type DatabasesCheckOptions, findings, withFallback } from './context.ts';
+import { type DatabasesCheckOptions, findings, type Inspection, withFallback } from './context.ts';
 import { type Credential, pathOf, refreshMs } from './credentials.ts';
 import type { StaticRoleDetails } from './static-roles.ts';
 
@@ -19,7 +18,7 @@ interface StaleWorkload extends Credential {
 export async function findStaleWorkloads(
   { workloadsUsing }: DatabasesCheckOptions,
   logins: readonly Credential[],
-  call: Call,
+  call: Inspection,
 ): Promise<readonly StaleWorkload[]> {
   const found = await Promise.all(
     logins.map(async (login) => {

@@ -1,7 +1,6 @@
 /** Checks for static roles that are set up in a way that disrupts their apps. */
 
 import pLimit from 'p-limit';
-import type { Call } from '../../../core/async/call.ts';
 import type { Text } from '../../../core/cards/card.ts';
 import { shell } from '../../../core/cards/shell-command.ts';
 import { formatObjectName } from '../../../core/names/names.ts';
@@ -9,7 +8,7 @@ import { type Finding, listSome } from '../../../core/ports/doctor.ts';
 import { credentialsPath, type StaticRole, type StaticRoleStatus } from '../../../core/ports/vault.ts';
 import { uniqueBy } from '../../../core/unique-by.ts';
 import type { OperatedUser } from '../operated-users.ts';
-import { type DatabasesCheckOptions, findings, maxRoles, withFallback } from './context.ts';
+import { type DatabasesCheckOptions, findings, type Inspection, maxRoles, withFallback } from './context.ts';
 import { type Credential, describeCredentials } from './credentials.ts';
 
 /** A static role with its settings in Vault. */
@@ -21,7 +20,7 @@ export interface StaticRoleDetails extends StaticRoleStatus {
 export async function readRoles(
   { staticRole }: DatabasesCheckOptions,
   logins: readonly Credential[],
-  call: Call,
+  call: Inspection,
 ): Promise<readonly StaticRoleDetails[]> {
   const ofVault = logins.filter(({ kind }) => kind === 'static').map(({ role }) => role);
   const roles = uniqueBy(ofVault, credentialsPath);

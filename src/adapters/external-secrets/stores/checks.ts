@@ -1,11 +1,11 @@
 /** Checks that the stores can read the mount that the bot writes to. */
 
-import { z } from 'zod';
 import type { Call } from '../../../core/async/call.ts';
 import { type Finding, findingsFor, listSome } from '../../../core/ports/doctor.ts';
 import { type StoreCause, storeAdvice } from '../../../core/ports/sync-health.ts';
 import type { Replica } from '../../../core/ports/vault.ts';
 import type { KubernetesApi } from '../../clients/kubernetes/api.ts';
+import { listPages } from '../../clients/kubernetes/list.ts';
 import { describeResource } from '../../clients/kubernetes/resources.ts';
 import { readStoreAuth } from './auth.ts';
 import { fetchStoreCause } from './cause.ts';
@@ -27,15 +27,18 @@ export interface InspectedStore extends StoreSummary {
   readonly cause?: StoreCause | undefined;
 }
 
-const List = z.object({ items: z.array(z.unknown()) });
-
 /** Reads the stores from the API server, so that they are known even if the caches never fill. */
 export async function readStores(api: KubernetesApi, call: Call): Promise<readonly InspectedStore[]> {
   const kinds = ['ClusterSecretStore', 'SecretStore'] as const;
   const found = await Promise.all(
     kinds.map(async (kind) => {
-      const answer = await api.get({ kind }, `listing each ${kind}`, call, { limit: '500' });
-      return (List.safeParse(answer).data?.items ?? []).map((object) => {
+      const [where, activity] = [{ kind }, `listing each ${kind}`];
+      const pages = listPages({ verb: 'list', where, activity }, (query) =>
+        api.get(where, activity, call, query),
+      );
+      const objects: unknown[] = [];
+      for await (const { items } of pages) objects.push(...(items ?? []));
+      return objects.map((object) => {
         const auth = readStoreAuth(object)?.login;
         return { ...readStore(kind, object), auth };
       });

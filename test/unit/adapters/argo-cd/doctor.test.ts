@@ -76,3 +76,9 @@ test('names no deployer if the API server is unreachable', async () => {
     'Kubernetes unknown: how changes in Git reach this cluster (kubernetes-unreachable)',
   ]);
 });
+
+test('an Application without a status doesn’t show that Argo CD works', async () => {
+  expect(await inspect({ applications: [withSecret('new', { status: { sync: {} } })] })).toEqual([
+    expect.stringMatching(/^Argo CD unknown/),
+  ]);
+});

@@ -2,8 +2,12 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { parseAllDocuments } from 'yaml';
-import { findExcessPermissions } from '../../../../src/adapters/account/excess-permissions.ts';
+import {
+  findExcessPermissions,
+  inspectExcessPermissions,
+} from '../../../../src/adapters/account/excess-permissions.ts';
 import { botPermissions } from '../../../../src/adapters/cluster/permissions.ts';
+import { readStores } from '../../../../src/adapters/external-secrets/stores/checks.ts';
 import type { Area, Finding } from '../../../../src/core/ports/doctor.ts';
 import type { Replica } from '../../../../src/core/ports/vault.ts';
 import { timeoutSignal } from '../../../support/fast-clock.ts';
@@ -459,4 +463,20 @@ describe('the notes about the URL that a store uses', () => {
       'ClusterSecretStore vault may read stale data from a standby node',
     ]);
   });
+});
+
+test('extra permissions aren’t ruled out if the namespaces couldn’t be listed', async () => {
+  const api = { review: async () => ({ status: { resourceRules: [], incomplete: false } }) };
+  const where = { botNamespaces: { own: 'chatelaine' }, namespaces: undefined };
+  expect(await inspectExcessPermissions(api, botPermissions, where, call())).toMatchObject([
+    { isNotRun: true },
+  ]);
+});
+
+test('the stores on later pages are checked too', async () => {
+  const get = async ({ kind }, _activity, _call, query) => ({
+    metadata: query.continue ? {} : { continue: 'next' },
+    items: query.continue && kind === 'ClusterSecretStore' ? [vaultStore] : [],
+  });
+  expect(await readStores({ get }, call())).toMatchObject([{ name: 'vault' }]);
 });

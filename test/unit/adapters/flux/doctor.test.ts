@@ -124,3 +124,8 @@ test('reports failing issuers and expired certificates', async () => {
     'warning: some certificates are not Ready or have expired (media/web)',
   ]);
 });
+
+test('a Kustomization without a status doesn’t show that Flux works', async () => {
+  const cluster = await startCluster({ objects: [kustomization('new', { status: { conditions: [] } })] });
+  expect(await wordsOf(cluster, 'Flux')).toContainEqual(expect.stringMatching(/^unknown: whether Flux is/));
+});

@@ -118,3 +118,13 @@ test('an unreachable Slack is reported', async () => {
   const wrong = problemsIn(await inspect());
   expect(wrong[0]).toMatch(/^error: Slack isn’t responding \(\w+ when checking the bot token\)$/);
 });
+
+test('a user whom Slack couldn’t look up isn’t called a member', async () => {
+  const found = await inspect({
+    fetch: async (url, init) =>
+      String(url).endsWith('users.info')
+        ? Response.json({ ok: false, error: 'internal_error' })
+        : fetch(url, init),
+  });
+  expect(found.filter(({ what }) => what.includes('configured users'))).toMatchObject([{ isNotRun: true }]);
+});

@@ -3,7 +3,7 @@
 import type { Call } from '../../../../core/async/call.ts';
 import { shell } from '../../../../core/cards/shell-command.ts';
 import type { VaultMount } from '../../../../core/names/names.ts';
-import { type DoctorCheck, type Finding, findingsFor } from '../../../../core/ports/doctor.ts';
+import { beyondLimit, type DoctorCheck, type Finding, findingsFor } from '../../../../core/ports/doctor.ts';
 import type { Replica, Vault } from '../../../../core/ports/vault.ts';
 import { revokeToken, type VaultAuth } from '../auth.ts';
 import { actorHeaders } from '../bot-client.ts';
@@ -86,9 +86,13 @@ async function inspectWithToken(
     const reads = { paths, staticRoles: all.staticRoles.slice(0, maxPathsToInspect) };
     const [policy, secrets] = await Promise.all([
       inspectPolicy(kv, reads, call),
-      inspectPaths(kv, { ...all, paths }, call),
+      inspectPaths(kv, all, call),
     ]);
-    return [...policy, ...secrets];
+    return [
+      ...policy,
+      ...beyondLimit('Vault', 'paths in the policy check', all.paths.length, maxPathsToInspect),
+      ...secrets,
+    ];
   } finally {
     if (auth.kind === 'kubernetes') await revokeToken(connection, headers);
   }

@@ -3,7 +3,7 @@
 import type { Call } from '../../../../core/async/call.ts';
 import { shell } from '../../../../core/cards/shell-command.ts';
 import { isKnownError } from '../../../../core/errors.ts';
-import { type Finding, findingsFor, listSome } from '../../../../core/ports/doctor.ts';
+import { beyondLimit, type Finding, findingsFor, listSome } from '../../../../core/ports/doctor.ts';
 import { isExpiringSoon, type SecretMetadata, undeleteCommand } from '../../../../core/ports/vault.ts';
 import { count } from '../../../../core/text.ts';
 import { getMetadata, type Kv } from '../read.ts';
@@ -27,7 +27,6 @@ export async function inspectPaths(
     paths.slice(0, maxPathsToRead).map(async (path) => {
       const metadata = await getMetadata(kv, path, call).catch((error: unknown) => {
         if (isKnownError(error, 'vault-missing')) return undefined;
-        // Missing permissions are reported by the policy check.
         if (isKnownError(error)) return 'unseen' as const;
         throw error;
       });
@@ -46,7 +45,17 @@ export async function inspectPaths(
     .filter((each) => isMissing(each) && !awaited.includes(each.path))
     .filter(({ path, metadata }) => metadata === undefined || !metadataOnly.includes(path))
     .map(({ where }) => where);
+  const unseen = read.filter(({ metadata }) => metadata === 'unseen').map(({ where }) => where);
   return [
+    ...(unseen.length === 0
+      ? []
+      : [
+          findings.notRun(
+            'whether every path has a value',
+            `couldn’t read the metadata of ${listSome(unseen)}`,
+          ),
+        ]),
+    ...beyondLimit('Vault', 'paths in the check for missing values', paths.length, maxPathsToRead),
     ...checkMissing(missing),
     ...checkVersions(existing),
     ...checkExpiry(kv, existing),

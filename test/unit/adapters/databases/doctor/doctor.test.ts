@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { plainText } from '../../../../../src/core/cards/card.ts';
 import type { DynamicRoleStatus, Replica, StaticRoleStatus } from '../../../../../src/core/ports/vault.ts';
+import { fault } from '../../../../support/fake-vault.ts';
 import { call, manifest, startCluster, vaultStore } from '../../cluster.ts';
 
 const hour = 3_600_000;
@@ -78,7 +79,7 @@ function generated(
 async function inspect(
   objects: readonly object[],
   role: Partial<StaticRoleStatus> = {},
-  dynamicRole: DynamicRoleStatus = {},
+  dynamicRole: DynamicRoleStatus | Promise<never> = {},
 ): Promise<readonly string[]> {
   const { adapter } = await startCluster({ objects: [engineStore(), ...objects] });
   const status = { user: 'paperless_app', lastRotation: '2026-12-01T00:00:00Z', periodMs: 8760 * hour };
@@ -224,4 +225,13 @@ test('ignores credentials from another Vault', async () => {
 test('does not mistake a KV directory for a database', async () => {
   const kv = engineStore({ path: 'kv-old' });
   expect(await inspect([kv, reader({ dataFrom: [{ extract: { key: 'creds/paperless' } }] })])).toEqual([]);
+});
+
+test('reports a role that it couldn’t read, next to its other findings', async () => {
+  const failing = Promise.reject(fault('vault-unreachable'));
+  failing.catch(() => undefined);
+  expect(await inspect(generated('database/creds/paperless'), {}, failing)).toEqual([
+    expect.stringContaining(unseenToken),
+    expect.stringContaining('unknown: whether all database credentials stay valid'),
+  ]);
 });

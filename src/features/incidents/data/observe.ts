@@ -178,11 +178,8 @@ export class DataObserver {
     const fresh = [...this.#justSynced(secrets), ...(await this.#newerInCache(seen, call))];
     // A new version must not replace the evidence of a restore that came before it.
     const isProbeDue = fresh.length > 0 || now - this.#probedAt >= probeIntervalMs;
-    const paths = [...(this.isInDoubt ? seen : seen.slice(0, Number(isProbeDue))), ...fresh];
-    let readings = await this.#read(paths, call);
-    // A version that Vault refuses to show stays on record, so the others must stand in for it.
-    if (isProbeDue && !this.isInDoubt && seen[0] && fateOf(seen[0], readings) === 'unread')
-      readings = await this.#read([...seen.slice(1), ...fresh], call);
+    const isDue = isProbeDue || this.isInDoubt;
+    let readings = isDue ? await this.#readSample(seen, fresh, call) : [];
     if (seen.some((each) => ['deleted', 'rolled-back'].includes(fateOf(each, readings)))) {
       this.#doubts += 1;
       await clock.sleep(standbyLagMs, call.signal);
@@ -193,9 +190,21 @@ export class DataObserver {
     this.#secrets = secrets;
     if (isProbeDue) this.#probedAt = now;
     const hasCompared = seen.length === 0 || readings.length > 0;
-    if (hasCompared && (isProbeDue || this.isInDoubt)) this.#intactAt = startedAt;
+    if (hasCompared && isDue) this.#intactAt = startedAt;
     const unread = seen.filter((each) => fateOf(each, readings) === 'unread');
     return { versions: newestVersions(unread, readings) };
+  }
+
+  /** Without a doubt, the newest version stands for the others, unless Vault refuses to show it. */
+  async #readSample(
+    seen: readonly SeenVersion[],
+    fresh: readonly MountedPath[],
+    call: Call,
+  ): Promise<readonly PathReading[]> {
+    const [newest, ...older] = seen;
+    if (this.isInDoubt || newest === undefined) return this.#read([...seen, ...fresh], call);
+    const readings = await this.#read([newest, ...fresh], call);
+    return fateOf(newest, readings) === 'unread' ? this.#read([...older, ...fresh], call) : readings;
   }
 
   /** A forced sync follows each write, whichever process made it. */

@@ -1,11 +1,12 @@
 /** Plans a delivery: decides what happens to each ExternalSecret, database user and workload. */
 
 import { isOutsideRequest } from '../../../core/names/locate.ts';
-import type { QualifiedNamespace } from '../../../core/names/names.ts';
+import { formatObjectName, type QualifiedNamespace } from '../../../core/names/names.ts';
 import type { PolicyStatus } from '../../../core/ports/admission.ts';
 import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
 import { type Reason, withClause } from '../../../core/reasons/reason.ts';
 import type { SkipCause } from '../../../core/reasons/skips.ts';
+import { uniqueBy } from '../../../core/unique-by.ts';
 import { findOtherHolders, isMountOnly, uniqueHolders } from '../other-holders.ts';
 import {
   type DeliveryState,
@@ -64,7 +65,9 @@ export async function previewDelivery(
 ): Promise<DeliveryState> {
   const { mode, isOtherLogin, isPassword = false, locksOutOldPods, isAccepted, maySync = () => true } = rules;
   const { permissions, actor } = context;
-  const { readers, databases, updateBlockerOf, doubtAbout, unloaded = [] } = recipients;
+  const { databases, updateBlockerOf, doubtAbout, unloaded = [] } = recipients;
+  const waiting = rules.waiting?.readersFor(recipients.locations.paths ?? []) ?? [];
+  const readers = uniqueBy([...recipients.readers, ...waiting], formatObjectName);
   const { consumers, others } = settlePossibleConsumers(recipients, rules);
   const [policyStatusOf, unverifiable, unused] = await Promise.all([
     fetchPolicyStatuses(context, readers, consumers),
@@ -152,7 +155,7 @@ function settlePossibleConsumers(
     );
   if (mode === 'all' || isPassword) return { consumers: [...consumers, ...possibleConsumers], others };
   const { unstarted = [], running = [] } = Object.groupBy(possibleConsumers, ({ workload }) =>
-    waiting?.has(formatWorkload(workload)) ? 'unstarted' : 'running',
+    waiting?.workloads.has(formatWorkload(workload)) ? 'unstarted' : 'running',
   );
   const holders = running.map(({ workload: { kind, namespace, name }, reader }) =>
     unverifiableHolder({

@@ -1,6 +1,8 @@
 /** Decides which workloads are restarted for a new value. */
 
+import type { VaultPath } from '../../../core/names/names.ts';
 import { type Actor, formatObjectName, type QualifiedNamespace } from '../../../core/names/names.ts';
+import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
 import {
   ignoresFileUpdates,
   isFixedAtStart,
@@ -29,8 +31,15 @@ export interface RestartRules extends DeliveryChoices {
   readonly isOtherLogin?: boolean;
   /** Whether an earlier value comes back, which a server that can't be restarted may still have. */
   readonly isUndo?: boolean | undefined;
+  readonly waiting?: Waiting | undefined;
+}
+
+/** The parts of an app that waits for its first values. */
+export interface Waiting {
   /** The workloads whose pods can't start without the values, as `formatWorkload` names them. */
-  readonly waiting?: ReadonlySet<string> | undefined;
+  readonly workloads: ReadonlySet<string>;
+  /** The ExternalSecrets that must become Ready with these paths, even if their Secrets aren't predicted to change. */
+  readersFor(paths: readonly VaultPath[]): readonly SyncedSecret[];
 }
 
 export interface ConsumerRules extends RestartRules {
@@ -80,7 +89,8 @@ function precedenceOf({ by, outdated, reason }: ConsumerProgress): number {
 function planConsumer(workload: Workload, rules: ConsumerRules): ConsumerProgress {
   const { kind, namespace, name, restartedBy } = workload;
   const base = { kind, namespace, name, uses: [...workload.uses], readers: [] };
-  if (rules.waiting?.has(formatWorkload(workload))) return { ...base, by: 'kubelet', state: 'waiting' };
+  if (rules.waiting?.workloads.has(formatWorkload(workload)))
+    return { ...base, by: 'kubelet', state: 'waiting' };
   if (restartedBy.who === 'flux') return { ...base, by: 'flux', state: 'waiting' };
   if (restartedBy.who === 'reloader')
     return { ...base, by: 'reloader', state: 'waiting', ...outcomeWithoutReloader(workload, rules) };

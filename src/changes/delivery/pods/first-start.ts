@@ -3,21 +3,39 @@
 import type { Call } from '../../../core/async/call.ts';
 import { isRecoverable } from '../../../core/async/interruption.ts';
 import { poll } from '../../../core/async/poll.ts';
+import type { VaultPath } from '../../../core/names/names.ts';
 import type { Pod } from '../../../core/ports/pods.ts';
+import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
 import { runsPods, type Workloads } from '../../../core/ports/workloads.ts';
 import { isFailure } from '../../../core/reasons/pods.ts';
 import type { Reason } from '../../../core/reasons/reason.ts';
 import { uniqueBy } from '../../../core/unique-by.ts';
-import type { StepContext } from '../../../engine/operation.ts';
-import type { Consumer } from '../../../engine/permissions/visible-secrets.ts';
+import type { RequestContext, StepContext } from '../../../engine/operation.ts';
+import { type Consumer, pathsOf } from '../../../engine/permissions/visible-secrets.ts';
 import { countServing, findPodProblem } from '../../verdict/pod-health.ts';
 import { runningSinceOf } from '../../verdict/pod-starts.ts';
+import type { Waiting } from '../plan/restart-decision.ts';
 import { type ConsumerProgress, type DeliveryState, formatWorkload, settleMsOf } from '../state.ts';
 import { oldPodReason, runOf, withReason } from './evidence.ts';
 import { inspectPods } from './recheck.ts';
 
+/** Finds what waits for an app's first values, which go into the paths that have keys. */
+export async function findWaiting(
+  context: Parameters<typeof findWaitingWorkloads>[0] & Pick<RequestContext, 'secrets'>,
+  app: readonly SyncedSecret[],
+  paths: readonly { readonly path: VaultPath; readonly keys: readonly unknown[] }[],
+): Promise<Waiting> {
+  const written = paths.flatMap(({ path, keys }) => (keys.length > 0 ? path : []));
+  const reads = (reader: SyncedSecret, some: readonly VaultPath[]): boolean =>
+    pathsOf(reader).some((path) => some.includes(path));
+  return {
+    workloads: await findWaitingWorkloads(context, context.secrets.consumersOf(app)),
+    readersFor: (own) => app.filter((each) => reads(each, own) || !reads(each, written)),
+  };
+}
+
 /** Names the workloads that need no restart, because their newest pod hasn't started. */
-export async function findWaitingWorkloads(
+async function findWaitingWorkloads(
   { workloads, call }: { readonly workloads: Pick<Workloads, 'pods'>; readonly call: Call },
   consumers: readonly Consumer[],
 ): Promise<ReadonlySet<string>> {

@@ -3,7 +3,7 @@
 import { botCommand } from '../../../core/cards/bot-command.ts';
 import type { Action, Card, Inline } from '../../../core/cards/card.ts';
 import type { Actor } from '../../../core/names/names.ts';
-import { count, plural } from '../../../core/text.ts';
+import { count, listKeys, plural } from '../../../core/text.ts';
 import { listNames } from '../../incidents/failure/incidents.ts';
 import { offerCard } from '../offer/cards.ts';
 import type { OfferMessage } from './record.ts';
@@ -20,11 +20,15 @@ const withdrawals: Readonly<Record<NonNullable<OfferMessage['withdrawn']>, (targ
 };
 
 export function messageCard(message: OfferMessage, mention: readonly Actor[]): Card {
-  const { offer, number, withdrawn } = message;
+  const { offer, number, withdrawn, lacking } = message;
   if (offer === undefined) return summaryCard(message, mention);
   const { target, id } = offer;
   if (withdrawn === undefined) return offerCard(offer, { provide: `${id}-${number}` });
   const status = { label: 'Status', command: botCommand('secret status', { target }) };
+  if (withdrawn === 'suspended' && lacking !== undefined) {
+    const rest = lacking.length === 0 ? 'hasn’t synced them yet' : `still lacks ${listKeys(lacking)}`;
+    return { state: 'waiting', title: `${target} has values in Vault, but ${rest}`, actions: [status] };
+  }
   return {
     state: 'info',
     title: withdrawals[withdrawn](target),

@@ -3,6 +3,7 @@
 import { z } from 'zod';
 import type { Call } from '../../../core/async/call.ts';
 import { isRecoverable } from '../../../core/async/interruption.ts';
+import { KeyName } from '../../../core/names/names.ts';
 import type { MessageRef, ReplyTarget } from '../../../core/ports/surface.ts';
 import type { RecordStore } from '../../../engine/records/records.ts';
 import { incidentFields, timestamp } from '../../incidents/incident.ts';
@@ -27,6 +28,8 @@ export const OfferMessage = z.strictObject({
   offer: Offer.optional(),
   /** For the summary: how many apps are waiting, and when the last of them began to fail. */
   crowd: z.strictObject({ apps: z.int(), lastSince: timestamp }).optional(),
+  /** Set if the app has got only some of its values. Empty if the rest is unknown. */
+  lacking: z.array(KeyName).readonly().optional(),
   /** Why its buttons are gone. */
   withdrawn: z.enum(['provided', 'suspended', 'summarised']).optional(),
 });

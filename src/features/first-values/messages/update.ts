@@ -1,5 +1,7 @@
 /** Decides which messages about first values should be open. It does no I/O. */
 
+import { closeSurvey, type Survey } from '../../../core/evidence.ts';
+import type { KeyName } from '../../../core/names/names.ts';
 import { namespaceOf } from '../../../core/names/names.ts';
 import { isoTime, newIncident } from '../../incidents/incident.ts';
 import { atOnceMs } from '../apps.ts';
@@ -25,6 +27,8 @@ export interface SeenApps {
   readonly isUnsynced: (name: string) => boolean;
   /** Whether an operation now shows its card in the message. */
   readonly isTaken: (message: OfferMessage) => boolean;
+  /** By the message's number, for those that `seemsProvided`. */
+  readonly surveys: ReadonlyMap<number, Survey<KeyName>>;
   readonly hasLostData: boolean;
 }
 
@@ -37,7 +41,7 @@ export function updateMessages(before: OfferMessages, seen: SeenApps): OfferMess
     isTaken(each) ? 'taken' : 'own',
   );
   const kept = own.map((each) => (each.endedAt === undefined ? refresh(each, seen) : each));
-  const provided = kept.filter((each, index) => each.withdrawn === 'provided' && each !== own[index]);
+  const provided = kept.filter((each, index) => hasValues(each) && !hasValues(own[index]));
   const quiet = [
     ...before.quiet.filter(({ until }) => Date.parse(until) > at),
     ...[...taken, ...provided].flatMap(({ members }) =>
@@ -53,8 +57,23 @@ export function updateMessages(before: OfferMessages, seen: SeenApps): OfferMess
   return seen.hasLostData ? state : withNewOffers(withSummary(state, seen), seen);
 }
 
-function refresh(message: OfferMessage, { at, apps, isUnsynced, hasLostData }: SeenApps): OfferMessage {
-  const { withdrawn: _withdrawn, ...open } = message;
+function hasValues(message: OfferMessage | undefined): boolean {
+  return message?.withdrawn === 'provided' || message?.lacking !== undefined;
+}
+
+/** Whether the bot has nothing left to offer. That doesn't show that nothing is missing. */
+export function seemsProvided(
+  { members, crowd }: OfferMessage,
+  { apps, isUnsynced }: Pick<SeenApps, 'apps' | 'isUnsynced'>,
+): boolean {
+  const isComplete = (name: string): boolean =>
+    crowd === undefined && apps.some((app) => app.offer === 'complete' && app.members.includes(name));
+  return members.filter(isUnsynced).every(isComplete);
+}
+
+function refresh(message: OfferMessage, seen: SeenApps): OfferMessage {
+  const { at, apps, isUnsynced, surveys, hasLostData } = seen;
+  const { withdrawn: _withdrawn, lacking: _lacking, ...open } = message;
   const members = message.members.filter(isUnsynced);
   const own = apps.filter((app) => app.members.some((name) => members.includes(name)));
   const end = (withdrawn: OfferMessage['withdrawn']): OfferMessage => ({
@@ -63,13 +82,14 @@ function refresh(message: OfferMessage, { at, apps, isUnsynced, hasLostData }: S
     withdrawn,
     endedAt: isoTime(at),
   });
-  if (members.length === 0) return end('provided');
+  const survey = surveys.get(message.number);
+  if (survey !== undefined)
+    return closeSurvey(survey) ? end('provided') : { ...open, withdrawn: 'suspended', lacking: survey.found };
   if (message.crowd !== undefined)
     return { ...open, members, crowd: { ...message.crowd, apps: own.length || message.crowd.apps } };
   if (hasLostData) return { ...open, withdrawn: 'suspended' };
-  const [app] = own;
-  if (app?.offer === undefined) return message;
-  if (app.offer === 'complete') return end('provided');
+  const app = own.find(({ offer }) => offer !== 'complete');
+  if (app?.offer === undefined || app.offer === 'complete') return message;
   if (app.offer === 'refused') return end('suspended');
   return { ...open, members: [...app.members], offer: app.offer };
 }

@@ -6,21 +6,33 @@ import { findLosses } from '../../../changes/lost/find.ts';
 import { type Call, within } from '../../../core/async/call.ts';
 import { isRecoverable } from '../../../core/async/interruption.ts';
 import { isKnownError } from '../../../core/errors.ts';
+import type { Survey } from '../../../core/evidence.ts';
 import { locateName, noFocus } from '../../../core/names/locate.ts';
-import { type Actor, formatObjectName } from '../../../core/names/names.ts';
+import { type Actor, formatObjectName, type KeyName, type VaultPath } from '../../../core/names/names.ts';
 import type { SyncFailure } from '../../../core/ports/secret-sync.ts';
 import { journals } from '../../../engine/journal/entry.ts';
 import type { View } from '../../../engine/operation.ts';
-import { existingKeyNames } from '../../../keys/selection/existing.ts';
+import { existingKeyNames, existingKeys } from '../../../keys/selection/existing.ts';
+import { findLeaves } from '../../../keys/selection/nested.ts';
 import { duplicateCard } from '../../incidents/cards.ts';
 import type { DataGuard } from '../../incidents/data/guard.ts';
 import { IncidentStore } from '../../incidents/incident-store.ts';
 import type { SharedMonitorOptions } from '../../incidents/monitor-options.ts';
 import { type AppSecrets, failingSince, findCrowds, findWaitingApps, hasNeverSynced } from '../apps.ts';
+import { hasEveryPath } from '../offer/needs.ts';
 import { buildOffer, noChanges, type Offer } from '../offer/offer.ts';
 import { listWaitingAction, messageCard } from './cards.ts';
 import { type OfferMessages, offerMessageRecord } from './record.ts';
-import { coveredNames, isOpenSummary, type SeenApps, updateMessages, type WaitingApp } from './update.ts';
+import { surveyOffer } from './survey.ts';
+import {
+  coveredNames,
+  isOpenMessage,
+  isOpenSummary,
+  type SeenApps,
+  seemsProvided,
+  updateMessages,
+  type WaitingApp,
+} from './update.ts';
 
 export interface OfferWatchOptions extends Omit<SharedMonitorOptions, 'rules' | 'chain'> {
   readonly ports: View;
@@ -47,6 +59,9 @@ export class OfferWatch {
   readonly #options: OfferWatchOptions;
   readonly #offers = new LRUCache<string, { readonly at: number; readonly offer: WaitingApp['offer'] }>({
     max: 200,
+  });
+  readonly #keys = new LRUCache<VaultPath, { readonly at: number; readonly names: readonly KeyName[] }>({
+    max: 240,
   });
   /** Until when the alert may wait, for each ExternalSecret that lacks a value and has never synced. */
   #deadlines: ReadonlyMap<string, number> = new Map();
@@ -158,7 +173,20 @@ export class OfferWatch {
     const { unreachable = [] } = ports.cluster.health();
     const isUnsynced = (name: string): boolean =>
       unsynced.has(name) || unreachable.some((cluster) => cluster === locateName(noFocus, name).cluster);
-    return { at, apps, isUnsynced, isTaken: () => false, hasLostData };
+    const surveys = new Map<number, Survey<KeyName>>();
+    for (const each of this.store.state.incidents.filter(isOpenMessage))
+      if (seemsProvided(each, { apps, isUnsynced }))
+        surveys.set(each.number, await surveyOffer(ports, each, (path) => this.#keysAt(path, call)));
+    return { at, apps, isUnsynced, isTaken: () => false, surveys, hasLostData };
+  }
+
+  async #keysAt(path: VaultPath, call: Call): Promise<readonly KeyName[]> {
+    const { ports, clock } = this.#options;
+    const known = this.#keys.get(path);
+    if (known !== undefined && clock.monotonic() - known.at < refreshMs) return known.names;
+    const { names } = findLeaves(await existingKeys(ports.vault, path, call));
+    this.#keys.set(path, { at: clock.monotonic(), names });
+    return names;
   }
 
   #namesWithoutLookup(): ReadonlySet<string> {
@@ -189,8 +217,9 @@ export class OfferWatch {
   }
 
   async #lookUp(app: AppSecrets, call: Call): Promise<WaitingApp['offer']> {
-    const offer = await buildOffer({ ...this.#options.ports, call }, app, noChanges);
-    if (offer === undefined) return 'complete';
+    const context = { ...this.#options.ports, call };
+    const offer = await buildOffer(context, app, noChanges);
+    if (offer === undefined) return (await hasEveryPath(context, app)) ? 'complete' : 'refused';
     return (await this.#hasLoss(offer, call)) ? 'refused' : offer;
   }
 

@@ -54,6 +54,12 @@ export async function findNeeds(
     .filter((each) => each.keys.length > 0 || isEmpty(each));
 }
 
+/** Whether Vault has every path that the app names. Throws like `findNeeds`. */
+export async function hasEveryPath(ports: Ports, app: AppSecrets): Promise<boolean> {
+  const paths = [...new Set(app.flatMap(pathsOf))];
+  return !(await Promise.all(paths.map((path) => readTree(ports, path)))).includes(undefined);
+}
+
 function readTree({ vault, call }: Ports, path: VaultPath): Promise<KeyTree | undefined> {
   return readKeyTree(vault, path, call).catch((error: unknown) => {
     if (!isKnownError(error, 'vault-missing')) throw error;

@@ -2,7 +2,8 @@
 
 import { assertIssuedKeysEntered } from '../../../changes/checks/path-checks.ts';
 import { uniqueHolders } from '../../../changes/delivery/other-holders.ts';
-import { findWaitingWorkloads } from '../../../changes/delivery/pods/first-start.ts';
+import type { Waiting } from '../../../changes/delivery/plan/restart-decision.ts';
+import { findWaiting } from '../../../changes/delivery/pods/first-start.ts';
 import { otherHoldersOf } from '../../../changes/delivery/reach.ts';
 import {
   type DatabaseUserProgress,
@@ -50,7 +51,7 @@ export async function planFirstValues(
   accepted: AcceptedOffer,
 ): Promise<FirstValuesState> {
   const { app, offer, reason } = accepted;
-  const waiting = await findWaitingWorkloads(context, context.secrets.consumersOf(app));
+  const waiting = await findWaiting(context, app, offer.paths);
   const planned: PlannedPath[] = [];
   // Entered values come first, because they are lost if the bot pod stops.
   const hasEntered = ({ keys }: OfferedPath): number => Number(enteredKeys(keys).length > 0);
@@ -72,7 +73,7 @@ async function planPath(
   context: SetContext,
   { app, offer: { target }, values, expiries }: AcceptedOffer,
   { path, keys: offered }: OfferedPath,
-  waiting: ReadonlySet<string>,
+  waiting: Waiting,
 ): Promise<PlannedPath> {
   const reader = app.find((each) => pathsOf(each).includes(path)) ?? app[0];
   const secret = context.secrets.find(formatObjectName(reader), 'read', [], path);

@@ -240,3 +240,33 @@ test('the operation continues in the message, which the watcher then leaves alon
   await check(60_000);
   expect(cards()).toEqual([]);
 });
+
+test('it stays open after a sync, until Vault has every key that the pods wait for', async () => {
+  const { check, cards, harness } = openWatch({ reads: [app] });
+  harness.cluster.workloads.at(-1).workload.references = [{ use: 'env', keys: ['ONE', 'TWO'] }];
+  await check();
+  harness.vault.put(app, { ONE: canary });
+  harness.cluster.add(externalSecret(app, [app], { syncedResourceVersion: '1-a' }));
+  await check(60_000);
+  expect(cards()).toMatchObject([{ title: `${app} has values in Vault, but still lacks “TWO”` }]);
+  harness.vault.overwrite(app, { ONE: canary, TWO: canary });
+  await check(60_000);
+  expect(cards()).toMatchObject([{ title: `${app} no longer needs values` }]);
+});
+
+test('if nothing names the keys, it waits for the sync without an alert', async () => {
+  const { check, cards, harness } = openWatch({ reads: [app] });
+  await check();
+  harness.vault.put(app, { ONE: canary });
+  expect(await check(60_000)).toEqual([app]);
+  expect(cards()[0].title).toContain('hasn’t synced them yet');
+});
+
+test('a missing path that gets pinned is left to the alert', async () => {
+  const { check, cards, harness } = openWatch();
+  await check();
+  const secret = waitingSecret(app, ['home/other#A']);
+  harness.cluster.add({ ...secret, reads: [{ ...secret.reads[0], version: '2' }] });
+  expect(await check(60_000)).toEqual([]);
+  expect(cards()[0].title).toContain('can’t offer values');
+});

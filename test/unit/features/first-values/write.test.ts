@@ -273,3 +273,23 @@ describe('without the page', () => {
     expect(world.stored()).not.toHaveProperty('JWT_SECRET');
   });
 });
+
+test.each([
+  [
+    'isn’t predicted to change',
+    app,
+    ({ cluster }) => Object.assign(cluster, { predictEffects: async () => [] }),
+  ],
+  [
+    'reads another path',
+    `${app}-db`,
+    ({ cluster }) => cluster.add(waitingSecret(`${app}-db`, ['home/sonarr#token'])),
+  ],
+])('it isn’t green while an ExternalSecret that %s still fails', async (_, name, arrange) => {
+  const { provide, harness } = openNewApp(['#SESSION_SECRET']);
+  arrange(harness);
+  harness.cluster.syncs.set(name, { state: 'failed', reason: { code: 'stored-text', text: 'no such key' } });
+  const card = await provide();
+  expect(card.state).toBe('warning');
+  expect(wordsOf(card)).toMatch(/no such key/i);
+});

@@ -42,9 +42,18 @@ const findings: Readonly<Record<ItemProgress['state'], Pick<Holder, 'state' | 'c
   skipped: { state: 'unverifiable', cause: 'skipped' },
 };
 
-export function deliveryInventory(progress: Progress): Inventory {
+/** The KV version that an operation has written, or has found in Vault. */
+interface SeenVersion {
+  readonly write?: { readonly version?: number | undefined };
+  readonly version?: number | undefined;
+}
+
+export function deliveryInventory(progress: Progress & SeenVersion): Inventory {
   const { readers, databaseUsers, consumers, loginChecks = [], others = [] } = progress;
+  const version = progress.write?.version ?? progress.version;
+  const unread: Holder = { type: 'unread-version', name: `v${version}`, state: 'verified' };
   return [
+    ...(readers.length === 0 && version !== undefined ? [unread] : []),
     ...readers.map(readerHolder),
     ...databaseUsers.map(databaseUserHolder),
     ...consumers.map(consumerHolder),

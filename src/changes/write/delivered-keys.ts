@@ -13,11 +13,9 @@ import { findAmbiguousPaths } from '../holders/ambiguous-paths.ts';
 import { findUnconfirmedHashes } from '../holders/hashes.ts';
 import { observeOperators } from '../holders/pending-passwords.ts';
 import { recipientsOfKeys } from '../holders/recipients.ts';
-import { isSuccess } from '../verdict/verdict.ts';
+import { isSettled, isSuccess } from '../verdict/verdict.ts';
 
 type Progress = Pick<DeliveryState, 'readers' | 'databaseUsers' | 'consumers' | 'loginChecks' | 'others'>;
-
-const nothing: Progress = { readers: [], databaseUsers: [], consumers: [] };
 
 /**
  * Returns the keys, among those that a delivery was planned for, whose holders are all verified. `unknown` names more
@@ -93,7 +91,7 @@ export async function wasDeliveredToo(
       progress.databaseUsers.filter(({ state }) => state === 'set'),
     ),
   ]);
-  return isSuccess(deliveryInventory({ ...nothing, others })) && operators === 'applied';
+  return others.map(otherHolder).every(isSettled) && operators === 'applied';
 }
 
 function workloadsOf({ consumers, possibleConsumers = [] }: Recipients): Recipients['consumers'] {

@@ -11,6 +11,7 @@ import { parsedValuesPatch } from '../../keys/metadata/parsed-values.ts';
 import { pausedByRestorePatch } from '../../keys/metadata/restores.ts';
 import { seenSecretsPatch } from '../../keys/metadata/seen-secrets.ts';
 import { findPendingKeys, findUnverifiedWrites } from '../../keys/metadata/unverified-writes.ts';
+import { updateHistory } from '../../keys/metadata/update.ts';
 import { readVersionRecords } from '../../keys/metadata/versions.ts';
 import { keyStatesOf, setupOf } from '../../keys/state/read.ts';
 import { confirmation, usage } from '../../keys/state/record.ts';
@@ -93,6 +94,19 @@ export async function recordVerified(context: StepContext<VersionState>, isCompl
     context.update({ unusedKeys: context.state.properties.map(({ name }) => name) });
   }
   if (unrecorded !== undefined && context.state.unrecorded === undefined) context.update({ unrecorded });
+}
+
+/** Records that nothing reads the written keys. That verifies the version, unless others may await an earlier write. */
+export async function recordUnread(context: StepContext<VersionState>): Promise<void> {
+  const { path, write, before, lastProvenVersion, properties } = context.state;
+  if (before === 1 || before === lastProvenVersion) return recordVerified(context);
+  if (write.version === undefined) return;
+  const keys = properties.map(({ name }) => name);
+  const access = { vault: context.vault, call: context.within(timeoutMs) };
+  await updateHistory(access, path, usage(write.version, keys, keys)).catch((error: unknown) => {
+    if (isInterruption(error, context.call)) throw error;
+    context.update({ unrecorded: describeRecordError(error) });
+  });
 }
 
 /** Returns no change if every key is in use, which saves a read. */

@@ -6,7 +6,7 @@ import { withoutCluster } from '../../../core/names/cluster-prefix.ts';
 import { clusterKind } from '../../../core/ports/other-holders.ts';
 import { reconcilerOf } from '../../../core/ports/workloads.ts';
 import type { Reason } from '../../../core/reasons/reason.ts';
-import { isSuccess } from '../../verdict/verdict.ts';
+import { isSettled } from '../../verdict/verdict.ts';
 import { isUnready } from '../inventory.ts';
 import { missingCheckLines } from '../logins/cards.ts';
 import { isHeldBackByLogin, loginHolder } from '../logins/holders.ts';
@@ -89,7 +89,7 @@ function isRefusedByIssuer({ others = [] }: DeliveryState): boolean {
 }
 
 function hasOpenLogin({ loginChecks = [] }: DeliveryState): boolean {
-  return !isSuccess(loginChecks.map(loginHolder));
+  return !loginChecks.map(loginHolder).every(isSettled);
 }
 
 function oldPodAdvice({ reason, controller, name }: ConsumerProgress): readonly Text[] {

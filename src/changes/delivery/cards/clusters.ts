@@ -32,6 +32,7 @@ const nouns = {
   'database-user': 'database user',
   workload: 'workload',
   login: 'login',
+  'unread-version': 'version',
   other: 'other object',
 } as const;
 

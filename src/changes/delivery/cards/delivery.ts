@@ -187,7 +187,7 @@ function conclude(
 ): Pick<Card, 'state' | 'title' | 'lines' | 'actions'> {
   const { noun, incomplete } = wording;
   const verdict = verdictOf(inventory);
-  if (verdict.outcome === 'success' && error === undefined) return concludeSuccess(state, inventory, wording);
+  if (verdict.closed && error === undefined) return concludeSuccess(state, inventory, wording);
   const problem = findProblem(state, noun) ?? (error && stopProblem(state.target, error, incomplete));
   const doubt = problem === undefined ? concludeDoubt(state, verdict, wording) : undefined;
   if (doubt !== undefined) return doubt;
@@ -294,6 +294,7 @@ function concludeDoubt(
   wording: DeliveryWording,
 ): Pick<Card, 'state' | 'title' | 'lines' | 'actions'> | undefined {
   const { unverified } = wording;
+  if (verdict.open.length === 0) return undefined;
   if (unverified?.holders.length === verdict.open.length) return unverified.conclusion;
   if (unrevokedLogins(state).length !== verdict.open.length) return undefined;
   const { lines = [], title, actions } = wording.complete(verdict);

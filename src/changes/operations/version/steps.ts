@@ -20,8 +20,8 @@ import {
   testDuringRestarts,
   testOldValue,
 } from '../../login-checks/steps.ts';
-import { isSuccess } from '../../verdict/verdict.ts';
-import { recordVerified, recordVersion } from '../../write/record.ts';
+import { verdictOf } from '../../verdict/verdict.ts';
+import { recordUnread, recordVerified, recordVersion } from '../../write/record.ts';
 import { recordStaleRead, retractVerifiedVersion } from '../../write/record-version.ts';
 import type { VersionState } from '../../write/state.ts';
 import { writeValues } from '../../write/write-step.ts';
@@ -101,19 +101,9 @@ export async function verifyVersion(context: StepContext<VersionState>): Promise
   if (isVerifiedEverywhere(state)) await recordVerified(context).then(() => finishLeaks(context));
   else if (isBroken(state))
     await retractVerifiedVersion(context, { path: state.path, version: state.write.version }, state);
-  else if (leavesNothingToDeliver(state)) await recordVerified(context);
+  else if (verdictOf(deliveryInventory(state)).outcome === 'unread') await recordUnread(context);
   // With several keys, some may have reached all of their holders although others haven't.
   else if (state.properties.length > 1) await recordVerified(context, false);
-}
-
-/** Whether nothing reads the written keys, and the other keys can't be waiting for an earlier write. */
-function leavesNothingToDeliver(state: VersionState): boolean {
-  const { readers, before, lastProvenVersion } = state;
-  return (
-    readers.length === 0 &&
-    (before === 1 || before === lastProvenVersion) &&
-    isSuccess(deliveryInventory(state))
-  );
 }
 
 export function writeOf({ state: { path, properties } }: StepContext<VersionState>): VaultWrite {

@@ -148,8 +148,8 @@ export function unverifiedResult(
   noun: string,
 ): BatchResult | undefined {
   const delivery = context.state;
-  const { outcome, open } = verdictOf(deliveryInventory(delivery));
-  if (outcome === 'success') return undefined;
+  const { closed, open } = verdictOf(deliveryInventory(delivery));
+  if (closed) return undefined;
   const isLoginOpen = open.every(
     ({ type, reason }) => type === 'login' || reason?.code === 'first-start-password',
   );

@@ -17,6 +17,7 @@ const holder = (state: Holder['state'], more: Partial<Holder> = {}): Holder => (
 
 test.each([
   [['verified', 'unaffected', 'no-restart-needed'], 'success', 'success'],
+  [[], 'unverified', 'warning'],
   [['verified', 'unverifiable'], 'unverified', 'warning'],
   [['verified', 'pending'], 'incomplete', 'warning'],
   [['unverifiable', 'stale'], 'incomplete', 'warning'],

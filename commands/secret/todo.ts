@@ -2,6 +2,7 @@
 
 import { z } from 'zod';
 import type { Card, Text } from '../../src/core/cards/card.ts';
+import { closeSurvey, type Survey } from '../../src/core/evidence.ts';
 import { staleCacheLines } from '../../src/core/ports/cluster.ts';
 import { count } from '../../src/core/text.ts';
 import { unsupportedPathLines, unsupportedPathsOf } from '../../src/engine/permissions/unsupported-paths.ts';
@@ -9,7 +10,7 @@ import { freezeLines } from '../../src/features/freeze/status-lines.ts';
 import { markChecksInProgress } from '../../src/features/overview/checks-in-progress.ts';
 import { readVisibleObjectWork, workSourceOf } from '../../src/features/overview/open-work.ts';
 import { mayWorkOn, nextActions } from '../../src/features/todo/actions.ts';
-import { workCard, workLines } from '../../src/features/todo/cards.ts';
+import { nothingChecked, noWorkCard, workCard, workLines } from '../../src/features/todo/cards.ts';
 import type { WorkItem } from '../../src/features/todo/items.ts';
 import { workKinds } from '../../src/features/todo/kinds.ts';
 import { joinWork, readWork } from '../../src/features/todo/read.ts';
@@ -75,9 +76,7 @@ export const todo = defineCommand({
       ...gapLines(coverage),
       ...objects.gaps,
       ...staleCacheLines(cluster),
-      ...(all.length === 0
-        ? ['No secrets were checked. Either none exist, or you don’t have permission to see them.']
-        : []),
+      ...(all.length === 0 ? [nothingChecked] : []),
     ];
     // These aren't gaps, because the bot has never recorded any work in such a path.
     const unsupported = mounts.flatMap(({ context: { vault }, secrets }) =>
@@ -87,7 +86,7 @@ export const todo = defineCommand({
     const frozen = dismissed ? [] : await freezesInTheWay(context, items);
     const card: Card = dismissed
       ? { state: 'info', title: count(items.length, 'dismissed item'), lines: workLines(items, now) }
-      : openCard(items, now, gaps.length === 0);
+      : openCard({ found: items, checked: all, gaps }, now);
     return {
       card: {
         ...card,
@@ -113,14 +112,8 @@ async function freezesInTheWay(
   return canAct ? freezeLines(context.freezes, context, context.clock.now()) : [];
 }
 
-function openCard(
-  items: readonly (WorkItem & { readonly mayAct: boolean })[],
-  now: number,
-  isComplete: boolean,
-): Card {
-  if (items.length > 0)
-    return { ...workCard(items, now), actions: nextActions(items.filter(({ mayAct }) => mayAct)) };
-  return isComplete
-    ? { state: 'info', title: 'No open items' }
-    : { state: 'warning', title: 'Can’t tell whether anything needs attention' };
+function openCard(survey: Survey<WorkItem & { readonly mayAct: boolean }>, now: number): Card {
+  const { found } = survey;
+  if (found.length === 0) return noWorkCard(closeSurvey(survey));
+  return { ...workCard(found, now), actions: nextActions(found.filter(({ mayAct }) => mayAct)) };
 }

@@ -63,7 +63,7 @@ const wording = {
     `This changes only one half of a TLS Secret. Unless the new value belongs to the current ${listInProse(keys)}, set that too, or the certificate can’t be served.`,
 
   'removed-key': (keys) =>
-    `A write outside Chatelaine removed ${listInProse(keys)}. An app that restarts without its encryption key may be unable to read its data, or may make a new key.`,
+    `A write outside Chatelaine removed ${listInProse(keys)}. An app that restarts without ${plural(keys.length, 'it', 'them')} may stop working, or be unable to read its data.`,
 
   'read-by-vault': () =>
     'The Vault server’s own pods read this value. If Vault needs it to start or unseal, as with an HSM’s PIN, it will stay sealed with the old value inside. Keep a copy of the old value elsewhere until Vault has restarted.',

@@ -231,6 +231,7 @@ export function statusCard(
   const missing = paths.flatMap((each) => missingLines(name, each, provideAction(secret, each)));
   const isBroken =
     verdict.outcome === 'incomplete' ||
+    verdict.open.some(({ reason }) => reason?.code === 'reconcile-failed') ||
     inventory.sources.length > 0 ||
     !isFullyVisible(context.cluster) ||
     secret.readers.some(({ ready }) => ready.status !== 'True');
@@ -246,6 +247,7 @@ export function statusCard(
     }),
     title: failingTitle(name, verdict, canSee) ?? titleOf(secret, notReady, verdict, paths),
     lines: [
+      ...paths.flatMap(({ removed = [] }) => removed),
       // If keys are missing from Vault, show those instead of the sync failures, because they are the cause.
       ...(missing.length > 0
         ? [...missing, ...reasonsOf(visibleFailing(verdict, canSee)), ...staleCacheLines(context.cluster)]

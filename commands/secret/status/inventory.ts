@@ -178,7 +178,7 @@ function valueState(
   );
   if (uses.some(({ workload }) => workload.hasValuesError))
     return { state: isStale ? 'stale' : 'unverifiable', reason: { code: 'values-error' } };
-  if (isStale) return { state: 'stale' };
+  if (isStale) return staleState(uses, newest);
   if (isAnyBehind('no')) return { state: 'unverifiable', reason: { code: 'restarted-in-same-second' } };
   if (isAnyBehind('unknown')) return { state: 'unverifiable', reason: { code: 'no-restart-seen' } };
   if (uses.some(({ reader }) => unverifiedReaders.has(formatObjectName(reader))))
@@ -187,6 +187,15 @@ function valueState(
     ? 'verified'
     : 'no-restart-needed';
   return { state };
+}
+
+/** A failed upgrade isn't dated, but it may have applied whatever the Secret has. */
+function staleState(uses: readonly Consumer[], newest: readonly NewestValue[]): Finding {
+  const message = uses[0]?.workload.applyFailure;
+  const isSynced = uses.every(({ reader }) => newest.every((each) => hasRead(reader, each)));
+  return message !== undefined && isSynced
+    ? { state: 'unverifiable', reason: { code: 'reconcile-failed', message } }
+    : { state: 'stale' };
 }
 
 /**

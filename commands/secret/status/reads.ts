@@ -63,6 +63,8 @@ export interface PathStatus {
   readonly known: boolean;
   /** Set if the Secret may have the last copy of a value. The lines say so, and how to get it back. */
   readonly lost?: { readonly isCertain: boolean; readonly lines: readonly Text[] } | undefined;
+  /** Names the ordinary keys that a workload loses at its next start. */
+  readonly removed?: readonly Text[];
   readonly facts: ResultEntry<'paths'> | ResultEntry<'roles'>;
 }
 
@@ -84,6 +86,7 @@ export async function readPath(
     const locations = readLocations(metadata, leaves);
     const proven = readVerifiedVersion(metadata);
     const missing = missingKeys(secret, path, keys);
+    const loss = await readLoss(context, secret, path, leaves);
     return {
       where,
       line: versionLine(where, metadata, clock.now()),
@@ -107,9 +110,7 @@ export async function readPath(
       newest: newestVersion(path, metadata),
       parsing: await findUnverifiedParsing(context, { path, metadata }),
       missing,
-      lost:
-        (await readLoss(context, secret, path, leaves)) ??
-        (await readRemoval(context, secret, { path, metadata })),
+      ...(loss ? { lost: loss } : await readRemoval(context, secret, { path, metadata })),
       known: true,
       facts: {
         mount: vault.mount,
@@ -165,15 +166,17 @@ async function readLoss(
   }
 }
 
+/** Only an encryption key changes the result. The workloads that still have another key are outdated anyway. */
 async function readRemoval(
   context: CommandContext,
   { target }: Secret,
   used: { readonly path: VaultPath; readonly metadata: SecretMetadata },
-): Promise<PathStatus['lost']> {
-  const lines = (await findRemovedKeys(context, used, [target])).flatMap((each) =>
-    removedKeyLines(each, context.vault.mount, used.metadata.currentVersion),
-  );
-  return lines.length === 0 ? undefined : { isCertain: true, lines };
+): Promise<Pick<PathStatus, 'lost' | 'removed'>> {
+  const all = await findRemovedKeys(context, used, [target]);
+  const lines = removedKeyLines(all, context.vault.mount, used.metadata.currentVersion);
+  return all.some(({ protectsData }) => protectsData)
+    ? { lost: { isCertain: true, lines } }
+    : { removed: lines };
 }
 
 function inVault({ fleet, view }: CommandContext): string {

@@ -38,7 +38,7 @@ export function withWork(
   // The card already describes these in more detail.
   const described: readonly WorkKind[] = isGreen
     ? ['overdue', 'paused']
-    : ['overdue', 'paused', 'sync-failing', 'undelivered'];
+    : ['overdue', 'paused', 'sync-failing', 'key-removed', 'undelivered'];
   // An undelivered item with a key is about its old value, which the card doesn't describe.
   const items = open.filter(
     ({ kind, key, obstacle }) =>
@@ -46,7 +46,10 @@ export function withWork(
   );
   const gaps = isGreen && secret.paths.some((path) => catalog.unread.has(path)) ? gapLines(catalog) : [];
   const steps = nextActions(
-    items.filter((each) => mayWorkOn(context, each) && each.next !== 'inspect' && !each.obstacle),
+    items
+      .filter((each) => mayWorkOn(context, each) && each.next !== 'inspect' && !each.obstacle)
+      // An undelivered version is only listed here if its app works.
+      .map((each) => ({ ...each, needsUndo: false })),
   );
   const links = renewalLinks([...items, ...catalog.paths.flatMap(linksOf)]);
   return {

@@ -261,3 +261,9 @@ export function lateReconciliation(progress: FluxProgress | undefined): RolloutO
 export function hasValuesError(progress: FluxProgress | undefined): boolean {
   return progress?.ready.reason === 'ValuesError';
 }
+
+/** Says why Flux failed after it had begun to apply the object, so that its workloads may have either value. */
+export function applyFailureOf({ ready }: FluxProgress): string | undefined {
+  const hasFailed = [...failedReleaseReasons, 'HealthCheckFailed'].includes(ready.reason);
+  return hasFailed ? ready.message.replaceAll('`', '') : undefined;
+}

@@ -14,7 +14,7 @@ import {
 } from '../../core/ports/workloads.ts';
 import { parseDuration } from '../../core/time.ts';
 import { boundedText, listOf } from '../clients/kubernetes/fields.ts';
-import { hasValuesError } from '../flux/secret-consumers.ts';
+import { applyFailureOf, hasValuesError } from '../flux/secret-consumers.ts';
 import { isArgoRestartComplete } from './argo-rollouts/outcome.ts';
 import { findOverrides } from './overrides.ts';
 import { readingOfSecret } from './programs.ts';
@@ -240,9 +240,13 @@ function secretNamesOf({ references, reloader }: WorkloadSummary): readonly stri
   return [...references.map(({ secret }) => secret), ...(reloader?.listed ?? [])];
 }
 
-function fluxStateOf(summary: WorkloadSummary, now: number): Pick<Workload, 'appliedAt' | 'hasValuesError'> {
+function fluxStateOf(
+  summary: WorkloadSummary,
+  now: number,
+): Pick<Workload, 'appliedAt' | 'hasValuesError' | 'applyFailure'> {
   return {
     appliedAt: lastApplied(summary, now),
+    ...(summary.flux && { applyFailure: applyFailureOf(summary.flux) }),
     ...(hasValuesError(summary.flux) && { hasValuesError: true }),
   };
 }

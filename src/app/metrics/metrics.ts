@@ -68,6 +68,11 @@ const gaugesOfState: readonly GaugeOfState[] = [
     read: ({ readings }) => readings.overdue,
   },
   {
+    name: 'chatelaine_todo_incomplete',
+    help: '1 if a Vault path, a cluster or the records of leaks could not be read, so chatelaine_todo_items may be too low. Leader only.',
+    read: ({ readings }) => readings.workIncomplete,
+  },
+  {
     name: 'chatelaine_next_expiry_timestamp_seconds',
     help: 'Earliest expiry date on the to-do list. Absent if no value has expired or expires within 30 days. Leader only.',
     read: ({ readings: { nextExpiry } }) =>

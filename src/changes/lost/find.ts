@@ -124,7 +124,7 @@ export async function hasLostValue(
 }
 
 /** Vault keeps ten versions by default. */
-export const maxVersionsRead = 10;
+const maxVersionsRead = 10;
 
 async function readEarlierKeys(
   { vault, call }: VaultAccess,

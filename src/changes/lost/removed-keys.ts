@@ -1,70 +1,109 @@
-/** Finds the encryption keys that someone else's write has removed from a path, which no sync of the whole path notices. */
+/** Finds the keys that someone else's write has removed from a path, which no sync of the whole path notices. */
 
 import type { Call } from '../../core/async/call.ts';
 import type { KeyName, VaultPath } from '../../core/names/names.ts';
 import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
 import type { Vault } from '../../core/ports/vault.ts';
+import type { Workloads } from '../../core/ports/workloads.ts';
 import type { AddNote } from '../../core/request-notes.ts';
+import { workloadsOfKey } from '../../keys/catalog/catalog.ts';
 import type { Dated } from '../../keys/metadata/dates.ts';
 import { isConfirmedRotatable, markedEncryptionKeys } from '../../keys/metadata/locations.ts';
 import { hasOutsideWrites } from '../../keys/metadata/values/records.ts';
 import { includesKey } from '../../keys/selection/missing.ts';
+import type { UsagePorts } from '../../keys/selection/names-in-use.ts';
 import { findSuspectedEncryptionKeys } from '../../keys/selection/recognise.ts';
-import { dottedNames, readKeysOfVersions } from '../../keys/selection/versions.ts';
-import { pathStateOf } from '../../keys/state/path.ts';
-import { maxVersionsRead } from './find.ts';
+import { type FormerKey, readFormerKeys } from '../../keys/selection/removed.ts';
+import { type ObservedConsumer, observeConsumers } from '../delivery/observe-pods.ts';
+import { newestVersion } from '../holders/newest-value.ts';
+import { isBehind, reliesOnRereading } from '../holders/workload-values.ts';
 
-export interface RemovedKey {
+export interface RemovedKey extends FormerKey {
   readonly path: VaultPath;
-  readonly key: KeyName;
-  /** The newest readable version that has it, if any. */
-  readonly version: number | undefined;
+  /** Whether it is a marked or suspected encryption key. */
+  readonly protectsData: boolean;
 }
 
-type Context = Parameters<typeof findSuspectedEncryptionKeys>[0] & {
+type Context = UsagePorts & {
   readonly vault: Pick<Vault, 'versionKeys'>;
+  readonly workloads: Pick<Workloads, 'pods'>;
   readonly call: Call;
   readonly addNote?: AddNote | undefined;
 };
 
+type ReadPath = { readonly path: VaultPath; readonly metadata: Dated };
+
 /**
- * Running pods may still have such a key, until a version without it has been delivered. Makes no request unless
- * someone else has written since the last delivery. Vault errors propagate.
+ * An encryption key counts until a version without it has been delivered, and any other while a workload may still have
+ * it. Makes no request unless someone else has written since the last delivery. Vault errors propagate.
  */
 export async function findRemovedKeys(
   context: Context,
-  { path, metadata }: { readonly path: VaultPath; readonly metadata: Dated },
+  used: ReadPath,
   readers: readonly SyncedSecret[],
 ): Promise<readonly RemovedKey[]> {
-  const { currentVersion } = metadata;
-  const delivered = pathStateOf(metadata).delivered ?? 1;
-  const takers = readers.filter(({ reads }) =>
-    reads.some((read) => read.path === path && read.property === undefined && read.version === undefined),
-  );
-  if (takers.length === 0 || !hasOutsideWrites(metadata, delivered, currentVersion)) return [];
-  const versions = metadata.versions.filter(
-    ({ version }) => version === delivered || version > Math.max(delivered, currentVersion - maxVersionsRead),
-  );
-  const keysIn = await readKeysOfVersions(context, path, versions, ({ problem }) =>
+  const takers = readers.filter((each) => takesWhole(each, used.path));
+  if (takers.length === 0) return [];
+  const former = await readFormerKeys(context, used, ({ problem }) =>
     context.addNote?.('keys-unlisted', problem),
   );
-  // A sync fails if the newest version is deleted, so the Secret keeps its keys.
-  if (!keysIn.has(currentVersion)) return [];
-  const namesIn = (version: number): readonly KeyName[] => dottedNames(keysIn.get(version));
-  const marked = markedEncryptionKeys(metadata);
-  // If the delivered version is gone, the pods may have any marked key.
-  const earlier = new Set([...[...keysIn.keys()].flatMap(namesIn), ...(keysIn.has(delivered) ? [] : marked)]);
-  const removed = [...earlier]
-    .filter((key) => !includesKey(namesIn(currentVersion), key))
-    .filter((key) => takers.some(({ template }) => !template || includesKey(template.takes, key)));
-  const suspected = findSuspectedEncryptionKeys(context, path, removed);
-  return removed
-    .filter(
-      (key) => includesKey(marked, key) || (suspected.includes(key) && !isConfirmedRotatable(metadata, key)),
-    )
-    .map((key) => ({
-      path,
-      key,
-      version: [...keysIn.keys()].findLast((each) => namesIn(each).includes(key)),
-    }));
+  const removed = removedAmong(context, used, takers, former);
+  if (removed.every(({ protectsData }) => protectsData)) return removed;
+  const consumers = await observeConsumers(
+    context,
+    takers.flatMap((reader) =>
+      context.workloads
+        .workloadsUsing(reader.namespace, reader.targetSecret)
+        .map((workload) => ({ workload, reader })),
+    ),
+  );
+  return removed.filter(
+    (key) => key.protectsData || consumers.some((each) => mayStillHave(each, key, used.metadata)),
+  );
+}
+
+/** Keeps the keys that these ExternalSecrets took. */
+export function removedAmong(
+  ports: UsagePorts,
+  { path, metadata }: ReadPath,
+  readers: readonly SyncedSecret[],
+  former: readonly FormerKey[],
+): readonly RemovedKey[] {
+  const taken = former.filter(({ key }) =>
+    readers.some(
+      (each) => takesWhole(each, path) && (!each.template || includesKey(each.template.takes, key)),
+    ),
+  );
+  const suspected = findSuspectedEncryptionKeys(
+    ports,
+    path,
+    taken.map(({ key }) => key),
+  );
+  const protectsData = (key: KeyName): boolean =>
+    includesKey(markedEncryptionKeys(metadata), key) ||
+    (suspected.includes(key) && !isConfirmedRotatable(metadata, key));
+  return taken.map((each) => ({ ...each, path, protectsData: protectsData(each.key) }));
+}
+
+function takesWhole({ reads }: SyncedSecret, path: VaultPath): boolean {
+  return reads.some(
+    (read) => read.path === path && read.property === undefined && read.version === undefined,
+  );
+}
+
+/** Whether the workload uses the key, and may have started before someone else removed it. */
+function mayStillHave(
+  consumer: ObservedConsumer,
+  { path, key, version = 0 }: RemovedKey,
+  metadata: Dated,
+): boolean {
+  const { reader, workload } = consumer;
+  const users = workloadsOfKey({ path, key, readers: [reader] }, { workloadsUsing: () => [workload] });
+  if (users.length === 0 || !hasOutsideWrites(metadata, version, version + 1)) return false;
+  const removal = newestVersion(path, { ...metadata, currentVersion: version + 1 });
+  return (
+    isBehind(consumer, removal, 'no') ||
+    isBehind(consumer, removal, 'unknown') ||
+    reliesOnRereading(consumer, removal)
+  );
 }

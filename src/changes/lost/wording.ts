@@ -65,18 +65,28 @@ export function recoveryLines(
   ];
 }
 
-export function nameRemovedKey({ path, key, version }: RemovedKey, mount: string): string {
-  return `${key} (${version === undefined ? 'in no readable version' : `last in v${version}`} of ${mount}/${path})`;
+export function nameRemovedKey({ path, key, version, protectsData }: RemovedKey, mount: string): string {
+  return `${protectsData ? 'the encryption key ' : ''}${key} (${version === undefined ? 'in no readable version' : `last in v${version}`} of ${mount}/${path})`;
 }
 
-export function removedKeyLines(removed: RemovedKey, mount: string, currentVersion: number): readonly Text[] {
-  const command = copyFromVersionCommand(removed, mount, currentVersion);
-  const source = removed.version === undefined ? 'a pod that is still running' : `v${removed.version}`;
+/** A command only works on the current version, so there is just one, for the key that matters most. */
+export function removedKeyLines(
+  all: readonly RemovedKey[],
+  mount: string,
+  currentVersion: number,
+): readonly Text[] {
+  const first = all.find(({ protectsData }) => protectsData) ?? all[0];
+  if (first === undefined) return [];
+  const command = copyFromVersionCommand(first, mount, currentVersion);
+  const source = first.version === undefined ? 'a pod that is still running' : `v${first.version}`;
   return [
-    describeRequestNote('removed-key', [nameRemovedKey(removed, mount)]),
+    describeRequestNote(
+      'removed-key',
+      all.map((each) => nameRemovedKey(each, mount)),
+    ),
     command === undefined
-      ? `Copy it back from ${source} by hand.`
-      : ['To copy it back without printing it, run ', command],
-    'If you meant to remove it, run a sync. That ends this warning.',
+      ? `Copy ${first.key} back from ${source} by hand.`
+      : [`To copy ${first.key} back without printing it, run `, command],
+    `${plural(all.length, 'If you meant to remove it', 'Then check the status again for the next key. If you meant to remove them')}, run a sync. That ends this warning.`,
   ];
 }

@@ -185,6 +185,8 @@ export interface Workload extends WorkloadName {
   readonly appliedAt?: string;
   /** Set while Flux can't build a HelmRelease's values. */
   readonly hasValuesError?: true;
+  /** Why Flux's last attempt failed partway, in the bot's own words. */
+  readonly applyFailure?: string | undefined;
   /** Set if an init container sets a password in PostgreSQL every time a pod starts. */
   readonly setsPassword?: true;
   /** Set if applying its manifest again would undo a restart by the bot, and keep the old pods. */

@@ -80,3 +80,8 @@ export function isAssumedToReread(
 ): boolean {
   return reason?.code === 'file-updates' && reason.isAssumed === true;
 }
+
+/** Whether the reason means that the bot can't replace the workload's running pods. */
+export function keepsPodsRunning(reason: { readonly code: string } | undefined): boolean {
+  return ['paused', 'on-delete-strategy', 'partitioned', 'template-of-rollout'].includes(reason?.code ?? '');
+}

@@ -242,6 +242,9 @@ const todo = listOf('Items of the to-do list that you have permission to view, m
   untested: flag(
     'Whether nothing has shown that the replacement works. See it work before you revoke the old value',
   ).optional(),
+  needsUndo: flag(
+    'Whether the app failed with this version. Unless it has recovered, undo the change instead of syncing',
+  ).optional(),
   blockedBy: text(
     'Why Chatelaine would refuse to replace the value, such as `encryption-key` or `no-reader-updates`',
   ).optional(),

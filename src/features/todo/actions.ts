@@ -101,11 +101,11 @@ const recoverLost: NextStep = {
   }),
 };
 
-const undoPassword: NextStep = {
+const undo: NextStep = {
   permission: 'rotate',
-  action: ({ target, path, version }, name) => ({
+  action: ({ target, path, version, needsUndo }, name) => ({
     label: `Undo ${name ?? target}`,
-    command: botCommand('secret undo', { target, path, version }),
+    command: botCommand('secret undo', { target, path, version: needsUndo ? undefined : version }),
   }),
 };
 
@@ -134,7 +134,7 @@ export function stopReminderActions(items: readonly WorkItem[]): readonly Action
 }
 
 function nextStepOf(item: WorkItem): NextStep {
-  if (item.loss !== undefined) return recoverLost;
+  if (item.loss !== undefined || item.kind === 'key-removed') return recoverLost;
   // Stopping the reminder of a whole secret would also silence its other keys.
   if (item.obstacle?.code === 'suspected-encryption-key' && (item.dueKeys !== undefined || !item.policy))
     return markEncryptionKey;
@@ -142,8 +142,9 @@ function nextStepOf(item: WorkItem): NextStep {
   return item.missingKeys === undefined ? stepForKind(item) : provideMissing;
 }
 
-function stepForKind({ kind, next, isByHand }: WorkItem): NextStep {
-  if (kind === 'password-not-set' && next === 'inspect') return undoPassword;
+function stepForKind({ kind, next, isByHand, needsUndo }: WorkItem): NextStep {
+  if (needsUndo && next === 'sync') return undo;
+  if (kind === 'password-not-set' && next === 'inspect') return undo;
   if (kind === 'revocation' && next === 'inspect') return nextSteps.revoke;
   return kind === 'old-credential' && next === 'revoke' && !isByHand ? revokeAtIssuer : nextSteps[next];
 }

@@ -2,6 +2,7 @@
 
 import { botCommand } from '../../core/cards/bot-command.ts';
 import type { Card, Text } from '../../core/cards/card.ts';
+import type { Closed } from '../../core/evidence.ts';
 import { count, plural } from '../../core/text.ts';
 import { nextActions } from './actions.ts';
 import type { WorkItem } from './items.ts';
@@ -31,3 +32,12 @@ export function workCard(all: readonly WorkItem[], now: number): Card {
     links: renewalLinks(items),
   };
 }
+
+export function noWorkCard(closed: Closed | undefined): Card {
+  return closed
+    ? { state: 'info', title: 'No open items' }
+    : { state: 'warning', title: 'Can’t tell whether anything needs attention' };
+}
+
+export const nothingChecked =
+  'No secrets were checked. Either none exist, or you don’t have permission to see them.';

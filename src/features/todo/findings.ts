@@ -1,6 +1,11 @@
 /** Finds the open work that Vault's metadata shows for one path. */
 
+import { removedAmong } from '../../changes/lost/removed-keys.ts';
+import type { VaultPath } from '../../core/names/names.ts';
 import { formatObjectName } from '../../core/names/names.ts';
+import { fetchesKey } from '../../keys/catalog/catalog.ts';
+import { readChanges, type VersionChange } from '../../keys/metadata/changes.ts';
+import type { Dated } from '../../keys/metadata/dates.ts';
 import { noEntries } from '../../keys/metadata/lists.ts';
 import { modeOf, type RotationPolicy } from '../../keys/metadata/rotation-policy.ts';
 import { findUndoneRotations } from '../../keys/metadata/undone-rotations.ts';
@@ -20,17 +25,55 @@ export function keyWorkOf(kind: KeyWork['kind']): KindOfWork['find'] {
 }
 
 /** Finds the bot's last write, unless that version or a later one was verified. */
-export function findUndelivered({ facts, keyWork }: Subject): readonly WorkFinding[] {
+export function findUndelivered(subject: Subject): readonly WorkFinding[] {
+  const { facts, keyWork } = subject;
   if (facts === undefined) return [];
   const { metadata } = facts;
-  const [last] = readVersionRecords(metadata);
   const verified = pathStateOf(metadata).delivered ?? metadata.partlyVerified?.version ?? 0;
+  const written = readVersionRecords(metadata)
+    .map((each) => each.version)
+    .filter((each) => each > verified);
   const ofKeys = keyWork.filter(({ kind }) => kind === 'undelivered');
-  if (last === undefined || verified >= last.version) return ofKeys;
+  if (written.every((each) => isUnread(subject, readChanges(metadata).get(each)))) return ofKeys;
+  const version = Math.max(...written);
+  const needsUndo = version === metadata.currentVersion && wouldUndoHelp(metadata, keyWork);
   return [
-    { occurrence: String(last.version), version: last.version, next: 'sync' },
+    { occurrence: String(version), version, next: 'sync', ...(needsUndo && { needsUndo }) },
     ...ofKeys.filter(({ doubt }) => doubt !== 'untested'),
   ];
+}
+
+/** Whether a change was seen to reach nothing, and still has no reader. */
+function isUnread({ path = '', readers }: Subject, change: VersionChange | undefined): boolean {
+  if (change?.unused === undefined || change.keys.length < change.keyCount) return false;
+  const { keys, unused } = change;
+  return keys.every(
+    (key) =>
+      (unused === 'all' || unused.includes(key)) && !readers.some((each) => fetchesKey(each, { path, key })),
+  );
+}
+
+/** Whether the current version broke an app, and the last healthy one is readable and safe to go back to. */
+function wouldUndoHelp(metadata: Dated, keyWork: readonly KeyWork[]): boolean {
+  const change = readChanges(metadata).get(metadata.currentVersion);
+  if (change?.outcome !== 'failing' || change.restores !== undefined) return false;
+  const state = pathStateOf(metadata);
+  const healthy = metadata.versions.find(({ version }) => version === state.lastHealthy());
+  const isDead = keyWork.some(({ kind, isReplaced }) => isReplaced && ['revoked', 'expired'].includes(kind));
+  return healthy?.state === 'live' && !state.hasLeaked(healthy.version) && !isDead;
+}
+
+export function findLostEncryptionKeys({
+  path,
+  facts,
+  readers,
+  surroundings,
+}: Subject): readonly WorkFinding[] {
+  if (facts?.formerKeys === undefined || surroundings === undefined) return [];
+  const ports = { workloads: surroundings.workloads, secretSync: { readersOf: () => readers } };
+  return removedAmong(ports, { path: path as VaultPath, metadata: facts.metadata }, readers, facts.formerKeys)
+    .filter(({ protectsData }) => protectsData)
+    .map(({ key, version }) => ({ key, version, occurrence: String(version), next: 'inspect' }));
 }
 
 export function findLeakedVersionsToDelete({ facts, keys = [] }: Subject): readonly WorkFinding[] {

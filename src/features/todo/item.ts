@@ -63,6 +63,8 @@ export interface WorkFinding
   readonly isReplaced?: boolean;
   /** Set if the key's last rotation broke its app, so that the next one starts with a question. */
   readonly isRetry?: boolean;
+  /** Set if the version made a workload fail, so that a sync only helps once that has recovered. */
+  readonly needsUndo?: boolean;
   /** Set if an operation is still delivering the version. */
   readonly isBeingChecked?: boolean;
 }
@@ -80,6 +82,8 @@ export interface LocatedFinding extends WorkFinding, Pick<Subject, 'path' | 'rol
   readonly showsPath?: boolean | undefined;
   /** The workloads of `target` in which to watch a value that `isUntested`. */
   readonly toWatch?: readonly string[];
+  /** Those among them that mount the value, and that the bot can't restart. */
+  readonly toRestart?: readonly string[];
   readonly link?: RenewalLink | undefined;
   /** Set if another system also stores the key's value. */
   readonly isShared?: boolean | undefined;

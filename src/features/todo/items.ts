@@ -186,7 +186,7 @@ function itemOf(subject: Subject, metadata: StoredEntries, kind: WorkKind, found
     readers,
     failure,
     target,
-    ...(found.isUntested && { toWatch: workloadsOf(subject, target) }),
+    ...(found.isUntested && workloadsOf(subject, target)),
     link: found.key === undefined ? undefined : readRenewalLink(metadata, found.key),
     isShared: location === 'shared',
     isExternal: location === 'external',

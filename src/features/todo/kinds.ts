@@ -1,5 +1,6 @@
 /** The kinds of item on the to-do list, most urgent first. A new kind is one row here. */
 
+import { describeUnrestarted } from '../../changes/delivery/cards/assumptions.ts';
 import { describeLastCopy } from '../../changes/lost/wording.ts';
 import { botCommand } from '../../core/cards/bot-command.ts';
 import { sentence, type Text } from '../../core/cards/card.ts';
@@ -11,6 +12,7 @@ import type { KeyWork } from '../../keys/state/open-work.ts';
 import {
   findFailingSync,
   findLeakedVersionsToDelete,
+  findLostEncryptionKeys,
   findOverdueKeys,
   findPaused,
   findUndelivered,
@@ -68,6 +70,13 @@ const rows = {
     find: findFailingSync,
     describe: (what, item) => `${what} can’t be synced. ${sentence(describeFailedSync(item))}`,
   },
+  'key-removed': {
+    label: 'encryption key removed',
+    isWarning: true,
+    find: findLostEncryptionKeys,
+    describe: (what) =>
+      `A write outside Chatelaine removed the encryption key ${what}. Copy it back before the app restarts. If you meant to remove it, run a sync.`,
+  },
   unreadable: {
     label: 'unreadable metadata',
     isWarning: true,
@@ -97,9 +106,15 @@ const rows = {
   undelivered: {
     label: 'not verified',
     find: findUndelivered,
-    describe(what, item) {
-      const { version, isBeingChecked, key, doubt = 'untested' } = item;
+    describe(what, item): Text {
+      const { version, isBeingChecked, needsUndo, target, key, doubt = 'untested' } = item;
       if (key !== undefined) return `The old value of ${what} (v${version}) ${whyItMayWork[doubt]}`;
+      if (needsUndo && !isBeingChecked)
+        return [
+          `Undo the change to ${what}: its app failed with v${version}. If the app has recovered, run `,
+          botCommand('secret sync', { target }),
+          ' instead.',
+        ];
       return isBeingChecked
         ? `Version ${version} of ${what} is still being checked.`
         : `Sync ${what}: the delivery of v${version} hasn’t been verified.`;
@@ -156,13 +171,16 @@ const whyItMayWork: Readonly<Record<NonNullable<KeyWork['doubt']>, string>> = {
 
 function describeRevocation(
   what: string,
-  { next, version, isUntested, toWatch = [] }: LocatedFinding,
+  { next, version, isUntested, toWatch = [], toRestart = [] }: LocatedFinding,
 ): string {
   const old = `the old value of ${what} (v${version})`;
   if (next === 'sync') return `Don’t revoke ${old} yet. ${notVerified}`;
   const where = `at its vendor${next === 'revoke' ? '' : ', unless it has been put back'}`;
   if (isUntested)
-    return `Keep ${old} ${untilSeenToWork(toWatch)}, then revoke it ${where}. Nothing has tested its replacement.`;
+    return [
+      `Keep ${old} ${untilSeenToWork(toWatch)}, then revoke it ${where}. Nothing has tested its replacement.`,
+      ...describeUnrestarted(toRestart),
+    ].join(' ');
   return `Revoke ${old} ${where}.${next === 'revoke' ? ' Its replacement is verified.' : ''}`;
 }
 

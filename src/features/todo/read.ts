@@ -7,7 +7,7 @@ import type { SecretSync, SyncedSecret, SyncFailure } from '../../core/ports/sec
 import { uniqueBy } from '../../core/unique-by.ts';
 import type { RecordStore } from '../../engine/records/records.ts';
 import type { PathSurroundings } from '../../keys/answer/read.ts';
-import type { Catalog } from '../../keys/catalog/catalog.ts';
+import { type Catalog, gapLines } from '../../keys/catalog/catalog.ts';
 import type { MetadataCache } from '../../keys/catalog/metadata-cache.ts';
 import type { Freshness } from '../../keys/catalog/read-cache.ts';
 import { type FailingSecret, findWork, type WorkItem } from './items.ts';
@@ -62,7 +62,7 @@ export async function readAllWork(
   },
   call: Call,
   freshness?: Freshness,
-): Promise<WorkList> {
+): Promise<WorkList & { readonly gaps: readonly string[] }> {
   const [work, objects] = await Promise.all([
     readWork(source, source.secretSync.externalSecrets(), call, freshness),
     readObjectWork(source.records, () => true, call),
@@ -71,6 +71,7 @@ export async function readAllWork(
   const orphaned = await readOrphanedWork(metadataCache.leakedPaths, objects.paths, secretSync, call);
   return {
     ...work,
+    gaps: [...gapLines(work.catalog), ...objects.gaps, ...orphaned.gaps],
     open: joinWork([work.open, orphaned.items, instance === undefined ? objects.items : []]),
   };
 }

@@ -3,13 +3,14 @@
 import { formatWorkload } from '../../changes/delivery/state.ts';
 import { formatPlainName, locate, noFocus } from '../../core/names/locate.ts';
 import { formatObjectName } from '../../core/names/names.ts';
+import { keepsPodsRunning } from '../../core/reasons/workloads.ts';
 import { maySupply } from '../../engine/permissions/visible-secrets.ts';
 import { preferredReader } from '../../keys/catalog/metadata-cache.ts';
-import type { Subject } from './item.ts';
+import type { LocatedFinding, Subject } from './item.ts';
 
 /** Prefers an ExternalSecret that fetches the key. */
 export function targetOf({ path = '', readers, facts }: Subject, name: string | undefined): string {
-  const key = facts?.keys.find((each) => each.key === name)?.key;
+  const key = [...(facts?.keys ?? []), ...(facts?.formerKeys ?? [])].find((each) => each.key === name)?.key;
   const fetching = readers.filter(
     ({ reads }) => key && reads.some((read) => read.path === path && maySupply(read, key)),
   );
@@ -20,11 +21,18 @@ export function targetOf({ path = '', readers, facts }: Subject, name: string | 
 }
 
 /** Lists the workloads that use the target's Secret. They share its namespace, and so need no further permission. */
-export function workloadsOf({ readers, surroundings }: Subject, target: string): readonly string[] {
-  return readers
+export function workloadsOf(
+  { readers, surroundings }: Subject,
+  target: string,
+): Pick<LocatedFinding, 'toWatch' | 'toRestart'> {
+  const all = readers
     .filter((each) => [formatObjectName(each), formatPlainName(each)].includes(target))
     .flatMap(
       ({ namespace, targetSecret }) => surroundings?.workloads.workloadsUsing(namespace, targetSecret) ?? [],
-    )
-    .map(formatWorkload);
+    );
+  const stuck = all.filter(
+    ({ uses, restartedBy }) =>
+      uses.includes('volume') && restartedBy.who === 'no' && keepsPodsRunning(restartedBy.reason),
+  );
+  return { toWatch: all.map(formatWorkload), toRestart: stuck.map(formatWorkload) };
 }

@@ -94,6 +94,7 @@ export function workFacts(item: WorkItem): ResultEntry<'todo'> {
     next,
     doubt: item.doubt,
     untested: item.isUntested || undefined,
+    needsUndo: item.needsUndo,
     blockedBy: item.obstacle?.code,
     pinnedVersion: findPinnedVersion(item),
     uncertain: isUncertain || undefined,

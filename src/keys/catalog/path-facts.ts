@@ -5,10 +5,13 @@ import { isRecoverable } from '../../core/async/interruption.ts';
 import type { KeyName, VaultPath } from '../../core/names/names.ts';
 import type { SecretMetadata, Vault } from '../../core/ports/vault.ts';
 import { historyOf, type Value } from '../metadata/history.ts';
+import { markedEncryptionKeys } from '../metadata/locations.ts';
 import { type PackedMetadata, packMetadata, unpackMetadata } from '../metadata/packed.ts';
 import type { RotationPolicy } from '../metadata/rotation-policy.ts';
 import { existingKeys } from '../selection/existing.ts';
 import { findLeaves } from '../selection/nested.ts';
+import { type FormerKey, readFormerKeys } from '../selection/removed.ts';
+import { pathStateOf } from '../state/path.ts';
 
 export interface PathFacts {
   readonly metadata: SecretMetadata;
@@ -17,11 +20,13 @@ export interface PathFacts {
   readonly keys: readonly Value[];
   /** The other keys of that version, whose names Chatelaine doesn't accept. */
   readonly unsupportedKeys?: readonly string[] | undefined;
+  /** Only known if the bot has delivered an earlier version, or a marked encryption key is missing. */
+  readonly formerKeys?: readonly FormerKey[] | undefined;
   /** Why the names of the keys couldn't be read. */
   readonly keysProblem?: string | undefined;
 }
 
-/** Makes one request, and a second for the keys if there is a new version. Throws the errors of `Vault.metadata`. */
+/** Makes one request, and more for the keys if there is a new version. Throws the errors of `Vault.metadata`. */
 export async function readPathFacts(
   vault: Pick<Vault, 'metadata' | 'versionKeys'>,
   path: VaultPath,
@@ -29,21 +34,31 @@ export async function readPathFacts(
   call: Call,
 ): Promise<PathFacts> {
   const metadata = await vault.metadata(path, call);
-  if (
-    previous !== undefined &&
-    previous.keysProblem === undefined &&
-    isSameVersion(previous.metadata, metadata)
-  )
-    return new CompactFacts(metadata, {
-      names: previous.keys.map(({ key }) => key),
-      unsupported: previous.unsupportedKeys,
-    });
+  const same =
+    previous && previous.keysProblem === undefined && isSameVersion(previous.metadata, metadata)
+      ? previous
+      : undefined;
   try {
-    return new CompactFacts(metadata, findLeaves(await existingKeys(vault, path, call)));
+    const keys = same
+      ? { names: same.keys.map(({ key }) => key), unsupported: same.unsupportedKeys }
+      : findLeaves(await existingKeys(vault, path, call));
+    const baseline = baselineOf(metadata, keys.names);
+    if (baseline === '') return new CompactFacts(metadata, keys);
+    const isKnown = same && baselineOf(same.metadata, keys.names) === baseline;
+    const former = isKnown ? same.formerKeys : await readFormerKeys({ vault, call }, { path, metadata });
+    return new CompactFacts(metadata, { ...keys, former });
   } catch (error) {
     if (!isRecoverable(error, call)) throw error;
     return new CompactFacts(metadata, { names: [], problem: error.problem });
   }
+}
+
+/** Identifies what a removal is judged by. Without it, the first scan would list every version of every path. */
+function baselineOf(metadata: SecretMetadata, names: readonly KeyName[]): string {
+  return [
+    pathStateOf(metadata).delivered,
+    ...markedEncryptionKeys(metadata).filter((key) => !names.includes(key)),
+  ].join();
 }
 
 function isSameVersion(one: SecretMetadata, other: SecretMetadata): boolean {
@@ -54,6 +69,7 @@ function isSameVersion(one: SecretMetadata, other: SecretMetadata): boolean {
 interface Keys {
   readonly names: readonly KeyName[];
   readonly unsupported?: readonly string[] | undefined;
+  readonly former?: PathFacts['formerKeys'];
   readonly problem?: string;
 }
 
@@ -66,10 +82,11 @@ class CompactFacts implements PathFacts {
   readonly keys: readonly Value[];
   readonly unsupportedKeys: readonly string[] | undefined;
   readonly keysProblem: string | undefined;
+  readonly formerKeys: PathFacts['formerKeys'];
   readonly #packed: PackedMetadata;
   readonly #partlyVerified: SecretMetadata['partlyVerified'];
 
-  constructor(metadata: SecretMetadata, { names, unsupported, problem }: Keys) {
+  constructor(metadata: SecretMetadata, { names, unsupported, former, problem }: Keys) {
     const history = historyOf(metadata);
     const share = sharing();
     this.policies = history.policies(names).map(share);
@@ -78,6 +95,7 @@ class CompactFacts implements PathFacts {
       return Object.assign(value, { changedAt: share(value.changedAt), policy: share(value.policy) });
     });
     this.unsupportedKeys = unsupported?.length === 0 ? undefined : unsupported;
+    this.formerKeys = former?.length === 0 ? undefined : former;
     this.keysProblem = problem;
     this.#packed = packMetadata(metadata);
     this.#partlyVerified = metadata.partlyVerified;

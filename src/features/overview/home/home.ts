@@ -6,6 +6,7 @@ import type { Action, Card, Text } from '../../../core/cards/card.ts';
 import { errorCard } from '../../../core/cards/error-card.ts';
 import { quoted } from '../../../core/cards/message.ts';
 import { isKnownError } from '../../../core/errors.ts';
+import { type Closed, closeSurvey } from '../../../core/evidence.ts';
 import type { Actor } from '../../../core/names/names.ts';
 import { count, plural } from '../../../core/text.ts';
 import { describeWritesFirst } from '../../../engine/permissions/freeze-scope.ts';
@@ -21,7 +22,7 @@ import { describeOutage } from '../../incidents/seal/wording.ts';
 import type { ProposalRecord } from '../../proposals/proposal.ts';
 import { scanProposals } from '../../proposals/stored-proposals.ts';
 import { viewOfRecord, visibleProposals } from '../../proposals/views.ts';
-import { showAllWork } from '../../todo/cards.ts';
+import { nothingChecked, showAllWork } from '../../todo/cards.ts';
 import { activityLine, listActivity, rejectedRecordsNote } from '../activity.ts';
 import {
   type HomeMount,
@@ -133,17 +134,19 @@ export class HomePages implements Homes {
   /** `isCalm` means that the rest of the page has only good news. */
   async #waitingCards(actor: Actor, work: HomeWork | undefined, isCalm: boolean): Promise<readonly Card[]> {
     const { tasks, notes } = await this.#tasks(actor, work);
+    const closed = closeSurvey({ found: tasks, checked: work?.checked ?? [], gaps: notes });
     const more = tasks.length - maxTasks;
     const actions = new Map(
       tasks.flatMap(({ action }) => (action ? [[action.command.line, action] as const] : [])),
     );
     return [
       {
-        ...taskHeadline(tasks, isCalm && notes.length === 0),
+        ...taskHeadline(tasks, isCalm ? closed : undefined),
         lines: [
           ...tasks.slice(0, maxTasks).map(({ text }) => text),
           ...(more > 0 ? [`And ${more} more.`] : []),
           ...notes,
+          ...(work?.checked.length === 0 ? [nothingChecked] : []),
         ],
         actions: [
           ...[...actions.values()].slice(0, maxTaskButtons),
@@ -267,9 +270,9 @@ export class HomePages implements Homes {
   }
 }
 
-function taskHeadline(tasks: readonly Task[], isAllClear: boolean): Pick<Card, 'state' | 'title'> {
+function taskHeadline(tasks: readonly Task[], closed: Closed | undefined): Pick<Card, 'state' | 'title'> {
   if (tasks.length === 0)
-    return isAllClear
+    return closed
       ? { state: 'success', title: 'Nothing needs your attention' }
       : { state: 'info', title: 'No tasks found' };
   return {

@@ -3,6 +3,7 @@
 import type { Call } from '../../../core/async/call.ts';
 import { botCommand } from '../../../core/cards/bot-command.ts';
 import { type Card, sentence } from '../../../core/cards/card.ts';
+import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
 import { secretsIn } from '../../../engine/permissions/visible-secrets.ts';
 import { describeOutage } from '../../incidents/seal/wording.ts';
 import { buttonsOf, mayWorkOn } from '../../todo/actions.ts';
@@ -19,6 +20,7 @@ export interface HomeWork {
   readonly tasks: readonly Task[];
   /** The failing syncs, which have a card of their own. */
   readonly failing: readonly WorkItem[];
+  readonly checked: readonly SyncedSecret[];
   readonly isComplete: boolean;
 }
 
@@ -49,6 +51,7 @@ export async function readHomeWork(
           ...item,
           mayAct: mayWorkOn({ permissions: view.permissions, actor }, item),
         })),
+        secrets,
         isComplete: isDown ? secrets.length === 0 : catalog.unread.size === 0,
       };
     }),
@@ -66,6 +69,7 @@ export async function readHomeWork(
       isUrgent: kindsOfWork[item.kind].isWarning,
     })),
     failing: all.filter(({ kind }) => kind === 'sync-failing'),
+    checked: lists.flatMap(({ secrets }) => secrets),
     isComplete: objects.gaps.length === 0 && lists.every(({ isComplete }) => isComplete),
   };
 }

@@ -12,7 +12,7 @@ import { warningDays } from '../../../keys/state/open-work.ts';
 import { describeUnreadable, thawCommand } from '../../freeze/frozen-error.ts';
 import type { BlockingFreeze } from '../../freeze/state.ts';
 import { nextActions } from '../actions.ts';
-import { showAllWork, workCard } from '../cards.ts';
+import { noWorkCard, showAllWork, workCard } from '../cards.ts';
 import type { WorkItem } from '../items.ts';
 import { distinctProblems } from '../problems.ts';
 import { describeReplacement, workSubject } from '../wording.ts';
@@ -33,6 +33,8 @@ export interface ReminderFacts {
   /** The dates of this reminder and of the one before it. */
   readonly slot: string;
   readonly lastSlot: string;
+  /** Set if part of the list couldn't be read. Silence would then pass for an all-clear. */
+  readonly hasGaps: boolean;
   readonly freezeOf: (item: WorkItem) => BlockingFreeze | undefined;
 }
 
@@ -41,14 +43,15 @@ export interface ReminderFacts {
  * waits for such a repair, or for a thaw, is all that is left, only the month's first reminder is posted.
  */
 export function reminderCard(all: readonly WorkItem[], facts: ReminderFacts): Card | undefined {
-  const { now, slot, lastSlot, freezeOf } = facts;
+  const { now, slot, lastSlot, hasGaps, freezeOf } = facts;
   const items = distinctProblems(all)
     .filter((each) => !isLeftToSchedule(each, now))
     .toSorted((a, b) => Number(followsUndo(a)) - Number(followsUndo(b)));
   const isWaiting = items.every(
     (each) => followsUndo(each) || (each.kind === 'overdue' && freezeOf(each) !== undefined),
   );
-  if (items.length === 0 || (isWaiting && slot.slice(0, 7) === lastSlot.slice(0, 7))) return undefined;
+  if (items.length === 0) return hasGaps ? { ...noWorkCard(undefined), actions: [showAllWork] } : undefined;
+  if (isWaiting && !hasGaps && slot.slice(0, 7) === lastSlot.slice(0, 7)) return undefined;
   const rhythm =
     'This list is posted once a week, or once a month while all of it waits for a thaw or a repair.';
   // The table has no room to say why a key can't be rotated.
@@ -103,10 +106,14 @@ export function expiryWarningCard(
   return withFreezes({ ...workCard(items, now), ...heading }, items, freezeOf);
 }
 
-export function withGaps(card: Card, unreadable: number, unreachableClusters: readonly string[] = []): Card {
+export function withGaps(
+  card: Card,
+  gaps: readonly string[],
+  unreachableClusters: readonly string[] = [],
+): Card {
   const lines = [
     ...(card.lines ?? []),
-    ...(unreadable > 0 ? [`This list may be incomplete. Couldn’t read ${count(unreadable, 'path')}.`] : []),
+    ...(gaps.length > 0 ? [`The to-do list may be incomplete. ${gaps.join(' ')}`] : []),
     ...unreachableClusters.map(
       (name) => `Cluster ${name} is unavailable, so its secrets may be missing from this list.`,
     ),

@@ -107,7 +107,7 @@ async function post(
   { slot, instance, cardOf }: Reminder,
   call: Call,
 ): Promise<void> {
-  const { open, catalog } = await readAllWork(options, call, {
+  const { open, catalog, gaps } = await readAllWork(options, call, {
     maxAgeMs: 0,
   });
   // Vault is sealed or unreachable: try again later.
@@ -121,12 +121,12 @@ async function post(
   // The result is undefined if another bot pod claimed the slot first.
   const claimed = await reminders.change(last, slot, call);
   const { record: lastSlot = '' } = last;
-  const card = cardOf(open, { now: clock.now(), slot, lastSlot, freezeOf });
+  const card = cardOf(open, { now: clock.now(), slot, lastSlot, hasGaps: gaps.length > 0, freezeOf });
   if (claimed === undefined || card === undefined) return;
   try {
     await options.surface.show(
       options.place,
-      withGaps(card, catalog.unreadable, options.cluster.health().unreachable),
+      withGaps(card, gaps, options.cluster.health().unreachable),
       call,
     );
     options.log.info({ count: open.length }, 'rotation reminders posted');

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { Manifest } from '../../../../playground/kubernetes/api/kube-object.ts';
 import type { ReadTree } from '../../../../playground/kubernetes/flux/build.ts';
-import { lateReconciliation } from '../../../../src/adapters/flux/secret-consumers.ts';
+import { applyFailureOf, lateReconciliation } from '../../../../src/adapters/flux/secret-consumers.ts';
 import { readWorkload } from '../../../../src/adapters/workloads/workload.ts';
 import { WorkloadIndex } from '../../../../src/adapters/workloads/workload-index.ts';
 import { Namespace, ResourceName } from '../../../../src/core/names/names.ts';
@@ -179,6 +179,9 @@ describe('a HelmRelease that reads values from a Secret', () => {
   ])('with %s and no new attempt, ends the wait as %s', (reason, state) => {
     const ready = { status: 'False', reason, message: '' } as const;
     expect(lateReconciliation({ suspended: false, isHandled: false, ready }).state).toBe(state);
+    expect(applyFailureOf({ suspended: false, isHandled: false, ready }) !== undefined).toBe(
+      state === 'failed',
+    );
   });
 
   test('reports a ValuesError as the cause, and recovers with the next value', async () => {

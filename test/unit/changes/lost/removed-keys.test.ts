@@ -102,7 +102,7 @@ test('a marked key is named even if its last version is gone', async () => {
 test.each([
   ['a suspected key', true, 'N8N_ENCRYPTION_KEY', {}, {}],
   ['a key with an unreadable location', true, 'DATA_KEY', { 'chatelaine-locations': 'DATA_KEY=?' }, {}],
-  ['an ordinary key', false, 'DATA_KEY', {}, {}],
+  ['an ordinary key', true, 'DATA_KEY', {}, {}],
   [
     'a key that the template leaves out',
     false,
@@ -113,4 +113,44 @@ test.each([
 ])('for %s, a warning is %s', async (_, isNamed, key, custom, more) => {
   const card = await withoutKey(key, custom, more).harness.ask(`secret status ${path}`);
   expect(wordsOf(card).includes(`${key} (last in v1`)).toBe(isNamed);
+});
+
+test('every ordinary key is named before a restart, which stays green', async () => {
+  const { harness } = withoutKey('SMTP_PASSWORD', {});
+  harness.vault.overwrite(path, { b: canary });
+  for (const command of ['status', 'sync']) {
+    const card = await harness.ask(`secret ${command} ${path}`, shell);
+    expect(wordsOf(card)).toMatch(/removed a \(last in v2 .* SMTP_PASSWORD \(last in v1/);
+    expect(card.state).toBe(command === 'sync' ? 'success' : 'warning');
+  }
+});
+
+test.each([
+  [
+    'has started since',
+    ({ cluster }) => {
+      cluster.add(externalSecret(path, [path], { refreshTime: new Date().toISOString() }));
+      cluster.containers.set(path, { runningSince: Date.now() + 5_000 });
+    },
+  ],
+  [
+    'only uses another key',
+    ({ cluster }) =>
+      Object.assign(cluster.workloads.at(-1).workload, { references: [{ use: 'env', keys: ['a'] }] }),
+  ],
+])('an ordinary key isn’t named if the app %s', async (_, arrange) => {
+  const { harness } = withoutKey('SMTP_PASSWORD', {}, { isPlain: true });
+  arrange(harness);
+  expect(wordsOf(await harness.ask(`secret status ${path}`))).not.toContain('SMTP_PASSWORD');
+});
+
+test.each([
+  ['DATA_KEY', true, marked],
+  ['N8N_ENCRYPTION_KEY', true, { 'chatelaine-proven': 'v1' }],
+  ['SMTP_PASSWORD', false, { 'chatelaine-proven': 'v1' }],
+])('%s is on the to-do list until a sync: %s', async (key, isListed, custom) => {
+  const { harness } = withoutKey(key, custom);
+  expect(wordsOf(await harness.ask('secret todo')).includes(key)).toBe(isListed);
+  await harness.ask(`secret sync ${path} --restart`, shell);
+  expect((await harness.ask('secret todo')).title).toBe('No open items');
 });

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { VaultPath } from '../../../../src/core/names/names.ts';
 import { SecretValue } from '../../../../src/core/secret-value.ts';
 import { adaptToFlux } from '../../../../src/features/proposals/substituted-values.ts';
-import { fluxUser } from '../../../support/fake-cluster.ts';
+import { externalSecret, fluxUser } from '../../../support/fake-cluster.ts';
 import { type Harness, openHarness, shownText } from '../../../support/harness.ts';
 
 /** The object into which Flux substitutes the value of media/sonarr. No pod uses its Secret. */
@@ -292,6 +292,19 @@ describe('a HelmRelease that parses its value like --set', () => {
     await enter(harness, 'one,two');
     await replace(harness);
     expect(shownText(await harness.ask('secret status media/sonarr'))).not.toContain('literal');
+  });
+
+  test('status doesn’t claim an older value after a failed upgrade', async () => {
+    const harness = withFlux({ ...parsing, appliedAt: undefined, applyFailure: 'the upgrade failed' });
+    harness.cluster.rollout = { state: 'failed', reason: { code: 'reconcile-failed', message: 'failed' } };
+    await harness.ask(rotation);
+    harness.cluster.add(
+      externalSecret('media/sonarr', ['media/sonarr#token'], { refreshTime: new Date().toISOString() }),
+    );
+    const card = await harness.ask('secret status media/sonarr');
+    expect(card.state).toBe('warning');
+    expect(shownText(card)).toContain('the upgrade failed');
+    expect(shownText(card)).not.toContain('older value');
   });
 
   test('status names a ValuesError', async () => {

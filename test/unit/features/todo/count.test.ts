@@ -1,17 +1,19 @@
 import { expect, test } from 'vitest';
 import { silentLog } from '../../../../src/core/log.ts';
-import { WorkCount } from '../../../../src/features/todo/count.ts';
+import { WorkCount, workReadings } from '../../../../src/features/todo/count.ts';
 import { FakeLeases } from '../../../support/fake-leases.ts';
-import { recordsIn } from '../../../support/records.ts';
+import { failListsOf, recordsIn } from '../../../support/records.ts';
 
-/** Runs the count's loop for some minutes of simulated time, and returns how often it read Vault. */
-async function readsWithin(minutes: number, ready: boolean): Promise<number> {
+/** Runs the count's loop for some minutes of simulated time. */
+async function countFor(minutes: number, ready: boolean, leases = new FakeLeases()) {
   const stop = new AbortController();
   let [elapsedMs, reads] = [0, 0];
+  let readings = {};
   const clock = {
     now: () => elapsedMs,
     monotonic: () => elapsedMs,
     async sleep(ms: number) {
+      readings = workReadings([count]);
       elapsedMs += ms;
       if (elapsedMs >= minutes * 60_000) stop.abort();
     },
@@ -28,16 +30,22 @@ async function readsWithin(minutes: number, ready: boolean): Promise<number> {
     cluster: { health: () => ({ ready }) },
     secretSync: { externalSecrets: () => [], failures: async () => [] },
     metadataCache: { catalog },
-    records: recordsIn(new FakeLeases(), { clock }),
+    records: recordsIn(leases, { clock }),
   } as never);
   await count.loop().run(stop.signal);
-  return reads;
+  return { reads, ...readings };
 }
 
 test('counts only once in five minutes', async () => {
-  expect(await readsWithin(9, true)).toBe(2);
+  expect(await countFor(9, true)).toMatchObject({ reads: 2, workIncomplete: 0 });
 });
 
 test('doesn’t count while the cluster is loading, which would report an empty list', async () => {
-  expect(await readsWithin(1, false)).toBe(0);
+  expect(await countFor(1, false)).toEqual({ reads: 0 });
+});
+
+test('reports that the leaks couldn’t be read', async () => {
+  const leases = new FakeLeases();
+  failListsOf(leases, { role: 'leak' });
+  expect(await countFor(1, true, leases)).toMatchObject({ workIncomplete: 1 });
 });

@@ -217,6 +217,13 @@ describe('a vendor’s token without a check', () => {
       expect(wordsOf(await harness.ask(`secret ${line}`))).toContain('Delivered, but no');
   });
 
+  test('is only revoked after a restart of a paused app that mounts it', async () => {
+    const paused = { uses: ['volume'], restartedBy: { who: 'no', reason: { code: 'paused' } } };
+    const { harness, set } = open({ token: 'external' }, paused);
+    for (const card of [await set('token'), await harness.ask('secret todo')])
+      expect(wordsOf(card)).toContain('Restart it yourself before you revoke');
+  });
+
   test('is kept after someone else’s write too', async () => {
     const { harness, set } = open({ token: 'external' });
     await set('token');

@@ -37,6 +37,16 @@ describe('a user’s home page', () => {
     await expect(pageOf(harness, stranger)).rejects.toMatchObject({ code: 'not-permitted' });
   });
 
+  test('isn’t green if no secret was checked', async () => {
+    const harness = openHarness();
+    harness.cluster.external.clear();
+    const [mine] = await pageOf(harness, admin);
+    expect(mine).toMatchObject({
+      state: 'info',
+      lines: [expect.stringContaining('No secrets were checked')],
+    });
+  });
+
   test('shows a version whose pods are awaited as being checked', async () => {
     const harness = openHarness({ settings: { rolloutSeconds: 600 } });
     onTestFinished(() => harness.operations.close());

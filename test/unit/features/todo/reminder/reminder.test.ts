@@ -10,7 +10,7 @@ import { MetadataCache } from '../../../../../src/keys/catalog/metadata-cache.ts
 import { externalSecret, FakeCluster } from '../../../../support/fake-cluster.ts';
 import { FakeLeases } from '../../../../support/fake-leases.ts';
 import { FakeVault, fault } from '../../../../support/fake-vault.ts';
-import { recordsIn } from '../../../../support/records.ts';
+import { failListsOf, recordsIn } from '../../../../support/records.ts';
 import { until } from '../../../engine/world.ts';
 
 /** Like a network: a call that was aborted does nothing. */
@@ -120,6 +120,19 @@ describe('the weekly list', () => {
     expect(week.slack.asked).toBe(0);
     week.stop();
     await loop;
+  });
+
+  test('is posted without items if the leaks can’t be read', async () => {
+    const week = openWeek({});
+    failListsOf(week.leases, { role: 'leak' });
+    const loop = week.start();
+    await until('the week to be known', () => week.slot() === '"2026-11-16"');
+    week.week.now = monday;
+    await until('it is posted', () => week.posted.length > 0);
+    await week.aWhile();
+    week.stop();
+    await loop;
+    expect(week.posted).toMatchObject([{ state: 'warning', lines: [expect.stringContaining('no access')] }]);
   });
 
   test('is left to the next leader if this one has to stop before Slack responds', async () => {

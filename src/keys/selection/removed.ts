@@ -1,0 +1,42 @@
+/** Compares the key names of a path's versions since its last delivery. */
+
+import type { KeyName, VaultPath } from '../../core/names/names.ts';
+import type { Dated } from '../metadata/dates.ts';
+import { markedEncryptionKeys } from '../metadata/locations.ts';
+import { hasOutsideWrites } from '../metadata/values/records.ts';
+import { pathStateOf } from '../state/path.ts';
+import { includesKey } from './missing.ts';
+import { dottedNames, readKeysOfVersions } from './versions.ts';
+
+/** A key that the newest version lacks. */
+export interface FormerKey {
+  readonly key: KeyName;
+  /** The newest readable version that has it, if any. */
+  readonly version: number | undefined;
+}
+
+const maxVersionsCompared = 10;
+
+/** Makes no request unless someone else has written since the last delivery. Throws like `readKeysOfVersions`. */
+export async function readFormerKeys(
+  access: Parameters<typeof readKeysOfVersions>[0],
+  { path, metadata }: { readonly path: VaultPath; readonly metadata: Dated },
+  onRefused?: Parameters<typeof readKeysOfVersions>[3],
+): Promise<readonly FormerKey[]> {
+  const { currentVersion } = metadata;
+  const delivered = pathStateOf(metadata).delivered ?? 1;
+  if (!hasOutsideWrites(metadata, delivered, currentVersion)) return [];
+  const versions = metadata.versions.filter(
+    ({ version }) =>
+      version === delivered || version > Math.max(delivered, currentVersion - maxVersionsCompared),
+  );
+  const keysIn = await readKeysOfVersions(access, path, versions, onRefused);
+  // A sync fails if the newest version is deleted, so the Secret keeps its keys.
+  if (!keysIn.has(currentVersion)) return [];
+  const namesIn = (version: number): readonly KeyName[] => dottedNames(keysIn.get(version));
+  // If the delivered version is gone, the pods may have any marked key.
+  const marked = keysIn.has(delivered) ? [] : markedEncryptionKeys(metadata);
+  return [...new Set([...[...keysIn.keys()].flatMap(namesIn), ...marked])]
+    .filter((key) => !includesKey(namesIn(currentVersion), key))
+    .map((key) => ({ key, version: [...keysIn.keys()].findLast((each) => namesIn(each).includes(key)) }));
+}

@@ -42,18 +42,20 @@ const findings: Readonly<Record<ItemProgress['state'], Pick<Holder, 'state' | 'c
   skipped: { state: 'unverifiable', cause: 'skipped' },
 };
 
-/** The KV version that an operation has written, or has found in Vault. */
-interface SeenVersion {
+/** What shows that Vault has the value: a KV version that was written or found, or a role's rotation. */
+interface SeenInVault {
+  readonly rotation?: { readonly state: string };
   readonly write?: { readonly version?: number | undefined };
   readonly version?: number | undefined;
 }
 
-export function deliveryInventory(progress: Progress & SeenVersion): Inventory {
+export function deliveryInventory(progress: Progress & SeenInVault): Inventory {
   const { readers, databaseUsers, consumers, loginChecks = [], others = [] } = progress;
-  const version = progress.write?.version ?? progress.version;
-  const unread: Holder = { type: 'unread-version', name: `v${version}`, state: 'verified' };
+  const { write, version = write?.version, rotation } = progress;
+  const isInVault = version !== undefined || rotation?.state === 'done';
+  const unread: Holder = { type: 'unread-value', name: 'Vault', state: 'verified' };
   return [
-    ...(readers.length === 0 && version !== undefined ? [unread] : []),
+    ...(readers.length === 0 && isInVault ? [unread] : []),
     ...readers.map(readerHolder),
     ...databaseUsers.map(databaseUserHolder),
     ...consumers.map(consumerHolder),

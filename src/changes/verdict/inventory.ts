@@ -29,7 +29,7 @@ export type HolderState =
 
 export interface Holder {
   /** `workload` is something that runs pods. `other` is anything else, such as a Vault path or a copy of a Secret. */
-  readonly type: 'external-secret' | 'workload' | 'database-user' | 'login' | 'unread-version' | 'other';
+  readonly type: 'external-secret' | 'workload' | 'database-user' | 'login' | 'unread-value' | 'other';
   /** The name that users see, such as `Deployment media/jellyfin`. */
   readonly name: string;
   /**

@@ -34,7 +34,7 @@ export function isSettled({ state }: Holder): boolean {
 export function verdictOf(inventory: Inventory): Verdict {
   const open = inventory.filter((each) => !isSettled(each));
   const closed = closeSurvey({ found: open, checked: inventory, gaps: [] });
-  const success = inventory.some(({ type }) => type === 'unread-version') ? 'unread' : 'success';
+  const success = inventory.some(({ type }) => type === 'unread-value') ? 'unread' : 'success';
   return {
     outcome: closed ? success : outcomeOf(open),
     closed,

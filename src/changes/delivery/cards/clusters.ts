@@ -32,7 +32,7 @@ const nouns = {
   'database-user': 'database user',
   workload: 'workload',
   login: 'login',
-  'unread-version': 'version',
+  'unread-value': 'value',
   other: 'other object',
 } as const;
 

@@ -128,7 +128,11 @@ function movesFor(
   const item = todo!.result.todo![0]!;
   const { kind, key: name, version, doubt, blockedBy } = item;
   const key = world.keys.find((each) => each.name === name || each.idKey === name);
-  const [, verb, , ...words] = action.command.line.split(' ');
+  // An app only crashes during one move, and the item says to sync once it has recovered.
+  const line = item.needsUndo
+    ? action.command.line.replace(/ undo (\S+).*/, ' sync $1')
+    : action.command.line;
+  const [, verb, , ...words] = line.split(' ');
   const button = command(
     // The page would ask for the ID too, which the user leaves as it is.
     [verb, ...words.filter((word) => verb !== 'set' || word !== key?.idKey)].join(' '),

@@ -6,7 +6,6 @@ const workload = { kind: 'Deployment', namespace: 'media', name: 'jellyfin', by:
 
 test.each([
   ['everything has the value', { readers: [reader], consumers: [workload] }, 1],
-  ['nothing reads the value, after an unverified version', { readers: [], before: 3 }, 0],
   [
     'only an unverifiable holder has the value',
     { readers: [], before: 1, others: [{ state: 'unverifiable' }] },

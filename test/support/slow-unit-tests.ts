@@ -79,6 +79,7 @@ export const slowUnitTests = [
   'features/rotation/issuer/rotation',
   'features/rotation/leaks/keys',
   'features/rotation/leaks/scope',
+  'features/todo/erased-records',
   'features/todo/leaks',
   'features/todo/life-cycle',
   'features/todo/orphaned-leaks',

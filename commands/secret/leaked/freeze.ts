@@ -23,7 +23,10 @@ export function namesOfObject({ target }: { readonly target: string }): readonly
   return [namespaceOf(target), target];
 }
 
-export function namesOfOrphan(view: View, record: LeakedPathRecord): readonly string[] {
+export function namesOfOrphan(
+  view: View,
+  record: Pick<LeakedPathRecord, 'target' | 'path'>,
+): readonly string[] {
   return [...namesOfPath(view, record.path, []), ...(touchedInClusters(namesOfObject(record), view) ?? [])];
 }
 

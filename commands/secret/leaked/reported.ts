@@ -1,6 +1,5 @@
 /** Finds the reported leaks in a scope that the user may close. */
 
-import { rememberLeaks, updateLeaks } from '../../../src/changes/leaks/memory.ts';
 import { mapConcurrently } from '../../../src/core/async/map-concurrently.ts';
 import { isKnownError } from '../../../src/core/errors.ts';
 import { namespaceOf, type VaultPath } from '../../../src/core/names/names.ts';
@@ -8,6 +7,7 @@ import type { PlanStep } from '../../../src/core/plan.ts';
 import { otherVaultName, shownVaultName } from '../../../src/core/ports/fleet.ts';
 import { credentialsPath } from '../../../src/core/ports/vault.ts';
 import { listKeys } from '../../../src/core/text.ts';
+import { uniqueBy } from '../../../src/core/unique-by.ts';
 import type { RequestContext } from '../../../src/engine/operation.ts';
 import { mountViews } from '../../../src/engine/views.ts';
 import { mountsToSearch } from '../../../src/features/rotation/batch/mounts.ts';
@@ -21,11 +21,19 @@ import { findOrphanedRoles } from '../../../src/features/rotation/leaks/orphaned
 import { isObjectInScope } from '../../../src/features/rotation/leaks/scope.ts';
 import { nameLeakedObject } from '../../../src/features/todo/leaked-objects.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
+import { previewHistory } from '../../../src/keys/metadata/update.ts';
 import {
   latestLeakReport,
   reportedKeys,
   withdrawnLeakPatch,
 } from '../../../src/keys/metadata/values/leak-reports.ts';
+import { openLeaksPatch } from '../../../src/keys/metadata/values/past-leaks.ts';
+import {
+  type MountMemory,
+  openLeaksIn,
+  rememberLeaks,
+  updateLeaks,
+} from '../../../src/keys/records/leak-memory.ts';
 import {
   isSameLeakedObject,
   type LeakedObject,
@@ -90,7 +98,9 @@ async function findInMount(
   const selected = scopes.flatMap((scope) => selectSecrets(mount, scope));
   const { leaks, paths: records } = await new LeakedObjects(context.records).list(call);
   const inScope = records.filter((each) => scopes.some((scope) => isObjectInScope(each, scope)));
-  const orphaned = await leakedPathsOf(mount, context.records).findOrphaned(inScope, secretSync, call);
+  const leakedPaths = leakedPathsOf(mount, context.records);
+  const memory = await leakedPaths.readMemory(call);
+  const orphaned = await leakedPaths.findOrphaned(inScope, secretSync, call);
   const paths = [
     ...[...targetsByPath(selected)].map(([path, target]) => ({
       path,
@@ -107,8 +117,10 @@ async function findInMount(
   ].filter(({ path, target }) =>
     permissions.allows(actor, 'rotate', { namespace: namespaceOf(target), path }),
   );
-  const inPaths = await mapConcurrently(paths, maxConcurrentReads, (each) =>
-    findInPath({ ...mount, records: context.records }, each, keys),
+  const inPaths = await mapConcurrently(
+    uniqueBy(paths, ({ path }) => path),
+    maxConcurrentReads,
+    (each) => findInPath({ ...mount, records: context.records }, each, keys, memory),
   );
   const ofRoles = targetsByRole(selected)
     .filter(({ role }) => isAmong(keys, role.name))
@@ -136,13 +148,16 @@ async function findInPath(
     touched,
   }: { readonly path: VaultPath; readonly target: string } & Pick<ReportedLeak, 'touched'>,
   keys: LeakScope['keys'],
+  memory: MountMemory,
 ): Promise<readonly ReportedLeak[]> {
   const { vault, call, secretSync, fleet, view, records, actor } = mount;
-  const current = await vault.metadata(path, call).catch((error: unknown) => {
+  const stored = await vault.metadata(path, call).catch((error: unknown) => {
     if (!isKnownError(error, 'vault-missing')) throw error;
     return undefined;
   });
-  if (current === undefined) return [];
+  if (stored === undefined) return [];
+  const open = openLeaksIn(memory, path);
+  const current = previewHistory(stored, openLeaksPatch(stored, open));
   const only = keys && resolveLeakedKeys(mount, path, keys, reportedKeys(current));
   const report = latestLeakReport(current, only);
   if (report === undefined) return [];
@@ -158,18 +173,21 @@ async function findInPath(
         vault: shownVaultName(fleet, view.vault),
       },
       async close() {
-        const updates = await updateLeaks(mount, { path, target }, (metadata) =>
+        const updates = await updateLeaks(mount, { path, target, open }, (metadata) =>
           withdrawnLeakPatch(metadata, report.at, only),
         );
-        await rememberLeaks(mount, updates, { isWithdrawal: true });
-        await leakedPathsOf(mount, records).tidy([{ path, target, by: actor }], mount);
+        await rememberLeaks(mount, updates, 'report');
+        await leakedPathsOf(mount, records).tidy(
+          [{ path, target, by: actor, withdrawn: report.keys }],
+          mount,
+        );
       },
     },
   ];
 }
 
 function objectLeak(
-  { records, call }: CommandContext,
+  { records, call, actor }: CommandContext,
   leak: LeakedObject,
   touched: readonly string[],
 ): ReportedLeak {
@@ -179,6 +197,6 @@ function objectLeak(
     reportedAt: leak.reportedAt,
     touched,
     step: { action: 'save-record', name: what },
-    close: () => new LeakedObjects(records).remove(leak, call),
+    close: () => new LeakedObjects(records).remove(leak, { by: 'person', who: actor }, call),
   };
 }

@@ -1,7 +1,8 @@
 /** Finds the leak of a secret that was removed, and closes it if Vault no longer has its path either. */
 
-import type { Answer } from '../../../src/core/cards/card.ts';
+import type { Answer, Text } from '../../../src/core/cards/card.ts';
 import { ChatelaineError, isKnownError } from '../../../src/core/errors.ts';
+import { closeSurvey } from '../../../src/core/evidence.ts';
 import { isNameOf } from '../../../src/core/names/locate.ts';
 import { type KeyName, lowerCase, namespaceOf, type VaultPath } from '../../../src/core/names/names.ts';
 import { viewOfMount } from '../../../src/core/ports/fleet.ts';
@@ -66,7 +67,10 @@ async function listRemoved(
   return (await Promise.all(inMounts)).flat();
 }
 
-function isNamed(record: LeakedPathRecord, { target, path = record.path }: RevocationRequest): boolean {
+export function isNamed(
+  record: Pick<LeakedPathRecord, 'target' | 'mount' | 'path'>,
+  { target, path = record.path }: RevocationRequest,
+): boolean {
   const others = [record.target.split('/')[1], lowerCase(`${record.mount}/${record.path}`)];
   return path === record.path && (isNameOf(target, record.target) || others.includes(target));
 }
@@ -87,7 +91,7 @@ export async function closeDestroyedPath(
   { context, record }: RemovedSecret,
   { keys: named, withdraw }: RevocationRequest,
 ): Promise<Answer> {
-  const { actor, records, clock, call } = context;
+  const { actor, records } = context;
   const { target, path, mount } = record;
   const keys = named.length === 0 && record.keys.length === 1 ? record.keys : named;
   if (withdraw || keys.length === 0 || !keys.every((key) => record.keys.includes(key)))
@@ -101,21 +105,32 @@ export async function closeDestroyedPath(
   context.reviewPlan([
     { action: 'save-record', name: `${mount}/${path}`, settings: { revoked: listKeys(keys) } },
   ]);
-  await leakedPathsOf(context, records).track({ path, target, by: actor, revoked: keys }, context);
-  const { items, gaps } = await readVisibleObjectWork(context, call);
-  const rest = items.filter(
-    (each) => each.isCopy && each.target === target && keys.some((key) => key === each.key),
+  await leakedPathsOf(context, records).confirm({ path, target, by: actor, revoked: keys }, context);
+  return confirmationAnswer(
+    context,
+    { target, keys },
+    {
+      said: ` revoked ${listKeys(keys)} in ${mount}/${path}`,
+      caveat: 'Chatelaine can’t verify this with the vendor or server.',
+    },
   );
+}
+
+/** Is only green if the to-do list could be read, and has nothing left about these keys. */
+export async function confirmationAnswer(
+  context: CommandContext,
+  { target, keys }: Pick<RevocationRequest, 'target' | 'keys'>,
+  { said, caveat }: { readonly said: string; readonly caveat: Text },
+): Promise<Answer> {
+  const { actor, clock, call } = context;
+  const { items, gaps } = await readVisibleObjectWork(context, call);
+  const rest = items.filter((each) => each.target === target && keys.some((key) => key === each.key));
   return {
     outcome: 'warning',
     card: {
-      state: rest.length === 0 ? 'success' : 'warning',
-      title: ['Recorded that ', { person: actor }, ` revoked ${listKeys(keys)} in ${mount}/${path}`],
-      lines: [
-        'Chatelaine can’t verify this with the vendor or server.',
-        ...workLines(rest, clock.now()),
-        ...gaps,
-      ],
+      state: closeSurvey({ found: rest, checked: keys, gaps }) ? 'success' : 'warning',
+      title: ['Recorded that ', { person: actor }, said],
+      lines: [caveat, ...workLines(rest, clock.now()), ...gaps],
       actions: [...nextActions(rest.filter(({ mayAct }) => mayAct)), showAllWork],
     },
     facts: () => ({ secret: target }),

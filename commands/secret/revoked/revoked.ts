@@ -1,7 +1,6 @@
 /** `secret mark-revoked`: records a person's confirmation that a value was revoked at its issuer. */
 
 import { z } from 'zod';
-import { rememberLeaks, updateLeaks } from '../../../src/changes/leaks/memory.ts';
 import {
   planRevocationTests,
   type RevocationTest,
@@ -31,6 +30,7 @@ import {
 import { type CommandContext, defineCommand } from '../../../src/interfaces/dispatcher/command.ts';
 import { gapLines } from '../../../src/keys/catalog/catalog.ts';
 import { previewHistory } from '../../../src/keys/metadata/update.ts';
+import { openLeaksPatch } from '../../../src/keys/metadata/values/past-leaks.ts';
 import {
   isInVersion,
   mayBeInVersion,
@@ -42,6 +42,7 @@ import {
   withdrawnRevocationPatch,
   withOldCredentials,
 } from '../../../src/keys/metadata/values/revoked.ts';
+import { openLeaksIn, rememberLeaks, updateLeaks } from '../../../src/keys/records/leak-memory.ts';
 import { hasLostMetadata, leakedPathsOf } from '../../../src/keys/records/leaked-paths.ts';
 import { findSecretToChange } from '../../../src/keys/selection/choose-path.ts';
 import { issuerEntriesAt } from '../../../src/keys/selection/issuer-entries.ts';
@@ -55,6 +56,7 @@ import {
   type RemovedSecret,
   type RevocationRequest,
 } from './orphaned.ts';
+import { confirmUnused } from './unused.ts';
 
 const schema = z.object({
   target: secretTarget(),
@@ -67,6 +69,12 @@ const schema = z.object({
   withdraw: z.boolean().optional().meta({
     title: 'Withdraw',
     description: 'Take back a confirmation that was a mistake',
+    isAskedLater: true,
+  }),
+  unused: z.boolean().optional().meta({
+    title: 'No longer used',
+    description:
+      'Confirm that no app still has a leaked value that you have already marked as revoked, if the to-do list asks',
     isAskedLater: true,
   }),
   path: pathArgument(),
@@ -92,10 +100,14 @@ export const revoked = defineCommand({
   writes: false,
   allowedWhileFrozen: false,
   needsPerson: () => true,
-  args: schema,
+  args: schema.refine(({ unused, withdraw, version }) => !(unused && (withdraw || version)), {
+    path: ['unused'],
+    message: 'can’t be combined with --withdraw or --version',
+  }),
   positional: ['target', 'properties'],
-  async handler(context, { target, properties: keys, version, withdraw = false, path }) {
+  async handler(context, { target, properties: keys, version, withdraw = false, unused, path }) {
     const request = { target, keys, path, withdraw };
+    if (unused) return confirmUnused(context, request);
     const found = await findSubject(context, request, version);
     const choice = { keys, version, withdraw };
     if (!('record' in found)) return recordConfirmation(context, existingSubject(context, found), choice);
@@ -171,7 +183,9 @@ async function recordConfirmation(context: CommandContext, secret: Subject, choi
   const { vault, secretSync, records, call, actor, clock } = context;
   const { path } = secret;
   const { withdraw } = choice;
-  const metadata = await vault.metadata(path, call);
+  const leakedPaths = leakedPathsOf(context, records);
+  const leaks = openLeaksIn(await leakedPaths.readMemory(call), path);
+  const metadata = previewHistory(await vault.metadata(path, call), (each) => openLeaksPatch(each, leaks));
   const chosen = chooseValues(secret.name, metadata, findAwaited(context, secret, metadata), choice);
   const confirmation = { revoked: utcDate(clock.now()), by: actor.id };
   const issued = issuerEntriesAt(context, path).map(({ secretKey }) => secretKey);
@@ -201,9 +215,9 @@ async function recordConfirmation(context: CommandContext, secret: Subject, choi
   // The test comes first, so that no interruption leaves a value on record as revoked although it was seen to work.
   const { working, isConfirmed } = await runTests(context, tests, chosen);
   const change = changeFor(chosen.filter((each) => !working.includes(each)));
-  const updates = await updateLeaks(context, { path, target: secret.name }, change);
-  await rememberLeaks(context, updates, { isWithdrawal: withdraw });
-  await leakedPathsOf(context, records).tidy([{ path, target: secret.name, by: actor }], context);
+  const updates = await updateLeaks(context, { path, target: secret.name, open: leaks }, change);
+  await rememberLeaks(context, updates, withdraw ? 'revocation' : undefined);
+  await leakedPaths.tidy([{ path, target: secret.name, by: actor }], context);
   const { open, gaps, isComplete } = await secret.readOpenWork();
   const isUnclear = chosen.some(({ key }) => hasNamesake(secretSync.readersOf(path), path, key));
   const rest = open.filter(

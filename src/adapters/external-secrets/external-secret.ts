@@ -24,7 +24,7 @@ import { isAsApplied, Ownership } from '../flux/ownership.ts';
 import { type Renaming, readRewrite } from './effects/rewrite.ts';
 import { generatedValuesOf } from './generated-values.ts';
 import { externalSecretFields, findUnknownFields } from './spec-fields.ts';
-import { lastEditOf } from './sync/history.ts';
+import { creationOf, lastEditOf } from './sync/history.ts';
 import { readTemplateTexts, type TemplateTexts } from './template/keys.ts';
 import { namesRenamedIn } from './template/renames.ts';
 import {
@@ -101,6 +101,7 @@ export interface SecretSummary {
   readonly deleting: boolean;
   readonly ready: ReadyCondition;
   readonly refreshTime?: string;
+  readonly syncsSince?: SyncedSecret['syncsSince'];
   readonly editedAt?: SyncedSecret['editedAt'];
   readonly lateSyncs?: SyncedSecret['lateSyncs'];
   readonly syncedResourceVersion?: string;
@@ -189,6 +190,7 @@ const Manifest = z.object({
     generation: z.number().optional(),
     labels: StringMap,
     ownerReferences: z.array(z.object({ kind: z.string(), name: z.string() })).optional(),
+    creationTimestamp: z.string().nullish(),
     deletionTimestamp: z.string().optional(),
   }),
   spec: ReadingSpec.extend({
@@ -243,6 +245,7 @@ export function readExternalSecret(object: unknown): SecretSummary {
     deleting: metadata.deletionTimestamp !== undefined,
     ...statusFields(status),
     ...lastEditOf(metadata),
+    ...creationOf(metadata.creationTimestamp),
     isCurrent: status?.syncedResourceVersion?.startsWith(`${metadata.generation}-`) ?? false,
   };
 }

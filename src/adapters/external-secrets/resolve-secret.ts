@@ -228,6 +228,7 @@ function toSyncedSecret(summary: SecretSummary, reads: readonly SecretRead[], mo
     ...(summary.hasSyncWindows && { hasSyncWindows: true }),
     ready: summary.ready,
     refreshTime: summary.refreshTime,
+    syncsSince: summary.syncsSince,
     ...(summary.editedAt !== undefined && { editedAt: summary.editedAt }),
     ...(summary.lateSyncs && { lateSyncs: summary.lateSyncs }),
     syncedResourceVersion: summary.syncedResourceVersion,

@@ -47,7 +47,7 @@ import {
   type StoreSummary,
   type VaultIdentity,
 } from './stores/stores.ts';
-import { withLateSyncs } from './sync/history.ts';
+import { withEarlierSyncs } from './sync/history.ts';
 import { findTextKeys } from './template/renames.ts';
 
 interface KnownGenerator extends Pick<Generator, 'name' | 'isAsApplied'> {
@@ -98,7 +98,7 @@ export class SecretIndex {
   put(summary: SecretSummary): void {
     const key = formatObjectName(summary.name);
     this.#unlink(key);
-    this.#summaries.set(key, withLateSyncs(summary, this.#summaries.get(key)));
+    this.#summaries.set(key, withEarlierSyncs(summary, this.#summaries.get(key)));
     for (const store of storesOf(summary)) this.#byStore.add(store, key);
     if (summary.toolAnnotations !== undefined) this.#annotatedTargets.add(targetOf(summary), key);
     if (summary.watchedByFlux) this.#watchedTargets.add(targetOf(summary), key);

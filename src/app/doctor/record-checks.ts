@@ -1,6 +1,5 @@
 /** Lists the kinds of stored records for the doctor. */
 
-import { leakMemory } from '../../changes/leaks/memory.ts';
 import { checkOf, checkOfJournals, type RecordCheck } from '../../engine/doctor.ts';
 import type { Operation } from '../../engine/operation.ts';
 import { offerMessageRecord } from '../../features/first-values/messages/record.ts';
@@ -18,6 +17,7 @@ import { scheduleProblems } from '../../features/rotation/schedule/reported.ts';
 import { lastScheduledRun } from '../../features/rotation/schedule/schedule.ts';
 import { lastReminder } from '../../features/todo/reminder/reminder.ts';
 import { valueRequests } from '../../interfaces/web/one-time-links.ts';
+import { leakMemory } from '../../keys/records/leak-memory.ts';
 import { leakedObjects } from '../../keys/records/leaked-objects.ts';
 import { rolePolicies } from '../../keys/records/role-policies.ts';
 import { welcomedUsers } from '../watchers/welcome.ts';

@@ -16,7 +16,7 @@ import type { SyncFailure } from '../../core/ports/secret-sync.ts';
 import type { ReplyTarget, ThreadedSurface } from '../../core/ports/surface.ts';
 import type { Fleet, Operations, View } from '../../engine/operation.ts';
 import type { RecordStore } from '../../engine/records/records.ts';
-import { openStoredView } from '../../engine/views.ts';
+import { mountViews, openStoredView } from '../../engine/views.ts';
 import { createGates } from '../../features/freeze/gate.ts';
 import type { Freezes } from '../../features/freeze/store.ts';
 import { createDataChecks } from '../../features/incidents/data/hold.ts';
@@ -111,6 +111,14 @@ export function startConfiguredWatch(options: StartOptions, parts: WatchParts, s
     log,
     alerts,
     lostData: { fleet: parts.home.fleet, surface: surfaces.threads, place },
+    erasures: mountViews(parts.home.fleet).map((view) => {
+      const own = { ...view, records: parts.records, settings: loaded.configuration.limits, clock, log };
+      return {
+        ...own,
+        metadataCache: metadataCacheOf(own),
+        alert: place && ((card, call) => surfaces.threads.show(place, card, call)),
+      };
+    }),
     proposals,
     deletions: tasks,
     loginTests: {

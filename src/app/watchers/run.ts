@@ -15,6 +15,7 @@ import type { RecordStore } from '../../engine/records/records.ts';
 import { remindDeletedPaths } from '../../features/proposals/watch/destroy-reminder.ts';
 import type { ProposalWatchOptions } from '../../features/proposals/watch/options.ts';
 import { ProposalWatch } from '../../features/proposals/watch/watch.ts';
+import { type ErasureOptions, watchErasedRecords } from '../../features/todo/erased-records.ts';
 import { type AlertOptions, watchAlerts } from './alerts.ts';
 import { type LostDataOptions, watchForLostData } from './lost-data.ts';
 import type { NewEntryWatch } from './new-entries/watch.ts';
@@ -44,6 +45,8 @@ export interface WatchOptions extends LeadershipOptions {
   };
   /** The hours in which users get only urgent notifications. */
   readonly quietHours?: DailyHours;
+  /** One for each mount. */
+  readonly erasures?: readonly ErasureOptions[];
   readonly deletions?: DeletionOptions | undefined;
   readonly loginTests?: DailyTestOptions | undefined;
   readonly newEntries?: NewEntryWatch | undefined;
@@ -110,13 +113,16 @@ export function startWatch(options: WatchOptions): Watch {
 }
 
 function incidentWatchers(
-  { alerts, lostData, records, clock, log }: WatchOptions,
+  { alerts, lostData, erasures = [], records, clock, log }: WatchOptions,
   role: () => Role,
   isQuiet: () => boolean,
 ): readonly Watcher[] {
   const shared = { records, role, isQuiet };
-  if (alerts !== undefined) return [watchAlerts({ ...alerts, ...shared })];
-  return lostData === undefined ? [] : [watchForLostData({ ...lostData, ...shared, clock, log })];
+  const erased = erasures.map((each) =>
+    watcherOf(watchErasedRecords(each, () => role() === 'leader', isQuiet)),
+  );
+  if (alerts !== undefined) return [watchAlerts({ ...alerts, ...shared }), ...erased];
+  return lostData === undefined ? [] : [watchForLostData({ ...lostData, ...shared, clock, log }), ...erased];
 }
 
 function mergeReadings(watching: readonly { readings(): Readings }[]): Readings {

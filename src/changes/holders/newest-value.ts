@@ -123,8 +123,16 @@ export function newestDynamicCredentials({ namespace, name, refreshTime = '' }: 
   };
 }
 
-export function wasVerified({ namespace }: SyncedSecret, { isProven, isProvenIn }: NewestValue): boolean {
+export function isMarkedVerified(
+  { namespace }: SyncedSecret,
+  { isProven, isProvenIn }: NewestValue,
+): boolean {
   return isProven || isProvenIn?.(namespace) === true;
+}
+
+/** A verification doesn't cover an ExternalSecret that came after the write, such as one from a backup. */
+export function wasVerified(reader: SyncedSecret, newest: NewestValue): boolean {
+  return isMarkedVerified(reader, newest) && !((reader.syncsSince ?? 0) > Date.parse(newest.writtenAt));
 }
 
 export function mayHaveReadStale(reader: SyncedSecret, newest: NewestValue): boolean {

@@ -15,7 +15,7 @@ import { roundingMs } from '../delivery/plan/refresh-delay.ts';
 import { keepsPreviousValue } from '../delivery/plan/restart-decision.ts';
 import { mayRereadFile } from '../reading/reading.ts';
 import { type ReadsValue, valueReadAt } from '../verdict/pod-values.ts';
-import { hasRead, inSecretSince, type NewestValue, wasVerified } from './newest-value.ts';
+import { hasRead, inSecretSince, isMarkedVerified, type NewestValue, wasVerified } from './newest-value.ts';
 
 type Answer = 'yes' | 'no' | 'unknown';
 
@@ -68,7 +68,7 @@ function hasUsedKeys(consumer: ObservedConsumer, newest: NewestValue): Answer {
 function hasVersion(consumer: ObservedConsumer, newest: NewestValue): Answer {
   const { workload, reader, pods } = consumer;
   if (isUnverifiable(workload)) return 'unknown';
-  if (wasVerified(reader, newest) || !keepsPreviousValue(workload, newest)) return 'yes';
+  if (isCoveredByVerification(consumer, newest) || !keepsPreviousValue(workload, newest)) return 'yes';
   if (isReconciled(workload.kind)) return unlessStale(hasApplied(consumer, newest), workload, newest);
   if (pods === undefined || 'code' in pods) return hasRead(reader, newest) ? 'unknown' : 'no';
   const answers = pods.map((pod) => podHasVersion(pod, consumer, newest));
@@ -76,6 +76,16 @@ function hasVersion(consumer: ObservedConsumer, newest: NewestValue): Answer {
     (['no', 'unknown'] as const).find((each) => answers.includes(each)) ??
     unlessStale('yes', workload, newest)
   );
+}
+
+/** A later ExternalSecret can only have synced this value, but its Secret may have existed before, with another. */
+function isCoveredByVerification(consumer: ObservedConsumer, newest: NewestValue): boolean {
+  const { workload, reader, pods = [] } = consumer;
+  if (wasVerified(reader, newest)) return true;
+  if (!isMarkedVerified(reader, newest) || !hasRead(reader, newest) || 'code' in pods) return false;
+  const reads = selectReferences(consumer, newest);
+  const times = [Date.parse(workload.appliedAt ?? ''), ...pods.map((pod) => lastReadAt(pod, reads))];
+  return !times.some((at) => at !== undefined && at < (reader.syncsSince ?? 0));
 }
 
 /** After a stale read, a restart shows nothing. A HelmRelease is the exception, because only changed values upgrade it. */

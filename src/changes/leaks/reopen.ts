@@ -8,6 +8,7 @@ import type { KeyName } from '../../core/names/names.ts';
 import type { LeakScan, PastLeaks, ReopenedLeaks } from '../../core/ports/past-leaks.ts';
 import type { SecretSync } from '../../core/ports/secret-sync.ts';
 import type { SecretMetadata, Vault } from '../../core/ports/vault.ts';
+import type { Dated } from '../../keys/metadata/dates.ts';
 import { updateHistory } from '../../keys/metadata/update.ts';
 import {
   findForgottenVersion,
@@ -15,8 +16,6 @@ import {
   readPastLeaks,
   reopenedLeakPatch,
 } from '../../keys/metadata/values/past-leaks.ts';
-import { LeakedPaths } from '../../keys/records/leaked-paths.ts';
-import { dottedNames, readKeysOfVersions } from '../../keys/selection/versions.ts';
 import {
   isAmong,
   isExpired,
@@ -26,13 +25,17 @@ import {
   type RememberedPath,
   readLeakMemory,
   saveLeakMemory,
-} from './memory.ts';
+} from '../../keys/records/leak-memory.ts';
+import { LeakedPaths } from '../../keys/records/leaked-paths.ts';
+import { dottedNames, readKeysOfVersions } from '../../keys/selection/versions.ts';
 
 export interface LeakMount {
   readonly vault: Pick<Vault, 'mount' | 'metadata' | 'versionKeys' | 'annotate'>;
   readonly secretSync: Pick<SecretSync, 'externalSecrets'>;
   /** What commands and other tasks have read. Sends no request. */
-  readonly cachedPaths: (call: Call) => Promise<readonly Pick<PathUpdate, 'mount' | 'path' | 'metadata'>[]>;
+  readonly cachedPaths: (
+    call: Call,
+  ) => Promise<readonly (Pick<PathUpdate, 'mount' | 'path'> & { readonly metadata: Dated })[]>;
 }
 
 interface LeakSources extends MemorySource {
@@ -124,7 +127,7 @@ function readMetadata(
   });
 }
 
-/** It reopens nothing: without a loss, a report that Vault no longer has was withdrawn. */
+/** Only a loss reopens a closed leak. `LeakedPaths` puts back those that are still open. */
 async function maintainLeakMemory(sources: LeakSources, call: Call): Promise<void> {
   const { paths } = await readLeakMemory(sources, call);
   await saveLeakMemory(sources, await findUnremembered(sources, paths, call), call);

@@ -196,6 +196,8 @@ export interface SyncedSecret extends ObjectName {
   readonly hasSyncWindows?: true;
   readonly ready: ReadyCondition;
   readonly refreshTime?: string;
+  /** The earliest time at which it can have written its Secret: its first sync if this process saw that, or else its creation. */
+  readonly syncsSince?: number | undefined;
   /** When its spec last changed, in milliseconds. Absent if it never has, and infinite if the time is unknown. */
   readonly editedAt?: number;
   /** The last few syncs that this process saw come much later than they were due. */

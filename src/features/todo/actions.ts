@@ -85,6 +85,14 @@ const revokeAtIssuer: NextStep = {
   }),
 };
 
+const confirmUnused: NextStep = {
+  permission: 'set',
+  action: (item, name = workSubject(item)) => ({
+    label: item.isCopy ? `I entered a new ${name}` : `Nothing uses the old ${name}`,
+    command: botCommand('secret revoked', { ...argumentsOf(item), path: item.path, unused: true }),
+  }),
+};
+
 const provideMissing: NextStep = {
   permission: 'rotate',
   action: ({ target }) => ({
@@ -142,7 +150,8 @@ function nextStepOf(item: WorkItem): NextStep {
   return item.missingKeys === undefined ? stepForKind(item) : provideMissing;
 }
 
-function stepForKind({ kind, next, isByHand, needsUndo }: WorkItem): NextStep {
+function stepForKind({ kind, next, isByHand, needsUndo, key }: WorkItem): NextStep {
+  if (kind === 'leaked' && next === 'confirm' && key !== undefined) return confirmUnused;
   if (needsUndo && next === 'sync') return undo;
   if (kind === 'password-not-set' && next === 'inspect') return undo;
   if (kind === 'revocation' && next === 'inspect') return nextSteps.revoke;

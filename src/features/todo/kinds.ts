@@ -28,7 +28,7 @@ const rows = {
     label: 'leaked',
     isWarning: true,
     find: (subject, now) => [...keyWorkOf('leaked')(subject, now), ...findLeakedPassword(subject)],
-    describe: (what, item) => (item.isCopy ? describeCopiedLeak(what) : describeLeak(what, item)),
+    describe: (what, item) => (item.isCopy ? describeCopiedLeak : describeLeak)(what, item),
   },
   revoked: {
     label: 'revoked',
@@ -193,7 +193,7 @@ function describeLeak(
   { next, isReplaced, version, role, target, object, doubt, isOrphaned }: LocatedFinding,
 ): Text {
   if (object !== undefined) return describeLeakedObject(object);
-  if (isOrphaned) return describeOrphanedLeak(what, version);
+  if (isOrphaned) return describeOrphanedLeak(what, { version, next });
   if (role !== undefined)
     return `Rotate the database password for ${target} (role ${role.name}): it has leaked.`;
   if (doubt !== undefined) return `The leaked value of ${what} (v${version}) ${whyItMayWork[doubt]}`;
@@ -206,11 +206,18 @@ function describeLeak(
     : `${what} has leaked. First revoke it where it was issued, then enter a new value.`;
 }
 
-function describeCopiedLeak(what: string): string {
+function describeCopiedLeak(what: string, { next }: LocatedFinding): string {
+  if (next === 'confirm')
+    return `Is the value that was entered for ${what} new? Chatelaine can’t compare it with the one that leaked and was revoked. If it is the same, set a new one first.`;
   return `Replace ${what}: its path was moved or copied back after a leak, so the app may still have the revoked value. If it already has a new one, dismiss this item.`;
 }
 
-function describeOrphanedLeak(what: string, version: number | undefined): string {
+function describeOrphanedLeak(
+  what: string,
+  { version, next }: Pick<LocatedFinding, 'version' | 'next'>,
+): string {
+  if (next === 'confirm')
+    return `Where did ${what} go? Its leaked value was revoked, but never replaced. If the app was renamed or the value copied, set a new one there first.`;
   const [which, gone] =
     version === undefined
       ? ['', 'Its ExternalSecret or its path was deleted']

@@ -7,6 +7,7 @@ import { formatObjectName, VaultPath } from '../../core/names/names.ts';
 import type { SecretSync } from '../../core/ports/secret-sync.ts';
 import { uniqueBy } from '../../core/unique-by.ts';
 import type { RecordStore } from '../../engine/records/records.ts';
+import { openLeaksIn } from '../../keys/records/leak-memory.ts';
 import { LeakedObjects, type LeakedPathRecord } from '../../keys/records/leaked-objects.ts';
 import type { LeakedPaths, OrphanedPath, TrackingContext } from '../../keys/records/leaked-paths.ts';
 import type { LocatedFinding } from './item.ts';
@@ -44,8 +45,13 @@ function gapsOf(problem: string | undefined): readonly string[] {
   return problem === undefined ? [] : [`Couldn’t check the leaks of removed secrets: ${problem}.`];
 }
 
-function itemsOf({ record: { target, path, reportedAt }, leaks }: OrphanedPath): readonly WorkItem[] {
-  return leaks.map(({ key, version, date = reportedAt }) => ({
+function itemsOf({
+  record: { target, path, reportedAt },
+  leaks,
+  untraced,
+}: OrphanedPath): readonly WorkItem[] {
+  const all: OrphanedPath['leaks'] = [...leaks, ...untraced.map((key) => ({ key }))];
+  return all.map(({ key, version, date = reportedAt }) => ({
     kind: 'leaked',
     target,
     path,
@@ -54,7 +60,7 @@ function itemsOf({ record: { target, path, reportedAt }, leaks }: OrphanedPath):
     date,
     occurrence: date,
     readers: [],
-    next: 'revoke',
+    next: untraced.includes(key) ? 'confirm' : 'revoke',
     isOrphaned: true,
     showsPath: path !== target,
   }));
@@ -86,7 +92,12 @@ export async function updateLeakedPaths(
     const path = VaultPath.safeParse(item.path).data;
     return kind === 'leaked' && role === undefined && path !== undefined ? { path, target } : [];
   });
-  const all = uniqueBy([...leaked, ...leakedPaths.among(paths)], ({ path }) => path);
+  const memory = await leakedPaths.readMemory(call);
+  // Release 0.6.0 deletes the record of a leak that the metadata has lost.
+  const marked = [...(memory?.values() ?? [])].flatMap(({ path, target }) =>
+    target !== undefined && openLeaksIn(memory, path).length > 0 ? { path, target } : [],
+  );
+  const all = uniqueBy([...leaked, ...leakedPaths.among(paths), ...marked], ({ path }) => path);
   await leakedPaths.tidy(
     all.map(({ path, target }) => ({ path, target, by: bot })),
     context,

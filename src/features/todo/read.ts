@@ -39,7 +39,7 @@ export async function readWork(
   freshness?: Freshness,
 ): Promise<WorkList> {
   const [catalog, failures] = await Promise.all([
-    source.metadataCache.catalog(secrets, call, freshness),
+    source.metadataCache.catalogWithLeaks(secrets, call, freshness),
     readUnexpectedFailures(source, call),
   ]);
   const all = findWork(

@@ -18,15 +18,17 @@ import {
 import { pathsOf } from '../../engine/permissions/visible-secrets.ts';
 import type { RecordStore } from '../../engine/records/records.ts';
 import { rejectedError } from '../../engine/records/rejected.ts';
+import { findErasedRecords } from '../metadata/erased.ts';
 import type { StoredEntries } from '../metadata/lists.ts';
 import type { RotationPolicy } from '../metadata/rotation-policy.ts';
 import { readVersionRecords } from '../metadata/versions.ts';
+import { openLeaksIn } from '../records/leak-memory.ts';
 import { hasLeakedPassword, isSameLeakedObject, LeakedObjects } from '../records/leaked-objects.ts';
 import { LeakedPaths } from '../records/leaked-paths.ts';
 import { RolePolicies, type RolePolicy, roleRotationPolicy } from '../records/role-policies.ts';
 import type { WorkerPort } from '../selection/issuer-entries.ts';
 import type { Catalog, CatalogRole } from './catalog.ts';
-import { type PathFacts, readPathFacts } from './path-facts.ts';
+import { type PathFacts, readPathFacts, withOpenLeaks } from './path-facts.ts';
 import { type Coverage, type Freshness, joinCoverage, ReadCache } from './read-cache.ts';
 
 type ReadSummary = Pick<Coverage, 'checked' | 'unreadable' | 'why'>;
@@ -82,7 +84,10 @@ export function overdueName(rotation: PathReaders): string {
 const maxLatest = 10;
 
 interface CacheOptions {
-  readonly vault: Pick<Vault, 'mount' | 'metadata' | 'versionKeys' | 'staticRole' | 'writeCount'>;
+  readonly vault: Pick<
+    Vault,
+    'annotate' | 'mount' | 'metadata' | 'versionKeys' | 'staticRole' | 'writeCount'
+  >;
   readonly clock: Clock;
   readonly records: RecordStore;
   /** Undefined for the main Vault. */
@@ -124,6 +129,8 @@ export function metadataCacheOf(
 /** Read errors are counted in the result of each method. An aborted call throws. */
 export class MetadataCache {
   readonly leakedPaths: LeakedPaths;
+  /** The paths whose records were found erased, until that is reported. `before` is what this process knew of one. */
+  readonly erased = new Map<VaultPath, { readonly before?: PathFacts; readonly hasOpenLeak?: true }>();
   readonly #rolePolicies: RolePolicies;
   readonly #leaks: LeakedObjects;
   readonly #vaultName: string | undefined;
@@ -134,7 +141,10 @@ export class MetadataCache {
 
   constructor({ vault, clock, records, vaultName, issuers, loginChecks, rotationsPerDay }: CacheOptions) {
     this.#leaks = new LeakedObjects(records);
-    this.leakedPaths = new LeakedPaths({ vault, records, vaultName, issuers, loginChecks });
+    const { erased } = this;
+    const onRestored = (path: VaultPath): void =>
+      void erased.set(path, { ...erased.get(path), hasOpenLeak: true });
+    this.leakedPaths = new LeakedPaths({ vault, records, vaultName, issuers, loginChecks, onRestored });
     this.#vaultName = vaultName;
     this.#configured = { mount: vault.mount, issuers, loginChecks, rotationsPerDay };
     this.#clock = clock;
@@ -142,7 +152,12 @@ export class MetadataCache {
     const source = { clock, writeCount: (path: string) => vault.writeCount(path) };
     this.#paths = new ReadCache<VaultPath, PathFacts>({
       ...source,
-      read: ([path], previous, call) => readPathFacts(vault, path, previous, call),
+      async read([path], before, call) {
+        const facts = await readPathFacts(vault, path, before, call);
+        if (before !== undefined && findErasedRecords(before.metadata, facts.metadata).length > 0)
+          erased.set(path, { before, ...erased.get(path) });
+        return facts;
+      },
     });
     this.#roles = new ReadCache({
       ...source,
@@ -166,6 +181,23 @@ export class MetadataCache {
       roles: roles.found,
       ...this.#configured,
     };
+  }
+
+  /** Like `catalog`, and includes the open leaks that a path's metadata has lost. */
+  async catalogWithLeaks(
+    secrets: readonly SyncedSecret[],
+    call: Call,
+    freshness?: Freshness,
+  ): Promise<Catalog> {
+    const [catalog, memory] = await Promise.all([
+      this.catalog(secrets, call, freshness),
+      this.leakedPaths.readMemory(call),
+    ]);
+    const paths = catalog.paths.map((each) => ({
+      ...each,
+      facts: withOpenLeaks(each.facts, openLeaksIn(memory, each.path)),
+    }));
+    return { ...catalog, paths };
   }
 
   async overdue(

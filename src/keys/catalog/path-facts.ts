@@ -8,6 +8,8 @@ import { historyOf, type Value } from '../metadata/history.ts';
 import { markedEncryptionKeys } from '../metadata/locations.ts';
 import { type PackedMetadata, packMetadata, unpackMetadata } from '../metadata/packed.ts';
 import type { RotationPolicy } from '../metadata/rotation-policy.ts';
+import { previewHistory } from '../metadata/update.ts';
+import { openLeaksPatch, type PastLeak } from '../metadata/values/past-leaks.ts';
 import { existingKeys } from '../selection/existing.ts';
 import { findLeaves } from '../selection/nested.ts';
 import { type FormerKey, readFormerKeys } from '../selection/removed.ts';
@@ -59,6 +61,11 @@ function baselineOf(metadata: SecretMetadata, names: readonly KeyName[]): string
     pathStateOf(metadata).delivered,
     ...markedEncryptionKeys(metadata).filter((key) => !names.includes(key)),
   ].join();
+}
+
+export function withOpenLeaks(facts: PathFacts, open: readonly PastLeak[]): PathFacts {
+  if (open.length === 0) return facts;
+  return { ...facts, metadata: previewHistory(facts.metadata, (each) => openLeaksPatch(each, open)) };
 }
 
 function isSameVersion(one: SecretMetadata, other: SecretMetadata): boolean {

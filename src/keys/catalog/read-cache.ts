@@ -256,11 +256,11 @@ export class ReadCache<Path extends string, Value> {
     this.#second.reads += 1;
   }
 
-  /** Once a day, drops the entries that nobody has asked for, such as those of removed secrets. */
+  /** Once a day, drops the entries that nobody has asked for, such as those of removed secrets. The daily pass still finds its own. */
   #sweep(now: number): void {
     if (now - this.#sweptAt < dayMs) return;
     this.#sweptAt = now;
-    for (const [path, { readAt }] of this.#entries) if (now - readAt > dayMs) this.#entries.delete(path);
+    for (const [path, { readAt }] of this.#entries) if (now - readAt > 2 * dayMs) this.#entries.delete(path);
   }
 }
 

@@ -3,6 +3,7 @@
 import { createHash } from 'node:crypto';
 import { z } from 'zod';
 import type { Call } from '../../core/async/call.ts';
+import type { Closed } from '../../core/evidence.ts';
 import { KeyName, StoredActor, VaultMount, VaultPath } from '../../core/names/names.ts';
 import type { StaticRoleStatus } from '../../core/ports/vault.ts';
 import type { RecordKind, RecordStore, Records } from '../../engine/records/records.ts';
@@ -32,6 +33,8 @@ const StoredLeak = z.strictObject({
   keys: z.array(KeyName).optional(),
   /** The keys whose leaked value was then still the newest one, revoked or not. Release 0.5.0 drops this. */
   unreplaced: z.array(KeyName).optional(),
+  /** Those of them that a person has confirmed no app uses. Absent until a release after 0.6.0 has seen the leak open. */
+  unused: z.array(KeyName).optional(),
   /** When the KV path was created, which tells it from a later one with its name. */
   createdAt: z.string().max(60).optional(),
   /** When Vault had last set a static role's password. Absent if Vault didn't say. */
@@ -131,25 +134,25 @@ export class LeakedObjects {
     }
   }
 
-  /** `change` returns its argument to keep the record, or undefined to remove it. It runs again after a conflict. */
+  /** `change` returns the new record, why the record can go, or undefined to leave it. It runs again after a conflict. */
   async changePath(
     name: Pick<LeakedPathRecord, 'kind' | 'vault' | 'mount' | 'path'>,
     call: Call,
-    change: (before: LeakedPathRecord | undefined) => Promise<LeakedPathRecord | undefined>,
+    change: (before: LeakedPathRecord | undefined) => Promise<LeakedPathRecord | Closed | undefined>,
   ): Promise<void> {
     for (;;) {
       call.signal.throwIfAborted();
       const stored = await this.#records.get(call, idOf(name));
       const before = isPath(stored?.record) ? stored.record : undefined;
       const after = await change(before);
-      if (after === before) return;
-      if (after === undefined) return stored && this.#records.forget(stored, call);
+      if (after === undefined) return;
+      if (!('kind' in after)) return stored && this.#records.forget(stored, call);
       if ((await this.#records.save(stored, after, call)) !== undefined) return;
     }
   }
 
   /** Leaves a report that was made since `leak` was read. Safe to repeat. */
-  async remove(leak: LeakedObject, call: Call): Promise<void> {
+  async remove(leak: LeakedObject, _closed: Closed, call: Call): Promise<void> {
     const stored = await this.#records.get(call, idOf(leak));
     if (stored?.record?.reportedAt === leak.reportedAt) await this.#records.forget(stored, call);
   }

@@ -1,16 +1,15 @@
 /**
  * Keeps a record of each KV path with an open leak, so that the leak can be found once no ExternalSecret names the
- * path. The path's metadata decides whether the leak is open. The record only stands in if that metadata is gone, even
- * if someone has written the path again, because they may have copied the leaked values back. It stays until such a
- * copy has a new value.
+ * path. A leak only closes on evidence in the path's metadata, or on a person's word. One that the metadata has lost is
+ * put back from the memory of leaks. If the whole path is gone, the record stands in, even once the path is written again.
  */
 
-import { isDeepStrictEqual } from 'node:util';
 import type { Call } from '../../core/async/call.ts';
 import { isRecoverable } from '../../core/async/interruption.ts';
 import { mapConcurrently } from '../../core/async/map-concurrently.ts';
 import type { Clock } from '../../core/clock.ts';
 import { isKnownError } from '../../core/errors.ts';
+import { type Closed, closeSurvey } from '../../core/evidence.ts';
 import { utcDate } from '../../core/expiry-date.ts';
 import type { Actor, KeyName, VaultPath } from '../../core/names/names.ts';
 import { otherVaultName, type Viewpoint } from '../../core/ports/fleet.ts';
@@ -19,22 +18,43 @@ import type { SecretMetadata, Vault } from '../../core/ports/vault.ts';
 import { dayMs } from '../../core/time.ts';
 import { pathsOf } from '../../engine/permissions/visible-secrets.ts';
 import type { RecordStore } from '../../engine/records/records.ts';
+import { previewHistory, updateHistory } from '../metadata/update.ts';
+import { openLeaksPatch, type PastLeak, readOpenLeaks } from '../metadata/values/past-leaks.ts';
 import type { WorkerPort } from '../selection/issuer-entries.ts';
 import { findUnreplacedLeaks } from '../state/leaks-in-use.ts';
 import type { KeyWork } from '../state/open-work.ts';
 import type { PathSetup } from '../state/read-evidence.ts';
 import { findUnrevokedLeaks, hasRevokedLeakSince } from '../state/unrevoked-leaks.ts';
-import { type CopiedLeak, findCopiedLeaks } from './leak-copies.ts';
+import { type CopiedLeak, type CopySurvey, findCopiedLeaks } from './leak-copies.ts';
+import {
+  type MountMemory,
+  openLeaksIn,
+  type PathUpdate,
+  readLeakMemory,
+  saveLeakMemory,
+} from './leak-memory.ts';
 import { LeakedObjects, type LeakedPathRecord } from './leaked-objects.ts';
+import {
+  type Confirmations,
+  findOpenFacts,
+  isAnsweredBy,
+  isUpToDate,
+  keysInUse,
+  withConfirmations,
+  withLeaksOf,
+  withMetadata,
+} from './path-record.ts';
 
 interface Options extends PathSetup {
-  readonly vault: Pick<Vault, 'metadata' | 'mount' | 'versionKeys'>;
+  readonly vault: Pick<Vault, 'annotate' | 'metadata' | 'mount' | 'versionKeys'>;
   readonly records: RecordStore;
   /** Undefined for the main Vault. */
   readonly vaultName?: string | undefined;
+  /** Called when an open leak was put back into a path's metadata. */
+  readonly onRestored?: (path: VaultPath) => void;
 }
 
-/** A path with a record that no ExternalSecret reads, or whose metadata is gone. */
+/** A path whose record shows more than the metadata of the paths in use, mostly because it is unread or gone. */
 export interface OrphanedPath {
   readonly record: LeakedPathRecord;
   /** Undefined if it is gone, or if there is a `problem`. */
@@ -43,19 +63,19 @@ export interface OrphanedPath {
   readonly leaks: readonly (Pick<KeyWork, 'key' | 'date'> & Partial<Pick<KeyWork, 'version'>>)[];
   /** Where an app may still get a leaked value that has been revoked. */
   readonly copies: readonly CopiedLeak[];
+  /** The keys with such a value that the bot can't find anywhere, and has never seen replaced. */
+  readonly untraced: readonly KeyName[];
 }
 
 export function hasLostMetadata({ metadata, problem }: OrphanedPath): boolean {
   return metadata === undefined && problem === undefined;
 }
 
-interface TrackedPath {
+interface TrackedPath extends Confirmations {
   readonly path: VaultPath;
   /** The ExternalSecret that reads it. */
   readonly target: string;
   readonly by: Actor;
-  /** The keys that a person has revoked. They only count if the metadata is gone. */
-  readonly revoked?: readonly KeyName[];
 }
 
 export interface TrackingContext {
@@ -74,38 +94,15 @@ export function leakedPathsOf(
   return new LeakedPaths({ vault, records, vaultName: otherVaultName(fleet, view), ...configured });
 }
 
-/** A record from an earlier release doesn't say, so any of its keys may still have the leaked value. */
-function unreplacedKeys({ keys, unreplaced = keys }: LeakedPathRecord): readonly KeyName[] {
-  return unreplaced;
+interface Review {
+  readonly record: LeakedPathRecord;
+  /** Absent while a leak is open. */
+  readonly closed?: Closed | undefined;
+  readonly facts: Pick<PathUpdate, 'open' | 'wasOpen'>;
 }
 
-/** Only a person's confirmation takes a key off the record of a path that has lost its metadata. */
-function afterRevocation(record: LeakedPathRecord, { revoked = [], by }: TrackedPath): LeakedPathRecord {
-  const keys = record.keys.filter((key) => !revoked.includes(key));
-  return { ...record, keys, unreplaced: [...unreplacedKeys(record)], by };
-}
-
-/** Adds the leaks that were reported after the path was written again. */
-function withLeaksOf(record: LeakedPathRecord, later: LeakedPathRecord = record): LeakedPathRecord {
-  return {
-    ...record,
-    keys: [...new Set([...record.keys, ...later.keys])],
-    unreplaced: [...new Set([record, later].flatMap(unreplacedKeys))],
-  };
-}
-
-function keysOf(leaks: readonly { readonly key: KeyName }[]): KeyName[] {
-  return [...new Set(leaks.map(({ key }) => key))];
-}
-
-function isRecreated({ createdAt }: LeakedPathRecord, { createdTime }: SecretMetadata): boolean {
-  return createdAt !== undefined && createdTime !== undefined && createdAt !== createdTime;
-}
-
-/** A new report always changes the record, so that a removal which was decided before it fails. */
-function isUpToDate(before: LeakedPathRecord, { keys, unreplaced, reportedAt }: LeakedPathRecord): boolean {
-  const isSame = isDeepStrictEqual([before.keys, unreplacedKeys(before)], [keys, unreplaced]);
-  return isSame && (keys.length === 0 || before.reportedAt === reportedAt);
+function ignoreKnown(error: unknown): undefined {
+  if (!isKnownError(error)) throw error;
 }
 
 /** The records of one mount. */
@@ -124,65 +121,130 @@ export class LeakedPaths {
     return all.filter((each) => each.vault === vaultName && each.mount === vault.mount);
   }
 
-  /** Creates, updates or removes the path's record, as its metadata requires. Safe to repeat. */
-  track(tracked: TrackedPath, context: TrackingContext): Promise<void> {
-    return this.#objects.changePath(this.#nameOf(tracked.path), context.call, async (before) => {
-      const after = await this.#nextRecord(before, tracked, context);
-      return before && after && isUpToDate(before, after) ? before : after;
-    });
-  }
-
-  async #nextRecord(
-    before: LeakedPathRecord | undefined,
-    tracked: TrackedPath,
-    context: TrackingContext,
-  ): Promise<LeakedPathRecord | undefined> {
-    const { clock, call } = context;
-    const metadata = await this.#readMetadata(tracked.path, call);
-    const current = metadata && this.#recordOf(tracked, metadata, clock.now());
-    if (before !== undefined && (metadata === undefined || isRecreated(before, metadata))) {
-      const rest = afterRevocation(before, tracked);
-      if (await this.#isOpen(rest, context)) return withLeaksOf(rest, current);
-    }
-    if (metadata === undefined || current === undefined) return undefined;
-    // A mistaken confirmation can only be withdrawn while the record exists.
-    const mayBeWithdrawn = hasRevokedLeakSince(metadata, utcDate(clock.now() - dayMs));
-    return mayBeWithdrawn || (await this.#isOpen(current, context)) ? current : undefined;
-  }
-
-  #nameOf(path: VaultPath): Pick<LeakedPathRecord, 'kind' | 'vault' | 'mount' | 'path'> {
-    return { kind: 'kv-path', vault: this.#options.vaultName, mount: this.#options.vault.mount, path };
-  }
-
-  #recordOf({ path, target, by }: TrackedPath, metadata: SecretMetadata, now: number): LeakedPathRecord {
-    const unrevoked = this.#leaksIn(path, metadata);
-    const unreplaced = findUnreplacedLeaks(this.#setupOf(path), metadata);
-    const dates = [...unrevoked, ...unreplaced].flatMap(({ date }) => date ?? []).toSorted();
-    return {
-      ...this.#nameOf(path),
-      target,
-      keys: keysOf(unrevoked),
-      unreplaced: keysOf(unreplaced),
-      createdAt: metadata.createdTime,
-      reportedAt: dates.at(-1) ?? new Date(now).toISOString(),
-      scopes: [path],
-      by,
-    };
-  }
-
-  async #isOpen(record: LeakedPathRecord, { secretSync, call }: TrackingContext): Promise<boolean> {
-    if (record.keys.length > 0) return true;
-    const copies = await this.#findCopies(record, unreplacedKeys(record), secretSync, call);
-    return copies.some(({ dismissal }) => dismissal === undefined);
-  }
-
-  /** Like `track`, but ignores a failure, which the next daily pass makes up for. */
-  async tidy(paths: readonly TrackedPath[], context: TrackingContext): Promise<void> {
-    await mapConcurrently(paths, maxConcurrentReads, (each) =>
-      this.track(each, context).catch((error: unknown) => {
-        if (!isKnownError(error)) throw error;
-      }),
+  async readMemory(call: Call): Promise<MountMemory> {
+    const { vault, records, vaultName: instance } = this.#options;
+    const memory = await readLeakMemory({ records, instance }, call).catch(ignoreKnown);
+    return (
+      memory &&
+      new Map(memory.paths.filter(({ mount }) => mount === vault.mount).map((each) => [each.path, each]))
     );
+  }
+
+  /** Creates, updates or removes the path's record, and returns the update for the memory. Safe to repeat. */
+  async track(tracked: TrackedPath, memory: MountMemory, context: TrackingContext): Promise<PathUpdate> {
+    const { path, target, by } = tracked;
+    const { clock, call } = context;
+    const name = {
+      kind: 'kv-path',
+      vault: this.#options.vaultName,
+      mount: this.#options.vault.mount,
+      path,
+    } as const;
+    const blank = {
+      ...name,
+      target,
+      by,
+      keys: [],
+      scopes: [path],
+      reportedAt: new Date(clock.now()).toISOString(),
+    };
+    let facts: Review['facts'] = {};
+    await this.#objects.changePath(name, call, async (before) => {
+      const metadata = await this.#restore(before ?? blank, memory, call);
+      const review = await this.#review(before ?? blank, tracked, { metadata, memory }, context);
+      facts = review.facts;
+      // A mistaken confirmation can only be withdrawn while the record exists.
+      if (review.closed && !(metadata && hasRevokedLeakSince(metadata, utcDate(clock.now() - dayMs))))
+        return review.closed;
+      const after = { ...review.record, by, ...(!review.closed && { unused: review.record.unused ?? [] }) };
+      return before && isUpToDate(before, after) ? undefined : after;
+    });
+    return { mount: name.mount, path, target, ...facts };
+  }
+
+  /** Reads the metadata, after putting back the open leaks that it has lost. */
+  async #restore(
+    record: LeakedPathRecord,
+    memory: MountMemory,
+    call: Call,
+  ): Promise<SecretMetadata | undefined> {
+    const { vault, onRestored } = this.#options;
+    const stored = await this.#readMetadata(record.path, call);
+    const findLost = (known: MountMemory): readonly PastLeak[] => {
+      const open = stored && findOpenFacts(record, stored, known);
+      return open && Object.keys(openLeaksPatch(stored, open)).length > 0 ? open : [];
+    };
+    // The report may have been withdrawn since the memory was read.
+    const open = findLost(memory).length === 0 ? [] : findLost((await this.readMemory(call)) ?? memory);
+    if (stored === undefined || open.length === 0) return stored;
+    await updateHistory({ vault, call }, record.path, (each) => openLeaksPatch(each, open));
+    onRestored?.(record.path);
+    return previewHistory(stored, openLeaksPatch(stored, open));
+  }
+
+  async #review(
+    before: LeakedPathRecord,
+    tracked: TrackedPath,
+    { metadata, memory }: { readonly metadata: SecretMetadata | undefined; readonly memory: MountMemory },
+    context: TrackingContext,
+  ): Promise<Review> {
+    const { path, target } = tracked;
+    const setup = this.#setupOf(path);
+    const known = withConfirmations(before, tracked);
+    const wasOpen = openLeaksIn(memory, path);
+    if (metadata === undefined) {
+      const closed = await this.#close(known, tracked, context);
+      return { record: known, closed, facts: closed ? { wasOpen } : {} };
+    }
+    const record = withMetadata({ ...known, target }, setup, metadata);
+    const open = readOpenLeaks(metadata, [
+      ...findUnrevokedLeaks(setup, metadata),
+      ...findUnreplacedLeaks(setup, metadata),
+    ]);
+    if (
+      !isAnsweredBy(known, metadata, memory, tracked.withdrawn) &&
+      !(await this.#close(known, tracked, context))
+    )
+      return { record: withLeaksOf(known, record), facts: { open } };
+    const closed = await this.#close(record, tracked, context);
+    return { record, closed, facts: { wasOpen, open: closed ? [] : open } };
+  }
+
+  /** Every leaked value must be revoked or retired, and every key that still had one must have been traced to a new value. */
+  async #close(
+    record: LeakedPathRecord,
+    { by, revoked, withdrawn, unused }: TrackedPath,
+    { secretSync, call }: TrackingContext,
+  ): Promise<Closed | undefined> {
+    if (record.keys.length > 0) return undefined;
+    const { found, checked, gaps } = await this.#findCopies(record, secretSync, call);
+    const open = found.filter(({ dismissal }) => dismissal === undefined);
+    const closed = closeSurvey<unknown>({ found: open, checked: [record, ...checked], gaps });
+    return closed && (revoked ?? withdrawn ?? unused) ? { by: 'person', who: by } : closed;
+  }
+
+  /** Tracks the paths, and updates the memory. By default it ignores a failure, which the leader makes up for. */
+  async tidy(
+    paths: readonly TrackedPath[],
+    context: TrackingContext,
+    onError: (error: unknown) => undefined = ignoreKnown,
+  ): Promise<void> {
+    if (paths.length === 0) return;
+    const { records, vaultName: instance } = this.#options;
+    const { clock, call } = context;
+    const memory = await this.readMemory(call);
+    const all = await mapConcurrently(paths, maxConcurrentReads, (each) =>
+      this.track(each, memory, context).catch(onError),
+    );
+    const updates = all.filter((each) => each !== undefined);
+    await saveLeakMemory({ records, instance, clock }, updates, call, paths[0]?.by).catch(ignoreKnown);
+  }
+
+  /** Saves a person's word. Throws Vault's and the API server's errors. */
+  confirm(tracked: TrackedPath, context: TrackingContext): Promise<void> {
+    return this.tidy([tracked], context, (error) => {
+      throw error;
+    });
   }
 
   /** Reads the open leaks of a path from Vault. Throws Vault's errors. */
@@ -198,15 +260,22 @@ export class LeakedPaths {
     call: Call,
   ): Promise<readonly OrphanedPath[]> {
     const own = this.among(all);
-    const inUse = new Set(own.length === 0 ? [] : secretSync.externalSecrets().flatMap(pathsOf));
+    if (own.length === 0) return [];
+    const inUse = new Set(secretSync.externalSecrets().flatMap(pathsOf));
+    const memory = await this.readMemory(call);
     const found = await mapConcurrently(own, maxConcurrentReads, (each) =>
-      this.#readOrphaned(each, secretSync, call),
+      this.#readOrphaned(each, memory, secretSync, call),
     );
-    return found.filter((each) => !inUse.has(each.record.path) || hasLostMetadata(each));
+    return found.flatMap((each) => {
+      if (!inUse.has(each.record.path) || hasLostMetadata(each)) return each;
+      const copies = each.copies.filter(({ isCovered }) => !isCovered);
+      return copies.length === 0 ? [] : { ...each, leaks: [], copies, untraced: [] };
+    });
   }
 
   async #readOrphaned(
     record: LeakedPathRecord,
+    memory: MountMemory,
     secretSync: TrackingContext['secretSync'],
     call: Call,
   ): Promise<OrphanedPath> {
@@ -214,26 +283,26 @@ export class LeakedPaths {
     const recorded = keys.map((key) => ({ key, date }));
     try {
       const stored = await this.#readMetadata(path, call);
-      const metadata = stored && !isRecreated(record, stored) ? stored : undefined;
+      const restored = stored && previewHistory(stored, openLeaksPatch(stored, openLeaksIn(memory, path)));
+      const metadata = restored && isAnsweredBy(record, restored, memory) ? restored : undefined;
       const leaks = metadata ? this.#leaksIn(path, metadata) : recorded;
-      const unreplaced = metadata
-        ? keysOf(findUnreplacedLeaks(this.#setupOf(path), metadata))
-        : unreplacedKeys(record);
-      const revoked = unreplaced.filter((key) => !keysOf(leaks).includes(key));
-      return { record, metadata, leaks, copies: await this.#findCopies(record, revoked, secretSync, call) };
+      const current = metadata ? withMetadata(record, this.#setupOf(path), metadata) : record;
+      const { found, gaps } = await this.#findCopies({ ...current, reportedAt: date }, secretSync, call);
+      return { record, metadata, leaks, copies: found, untraced: gaps };
     } catch (error) {
       if (!isRecoverable(error, call)) throw error;
-      return { record, problem: error.problem, leaks: recorded, copies: [] };
+      return { record, problem: error.problem, leaks: recorded, copies: [], untraced: [] };
     }
   }
 
+  /** A value is only followed once it is revoked, because that comes first. */
   async #findCopies(
     record: LeakedPathRecord,
-    keys: readonly KeyName[],
     secretSync: TrackingContext['secretSync'],
     call: Call,
-  ): Promise<readonly CopiedLeak[]> {
-    if (keys.length === 0) return [];
+  ): Promise<CopySurvey> {
+    const keys = keysInUse(record).filter((key) => !record.keys.includes(key));
+    if (keys.length === 0) return { found: [], checked: [], gaps: [] };
     const source = {
       vault: this.#options.vault,
       secrets: secretSync.externalSecrets(),

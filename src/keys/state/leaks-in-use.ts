@@ -1,11 +1,14 @@
 /** Finds the leaked values that an app may still use, whether or not they were revoked. */
 
 import type { KeyName } from '../../core/names/names.ts';
+import { readChanges } from '../metadata/changes.ts';
 import { type Dated, isRotatedSince } from '../metadata/dates.ts';
 import { findDismissal } from '../metadata/dismissals.ts';
+import { findKeyPair, readRecipe } from '../metadata/recipes.ts';
 import { reportedKeys } from '../metadata/values/leak-reports.ts';
+import { versionsThatWrote } from '../metadata/values/records.ts';
 import { isOutOfUse, isReplacedValue } from './facts.ts';
-import { type KeyStep, type KeyWork, stepToReplace } from './open-work.ts';
+import { type KeyWork, stepToReplace } from './open-work.ts';
 import { keyStatesOf, readKeyFacts } from './read.ts';
 import type { PathSetup } from './read-evidence.ts';
 
@@ -34,17 +37,37 @@ export function findUnreplacedLeaks(setup: PathSetup, metadata: Dated): readonly
     .filter((leak) => !leak.isReplaced && findDismissal(metadata, 'leaked', leak) === undefined);
 }
 
+export function isReported(metadata: Dated, key: KeyName): boolean {
+  return reportedKeys(metadata).includes(key);
+}
+
+/** How the bot last wrote a key, if it has since a report. `entered-anew` means that Vault had no value for it. */
+export function findWriteSince(
+  metadata: Dated,
+  key: KeyName,
+  reportedAt: string,
+): 'generated' | 'entered' | 'entered-anew' | undefined {
+  if (!isRotatedSince(metadata, key, reportedAt)) return undefined;
+  const changes = readChanges(metadata);
+  const { action } =
+    versionsThatWrote(metadata, key)
+      .flatMap((version) => changes.get(version) ?? [])
+      .find(({ keys, keyCount }) => keys.includes(key) || keys.length < keyCount) ?? {};
+  if (action !== 'create') return action === 'rotate' ? 'generated' : 'entered';
+  return (readRecipe(metadata, key) ?? findKeyPair(metadata, key)) ? 'generated' : 'entered-anew';
+}
+
 /**
- * Returns the next step for a key to which someone may have copied a leaked value. The bot can't compare values, so only
- * its own write since the report shows that the key has a new one. After such a write, this returns undefined.
+ * Returns the next step for a key to which someone may have copied a leaked value, or undefined if the bot has generated
+ * one since. It can't compare values, so a person has to confirm that an entered one is new.
  */
 export function stepAfterCopy(
   setup: PathSetup,
   metadata: Dated,
   key: KeyName,
   reportedAt: string,
-): KeyStep | undefined {
-  return isRotatedSince(metadata, key, reportedAt)
-    ? undefined
-    : stepToReplace(readKeyFacts(setup, metadata, key), false);
+): KeyWork['next'] | 'confirm' | undefined {
+  const write = findWriteSince(metadata, key, reportedAt);
+  if (write === undefined) return stepToReplace(readKeyFacts(setup, metadata, key), false).next;
+  return write === 'generated' ? undefined : 'confirm';
 }

@@ -79,6 +79,15 @@ const risks = [
   'plain-suspected-key-short-history: secret set apps/web ENCRYPTION_KEY --replace-encryption-key (working value); the schedule, for 4 nights',
 ];
 
+/** In each of these, something behind the bot's back hides a leaked value. */
+const upsets = [
+  'plain-token: secret leaked apps/web --confirm; erase the metadata; the daily pass; follow the to-do list',
+  'plain-token: secret leaked apps/web --confirm (during a freeze); restore Vault to before the report; follow the to-do list',
+  'plain-token: secret leaked apps/web --confirm; rename the app; follow the to-do list',
+  'plain-token: secret leaked apps/web --confirm; delete the app and add it again; secret set apps/web token (old value); follow the to-do list',
+  'plain-generated: secret leaked apps/web --confirm; restore the namespace; secret sync apps/web; secret sync apps/web --restart',
+];
+
 /** Each leads to a state whose way out needs a rule of its own. */
 const hardStates = [
   'database: write password outside; secret rotate apps/web cookie --confirm (the app crashes with new values)',
@@ -163,8 +172,10 @@ test('other sequences that endanger the only working value break no rule', async
   expect(hasPassed, output).toBe(true);
 });
 
-test('no advice and no unattended work costs an app a value that it needs', async () => {
-  const { hasPassed, output } = await explore(...risks.flatMap((moves) => ['--replay', moves]));
+test('no advice and no unattended work costs an app a value that it needs, and nothing hides a leak', async () => {
+  const { hasPassed, output } = await explore(
+    ...[...risks, ...upsets].flatMap((moves) => ['--replay', moves]),
+  );
   expect(hasPassed, output.match(/^(?:#####|VIOLATION|Error).*/gm)?.join('\n')).toBe(true);
 });
 

@@ -17,12 +17,19 @@ export function lastEditOf({
   return { editedAt: Number.isFinite(editedAt) ? editedAt : Number.POSITIVE_INFINITY };
 }
 
-type Syncs = Pick<SyncedSecret, 'uid' | 'refreshTime' | 'refreshInterval' | 'lateSyncs'>;
+export function creationOf(timestamp: string | null | undefined): Pick<SyncedSecret, 'syncsSince'> {
+  return timestamp ? { syncsSince: Date.parse(timestamp) } : {};
+}
+
+type Syncs = Pick<
+  SyncedSecret,
+  'uid' | 'ready' | 'refreshTime' | 'refreshInterval' | 'lateSyncs' | 'syncsSince'
+>;
 
 const maxLateSyncs = 4;
 
-/** Carries the late syncs over to an updated ExternalSecret, and adds its last sync if that was late. */
-export function withLateSyncs<Summary extends Syncs>(next: Summary, before: Syncs | undefined): Summary {
+/** Carries the first sync and the late ones over to an updated ExternalSecret, and adds its last sync if that was late. */
+export function withEarlierSyncs<Summary extends Syncs>(next: Summary, before: Syncs | undefined): Summary {
   if (before?.uid !== next.uid) return next;
   const [previous, at] = [Date.parse(before.refreshTime ?? ''), Date.parse(next.refreshTime ?? '')];
   const intervalMs = parseDuration(before.refreshInterval);
@@ -30,5 +37,8 @@ export function withLateSyncs<Summary extends Syncs>(next: Summary, before: Sync
   const lateSyncs = isLate
     ? [...(before.lateSyncs ?? []), { previous, at }].slice(-maxLateSyncs)
     : before.lateSyncs;
-  return lateSyncs === undefined ? next : { ...next, lateSyncs };
+  // A watch can miss a sync, so the first one is dated by when the ExternalSecret became Ready.
+  const isFirst = Number.isNaN(previous) && next.ready.status === 'True';
+  const syncsSince = (isFirst && Math.min(at, Date.parse(next.ready.since ?? ''))) || before.syncsSince;
+  return { ...next, syncsSince, ...(lateSyncs && { lateSyncs }) };
 }

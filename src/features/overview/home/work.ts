@@ -37,7 +37,9 @@ export async function readHomeWork(
       const secrets = secretsIn(view, actor).all();
       // An outage has its own card, which also explains the syncs that fail because of it.
       const isDown = describeOutage(await replicas()) !== undefined;
-      const catalog = await rotations.catalog(isDown ? [] : secrets, call, { waitMs: homeReadTimeoutMs });
+      const catalog = await rotations.catalogWithLeaks(isDown ? [] : secrets, call, {
+        waitMs: homeReadTimeoutMs,
+      });
       const failing = failingAmong(
         secrets,
         (await failures()).filter(({ bySeal }) => !(isDown && bySeal)),

@@ -1,6 +1,5 @@
 /** Puts the leaked values on the to-do list, so that they stay there if the batch doesn't replace them. */
 
-import { type PathUpdate, rememberLeaks, updateLeaks } from '../../../changes/leaks/memory.ts';
 import { isRecoverable, isRecoverableOrFrozen } from '../../../core/async/interruption.ts';
 import { mapConcurrently } from '../../../core/async/map-concurrently.ts';
 import { isKnownError } from '../../../core/errors.ts';
@@ -14,6 +13,13 @@ import { isRotatedSince } from '../../../keys/metadata/dates.ts';
 import { readLocations } from '../../../keys/metadata/locations.ts';
 import { leakReportPatch } from '../../../keys/metadata/values/leak-reports.ts';
 import { readValueRecords } from '../../../keys/metadata/values/records.ts';
+import {
+  type MountMemory,
+  openLeaksIn,
+  type PathUpdate,
+  rememberLeaks,
+  updateLeaks,
+} from '../../../keys/records/leak-memory.ts';
 import {
   hasLeakedPassword,
   isSameLeakedObject,
@@ -56,12 +62,17 @@ export async function recordLeak(context: RecordContext, plan: BatchPlan): Promi
   };
   const keysByPath = new Map(plan.leakedKeys?.map((each) => [idOfPath(each), each.keys]));
   const reported: { readonly view: ViewName | undefined; readonly update: PathUpdate }[] = [];
+  const memories = new Map<string, Promise<MountMemory>>();
   const recordAndTrack = async (leaked: LeakedPath): Promise<void> => {
     const { path, target, view } = leaked;
     const own = inView(context, view);
     const only = plan.leakedKeys && (keysByPath.get(idOfPath(leaked)) ?? []);
-    for (const update of await recordPath(own, leaked, since, only)) reported.push({ view, update });
-    await leakedPathsOf(own, records).track({ path, target, by: actor }, own);
+    const paths = leakedPathsOf(own, records);
+    if (!memories.has(own.vault.identity)) memories.set(own.vault.identity, paths.readMemory(call));
+    const memory = await memories.get(own.vault.identity);
+    for (const update of await recordPath(own, leaked, since, { only, memory }))
+      reported.push({ view, update });
+    reported.push({ view, update: await paths.track({ path, target, by: actor }, memory, own) });
   };
   const outcome = await recordAll(context, [
     ...unrecordedPaths(plan.state).map((each) => ({
@@ -114,7 +125,8 @@ async function forgetRotatedRoles(context: RecordContext, { leakedRoles }: Batch
     for (const each of leakedRoles) {
       const leak = leaks.find((other) => isSameLeakedObject(other, roleName(context, each)));
       const lastRotation = (await readLastRotation(context, each)) ?? '';
-      if (leak !== undefined && !hasLeakedPassword(leak, { lastRotation })) await objects.remove(leak, call);
+      if (leak !== undefined && !hasLeakedPassword(leak, { lastRotation }))
+        await objects.remove(leak, { by: 'evidence', saw: [lastRotation] }, call);
     }
   } catch (error) {
     if (!isKnownError(error)) throw error;
@@ -179,12 +191,12 @@ async function recordPath(
   { vault, call, permissions, actor }: Context,
   { path, target }: LeakedPath,
   since: string,
-  only?: readonly KeyName[],
+  { only, memory }: { readonly only?: readonly KeyName[] | undefined; readonly memory?: MountMemory } = {},
 ): Promise<readonly PathUpdate[]> {
   permissions.require(actor, 'rotate', { namespace: namespaceOf(target), path });
   const { names } = findLeaves(await existingKeys(vault, path, call));
   const leaked = names.filter((name) => only?.includes(name) ?? true);
-  return updateLeaks({ vault, call }, { path, target }, (metadata) =>
+  return updateLeaks({ vault, call }, { path, target, open: openLeaksIn(memory, path) }, (metadata) =>
     leakPatch(metadata, leaked, since, only),
   );
 }

@@ -5,9 +5,10 @@
 
 import { z } from 'zod';
 import { KeyName } from '../../../core/names/names.ts';
-import type { MetadataPatch } from '../../../core/ports/vault.ts';
+import type { MetadataPatch, SecretMetadata } from '../../../core/ports/vault.ts';
 import { createdTimeOf, type Dated } from '../dates.ts';
-import { findReportedVersion, leakedVersionsPatch } from '../leaked-versions.ts';
+import { findReportedVersion, finishedDeletionPatch, leakedVersionsPatch } from '../leaked-versions.ts';
+import { combineChanges } from '../update.ts';
 import { readFirstVersions } from './first-versions.ts';
 import { hasLeaked } from './hazards.ts';
 import {
@@ -20,10 +21,19 @@ import {
   versionsThatWrote,
 } from './records.ts';
 
+/** Set while the value's leak is open. Release 0.6.0 keeps this field, and removes the whole entry on a withdrawal. */
+const isOpen = z.literal(true).optional();
+
 /** Creation times are in milliseconds by Vault's clock. */
 export const PastLeak = z.discriminatedUnion('cause', [
   /** A report also covers the key's older values, so it only needs the newest version with the value. */
-  z.strictObject({ cause: z.literal('leaked'), key: KeyName, date: z.iso.datetime(), upTo: z.number() }),
+  z.strictObject({
+    cause: z.literal('leaked'),
+    key: KeyName,
+    date: z.iso.datetime(),
+    upTo: z.number(),
+    isOpen,
+  }),
   z.strictObject({
     cause: z.literal('revoked'),
     key: KeyName,
@@ -33,6 +43,7 @@ export const PastLeak = z.discriminatedUnion('cause', [
       .regex(/^[\w-]{1,40}$/)
       .optional(),
     versions: z.array(z.number()),
+    isOpen,
   }),
 ]);
 
@@ -44,6 +55,25 @@ export function readPastLeaks(metadata: Dated): readonly PastLeak[] {
   // Of several values in one report, the newest covers the others.
   const records = readValueRecords(metadata).toSorted((a, b) => b.last - a.last);
   return records.flatMap((record) => [...leakOf(metadata, record), ...revocationOf(metadata, record)]);
+}
+
+/** The facts from which `openLeaksPatch` can put these leaks back. */
+export function readOpenLeaks(
+  metadata: Dated,
+  leaks: readonly { readonly key: KeyName; readonly version: number; readonly date?: string | undefined }[],
+): readonly PastLeak[] {
+  const records = readValueRecords(metadata).toSorted((a, b) => b.last - a.last);
+  return records
+    .flatMap((record) => {
+      const own = leaks.filter(({ key, date }) => key === record.key && date === record.leaked);
+      if (own.length === 0) return [];
+      return [
+        ...[record.firstLeaked, record.leaked].flatMap((leaked) => leakOf(metadata, { ...record, leaked })),
+        // Another value of the same report may not have been revoked.
+        ...(own.every(({ version }) => version === record.last) ? revocationOf(metadata, record) : []),
+      ];
+    })
+    .map((each) => ({ ...each, isOpen: true }));
 }
 
 function leakOf(metadata: Dated, { key, leaked: date, last }: ValueRecord): readonly PastLeak[] {
@@ -82,8 +112,10 @@ function versionsOf({ versions }: Dated, leak: PastLeak): Dated['versions'] {
 
 /** Returns the newest version with the value, unless the history has the fact already. */
 export function findForgottenVersion(metadata: Dated, leak: PastLeak): number | undefined {
-  const version = versionsOf(metadata, leak).at(-1)?.version;
-  if (version === undefined) return undefined;
+  // An open leak outlasts the versions that Vault drops.
+  const dropped = leak.isOpen && leak.cause === 'leaked' ? (metadata.versions[0]?.version ?? 1) - 1 : 0;
+  const version = versionsOf(metadata, leak).at(-1)?.version ?? dropped;
+  if (version === 0) return undefined;
   const own = readValueRecords(metadata).filter(({ key }) => key === leak.key);
   const holders = own.filter((each) => mayBeInVersion(each, version));
   // The record of a value that was replaced long ago is dropped, and only the mark on its version stays.
@@ -115,6 +147,31 @@ export function reopenedLeakPatch(
   const patch = hasValue ? valueRecordsPatch(metadata, withFact(metadata, leak, version)) : {};
   if (leak.cause === 'revoked' || findReportedVersion(metadata).version >= version) return patch;
   return { ...patch, ...leakedVersionsPatch({ ...metadata, currentVersion: version }, [leak.key]) };
+}
+
+/**
+ * Puts back the open leaks that the history has lost. It promises no deletion, because the records of which versions are
+ * still needed may be lost too. Safe to repeat. Throws limit-reached.
+ */
+export function openLeaksPatch(metadata: SecretMetadata, open: readonly PastLeak[] = []): MetadataPatch {
+  const lost = open
+    .filter((each) => each.cause === 'leaked')
+    .filter((each) => findForgottenVersion(metadata, each) !== undefined);
+  if (lost.length === 0) return {};
+  const revoked = open.filter(
+    (each) =>
+      each.cause === 'revoked' &&
+      lost.some(({ key, upTo }) => key === each.key && upTo === each.versions.at(-1)),
+  );
+  const changes = [...lost, ...revoked].map(
+    (each) => (newest: Dated) => reopenedLeakPatch(newest, each, [newest.currentVersion]),
+  );
+  // A leak must be listed even if another tool's entries leave no room to save it.
+  const own = Object.entries(metadata.custom).filter(([name]) => name.startsWith('chatelaine-'));
+  return combineChanges({ ...metadata, custom: Object.fromEntries(own) }, [
+    ...changes,
+    finishedDeletionPatch,
+  ]);
 }
 
 function withFact(metadata: Dated, leak: PastLeak, version: number): readonly ValueRecord[] {

@@ -6,7 +6,6 @@ import { z } from 'zod';
 import { commands } from '../../../../commands/index.ts';
 import type { KubeObject } from '../../../../playground/kubernetes/api/kube-object.ts';
 import { operationKinds } from '../../../../src/app/assemble.ts';
-import { leakMemory } from '../../../../src/changes/leaks/memory.ts';
 import { PendingValues } from '../../../../src/changes/write/pending-values.ts';
 import type { Lease } from '../../../../src/core/ports/leases.ts';
 import { journals } from '../../../../src/engine/journal/entry.ts';
@@ -17,6 +16,7 @@ import { monthlyThread } from '../../../../src/features/rotation/schedule/monthl
 import { scheduleProblems } from '../../../../src/features/rotation/schedule/reported.ts';
 import { fieldsOf } from '../../../../src/interfaces/dispatcher/arguments/fields.ts';
 import { parseCommand } from '../../../../src/interfaces/dispatcher/arguments/parse.ts';
+import { leakMemory } from '../../../../src/keys/records/leak-memory.ts';
 import { readConfiguration } from '../../../../src/setup/config/load.ts';
 import { FakeLeases } from '../../../support/fake-leases.ts';
 import { recordsIn } from '../../../support/records.ts';

@@ -18,6 +18,7 @@ import {
   runScheduledRotations,
   startDueRotations,
 } from '../../../../src/features/rotation/schedule/schedule.ts';
+import { updateLeakedPaths } from '../../../../src/features/todo/orphaned-leaks.ts';
 import { createDispatcher, requestIdOf } from '../../../../src/interfaces/dispatcher/dispatcher.ts';
 import { type Report, reportAnswer } from '../../../../src/interfaces/terminal/result.ts';
 import { metadataCacheOf } from '../../../../src/keys/catalog/metadata-cache.ts';
@@ -153,6 +154,10 @@ export function startBot(around: Surroundings, role: 'first' | 'successor') {
     async runDailyTasks(): Promise<void> {
       const call = { signal, requestId: 'leader' };
       const alert = async (card: Card) => around.messages.push([card]);
+      await updateLeakedPaths({ records, leakedPaths: metadataCacheOf(shared).leakedPaths }, [], {
+        ...shared,
+        call,
+      });
       if (!hasWorker) return;
       await new DailyLoginTest({ ...tasks, alert }, engine).run(call);
       await deleteDueCredentials(tasks, call);

@@ -13,7 +13,7 @@ import type {
 } from '../../../../src/core/ports/workloads.ts';
 import { externalSecret, FakeCluster, objectName, workload } from '../../../support/fake-cluster.ts';
 import { container, pod } from '../../../support/pods.ts';
-import { type AppPod, type Data, newestData, readableVersions, type State } from './state.ts';
+import { type AppPod, type Data, newestData, readableVersions, type State, secretName } from './state.ts';
 import { after, clock } from './time.ts';
 import { path, type World } from './worlds.ts';
 
@@ -64,20 +64,22 @@ export class AppCluster extends FakeCluster {
   }
 
   publish(): void {
-    const { syncedAt, restartMark, second } = this.#state.cluster;
+    const { syncedAt, syncsSince, restartMark, second } = this.#state.cluster;
     const failing = {
       status: 'False',
       reason: 'SecretSyncedError',
       message: 'could not get secret data',
     } as const;
+    const templateInputs = this.#world.keys.map(({ name }) => name);
+    this.external.delete(path);
     this.add(
-      externalSecret(path, [this.#state.vaultPath], {
+      externalSecret(secretName(this.#state), [this.#state.vaultPath], {
+        targetSecret: objectName(path).name,
+        syncsSince,
         refreshTime: new Date(syncedAt).toISOString(),
         syncedResourceVersion: '1-first',
-        ...(this.#state.isDeleted && {
-          ready: failing,
-          templateInputs: this.#world.keys.map(({ name }) => name),
-        }),
+        ...(this.#state.isDeleted && { ready: failing, templateInputs }),
+        ...(this.#state.upset === 'add-again' && { templateInputs }),
       }),
     );
     if (this.#state.isUnread) this.external.clear();
@@ -93,6 +95,21 @@ export class AppCluster extends FakeCluster {
     Object.assign(state.cluster, { secret: newestData(state), syncedAt: wholeSeconds() });
     this.publish();
     this.reconcileDatabase();
+  }
+
+  /** The pod starts with the Secret from the backup, before the ExternalSecret is back. */
+  restore(data: Data): void {
+    const { cluster } = this.#state;
+    cluster.generation += 1;
+    cluster.pods = [
+      { generation: cluster.generation, data, createdAt: wholeSeconds(), phase: 'ready', isRestored: true },
+    ];
+    delete cluster.restartMark;
+    this.restartMarks.clear();
+    after(8000, () => {
+      cluster.syncsSince = wholeSeconds();
+      this.refresh();
+    });
   }
 
   reconcileDatabase(): void {

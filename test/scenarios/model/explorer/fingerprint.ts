@@ -38,6 +38,7 @@ export function fingerprintOf(world: World, state: State): Fingerprint {
     keys,
     readableVersions(state),
     cluster.operator.isDown,
+    state.upset,
     state.isUnread,
     state.isDeleted,
     state.vaultPath,

@@ -11,6 +11,7 @@ import { worlds } from './worlds.ts';
 const { values: options } = parseArgs({
   options: {
     worlds: { type: 'string', default: worlds.map(({ name }) => name).join() },
+    start: { type: 'string', default: '' },
     depth: { type: 'string', default: '2' },
     'max-depth': { type: 'string', default: '6' },
     minutes: { type: 'string', default: '20' },
@@ -53,6 +54,7 @@ async function explore(): Promise<boolean> {
   const [began, cpu] = [performance.now(), process.cpuUsage()];
   const { findings, sequences, states, valueStates, ways, longWays } = await search({
     worlds: options.worlds.split(',').map(worldNamed),
+    start: options.start.split(';').flatMap((each) => each.trim() || []),
     depth: numberIn('depth'),
     maxDepth: numberIn('max-depth'),
     budgetMs: numberIn('minutes') * 60_000,

@@ -1,6 +1,14 @@
 /** The moves that are possible in a state. A move's name is how it is printed and replayed. */
 
-import { droppedKeys, isDelivered, isGone, newestData, readableVersions, type State } from './state.ts';
+import {
+  droppedKeys,
+  isDelivered,
+  isGone,
+  newestData,
+  readableVersions,
+  type State,
+  type Upset,
+} from './state.ts';
 import { type Key, path, type World } from './worlds.ts';
 
 export const faults = {
@@ -20,6 +28,7 @@ export type Outside =
   | { readonly what: 'write' | 'drop'; readonly key: Key }
   /** `copy-back` writes the missing values again. `move` takes the newest ones to a new path, and deletes the old one. */
   | { readonly what: 'copy-back' | 'move' }
+  | { readonly what: 'upset'; readonly upset: Upset }
   | { readonly what: 'rollback' | 'destroy'; readonly version: number }
   | { readonly what: 'revoke-old' | 'revoke-newest'; readonly key: Key }
   /** Removes one value from its server. A server with one password gets the newest value instead. */
@@ -27,6 +36,9 @@ export type Outside =
   | { readonly what: 'restart' | 'start-operator' | 'shut-down' }
   /** `remove` is what a merged `secret remove` does: it also deletes every version. The explorer has no Git host. */
   | { readonly what: 'remove' | 'delete-reader' | 'delete-path' };
+
+/** An `old` value is the last one of a key that Vault no longer has. */
+type Entered = 'working' | 'wrong' | 'same' | 'old';
 
 export interface CommandMove {
   readonly type: 'command';
@@ -38,7 +50,7 @@ export interface CommandMove {
   /** For `revoked`: the key whose token the person first revokes at its vendor. */
   readonly revokes?: Key;
   /** For `set`. A `working` value was first set in the server, or created at the vendor. */
-  readonly entered?: { readonly key: Key; readonly value: 'working' | 'wrong' | 'same' };
+  readonly entered?: { readonly key: Key; readonly value: Entered };
 }
 
 export type Move = { readonly name: string } & (
@@ -55,7 +67,7 @@ export function command(line: string, fault?: Fault, entered?: CommandMove['ente
   return { name, type: 'command', verb, words, fault, entered };
 }
 
-export function setCommand(key: Key, value: 'working' | 'wrong' | 'same', fault?: Fault): Move {
+export function setCommand(key: Key, value: Entered, fault?: Fault): Move {
   return command(`set ${key.name}${key.protectsData ? ' --replace-encryption-key' : ''}`, fault, {
     key,
     value,
@@ -88,6 +100,34 @@ const scheduleUntilFull = ({ maxVersions: nights = 0 }: World) =>
 const isChangedByHand = ({ hasNoWorker, secondApp, keys }: World) =>
   hasNoWorker && secondApp === undefined && keys[0]!.server !== 'operator';
 
+/** A key that protects data or is only read at a first start relies on records that these moves destroy. */
+function upsets(world: World, state: State): Move[] {
+  const [{ protectsData, server, location }] = world.keys as [Key];
+  const isOrdinary = !protectsData && (server === undefined || location !== 'vault-only');
+  if (
+    !isChangedByHand(world) ||
+    !isOrdinary ||
+    world.notRestarted ||
+    state.upset ||
+    state.earlierPaths.length > 0
+  )
+    return [];
+  const move = (name: string, upset: Upset) => outside(name, { what: 'upset', upset });
+  return [
+    ...when(
+      state.memory.reports.length > 0,
+      move('erase the metadata', 'erase'),
+      ...when(state.vault.current === 1, move('restore Vault to before the report', 'lose-report')),
+      move('rename the app', 'rename'),
+      move('delete the app and add it again', 'add-again'),
+    ),
+    ...when(
+      state.vault.current > 1 && isDelivered(state),
+      move('restore the namespace', 'restore-namespace'),
+    ),
+  ];
+}
+
 function movesOnceGone(world: World, state: State): Move[] {
   return [
     ...world.keys.flatMap(({ name }) => [command(`rotate ${name}`), command(`mark-revoked ${name}`)]),
@@ -105,6 +145,11 @@ function movesWithoutKey(world: World, state: State): Move[] {
     ...['leaked --confirm', 'rotate --confirm', 'sync', 'sync --delete-leaked'].map((line) => command(line)),
     schedule,
     ...scheduleUntilFull(world),
+    ...when(
+      state.upset === 'add-again',
+      setCommand(world.keys[0]!, 'old'),
+      setCommand(world.keys[0]!, 'working'),
+    ),
     copyBack,
   ];
 }
@@ -154,6 +199,8 @@ export function movesIn(world: World, state: State): Move[] {
       ...when(state.vaultPath === path, outside('move the path', { what: 'move' })),
     ),
     ...when(!world.hasNoWorker, { name: 'the daily test', type: 'daily' }),
+    ...upsets(world, state),
+    ...when(state.upset, { name: 'the daily pass', type: 'daily' }),
     deletePath,
     ...when(
       isReported,
@@ -168,7 +215,7 @@ export function movesIn(world: World, state: State): Move[] {
 function movesOfKey(key: Key, state: State): Move[] {
   const { name, server, location, idKey } = key;
   const rotate = (flags = '', fault?: Fault) => command(`rotate ${name} ${flags}--confirm`, fault);
-  const set = (value: 'working' | 'wrong' | 'same', fault?: Fault) => setCommand(key, value, fault);
+  const set = (value: Entered, fault?: Fault) => setCommand(key, value, fault);
   const isGenerated = location === 'vault-only' || key.issuer !== undefined || server === 'operator';
   const moves = [outside(`write ${name} outside`, { what: 'write', key })];
   if (isGenerated) moves.unshift(rotate(), rotate('', 'crash'));

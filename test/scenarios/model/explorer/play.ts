@@ -27,6 +27,8 @@ import {
   newestData,
   readableVersions,
   type State,
+  secretName,
+  type Upset,
 } from './state.ts';
 import { after, clock, passTime, setTime } from './time.ts';
 import { type Key, path, type World } from './worlds.ts';
@@ -131,7 +133,7 @@ export async function play(installation: Installation, before: State, move: Move
   const status =
     isDelivered(state) || isGone(state)
       ? undefined
-      : await stage.finish(stage.bot.run(`secret status ${path}`, 'status'));
+      : await stage.finish(stage.bot.run(`secret status ${secretName(state)}`, 'status'));
   stage.input = 'Offered-0123456789';
   const refusedOffers = await findRefusedOffers(
     installation.world,
@@ -269,7 +271,10 @@ class Stage implements Surroundings {
     const [servers, versions] = [structuredClone(state.servers), allData(state).length];
     if (entered !== undefined) this.input = this.#valueToEnter(entered);
     const file = entered === undefined ? [] : ['--from-file', '-'];
-    const line = ['secret', verb, path, ...words, ...file].join(' ');
+    // An item about the old path keeps the app's old name.
+    const line = ['secret', verb, words.includes(path) ? path : secretName(state), ...words, ...file].join(
+      ' ',
+    );
     const report = await this.finish(this.bot.run(line, `move-${state.moves}`), () => this.#wasKilled);
     if (this.#wasKilled) this.bot = startBot(this, 'successor');
     const isIdle = () => !hasOpenJournal(this.leases.stored.values());
@@ -296,6 +301,7 @@ class Stage implements Surroundings {
   #valueToEnter({ key, value }: NonNullable<CommandMove['entered']>): string {
     const state = this.#state;
     if (value === 'same') return newestData(state)[key.name]!;
+    if (value === 'old') return allData(state).findLast((data) => key.name in data)![key.name]!;
     const text = `Entered-${state.moves}-0123456789`;
     return value === 'working' ? this.#makeWork(key, text) : text;
   }
@@ -317,11 +323,35 @@ class Stage implements Surroundings {
     return text;
   }
 
+  #upset(upset: Upset): void {
+    const state = this.#state;
+    const { [this.installation.world.keys[0]!.name]: _first, ...others } = newestData(state);
+    state.upset = upset;
+    switch (upset) {
+      case 'rename':
+        return this.#actOutside({ what: 'move' });
+      case 'add-again':
+        this.#actOutside({ what: 'delete-path' });
+        this.vault.overwrite(state.vaultPath, others);
+        return this.cluster.publish();
+      case 'restore-namespace':
+        return this.cluster.restore(state.history[0]!);
+      default: {
+        const policies = Object.entries(state.vault.custom ?? {}).filter(([name]) =>
+          /-(?:locations|every|rotated)$/.test(name),
+        );
+        state.vault.custom = upset === 'erase' ? { owner: 'apps' } : Object.fromEntries(policies);
+      }
+    }
+  }
+
   #actOutside(action: Outside): void {
     const state = this.#state;
     const newest = newestData(state);
     const { vaultPath } = state;
     switch (action.what) {
+      case 'upset':
+        return this.#upset(action.upset);
       case 'drop': {
         const { [action.key.name]: _dropped, ...rest } = newest;
         return this.vault.overwrite(vaultPath, rest);

@@ -11,6 +11,8 @@ import type { World } from './worlds.ts';
 
 export interface SearchOptions {
   readonly worlds: readonly World[];
+  /** The moves with which every sequence begins. They count towards the depth. */
+  readonly start: readonly string[];
   /** Every sequence of this many moves is tried, however long that takes. */
   readonly depth: number;
   /** Longer sequences are tried until the search has run for this long. */
@@ -51,6 +53,7 @@ const maxQueueLength = 2000;
 
 export async function search({
   worlds,
+  start,
   depth,
   budgetMs,
   maxDepth,
@@ -95,6 +98,7 @@ export async function search({
   const expand = async (node: Node): Promise<Node[]> => {
     const next: Node[] = [];
     for (const move of movesIn(node.installation.world, node.state)) {
+      if (move.name !== (start[node.moves.length] ?? move.name)) continue;
       const child = await step(node, move);
       const rank = visit(child);
       if (rank === undefined) continue;

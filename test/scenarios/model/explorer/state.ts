@@ -4,6 +4,7 @@ import type { Keys } from '../../../../playground/issuers/garage.ts';
 import type { KvEntry } from '../../../../playground/vault/kv-store.ts';
 import type { Lease } from '../../../../src/core/ports/leases.ts';
 import { closedLabel } from '../../../../src/engine/records/records.ts';
+import { path } from './worlds.ts';
 
 export type Data = Readonly<Record<string, string>>;
 
@@ -12,6 +13,8 @@ export interface AppPod {
   readonly data: Data;
   readonly createdAt: number;
   readonly restartMark?: string | undefined;
+  /** Set if it started with a Secret from a backup. */
+  readonly isRestored?: true;
   phase: 'starting' | 'ready' | 'crashing' | 'terminating';
 }
 
@@ -19,6 +22,8 @@ export interface ClusterState {
   /** The contents of the Kubernetes Secret. */
   secret: Data;
   syncedAt: number;
+  /** Set if the ExternalSecret was created again. */
+  syncsSince?: number;
   generation: number;
   restartMark?: string;
   pods: AppPod[];
@@ -67,6 +72,8 @@ export interface Memory {
   listed: { readonly key?: string; readonly version?: number; readonly asksToRevoke: boolean }[];
 }
 
+export type Upset = 'erase' | 'lose-report' | 'rename' | 'add-again' | 'restore-namespace';
+
 export interface State {
   now: number;
   moves: number;
@@ -81,6 +88,8 @@ export interface State {
   /** By the name of the key. */
   readonly servers: Record<string, ServerState>;
   readonly memory: Memory;
+  /** What has happened behind the bot's back. A sequence has at most one of these. */
+  upset?: Upset;
   /** Set once the ExternalSecret is deleted. The pods keep running. */
   isUnread?: true;
   /** Set once Vault has lost the path with its metadata, until it has a new one. */
@@ -89,6 +98,11 @@ export interface State {
 
 export function newestData({ history }: State): Data {
   return history.at(-1) ?? {};
+}
+
+/** The name of the ExternalSecret. */
+export function secretName({ upset }: State): string {
+  return upset === 'rename' ? 'apps/site' : path;
 }
 
 export function isGone({ isUnread, isDeleted }: State): boolean {

@@ -145,6 +145,14 @@ function movesFor(
   if (verb === 'sync' && awaitsPods) return [restartOutside, button];
   if (key === undefined) return [button];
   if (after.isUnread) return [outside('shut the app and its servers down', { what: 'shut-down' }), button];
+  if (words.includes('--unused')) {
+    const isLeaked = after.memory.reports.some(({ values }) => values.includes(newestData(after)[key.name]!));
+    return [
+      ...(isLeaked ? [setCommand(key, 'working')] : []),
+      ...(isLeaked || !isDelivered(after) ? [restartOutside] : []),
+      button,
+    ];
+  }
   if (blockedBy === 'encryption-key' || (verb === 'set' && key.protectsData))
     return [setCommand(key, 'working')];
   if (verb === 'revoked' && key.server === 'vendor' && version === undefined)
@@ -170,12 +178,17 @@ function movesFor(
 
 /** The bot can't list what happens behind its back, and doesn't list what a person has dismissed. */
 function isBeyondTheList(move: string): boolean {
-  return /^(?:write|roll back|revoke|remove|secret dismiss|secret mark-revoked)/.test(move);
+  return /^(?:write|roll back|revoke|remove|restore the namespace|secret dismiss|secret mark-revoked)/.test(
+    move,
+  );
 }
 
 /** The bot can't compare values, so it can't know that such a version has a leaked one, which by now is refused. */
 function hidesLeakedValue(move: string): boolean {
-  return /same value|move the path|remove the path/.test(move) || move.includes(faults['kill-at-write']);
+  return (
+    /same value|move the path|remove the path|rename|add it again|erase/.test(move) ||
+    move.includes(faults['kill-at-write'])
+  );
 }
 
 /** The judge has already checked that no leaked value works. */

@@ -50,6 +50,7 @@ function valueOf(pods: ObservedConsumer['pods'], situation: Situation = {}): 'ol
 
 const only = { isOnlyVersion: true };
 const outage = { lateSyncs: [{ previous: at(-60), at: at(5 * hour) }] };
+const restored = { reader: { ...readySince(3 * hour), syncsSince: at(2 * hour) }, value: { isProven: true } };
 const reloaded = { restartedBy: { who: 'reloader' } } as const;
 
 test.each<[string, number, Situation, string]>([
@@ -75,6 +76,8 @@ test.each<[string, number, Situation, string]>([
   ['well after its ExternalSecret was edited', 5 * hour, { reader: { editedAt: at(3 * hour) } }, 'new'],
   ['because Reloader restarted it', 2, { app: reloaded }, 'new'],
   ['before a version that was verified without it', -1, { value: { isProven: true } }, 'new'],
+  ['before its ExternalSecret was restored, after a verification', 2 * hour - 8, restored, 'unknown'],
+  ['with a new ExternalSecret that later had an outage', 2 * hour, restored, 'new'],
 ])('a container that started %s', (_when, seconds, situation, expected) => {
   expect(valueOf([startedAt(seconds)], situation)).toBe(expected);
 });

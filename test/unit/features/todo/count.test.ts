@@ -29,7 +29,7 @@ async function countFor(minutes: number, ready: boolean, leases = new FakeLeases
     instance: 'staging',
     cluster: { health: () => ({ ready }) },
     secretSync: { externalSecrets: () => [], failures: async () => [] },
-    metadataCache: { catalog },
+    metadataCache: { catalogWithLeaks: catalog },
     records: recordsIn(leases, { clock }),
   } as never);
   await count.loop().run(stop.signal);

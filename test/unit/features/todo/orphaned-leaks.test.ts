@@ -5,6 +5,7 @@ import { systemClock } from '../../../../src/core/clock.ts';
 import { updateLeakedPaths } from '../../../../src/features/todo/orphaned-leaks.ts';
 import { readAllWork } from '../../../../src/features/todo/read.ts';
 import { MetadataCache } from '../../../../src/keys/catalog/metadata-cache.ts';
+import { alphabets, recipeKey } from '../../../../src/keys/values/generate.ts';
 import { externalSecret } from '../../../support/fake-cluster.ts';
 import { openGitHarness } from '../../../support/git-harness.ts';
 import {
@@ -17,7 +18,7 @@ import {
   shownText,
   syncPerson,
 } from '../../../support/harness.ts';
-import { recordsIn } from '../../../support/records.ts';
+import { contentOf, putSigned, recordsIn } from '../../../support/records.ts';
 
 const call = { signal: new AbortController().signal, requestId: 'test' };
 
@@ -50,18 +51,25 @@ async function confirmRevocation(harness: Harness) {
   return harness.ask(actions[0]!.command);
 }
 
+const question = ['home/sonarr token confirm'];
+
 const open = ['home/sonarr token revoke'];
 
 describe('a leak whose ExternalSecret was deleted', () => {
-  test.each(['external', 'vault-only'])('is listed until its %s value is revoked', async (location) => {
-    const harness = await orphaned(location);
-    expect(await leaks(harness)).toEqual(open);
-    const result = await confirmRevocation(harness);
-    expect(result.state).toBe('success');
-    expect(await leaks(harness)).toEqual([]);
-    await harness.ask(result.actions!.find(({ label }) => label === 'It isn’t revoked')!.command);
-    expect(await leaks(harness)).toEqual(open);
-  });
+  test.each(['external', 'vault-only'])(
+    'is listed until its %s value is revoked, and then asks where it went',
+    async (location) => {
+      const harness = await orphaned(location);
+      expect(await leaks(harness)).toEqual(open);
+      const result = await confirmRevocation(harness);
+      expect(shownText(result)).toContain('Where did');
+      expect(await leaks(harness)).toEqual(question);
+      expect((await confirmRevocation(harness)).state).toBe('success');
+      expect(await leaks(harness)).toEqual([]);
+      await harness.ask(result.actions!.find(({ label }) => label === 'It isn’t revoked')!.command);
+      expect(await leaks(harness)).toEqual(open);
+    },
+  );
 
   test('is listed once while its path is read', async () => {
     const harness = await orphaned();
@@ -74,6 +82,7 @@ describe('a leak whose ExternalSecret was deleted', () => {
     harness.vault.put('home/other', { url: 'https://example.org' });
     const other = externalSecret('home/sonarr', ['home/other#url']);
     harness.cluster.add({ ...other, reads: [{ path: 'home/other', how: 'extract' }] });
+    await confirmRevocation(harness);
     expect((await confirmRevocation(harness)).state).toBe('success');
     expect(await leaks(harness)).toEqual([]);
   });
@@ -82,7 +91,9 @@ describe('a leak whose ExternalSecret was deleted', () => {
     const harness = await orphaned();
     harness.vault.store.remove('home/sonarr', 'somebody');
     expect(await leaks(harness)).toEqual(open);
-    expect((await harness.ask('secret mark-revoked home/sonarr token')).state).toBe('success');
+    expect((await harness.ask('secret mark-revoked home/sonarr token --unused')).state).toBe('failure');
+    expect((await harness.ask('secret mark-revoked home/sonarr token')).state).toBe('warning');
+    expect((await harness.ask('secret mark-revoked home/sonarr token --unused')).state).toBe('success');
     expect(leakRecords(harness)).toEqual([]);
   });
 
@@ -93,23 +104,47 @@ describe('a leak whose ExternalSecret was deleted', () => {
     expect(leakRecords(harness)).toEqual([]);
   });
 
-  test('is hidden from other teams, and needs the permission and no freeze to be closed', async () => {
-    const harness = openHarness({
-      grants: [
-        grant(3, mediaPerson.id, ['set'], ['media'], ['media/**']),
-        grant(4, mediaPerson.id, ['read'], ['home'], ['home/**']),
-      ],
+  test('stays closed if release 0.6.0 has closed it, but kept its record', async () => {
+    const harness = await orphaned();
+    await confirmRevocation(harness);
+    const [name] = leakRecords(harness);
+    putSigned(harness.leases, name, 'leak', {
+      ...contentOf(harness.leases.stored.get(name)),
+      unused: undefined,
     });
-    await onlyReport(harness, 'home/sonarr');
-    harness.cluster.external.delete('home/sonarr');
-    harness.cluster.add(externalSecret('media/tv', ['media/sonarr#token']));
-    expect(await leaks(harness, syncPerson)).toEqual([]);
-    await harness.ask('secret mark-revoked kv/home/sonarr token', mediaPerson);
-    await harness.ask('secret mark-revoked media/tv token --path home/sonarr', mediaPerson);
-    await harness.ask('secret freeze home --reason investigating');
-    expect(shownText(await harness.ask('secret mark-revoked home/sonarr token'))).toContain('frozen');
-    expect(await leaks(harness)).toEqual(open);
+    expect(await leaks(harness)).toEqual([]);
   });
+
+  test('isn’t called closed if the list can’t be read', async () => {
+    const harness = await orphaned();
+    await confirmRevocation(harness);
+    putSigned(harness.leases, 'leak-other', 'leak', {});
+    expect((await confirmRevocation(harness)).state).toBe('warning');
+  });
+
+  test.each(['', ' --unused'])(
+    'is hidden from other teams, and mark-revoked%s needs the permission and no freeze',
+    async (flag) => {
+      const harness = openHarness({
+        grants: [
+          grant(3, mediaPerson.id, ['set'], ['media'], ['media/**']),
+          grant(4, mediaPerson.id, ['read'], ['home'], ['home/**']),
+        ],
+      });
+      await onlyReport(harness, 'home/sonarr');
+      harness.cluster.external.delete('home/sonarr');
+      harness.cluster.add(externalSecret('media/tv', ['media/sonarr#token']));
+      if (flag) await confirmRevocation(harness);
+      expect(await leaks(harness, syncPerson)).toEqual([]);
+      await harness.ask(`secret mark-revoked kv/home/sonarr token${flag}`, mediaPerson);
+      await harness.ask(`secret mark-revoked media/tv token --path home/sonarr${flag}`, mediaPerson);
+      await harness.ask('secret freeze home --reason investigating');
+      expect(shownText(await harness.ask(`secret mark-revoked home/sonarr token${flag}`))).toContain(
+        'frozen',
+      );
+      expect(await leaks(harness)).toEqual(flag ? question : open);
+    },
+  );
 });
 
 test('a leak outlives a path that is still read, even if someone copies its value back', async () => {
@@ -155,6 +190,39 @@ describe('a revoked value that was copied', () => {
     expect(await leaks(harness)).toEqual([`${path} token set`]);
     await harness.ask('secret rotate home/sonarr token --location vault-only');
     expect(await leaks(harness)).toEqual([]);
+  });
+
+  /** The metadata after the bot has written the key. */
+  const write =
+    (action: string, more = {}) =>
+    ({ vault }: Harness) => {
+      vault.overwrite('home/sonarr', { token: canary });
+      const entry = vault.store.entry('home/sonarr');
+      const [at, version] = [new Date(Date.now() + 60_000).toISOString(), `v${entry.current}`];
+      entry.custom = {
+        ...entry.custom,
+        'chatelaine-versions': `${version}=U1|r1|${at}`,
+        'chatelaine-rotated': `token=${at}|U1`,
+        'chatelaine-changes': `${version}=action=${action}&keyCount=1&keys=token`,
+        'chatelaine-proven': version,
+        ...more,
+      };
+    };
+
+  test.each([
+    ['with set', [remove, copyTo('home/sonarr'), revoke, write('set')]],
+    ['as a first value', [remove, copyTo('home/sonarr'), write('create'), revoke]],
+    ['as a new key of the same path', [write('create'), revoke]],
+  ])('or entered %s is listed until a person calls it new', async (_case, steps) => {
+    const harness = await after(steps);
+    expect(await leaks(harness)).toEqual(question);
+    expect((await confirmRevocation(harness)).state).toBe('success');
+    expect(await leaks(harness)).toEqual([]);
+  });
+
+  test('is closed by a generated first value', async () => {
+    const generated = write('create', { [recipeKey]: `token=password:32:${alphabets[0]}` });
+    expect(await leaks(await after([remove, copyTo('home/sonarr'), generated, revoke]))).toEqual([]);
   });
 
   test('can be dismissed, and then loses its record', async () => {

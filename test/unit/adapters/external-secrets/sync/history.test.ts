@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { lastEditOf, withLateSyncs } from '../../../../../src/adapters/external-secrets/sync/history.ts';
+import { lastEditOf, withEarlierSyncs } from '../../../../../src/adapters/external-secrets/sync/history.ts';
 
 const hour = (count: number): number => Date.UTC(2030, 0, 1, count);
 const iso = (count: number): string => new Date(hour(count)).toISOString();
@@ -17,14 +17,23 @@ test('an edit is dated by the newest manager of the spec', () => {
 });
 
 test('a late sync is remembered until the ExternalSecret is replaced', () => {
-  const synced = (count: number, uid = 'u'): Parameters<typeof withLateSyncs>[0] => ({
+  const synced = (count: number, uid = 'u'): Parameters<typeof withEarlierSyncs>[0] => ({
     uid,
     refreshInterval: '1h',
     refreshTime: iso(count),
   });
   const last = [1, 2, 5, 6]
     .map((count) => synced(count))
-    .reduce((before, next) => withLateSyncs(next, before));
+    .reduce((before, next) => withEarlierSyncs(next, before));
   expect(last.lateSyncs).toEqual([{ previous: hour(2), at: hour(5) }]);
-  expect(withLateSyncs(synced(9, 'other'), last).lateSyncs).toBeUndefined();
+  expect(withEarlierSyncs(synced(9, 'other'), last).lateSyncs).toBeUndefined();
+});
+
+test('dates the first sync that it sees, and keeps that date through an outage', () => {
+  const created = { uid: 'u', refreshInterval: '1h', ready: { status: 'Unknown' }, syncsSince: 1_000 };
+  const readyAt = (at: number) => {
+    const since = new Date(at).toISOString();
+    return { ...created, refreshTime: since, ready: { status: 'True', since } };
+  };
+  expect(withEarlierSyncs(readyAt(90_000), withEarlierSyncs(readyAt(9_000), created)).syncsSince).toBe(9_000);
 });

@@ -206,13 +206,16 @@ test.each([
   expect(await t.todo()).toEqual([item]);
 });
 
-test('a withdrawal that only reached Vault holds while nothing is lost', async () => {
+test('a withdrawal that only reaches Vault fails, and can be repeated', async () => {
   const t = await open('external');
   await t.ask(leak);
-  const remembered = t.leases.stored.get('past-leaks');
-  await t.ask(`secret leaked ${path} --withdraw --confirm`);
-  t.leases.stored.set('past-leaks', remembered);
-  await t.check();
+  const withdraw = () => t.ask(`secret leaked ${path} --withdraw --confirm`);
+  const replace = t.leases.replace.bind(t.leases);
+  t.leases.replace = (lease, given) =>
+    lease.name === 'past-leaks' ? Promise.reject(fault('kubernetes-denied')) : replace(lease, given);
+  expect((await withdraw()).state).toBe('failure');
+  t.leases.replace = replace;
+  await withdraw();
   expect(await t.todo()).toEqual([]);
 });
 

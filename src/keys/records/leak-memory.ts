@@ -1,6 +1,6 @@
 /**
- * Remembers leaked and revoked values in one Lease for each Vault, because a restore reverts the metadata that records
- * them. A value is remembered when it is reported, so it doesn't matter which command closes its leak, or whether any does.
+ * Remembers leaked and revoked values in one Lease for each Vault, because a restore or another tool can erase the
+ * metadata that records them. A value is remembered when it is reported, and is marked for as long as its leak is open.
  */
 
 import { isDeepStrictEqual } from 'node:util';
@@ -17,9 +17,9 @@ import type { RecordKind, RecordStore } from '../../engine/records/records.ts';
 import { rejectedError } from '../../engine/records/rejected.ts';
 import { isFromTerminal } from '../../engine/records/signature.ts';
 import { hasRoomToGrow } from '../../engine/records/text.ts';
-import type { Dated } from '../../keys/metadata/dates.ts';
-import { updateHistory } from '../../keys/metadata/update.ts';
-import { isSamePastLeak, PastLeak, readPastLeaks } from '../../keys/metadata/values/past-leaks.ts';
+import type { Dated } from '../metadata/dates.ts';
+import { updateHistory } from '../metadata/update.ts';
+import { isSamePastLeak, openLeaksPatch, PastLeak, readPastLeaks } from '../metadata/values/past-leaks.ts';
 
 const RememberedPath = z.strictObject({
   mount: VaultMount,
@@ -32,6 +32,9 @@ const RememberedPath = z.strictObject({
 
 export type RememberedPath = z.infer<typeof RememberedPath>;
 
+/** The paths of one mount. Undefined if the record couldn't be read. */
+export type MountMemory = ReadonlyMap<VaultPath, RememberedPath> | undefined;
+
 const LeakMemory = z.strictObject({
   paths: z.array(RememberedPath),
   /** The date of the newest entry that was dropped to make room. */
@@ -42,7 +45,7 @@ const LeakMemory = z.strictObject({
 
 type LeakMemory = z.infer<typeof LeakMemory>;
 
-/** It isn't a `leak` record, which release 0.5.0 would list as open or delete. */
+/** It isn't a `leak` record, which releases up to 0.6.0 delete once the metadata lacks the leak. */
 export const leakMemory: RecordKind<LeakMemory> = {
   role: 'past-leaks',
   schema: LeakMemory,
@@ -61,19 +64,24 @@ export interface MemorySource {
 }
 
 export interface PathUpdate extends Omit<RememberedPath, 'leaks'> {
-  readonly metadata: Dated;
+  readonly metadata?: Dated | undefined;
+  /** The facts about the leaks that are open now. */
+  readonly open?: readonly PastLeak[];
+  /** Those that were open before. Any other keeps its mark, because it may have been reported meanwhile. */
+  readonly wasOpen?: readonly PastLeak[] | undefined;
   /** The metadata before a withdrawal. Nothing else removes an entry early, because Vault may have lost it. */
   readonly before?: Dated | undefined;
 }
 
-/** Throws Kubernetes errors and record-rejected. */
+/** With a clock, it leaves out the expired entries. Throws Kubernetes errors and record-rejected. */
 export async function readLeakMemory(
-  { records, instance, clock }: MemorySource,
+  { records, instance, clock }: Omit<MemorySource, 'clock'> & Partial<MemorySource>,
   call: Call,
 ): Promise<LeakMemory> {
   const stored = await records.of({ ...leakMemory, instance }).get(call);
   if (stored?.rejected !== undefined) throw rejectedError(stored.rejected);
-  return withinLimits(stored?.record ?? { paths: [] }, clock.now());
+  const memory = stored?.record ?? { paths: [] };
+  return clock ? withinLimits(memory, clock.now()) : memory;
 }
 
 /** Also removes the expired entries. Safe to repeat. Throws Kubernetes errors and record-rejected. */
@@ -101,27 +109,39 @@ export function nameOfPath({ mount, path }: Pick<RememberedPath, 'mount' | 'path
 
 function withUpdates(paths: readonly RememberedPath[], updates: readonly PathUpdate[]): RememberedPath[] {
   const all = new Map(paths.map((each) => [nameOfPath(each), each]));
-  for (const { metadata, before, mount, path, target } of updates) {
+  for (const { metadata, before, open = [], wasOpen = [], mount, path, target } of updates) {
     const known = all.get(nameOfPath({ mount, path }));
-    const current = readPastLeaks(metadata);
+    const current = metadata ? readPastLeaks(metadata) : [];
     const withdrawn = (before ? readPastLeaks(before) : []).filter((each) => !isAmong(current, each));
-    const leaks = (known?.leaks ?? []).filter((each) => !isAmong(withdrawn, each));
-    for (const each of current) if (!isAmong(leaks, each)) leaks.push(each);
+    const leaks = (known?.leaks ?? [])
+      .filter((each) => !isAmong(withdrawn, each))
+      .map(
+        (each) =>
+          open.find((other) => isSamePastLeak(each, other)) ??
+          (isAmong(wasOpen, each) ? asClosed(each) : each),
+      );
+    // One that was open and is gone has been withdrawn meanwhile.
+    const added = open.filter((each) => !isAmong(wasOpen, each));
+    for (const each of [...added, ...current]) if (!isAmong(leaks, each)) leaks.push(each);
     leaks.sort((a, b) => Date.parse(a.date) - Date.parse(b.date));
     all.set(nameOfPath({ mount, path }), { ...known, mount, path, ...(target && { target }), leaks });
   }
   return [...all.values()];
 }
 
+function asClosed({ isOpen: _isOpen, ...leak }: PastLeak): PastLeak {
+  return leak;
+}
+
 export function isAmong(leaks: readonly PastLeak[], leak: PastLeak): boolean {
   return leaks.some((each) => isSamePastLeak(each, leak));
 }
 
-export function isExpired({ date }: Pick<PastLeak, 'date'>, now: number): boolean {
-  return Date.parse(date) < now - keptForMs;
+export function isExpired({ date, isOpen }: Pick<PastLeak, 'date' | 'isOpen'>, now: number): boolean {
+  return !isOpen && Date.parse(date) < now - keptForMs;
 }
 
-/** The oldest entries make room for the others. */
+/** The oldest entries make room for the others, and those of open leaks go last. */
 function withinLimits(memory: LeakMemory, now: number): LeakMemory {
   const keeping = (isKept: (leak: PastLeak) => boolean): RememberedPath[] =>
     memory.paths
@@ -132,7 +152,7 @@ function withinLimits(memory: LeakMemory, now: number): LeakMemory {
     memory.droppedUpTo && !isExpired({ date: memory.droppedUpTo }, now) ? memory.droppedUpTo : undefined;
   const newest = paths
     .flatMap(({ leaks }) => leaks)
-    .toSorted((a, b) => Date.parse(b.date) - Date.parse(a.date));
+    .toSorted((a, b) => Number(!a.isOpen) - Number(!b.isOpen) || Date.parse(b.date) - Date.parse(a.date));
   while (newest.length > maxLeaks || !hasRoomToGrow(paths)) {
     const [dropped] = newest.splice(Math.min(maxLeaks, Math.floor(newest.length * 0.9)));
     const at = Math.max(Date.parse(dropped?.date ?? ''), droppedUpTo ? Date.parse(droppedUpTo) : 0);
@@ -142,10 +162,10 @@ function withinLimits(memory: LeakMemory, now: number): LeakMemory {
   return { paths, droppedUpTo };
 }
 
-/** Like `updateHistory`, and returns what `rememberLeaks` needs. */
+/** Like `updateHistory`, after putting back the `open` leaks. Returns what `rememberLeaks` needs. */
 export async function updateLeaks(
   context: { readonly vault: Pick<Vault, 'annotate' | 'mount'>; readonly call: Call },
-  { path, target }: Pick<RememberedPath, 'path' | 'target'>,
+  { path, target, open }: Pick<PathUpdate, 'path' | 'target' | 'open'>,
   change: MetadataChange,
 ): Promise<readonly PathUpdate[]> {
   let first: SecretMetadata | undefined;
@@ -153,6 +173,7 @@ export async function updateLeaks(
   await updateHistory(
     context,
     path,
+    (stored) => openLeaksPatch(stored, open),
     (before) => {
       // A repeated change may see its own result.
       first ??= before;
@@ -173,19 +194,25 @@ interface CommandSource extends Viewpoint, Omit<MemorySource, 'instance'> {
   readonly addNote?: AddNote | undefined;
 }
 
-/** A failure only adds a note, because Vault has the change. */
+/** A failure only adds a note, because Vault has the change. It throws if a withdrawn report would stay open. */
 export async function rememberLeaks(
   context: CommandSource,
   changes: readonly PathUpdate[],
-  { isWithdrawal }: { readonly isWithdrawal?: boolean | undefined } = {},
+  withdraws?: 'report' | 'revocation',
 ): Promise<void> {
   // A repeated report changes the date of the earlier one, which must stay remembered.
-  const updates = isWithdrawal ? changes : changes.map((each) => ({ ...each, before: undefined }));
+  const updates = withdraws ? changes : changes.map((each) => ({ ...each, before: undefined }));
   const { records, clock, fleet, view, call, actor } = context;
   try {
     await saveLeakMemory({ records, clock, instance: otherVaultName(fleet, view) }, updates, call, actor);
   } catch (error) {
     if (!isRecoverable(error, call)) throw error;
+    if (withdraws === 'report' && error.code !== 'record-rejected') throw error;
     context.addNote?.('not-remembered', error.problem);
   }
+}
+
+/** The facts about a path's open leaks. */
+export function openLeaksIn(memory: MountMemory, path: VaultPath): readonly PastLeak[] {
+  return memory?.get(path)?.leaks.filter(({ isOpen }) => isOpen) ?? [];
 }

@@ -1,0 +1,113 @@
+/** Works out what the record of a leaked KV path should say, from its last version and the path's metadata. */
+
+import { isDeepStrictEqual } from 'node:util';
+import type { KeyName } from '../../core/names/names.ts';
+import type { SecretMetadata } from '../../core/ports/vault.ts';
+import { findForgottenVersion, type PastLeak } from '../metadata/values/past-leaks.ts';
+import { findUnreplacedLeaks, findWriteSince, isReported } from '../state/leaks-in-use.ts';
+import type { PathSetup } from '../state/read-evidence.ts';
+import { findUnrevokedLeaks } from '../state/unrevoked-leaks.ts';
+import type { MountMemory } from './leak-memory.ts';
+import type { LeakedPathRecord } from './leaked-objects.ts';
+
+/** What a person has said about some keys. */
+export interface Confirmations {
+  /** Only counts if the metadata is gone. */
+  readonly revoked?: readonly KeyName[];
+  readonly withdrawn?: readonly KeyName[];
+  /** No app has their leaked values any more. */
+  readonly unused?: readonly KeyName[];
+}
+
+/** A record from an earlier release doesn't say, so any of its keys may still have the leaked value. */
+function unreplacedKeys({ keys, unreplaced = keys }: LeakedPathRecord): readonly KeyName[] {
+  return unreplaced;
+}
+
+/** The keys whose leaked value an app may still get. */
+export function keysInUse(record: LeakedPathRecord): readonly KeyName[] {
+  return unreplacedKeys(record).filter((key) => !record.unused?.includes(key));
+}
+
+export function withConfirmations(
+  record: LeakedPathRecord,
+  { revoked = [], unused }: Confirmations,
+): LeakedPathRecord {
+  return {
+    ...record,
+    keys: record.keys.filter((key) => !revoked.includes(key)),
+    unreplaced: [...unreplacedKeys(record)],
+    ...((unused ?? revoked).length > 0 && { unused: unique([...(record.unused ?? []), ...(unused ?? [])]) }),
+  };
+}
+
+/** Adds the leaks that were reported after the path was written again. */
+export function withLeaksOf(record: LeakedPathRecord, later: LeakedPathRecord = record): LeakedPathRecord {
+  return {
+    ...record,
+    keys: unique([...record.keys, ...later.keys]),
+    unreplaced: unique([record, later].flatMap(unreplacedKeys)),
+    unused: later.unused,
+  };
+}
+
+function unique(keys: readonly KeyName[]): KeyName[] {
+  return [...new Set(keys)];
+}
+
+export function withMetadata(
+  record: LeakedPathRecord,
+  setup: PathSetup,
+  metadata: SecretMetadata,
+): LeakedPathRecord {
+  const unrevoked = findUnrevokedLeaks(setup, metadata);
+  const unreplaced = findUnreplacedLeaks(setup, metadata);
+  const dates = [...unrevoked, ...unreplaced].flatMap(({ date }) => date ?? []).toSorted();
+  const keys = unique(unrevoked.map(({ key }) => key));
+  // The metadata takes any write for a replacement, but whoever adds a removed key again may enter its old value.
+  const addedAgain = keysInUse(record).filter(
+    (key) => isReported(metadata, key) && findWriteSince(metadata, key, record.reportedAt) === 'entered-anew',
+  );
+  return {
+    ...record,
+    keys,
+    unreplaced: unique([...unreplaced.map(({ key }) => key), ...addedAgain]),
+    unused: record.unused?.filter((key) => !keys.includes(key)),
+    createdAt: metadata.createdTime,
+    reportedAt: dates.at(-1) ?? record.reportedAt,
+  };
+}
+
+/** Whether the metadata can say what became of the leaks. A missing report says nothing. */
+export function isAnsweredBy(
+  record: LeakedPathRecord,
+  metadata: SecretMetadata,
+  memory: MountMemory,
+  withdrawn: readonly KeyName[] = [],
+): boolean {
+  const { createdAt, keys } = record;
+  if (createdAt !== undefined && createdAt !== (metadata.createdTime ?? createdAt)) return false;
+  // Release 0.6.0 may have left its record behind after a withdrawal. `findOpenFacts` covers its other leaks.
+  if (record.unused === undefined && memory !== undefined) return true;
+  return [...keys, ...keysInUse(record)].every((key) => withdrawn.includes(key) || isReported(metadata, key));
+}
+
+/** Release 0.6.0 marks no leak as open, and its record may be outdated. It counts if nothing can have replaced the value. */
+export function findOpenFacts(
+  record: LeakedPathRecord,
+  metadata: SecretMetadata,
+  memory: MountMemory,
+): readonly PastLeak[] {
+  const isUnmarked = (leak: PastLeak): boolean =>
+    record.keys.includes(leak.key) &&
+    leak.date <= record.reportedAt &&
+    !isReported(metadata, leak.key) &&
+    findForgottenVersion(metadata, leak) === metadata.currentVersion;
+  return memory?.get(record.path)?.leaks.filter((each) => each.isOpen || isUnmarked(each)) ?? [];
+}
+
+/** A new report always changes the record, so that a removal which was decided before it fails. */
+export function isUpToDate(before: LeakedPathRecord, after: LeakedPathRecord): boolean {
+  const [one, other] = [before, after].map((each) => [each.keys, unreplacedKeys(each), each.unused]);
+  return isDeepStrictEqual(one, other) && (after.keys.length === 0 || before.reportedAt === after.reportedAt);
+}

@@ -57,6 +57,8 @@ const wording = {
   'format-breaks-url': safeFormat('a template puts the value into a URL without escaping it'),
   'same-login': (keys) =>
     `Another check names the same login for ${listInProse(keys)}. That copy isn’t changed, so its apps are locked out until you give it the new value too.`,
+  'leaked-before': (keys) =>
+    `An earlier value of ${listInProse(keys)} has leaked, and Chatelaine can’t tell whether yours is new. The leak stays on the to-do list until you close it there.`,
   'old-data': (keys) =>
     `If the app has data from before, such as a database, volume or backup, that only works with the old ${plural(keys.length, 'value', 'values')} of ${listInProse(keys)}.`,
   'half-of-tls-pair': (keys) =>

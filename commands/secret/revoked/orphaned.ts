@@ -69,10 +69,14 @@ async function listRemoved(
 
 export function isNamed(
   record: Pick<LeakedPathRecord, 'target' | 'mount' | 'path'>,
-  { target, path = record.path }: RevocationRequest,
+  { target, path }: RevocationRequest,
 ): boolean {
   const others = [record.target.split('/')[1], lowerCase(`${record.mount}/${record.path}`)];
-  return path === record.path && (isNameOf(target, record.target) || others.includes(target));
+  const isTarget = isNameOf(target, record.target) || others.includes(target);
+  // If a workload has kept the old name, that now stands for the renamed secret.
+  return path === undefined
+    ? isTarget
+    : path === record.path && (isTarget || isNameOf(namespaceOf(target), namespaceOf(record.target)));
 }
 
 function severalPaths(target: string, all: readonly RemovedSecret[]): ChatelaineError {

@@ -9,6 +9,7 @@ import { shareLosses } from '../incidents/data/open-losses.ts';
 import { servicesInView } from '../proposals/services.ts';
 import type { Creation, Finding, Guard, GuardContext } from './guard.ts';
 import { lastCopy } from './guards/last-copy.ts';
+import { leak } from './guards/leak.ts';
 import { lastCopyInPods, lostData } from './guards/lost-data.ts';
 import { approval, limits, oldData } from './guards/new-keys.ts';
 import { removedKey } from './guards/removed-key.ts';
@@ -22,6 +23,7 @@ const guards: Readonly<Record<GuardName, Guard>> = {
   lastCopyInPods,
   removedKey,
   limits,
+  leak,
   oldData,
 };
 

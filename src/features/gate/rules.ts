@@ -10,6 +10,7 @@ export type GuardName =
   | 'lastCopyInPods'
   | 'removedKey'
   | 'limits'
+  | 'leak'
   | 'oldData';
 
 interface Rule {
@@ -30,6 +31,7 @@ export const rules = {
   'removed-key': { script: 'warn', nobody: 'stop' },
   'drops-version': { script: 'warn', nobody: 'stop' },
   'last-copies-unchecked': { script: 'warn', nobody: 'warn' },
+  'leaked-before': { script: 'warn', nobody: 'warn' },
   'old-data': { script: 'warn', nobody: 'warn', isDoubt: true },
 } as const satisfies Partial<Record<NoteCode, Rule>>;
 

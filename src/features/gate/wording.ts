@@ -22,6 +22,7 @@ export function questionAbout({ code, target }: Found): { readonly title: string
     'removed-key': anyway('This restarts an app without its encryption key'),
     'drops-version': anyway('This makes Vault drop a version that is still needed'),
     'last-copies-unchecked': anyway('Can’t tell whether this destroys the only copy of a value'),
+    'leaked-before': { title: `Do you have a new value for ${target}?`, label: 'Yes, it is new' },
     'old-data': { title: `Does ${target} have data from before?`, label: 'No, it is new' },
   };
   return questions[code];

@@ -35,12 +35,12 @@ import {
 } from './leak-memory.ts';
 import { LeakedObjects, type LeakedPathRecord } from './leaked-objects.ts';
 import {
-  type Confirmations,
   findOpenFacts,
   isAnsweredBy,
-  isUpToDate,
+  isSameRecord,
   keysInUse,
-  withConfirmations,
+  type LeakAnswers,
+  withAnswers,
   withLeaksOf,
   withMetadata,
 } from './path-record.ts';
@@ -71,7 +71,7 @@ export function hasLostMetadata({ metadata, problem }: OrphanedPath): boolean {
   return metadata === undefined && problem === undefined;
 }
 
-interface TrackedPath extends Confirmations {
+interface TrackedPath extends LeakAnswers {
   readonly path: VaultPath;
   /** The ExternalSecret that reads it. */
   readonly target: string;
@@ -157,7 +157,7 @@ export class LeakedPaths {
       if (review.closed && !(metadata && hasRevokedLeakSince(metadata, utcDate(clock.now() - dayMs))))
         return review.closed;
       const after = { ...review.record, by, ...(!review.closed && { unused: review.record.unused ?? [] }) };
-      return before && isUpToDate(before, after) ? undefined : after;
+      return before && isSameRecord(before, after) ? undefined : after;
     });
     return { mount: name.mount, path, target, ...facts };
   }
@@ -190,7 +190,7 @@ export class LeakedPaths {
   ): Promise<Review> {
     const { path, target } = tracked;
     const setup = this.#setupOf(path);
-    const known = withConfirmations(before, tracked);
+    const known = withAnswers(before, tracked);
     const wasOpen = openLeaksIn(memory, path);
     if (metadata === undefined) {
       const closed = await this.#close(known, tracked, context);
@@ -268,7 +268,7 @@ export class LeakedPaths {
     );
     return found.flatMap((each) => {
       if (!inUse.has(each.record.path) || hasLostMetadata(each)) return each;
-      const copies = each.copies.filter(({ isCovered }) => !isCovered);
+      const copies = each.copies.filter(({ next, isCovered }) => next === 'confirm' && !isCovered);
       return copies.length === 0 ? [] : { ...each, leaks: [], copies, untraced: [] };
     });
   }

@@ -11,7 +11,7 @@ import type { MountMemory } from './leak-memory.ts';
 import type { LeakedPathRecord } from './leaked-objects.ts';
 
 /** What a person has said about some keys. */
-export interface Confirmations {
+export interface LeakAnswers {
   /** Only counts if the metadata is gone. */
   readonly revoked?: readonly KeyName[];
   readonly withdrawn?: readonly KeyName[];
@@ -29,9 +29,9 @@ export function keysInUse(record: LeakedPathRecord): readonly KeyName[] {
   return unreplacedKeys(record).filter((key) => !record.unused?.includes(key));
 }
 
-export function withConfirmations(
+export function withAnswers(
   record: LeakedPathRecord,
-  { revoked = [], unused }: Confirmations,
+  { revoked = [], unused }: LeakAnswers,
 ): LeakedPathRecord {
   return {
     ...record,
@@ -107,7 +107,7 @@ export function findOpenFacts(
 }
 
 /** A new report always changes the record, so that a removal which was decided before it fails. */
-export function isUpToDate(before: LeakedPathRecord, after: LeakedPathRecord): boolean {
+export function isSameRecord(before: LeakedPathRecord, after: LeakedPathRecord): boolean {
   const [one, other] = [before, after].map((each) => [each.keys, unreplacedKeys(each), each.unused]);
   return isDeepStrictEqual(one, other) && (after.keys.length === 0 || before.reportedAt === after.reportedAt);
 }

@@ -3,6 +3,7 @@
 import type { Call } from '../../core/async/call.ts';
 import { type Card, withVault } from '../../core/cards/card.ts';
 import { guideLine } from '../../core/cards/packaged-files.ts';
+import type { Clock } from '../../core/clock.ts';
 import { shownVaultName } from '../../core/ports/fleet.ts';
 import { listInProse, nameOrCount } from '../../core/text.ts';
 import { everyWhileLeading, type Loop } from '../../engine/loops.ts';
@@ -29,27 +30,35 @@ export function watchErasedRecords(
   isLeader: () => boolean,
   isQuiet: () => boolean,
 ): Loop {
-  const { clock, cluster, records } = options;
+  const { clock, cluster, records, log } = options;
   const { erased, leakedPaths } = options.metadataCache;
   let lastRunAt = Number.NEGATIVE_INFINITY;
   let lastReportAt = lastRunAt;
-  return everyWhileLeading(options, {
-    name: 'leak records',
-    everyMs: 2_000,
-    timeoutMs: reminderTimeoutMs,
-    isLeader,
-    forget: () => erased.clear(),
-    async work(call) {
-      const now = clock.monotonic();
-      const mayReport = (): boolean => erased.size > 0 && now - lastReportAt >= retryMs && !isQuiet();
-      if (!(mayReport() || now - lastRunAt >= upkeepIntervalMs) || !cluster.health().ready) return;
-      lastRunAt = now;
-      await updateLeakedPaths({ leakedPaths, records }, [], { ...options, call });
-      if (!mayReport()) return;
-      lastReportAt = now;
-      await report(options, call);
+  const nextErasure = (): Promise<void> =>
+    new Promise((resolve) => {
+      options.metadataCache.onErased = resolve;
+    });
+  const sleep: Clock['sleep'] = (ms, signal) => Promise.race([clock.sleep(ms, signal), nextErasure()]);
+  return everyWhileLeading(
+    { log, clock: { ...clock, sleep } },
+    {
+      name: 'leak records',
+      everyMs: 10_000,
+      timeoutMs: reminderTimeoutMs,
+      isLeader,
+      forget: () => erased.clear(),
+      async work(call) {
+        const now = clock.monotonic();
+        const mayReport = (): boolean => erased.size > 0 && now - lastReportAt >= retryMs && !isQuiet();
+        if (!(mayReport() || now - lastRunAt >= upkeepIntervalMs) || !cluster.health().ready) return;
+        lastRunAt = now;
+        await updateLeakedPaths({ leakedPaths, records }, [], { ...options, call });
+        if (!mayReport()) return;
+        lastReportAt = now;
+        await report(options, call);
+      },
     },
-  });
+  );
 }
 
 interface Erasure {

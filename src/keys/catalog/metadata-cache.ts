@@ -131,6 +131,8 @@ export class MetadataCache {
   readonly leakedPaths: LeakedPaths;
   /** The paths whose records were found erased, until that is reported. `before` is what this process knew of one. */
   readonly erased = new Map<VaultPath, { readonly before?: PathFacts; readonly hasOpenLeak?: true }>();
+  /** Called after a read has added to `erased`. */
+  onErased: (() => void) | undefined;
   readonly #rolePolicies: RolePolicies;
   readonly #leaks: LeakedObjects;
   readonly #vaultName: string | undefined;
@@ -152,10 +154,12 @@ export class MetadataCache {
     const source = { clock, writeCount: (path: string) => vault.writeCount(path) };
     this.#paths = new ReadCache<VaultPath, PathFacts>({
       ...source,
-      async read([path], before, call) {
+      read: async ([path], before, call) => {
         const facts = await readPathFacts(vault, path, before, call);
-        if (before !== undefined && findErasedRecords(before.metadata, facts.metadata).length > 0)
+        if (before !== undefined && findErasedRecords(before.metadata, facts.metadata).length > 0) {
           erased.set(path, { before, ...erased.get(path) });
+          this.onErased?.();
+        }
         return facts;
       },
     });

@@ -76,6 +76,12 @@ function showBlock(block: Block, names: Names): readonly string[] {
           .map((element) => showText(element, names))
           .join('  '),
       ];
+    case 'rich_text':
+      return listOf(block['elements'])
+        .filter(isFields)
+        .flatMap((each) => listOf(each['elements']))
+        .filter(isFields)
+        .map((each) => stringOf(each['text']));
     case 'section':
       return showSection(block, names);
     default:

@@ -250,10 +250,16 @@ const sectionRule: Rule = (value, pointer, problems) => {
   }
 };
 
+const preformatted = object({
+  type: oneOf('rich_text_preformatted'),
+  elements: list(object({ type: oneOf('text'), text: string(maxBlockText, 1) }), 1),
+});
+
 const blockRules: Readonly<Record<string, Rule>> = {
   section: sectionRule,
   header: object({ ...base, text: plainText(150), 'level?': number }),
   divider: object(base),
+  rich_text: object({ ...base, elements: list(preformatted, 1) }),
   context: object({ ...base, elements: list(textObject(3000), 10) }),
   actions: object({ ...base, elements: list(byType(actionElements), 25) }),
   input: object({

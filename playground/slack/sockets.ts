@@ -11,6 +11,8 @@ import { type Fields, isFields, stringOf } from './shapes.ts';
 export type DisconnectReason = 'warning' | 'refresh_requested' | 'link_disabled' | 'too_many_websockets';
 
 const maxConnections = 10;
+/** Slack silently drops a message of this size, according to the source of slack-go. */
+const droppedBytes = 20_480;
 const pingMs = 10_000;
 
 interface SocketHooks {
@@ -132,6 +134,7 @@ export class Sockets {
       : Buffer.from(data as ArrayBuffer).toString('utf8');
     this.#hooks.record({ server: 'slack', method: 'WS', url: '/link/', headers: {}, body });
     const answer = parse(body);
+    if (Buffer.byteLength(body) >= droppedBytes) return;
     if (isFields(answer)) this.#hooks.acknowledged(stringOf(answer['envelope_id']), answer['payload']);
   }
 }

@@ -31,6 +31,8 @@ function drawBlock(block, act, place) {
         { class: 'block context' },
         ...block.elements.map((each) => h('span', {}, ...textOf(each))),
       );
+    case 'rich_text':
+      return h('div', { class: 'block' }, h('pre', {}, block.elements[0].elements[0].text));
     case 'divider':
       return h('hr', { class: 'block' });
     case 'actions':

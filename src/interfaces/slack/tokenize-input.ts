@@ -12,14 +12,14 @@ export type SplitResult =
   | { readonly refusal: ChatelaineError };
 
 /** Slack cuts typed messages at 4,000 characters. */
-const maxLength = 4_000;
+const maxTypedLength = 4_000;
 
 /**
  * Splits the text after a slash command as a shell would, and undoes what phones do to it: curly quotes, two
  * dashes merged into one long dash, no-break spaces. A backslash escapes a quote inside quotes. Never throws.
  */
-export function splitMarkup(text: string): SplitResult {
-  if (text.length > maxLength) return { refusal: tooLong(text.length) };
+export function splitMarkup(text: string, maxLength = maxTypedLength): SplitResult {
+  if (text.length > maxLength) return { refusal: tooLong(text.length, maxLength) };
   const words: string[] = [];
   const quoted = new Set<number>();
   let at = skipSpace(text, 0);
@@ -34,7 +34,7 @@ export function splitMarkup(text: string): SplitResult {
   return { words, quoted };
 }
 
-function tooLong(length: number): ChatelaineError {
+function tooLong(length: number, maxLength: number): ChatelaineError {
   return new ChatelaineError({
     code: 'bad-argument',
     activity: 'reading the command',

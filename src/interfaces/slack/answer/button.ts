@@ -16,6 +16,7 @@ import { reportErrors } from '../messages/reply.ts';
 import type { BlockActions, FormView } from '../payloads.ts';
 import { Acknowledger } from '../receive/acknowledge.ts';
 import { createDeliveryId } from '../receive/deduplicate.ts';
+import { unpackCommand } from '../render/button-value.ts';
 import {
   confirmActionPrefix,
   detailsAction,
@@ -57,8 +58,8 @@ export async function answerAction(
   } else if (action.value !== undefined) {
     const opensForm = action.action_id.startsWith(formActionPrefix);
     const interaction = { ...interactionFromAction(payload, deliveryId), acknowledger, opensForm };
-    if (action.action_id === detailsAction) await showDetails(context, interaction, action.value);
-    else await runButton(context, interaction, payload, action.value);
+    if (action.action_id.startsWith(detailsAction)) await showDetails(context, interaction, action.value);
+    else await runButton(context, interaction, payload, unpackCommand(action.value));
   }
 }
 

@@ -10,6 +10,7 @@ import { replyPrivately, reportErrors } from '../messages/reply.ts';
 import type { SlashCommand } from '../payloads.ts';
 import { Acknowledger } from '../receive/acknowledge.ts';
 import { createDeliveryId } from '../receive/deduplicate.ts';
+import { maxUnpackedBytes } from '../render/button-value.ts';
 import { runCommand } from '../run-command.ts';
 import { readSlackText, splitMarkup } from '../tokenize-input.ts';
 
@@ -50,7 +51,7 @@ export async function answerLine(
     const refusal = pastedKeyRefusal(line);
     if (refusal !== undefined) return replyPrivately(context, interaction, refusal);
     const actor = await context.members.check(interaction.claimedUser);
-    const split = splitMarkup(line);
+    const split = splitMarkup(line, interaction.isButton ? maxUnpackedBytes : undefined);
     if ('refusal' in split) throw split.refusal;
     const isQuoted = (index: number): boolean => split.quoted.has(index - leadingWords.length);
     const words = [...leadingWords, ...split.words];

@@ -7,6 +7,7 @@ import type { SlackContext } from '../context.ts';
 import { maxOptions, toOption } from '../forms/build.ts';
 import { parseFieldKey } from '../forms/read.ts';
 import type { BlockSuggestion } from '../payloads.ts';
+import { fitsAcknowledgement } from '../receive/acknowledge.ts';
 import { commandFromForm } from './form.ts';
 
 /** Slack waits three seconds for the options of a select menu. */
@@ -35,7 +36,7 @@ export async function findChoices(
       limit: maxOptions,
       call: { signal, requestId: requestIdOf(suggestion.view.id), actor },
     });
-    return { options: toOptions(choices) };
+    return { options: fitOptions(toOptions(choices)) };
   };
   try {
     return (await waitAtMost(context.clock, optionsTimeoutMs, choosing())) ?? none;
@@ -62,4 +63,9 @@ function toOptions(choices: readonly { value: string; label: string }[]): unknow
   if (left === 0) return options.slice(0, maxOptions);
   const mark = toOption('…', `… ${left} more have names too long for this list. Type them in the command`);
   return [...options.slice(0, maxOptions - 1), mark];
+}
+
+function fitOptions(options: unknown[]): unknown[] {
+  if (fitsAcknowledgement(options)) return options;
+  return fitOptions([...options.slice(0, -2), toOption('…', '… Type more of the name to see the rest')]);
 }

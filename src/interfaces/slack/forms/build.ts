@@ -191,24 +191,33 @@ function moreOptionsBlocks(collapsed: readonly FormField[]): readonly KnownBlock
 /** The block ID of a checklist's row is this prefix, the field's key, a colon and the row's ID. */
 export const rowPrefix = 'row:';
 
+const maxIdLength = 255;
+
+/** A row's ID that is too long starts in the action ID. The block ID then has the row's number, `#` and the rest. */
+function rowIds(prefix: string, id: string, index: number): readonly [block: string, action: string] {
+  return prefix.length + id.length <= maxIdLength
+    ? [prefix + id, prefix + id]
+    : [`${prefix}${index}#${id.slice(maxIdLength)}`, id.slice(0, maxIdLength)];
+}
+
 /** The choice that leaves a row unanswered. */
 export const noAnswer = 'later';
 
 function checklistBlocks(checklist: Checklist | undefined): readonly InputBlock[] {
   if (checklist === undefined) return [];
   const { choices, isPreview = false } = checklist;
-  const rows = checklist.rows.map(({ id, label, suggestion }): InputBlock => {
+  const rows = checklist.rows.map(({ id, label, suggestion }, index): InputBlock => {
     const options = Object.entries(isPreview ? choices : { ...choices, [noAnswer]: 'Decide later' }).flatMap(
       ([value, text]) =>
         toOption(value, value === suggestion && !isPreview ? `${text} (suggested)` : text) ?? [],
     );
     const initial = initialOption(options.find(({ value }) => value === (suggestion ?? noAnswer)));
-    const blockId = `${rowPrefix}${checklist.field}:${id}`;
+    const [blockId, actionId] = rowIds(`${rowPrefix}${checklist.field}:`, id, index);
     return {
       type: 'input',
       block_id: blockId,
       label: plainTextElement(label, 150),
-      element: { type: 'static_select', action_id: blockId, options, ...initial },
+      element: { type: 'static_select', action_id: actionId, options, ...initial },
     };
   });
   return !isPreview && checklist.rows.some(({ suggestion }) => suggestion !== undefined)

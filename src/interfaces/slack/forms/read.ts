@@ -46,7 +46,8 @@ function readChecklists(fields: readonly FormField[], view: FormView): RawArgume
         if (!blockId.startsWith(prefix)) return [];
         const choice =
           ElementState.safeParse(Object.values(elements)[0]).data?.selected_option?.value ?? noAnswer;
-        return choice === noAnswer ? [] : `${blockId.slice(prefix.length)}=${choice}`;
+        const id = blockId.slice(prefix.length).replace(/^\d+#/, () => Object.keys(elements)[0] ?? '');
+        return choice === noAnswer ? [] : `${id}=${choice}`;
       });
       return answers.length === 0 ? [] : [[key, answers] as const];
     });

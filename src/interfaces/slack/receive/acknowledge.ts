@@ -11,6 +11,11 @@ export type Acknowledgement =
   | { readonly response_action: 'errors'; readonly errors: Record<string, string> }
   | { readonly response_action: 'update'; readonly view: ModalView };
 
+/** Socket Mode drops a message of 20,480 bytes or more, according to slack-go. The envelope needs some of that. */
+export function fitsAcknowledgement(body: unknown): boolean {
+  return Buffer.byteLength(JSON.stringify(body)) < 20_000;
+}
+
 /** How a request was acknowledged. Undefined if it was refused, or if Slack couldn't be reached. */
 export type AcknowledgementOutcome = Promise<{ readonly body: Acknowledgement | undefined } | undefined>;
 
@@ -77,7 +82,9 @@ export class Acknowledger {
    * shown instead.
    */
   async refuse(tooSlow: Card): Promise<void> {
-    if (this.#acknowledged !== undefined || (this.#answer !== undefined && this.#render === undefined)) {
+    const canCarry = (card: Card): boolean =>
+      this.#render !== undefined && fitsAcknowledgement(this.#render(card));
+    if (this.#acknowledged !== undefined || (this.#answer !== undefined && !canCarry(this.#answer))) {
       await this.acknowledge();
       return;
     }

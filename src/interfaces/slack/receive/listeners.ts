@@ -149,7 +149,7 @@ export function listen(app: App, options: ListenOptions): void {
   app.command(/.*/, (request) => onCommand(request as Request));
   app.action(
     new RegExp(
-      `^(${runActionPrefix}|${formActionPrefix}|${linkActionPrefix}|${detailsAction}$|${fieldPrefix})`,
+      `^(${runActionPrefix}|${formActionPrefix}|${linkActionPrefix}|${detailsAction}|${fieldPrefix})`,
     ),
     (request) => onAction(request as Request),
   );

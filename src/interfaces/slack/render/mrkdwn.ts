@@ -109,30 +109,39 @@ function renderCode(code: string): string {
   return inside === '' ? '' : `\`${inside}\``;
 }
 
-/**
- * Renders a line of a card. Code that is too long for a span gets a block of its own. That shows all of it or none,
- * because someone might run a part.
- */
-export function renderLine(
-  text: Text,
-  maxLengths: { readonly text: number; readonly block: number },
-): string {
-  const parts = [text].flat();
-  const codes = parts.map((part) => (typeof part === 'object' ? renderCodeLine(plainText([part])) : ''));
-  const at = codes.findIndex(({ length }, index) => length > maxCodeLength && isCode(parts[index]));
-  const code = codes[at];
-  if (code === undefined) return renderText(text, maxLengths.text);
-  return [
-    renderText(parts.slice(0, at), maxLengths.text),
-    code.length > maxLengths.block ? tooLongForSlack : `\`\`\`${code}\`\`\``,
-    renderLine(parts.slice(at + 1), maxLengths),
-  ]
-    .filter((each) => each !== '')
-    .join('\n');
+/** Joins pieces into lines, and breaks at a space if possible. The ellipsis keeps a continuation from forging a line. */
+export function wrapPieces(pieces: readonly string[], maxLength: number): readonly string[] {
+  const lines: string[] = [];
+  let [line, space] = ['', 0];
+  for (const piece of pieces) {
+    if (line.length + piece.length > maxLength) {
+      const end = space > maxLength / 2 ? space : line.length;
+      lines.push(line.slice(0, end).trimEnd());
+      [line, space] = [`${ellipsis} ${line.slice(end)}`, 0];
+    }
+    line += piece;
+    if (piece === ' ') space = line.length;
+  }
+  return [...lines, line];
 }
 
-function isCode(part: Inline | undefined): boolean {
-  return typeof part === 'object' && ('code' in part || 'shell' in part);
+export const fence = '```';
+
+/** Renders all of a card's line, as several if it is long. Code that is too long for a span gets a block of its own. */
+export function renderLine(text: Text, maxLength: number): readonly string[] {
+  const parts = [text].flat();
+  const codes = parts.map((part) => (isCode(part) ? renderCodeLine(plainText([part])) : ''));
+  const at = codes.findIndex(({ length }) => length > maxCodeLength);
+  if (at === -1) return wrapPieces(parts.flatMap(renderInline), maxLength);
+  return [
+    ...renderLine(parts.slice(0, at), maxLength),
+    `${fence}${codes[at]}${fence}`,
+    ...renderLine(parts.slice(at + 1), maxLength),
+  ];
+}
+
+function isCode(part: Inline): boolean {
+  return typeof part === 'object' && ('code' in part || 'shell' in part || 'command' in part);
 }
 
 export const tooLongForSlack = 'This is too long for Slack. To see it, run the command in a terminal.';

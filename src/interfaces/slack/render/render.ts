@@ -1,6 +1,5 @@
 /** Renders a card as Slack Block Kit. */
 
-import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import type {
   ActionsBlock,
   Button,
@@ -23,7 +22,18 @@ import {
   type Text,
 } from '../../../core/cards/card.ts';
 import { packagedFilesNote } from '../../../core/cards/packaged-files.ts';
-import { ellipsis, renderCodeLine, renderLine, renderPlain, renderText, tooLongForSlack } from './mrkdwn.ts';
+import { packCommand, packText, unpackText } from './button-value.ts';
+import {
+  ellipsis,
+  fence,
+  renderCodeLine,
+  renderLine,
+  renderPlain,
+  renderText,
+  toOneLine,
+  tooLongForSlack,
+  wrapPieces,
+} from './mrkdwn.ts';
 import { renderTable } from './table.ts';
 
 /** `text` is one line for screen readers and notifications. */
@@ -48,16 +58,17 @@ const maxLengths = {
 };
 
 /**
- * Renders a card's title, lines, fields, table and buttons. The rest goes behind the Details button. Content that
- * exceeds Slack's limits is truncated visibly. Never throws.
+ * Renders a card's title, lines, fields, table and buttons. The rest goes behind the Details button. Lines and fields
+ * that exceed Slack's limits continue behind further buttons. Anything else is truncated visibly. Never throws.
  */
 export function renderCard(card: Card): SlackMessage {
   const text = statusLine(card);
   const isWorking = card.state === 'working';
   const hidden = isWorking ? undefined : packDetails(card);
   const before = [titleBlock(card)];
+  const fields = fitLines(fieldLines(card.fields ?? []), maxLengths.fields);
   const after = [
-    ...fieldBlocks(card),
+    ...sectionOf(fields.shown),
     ...(isWorking ? stepBlocks(card) : []),
     ...filesNote([...(card.lines ?? []), ...(card.fields ?? []).map(({ value }) => value)]),
     ...buttonBlocks(card, hidden),
@@ -65,10 +76,13 @@ export function renderCard(card: Card): SlackMessage {
   ];
   const room = maxTotalLength - text.length - textLength([...before, ...after]);
   // A table gets all the room that the card's lines leave.
-  const lines = lineBlocks(card, card.table === undefined ? room : maxLengths.lines);
+  const { blocks: lines, rest } = lineBlocks(card, card.table === undefined ? room : maxLengths.lines);
   const snippet = snippetBlocks(card, room - textLength(lines));
   const table = tableBlocks(card, room - textLength([...lines, ...snippet]));
-  return { text, blocks: [...before, ...lines, ...snippet, ...table, ...after] };
+  return {
+    text,
+    blocks: [...before, ...lines, ...snippet, ...table, ...after, ...pageButtons([...rest, ...fields.rest])],
+  };
 }
 
 /** Summarises a card for notifications and screen readers: its icon, its title, and its lines or current step. */
@@ -148,42 +162,72 @@ function context(text: Text): ContextBlock {
   return { type: 'context', elements: [{ type: 'mrkdwn', text: renderText(text, 150), verbatim: true }] };
 }
 
-function fieldBlocks({ fields = [] }: Card): SectionBlock[] {
-  return sectionOf(renderFields(fields, maxLengths.fields));
-}
-
 function sectionOf(text: string): SectionBlock[] {
   return text === '' ? [] : [section(text)];
 }
 
-/** The limit for one line, so that it can't push all other lines out of its block. */
+/** A longer line is wrapped, and a longer step or detail is truncated. */
 const maxLineLength = 700;
 
 /** `*Read by*  media/jellyfin`, one field per line. */
-export function renderFields(fields: readonly Field[], maxLength: number): string {
-  const lines = fields.flatMap(({ label, value, group }, index) => {
+function fieldLines(fields: readonly Field[]): readonly string[] {
+  return fields.flatMap(({ label, value, group }, index) => {
     const name = renderText(label, 80);
-    const text = renderText(value, maxLineLength);
-    if (group === undefined) return [name === '' ? text : `*${name}*  ${text}`];
+    const [text = '', ...more] = renderLine(value, maxLineLength);
+    if (group === undefined) return [name === '' ? text : `*${name}*  ${text}`, ...more];
     const heading = group === fields[index - 1]?.group ? [] : [`*${renderText(group, 80)}*`];
-    return [...heading, `${renderText([{ code: label }], 80)}  ${text}`];
+    return [...heading, `${renderText([{ code: label }], 80)}  ${text}`, ...more];
   });
-  return linesUpTo(lines, maxLength);
 }
 
 /** The lines that fit, and the number of those that don't: "… 12 more". Empty lines are left out. */
 export function linesUpTo(all: readonly string[], maxLength: number): string {
+  return fitLines(all, maxLength).shown;
+}
+
+/** Code blocks get their room first. Each is shown whole or not at all, because someone might run a part. */
+function fitLines(
+  all: readonly string[],
+  maxLength: number,
+): { readonly shown: string; readonly rest: readonly string[] } {
   const lines = all.filter((line) => line !== '');
   const whole = lines.join('\n');
-  if (whole.length <= maxLength) return whole;
-  const room = maxLength - `\n${ellipsis} ${lines.length} more`.length;
-  let text = '';
+  if (whole.length <= maxLength) return { shown: whole, rest: [] };
+  let room = maxLength - `${ellipsis} ${lines.length} more`.length;
+  const take = ({ length }: string): boolean => {
+    if (length >= room) return false;
+    room -= length + 1;
+    return true;
+  };
+  const hasRoom = lines.map((line) => line.startsWith(fence) && take(line));
+  const [shown, rest]: [string[], string[]] = [[], []];
   for (const [index, line] of lines.entries()) {
-    const next = index === 0 ? line : `${text}\n${line}`;
-    if (next.length > room) return `${text}\n${ellipsis} ${lines.length - index} more`.trimStart();
-    text = next;
+    const text = hasRoom[index] || line.length < maxLengths.section ? line : tooLongForSlack;
+    (hasRoom[index] || (rest.length === 0 && take(text)) ? shown : rest).push(text);
   }
-  return text;
+  return {
+    shown: [...shown, ...(rest.length === 0 ? [] : [`${ellipsis} ${rest.length} more`])].join('\n'),
+    rest,
+  };
+}
+
+const maxPagesLength = 40_000;
+
+/** Slack's limit for one block. */
+const maxPages = 25;
+
+/** Each button shows a further page of a card's lines, as Details does. Text that compresses badly gets shorter pages. */
+function pageButtons(rest: readonly string[]): ActionsBlock[] {
+  if (rest.length === 0) return [];
+  const elements = splitLines(linesUpTo(rest, maxPagesLength), maxLengths.section)
+    .flatMap(
+      (page) =>
+        packText(page) ??
+        splitLines(page, 1_400).flatMap((part) => packText(part) ?? packText(tooLongForSlack) ?? []),
+    )
+    .slice(0, maxPages)
+    .map((value, index) => detailsButton(value, `Show page ${index + 2}`, `${detailsAction}:${index}`));
+  return [{ type: 'actions', elements }];
 }
 
 function stepBlocks({ steps = [] }: Card): SectionBlock[] {
@@ -230,15 +274,17 @@ export function formatDuration(milliseconds: number): string {
   return `${Math.floor(minutes / 60)} h ${minutes % 60} min`;
 }
 
-const maxCommandLength = 2_000;
-
 const maxButtons = 10;
 
 function buttonBlocks({ actions = [], links = [] }: Card, details: string | undefined): KnownBlock[] {
-  const valid = actions.filter(
-    ({ command }) => command.line.trim() !== '' && command.line.length <= maxCommandLength,
-  );
-  const buttons = [...valid.map(button), ...links.flatMap(linkButton)];
+  const valid = actions.flatMap((action) => {
+    const value = packCommand(action.command.line);
+    return value?.trim() ? { action, value } : [];
+  });
+  const buttons = [
+    ...valid.map(({ action, value }, index) => button(action, value, index)),
+    ...links.flatMap(linkButton),
+  ];
   const shown = buttons.slice(0, maxButtons);
   const left = actions.length + links.length - shown.length;
   const elements = [...shown, ...(details === undefined ? [] : [detailsButton(details)])];
@@ -257,14 +303,14 @@ export const formActionPrefix = 'form:';
 /** Prefix of the action ids of buttons that confirm a preview. Earlier releases take it for `runActionPrefix`. */
 export const confirmActionPrefix = `${runActionPrefix}confirm:`;
 
-function button({ label, command, style, confirms, opensForm = false }: Action, index: number): Button {
+function button({ label, style, confirms, opensForm = false }: Action, value: string, index: number): Button {
   const prefix = confirms ? confirmActionPrefix : runActionPrefix;
   const text = renderPlain(label, 75);
   return {
     type: 'button',
     action_id: `${opensForm ? formActionPrefix : prefix}${index}`,
     text: { type: 'plain_text', text: text === '' ? ellipsis : text, emoji: false },
-    value: command.line,
+    value,
     style: confirms ? 'danger' : style,
   };
 }
@@ -292,19 +338,16 @@ function linkButton({ label, url, linkId }: Link, index: number): Button[] {
 /** The action id of the button that shows a card's details. */
 export const detailsAction = 'details';
 
-function detailsButton(value: string): Button {
+function detailsButton(value: string, text = 'Details', id = detailsAction): Button {
   return {
     type: 'button',
-    action_id: detailsAction,
-    text: { type: 'plain_text', text: 'Details', emoji: false },
+    action_id: id,
+    text: { type: 'plain_text', text, emoji: false },
     value,
   };
 }
 
-/**
- * Compresses a card's details into the value of its Details button, so that any bot pod can show them however old the
- * message is. Returns undefined if the only detail would be the request ID.
- */
+/** Returns undefined if the only detail would be the request ID. */
 function packDetails(card: Card): string | undefined {
   const { steps = [], details = [], requestId } = card;
   if (steps.length === 0 && details.length === 0) return undefined;
@@ -313,20 +356,15 @@ function packDetails(card: Card): string | undefined {
     const told = [...details, ...request].map((line) => renderText(line, maxLineLength));
     const rest = linesUpTo(told, steps.length === 0 ? room : Math.floor(room / 2));
     const shown = [renderSteps(steps, room - rest.length - 1), rest].filter((part) => part !== '').join('\n');
-    const value = deflateRawSync(shown).toString('base64url');
-    if (value.length <= maxCommandLength) return value;
+    const value = packText(shown);
+    if (value !== undefined) return value;
   }
   return undefined;
 }
 
 /** Returns the details in a button's value as mrkdwn, or undefined if it contains none. */
 export function unpackDetails(value: string): string | undefined {
-  try {
-    const text = inflateRawSync(Buffer.from(value, 'base64url'), { maxOutputLength: 16_384 }).toString();
-    return text === '' ? undefined : text.slice(0, maxLengths.section);
-  } catch {
-    return undefined;
-  }
+  return unpackText(value)?.slice(0, maxLengths.section);
 }
 
 /** Renders the modal that shows a card's details. */
@@ -363,36 +401,46 @@ export function textLength(value: unknown): number {
 }
 
 /** Renders a card's lines, split into several sections if needed, because Slack limits the length of each. */
-function lineBlocks({ lines = [] }: Card, room: number): SectionBlock[] {
-  const { literal, text } = renderTexts(lines, room);
-  return splitLines(text, maxLengths.section).flatMap(literal ? plainSectionOf : sectionOf);
+function lineBlocks(
+  { lines = [] }: Card,
+  room: number,
+): { readonly blocks: KnownBlock[]; readonly rest: readonly string[] } {
+  if (lines.every((line) => typeof line === 'string')) {
+    const { shown, rest } = fitLines(lines.flatMap(plainLines), room);
+    const blocks = splitLines(shown, maxLengths.section).flatMap(plainSectionOf);
+    return { blocks, rest: rest.flatMap((line) => renderLine(line, maxLineLength)) };
+  }
+  const { shown, rest } = fitLines(
+    lines.flatMap((line) => renderLine(line, maxLineLength)),
+    room,
+  );
+  const parts = splitLines(shown, maxLengths.section);
+  return {
+    blocks: parts.flatMap((part) =>
+      part.length > maxLengths.section ? longCodeBlock(part) : sectionOf(part),
+    ),
+    rest,
+  };
 }
 
-/**
- * Renders lines as one text. `literal` is true if every line is a plain string, and the result is then plain text
- * instead of mrkdwn.
- */
-export function renderTexts(
-  texts: readonly Text[],
-  maxLength: number,
-): { readonly literal: boolean; readonly text: string } {
-  if (texts.every((text) => typeof text === 'string')) {
-    return {
-      literal: true,
-      text: linesUpTo(
-        // The indentation of a tree is kept.
-        texts.map((text) => (/^ {3}(?=\S)/.exec(text)?.[0] ?? '') + renderPlain(text, maxLineLength)),
-        maxLength,
-      ),
-    };
-  }
-  return {
-    literal: false,
-    text: linesUpTo(
-      texts.map((text) => renderLine(text, { text: maxLineLength, block: maxLengths.section })),
-      maxLength,
-    ),
-  };
+/** The indentation of a tree is kept. */
+function plainLines(text: string): readonly string[] {
+  return wrapPieces(
+    [/^ {3}(?=\S)/.exec(text)?.[0] ?? '', ...Array.from(toOneLine(text).trim())],
+    maxLineLength,
+  );
+}
+
+/** Rich text has no markup, and isn't limited to a section's length, so a command can be copied in one piece. */
+function longCodeBlock(fenced: string): KnownBlock[] {
+  const text = fenced
+    .slice(fence.length, -fence.length)
+    .replaceAll('&lt;', '<')
+    .replaceAll('&gt;', '>')
+    .replaceAll('&amp;', '&');
+  return [
+    { type: 'rich_text', elements: [{ type: 'rich_text_preformatted', elements: [{ type: 'text', text }] }] },
+  ];
 }
 
 function splitLines(text: string, maxLength: number): readonly string[] {

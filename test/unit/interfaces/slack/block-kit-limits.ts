@@ -74,6 +74,7 @@ function checkBlock(block: Shape, check: Check): void {
       check(block['elements'].length >= 1 && block['elements'].length <= 25, 'actions: 1 to 25');
       for (const element of block['elements']) checkElement(element, check);
     },
+    rich_text: () => check(block['elements'].length >= 1, 'rich text has an element'),
     divider: () => undefined,
     input: () => {
       check(within(block['label'].text, 1, 2_000), 'label: 1 to 2000');

@@ -1,6 +1,7 @@
 import fc from 'fast-check';
-import { afterEach, describe, expect, test } from 'vitest';
+import { afterEach, describe, expect, test, vi } from 'vitest';
 import { channels, people } from '../../../../../playground/slack/seed.ts';
+import { commandFromLine } from '../../../../../src/core/cards/bot-command.ts';
 import { errorCard, internalError } from '../../../../../src/core/cards/error-card.ts';
 import { type Clock, systemClock } from '../../../../../src/core/clock.ts';
 import { amendError, ChatelaineError } from '../../../../../src/core/errors.ts';
@@ -254,6 +255,55 @@ describe('a form', () => {
       'media/a',
       '… 1 more have names too long for this list. Type them in the command',
     ]);
+  });
+
+  test('offers as many long names as an acknowledgement can carry', async () => {
+    const { slack, dispatcher } = await openForm('/secret rotate');
+    const names = Array.from({ length: 100 }, (_, at) => `media/${at}`.padEnd(75, 'x'));
+    dispatcher.onChoices = async () => names.map((value) => ({ value, label: value }));
+    const { options } = await slack.suggest({ user: robin.user, actionId: 'field:target', value: '' });
+    expect(options.length).toBeGreaterThan(80);
+    expect(options.at(-1)?.text.text).toContain('Type more');
+  });
+
+  test('can be answered with further pages, and a button whose command is longer than Slack allows', async () => {
+    const { slack, dispatcher } = await openForm('/secret rotate');
+    const command = commandFromLine(`secret rotate media/radarr ${'a-long-key'.repeat(500)}`);
+    const lines = Array.from({ length: 500 }, (_, at) => `line ${at} of a long plan`);
+    dispatcher.onRun = async () => ({
+      card: { state: 'info', title: 'Plan', lines, actions: [{ label: 'Run', command }] },
+    });
+    await slack.suggest({ user: robin.user, actionId: 'field:target', value: '' });
+    await slack.submit({ user: robin.user, values: { 'field:target': 'media/radarr' } });
+    const { ts } = await slack.until(
+      () => slack.conversation(robin.user, robin.channel).find(({ fromApp }) => fromApp),
+      'the plan',
+    );
+    await slack.press({ user: robin.user, message: { channel: robin.channel, ts }, actionId: 'details:0' });
+    await expect.poll(() => JSON.stringify(slack.modal(robin.user))).toContain('line 499');
+    const parse = vi.spyOn(dispatcher, 'parse');
+    await slack.press({ user: robin.user, message: { channel: robin.channel, ts }, actionId: 'run:0' });
+    await expect.poll(() => parse.mock.lastCall?.[0].join(' ')).toBe(command.line);
+  });
+
+  test('reads back a row whose name is too long for a block ID', () => {
+    const ids = ['short', 'K'.repeat(250), `${'p'.repeat(100)}/${'K'.repeat(253)}`];
+    const checklist = {
+      field: 'properties',
+      choices: { enter: 'Enter' },
+      rows: ids.map((id) => ({ id, label: id })),
+    };
+    const view = buildForm({ command: rotate, rawArgs: {}, why: '', problems: {}, content: { checklist } });
+    const values = view.blocks
+      .filter((block) => block.block_id?.startsWith('row:'))
+      .map((block) => [
+        block.block_id,
+        { [block.element.action_id]: { selected_option: { value: 'enter' } } },
+      ]);
+    expect(brokenViewLimits(view)).toEqual([]);
+    expect(readForm(rotate, { blocks: [], state: { values: Object.fromEntries(values) } })).toEqual({
+      properties: ids.map((id) => `${id}=enter`),
+    });
   });
 
   test('has no options for a field that was replaced meanwhile', async () => {

@@ -9,6 +9,7 @@ import {
   formatDuration,
   renderCard,
   renderFallback,
+  unpackDetails,
 } from '../../../../../src/interfaces/slack/render/render.ts';
 import { anyCharacter } from '../../../../support/any-character.ts';
 import { brokenLimits } from '../block-kit-limits.ts';
@@ -131,6 +132,25 @@ describe('renderCard', () => {
     expect(kept).toBeGreaterThan(250);
   });
 
+  test('keeps a command whole, and continues lines and fields behind buttons', () => {
+    const names = Array.from({ length: 600 }, (_, index) => `step-${index}`);
+    const code = `echo ${'<a> &amp; '.repeat(300)}`;
+    const message = renderCard({
+      state: 'info',
+      title: 'Plan',
+      lines: [...names.slice(0, 400).map((name) => `${name} of a long plan`), [{ code }]],
+      fields: names.slice(400).map((value) => ({ label: 'Restart', value })),
+    });
+    const pages = message.blocks.at(-1).elements.map(({ value }) => unpackDetails(value));
+    expect(brokenLimits(message)).toEqual([]);
+    expect(JSON.stringify(message.blocks)).toContain(code);
+    expect(
+      JSON.stringify([message.blocks, pages])
+        .match(/step-\d+/g)
+        .toSorted(),
+    ).toEqual(names.toSorted());
+  });
+
   test('leaves out finished steps first', () => {
     const steps = Array.from({ length: 120 }, (_, index) => ({
       text: `ExternalSecret media/app-${index} Ready with v8`,
@@ -147,7 +167,7 @@ describe('renderCard', () => {
       state: 'info',
       title: 'x',
       actions: [
-        { label: 'long', command: commandFromLine('x'.repeat(2_001)) },
+        { label: 'long', command: commandFromLine('x'.repeat(20_000)) },
         { label: 'ok', command: commandFromLine('secret list') },
       ],
     });
@@ -179,7 +199,10 @@ function markups(value: unknown): readonly string[] {
   if (Array.isArray(value)) return value.flatMap(markups);
   if (typeof value !== 'object' || value === null) return [];
   const shape = value as Record<string, unknown>;
-  const own = shape['type'] === 'plain_text' || typeof shape['text'] !== 'string' ? [] : [shape['text']];
+  const own =
+    ['plain_text', 'text'].includes(shape['type']) || typeof shape['text'] !== 'string'
+      ? []
+      : [shape['text']];
   return [...own, ...Object.values(shape).flatMap(markups)];
 }
 

@@ -121,7 +121,7 @@ export const set = defineCommand({
     const prompted = await setAtPrompt(planning, options, state);
     if (prompted !== undefined) return prompted;
     return context.valueRequests === undefined
-      ? byHand(context, state)
+      ? byHand(context, state, { choices: { mode, rereads } })
       : enterOnPage(context, options, { state, requests: context.valueRequests });
   },
 });
@@ -185,7 +185,7 @@ async function enterOnPage(
 export async function byHand(
   context: CommandContext,
   state: SetState,
-  more: Partial<Pick<SetByHandState, 'command' | 'restores' | 'effects'>> = {},
+  more: Partial<Pick<SetByHandState, 'command' | 'restores' | 'effects' | 'choices'>> = {},
   beforeStart?: (work: PlannedWork) => Promise<void>,
 ): Promise<Answer> {
   const { vault, clock } = context;

@@ -35,10 +35,10 @@ export async function bringByHand(
   card: string,
   values: readonly string[],
 ): Promise<void> {
-  const command = /\((?:IFS=|printf) .*\)/.exec(card)?.[0];
+  const command = /bash -c '[^'\n…]*'/.exec(card)?.[0];
   if (command === undefined) throw new Error(`no command in: ${card}`);
   const env = { BAO: await programPath('bao'), BAO_ADDR: vault.address, BAO_TOKEN: vault.rootToken };
-  const typed = `bao() { "$BAO" "$@"; }\n${command}`;
+  const typed = `bao() { "$BAO" "$@"; }; export -f bao\n${command}`;
   const shell = run('bash', ['-c', typed], { env: { ...env, HOME: folder } });
   shell.child.stdin?.end(`${values.join('\n')}\n`);
   await shell;

@@ -162,8 +162,8 @@ export const commandCases: Readonly<Record<string, CommandCase>> = {
   'bao kv get -mount=${} -field=${} ${}': { fill: [['kv', 'key', 'media/app']] },
   'bao kv rollback -mount=${} -version=${} ${}': { fill: [['kv', '1', 'media/app']] },
   'bao kv metadata delete -mount=${} ${}': { fill: [['kv', 'media/app']] },
-  '(${} && bao kv ${} -cas=${} -mount=${} ${} ${})': { runBy: 'test/real/pods/first-values.ts' },
-  '(${} && ${} | bao kv patch -method=patch ${} -)': {
+  'put ${} | bao kv ${} ${} ${}': { runBy: 'test/real/changed-secret.test.ts' },
+  'jq -cn ${} "${}" | bao kv patch -method=patch ${} -': {
     runBy: 'test/real/shared-cluster/nested-keys.test.ts',
   },
 

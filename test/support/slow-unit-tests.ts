@@ -35,6 +35,8 @@ export const slowUnitTests = [
   'app/watchers/new-entries/watch',
   'app/watchers/welcome',
   'changes/checks/dropped-versions',
+  'changes/entry/command',
+  'changes/entry/new-readers',
   'changes/holders/version-effects',
   'changes/issuers/replace',
   'changes/leaks/finish',

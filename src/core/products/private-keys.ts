@@ -1,4 +1,4 @@
-/** Recognises private keys, which have a format that no random string has. */
+/** Recognises private keys and other files, which have a format that no random string has. */
 
 import { upperSnakeCase } from '../text.ts';
 import type { KeyIdentity } from './identify.ts';
@@ -20,4 +20,15 @@ const privateKeyName = new RegExp(
 export function looksLikePrivateKey(names: readonly string[], identity: KeyIdentity | undefined): boolean {
   const isRandom = identity?.product !== undefined && (identity.kind === 'own' || identity.kind === 'served');
   return !isRandom && names.some((name) => privateKeyName.test(upperSnakeCase(name)));
+}
+
+const fileName =
+  /(?:^|_)(?:PEM|CRT|CERT(?:IFICATE)?|CA_BUNDLE|KNOWN_HOSTS|AUTHORIZED_KEYS|JWKS|(?:KUBE|TALOS)?CONFIG|(?:DOCKERCONFIG)?JSON|YA?ML|TOML|XML|INI|CONF)$/;
+
+/** Whether the value usually has several lines. */
+export function looksLikeFile(key: string): boolean {
+  const name = upperSnakeCase(key);
+  return (
+    key.endsWith('.env') || fileName.test(name) || (privateKeyName.test(name) && !name.endsWith('_BASE64'))
+  );
 }

@@ -10,8 +10,8 @@ export interface LineSource {
   readonly signal: AbortSignal;
 }
 
-/** The rest of a paste arrives within this time. */
-const pasteMs = 150;
+/** A paste has ended after a pause of this length. One that is refused anyway gets longer, so that none of it reaches the shell. */
+const pauseMs = { oneLine: 1_000, severalLines: 3_000 };
 
 /**
  * Reads lines from a terminal or a pipe. Terminal input typed before a question appears is discarded, so that an
@@ -23,7 +23,8 @@ export class LineReader {
   readonly #buffered: string[] = [];
   readonly #interrupted: () => Error;
   #isHidden = false;
-  #hasDiscarded = false;
+  #discardedLength = 0;
+  #isCancelled = false;
   #ended: Error | undefined;
   #pending: { readonly resolve: (line: string) => void; readonly reject: (error: Error) => void } | undefined;
 
@@ -39,7 +40,10 @@ export class LineReader {
     this.#reader = createInterface({ input, output, terminal: this.#isTerminal, historySize: 0 });
     this.#reader.on('line', (line) => this.#receive(line));
     // Ctrl-C and Ctrl-D.
-    this.#reader.on('SIGINT', () => this.#end());
+    this.#reader.on('SIGINT', () => {
+      this.#isCancelled = true;
+      this.#end();
+    });
     this.#reader.on('close', () => this.#end());
     signal.addEventListener('abort', () => this.#end(), { once: true });
     this.#write = write;
@@ -52,7 +56,7 @@ export class LineReader {
     this.#pending = undefined;
     if (pending !== undefined) pending.resolve(line);
     else if (!this.#isTerminal) this.#buffered.push(line);
-    else this.#hasDiscarded ||= line !== '';
+    else this.#discardedLength += line.length;
   }
 
   #end(): void {
@@ -79,8 +83,14 @@ export class LineReader {
     this.#isHidden = true;
     try {
       const line = await this.#line();
-      await clock.sleep(pasteMs);
-      return this.#hasDiscarded || this.#reader.line !== '' ? undefined : line;
+      const restLength = (): number => this.#discardedLength + this.#reader.line.length;
+      let seen: number;
+      do {
+        seen = restLength();
+        await clock.sleep(seen === 0 ? pauseMs.oneLine : pauseMs.severalLines);
+      } while (seen !== restLength());
+      if (this.#isCancelled) throw this.#interrupted();
+      return seen === 0 ? line : undefined;
     } finally {
       this.#write('\n');
       this.#isHidden = false;

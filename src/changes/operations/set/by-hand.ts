@@ -5,12 +5,14 @@ import { retryWhileUnavailable } from '../../../core/async/retry.ts';
 import { say, suggest } from '../../../core/cards/message.ts';
 import { renderShellCommand } from '../../../core/cards/shell-command.ts';
 import { ChatelaineError } from '../../../core/errors.ts';
+import { namespaceOf } from '../../../core/names/names.ts';
 import { defineOperation, type StepContext } from '../../../engine/operation.ts';
 import { readVersionRecords } from '../../../keys/metadata/versions.ts';
 import { timeToVerifyMs } from '../../delivery/inventory.ts';
 import { recordDatabaseBaselines } from '../../delivery/steps/await-databases.ts';
 import { commandByHand } from '../../entry/command.ts';
-import { awaitCommand } from '../../entry/wait.ts';
+import { withNewReaders } from '../../entry/new-readers.ts';
+import { awaitCommand, keysInVault } from '../../entry/wait.ts';
 import { withRestoredBaselines } from '../../holders/pending-passwords.ts';
 import { compareRestored } from '../../write/compare-restored.ts';
 import { changeOfVersion, describeSubject, touchedByVersion, versionFacts } from '../../write/state.ts';
@@ -44,15 +46,16 @@ export const setByHand = defineOperation({
   steps: versionSteps<SetByHandState>({
     name: 'wait',
     action: 'set',
-    run: wait,
+    run: (context) => wait(context).then(() => lookAgain(context)),
     afterVerifying: noteProvenKeys,
   }),
 });
 
 /**
  * Waits for the person's version. Versions that the bot's other operations write meanwhile, such as a rotation of a
- * sibling key, are ignored; those operations record their versions before they release the lock. The displayed
- * command is then updated to the new version number, since its check-and-set would otherwise fail.
+ * sibling key, are ignored; those operations record their versions before they release the lock. So is a version that
+ * lacks one of the keys. The displayed command is then updated to the new version number,
+ * since its check-and-set would otherwise fail.
  */
 async function wait(context: StepContext<SetByHandState>): Promise<void> {
   if (isWriteFinished(context.state.write)) return;
@@ -74,11 +77,35 @@ async function wait(context: StepContext<SetByHandState>): Promise<void> {
     const version = metadata.currentVersion;
     const recorded = new Set(readVersionRecords(metadata).map((record) => record.version));
     const written = Array.from({ length: version - before }, (_, index) => before + 1 + index);
-    if (!written.every((each) => recorded.has(each))) return saveWrite(context, version);
+    if (!written.every((each) => recorded.has(each)) && (await hasAllKeys(context)))
+      return saveWrite(context, version);
     if (context.state.restores !== undefined) throw changedMeanwhile(context.state, version);
     const command = commandByHand(mount, [{ ...context.state, before: version }]);
     await context.save({ before: version, command: renderShellCommand(command) });
   }
+}
+
+async function hasAllKeys(context: StepContext<SetByHandState>): Promise<boolean> {
+  const { path, properties, restores } = context.state;
+  const keys = restores === undefined ? properties.map(({ name }) => name) : [];
+  const found = await retryWhileUnavailable(context.clock, context.call, () =>
+    keysInVault(context, path, keys),
+  );
+  return found.length === keys.length;
+}
+
+/** The person has written with their own login, so a new reader outside the grant doesn't stop the delivery to the others. */
+async function lookAgain(context: StepContext<SetByHandState>): Promise<void> {
+  const { state, permissions, actor } = context;
+  permissions.require(actor, 'set', { namespace: namespaceOf(state.target) });
+  const { holders } = await withNewReaders(context, state, {
+    ...(state.choices ?? { mode: state.skipsRestart ? 'none' : 'needed' }),
+    path: state.path,
+    keys: state.properties.map(({ name }) => name),
+    version: state.write.version ?? state.before,
+    isUndo: state.restores !== undefined,
+  });
+  context.update(holders);
 }
 
 async function saveWrite(context: StepContext<SetByHandState>, version: number): Promise<void> {

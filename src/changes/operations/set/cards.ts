@@ -1,11 +1,10 @@
 /** The cards of `/secret set`. */
 
-import type { Card, Step, Text } from '../../../core/cards/card.ts';
+import type { Card, Step } from '../../../core/cards/card.ts';
 import { parseShellCommand } from '../../../core/cards/shell-command.ts';
 import { originLinks, replacementSteps } from '../../../core/products/replacement.ts';
-import { plural } from '../../../core/text.ts';
 import type { OperationStatus } from '../../../engine/operation.ts';
-import { KeyChoice } from '../../../keys/selection/nested.ts';
+import { commandHelp } from '../../entry/command.ts';
 import { versionCard } from '../version/cards.ts';
 import { withIssuedValues } from './issued-values.ts';
 import { SetByHandState, SetState } from './state.ts';
@@ -49,7 +48,7 @@ export function setByHandCard(state: SetByHandState, status: OperationStatus): C
             'Run this command with your own Vault login: ',
             parseShellCommand(state.command) ?? { code: state.command },
           ]),
-          commandHelpLine(state.properties),
+          commandHelp(state.command, state.properties),
           [
             'This request expires ',
             { time: state.until },
@@ -64,12 +63,4 @@ export function setByHandCard(state: SetByHandState, status: OperationStatus): C
   });
   const links = waiting ? originLinks(state.origin) : [];
   return withIssuedValues(links.length === 0 ? card : { ...card, links }, state, status);
-}
-
-/** Explains how the command behaves and what it requires. */
-function commandHelpLine(keys: readonly KeyChoice[]): Text {
-  return [
-    `Use Bash or Zsh. The command prompts for ${plural(keys.length, 'the', 'each')} value without showing it, and keeps it out of the process list`,
-    keys.some(({ isNested }) => isNested) ? '. It requires jq.' : '.',
-  ];
 }

@@ -5,6 +5,7 @@ import { KeyName } from '../../../core/names/names.ts';
 import { ValueOrigin } from '../../../core/products/replacement.ts';
 import type { OperationType } from '../../../engine/operation.ts';
 import { KeyChoice } from '../../../keys/selection/nested.ts';
+import { DeliveryChoices } from '../../delivery/plan/choices.ts';
 import { versionFacts, versionFields } from '../../write/state.ts';
 import { RestoreEffects } from '../restore/effects.ts';
 
@@ -42,6 +43,8 @@ export const SetByHandState = z.strictObject({
   /** For an undo, the version that the command restores. */
   restores: z.int().optional(),
   effects: RestoreEffects.optional(),
+  /** For the workloads that appear during the wait. Earlier releases don't store it. */
+  choices: DeliveryChoices.optional(),
 });
 
 export type SetByHandState = z.infer<typeof SetByHandState>;

@@ -9,6 +9,7 @@ import {
   type StopReason,
 } from '../../../changes/delivery/cards/delivery.ts';
 import { describeRestarts } from '../../../changes/delivery/cards/workloads.ts';
+import { commandHelp } from '../../../changes/entry/command.ts';
 import { botCommand } from '../../../core/cards/bot-command.ts';
 import type { Action, Card, Step, Text } from '../../../core/cards/card.ts';
 import { errorLines } from '../../../core/cards/error-card.ts';
@@ -17,6 +18,7 @@ import { formatObjectName } from '../../../core/names/names.ts';
 import { listKeys, nameKeys, nameOrCount, plural } from '../../../core/text.ts';
 import type { OperationStatus } from '../../../engine/operation.ts';
 import { describeSource } from '../offer/cards.ts';
+import { keysOfCommand } from './command.ts';
 import { enteredKeys, type FirstValuesState, namesOfKeys, type PathWrite } from './state.ts';
 
 /** `3 values for home/notebook`. */
@@ -69,7 +71,7 @@ function commandLines({ byHand, paths }: FirstValuesState): readonly Text[] {
       .flatMap(({ keys }) => keys.flatMap(({ id, recipe }) => (recipe ? id : [])));
   const [local, later] = [generated(true), generated(false)];
   return [
-    'Run this command in Bash or Zsh, with your own Vault login. It prompts for each value without showing it.',
+    `Run this command with your own Vault login. ${commandHelp(command, paths.flatMap(keysOfCommand))}`,
     [parseShellCommand(command) ?? { code: command }],
     ...paths.flatMap(({ keys }) => enteredKeys(keys).map((key) => `• ${key.id}: ${describeSource(key)}`)),
     ...(local.length === 0

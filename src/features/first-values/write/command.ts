@@ -3,14 +3,14 @@
 import { type CommandKey, commandByHand } from '../../../changes/entry/command.ts';
 import { commandDeadline } from '../../../changes/entry/wait.ts';
 import { renderShellCommand } from '../../../core/cards/shell-command.ts';
-import type { SecretSync, SyncedSecret } from '../../../core/ports/secret-sync.ts';
+import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
+import type { Context } from '../../../engine/operation.ts';
 import { enteredKeys, type FirstValuesState, namesOfKeys, type PathWrite } from './state.ts';
 
 /** Makes the operation wait for their command. */
 export function withVaultCommand(
-  secretSync: Pick<SecretSync, 'readersOf'>,
+  { secretSync, clock, actor }: Pick<Context, 'secretSync' | 'clock' | 'actor'>,
   state: FirstValuesState,
-  now: number,
 ): FirstValuesState {
   const paths = state.paths.map((each): PathWrite => {
     const isEarly = secretSync.readersOf(each.path).some((reader) => wouldSyncEarly(reader, each));
@@ -20,7 +20,15 @@ export function withVaultCommand(
     .filter(({ keys }) => enteredKeys(keys).length > 0)
     .map((each) => ({ ...each, properties: keysOfCommand(each) }));
   const command = renderShellCommand(commandByHand(state.mount, writes));
-  return { ...state, paths, byHand: { command, until: commandDeadline(now) } };
+  return {
+    ...state,
+    paths,
+    byHand: {
+      command,
+      until: commandDeadline(clock.now()),
+      ...(actor.surface === 'slack' && { asksAgain: true }),
+    },
+  };
 }
 
 /** Whether the entered values alone would make a Secret that lacks some of its keys. */
@@ -35,7 +43,7 @@ function wouldSyncEarly({ reads, templateInputs = [] }: SyncedSecret, { path, ke
   return readsAll && !generated.some((key) => required.includes(key));
 }
 
-function keysOfCommand({ keys, properties, isGeneratedLocally }: PathWrite): readonly CommandKey[] {
+export function keysOfCommand({ keys, properties, isGeneratedLocally }: PathWrite): readonly CommandKey[] {
   return (isGeneratedLocally ? keys : enteredKeys(keys)).map(({ name, id, recipe }) => ({
     ...properties.find((each) => each.name === name),
     name,

@@ -79,7 +79,7 @@ export function firstValuesOperation(sources: Sources): DeliveringOperation {
     watch,
     steps: [
       { name: 'prepare', run: (context) => prepareClusters(context, true) },
-      { name: 'wait', run: awaitEnteredValues },
+      { name: 'wait', run: (context) => awaitEnteredValues(context, keysPatch) },
       { name: 'write', run: (context) => writePaths(context, sources) },
       { name: 'sync', run: testAndSync },
       { name: 'restart', run: (context) => restartAndTest(context, undefined) },

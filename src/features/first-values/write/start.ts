@@ -52,7 +52,7 @@ export async function provideValues(
   if (prompted !== undefined) return prompted;
   if (entered.length === 0) return { operationCard: await startWrite(context, state, request) };
   if (valueRequests === undefined) {
-    const waiting = withVaultCommand(context.secretSync, state, context.clock.now());
+    const waiting = withVaultCommand(context, state);
     return { operationCard: await startWrite(context, waiting, request) };
   }
   await context.reviewWork(planned);

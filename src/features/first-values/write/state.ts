@@ -49,7 +49,13 @@ export const FirstValuesState = z.strictObject({
   ...deliveryFields,
   /** Set if a person writes the entered values with the Vault CLI. */
   byHand: z
-    .strictObject({ command: z.string(), until: z.iso.datetime(), hasWritten: z.literal(true).optional() })
+    .strictObject({
+      command: z.string(),
+      until: z.iso.datetime(),
+      hasWritten: z.literal(true).optional(),
+      /** Set if a new reader stops the generation. A script, and a journal of an earlier release, get a warning instead. */
+      asksAgain: z.literal(true).optional(),
+    })
     .optional(),
   warnings: z.array(z.string()),
 });

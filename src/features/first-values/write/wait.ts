@@ -1,25 +1,31 @@
 /** Waits until a person has written the entered values with the Vault CLI. */
 
 import { recordRolloutBaselines } from '../../../changes/delivery/steps/prepare.ts';
+import { type DeliveredTo, withNewReaders } from '../../../changes/entry/new-readers.ts';
 import { awaitCommand, keysInVault } from '../../../changes/entry/wait.ts';
 import { recordAuthor } from '../../../changes/write/record-version.ts';
 import { vaultLock } from '../../../changes/write/vault-lock.ts';
 import { retryWhileUnavailable } from '../../../core/async/retry.ts';
 import { say, suggest } from '../../../core/cards/message.ts';
 import { ChatelaineError, isKnownError } from '../../../core/errors.ts';
-import type { Vault } from '../../../core/ports/vault.ts';
+import { namespaceOf } from '../../../core/names/names.ts';
+import type { MetadataPatch, Vault } from '../../../core/ports/vault.ts';
 import type { Lock, StepContext } from '../../../engine/operation.ts';
+import type { StoredEntries } from '../../../keys/metadata/lists.ts';
 import { checkFirstValues } from './plan.ts';
 import { enteredKeys, type FirstValuesState, namesOfKeys, type PathWrite } from './state.ts';
 
 type Context = StepContext<FirstValuesState>;
+
+/** Records how keys get their values. */
+type KeysPatch = (metadata: StoredEntries, keys: PathWrite['keys']) => MetadataPatch;
 
 export function locksOfPaths(vault: Vault, { target, paths }: FirstValuesState): readonly Lock[] {
   return paths.map(({ path }) => vaultLock(vault, path, `providing the values of ${target}`));
 }
 
 /** Holds no lock while it waits. Afterwards, the state lists what is left to generate. Safe to repeat. */
-export async function awaitEnteredValues(context: Context): Promise<void> {
+export async function awaitEnteredValues(context: Context, keysPatch: KeysPatch): Promise<void> {
   const { clock, call, vault, state } = context;
   const { byHand } = state;
   if (byHand === undefined || byHand.hasWritten) return;
@@ -30,15 +36,46 @@ export async function awaitEnteredValues(context: Context): Promise<void> {
     isWritten: () => hasEnteredKeys(context),
   });
   if (!hasWritten) throw nobodyWrote(state);
-  // An hour may have passed, in which the grants or the path's readers changed. The engine checks the freezes.
-  checkFirstValues(context);
+  context.permissions.require(context.actor, 'set', { namespace: namespaceOf(state.target) });
   const paths: PathWrite[] = [];
   for (const each of state.paths)
-    paths.push(await retryWhileUnavailable(clock, call, () => withoutWrittenKeys(context, each)));
+    paths.push(await retryWhileUnavailable(clock, call, () => withoutWrittenKeys(context, each, keysPatch)));
   // If someone left out the keys that the command generates, a pod may have started without them.
   const isPartial = paths.some(({ isGeneratedLocally, isByHand }) => isGeneratedLocally && !isByHand);
   const consumers = isPartial ? await recordRolloutBaselines(context) : context.state.consumers;
-  await context.save({ paths, consumers, byHand: { ...byHand, hasWritten: true } });
+  const { holders, isUnseen } = await lookAgain(context, { ...context.state, paths, consumers });
+  const isStopped = isUnseen && byHand.asksAgain === true;
+  const warnings = [...context.state.warnings, ...(isUnseen && !isStopped ? [unseenWarning] : [])];
+  // The checks come before the save, because a bot pod that takes over would go on to generate.
+  context.update({ ...holders, paths, warnings, byHand: { ...byHand, hasWritten: true } });
+  if (isStopped) throw readersChanged(state);
+  if (paths.some(({ isByHand }) => !isByHand)) checkFirstValues(context);
+  await context.save({});
+}
+
+/** `isUnseen` is set if a value that is still to be generated may reach a reader that wasn't in the plan. */
+async function lookAgain(
+  context: Context,
+  state: FirstValuesState,
+): Promise<{ readonly holders: DeliveredTo; readonly isUnseen: boolean }> {
+  let holders: DeliveredTo = state;
+  let isUnseen = false;
+  // A reader is only new once, so the paths with something to generate come first.
+  const { open = [], done = [] } = Object.groupBy(state.paths, ({ isByHand }) =>
+    isByHand ? 'done' : 'open',
+  );
+  for (const { path, keys, write, before, isByHand } of [...open, ...done]) {
+    const version = write.version ?? before;
+    const found = await withNewReaders(context, holders, {
+      path,
+      keys: namesOfKeys(keys),
+      version,
+      mode: 'needed',
+    });
+    holders = found.holders;
+    isUnseen ||= found.hasNew && !isByHand;
+  }
+  return { holders, isUnseen };
 }
 
 async function hasEnteredKeys(context: Context): Promise<boolean> {
@@ -50,7 +87,11 @@ async function hasEnteredKeys(context: Context): Promise<boolean> {
 }
 
 /** The version is read before the keys, so that the bot's write fails if someone adds a key in between. */
-async function withoutWrittenKeys(context: Context, planned: PathWrite): Promise<PathWrite> {
+async function withoutWrittenKeys(
+  context: Context,
+  planned: PathWrite,
+  keysPatch: KeysPatch,
+): Promise<PathWrite> {
   const { path, isGeneratedLocally } = planned;
   const { currentVersion: version } = await context.vault
     .metadata(path, context.call)
@@ -66,9 +107,16 @@ async function withoutWrittenKeys(context: Context, planned: PathWrite): Promise
       : { ...key, recipe: undefined, location: key.location === 'vault-only' ? undefined : key.location },
   );
   const write = { state: 'unknown', version } as const;
-  if (written.length === keys.length) return { ...planned, keys, write, isByHand: true };
+  // If the operation stops here, the next one only covers the missing keys, and wouldn't mark an entered encryption key.
+  const moreMetadata = (metadata: StoredEntries): MetadataPatch =>
+    keysPatch(
+      metadata,
+      keys.filter(({ name }) => written.includes(name)),
+    );
+  const { reason } = context.state;
   if (written.length > 0)
-    await recordAuthor(context, { path, write, keys: written, action: 'set', reason: context.state.reason });
+    await recordAuthor(context, { path, write, keys: written, action: 'set', reason, moreMetadata });
+  if (written.length === keys.length) return { ...planned, keys, write, isByHand: true };
   const properties = planned.properties.filter(({ name }) => !written.includes(name));
   return { ...planned, keys, properties, before: version };
 }
@@ -80,5 +128,17 @@ function nobodyWrote({ target }: FirstValuesState): ChatelaineError {
     problem: 'nobody wrote all the entered values in time',
     state: 'Chatelaine generated nothing.',
     next: say`When you are ready, run ${suggest('secret new', { target })}.`,
+  });
+}
+
+const unseenWarning = 'The generated values may also reach readers that appeared during the wait.';
+
+function readersChanged({ target }: FirstValuesState): ChatelaineError {
+  return new ChatelaineError({
+    code: 'bad-argument',
+    activity: `providing the values of ${target}`,
+    problem: 'the values may now reach an ExternalSecret or a workload that wasn’t in the plan',
+    state: 'The entered values are in Vault, but Chatelaine generated nothing.',
+    next: say`To see the current plan for the rest, run ${suggest('secret new', { target })}.`,
   });
 }

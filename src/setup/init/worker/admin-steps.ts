@@ -181,7 +181,7 @@ function byHand({ issuer, createSecret }: Server): readonly string[] {
   if (what === undefined)
     return ['Put each key that it needs in a file, and run:', `${createSecret} --from-file=FILE`];
   return [
-    `Create ${what}. Then run this, type ${keys.map((key) => `${key}=VALUE`).join(' and ')} on ${keys.length > 1 ? 'separate lines' : 'a line'}, and press Ctrl-D:`,
-    `${createSecret} --from-env-file=/dev/stdin`,
+    `Create ${what}. Then run this, type ${keys.map((key) => `${key}=VALUE`).join(' and ')} on ${keys.length > 1 ? 'separate lines' : 'a line'}, and press Ctrl-D. Your input isn’t shown:`,
+    `bash -c 'trap "stty echo" EXIT; stty -echo; ${createSecret} --from-env-file=/dev/stdin'`,
   ];
 }

@@ -46,7 +46,7 @@ export async function firstValues(loop: Loop): Promise<void> {
   const { text: instructions } = await about('Run this command');
   await loop.person.write(
     'enter.sh',
-    /\((?:IFS=|printf) .*\)/.exec(instructions)?.[0] ?? expect.fail(instructions),
+    /bash -c '[^'\n…]*'/.exec(instructions)?.[0] ?? expect.fail(instructions),
   );
   await loop.person.type('bash enter.sh', 'sk-from-the-vendor\n');
   const { state, text } = await alerts.message(

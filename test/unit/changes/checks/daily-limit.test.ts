@@ -24,7 +24,7 @@ test('a refusal says when the limit ends, and how to write the value', async () 
   const words = wordsOf(await harness.ask(rotate));
   const endsAt = Date.parse(`${/Try again after (\S+ \S+) UTC/.exec(words)?.[1]}Z`);
   expect((endsAt - Date.now()) / 3_600_000).toBeCloseTo(24, 1);
-  expect(words).toContain('bao kv patch -cas=8 -mount=kv media/jellyfin api-key=@');
+  expect(words).toContain('bao kv patch -cas=8 -mount=kv media/jellyfin api-key=-');
 });
 
 test('a leak gets one more write, and then the to-do list offers no rotation', async () => {

@@ -1,9 +1,10 @@
 import { execFileSync } from 'node:child_process';
 import { describe, expect, test } from 'vitest';
+import { checkMessageBlocks } from '../../../../playground/slack/block-kit.ts';
+import { showEntry } from '../../../../playground/text-rendering.ts';
 import { plainText } from '../../../../src/core/cards/card.ts';
 import { ChatelaineError } from '../../../../src/core/errors.ts';
 import { dataRecord } from '../../../../src/features/incidents/data/incidents.ts';
-import { escape } from '../../../../src/interfaces/slack/render/mrkdwn.ts';
 import { renderCard } from '../../../../src/interfaces/slack/render/render.ts';
 import { readLocations } from '../../../../src/keys/metadata/locations.ts';
 import { readVerifiedVersion } from '../../../../src/keys/metadata/versions.ts';
@@ -168,7 +169,7 @@ describe('without the page', () => {
   /** Runs the command in Bash, with a `bao` that prints what it would store. */
   function runInBash(command: string, input: string) {
     const bao =
-      'bao() { for each; do case $each in *=@*) echo "${each%%=@*}=$(cat "${each#*=@}")" >&3;; esac; done; }';
+      'bao() { for each; do case $each in *=@*) echo "${each%%=@*}=$(cat "${each#*=@}")" >&3;; *=-) echo "${each%-}$(cat)" >&3;; esac; done; }; export -f bao';
     const output = execFileSync('bash', ['-c', `${bao}; exec 3>&1 >/dev/null; ${command}`], {
       input,
       encoding: 'utf8',
@@ -195,12 +196,17 @@ describe('without the page', () => {
     expect(readVerifiedVersion(await world.metadata())).toBe(2);
   });
 
-  test('Slack shows a long command whole', async () => {
-    const world = openNewApp(['#DB_USER', '#DB_HOST', '#DB_NAME', '#OPENAI_API_KEY']);
+  test.each([20, 50])('Slack shows the plan and the command for %d keys whole', async (length) => {
+    const keys = Array.from({ length }, (_, at) => `WIDGET_SETTING_${at}_A`);
+    const world = openNewApp(keys.map((key) => `#${key}`));
+    const inSlack = (card) =>
+      showEntry(
+        { blocks: checkMessageBlocks(JSON.parse(JSON.stringify(renderCard(card).blocks))) },
+        { person: String },
+      );
+    expect(inSlack(await world.offer()).match(/WIDGET\w+/g)).toEqual(keys);
     const { command } = await startWaiting(world);
-    expect(JSON.stringify(renderCard(world.lastCard()))).toContain(
-      JSON.stringify(escape(command)).slice(1, -1),
-    );
+    expect(inSlack(world.lastCard())).toContain(command);
   });
 
   test('a pod that started without the generated keys isn’t verified', async () => {
@@ -213,11 +219,6 @@ describe('without the page', () => {
     vault.put(app, { DB_USER: 'notes' }, {}, 1);
     expect((await result).state).toBe('warning');
     expect(world.stored()).toHaveProperty('JWT_SECRET');
-  });
-
-  test('an empty answer ends the command', async () => {
-    const { command } = await startWaiting(openNewApp(three));
-    expect(() => runInBash(command, 'sk\n\n')).toThrow('Command failed');
   });
 
   test('if a partial write would sync, the command generates the other keys itself', async () => {

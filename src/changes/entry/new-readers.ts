@@ -1,0 +1,142 @@
+/** Adds the readers and workloads that appeared while the bot waited for a person's command to the delivery. */
+
+import { isRecoverable } from '../../core/async/interruption.ts';
+import { retryWhileUnavailable } from '../../core/async/retry.ts';
+import { type KeyName, type VaultPath } from '../../core/names/names.ts';
+import type { StepContext } from '../../engine/operation.ts';
+import { checkRestarts } from '../checks/restarts.ts';
+import type { DeliveryChoices } from '../delivery/plan/choices.ts';
+import { inspectionContextOf } from '../delivery/plan/context.ts';
+import { findDatabaseUsage } from '../delivery/plan/database-usage.ts';
+import { previewDelivery } from '../delivery/plan/plan.ts';
+import {
+  type ConsumerProgress,
+  type DeliveryState,
+  formatWorkload,
+  unverifiableHolder,
+} from '../delivery/state.ts';
+import { recordDatabaseBaselines } from '../delivery/steps/await-databases.ts';
+import { recordRolloutBaselines } from '../delivery/steps/prepare.ts';
+import { recipientsOfKeys } from '../holders/recipients.ts';
+
+type Context = StepContext<DeliveryState>;
+
+export type DeliveredTo = Pick<DeliveryState, 'readers' | 'consumers' | 'databaseUsers' | 'others'>;
+
+interface WrittenPath extends DeliveryChoices {
+  readonly path: VaultPath;
+  readonly keys: readonly KeyName[];
+  /** 0 if the bot has yet to create the path. */
+  readonly version: number;
+  readonly isUndo?: boolean;
+}
+
+const timeoutMs = 60_000;
+
+/**
+ * Returns `planned` with the new holders. One that the grant doesn't cover is skipped, and a failed search is a holder
+ * too, so neither ends in green. `hasNew` is false only if there are known to be none. Changes nothing.
+ */
+export async function withNewReaders(
+  context: Context,
+  planned: DeliveredTo,
+  written: WrittenPath,
+): Promise<{ readonly holders: DeliveredTo; readonly hasNew: boolean }> {
+  const search = async (): Promise<DeliveredTo> =>
+    withBaselines(context, onlyNew(await planAgain(context, written), planned));
+  const added = await retryWhileUnavailable(context.clock, context.call, search, { timeoutMs }).catch(
+    (error: unknown): DeliveredTo => {
+      if (!isRecoverable(error, context.call)) throw error;
+      const reason = { code: 'kind-unlisted', error: error.problem } as const;
+      const others = [unverifiableHolder({ kind: '', name: 'new readers', reason })];
+      return { readers: [], consumers: [], databaseUsers: [], others };
+    },
+  );
+  const replaced = new Set(added.consumers.map(formatWorkload));
+  const used = new Set(added.consumers.flatMap(({ readers }) => readers));
+  const others = [...(planned.others ?? []), ...(added.others ?? [])].filter(
+    ({ syncedBy = [] }) => !syncedBy.some((each) => used.has(each)),
+  );
+  const isUnverifiable = added.others?.some(({ state }) => state !== 'unaffected') === true;
+  return {
+    hasNew: added.readers.length + added.consumers.length > 0 || isUnverifiable,
+    holders: {
+      readers: [...planned.readers, ...added.readers],
+      consumers: [
+        ...planned.consumers.filter((each) => !replaced.has(formatWorkload(each))),
+        ...added.consumers,
+      ],
+      databaseUsers: [...planned.databaseUsers, ...added.databaseUsers],
+      others: others.length === 0 ? undefined : others,
+    },
+  };
+}
+
+async function planAgain(
+  context: Context,
+  { path, keys, version, ...rules }: WrittenPath,
+): Promise<DeliveredTo> {
+  const { permissions, actor, vault, call } = context;
+  const planning = inspectionContextOf(context, context.state);
+  const recipients = await recipientsOfKeys(planning, {
+    path,
+    keys: rules.isUndo ? undefined : keys,
+    rereads: rules.rereads,
+  });
+  const databases = await findDatabaseUsage(planning, { readers: recipients.readers, path, keys }, call);
+  // Nobody has agreed to lose a new reader's generated values, so the sync step skips such a reader.
+  const plan = await previewDelivery(
+    planning,
+    { ...recipients, databases },
+    { ...rules, maySync: (namespace) => permissions.allows(actor, 'set', { namespace, path }) },
+  );
+  if (rules.isUndo) return plan;
+  return checkRestarts(
+    planning,
+    plan,
+    version === 0 ? [] : [{ path, keys, metadata: await vault.metadata(path, call) }],
+  );
+}
+
+function onlyNew(found: DeliveredTo, planned: DeliveredTo): DeliveredTo {
+  const idOf = (each: {
+    kind?: string;
+    namespace?: string | undefined;
+    name: string;
+    user?: string;
+  }): string => [each.kind, each.namespace, each.name, each.user].join();
+  const known = new Set(
+    [...planned.readers, ...planned.consumers, ...planned.databaseUsers, ...(planned.others ?? [])].map(idOf),
+  );
+  const before = new Map(planned.consumers.map((each) => [idOf(each), each]));
+  return {
+    readers: found.readers.filter((each) => !known.has(idOf(each))),
+    consumers: found.consumers.flatMap((each) => planIfNew(each, before.get(idOf(each))) ?? []),
+    databaseUsers: found.databaseUsers.filter((each) => !known.has(idOf(each))),
+    others: found.others?.filter((each) => !known.has(idOf(each))),
+  };
+}
+
+/** A known workload may have begun to use another Secret, or to use one in a way that needs a restart. */
+function planIfNew(
+  now: ConsumerProgress,
+  before: ConsumerProgress | undefined,
+): ConsumerProgress | undefined {
+  if (before === undefined) return now;
+  const readers = [...new Set([...before.readers, ...now.readers])];
+  const isChanged = before.by !== 'kubelet' && now.uses.some((use) => !before.uses.includes(use));
+  if (readers.length === before.readers.length && !isChanged) return undefined;
+  const isSettled = before.by === 'bot' || before.by === 'kubelet' || before.outdated === true;
+  return { ...(isSettled ? before : now), readers };
+}
+
+/** These date from after the write, so an operator may have set its password already. */
+async function withBaselines(context: Context, added: DeliveredTo): Promise<DeliveredTo> {
+  const part = { ...context, state: { ...context.state, ...added } };
+  const consumers = await recordRolloutBaselines(part);
+  return {
+    ...added,
+    consumers: added.consumers.map((each, at) => (each.before === undefined && consumers[at]) || each),
+    databaseUsers: (await recordDatabaseBaselines(part)).map((each) => ({ ...each, mayBeSet: true })),
+  };
+}

@@ -6,7 +6,7 @@ import type { Tree } from '../../core/ports/vault.ts';
 import { looksLikeFile } from '../../core/products/private-keys.ts';
 import { listKeys } from '../../core/text.ts';
 import { type KeyChoice, nestValues } from '../../keys/selection/nested.ts';
-import { type Recipe } from '../../keys/values/generate.ts';
+import type { Recipe } from '../../keys/values/generate.ts';
 import type { VersionState } from '../write/state.ts';
 import { fileFunction, generatorFunction, generatorName, promptFunctions } from './prompts.ts';
 

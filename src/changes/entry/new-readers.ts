@@ -2,7 +2,7 @@
 
 import { isRecoverable } from '../../core/async/interruption.ts';
 import { retryWhileUnavailable } from '../../core/async/retry.ts';
-import { type KeyName, type VaultPath } from '../../core/names/names.ts';
+import type { KeyName, VaultPath } from '../../core/names/names.ts';
 import type { StepContext } from '../../engine/operation.ts';
 import { checkRestarts } from '../checks/restarts.ts';
 import type { DeliveryChoices } from '../delivery/plan/choices.ts';
@@ -124,7 +124,9 @@ function planIfNew(
 ): ConsumerProgress | undefined {
   if (before === undefined) return now;
   const readers = [...new Set([...before.readers, ...now.readers])];
-  const isChanged = before.by !== 'kubelet' && now.uses.some((use) => !before.uses.includes(use));
+  const needsRestart = ({ by, outdated }: ConsumerProgress): boolean => by !== 'nobody' || outdated === true;
+  const isChanged =
+    !needsRestart(before) && needsRestart(now) && now.uses.some((use) => !before.uses.includes(use));
   if (readers.length === before.readers.length && !isChanged) return undefined;
   const isSettled = before.by === 'bot' || before.by === 'kubelet' || before.outdated === true;
   return { ...(isSettled ? before : now), readers };

@@ -5,7 +5,7 @@ import { KeyName, VaultPath } from '../../../core/names/names.ts';
 import { defineOperation, type StepContext } from '../../../engine/operation.ts';
 import { parseStored } from '../../../engine/records/unknown-fields.ts';
 import { start } from '../../../engine/start.ts';
-import { type ValueHandler } from '../../../keys/values/request.ts';
+import type { ValueHandler } from '../../../keys/values/request.ts';
 import type { DeliveringOperation } from '../../delivery/deliveries.ts';
 import { timeToVerifyMs } from '../../delivery/inventory.ts';
 import { handlePage, type PageOptions } from '../../entry/page.ts';

@@ -9,7 +9,7 @@ import type { PassedPlan, PlannedWork } from '../../../engine/operation.ts';
 import type { RecordStore } from '../../../engine/records/records.ts';
 import { parseStored } from '../../../engine/records/unknown-fields.ts';
 import { type StartContext, start } from '../../../engine/start.ts';
-import { type ValueHandler, type ValueRequests } from '../../../keys/values/request.ts';
+import type { ValueHandler, ValueRequests } from '../../../keys/values/request.ts';
 import { valueLinkCard } from '../../../keys/values/request-cards.ts';
 import { createDataChecks } from '../../incidents/data/hold.ts';
 import { findOfferMessage } from '../messages/record.ts';

@@ -44,13 +44,11 @@ export async function awaitEnteredValues(context: Context, keysPatch: KeysPatch)
   const isPartial = paths.some(({ isGeneratedLocally, isByHand }) => isGeneratedLocally && !isByHand);
   const consumers = isPartial ? await recordRolloutBaselines(context) : context.state.consumers;
   const { holders, isUnseen } = await lookAgain(context, { ...context.state, paths, consumers });
-  const isStopped = isUnseen && byHand.asksAgain === true;
-  const warnings = [...context.state.warnings, ...(isUnseen && !isStopped ? [unseenWarning] : [])];
   // The checks come before the save, because a bot pod that takes over would go on to generate.
-  context.update({ ...holders, paths, warnings, byHand: { ...byHand, hasWritten: true } });
-  if (isStopped) throw readersChanged(state);
+  context.update({ ...holders, paths, byHand: { ...byHand, hasWritten: true } });
+  if (isUnseen && byHand.asksAgain) throw readersChanged(state);
   if (paths.some(({ isByHand }) => !isByHand)) checkFirstValues(context);
-  await context.save({});
+  await context.save(isUnseen ? { warnings: [...context.state.warnings, unseenWarning] } : {});
 }
 
 /** `isUnseen` is set if a value that is still to be generated may reach a reader that wasn't in the plan. */

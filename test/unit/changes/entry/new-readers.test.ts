@@ -38,6 +38,13 @@ test.each([set, `secret undo ${path}`])(
   },
 );
 
+test('a workload that has changed from a mount to a variable is restarted', async () => {
+  const { cluster, write } = await startWaiting(set);
+  cluster.run(workload('home/homarr'));
+  await write();
+  expect(cluster.restarted).toContain('home/homarr');
+});
+
 test('--no-restart also covers a new workload', async () => {
   const { cluster, write } = await startWaiting(`${set} --no-restart`);
   addReader(cluster, 'home/late');

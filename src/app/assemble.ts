@@ -33,6 +33,7 @@ import type { Signer } from '../engine/records/signature.ts';
 import { mountViews, openStoredView } from '../engine/views.ts';
 import { access } from '../features/access/access.ts';
 import { renew } from '../features/certificates/renew/renew.ts';
+import { moveIn } from '../features/first-values/move-in/operation.ts';
 import { firstValuesOperation } from '../features/first-values/write/operation.ts';
 import { handleFirstValues } from '../features/first-values/write/start.ts';
 import { firstValuesType } from '../features/first-values/write/state.ts';
@@ -273,6 +274,7 @@ export function operationKinds(
     setOperation(pendingValues),
     setByHand,
     firstValuesOperation(options),
+    moveIn,
     restoreOperation(options.ownLogin),
     takeSnapshot,
     access,

@@ -22,6 +22,18 @@ function safeFormat(cause: string): (keys: Names) => string {
     `Chatelaine uses only letters and digits for ${listInProse(keys)}, instead of the saved or requested format, because ${cause}.`;
 }
 
+function runningValues(secrets: Names): string {
+  return `Pods have started with ${listInProse(secrets)}, so it has values of its own, or had them. Once it syncs, those that Vault doesn’t have will be lost.`;
+}
+
+function mayHaveValues(cause: string): (secrets: Names) => string {
+  return (secrets) =>
+    `There may already be values in ${listInProse(secrets)}, which a sync would replace: ${cause}.`;
+}
+
+const restoreFirst =
+  'If this cluster was rebuilt, restore Vault instead of generating values: see docs/runbooks/restore.md.';
+
 const wording = {
   // These name flags.
   'not-in-vault': noEffect('this kind of secret isn’t stored in Vault'),
@@ -74,6 +86,18 @@ const wording = {
     'Vault may have lost data, so the Kubernetes Secrets may have the only copies of some values. A sync overwrites every key of a Secret. See docs/runbooks/restore.md.',
   'restart-withheld': () =>
     'Chatelaine restarts nothing, because it couldn’t check for lost values. Sync again later, or add --restart if Vault has the right values.',
+
+  // These name Secrets.
+  'generated-over-running': runningValues,
+  'running-values': runningValues,
+  'merged-secret': mayHaveValues('its ExternalSecret only merges keys into it'),
+  'older-workload': mayHaveValues('a workload that uses it is older than its ExternalSecret'),
+  'pods-unlisted': mayHaveValues('Chatelaine couldn’t list the pods that would show that'),
+
+  // These name a mount.
+  'young-mount': ([mount]) => `The mount ${mount} has no value that is older than a week. ${restoreFirst}`,
+  'mount-age-unknown': ([mount]) =>
+    `Chatelaine couldn’t read the age of every value in the mount ${mount}, and found none that is older than a week. ${restoreFirst}`,
 
   // These name workloads.
   'answer-not-saved': (workloads) =>

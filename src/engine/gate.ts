@@ -30,6 +30,8 @@ export interface PlannedWrite {
   readonly isDone: boolean;
   /** The keys that the requester has called encryption keys. */
   readonly encryptionKeys?: readonly KeyName[];
+  /** The Secrets from which a person copies the values. They may have more keys than `entered` names. */
+  readonly copies?: readonly string[];
   /** A Secret that will get the values, although its ExternalSecret may not exist yet. */
   readonly newSecret?: ObjectName | undefined;
 }

@@ -231,7 +231,9 @@ class OperationRun {
     if (successor !== undefined) {
       const next = await this.#handOver(successor);
       const { kind } = this.#operation;
-      this.#options.onEnd?.({ kind, outcome: 'failure', code: fault?.code, tookMs });
+      // After a delivery, only a rollback takes over.
+      const outcome = this.#operation.deliveries(this.#state).length > 0 ? 'failure' : 'info';
+      this.#options.onEnd?.({ kind, outcome, code: fault?.code, tookMs });
       return next;
     }
     await this.#journal.save(

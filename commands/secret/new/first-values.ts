@@ -9,6 +9,7 @@ import { KeyName } from '../../../src/core/names/names.ts';
 import { visibleNamespaces } from '../../../src/engine/permissions/permissions.ts';
 import { findCrowds, findWaitingApps, isFailingSecret } from '../../../src/features/first-values/apps.ts';
 import { isInSummary } from '../../../src/features/first-values/messages/record.ts';
+import { startMoveIn } from '../../../src/features/first-values/move-in/start.ts';
 import {
   describeSource,
   isDoubtful,
@@ -69,6 +70,11 @@ export const firstValueFlags = {
       'Whether the app has data from before. If so, you enter its old encryption keys and database passwords',
     isAskedLater: true,
   }),
+  copy: z.boolean().optional().meta({
+    title: 'Copy',
+    description: 'Show how to copy the values of the app’s current Secret into Vault, and then deliver them',
+    isAskedLater: true,
+  }),
   checked: z.boolean().optional().meta({
     title: 'Path checked',
     description: 'Write first values although the path is shared or has other values, or Vault may be empty',
@@ -118,8 +124,8 @@ export const firstValues = defineCommand({
   examples: [],
   permission: 'rotate',
   writes: true,
-  needsPerson: ({ provide }) => provide !== showOnly,
-  args: schema satisfies WiredTo<typeof schema, FirstValuesRequest, 'checked' | 'confirm'>,
+  needsPerson: ({ provide, copy }) => provide !== showOnly || copy === true,
+  args: schema satisfies WiredTo<typeof schema, FirstValuesRequest, 'checked' | 'confirm' | 'copy'>,
   positional: ['target'],
   viewFor(fleet, { target }, actor) {
     const route = routeTarget(fleet, { actor, target, permission: 'read' });
@@ -131,15 +137,22 @@ export const firstValues = defineCommand({
     const {
       checked: _checked,
       confirm: _confirm,
+      copy,
       ...request
     } = { ...given, provide: given.provide ?? showOnly };
     const found = await findOffer(context, request);
     if (found === undefined) throw nothingMissing(given.target);
-    if (!found.isShown) return { card: showOffer(context, found.offer, request) };
-    const question = await findQuestion(context, found, { ...given, ...request });
+    // A copy takes nothing from the offer, but an answer about its readers only holds for that offer.
+    const isTypedCopy = copy === true && request.provide === showOnly;
+    if (!found.isShown && !isTypedCopy) return { card: showOffer(context, found.offer, request) };
+    const question = await findQuestion(context, found, {
+      ...given,
+      ...request,
+      ...(isTypedCopy && { provide: found.offer.id }),
+    });
     if (question !== undefined) return question;
     const planning = { ...context, approved: (call: Call) => approvedValues(context, call) };
-    return provideValues(planning, found, request);
+    return copy ? startMoveIn(planning, found, request.provide) : provideValues(planning, found, request);
   },
 });
 
@@ -166,13 +179,14 @@ async function findQuestion(
 ): Promise<Answer | undefined> {
   const { offer } = found;
   const isInCrowd =
-    findCrowds(context, findWaitingApps(context)).has(offer.target) ||
-    (await isInSummary(context, offer.target));
+    args.copy !== true &&
+    (findCrowds(context, findWaitingApps(context)).has(offer.target) ||
+      (await isInSummary(context, offer.target)));
   if (args.checked !== true && (isInCrowd || isDoubtful(offer))) {
     const maySee = visibleNamespaces(context.permissions, context.actor);
     return { card: ownershipQuestion(offer, args, { maySee, isInCrowd }) };
   }
-  if (args.oldData === undefined && keysOfOffer(offer).some(needsNewApp))
+  if (args.copy !== true && args.oldData === undefined && keysOfOffer(offer).some(needsNewApp))
     return { card: oldDataQuestion(offer, args) };
   return undefined;
 }
@@ -209,7 +223,7 @@ async function prepareForm(
   }));
   return {
     notes: ['You will see the plan before anything is written. Never type a value here.'],
-    hidden: ['provide', 'source', 'oldData', 'checked', 'confirm', ...(takesNames ? [] : ['needs'])],
+    hidden: ['provide', 'source', 'oldData', 'checked', 'confirm', 'copy', ...(takesNames ? [] : ['needs'])],
     checklist: { field: 'source', choices, rows, isPreview: true },
     submitLabel: 'Show plan',
   };

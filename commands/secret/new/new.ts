@@ -211,7 +211,7 @@ const schema = z.object({
   reason: reasonArgument('Reason to show to the reviewer'),
   confirm: z.boolean().optional().meta({
     title: 'Confirm',
-    description: 'Generate a value even if Vault has lost the old one, and a Secret has its last copy',
+    description: 'Generate a value even if a Secret has the only copy of the old one',
     isAskedLater: true,
   }),
   ...firstValueFlags,

@@ -233,6 +233,7 @@ function toSyncedSecret(summary: SecretSummary, reads: readonly SecretRead[], mo
     ...(summary.lateSyncs && { lateSyncs: summary.lateSyncs }),
     syncedResourceVersion: summary.syncedResourceVersion,
     ...lastCopyFields(summary),
+    ...takeOverFields(summary, reads),
     owner: summary.owner,
     unsyncable,
     updateBlocker: findUpdateBlocker(summary),
@@ -262,12 +263,30 @@ function templateKeysOf({ templateTexts }: SecretSummary): Pick<SyncedSecret, 't
 
 function lastCopyFields(summary: SecretSummary): Pick<SyncedSecret, 'secretHolds' | 'copiedInTemplate'> {
   const { syncedResourceVersion, isCurrent, ready, templateTexts } = summary;
-  if (!syncedResourceVersion) return {};
-  const code = noNewValueReason(summary)?.code;
+  const code = syncedResourceVersion && noNewValueReason(summary)?.code;
   if (code === 'target-missing' || code === 'target-deleted') return { secretHolds: 'nothing' };
   const copiedInTemplate = ready.status === 'True' ? [] : namesCopiedIn(templateTexts?.data ?? {});
   return {
-    ...(!isCurrent && { secretHolds: 'earlier-spec' }),
+    ...(syncedResourceVersion && !isCurrent && { secretHolds: 'earlier-spec' }),
     ...(copiedInTemplate.length > 0 && { copiedInTemplate }),
+  };
+}
+
+function takeOverFields(
+  {
+    creationPolicy,
+    ready,
+    references,
+    referencesWithMetadata = references,
+    generated,
+    isTruncated,
+  }: SecretSummary,
+  reads: readonly SecretRead[],
+): Pick<SyncedSecret, 'merges' | 'hasOtherSources'> {
+  const hasOthers =
+    referencesWithMetadata.length !== reads.length || (generated ?? isTruncated) !== undefined;
+  return {
+    ...(['Merge', 'CreateOrMerge'].includes(creationPolicy) && { merges: true }),
+    ...(ready.status !== 'True' && hasOthers && { hasOtherSources: true }),
   };
 }

@@ -11,7 +11,9 @@ export interface NamedReference extends SecretReference {
   readonly isUnmounted?: true;
 }
 
-const Named = z.object({ name: boundedText().default('') }).prefault({});
+const optional = z.boolean().nullish();
+
+const Named = z.object({ name: boundedText().default(''), optional }).prefault({});
 
 /** A literal value may be secret, so it is kept only if it refers to another variable or to a file. */
 const Variable = z
@@ -21,9 +23,9 @@ const Variable = z
     valueFrom: z
       .object({
         secretKeyRef: Named.unwrap()
-          .extend({ key: boundedText().default(''), optional: z.boolean().nullish() })
+          .extend({ key: boundedText().default('') })
           .prefault({}),
-        configMapKeyRef: z.object({ optional: z.boolean().nullish() }).nullish(),
+        configMapKeyRef: z.object({ optional }).nullish(),
       })
       .prefault({}),
   })
@@ -92,7 +94,7 @@ const StorageDriver = z.object({ secretRef: Named }).optional();
 
 const Volume = z.object({
   name: z.string(),
-  secret: z.object({ secretName: boundedText().default(''), items: Items }).optional(),
+  secret: z.object({ secretName: boundedText().default(''), items: Items, optional }).optional(),
   projected: z
     .object({ sources: listOf(z.object({ secret: Named.unwrap().extend({ items: Items }).optional() })) })
     .optional(),
@@ -154,14 +156,29 @@ function envReferences({ env, envFrom }: PodSpec['containers'][number]): readonl
   ];
 }
 
+/** Whether the container names the Secret, but would also start without it. */
+export function isOptionalSecret(
+  { volumes }: PodSpec,
+  { env, envFrom }: PodSpec['containers'][number],
+  secret: string,
+): boolean {
+  const uses = [
+    ...env.map(({ valueFrom }) => valueFrom.secretKeyRef),
+    ...envFrom.map(({ secretRef }) => secretRef),
+    ...volumes.flatMap(secretSourcesOf),
+  ].filter(({ name }) => name === secret);
+  return uses.length > 0 && uses.every((each) => each.optional === true);
+}
+
 export interface VolumeSource {
+  readonly optional?: boolean | null | undefined;
   readonly name: string;
   readonly items?: z.infer<typeof Items>;
 }
 
 export function secretSourcesOf({ secret, projected }: Volume): readonly VolumeSource[] {
   return [
-    ...(secret === undefined ? [] : [{ name: secret.secretName, items: secret.items }]),
+    ...(secret === undefined ? [] : [{ ...secret, name: secret.secretName }]),
     ...(projected?.sources.flatMap((source) => source.secret ?? []) ?? []),
   ];
 }

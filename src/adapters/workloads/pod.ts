@@ -7,7 +7,7 @@ import { isFixedAtStart, type SecretReference } from '../../core/ports/workloads
 import { restartAnnotation } from '../clients/kubernetes/api.ts';
 import { boundedText, listOf, StringMap } from '../clients/kubernetes/fields.ts';
 import { parseManifest } from '../clients/kubernetes/parse-manifest.ts';
-import { PodSpec, secretReferencesOf } from './pod-spec.ts';
+import { isOptionalSecret, PodSpec, secretReferencesOf } from './pod-spec.ts';
 
 export const rolloutHashLabel = 'rollouts-pod-template-hash';
 
@@ -160,7 +160,12 @@ function describeContainer(
     // A storage driver reads its Secret for the whole pod, so that reference counts for every container.
     references: secretReferencesOf({ ...spec, ...alone })
       .filter(({ use, isUnmounted, isReadOnce }) => use !== 'image pull' && (isReadOnce ?? !isUnmounted))
-      .map((each) => ({ secret: each.secret, keys: each.keys, readAt: readTimeOf(each) })),
+      .map((each) => ({
+        secret: each.secret,
+        keys: each.keys,
+        readAt: readTimeOf(each),
+        ...(isOptionalSecret(spec, container, each.secret) && { isOptional: true }),
+      })),
   };
 }
 

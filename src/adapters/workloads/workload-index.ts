@@ -199,6 +199,7 @@ export class WorkloadIndex {
       ...fluxStateOf(summary, this.#clock.now()),
       ...(summary.setsPassword === undefined ? {} : { setsPassword: true }),
       ...(summary.isRestartReset && { isRestartReset: true }),
+      createdAt: summary.createdAt,
       controller: summary.controller,
       ...(summary.images && { images: summary.images }),
       ...encryptionKeysIn(summary, secret),

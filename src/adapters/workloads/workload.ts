@@ -34,6 +34,7 @@ export interface WorkloadSummary extends ProgramFacts {
   readonly workload: WorkloadName;
   readonly uid: string;
   readonly resourceVersion: string;
+  readonly createdAt?: number | undefined;
   readonly references: readonly NamedReference[];
   /** A label selector that matches at least all of its pods. */
   readonly selector?: string | undefined;
@@ -185,6 +186,7 @@ function summarisePods(kind: WorkloadKind, object: unknown): WorkloadSummary {
     ...(pod.imagePullSecrets.length > 0 ? {} : { imagePullAccount: pod.serviceAccountName || 'default' }),
     reloader,
     notRestartedReason,
+    createdAt: Date.parse(metadata.creationTimestamp ?? '') || undefined,
     replicas: rollout.desired,
     mark,
     ...traitsOf(metadata, template),

@@ -5,6 +5,7 @@ import type { Operation } from '../../engine/operation.ts';
 import { offerMessageRecord } from '../../features/first-values/messages/record.ts';
 import { announcedFreezes } from '../../features/freeze/announced-freezes.ts';
 import { freezeRecord } from '../../features/freeze/state.ts';
+import { newInstallations } from '../../features/gate/guards/young-mount.ts';
 import { dataConfirmation } from '../../features/incidents/data/open-losses.ts';
 import { incidentHistory } from '../../features/incidents/history.ts';
 import { incidentRecords } from '../../features/incidents/records.ts';
@@ -30,6 +31,7 @@ export function recordChecks(operations: readonly Operation[] | undefined): read
     checkOf(announcedFreezes),
     checkOf(confirmationRecords),
     checkOf(dataConfirmation),
+    checkOf(newInstallations),
     checkOf(deletedPathKind),
     checkOf(freezeRecord),
     checkOf(incidentHistory),

@@ -90,10 +90,16 @@ function isQuestion({ command, rawArgs }: DispatchRequest, { card, outcome }: Sh
   return card.state === 'failure' ? names.includes(command.name) : names.some(worksWithOwnLogin);
 }
 
-/** An offer of first values is no question here, because its button only leads to the plan. */
-function findOfferButton({ rawArgs }: DispatchRequest, { actions = [] }: Card): Action | undefined {
+/** An offer of first values is no question here, because its button only leads to the plan. A person may choose to copy. */
+function findOfferButton(
+  { questions, yes }: Conversation,
+  { rawArgs }: DispatchRequest,
+  { actions = [] }: Card,
+): Action | undefined {
   if (rawArgs['provide'] !== unknownPlan || isDryRun(rawArgs)) return undefined;
-  return actions.find(({ style, command }) => style === 'primary' && 'provide' in command.args);
+  const mayCopy = actions.some(({ command }) => 'copy' in command.args);
+  if (mayCopy && questions.hasPerson && !yes && rawArgs['confirm'] !== true) return undefined;
+  return actions.find(({ command: { args } }) => 'provide' in args && !('copy' in args));
 }
 
 async function askQuestion(
@@ -102,7 +108,7 @@ async function askQuestion(
   answer: Shown,
 ): Promise<Answer> {
   const { questions } = conversation;
-  const accept = findOfferButton(request, answer.card);
+  const accept = findOfferButton(conversation, request, answer.card);
   if (accept !== undefined) {
     showWithoutChoices(conversation, answer.card);
     // The button would drop the answers that were typed as flags.

@@ -47,6 +47,8 @@ export interface Container {
 
 export interface ContainerReference {
   readonly secret: string;
+  /** Set if the container starts without that Secret too. */
+  readonly isOptional?: true;
   /** Absent if it reads every key. */
   readonly keys?: readonly string[] | undefined;
   /**

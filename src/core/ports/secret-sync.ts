@@ -187,6 +187,10 @@ export interface SyncedSecret extends ObjectName {
   readonly templateInputs?: readonly KeyName[];
   /** Set if the Secret holds exactly the values that are read, under their own keys, with no template or rewrite. */
   readonly isPlain?: true;
+  /** Set if it only adds keys to a Secret that something else may have made. */
+  readonly merges?: true;
+  /** Set while it is failing, if it also takes values from a generator or from outside the bot's mount. */
+  readonly hasOtherSources?: true;
   /** Set if it reads the KV v2 mount through a store with `version: v1`. */
   readonly hasV1Store?: true;
   readonly refreshPolicy: 'Periodic' | 'OnChange' | 'CreatedOnce';

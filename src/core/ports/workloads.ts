@@ -174,6 +174,8 @@ export interface Workload extends WorkloadName {
     | { readonly who: 'no'; readonly reason: Reason };
   /** The disruption that a restart would cause. */
   readonly restartWarning?: Reason;
+  /** In milliseconds. Absent for Flux objects. */
+  readonly createdAt?: number | undefined;
   readonly replicas: number;
   /** The number of ready pods. */
   readonly ready: number;

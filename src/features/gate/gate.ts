@@ -13,6 +13,8 @@ import { leak } from './guards/leak.ts';
 import { lastCopyInPods, lostData } from './guards/lost-data.ts';
 import { approval, limits, oldData } from './guards/new-keys.ts';
 import { removedKey } from './guards/removed-key.ts';
+import { runningSecret } from './guards/running-secret.ts';
+import { youngMount } from './guards/young-mount.ts';
 import { exceptions, type GuardName, rules } from './rules.ts';
 import { confirmationError, notesOf, stoppedError } from './wording.ts';
 
@@ -21,6 +23,8 @@ const guards: Readonly<Record<GuardName, Guard>> = {
   lostData,
   lastCopy,
   lastCopyInPods,
+  runningSecret,
+  youngMount,
   removedKey,
   limits,
   leak,
@@ -68,7 +72,9 @@ async function findCreation(context: GuardContext, write: PlannedWrite): Promise
   const generated = write.generated.filter((key) => !existing.includes(key));
   const entered = write.entered.filter((key) => !existing.includes(key));
   const keys = [...generated, ...entered];
-  return keys.length === 0 ? [] : [{ ...write, generated, entered, keys, existing, tree, metadata }];
+  return keys.length === 0 && write.copies === undefined
+    ? []
+    : [{ ...write, generated, entered, keys, existing, tree, metadata }];
 }
 
 /** Throws if a script needs `--confirm`. */

@@ -42,6 +42,8 @@ export interface Finding {
   /** More lines for Slack's question, and its first button. */
   readonly advice?: readonly Text[];
   readonly instead?: Action | undefined;
+  /** Another way to go ahead, which also answers the question for later changes. */
+  readonly lasting?: { readonly label: string; save(): Promise<void> } | undefined;
   /** Replaces the usual error if the finding stops the change. */
   readonly error?: ChatelaineError;
 }

@@ -8,6 +8,8 @@ export type GuardName =
   | 'lostData'
   | 'lastCopy'
   | 'lastCopyInPods'
+  | 'runningSecret'
+  | 'youngMount'
   | 'removedKey'
   | 'limits'
   | 'leak'
@@ -25,6 +27,8 @@ interface Rule {
 /** From the most serious finding to the least. */
 export const rules = {
   'encryption-key-lost': { script: 'confirm', nobody: 'stop' },
+  'generated-over-running': { script: 'confirm', nobody: 'stop' },
+  'running-values': { script: 'warn', nobody: 'stop' },
   'value-lost': { script: 'warn', nobody: 'stop' },
   'data-lost': { script: 'warn', nobody: 'stop' },
   'restarts-last-copies': { script: 'warn', nobody: 'stop' },
@@ -32,6 +36,11 @@ export const rules = {
   'drops-version': { script: 'warn', nobody: 'stop' },
   'last-copies-unchecked': { script: 'warn', nobody: 'warn' },
   'leaked-before': { script: 'warn', nobody: 'warn' },
+  'merged-secret': { script: 'warn', nobody: 'warn', isDoubt: true },
+  'older-workload': { script: 'warn', nobody: 'warn', isDoubt: true },
+  'pods-unlisted': { script: 'warn', nobody: 'warn', isDoubt: true },
+  'young-mount': { script: 'warn', nobody: 'warn', isDoubt: true },
+  'mount-age-unknown': { script: 'warn', nobody: 'warn', isDoubt: true },
   'old-data': { script: 'warn', nobody: 'warn', isDoubt: true },
 } as const satisfies Partial<Record<NoteCode, Rule>>;
 
@@ -48,6 +57,8 @@ const repairsAnOutage = {
   skips: 'It repairs an outage, and restarts only what its rotation was allowed to.',
 };
 
+const isNewInGit = { skips: 'The keys are new in Git, so no backup has their values.' };
+
 /** A route gets every guard that it doesn't list here. */
 export const exceptions: Readonly<Record<Route, Partial<Record<GuardName, Exception>>>> = {
   rotate: {},
@@ -58,9 +69,14 @@ export const exceptions: Readonly<Record<Route, Partial<Record<GuardName, Except
   'new-key': {},
   'pull-request': {
     approval: { skips: 'It asks for the approval, and writes nothing.' },
+    runningSecret: { skips: 'Its description warns the reviewers, and its merge stops for such a Secret.' },
+    youngMount: isNewInGit,
     lostData: { warns: 'It writes nothing, and its merge waits for the data.' },
   },
-  merge: { approval: { skips: 'It only starts once its own pull request is approved.' } },
+  merge: {
+    approval: { skips: 'It only starts once its own pull request is approved.' },
+    youngMount: isNewInGit,
+  },
   sync: {},
   revoke: {},
 };

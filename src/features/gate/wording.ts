@@ -14,8 +14,19 @@ type Found = Finding & Pick<Change, 'target'>;
 export function questionAbout({ code, target }: Found): { readonly title: string; readonly label: string } {
   const anyway = (text: string) => ({ title: `${text}. Run it anyway?`, label: 'Run anyway' });
   const overwrites = anyway(`A new value would overwrite the last copy in ${target}`);
+  const replaces = {
+    title: `${target} will lose any running value that Vault lacks. Continue?`,
+    label: 'Replace the Secret',
+  };
+  const mayReplace = { title: `Does the Secret of ${target} already have values?`, label: 'No, continue' };
+  const isNew = {
+    title: 'Is this a new installation, or should Vault be restored?',
+    label: 'Only this app is new',
+  };
   const questions: Readonly<Record<FindingCode, typeof overwrites>> = {
     'encryption-key-lost': overwrites,
+    'generated-over-running': replaces,
+    'running-values': replaces,
     'value-lost': overwrites,
     'data-lost': anyway('This may overwrite the only copy of a value'),
     'restarts-last-copies': anyway('This restarts pods that may have the only copy of a value'),
@@ -23,6 +34,11 @@ export function questionAbout({ code, target }: Found): { readonly title: string
     'drops-version': anyway('This makes Vault drop a version that is still needed'),
     'last-copies-unchecked': anyway('Can’t tell whether this destroys the only copy of a value'),
     'leaked-before': { title: `Do you have a new value for ${target}?`, label: 'Yes, it is new' },
+    'merged-secret': mayReplace,
+    'older-workload': mayReplace,
+    'pods-unlisted': mayReplace,
+    'young-mount': isNew,
+    'mount-age-unknown': isNew,
     'old-data': { title: `Does ${target} have data from before?`, label: 'No, it is new' },
   };
   return questions[code];
@@ -47,13 +63,17 @@ function problemOf({ code, names }: Finding): string {
 }
 
 export function confirmationError(found: Found): ChatelaineError {
-  const { target } = found;
+  const { target, code } = found;
+  const copy =
+    code === 'generated-over-running'
+      ? suggest('secret new', { target, copy: true })
+      : suggest('secret status', { target });
   return new ChatelaineError({
     code: 'not-rotatable',
     activity: `generating a value for ${target}`,
     problem: problemOf(found),
     state: 'Nothing was changed.',
-    next: say`For a command that copies it into Vault, run ${suggest('secret status', { target })}. If nothing needs the old value, run this command again with \`--confirm\`.`,
+    next: say`To see how to copy the values into Vault, run ${copy}. If nothing needs them, run this command again with \`--confirm\`.`,
   });
 }
 

@@ -148,6 +148,7 @@ describe('metrics', () => {
         'set',
         'set-by-hand',
         'first-values',
+        'move-in',
         'staged',
         'snapshot',
         'access',

@@ -91,11 +91,12 @@ export function offerCard(offer: Offer, args: OfferArguments, maySee: MaySee = (
     state: 'waiting',
     title: titleOf(offer),
     lines: [
+      ...runningLines(offer),
       ...paths.flatMap((each) => pathLines(offer, each)),
       ...doubts,
       ...(isFromGit ? [] : ['Chatelaine can’t confirm that this ExternalSecret came from Git.']),
     ],
-    actions: offerActions(offer, { ...args, target }),
+    actions: withCopyButton(offer, args, offerActions(offer, { ...args, target })),
     details: [
       ...(isShared
         ? []
@@ -106,6 +107,33 @@ export function offerCard(offer: Offer, args: OfferArguments, maySee: MaySee = (
       guideLine('first-values.md'),
     ],
   };
+}
+
+function runningLines({ running }: Offer): readonly string[] {
+  if (running === undefined) return [];
+  const { secrets, isPartlyInVault } = running;
+  const advice = isPartlyInVault
+    ? 'Vault has some of its keys. If it has these too, copy them as well'
+    : 'To keep them, copy them into Vault';
+  return [
+    `Pods have already started with the Secret ${listInProse(secrets)}, so it has values, or had them. ${advice}. Otherwise:`,
+  ];
+}
+
+/** Copying comes first, unless someone has already copied, or has chosen other values. */
+function withCopyButton(
+  { target, running }: Offer,
+  { provide, source = [] }: OfferArguments,
+  others: readonly Action[],
+): readonly Action[] {
+  if (running === undefined) return others;
+  const copy = {
+    label: 'Copy its values into Vault',
+    command: botCommand('secret new', { target, provide, copy: true }),
+  };
+  return running.isPartlyInVault || source.length > 0
+    ? [...others, copy]
+    : [{ ...copy, style: 'primary' }, ...others.map(({ style: _style, ...action }) => action)];
 }
 
 function offerActions(offer: Offer, args: OfferArguments): readonly Action[] {
@@ -135,7 +163,9 @@ export function ownershipQuestion(
   const crowd = `Many apps began to lack values at the same time, so Vault may be empty, or the wrong one. If it should have these values, follow docs/runbooks/restore.md instead.`;
   return {
     state: 'warning',
-    title: `Should ${target} get new values here?`,
+    title: args.copy
+      ? `Should the values of ${target} be copied here?`
+      : `Should ${target} get new values here?`,
     lines: [
       ...(isInCrowd ? [crowd] : []),
       ...doubtLines(offer, maySee),

@@ -17,6 +17,7 @@ import { issuerEntriesAt } from '../../../keys/selection/issuer-entries.ts';
 import { findLeaves } from '../../../keys/selection/nested.ts';
 import { mayRead } from '../../../keys/selection/select.ts';
 import { type AppSecrets, hasNeverSynced } from '../apps.ts';
+import { findSign, secretOf } from '../move-in/signs.ts';
 import { needsNewApp, OfferedKey, offerKey, type SourceChoice } from './keys.ts';
 import { findNeeds, type PathNeeds } from './needs.ts';
 
@@ -44,6 +45,10 @@ export const Offer = z.strictObject({
   mount: z.string().max(200),
   paths: z.array(OfferedPath).max(maxPaths),
   isFromGit: z.boolean(),
+  /** Set if pods have started with these Secrets. The ID leaves it out, because the gate asks in any case. */
+  running: z
+    .strictObject({ secrets: z.array(z.string().max(400)).max(maxPaths), isPartlyInVault: z.boolean() })
+    .optional(),
 });
 
 export type Offer = z.infer<typeof Offer>;
@@ -85,7 +90,25 @@ export async function buildOffer(
   // The UIDs keep a button from applying to an ExternalSecret that someone has created again under the same name.
   const shown = [app.map(({ uid }) => uid), target, vault.mount, paths];
   const id = createHash('sha256').update(JSON.stringify(shown)).digest('hex').slice(0, 12);
-  return { id, target, mount: vault.mount, paths, isFromGit };
+  return { id, target, mount: vault.mount, paths, isFromGit, ...(await findRunning(context, app, needs)) };
+}
+
+async function findRunning(
+  context: OfferContext,
+  app: AppSecrets,
+  needs: readonly PathNeeds[],
+): Promise<Pick<Offer, 'running'>> {
+  const lacking = app.filter(({ reads }) =>
+    reads.some(({ path }) => needs.some((each) => each.path === path)),
+  );
+  const signs = await Promise.all(lacking.map((each) => findSign(context, secretOf(each), each)));
+  const used = lacking.filter((_, index) => signs[index] === 'in-use' || signs[index] === 'only-in-pods');
+  const isPartlyInVault = needs.some(({ tree }) =>
+    findLeaves(tree).names.some((key) => used.some((each) => mayRead(each, key))),
+  );
+  return used.length === 0
+    ? {}
+    : { running: { secrets: used.map(secretOf).map(formatObjectName), isPartlyInVault } };
 }
 
 type IdOf = (path: VaultPath, key: KeyName) => KeyName;

@@ -11,6 +11,7 @@ import { ViewName, type Viewpoint } from '../../../core/ports/fleet.ts';
 import { credentialsPath, type StaticRole } from '../../../core/ports/vault.ts';
 import type { PlannedPart } from '../../../engine/operation.ts';
 import { storedAs, withStoredValues } from '../../../engine/records/stored-names.ts';
+import { StoredSettings } from '../../../engine/settings.ts';
 import type { LeakedObjectName } from '../../../keys/records/leaked-objects.ts';
 import { credentialRotation } from '../issuer/rotation.ts';
 import { StoredBatchReasons } from '../kinds/batch-reasons.ts';
@@ -187,16 +188,7 @@ export const BatchState = z.strictObject({
    * everywhere.
    */
   since: z.iso.datetime(),
-  settings: z.strictObject({
-    rotationsPerDay: z.number(),
-    pauseSeconds: z.number(),
-    syncSeconds: z.number(),
-    rolloutSeconds: z.number(),
-    endsOutagesEarly: z.boolean().optional(),
-    /** The defaults are for journals from earlier releases. */
-    settleSeconds: z.number().default(30),
-    watchSeconds: z.number().default(0),
-  }),
+  settings: StoredSettings,
 });
 
 export type BatchState = z.infer<typeof BatchState>;

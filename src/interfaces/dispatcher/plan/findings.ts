@@ -1,6 +1,5 @@
 /** Takes a command's plan through the gate, and ties its confirmation to what the gate has found. */
 
-import { createHash } from 'node:crypto';
 import { mapConcurrently } from '../../../core/async/map-concurrently.ts';
 import type { PlanStep } from '../../../core/plan.ts';
 import { uniqueBy } from '../../../core/unique-by.ts';
@@ -9,7 +8,7 @@ import { assertScriptMayRun, bySeriousness, type GateFinding, inspect } from '..
 import { isSettledByAnswer } from '../../../features/gate/rules.ts';
 import type { CommandContext } from '../command.ts';
 import type { DispatchRequest } from '../dispatcher-interface.ts';
-import { planId } from './summary.ts';
+import { hashOf, planId } from './summary.ts';
 
 const maxConcurrentParts = 8;
 
@@ -61,9 +60,17 @@ export class RequestFindings {
     return this.#idsOf(planId(steps))[0] ?? '';
   }
 
+  /** The button that also saves an answer. It only answers the question in the card's title. */
+  lastingAnswer(
+    steps: readonly PlanStep[],
+  ): (NonNullable<GateFinding['lasting']> & { readonly id: string }) | undefined {
+    const lasting = this.questions[0]?.lasting;
+    return lasting && { ...lasting, id: hashOf(`${this.confirmationId(steps)} lasting`) };
+  }
+
   /** Returns why this ID doesn't confirm the plan. */
   findUnconfirmed(id: unknown, steps: readonly PlanStep[]): GateFinding | 'changed' | undefined {
-    return this.#idsOf(planId(steps)).some((each) => each === id)
+    return [...this.#idsOf(planId(steps)), this.lastingAnswer(steps)?.id].some((each) => each === id)
       ? undefined
       : (this.questions[0] ?? 'changed');
   }
@@ -74,7 +81,7 @@ export class RequestFindings {
     const others = questions.flatMap(({ code, id }) => (lossLevels.some((each) => each === code) ? [] : id));
     return lossLevels.slice(Math.max(0, level)).map((each) => {
       const text = [plan, each ?? [], others.toSorted()].flat().join(' ');
-      return text === plan ? plan : createHash('sha256').update(text).digest('hex').slice(0, plan.length);
+      return text === plan ? plan : hashOf(text);
     });
   }
 }

@@ -173,8 +173,11 @@ function withReview(context: CommandContext, request: Request): CommandContext {
     if (occasion === undefined) return;
     const { dryRun: _dryRun, plan: _plan, ...rest } = rawArgs;
     const answers = occasion === 'dry-run' ? [] : firstActions(context, request, steps);
+    const typed = typedCommand(command, rest);
+    const lasting = typeof occasion === 'object' && findings.lastingAnswer(steps);
+    const more = lasting ? [{ label: lasting.label, command: typed.with({ plan: lasting.id }) }] : [];
     throw new PlanShown(
-      planAnswer(context, steps, occasion, { command: typedCommand(command, rest), answers, request }),
+      planAnswer(context, steps, occasion, { command: typed, answers: [...answers, ...more], request }),
     );
   };
   const reviewWork = async (work: PlannedWork): Promise<PassedPlan> => {
@@ -186,6 +189,8 @@ function withReview(context: CommandContext, request: Request): CommandContext {
       await noteStaleReads(context, steps);
       reviewPlan(steps);
     }
+    const lasting = steps && findings.lastingAnswer(steps);
+    if (lasting && lasting.id === rawArgs['plan']) await lasting.save();
     return passedPlan(findings.all);
   };
   return {

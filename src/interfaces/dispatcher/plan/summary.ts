@@ -27,6 +27,10 @@ export function planId(steps: readonly PlanStep[]): string {
       JSON.stringify(isHeld(step) ? { ...step, reason: 'no-restart-flag' } : step),
     );
   const text = [...new Set(identities)].toSorted().join('\n');
+  return hashOf(text);
+}
+
+export function hashOf(text: string): string {
   return createHash('sha256').update(text).digest('hex').slice(0, 12);
 }
 

@@ -11,6 +11,7 @@ import type { Lease } from '../../../../src/core/ports/leases.ts';
 import { journals } from '../../../../src/engine/journal/entry.ts';
 import { type RecordKind, RecordStore } from '../../../../src/engine/records/records.ts';
 import { fromStored, storedNamesOf, toStored } from '../../../../src/engine/records/stored-names.ts';
+import { newInstallations } from '../../../../src/features/gate/guards/young-mount.ts';
 import { dataConfirmation } from '../../../../src/features/incidents/data/open-losses.ts';
 import { monthlyThread } from '../../../../src/features/rotation/schedule/monthly-thread.ts';
 import { scheduleProblems } from '../../../../src/features/rotation/schedule/reported.ts';
@@ -142,6 +143,7 @@ export function unsampledFormats(): ReadonlyMap<string, RecordFormat> {
   return new Map([
     [dataConfirmation.role, formatOf(dataConfirmation)],
     [leakMemory.role, formatOf(leakMemory)],
+    [newInstallations.role, formatOf(newInstallations)],
     [monthlyThread.role, formatOf(monthlyThread)],
     [scheduleProblems.role, formatOf(scheduleProblems)],
   ]);

@@ -1,0 +1,27 @@
+/** The journal state of the operation that waits for an app's values to be copied into Vault. */
+
+import { z } from 'zod';
+import { SyncState } from '../../../changes/operations/sync/state.ts';
+import { ClusterName, KeyName, VaultPath } from '../../../core/names/names.ts';
+import { StoredSettings } from '../../../engine/settings.ts';
+
+export const MoveInState = z.strictObject({
+  target: z.string(),
+  /** The app's ExternalSecrets, and the Secrets to copy, with their namespace. */
+  members: z.array(z.string()),
+  secrets: z.array(z.string()),
+  isOnlyInPods: z.boolean(),
+  cluster: ClusterName.optional(),
+  mount: z.string(),
+  /** `keys` is empty if only the Secret names them. */
+  paths: z.array(z.strictObject({ path: VaultPath, before: z.int(), keys: z.array(KeyName) })),
+  /** Absent if the values have to be copied by hand. */
+  command: z.string().optional(),
+  until: z.iso.datetime(),
+  settings: StoredSettings,
+  /** After the copy, either what Vault still lacks, or the sync that takes over. */
+  missing: z.array(z.string()).optional(),
+  sync: SyncState.optional(),
+});
+
+export type MoveInState = z.infer<typeof MoveInState>;

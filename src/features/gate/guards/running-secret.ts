@@ -1,0 +1,58 @@
+/** The guard against first values that would replace a Secret that didn't come from Vault. */
+
+import { botCommand } from '../../../core/cards/bot-command.ts';
+import { formatFullName } from '../../../core/names/locate.ts';
+import { formatObjectName, type ObjectName } from '../../../core/names/names.ts';
+import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
+import { mayRead } from '../../../keys/selection/select.ts';
+import { findSign, type Sign, secretOf } from '../../first-values/move-in/signs.ts';
+import type { Creation, Finding, Guard, GuardContext } from '../guard.ts';
+import type { FindingCode } from '../rules.ts';
+
+const codes: Readonly<Record<Sign, FindingCode>> = {
+  'in-use': 'running-values',
+  'only-in-pods': 'running-values',
+  merges: 'merged-secret',
+  'older-workload': 'older-workload',
+  'pods-unlisted': 'pods-unlisted',
+};
+
+export const runningSecret: Guard = async ({ creations }, context) => {
+  const found = creations.flatMap((creation) => {
+    const { path, keys, newSecret, copies = [] } = creation;
+    const readers = context.secretSync
+      .readersOf(path)
+      .filter((each) => keys.length === 0 || keys.some((key) => mayRead(each, key)));
+    if (newSecret !== undefined && readers.length === 0) return inspectSecret(context, creation, newSecret);
+    return readers
+      .filter((each) => !copies.includes(formatObjectName(secretOf(each))))
+      .map((each) => inspectSecret(context, creation, secretOf(each), each));
+  });
+  return (await Promise.all(found)).flat();
+};
+
+async function inspectSecret(
+  context: GuardContext,
+  { generated }: Creation,
+  secret: ObjectName,
+  reader?: SyncedSecret,
+): Promise<readonly Finding[]> {
+  const sign = await findSign(context, secret, reader);
+  if (sign === undefined) return [];
+  const isVisible = context.permissions.allows(context.actor, 'read', { namespace: secret.namespace });
+  const target = isVisible && reader ? formatFullName(context.view, reader) : undefined;
+  return [
+    {
+      code: sign === 'in-use' && generated.length > 0 ? 'generated-over-running' : codes[sign],
+      subject: formatFullName(context.view, secret),
+      names: [isVisible ? `the Secret ${formatObjectName(secret)}` : 'a Secret in another namespace'],
+      instead:
+        target === undefined
+          ? undefined
+          : {
+              label: 'Copy its values into Vault',
+              command: botCommand('secret new', { target, copy: true }),
+            },
+    },
+  ];
+}

@@ -24,7 +24,7 @@ export interface PlannedWrite {
   readonly entered: readonly KeyName[];
   /**
    * replace: the plan found every key, and check-and-set keeps it so. restore: the whole path goes back. create: some
-   * keys may be new. add: they are new, and go into whichever version is the newest by then.
+   * keys may be new. add: they are new, and no plan has checked what the write would push out.
    */
   readonly how: 'replace' | 'restore' | 'create' | 'add';
   readonly isDone: boolean;

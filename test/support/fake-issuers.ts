@@ -12,7 +12,7 @@ const failed = (reason: WorkerFailure): IssuerOutcome => ({ state: 'failed', rea
 const done: IssuerOutcome = { state: 'done' };
 
 /** Runs each Job as soon as it is created. */
-class FakeIssuers implements Issuers {
+export class FakeIssuers implements Issuers {
   readonly entries: IssuerEntry[] = [
     {
       issuer: 'garage',

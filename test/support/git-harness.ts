@@ -16,6 +16,7 @@ import type { ProposalServices } from '../../src/features/proposals/services.ts'
 import { ProposalWatch } from '../../src/features/proposals/watch/watch.ts';
 import { manifests } from '../unit/features/proposals/manifests/repository.ts';
 import { FakeGitHost } from './fake-git-host.ts';
+import type { FakeWorker } from './fake-worker.ts';
 import { layoutOfOne, viewpointOfOne } from './fleet-of-one.ts';
 import { gitSource, kustomization, sightOf } from './flux-objects.ts';
 import { admin, type Harness, keepingSurface, mediaPerson, openHarness, type Through } from './harness.ts';
@@ -107,6 +108,7 @@ export interface GitHarnessOptions {
   readonly leaseSeconds?: number;
   /** The random source for generated values. */
   readonly random?: Random;
+  readonly worker?: FakeWorker;
   readonly labels?: readonly string[];
   readonly graceDays?: number;
   readonly approval?: ProposalServices['approval'];
@@ -147,6 +149,7 @@ export function openGitHarness(options: GitHarnessOptions = {}): GitHarness {
   const harness = openHarness({
     through,
     page: options.page ?? false,
+    worker: options.worker,
     ...(options.grants === undefined ? {} : { grants: options.grants }),
     ...(over === undefined ? {} : { over }),
     ...(options.random === undefined ? {} : { random: options.random }),

@@ -56,6 +56,7 @@ export const slowUnitTests = [
   'engine/permissions/patterns',
   'features/first-values/messages',
   'features/incidents/alerts',
+  'features/gate/routes',
   'features/incidents/data/aftermath',
   'features/incidents/data/watch',
   'features/incidents/flaps',

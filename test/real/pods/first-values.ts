@@ -5,12 +5,13 @@ import { tmpdir } from 'node:os';
 import { expect } from 'vitest';
 import { findLeaks } from '../../scenarios/bot/find-leaks.ts';
 import { bringByHand, bringByPage, pageLinkIn } from '../bring-value.ts';
+import { runCopy } from '../copy-secret.ts';
 import { bot as botAccount } from '../servers/cluster.ts';
 import { until } from '../servers/until.ts';
 import { alertSeat, type Chat, openChat, type Shown } from './chat.ts';
 import type { Installation } from './install-bot.ts';
 import { applyNewApp, type NewApp, type NewAppOptions } from './new-app.ts';
-import { containersOf, isWaiting, listPods, valueIn } from './pod.ts';
+import { containersOf, isReady, isWaiting, listPods, valueIn } from './pod.ts';
 import { type Scene, scenario } from './scenario.ts';
 
 /** A setting, a generated key and a vendor's key. */
@@ -46,6 +47,22 @@ export function firstValuesByPage(): void {
       url.hostname = pod!.status.podIP!;
       expect((await bringByPage(url.href, ...entered)).given).toContain('Wrote');
     });
+  });
+}
+
+export function movingApp(): void {
+  scenario('an app moves in from a hand-made Secret, and keeps its values', async ({ bot, apps }) => {
+    const running = Object.fromEntries(keys.map((key) => [key, `${randomHex()} é "$HOME"`]));
+    const app = await applyNewApp(bot, apps.namespace, { keys, running });
+    const offer = await app.message('Pods have already started');
+    await openChat(bot.slack, alertSeat).press(offer, 'Copy its values into Vault');
+    const [command] = /kubectl get secret .* -mount=kv \S+ -/.exec((await app.message('Run this in')).text);
+    expect(await runCopy(bot.cluster, command)).toMatchObject({ status: 0 });
+    const { state, text } = await app.result(offer);
+    expect(state, text).toBe('success');
+    expect(await app.stored()).toEqual({ version: 1, values: running });
+    const served = await Promise.all((await app.pods()).filter(isReady).map(valueIn));
+    expect(served).toEqual([Object.values(running).join('\n')]);
   });
 }
 
@@ -91,7 +108,7 @@ async function followMessage(
 
   // Neither the shell nor the Vault CLI may interpret these characters.
   const [user, apiKey] = [`@${randomHex()}`, `sk-${randomHex()} $HOME "a" 'b' \\n=&`];
-  await alerts.press(offer, 'Provide the values');
+  await app.provide(offer);
   await enter(app, [user, apiKey]);
   const result = await app.result(offer);
   expect(result).toMatchObject({ state: 'success', text: expect.stringContaining('Created') });

@@ -1,11 +1,12 @@
 /** Applies an app as its owner would: with a hand-written ExternalSecret, and before Vault has its values. */
 
 import { applyManifests } from '../servers/manifests.ts';
+import { until } from '../servers/until.ts';
 import { vaultCall } from '../support.ts';
 import { workloadManifest } from './app-manifests.ts';
 import { alertSeat, openChat, type Shown } from './chat.ts';
 import type { Installation } from './install-bot.ts';
-import { listPods, type Pod } from './pod.ts';
+import { isReady, listPods, type Pod } from './pod.ts';
 
 export interface NewAppOptions {
   readonly name?: string;
@@ -14,6 +15,8 @@ export interface NewAppOptions {
   /** With `extract`, only the workload names the keys. Default: `data`. */
   readonly reads?: 'data' | 'extract';
   readonly replicas?: number;
+  /** The values of a hand-made Secret, with which the app runs before it gets its ExternalSecret. */
+  readonly running?: Readonly<Record<string, string>>;
 }
 
 export interface NewApp {
@@ -24,6 +27,8 @@ export interface NewApp {
   pods(): Promise<readonly Pod[]>;
   /** Waits for a message in the alerts channel that names the app, and has these words. */
   message(words: string): Promise<Shown>;
+  /** Accepts the offer. The test's Vault is new, so the bot asks whether it should be restored. */
+  provide(offer: Shown): Promise<void>;
   /** Waits until that message is neither an offer nor in progress. */
   result(offer: Shown): Promise<Shown>;
 }
@@ -31,7 +36,7 @@ export interface NewApp {
 export async function applyNewApp(
   { cluster, slack }: Installation,
   namespace: string,
-  { name = 'notebook', keys, reads = 'data', replicas = 1 }: NewAppOptions,
+  { name = 'notebook', keys, reads = 'data', replicas = 1, running }: NewAppOptions,
 ): Promise<NewApp> {
   const id = `${namespace}/${name}`;
   const env = keys.map((key) => ({ name: key, valueFrom: { secretKeyRef: { name, key } } }));
@@ -46,8 +51,16 @@ export async function applyNewApp(
     spec: { replicas },
     ...(reads === 'extract' && { container: { envFrom: [], env } }),
   });
+  if (running !== undefined) {
+    const secret = { apiVersion: 'v1', kind: 'Secret', metadata: { namespace, name }, stringData: running };
+    await applyManifests(cluster.adminApi, [secret, workload]);
+    await until(async () => (await listPods(cluster, namespace, name)).some(isReady), {
+      what: `${id} to run`,
+      deadlineMs: 180_000,
+    });
+  }
   await applyManifests(cluster.adminApi, [
-    workload,
+    ...(running === undefined ? [workload] : []),
     {
       apiVersion: 'external-secrets.io/v1',
       kind: 'ExternalSecret',
@@ -66,6 +79,10 @@ export async function applyNewApp(
     pods: () => listPods(cluster, namespace, name),
     message: (words) =>
       alerts.message(`“${words}” about ${id}`, ({ text }) => text.includes(id) && text.includes(words)),
+    async provide(offer) {
+      await alerts.press(offer, 'Provide the values');
+      await alerts.press(await this.message('a new installation'), 'Only this app is new');
+    },
     result: (offer) =>
       alerts.message(
         `a result for ${id}`,

@@ -68,7 +68,10 @@ export interface Copy {
 export function copyCommand(_permit: Permit, { namespace, mappings, mount, paths }: Copy): ShellCommand {
   const places = Object.fromEntries([...mappings].map(([name, each]) => [name, Object.fromEntries(each)]));
   const checks = [
-    `[(.items // [.])[] | ${JSON.stringify(places)}[.metadata.name] as $to | .data | to_entries[]`,
+    mappings.size === 1
+      ? '[.]'
+      : `.items | if length < ${mappings.size} then error("a Secret is missing") else . end`,
+    `[.[] | ${JSON.stringify(places)}[.metadata.name] as $to | .data | to_entries[]`,
     '($to[.key] // $to["*"] // error("a sync would drop " + .key)) as [$path, $key]',
     'if $path == null then error("Vault already has " + .key) elif (.value | @base64d | @base64) != .value then error(.key + " is not UTF-8") else {$path, key: ($key // .key), value: (.value | @base64d)} end]',
     'unique | if length > (unique_by([.path, .key]) | length) then error("two copies of a key differ") else . end',

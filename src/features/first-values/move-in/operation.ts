@@ -49,7 +49,7 @@ export const moveIn = defineOperation({
       path,
       generated: [],
       entered: keys,
-      how: 'create',
+      how: 'add',
       isDone: false,
       copies: secrets,
     })),

@@ -25,8 +25,10 @@ export async function measureFirstValues(bot: Installation, { namespace }: Apps)
     // With only generated keys, no time is spent on entering values.
     const app = await applyNewApp(bot, namespace, { name, keys: ['JWT_SECRET', 'SESSION_SECRET'] });
     const offer = await app.message('needs 2 values');
-    const pressedAt = Date.now();
     await alerts.press(offer, 'Provide the values');
+    const question = await app.message('a new installation');
+    const pressedAt = Date.now();
+    await alerts.press(question, 'Only this app is new');
     const { state, text } = await app.result(offer);
     if (state !== 'success') throw new Error(`${app.id} didn't get its values:\n${text}`);
     toMessage.push(offer.changedAt - failed.at(name));

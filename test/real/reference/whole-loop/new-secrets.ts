@@ -43,6 +43,7 @@ export async function firstValues(loop: Loop): Promise<void> {
   expect(offer.text).not.toMatch(/came from Git/);
   await untilWaitingForSecret(loop, 'notebook');
   await alerts.press(offer, 'Provide the values');
+  await alerts.press(await about('a new installation'), 'It is a new installation');
   const { text: instructions } = await about('Run this command');
   await loop.person.write(
     'enter.sh',

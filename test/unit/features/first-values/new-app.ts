@@ -24,6 +24,8 @@ export function openNewApp(
   const harness = openHarness(options);
   onTestFinished(() => harness.operations.close());
   const { cluster, vault } = harness;
+  // An old value shows that Vault isn't waiting for a restore.
+  vault.store.write('archive', { data: { key: 'old' }, cas: 0, who: 'setup', at: 1 });
   cluster.add(
     waitingSecret(
       app,

@@ -19,6 +19,8 @@ const generated = expect.stringMatching(/^[A-Za-z0-9]{32}$/);
 const three = ['#JWT_SECRET', '#OPENAI_API_KEY', '#DB_USER'];
 const locations = (metadata, keys) => Object.fromEntries(readLocations(metadata, keys));
 
+const references = [{ secret: 'notebook', readAt: 'container-start', isOptional: true }];
+
 test('a waiting pod isn’t restarted, and the result says “created”', async () => {
   const { provide, harness, stored, metadata } = openNewApp(['#SESSION_SECRET']);
   const card = await provide();
@@ -34,6 +36,7 @@ test('a waiting pod isn’t restarted, and the result says “created”', async
 test('a workload that runs without the new key is restarted', async () => {
   const { provide, harness } = openNewApp(['#SESSION_SECRET']);
   harness.cluster.run(workload('home/running'), 'notebook');
+  harness.cluster.containers.set('home/running', { references });
   expect((await provide()).state).toBe('success');
   expect(harness.cluster.restarted).toEqual(['home/running']);
 });
@@ -54,7 +57,7 @@ test('a pod that started before the write, without its optional Secret, isn’t 
   const pods = harness.cluster.pods.bind(harness.cluster);
   harness.cluster.pods = async (scope) => {
     const found = await pods(scope);
-    harness.cluster.containers.set(app, { runningSince: 5_000 });
+    if ('kind' in scope) harness.cluster.containers.set(app, { runningSince: 5_000, references });
     return found;
   };
   expect((await press(await offer(), 'Provide')).state).toBe('warning');
@@ -213,7 +216,7 @@ describe('without the page', () => {
     const world = openNewApp([app]);
     const { result } = await startWaiting(world, '--needs DB_USER --needs JWT_SECRET');
     const { cluster, vault } = world.harness;
-    const started = { runningSince: Date.now() };
+    const started = { runningSince: Date.now(), references };
     cluster.containers.set(app, started);
     cluster.containers.set = () => cluster.containers;
     vault.put(app, { DB_USER: 'notes' }, {}, 1);

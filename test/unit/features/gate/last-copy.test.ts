@@ -155,6 +155,7 @@ describe.each(['a deleted path', 'a removed key'] as const)('generating a value 
     'needs none with %j',
     async (more) => {
       const { harness, isWritten } = open(loss, 'token', more);
+      harness.cluster.containers.set(path, { runningSince: undefined });
       await inSlack(harness, `secret rotate ${path} token`);
       expect(isWritten()).toBe(true);
     },

@@ -1,0 +1,105 @@
+import { expect, test } from 'vitest';
+import { mappingOf } from '../../../../src/features/first-values/move-in/command.ts';
+import { fault } from '../../../support/fake-vault.ts';
+import { shownText } from '../../../support/harness.ts';
+import { inSlack } from '../../../support/in-slack.ts';
+import { waitFor } from '../../../support/until.ts';
+import { app, openNewApp, waitingSecret } from './new-app.ts';
+
+function openRunning(reads = ['#JWT_SECRET', '#SESSION_SECRET'], options = {}) {
+  const world = openNewApp(reads, options);
+  world.harness.cluster.containers.delete(app);
+  async function copy() {
+    const result = world.press(await world.offer(), 'Copy its values');
+    // The end of the test stops a wait.
+    result.catch(() => undefined);
+    await waitFor(() => world.lastCard() !== undefined, 'the instructions');
+    return { result, text: shownText(world.lastCard()) };
+  }
+  return { ...world, copy };
+}
+
+test.each([[['#JWT_SECRET']], [[app]]])(
+  'an app that runs, and reads %j, is offered the copy first',
+  async (reads) => {
+    const { offer, copy, harness, stored } = openRunning(reads);
+    expect((await offer()).actions[0]).toMatchObject({
+      label: 'Copy its values into Vault',
+      style: 'primary',
+    });
+    const { result, text } = await copy();
+    expect(text).toContain('kubectl get secret -n home notebook');
+    harness.vault.overwrite(app, { JWT_SECRET: 'old' });
+    expect((await result).state).toBe('success');
+    expect([stored(), harness.cluster.restarted]).toEqual([{ JWT_SECRET: 'old' }, [app]]);
+  },
+);
+
+test('a key that the Secret lacked is only generated after a question', async () => {
+  const { copy, press, harness, stored } = openRunning();
+  const { result } = await copy();
+  harness.vault.overwrite(app, { JWT_SECRET: 'old' });
+  expect(shownText(await result)).toContain('still lacks SESSION_SECRET');
+  const [provide] = (await press(await result, 'Provide the rest')).actions;
+  const question = await inSlack(harness, `${provide.command.line} --checked`);
+  expect([stored(), harness.cluster.marks]).toEqual([{ JWT_SECRET: 'old' }, []]);
+  await inSlack(harness, question.actions.at(-1).command.line);
+  expect(stored()).toEqual({ JWT_SECRET: 'old', SESSION_SECRET: expect.any(String) });
+});
+
+test('the command waits for an answer if another namespace reads the path', async () => {
+  const { harness, offer } = openRunning();
+  harness.cluster.add(waitingSecret('media/spy', [app]));
+  expect((await offer('--copy')).title).toBe(`Should the values of ${app} be copied here?`);
+  expect(harness.messages).toEqual([]);
+});
+
+test.each([
+  [{ isPlain: undefined }, 'copy these by hand'],
+  [{ secretHolds: 'nothing' }, 'Only the running pods'],
+])('with %j, the card says what to copy', async (secret, words) => {
+  const { text } = await openRunning(undefined, { secret }).copy();
+  expect(text).toContain(words);
+  expect(text).toContain(`kv/${app}: JWT_SECRET, SESSION_SECRET`);
+  expect(text).not.toContain('kubectl');
+});
+
+const references = [{ secret: 'notebook', readAt: 'container-start', isOptional: true }];
+
+test.each([
+  ['an old workload', true, { createdAt: 1 }, () => undefined],
+  ['pods that can’t be listed', true, {}, ({ fails }) => fails.set('pods', fault('kubernetes-denied'))],
+  ['a workload of the same age', false, { createdAt: Date.now() - 3_600_000 }, () => undefined],
+  [
+    'a pod that runs without its optional Secret',
+    false,
+    {},
+    ({ containers }) => containers.set(app, { references }),
+  ],
+])('%s brings a question: %s', async (_what, isAsked, pods, arrange) => {
+  const { harness, offer, stored } = openNewApp(['#JWT_SECRET'], { pods });
+  arrange(harness.cluster);
+  await inSlack(harness, (await offer()).actions[0].command.line);
+  expect(stored() === undefined).toBe(isAsked);
+});
+
+const data = { path: 'new', how: 'data', property: 'a', secretKey: 'A' };
+const template = {
+  isPlain: undefined,
+  template: { takes: ['a'] },
+  copiedInTemplate: [{ from: 'a', to: 'A' }],
+};
+
+test.each([
+  ['a renamed key', [], { reads: [data] }, { A: ['new', 'a'] }],
+  ['a new and a shared path', ['new', 'shared'], {}, { '*': ['new'], smtp: [] }],
+  ['a template that copies', ['new'], { ...template, templateKeys: ['A'] }, { A: ['new', 'a'] }],
+  ['a template that computes', ['new'], { ...template, templateKeys: ['A', 'URL'] }, undefined],
+  ['two new paths', ['new', 'other'], {}, undefined],
+  ['a decoded value', [], { reads: [{ ...data, decoding: 'Base64' }] }, undefined],
+  ['a generator', ['new'], { hasOtherSources: true }, undefined],
+  ['shell syntax', [], { reads: [{ ...data, secretKey: "a'b" }] }, undefined],
+])('the mapping for %s', (_what, reads, more, expected) => {
+  const mapping = mappingOf(waitingSecret(app, reads, more), (path) => (path === 'shared' ? ['smtp'] : []));
+  expect(mapping && Object.fromEntries(mapping)).toEqual(expected);
+});

@@ -40,7 +40,7 @@ export function watchErasedRecords(
     });
   const sleep: Clock['sleep'] = (ms, signal) => Promise.race([clock.sleep(ms, signal), nextErasure()]);
   return everyWhileLeading(
-    { log, clock: { ...clock, sleep } },
+    { log, clock: { now: () => clock.now(), monotonic: () => clock.monotonic(), sleep } },
     {
       name: 'leak records',
       everyMs: 10_000,

@@ -5,6 +5,7 @@ import { dirname, join } from 'node:path';
 import { chartSchema } from './describe-chart.ts';
 import { commandsPage } from './describe-commands.ts';
 import { configurationPage, configurationSchema } from './describe-configuration.ts';
+import { gatePage } from './describe-gate.ts';
 import { limitsPage } from './describe-limits.ts';
 import { loginTypesPage } from './describe-login-types.ts';
 import { metricsPage } from './describe-metrics.ts';
@@ -16,6 +17,7 @@ export function documents(): Readonly<Record<string, string>> {
   return {
     'docs/commands.md': commandsPage(),
     'docs/configuration.md': configurationPage(),
+    'docs/gate.md': gatePage(),
     'docs/json-output.md': resultPage(),
     'docs/reference/result.schema.json': `${JSON.stringify(resultSchema(), undefined, 2)}\n`,
     'docs/limits.md': limitsPage(),

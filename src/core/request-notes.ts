@@ -22,6 +22,10 @@ function safeFormat(cause: string): (keys: Names) => string {
     `Chatelaine uses only letters and digits for ${listInProse(keys)}, instead of the saved or requested format, because ${cause}.`;
 }
 
+function removedKeys(keys: Names): string {
+  return `A write outside Chatelaine removed ${listInProse(keys)}. An app that restarts without ${plural(keys.length, 'it', 'them')} may stop working, or be unable to read its data.`;
+}
+
 function runningValues(secrets: Names): string {
   return `Pods have started with ${listInProse(secrets)}, so it has values of its own, or had them. Once it syncs, those that Vault doesn’t have will be lost.`;
 }
@@ -76,8 +80,8 @@ const wording = {
   'half-of-tls-pair': (keys) =>
     `This changes only one half of a TLS Secret. Unless the new value belongs to the current ${listInProse(keys)}, set that too, or the certificate can’t be served.`,
 
-  'removed-key': (keys) =>
-    `A write outside Chatelaine removed ${listInProse(keys)}. An app that restarts without ${plural(keys.length, 'it', 'them')} may stop working, or be unable to read its data.`,
+  'removed-key': removedKeys,
+  'removed-other-key': removedKeys,
 
   'read-by-vault': () =>
     'The Vault server’s own pods read this value. If Vault needs it to start or unseal, as with an HSM’s PIN, it will stay sealed with the old value inside. Keep a copy of the old value elsewhere until Vault has restarted.',

@@ -34,6 +34,7 @@ export const rules = {
   'restarts-last-copies': { script: 'warn', nobody: 'stop' },
   'removed-key': { script: 'warn', nobody: 'stop' },
   'drops-version': { script: 'warn', nobody: 'stop' },
+  'removed-other-key': { script: 'warn', nobody: 'warn' },
   'last-copies-unchecked': { script: 'warn', nobody: 'warn' },
   'leaked-before': { script: 'warn', nobody: 'warn' },
   'merged-secret': { script: 'warn', nobody: 'warn', isDoubt: true },

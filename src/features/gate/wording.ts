@@ -31,6 +31,7 @@ export function questionAbout({ code, target }: Found): { readonly title: string
     'data-lost': anyway('This may overwrite the only copy of a value'),
     'restarts-last-copies': anyway('This restarts pods that may have the only copy of a value'),
     'removed-key': anyway('This restarts an app without its encryption key'),
+    'removed-other-key': anyway('This restarts an app without a key that it had'),
     'drops-version': anyway('This makes Vault drop a version that is still needed'),
     'last-copies-unchecked': anyway('Can’t tell whether this destroys the only copy of a value'),
     'leaked-before': { title: `Do you have a new value for ${target}?`, label: 'Yes, it is new' },

@@ -1,3 +1,5 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { renderShellCommand } from '../../../src/core/cards/shell-command.ts';
 import { copyCommand } from '../../../src/features/first-values/move-in/command.ts';
@@ -35,7 +37,9 @@ async function copy(places: Record<string, object>, paths: readonly string[], sh
       paths: paths.map((path) => ({ path, before: 0 })),
     },
   );
-  const { status, output } = await runCopy(cluster(), renderShellCommand(command), shell);
+  const adminFile = join(cluster().folder, 'move-in.kubeconfig');
+  writeFileSync(adminFile, cluster().admin.exportConfig());
+  const { status, output } = await runCopy({ ...cluster(), adminFile }, renderShellCommand(command), shell);
   expect(output).not.toContain('CANARY');
   const asRoot = vaultCall(cluster().vault.address, cluster().vault.rootToken);
   const read = async (path: string) => (await asRoot('GET', `kv/data/${path}`)).body.data?.data;

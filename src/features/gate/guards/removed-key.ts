@@ -37,7 +37,8 @@ const findRemoved: Guard = async ({ restarts, writes }, context) => {
         permissions.allows(actor, 'read', { namespace: each.namespace, path }),
     );
     return {
-      code: 'removed-key',
+      // An earlier version still has any other key, and the app's data doesn't depend on it.
+      code: removed.protectsData ? 'removed-key' : 'removed-other-key',
       subject: `${context.view.vault} ${vault.mount}/${path} ${key}`,
       names: [isVisible ? nameRemovedKey(removed, vault.mount) : 'a key that you don’t have access to'],
     };

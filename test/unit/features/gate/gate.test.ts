@@ -126,3 +126,13 @@ describe('a mount without an old value', () => {
     expect((await ask(newApp)).title).not.toBe(question);
   });
 });
+
+test('the schedule only warns of a removed key that protects no data', async () => {
+  const world = await openWorld(routes.schedule);
+  situations.removedOtherKey(world);
+  await world.night();
+  expect([world.cluster.restarted, world.lastText()]).toEqual([
+    [app],
+    expect.stringContaining('SMTP_PASSWORD'),
+  ]);
+});

@@ -88,6 +88,19 @@ const rows: Readonly<Record<string, Row>> = {
     stopsScript: generates,
     stopsLater: true,
   },
+  'another removed key': {
+    arrange: situations.removedOtherKey,
+    on: 'restart',
+    says: /removed SMTP_PASSWORD/,
+    does: 'asks',
+  },
+  'an open leak': {
+    arrange: situations.openLeak,
+    on: 'creation',
+    says: /leak/,
+    does: 'ignores',
+    except: { asks: enters },
+  },
   'a merged Secret': {
     arrange: situations.mergedSecret,
     on: 'creation',

@@ -162,6 +162,15 @@ export const situations = {
     addSecond(world, { N8N_ENCRYPTION_KEY: canary });
     world.vault.overwrite('media/second', { other: canary });
   },
+  removedOtherKey(world: World) {
+    addSecond(world, { SMTP_PASSWORD: canary });
+    world.vault.overwrite('media/second', { other: canary });
+  },
+  async openLeak({ vault, harness, key }: World) {
+    vault.put(app, { [key]: canary }, { 'chatelaine-locations': `${key}=external` });
+    await harness.ask(`secret leaked ${app} ${key} --confirm`);
+    vault.store.remove(app, 'somebody');
+  },
   runningSecret: ({ cluster }: World) => cluster.containers.delete(app),
   mergedSecret: (world: World) => changeSecret(world, { merges: true }),
   youngMount: ({ vault }: World) => vault.store.remove('archive', 'setup'),

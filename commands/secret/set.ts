@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import { affectedFields } from '../../src/changes/delivery/cards/workloads.ts';
 import { restartModeOf } from '../../src/changes/delivery/plan/choices.ts';
-import { commandByHand } from '../../src/changes/entry/command.ts';
+import { commandByHand, restoreCommand } from '../../src/changes/entry/command.ts';
 import { commandDeadline } from '../../src/changes/entry/wait.ts';
 import { setByHand } from '../../src/changes/operations/set/by-hand.ts';
 import { setAtPrompt, setFromFile } from '../../src/changes/operations/set/from-file.ts';
@@ -185,17 +185,23 @@ async function enterOnPage(
 export async function byHand(
   context: CommandContext,
   state: SetState,
-  more: Partial<Pick<SetByHandState, 'command' | 'restores' | 'effects' | 'choices'>> = {},
+  more: Partial<Pick<SetByHandState, 'restores' | 'effects' | 'choices'>> = {},
   beforeStart?: (work: PlannedWork) => Promise<void>,
 ): Promise<Answer> {
   const { vault, clock } = context;
-  const byHand: SetByHandState = {
+  const planned = {
     ...state,
-    command: renderShellCommand(commandByHand(state.mount, [state])),
     until: commandDeadline(clock.now()),
     lock: vaultLockKey(vault, state.path),
     ...more,
   };
-  await beforeStart?.({ kind: setByHand.kind, state: byHand });
-  return { operationCard: await start(context, setByHand, byHand) };
+  const work = { kind: setByHand.kind, state: planned };
+  const { permit } = await context.reviewWork(work);
+  const command = renderShellCommand(
+    more.restores === undefined
+      ? commandByHand(state.mount, [state], permit)
+      : restoreCommand(state, more.restores, permit),
+  );
+  await beforeStart?.(work);
+  return { operationCard: await start(context, setByHand, { ...planned, command }) };
 }

@@ -1,7 +1,6 @@
 /** `secret undo`: rolls back to an earlier version or database login. */
 
 import { z } from 'zod';
-import { restoreCommand } from '../../src/changes/entry/command.ts';
 import { credentialWarnings } from '../../src/changes/issuers/cards.ts';
 import { withPlannedVersions } from '../../src/changes/issuers/replaced.ts';
 import { plannedCredential } from '../../src/changes/issuers/state.ts';
@@ -18,7 +17,6 @@ import type { SetState } from '../../src/changes/operations/set/state.ts';
 import { vaultLock } from '../../src/changes/write/vault-lock.ts';
 import type { Answer } from '../../src/core/cards/card.ts';
 import { say, suggest } from '../../src/core/cards/message.ts';
-import { renderShellCommand } from '../../src/core/cards/shell-command.ts';
 import { ChatelaineError } from '../../src/core/errors.ts';
 import { formatPlainName } from '../../src/core/names/locate.ts';
 import { formatObjectName, type KeyName, type VaultPath } from '../../src/core/names/names.ts';
@@ -261,18 +259,12 @@ async function restoreVersion(
   const takeOver = (work: PlannedWork): Promise<void> =>
     endWaitOfHolder(context, state, lock, async () => void (await context.reviewWork(work)));
   if (writer === 'worker' && context.worker === undefined) {
-    const command = renderShellCommand(restoreCommand(state, restores));
     // With a cluster in front of the name, the flag still skips the question about the other clusters.
     const unused = unusedFlagLines('no-worker', {
       confirm: confirm === true && context.view.only === undefined,
     });
     const warnings = [...planned.warnings, ...unused];
-    return byHand(
-      context,
-      { ...planned, target, path, before, warnings },
-      { restores, effects, command },
-      takeOver,
-    );
+    return byHand(context, { ...planned, target, path, before, warnings }, { restores, effects }, takeOver);
   }
   // The user has to see a rollback that reverts several versions, because they may be thinking of only one.
   if (confirm !== true || (from === undefined && before - restores > 1)) {

@@ -26,6 +26,14 @@ export const exemptEffects = {
     what: 'Testing a new issuer, and deleting a credential that was disabled',
     because: 'Neither changes Vault’s values or the cluster. Both stop for a freeze or lost data.',
   },
+  repair: {
+    what: 'Showing the command that copies a lost value back, or that finishes a failed undo',
+    because: 'It is the repair. The bot doesn’t wait for it, and a later `sync` passes the gate.',
+  },
+  'over-limit': {
+    what: 'Showing the command for a write beyond the daily limit',
+    because: 'It is part of a refusal. The bot doesn’t wait for it, and a later `sync` passes the gate.',
+  },
 } as const;
 
 export function exemptPermit(_effect: keyof typeof exemptEffects): Permit {

@@ -352,6 +352,8 @@ export function defineOperation<State extends z.ZodObject, Delivery = never>(
 export interface Operations {
   /** Throws if this release has no such kind of operation. */
   definitionOf(kind: string): Operation;
+  /** For a command that an error suggests, so that there is no plan to ask about. */
+  readonly passGate: PassGate;
   /**
    * Saves a request before it is acknowledged. An operation with the same id continues in the same journal. Resolves
    * with undefined if a pod has already received the request. Throws Kubernetes errors, and nothing starts then.

@@ -324,6 +324,7 @@ export function createOperations(options: OperationsOptions): RunningOperations 
   if (options.takesOver) resumer.start();
   return {
     definitionOf: findOperation,
+    passGate: options.passGate,
     receive: (request) => track(receive(request)),
     start: (request) => track(start(request)),
     journalState: (id, call) => readJournalState(options.records, id, call),

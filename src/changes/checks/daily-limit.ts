@@ -6,6 +6,7 @@
  */
 
 import type { ShellCommand } from '../../core/cards/shell-command.ts';
+import { exemptPermit } from '../../core/permit.ts';
 import { dayMs } from '../../core/time.ts';
 import { readChanges } from '../../keys/metadata/changes.ts';
 import { maxVersionRecords, readWriteTimes } from '../../keys/metadata/versions.ts';
@@ -76,7 +77,11 @@ export function checkDailyLimit(
 function commandFor({ mount, path, keys, tree, metadata }: LimitedWrite): ShellCommand | undefined {
   if (tree === undefined && keys.some((key) => key.includes('.'))) return undefined;
   const properties = keys.map((key) => chooseKey(tree ?? new Map(), key));
-  return commandByHand(mount, [{ path, before: metadata.currentVersion, properties }]);
+  return commandByHand(
+    mount,
+    [{ path, before: metadata.currentVersion, properties }],
+    exemptPermit('over-limit'),
+  );
 }
 
 /** A leak gets one write beyond the limit. An undo is never refused, so it doesn't use that one up. */

@@ -2,6 +2,7 @@
 
 import { type ShellCommand, shell } from '../../core/cards/shell-command.ts';
 import { KeyName } from '../../core/names/names.ts';
+import type { Permit } from '../../core/permit.ts';
 import type { Tree } from '../../core/ports/vault.ts';
 import { looksLikeFile } from '../../core/products/private-keys.ts';
 import { listKeys } from '../../core/text.ts';
@@ -29,7 +30,7 @@ interface CommandWrite extends Pick<VersionState, 'path' | 'before'> {
  * visible in the process list. Names need no quoting: their only special shell character is `~`, which matters only at
  * the start of a word.
  */
-export function commandByHand(mount: string, writes: readonly CommandWrite[]): ShellCommand {
+export function commandByHand(mount: string, writes: readonly CommandWrite[], _permit: Permit): ShellCommand {
   const keys = writes.flatMap(({ properties }) => properties);
   const collect = [
     ...promptFunctions,
@@ -59,6 +60,7 @@ export function commandHelp(command: string, keys: readonly CommandKey[]): strin
 export function restoreCommand(
   { mount, path }: Pick<VersionState, 'mount' | 'path'>,
   version: number,
+  _permit: Permit,
 ): ShellCommand {
   return shell`bao kv rollback -mount=${mount} -version=${version} ${path}`;
 }

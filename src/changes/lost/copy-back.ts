@@ -3,6 +3,7 @@
 import { type ShellCommand, shell } from '../../core/cards/shell-command.ts';
 import { type Focus, locate } from '../../core/names/locate.ts';
 import type { KeyName } from '../../core/names/names.ts';
+import type { Permit } from '../../core/permit.ts';
 import type { SecretMetadata } from '../../core/ports/vault.ts';
 import { isReadable, type Loss } from './find.ts';
 import type { RemovedKey } from './removed-keys.ts';
@@ -15,6 +16,7 @@ export function copyBackCommand(
   loss: Loss,
   { mount, view }: { readonly mount: string; readonly view: Focus },
   metadata: Pick<SecretMetadata, 'currentVersion' | 'versions'> | undefined,
+  _permit: Permit,
 ): ShellCommand | undefined {
   const filter = filterFor(loss);
   if (filter === undefined) return undefined;
@@ -56,6 +58,7 @@ export function copyFromVersionCommand(
   { path, key, version }: RemovedKey,
   mount: string,
   currentVersion: number,
+  _permit: Permit,
 ): ShellCommand | undefined {
   if (version === undefined || !/^[\w-]+$/.test(key)) return undefined;
   return shell`bao kv get -version=${version} -format=json -mount=${mount} ${path} | jq -e '.data.data | {"${key}": (.["${key}"] // error("no ${key}"))}' | bao kv patch -cas=${currentVersion} -mount=${mount} ${path} -`;

@@ -2,6 +2,7 @@
 
 import type { Text } from '../../core/cards/card.ts';
 import type { Focus } from '../../core/names/locate.ts';
+import { exemptPermit } from '../../core/permit.ts';
 import type { SecretSync } from '../../core/ports/secret-sync.ts';
 import { type SecretMetadata, undeleteCommand } from '../../core/ports/vault.ts';
 import { describeRequestNote } from '../../core/request-notes.ts';
@@ -55,7 +56,7 @@ export function recoveryLines(
       ...undelete,
       'Copy every key of this path back into Vault by hand, in one write. An ExternalSecret reads the whole path, and would drop any key that you leave out.',
     ];
-  const command = copyBackCommand(loss, { mount, view }, metadata);
+  const command = copyBackCommand(loss, { mount, view }, metadata, exemptPermit('repair'));
   const them = loss.isWholePath ? 'them' : plural(loss.keys.length, 'it', 'them');
   return [
     ...undelete,
@@ -77,7 +78,7 @@ export function removedKeyLines(
 ): readonly Text[] {
   const first = all.find(({ protectsData }) => protectsData) ?? all[0];
   if (first === undefined) return [];
-  const command = copyFromVersionCommand(first, mount, currentVersion);
+  const command = copyFromVersionCommand(first, mount, currentVersion, exemptPermit('repair'));
   const source = first.version === undefined ? 'a pod that is still running' : `v${first.version}`;
   return [
     describeRequestNote(

@@ -4,7 +4,7 @@ import type { Text } from '../../core/cards/card.ts';
 import { say, suggest } from '../../core/cards/message.ts';
 import { ChatelaineError } from '../../core/errors.ts';
 import { collectNotes, describeRequestNote, type StoredNote } from '../../core/request-notes.ts';
-import type { Change } from '../../engine/gate.ts';
+import type { Change, Route } from '../../engine/gate.ts';
 import type { Finding } from './guard.ts';
 import type { FindingCode } from './rules.ts';
 
@@ -78,18 +78,28 @@ export function confirmationError(found: Found): ChatelaineError {
   });
 }
 
+/** The command that plans a route's change again, and then asks. */
+const commands = {
+  rotate: 'secret rotate',
+  set: 'secret set',
+  undo: 'secret undo',
+  'automatic-undo': 'secret undo',
+  'first-values': 'secret new',
+  'new-key': 'secret new',
+  'pull-request': 'secret new',
+  merge: 'secret new',
+  sync: 'secret sync',
+  revoke: 'secret revoke',
+} as const satisfies Record<Route, string>;
+
 export function stoppedError(found: Found, { writes, hasWritten, route }: Change): ChatelaineError {
   const { target } = found;
-  const command = route === 'merge' ? 'secret new' : undefined;
-  const again = hasWritten ? 'secret sync' : command;
   return new ChatelaineError({
     code: 'not-rotatable',
     activity: `changing ${target}`,
     problem: problemOf(found),
     state: writes.length > 0 && !hasWritten ? 'Nothing was written.' : 'Chatelaine stopped before that.',
-    next:
-      again === undefined
-        ? say`Check it with ${suggest('secret status', { target })}. To go ahead anyway, ask for the change again.`
-        : say`Check it with ${suggest('secret status', { target })}. To go ahead anyway, run ${suggest(again, { target })}.`,
+    next: say`Check it with ${suggest('secret status', { target })}. To decide, run ${suggest(commands[hasWritten ? 'sync' : route], { target })}.`,
+    guide: 'gate.md',
   });
 }

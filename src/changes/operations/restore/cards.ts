@@ -2,6 +2,7 @@
 
 import { type BotCommand, botCommand } from '../../../core/cards/bot-command.ts';
 import type { Card, Step, Text } from '../../../core/cards/card.ts';
+import { exemptPermit } from '../../../core/permit.ts';
 import { nameOrCount, plural } from '../../../core/text.ts';
 import type { OperationStatus } from '../../../engine/operation.ts';
 import { isUnready } from '../../delivery/inventory.ts';
@@ -157,7 +158,7 @@ export function manualRestoreLines(
   return [
     [
       'To undo it by hand, run ',
-      restoreCommand(state, state.restores),
+      restoreCommand(state, state.restores, exemptPermit('repair')),
       ' with your own Vault login, and then ',
       botCommand('secret sync', { target: state.target, restart: true }),
       `.${warning}`,

@@ -80,7 +80,8 @@ async function wait(context: StepContext<SetByHandState>): Promise<void> {
     if (!written.every((each) => recorded.has(each)) && (await hasAllKeys(context)))
       return saveWrite(context, version);
     if (context.state.restores !== undefined) throw changedMeanwhile(context.state, version);
-    const command = commandByHand(mount, [{ ...context.state, before: version }]);
+    const permit = await retryWhileUnavailable(context.clock, context.call, () => context.passGate());
+    const command = commandByHand(mount, [{ ...context.state, before: version }], permit);
     await context.save({ before: version, command: renderShellCommand(command) });
   }
 }

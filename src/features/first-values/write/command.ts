@@ -3,6 +3,7 @@
 import { type CommandKey, commandByHand } from '../../../changes/entry/command.ts';
 import { commandDeadline } from '../../../changes/entry/wait.ts';
 import { renderShellCommand } from '../../../core/cards/shell-command.ts';
+import type { Permit } from '../../../core/permit.ts';
 import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
 import type { Context } from '../../../engine/operation.ts';
 import { enteredKeys, type FirstValuesState, namesOfKeys, type PathWrite } from './state.ts';
@@ -11,6 +12,7 @@ import { enteredKeys, type FirstValuesState, namesOfKeys, type PathWrite } from 
 export function withVaultCommand(
   { secretSync, clock, actor }: Pick<Context, 'secretSync' | 'clock' | 'actor'>,
   state: FirstValuesState,
+  permit: Permit,
 ): FirstValuesState {
   const paths = state.paths.map((each): PathWrite => {
     const isEarly = secretSync.readersOf(each.path).some((reader) => wouldSyncEarly(reader, each));
@@ -19,7 +21,7 @@ export function withVaultCommand(
   const writes = paths
     .filter(({ keys }) => enteredKeys(keys).length > 0)
     .map((each) => ({ ...each, properties: keysOfCommand(each) }));
-  const command = renderShellCommand(commandByHand(state.mount, writes));
+  const command = renderShellCommand(commandByHand(state.mount, writes, permit));
   return {
     ...state,
     paths,

@@ -51,11 +51,11 @@ export async function provideValues(
   );
   if (prompted !== undefined) return prompted;
   if (entered.length === 0) return { operationCard: await startWrite(context, state, request) };
+  const { permit } = await context.reviewWork(planned);
   if (valueRequests === undefined) {
-    const waiting = withVaultCommand(context, state);
+    const waiting = withVaultCommand(context, state, permit);
     return { operationCard: await startWrite(context, waiting, request) };
   }
-  await context.reviewWork(planned);
   const subject = {
     what: describeFirstValues({
       ...state,

@@ -17,6 +17,7 @@ import {
 } from '../../../core/names/names.ts';
 import type { SecretRead, SyncedSecret } from '../../../core/ports/secret-sync.ts';
 import { listInProse, plural } from '../../../core/text.ts';
+import { noEffects } from '../../../engine/gate.ts';
 import type { RequestContext } from '../../../engine/operation.ts';
 import { pathsOf } from '../../../engine/permissions/visible-secrets.ts';
 import { existingKeyNames, existingKeys } from '../../../keys/selection/existing.ts';
@@ -151,9 +152,12 @@ async function planManifest(
     assertNoneExists(keys, existing, `${vault.mount}/${path}`, formatFullName(context.view, target));
   if (plan.files.length === 0 && plan.notes.length > 0) {
     const before = await currentVersionOf(context, path);
+    const writes = [{ path, generated: [], entered: keys, how: 'add', isDone: false }] as const;
+    const change = { ...noEffects('set', formatObjectName(target)), writes };
+    const { permit } = await context.operations.passGate(context, change, { answers: [] });
     throw nothingToApprove(
       plan,
-      commandByHand(vault.mount, [{ path, before, properties: keys.map((name) => ({ name })) }]),
+      commandByHand(vault.mount, [{ path, before, properties: keys.map((name) => ({ name })) }], permit),
     );
   }
   return plan;

@@ -58,3 +58,13 @@ test('`secret new` asks before it overwrites the Secret of a path that was delet
   await inSlack(harness, card.actions.at(-1).command.line);
   expect(keys()).toEqual(['claim']);
 });
+
+test('no Vault command is shown if it would overwrite the last copy', async () => {
+  const { harness } = merged(withoutTemplate);
+  harness.cluster.add({
+    ...harness.cluster.externalSecret(objectName('media/plex')),
+    syncedResourceVersion: '1-abc',
+  });
+  const text = shownText(await harness.ask('secret new media/plex claim', syncPerson));
+  expect([text.includes('last copy'), text.includes('bao kv')]).toEqual([true, false]);
+});

@@ -1,8 +1,8 @@
 /** Generates docs/gate.md from the gate's rules. */
 
 import { exemptEffects } from '../src/core/permit.ts';
-import type { Route } from '../src/engine/gate.ts';
-import { exceptions, type FindingCode, type GuardName, rules } from '../src/features/gate/rules.ts';
+import type { ChangeRoute } from '../src/engine/gate.ts';
+import { exceptions, type FindingCode, type GateGuard, rules } from '../src/features/gate/rules.ts';
 
 const findings: Readonly<Record<FindingCode, string>> = {
   'encryption-key-lost': 'A Secret has the last copy of what may be an encryption key',
@@ -29,7 +29,7 @@ const findings: Readonly<Record<FindingCode, string>> = {
   'old-data': 'A missing encryption key or database password would be generated',
 };
 
-const guards: Readonly<Record<GuardName, string>> = {
+const guards: Readonly<Record<GateGuard, string>> = {
   approval: 'a pending approval',
   lostData: 'lost data',
   lastCopy: 'a last copy in a Secret',
@@ -42,7 +42,7 @@ const guards: Readonly<Record<GuardName, string>> = {
   oldData: 'old data',
 };
 
-const routes: Readonly<Record<Route, string>> = {
+const routes: Readonly<Record<ChangeRoute, string>> = {
   rotate: '`rotate`',
   set: '`set`',
   undo: '`undo`',
@@ -66,7 +66,7 @@ export function gatePage(): string {
     Object.entries(all).map(([guard, each]) => {
       const [does, reason] =
         'skips' in each ? ['Doesn’t check for', each.skips] : ['Only warns of', each.warns];
-      return `| ${routes[route as Route]} | ${does} ${guards[guard as GuardName]} | ${reason} |`;
+      return `| ${routes[route as ChangeRoute]} | ${does} ${guards[guard as GateGuard]} | ${reason} |`;
     }),
   );
   const outside = Object.values(exemptEffects).map(

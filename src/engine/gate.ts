@@ -5,7 +5,7 @@ import { z } from 'zod';
 import type { KeyName, ObjectName, VaultPath } from '../core/names/names.ts';
 import type { WorkloadName } from '../core/ports/workloads.ts';
 
-export type Route =
+export type ChangeRoute =
   | 'rotate'
   | 'set'
   | 'undo'
@@ -37,9 +37,9 @@ export interface PlannedWrite {
 }
 
 /** The effects of an operation. It lists only the syncs and restarts that are still to come. */
-export interface Change {
+export interface GatedChange {
   /** Selects the exceptions. No guard sees it. */
-  readonly route: Route;
+  readonly route: ChangeRoute;
   readonly target: string;
   readonly writes: readonly PlannedWrite[];
   readonly syncs: readonly ObjectName[];
@@ -49,7 +49,7 @@ export interface Change {
 }
 
 /** For an operation that only changes something through its children, each of which passes the gate itself. */
-export function noEffects(route: Route, target: string): Change {
+export function noEffects(route: ChangeRoute, target: string): GatedChange {
   return { route, target, writes: [], syncs: [], restarts: [], hasWritten: false };
 }
 

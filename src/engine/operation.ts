@@ -23,7 +23,7 @@ import type { Vault } from '../core/ports/vault.ts';
 import type { Workloads } from '../core/ports/workloads.ts';
 import type { AddNote, StoredNote } from '../core/request-notes.ts';
 import type { ResultFacts } from '../core/result/schema.ts';
-import type { Answers, Change } from './gate.ts';
+import type { Answers, GatedChange } from './gate.ts';
 import type { JournalEntry, JournalState } from './journal/entry.ts';
 import type { Touched } from './permissions/freeze-scope.ts';
 import type { Permissions } from './permissions/permissions.ts';
@@ -76,7 +76,7 @@ export interface Operation<State extends z.ZodObject = z.ZodObject, Delivery = u
    */
   readonly touches: 'no secret' | ((state: z.infer<State>) => Touched);
   /** Tells the gate what the operation still has to do. With 'no value', it can neither write, sync nor restart. */
-  readonly change: 'no value' | ((state: z.infer<State>) => Change);
+  readonly change: 'no value' | ((state: z.infer<State>) => GatedChange);
   /** Set if it neither changes nor delivers a value in Vault, so that it may continue after Vault has lost data. */
   readonly ignoresLostData?: true;
   /**
@@ -201,7 +201,7 @@ export interface StepContext<State> extends Context {
   /** Runs the guards again, and throws if a finding that nobody has confirmed would lose a value. */
   passGate(): Promise<Permit>;
   /** Returns `passGate` for a child's change. */
-  gateFor(change: () => Change): () => Promise<Permit>;
+  gateFor(change: () => GatedChange): () => Promise<Permit>;
   readonly answers: Answers;
   /** Returns ports whose freeze check covers `touches` instead of everything that the operation changes. */
   portsFor(touches: () => Touched, view?: ViewName): Ports;
@@ -400,14 +400,14 @@ export interface PassedPlan {
 /** features/gate implements this. */
 export type PassGate = (
   context: Context,
-  change: Change,
+  change: GatedChange,
   confirmed: Pick<JournalEntry, 'answers' | 'notes'>,
 ) => Promise<{ readonly permit: Permit; readonly warnings: readonly StoredNote[] }>;
 
 export function changeOf<Schema extends z.ZodObject>(
   { kind, change }: Operation<Schema>,
   state: z.infer<Schema>,
-): Change {
+): GatedChange {
   if (change === 'no value') throw new Error(`${kind} has declared that it changes no value`);
   return change(state);
 }

@@ -3,7 +3,7 @@
 import type { Clock } from '../core/clock.ts';
 import type { Permit } from '../core/permit.ts';
 import type { StoredNote } from '../core/request-notes.ts';
-import type { Change } from './gate.ts';
+import type { GatedChange } from './gate.ts';
 import type { Journal } from './journal/journal.ts';
 import type { Context, PassGate } from './operation.ts';
 
@@ -25,7 +25,7 @@ export async function passWithJournal(
   passGate: PassGate,
   journal: Pick<Journal, 'entry' | 'updateUnsaved'>,
   context: Context,
-  change: Change,
+  change: GatedChange,
 ): Promise<Permit> {
   const { permit, warnings } = await passGate(context, change, journal.entry);
   const { notes = [] } = journal.entry;

@@ -11,7 +11,7 @@ import type { Permit } from '../core/permit.ts';
 import type { ViewName } from '../core/ports/fleet.ts';
 import { describeDuration } from '../core/time.ts';
 import { cancellationId } from './cancellation.ts';
-import type { Change } from './gate.ts';
+import type { GatedChange } from './gate.ts';
 import { copyState } from './journal/copy-state.ts';
 import { type JournalEntry, readJournalState } from './journal/entry.ts';
 import type { Journal } from './journal/journal.ts';
@@ -301,7 +301,7 @@ class OperationRun {
     return result;
   }
 
-  #gateFor(change: () => Change): () => Promise<Permit> {
+  #gateFor(change: () => GatedChange): () => Promise<Permit> {
     const { clock, passGate } = this.#options;
     return reusingPermits(clock, () =>
       this.#onceCached(() => passWithJournal(passGate, this.#journal, this.#stepContext(), change())),

@@ -177,3 +177,11 @@ export const takesSuccessFromTheVerdict: Rule = ({ path, code }) => {
   const produced = code.replaceAll(/(?:[!=]==|case|Exclude<CardState,) 'success'/g, '');
   return /['"`]success['"`]/.test(produced) ? [`${path} decides success without the verdict`] : [];
 };
+
+const permitMakers = ['src/core/permit.ts', 'src/features/gate/gate.ts'];
+
+/** A cast would get a change past the type checker without the gate. */
+export const takesPermitsFromTheGate: Rule = ({ path, code }) =>
+  /\bas (?:Permit|PermittedCall)\b/.test(code) && !permitMakers.includes(path)
+    ? [`${path} makes its own permit`]
+    : [];

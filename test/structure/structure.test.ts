@@ -20,6 +20,7 @@ import {
   printsNothing,
   readsNoEnvironment,
   standInsHoldNoSecretValue,
+  takesPermitsFromTheGate,
   takesSuccessFromTheVerdict,
 } from './rules.ts';
 import { shownCommands } from './shown-commands.ts';
@@ -38,6 +39,7 @@ const rules: Readonly<Record<string, Rule>> = {
   'the environment is read where the program begins': readsNoEnvironment,
   'nothing is printed past the log': printsNothing,
   'features know Flux only through the ports': leavesFluxToItsIntegration,
+  'only the gate makes a permit': takesPermitsFromTheGate,
   'only the verdict turns a card about a value green': takesSuccessFromTheVerdict,
 };
 

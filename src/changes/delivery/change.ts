@@ -1,14 +1,14 @@
 /** Describes a delivery to the gate. */
 
 import { formatObjectName } from '../../core/names/names.ts';
-import type { Change, PlannedWrite, Route } from '../../engine/gate.ts';
+import type { ChangeRoute, GatedChange, PlannedWrite } from '../../engine/gate.ts';
 import { type DeliveryState, isUnfinished } from './state.ts';
 
 export function changeOfDelivery(
-  route: Route,
+  route: ChangeRoute,
   { target, readers, consumers }: Pick<DeliveryState, 'readers' | 'consumers'> & { readonly target: string },
   writes: readonly PlannedWrite[] = [],
-): Change {
+): GatedChange {
   const synced = new Set(readers.filter(({ state }) => state !== 'skipped').map(formatObjectName));
   const isSynced = (name: string): boolean => synced.has(name);
   // The bot waits for all of a workload's Secrets, but Reloader reacts to any one of them.

@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { KeyName, VaultPath } from '../../core/names/names.ts';
 import type { ResultFacts } from '../../core/result/schema.ts';
 import { nameKeys } from '../../core/text.ts';
-import type { Change, Route } from '../../engine/gate.ts';
+import type { ChangeRoute, GatedChange } from '../../engine/gate.ts';
 import type { Touched } from '../../engine/permissions/freeze-scope.ts';
 import type { ValueWrite } from '../../keys/metadata/values/writes.ts';
 import type { KeyChoice } from '../../keys/selection/nested.ts';
@@ -109,7 +109,7 @@ export function touchedByVersion(state: VersionState): Touched {
 }
 
 /** A rotation generates its values, and any other route's are entered or restored. */
-export function changeOfVersion(route: Route, state: VersionState): Change {
+export function changeOfVersion(route: ChangeRoute, state: VersionState): GatedChange {
   const { path, properties, restores, createsNoKey, write } = state;
   const keys = properties.map(({ name }) => name);
   const [generated, entered] = route === 'rotate' ? [keys, []] : [[], keys];

@@ -2,12 +2,12 @@
 
 import { readPath } from '../../changes/operations/version/plan.ts';
 import type { Permit } from '../../core/permit.ts';
-import { type Change, findingId, type PlannedWrite } from '../../engine/gate.ts';
+import { findingId, type GatedChange, type PlannedWrite } from '../../engine/gate.ts';
 import type { PassedPlan, PassGate } from '../../engine/operation.ts';
 import { findLeaves } from '../../keys/selection/nested.ts';
 import { shareLosses } from '../incidents/data/open-losses.ts';
 import { servicesInView } from '../proposals/services.ts';
-import type { Creation, Finding, Guard, GuardContext } from './guard.ts';
+import type { Creation, Guard, GuardContext, GuardFinding } from './guard.ts';
 import { lastCopy } from './guards/last-copy.ts';
 import { leak } from './guards/leak.ts';
 import { lastCopyInPods, lostData } from './guards/lost-data.ts';
@@ -15,10 +15,10 @@ import { approval, limits, oldData } from './guards/new-keys.ts';
 import { removedKey } from './guards/removed-key.ts';
 import { runningSecret } from './guards/running-secret.ts';
 import { youngMount } from './guards/young-mount.ts';
-import { exceptions, type GuardName, rules } from './rules.ts';
+import { exceptions, type GateGuard, rules } from './rules.ts';
 import { confirmationError, notesOf, stoppedError } from './wording.ts';
 
-const guards: Readonly<Record<GuardName, Guard>> = {
+const guards: Readonly<Record<GateGuard, Guard>> = {
   approval,
   lostData,
   lastCopy,
@@ -33,27 +33,27 @@ const guards: Readonly<Record<GuardName, Guard>> = {
 
 const permit = {} as Permit;
 
-export interface GateFinding extends Finding, Pick<Change, 'target'> {
+export interface GateFinding extends GuardFinding, Pick<GatedChange, 'target'> {
   readonly id: string;
   /** Whether a plan only gets a warning, even in Slack. */
   readonly isWarning: boolean;
 }
 
-export function bySeriousness(a: Finding, b: Finding): number {
+export function bySeriousness(a: GuardFinding, b: GuardFinding): number {
   const order = Object.keys(rules);
   return order.indexOf(a.code) - order.indexOf(b.code);
 }
 
-function hasEffects({ writes, syncs, restarts }: Change): boolean {
+function hasEffects({ writes, syncs, restarts }: GatedChange): boolean {
   return writes.some(({ isDone }) => !isDone) || syncs.length + restarts.length > 0;
 }
 
 /** Returns the most serious finding first. Throws a guard's refusal, and Vault's errors if the change may create a key. */
-export async function inspect(context: GuardContext, whole: Change): Promise<readonly GateFinding[]> {
+export async function inspect(context: GuardContext, whole: GatedChange): Promise<readonly GateFinding[]> {
   const { route, ...change } = whole;
   const creations = (await Promise.all(change.writes.map((each) => findCreation(context, each)))).flat();
   const found = Object.entries(guards).map(async ([name, guard]) => {
-    const exception = exceptions[route][name as GuardName];
+    const exception = exceptions[route][name as GateGuard];
     if (exception !== undefined && 'skips' in exception) return [];
     return (await guard({ ...change, creations }, context)).map((each) => ({
       ...each,
@@ -89,7 +89,7 @@ export function passedPlan(findings: readonly GateFinding[]): PassedPlan {
 }
 
 /** Whether the finding stops a change that nobody can be asked about. */
-export function losesValue({ code }: Finding): boolean {
+export function losesValue({ code }: GuardFinding): boolean {
   return rules[code].nobody === 'stop';
 }
 

@@ -6,7 +6,7 @@ import type { Action, Text } from '../../core/cards/card.ts';
 import type { ChatelaineError } from '../../core/errors.ts';
 import type { KeyName } from '../../core/names/names.ts';
 import type { KeyTree } from '../../core/ports/vault.ts';
-import type { Change, PlannedWrite } from '../../engine/gate.ts';
+import type { GatedChange, PlannedWrite } from '../../engine/gate.ts';
 import type { Context, RequestContext } from '../../engine/operation.ts';
 import type { RecordStore } from '../../engine/records/records.ts';
 import type { VaultLosses } from '../incidents/data/open-losses.ts';
@@ -29,11 +29,11 @@ export interface Creation extends PlannedWrite {
   readonly metadata: PathMetadata;
 }
 
-export interface InspectedChange extends Omit<Change, 'route'> {
+export interface InspectedChange extends Omit<GatedChange, 'route'> {
   readonly creations: readonly Creation[];
 }
 
-export interface Finding {
+export interface GuardFinding {
   readonly code: FindingCode;
   /** Identifies what was found, and may name what the requester can't see. It mustn't change while the finding holds. */
   readonly subject: string;
@@ -49,10 +49,10 @@ export interface Finding {
 }
 
 /** Changes nothing. Throws to refuse a change that no answer could allow. */
-export type Guard = (change: InspectedChange, context: GuardContext) => Promise<readonly Finding[]>;
+export type Guard = (change: InspectedChange, context: GuardContext) => Promise<readonly GuardFinding[]>;
 
 /** The answer of a guard whose read has failed. */
-export function unchecked(error: unknown, { call }: GuardContext): readonly Finding[] {
+export function unchecked(error: unknown, { call }: GuardContext): readonly GuardFinding[] {
   if (!isRecoverable(error, call)) throw error;
   return [{ code: 'last-copies-unchecked', subject: '', names: [error.problem] }];
 }

@@ -1,9 +1,9 @@
 /** What the gate does with each finding, and the routes' exceptions. Slack asks about every finding. */
 
 import type { NoteCode } from '../../core/request-notes.ts';
-import type { Route } from '../../engine/gate.ts';
+import type { ChangeRoute } from '../../engine/gate.ts';
 
-export type GuardName =
+export type GateGuard =
   | 'approval'
   | 'lostData'
   | 'lastCopy'
@@ -61,7 +61,7 @@ const repairsAnOutage = {
 const isNewInGit = { skips: 'The keys are new in Git, so no backup has their values.' };
 
 /** A route gets every guard that it doesn't list here. */
-export const exceptions: Readonly<Record<Route, Partial<Record<GuardName, Exception>>>> = {
+export const exceptions: Readonly<Record<ChangeRoute, Partial<Record<GateGuard, Exception>>>> = {
   rotate: {},
   set: { lastCopy: { warns: 'This is how a person puts a lost value back.' } },
   undo: {},

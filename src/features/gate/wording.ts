@@ -4,11 +4,11 @@ import type { Text } from '../../core/cards/card.ts';
 import { say, suggest } from '../../core/cards/message.ts';
 import { ChatelaineError } from '../../core/errors.ts';
 import { collectNotes, describeRequestNote, type StoredNote } from '../../core/request-notes.ts';
-import type { Change, Route } from '../../engine/gate.ts';
-import type { Finding } from './guard.ts';
+import type { ChangeRoute, GatedChange } from '../../engine/gate.ts';
+import type { GuardFinding } from './guard.ts';
 import type { FindingCode } from './rules.ts';
 
-type Found = Finding & Pick<Change, 'target'>;
+type Found = GuardFinding & Pick<GatedChange, 'target'>;
 
 /** `label` is that of the button that goes ahead. */
 export function questionAbout({ code, target }: Found): { readonly title: string; readonly label: string } {
@@ -45,22 +45,22 @@ export function questionAbout({ code, target }: Found): { readonly title: string
   return questions[code];
 }
 
-export function notesOf(findings: readonly Finding[]): readonly StoredNote[] {
+export function notesOf(findings: readonly GuardFinding[]): readonly StoredNote[] {
   const notes = collectNotes();
   for (const { code, names } of findings) notes.add(code, ...names);
   return notes.list();
 }
 
-export function warningsAbout(findings: readonly Finding[]): readonly string[] {
+export function warningsAbout(findings: readonly GuardFinding[]): readonly string[] {
   return notesOf(findings).map(({ code, names }) => describeRequestNote(code as FindingCode, names));
 }
 
-export function describeFindings(findings: readonly Finding[]): readonly Text[] {
+export function describeFindings(findings: readonly GuardFinding[]): readonly Text[] {
   return [...warningsAbout(findings), ...new Set(findings.flatMap(({ advice = [] }) => advice))];
 }
 
-function problemOf({ code, names }: Finding): string {
-  return `this change could lose a value. ${describeRequestNote(code, names).replace(/\.$/, '')}`;
+function problemOf({ code, names }: GuardFinding): string {
+  return `this change could lose a value. ${describeRequestNote(code, names)} Nobody has confirmed that`;
 }
 
 export function confirmationError(found: Found): ChatelaineError {
@@ -90,9 +90,9 @@ const commands = {
   merge: 'secret new',
   sync: 'secret sync',
   revoke: 'secret revoke',
-} as const satisfies Record<Route, string>;
+} as const satisfies Record<ChangeRoute, string>;
 
-export function stoppedError(found: Found, { writes, hasWritten, route }: Change): ChatelaineError {
+export function stoppedError(found: Found, { writes, hasWritten, route }: GatedChange): ChatelaineError {
   const { target } = found;
   return new ChatelaineError({
     code: 'not-rotatable',

@@ -5,7 +5,7 @@ import type { DeliveryState } from '../../changes/delivery/state.ts';
 import { isWriteFinished, type WriteProgress } from '../../changes/write/write-step.ts';
 import { namesakeIn, qualifiedNamespace } from '../../core/names/locate.ts';
 import { namespaceOf } from '../../core/names/names.ts';
-import type { Change, Route } from '../../engine/gate.ts';
+import type { ChangeRoute, GatedChange } from '../../engine/gate.ts';
 import type { StepContext } from '../../engine/operation.ts';
 import { generatedSources, keyNamesOf, locationsOf } from '../../keys/values/sources.ts';
 import { ProposalRecord } from './proposal.ts';
@@ -52,10 +52,10 @@ export function checkProposer({
 
 /** The entered values aren't part of it, because `set` writes them. */
 export function changeOfProposal(
-  route: Route,
+  route: ChangeRoute,
   state: Pick<ProposalRecord, 'progress' | 'object' | 'path' | 'sources'> &
     Partial<Pick<DeliveryState, 'readers'>> & { readonly write?: WriteProgress | undefined },
-): Change {
+): GatedChange {
   const { progress, object, path, sources, readers = [], write } = state;
   const generated = keyNamesOf(generatedSources(sources));
   const delivery = { target: progress.target, readers, consumers: [] };

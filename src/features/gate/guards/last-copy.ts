@@ -6,7 +6,7 @@ import { botCommand } from '../../../core/cards/bot-command.ts';
 import { formatFullName } from '../../../core/names/locate.ts';
 import { isConfirmedRotatable, readLocations } from '../../../keys/metadata/locations.ts';
 import { findSuspectedEncryptionKeys } from '../../../keys/selection/recognise.ts';
-import type { Creation, Finding, Guard, GuardContext } from '../guard.ts';
+import type { Creation, Guard, GuardContext, GuardFinding } from '../guard.ts';
 
 export const lastCopy: Guard = async ({ creations, target }, context) =>
   (await Promise.all(creations.map((each) => findOverwritten(context, each, target)))).flat();
@@ -15,7 +15,7 @@ async function findOverwritten(
   context: GuardContext,
   creation: Creation,
   target: string,
-): Promise<readonly Finding[]> {
+): Promise<readonly GuardFinding[]> {
   const { secretSync, permissions, actor, view } = context;
   const { path, keys, existing } = creation;
   const { losses, metadata } = await findLosses(context, secretSync.readersOf(path), path, existing);

@@ -10,7 +10,7 @@ import { assertNoRefusal } from '../../../keys/refusals/refusal-error.ts';
 import { keysNamedByReaders, keysUsedByTemplates } from '../../../keys/selection/select.ts';
 import { isNamedLikeDatabaseLogin } from '../../first-values/offer/keys.ts';
 import { createFirstValueCheck } from '../../proposals/first-values.ts';
-import type { Finding, Guard } from '../guard.ts';
+import type { Guard, GuardFinding } from '../guard.ts';
 
 /** Refuses a key whose pull request is waiting for its approval. */
 export const approval: Guard = async ({ creations }, context) => {
@@ -21,7 +21,7 @@ export const approval: Guard = async ({ creations }, context) => {
 /** Finds a version that an added key would push out. Any other write is bound to the version that its plan checked. */
 export const limits: Guard = async ({ creations, target }, context) => {
   const additions = creations.filter(({ how, metadata }) => how === 'add' && metadata.currentVersion > 0);
-  const found = additions.map(async ({ path, metadata }): Promise<readonly Finding[]> => {
+  const found = additions.map(async ({ path, metadata }): Promise<readonly GuardFinding[]> => {
     assertNoRefusal([checkPinsSurvive(context, path, metadata)], `adding to ${target}`);
     const mountLimit = await context.vault.mountMaxVersions(context.call);
     const dropped = await findDroppedVersion(context, { path, metadata, mountLimit, count: 1 });

@@ -6,7 +6,7 @@ import { formatObjectName, type ObjectName } from '../../../core/names/names.ts'
 import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
 import { mayRead } from '../../../keys/selection/select.ts';
 import { findSign, type Sign, secretOf } from '../../first-values/move-in/signs.ts';
-import type { Creation, Finding, Guard, GuardContext } from '../guard.ts';
+import type { Creation, Guard, GuardContext, GuardFinding } from '../guard.ts';
 import type { FindingCode } from '../rules.ts';
 
 const codes: Readonly<Record<Sign, FindingCode>> = {
@@ -36,7 +36,7 @@ async function inspectSecret(
   { generated }: Creation,
   secret: ObjectName,
   reader?: SyncedSecret,
-): Promise<readonly Finding[]> {
+): Promise<readonly GuardFinding[]> {
   const sign = await findSign(context, secret, reader);
   if (sign === undefined) return [];
   const isVisible = context.permissions.allows(context.actor, 'read', { namespace: secret.namespace });

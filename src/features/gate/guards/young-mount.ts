@@ -8,7 +8,7 @@ import { VaultPath } from '../../../core/names/names.ts';
 import { everything } from '../../../engine/permissions/freeze-scope.ts';
 import type { RecordKind } from '../../../engine/records/records.ts';
 import { hasNeverSynced } from '../../first-values/apps.ts';
-import type { Finding, Guard, GuardContext } from '../guard.ts';
+import type { Guard, GuardContext, GuardFinding } from '../guard.ts';
 
 const maxRemembered = 50;
 
@@ -93,7 +93,7 @@ function coversMount({ permissions, actor }: GuardContext): boolean {
   }
 }
 
-function rememberAs({ records, call }: GuardContext, entry: string): Finding['lasting'] {
+function rememberAs({ records, call }: GuardContext, entry: string): GuardFinding['lasting'] {
   return {
     label: 'It is a new installation',
     async save() {

@@ -6,7 +6,7 @@ import { guideLine } from '../../../core/cards/packaged-files.ts';
 import { noWayBack, type PlanAction, type PlanKey, type PlanStep, planActions } from '../../../core/plan.ts';
 import { count, listInProse, nameOrCount, plural, quoteIfWord } from '../../../core/text.ts';
 import type { GateFinding } from '../../../features/gate/gate.ts';
-import type { Finding } from '../../../features/gate/guard.ts';
+import type { GuardFinding } from '../../../features/gate/guard.ts';
 import { describeFindings, questionAbout } from '../../../features/gate/wording.ts';
 import type { ShownPlan, Surprise } from './summary.ts';
 
@@ -52,7 +52,7 @@ interface PlanCardOptions {
   readonly occasion: PlanOccasion;
   readonly surprises: readonly Surprise[];
   /** What the gate asks about. */
-  readonly findings: readonly Finding[];
+  readonly findings: readonly GuardFinding[];
   /** Runs exactly this plan. Absent if there is nothing to run. */
   readonly command: BotCommand | undefined;
   /** The buttons before the one that runs the plan. */

@@ -66,6 +66,10 @@ const wording = {
     `${target} doesn’t read ${listInProse(keys)}, so this only affects the other secrets that do.`,
   'entered-instead': (keys) =>
     `You will be asked to enter ${listInProse(keys)}, because a random value is unlikely to work. To generate one anyway, choose its format or its location.`,
+  'generated-on-guess': (keys) =>
+    `Chatelaine only guesses that a random value works for ${listInProse(keys)}. To choose, add --source KEY=enter or --source KEY=generate.`,
+  'stored-by-clients': (keys) =>
+    `Clients that keep an API key in their own settings need the new one. Copy it from Vault with your own login: ${listInProse(keys)}.`,
   'format-breaks-yaml': safeFormat('Flux substitutes the value into YAML without escaping it'),
   'format-breaks-helm': safeFormat(
     'Flux parses the value like Helm’s --set flag, unless its valuesFrom entry has literal: true',

@@ -28,6 +28,8 @@ export interface PlannedWrite {
    */
   readonly how: 'replace' | 'restore' | 'create' | 'add';
   readonly isDone: boolean;
+  /** Set if an `entered` key gets a random value for now. */
+  readonly hasPlaceholder?: boolean;
   /** The keys that the requester has called encryption keys. */
   readonly encryptionKeys?: readonly KeyName[];
   /** The Secrets from which a person copies the values. They may have more keys than `entered` names. */

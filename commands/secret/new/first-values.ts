@@ -56,7 +56,7 @@ export const firstValueFlags = {
   source: z.array(SourceEntry).max(maxOfferedKeys).optional().meta({
     title: 'Sources',
     description:
-      'How a missing key gets its value: KEY=enter, KEY=generate, or a kind with an optional length, such as KEY=hex:64',
+      'How a missing key gets its value: KEY=enter, KEY=generate, KEY=later for a token that the app itself issues, or a kind with an optional length, such as KEY=hex:64',
     isAskedLater: true,
   }),
   needs: z.array(KeyName).max(maxOfferedKeys).optional().meta({
@@ -159,8 +159,8 @@ export const firstValues = defineCommand({
 /** The answers to earlier questions are dropped, because they were about another plan. */
 function showOffer({ permissions, actor }: CommandContext, offer: Offer, request: FirstValuesRequest): Card {
   const { provide, source = [], needs, reason } = request;
-  const chosen = keysOfOffer(offer).flatMap(({ id, isChosen }) =>
-    isChosen ? source.filter((entry) => entry.startsWith(`${id}=`)).slice(-1) : [],
+  const chosen = keysOfOffer(offer).flatMap(({ id, isChosen, hint }) =>
+    isChosen || hint ? source.filter((entry) => entry.startsWith(`${id}=`)).slice(-1) : [],
   );
   const card = offerCard(
     offer,
@@ -201,7 +201,8 @@ const choices = {
   uuid: 'Generate: UUID',
 };
 
-function choiceOf({ recipe, isChosen }: OfferedKey): string {
+function choiceOf({ kind, recipe, isChosen }: OfferedKey): string {
+  if (kind === 'placeholder') return 'later';
   if (recipe === undefined) return 'enter';
   return isChosen && recipe.kind !== 'password' ? recipe.kind : 'generate';
 }
@@ -221,10 +222,12 @@ async function prepareForm(
     label: `${key.id}: ${describeSource(key)}`,
     suggestion: choiceOf(key),
   }));
+  const mayWait = keysOfOffer(offer).some(({ kind, hint }) => kind === 'placeholder' || hint === 'may-wait');
+  const offered = { ...choices, ...(mayWait && { later: 'Enter it later' }) };
   return {
     notes: ['You will see the plan before anything is written. Never type a value here.'],
     hidden: ['provide', 'source', 'oldData', 'checked', 'confirm', 'copy', ...(takesNames ? [] : ['needs'])],
-    checklist: { field: 'source', choices, rows, isPreview: true },
+    checklist: { field: 'source', choices: offered, rows, isPreview: true },
     submitLabel: 'Show plan',
   };
 }

@@ -11,7 +11,7 @@ export function createDatabases(context: DatabasesContext): Databases {
     async databasesIn(namespace, call) {
       const kinds = databaseKinds.filter(isPostgresKind);
       const { objects } = await listDeclaringObjects(context, { kinds, namespace }, call);
-      return objects.map(({ bootstrapSecrets: _secrets, ...each }) => {
+      return objects.map(({ bootstrapSecrets: _secrets, superuserSecret: _superuser, ...each }) => {
         const { operator, server, label } = operators[each.kind];
         return { ...each, operator, server, label };
       });

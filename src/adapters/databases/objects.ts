@@ -94,3 +94,11 @@ export function readBootstrapSecrets(object: unknown): readonly string[] {
   const methods = Object.values(Bootstrap.safeParse(object).data?.spec.bootstrap ?? {});
   return methods.flatMap((method) => method?.secret?.name ?? []);
 }
+
+const Superuser = z.object({
+  spec: z.object({ enableSuperuserAccess: z.literal(true), superuserSecret: z.object({ name: z.string() }) }),
+});
+
+export function readSuperuserSecret(object: unknown): string | undefined {
+  return Superuser.safeParse(object).data?.spec.superuserSecret.name;
+}

@@ -5,7 +5,7 @@ import type { PasswordsSetAtStart, ValueChange } from '../../core/ports/database
 import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
 import type { Workload } from '../../core/ports/workloads.ts';
 import { isInitialPasswordName } from '../../core/products/database-variables.ts';
-import type { DatabasesContext } from './objects.ts';
+import { type DatabasesContext, operators } from './objects.ts';
 import { readSecretContent, vaultKeysIn } from './secret-content.ts';
 import { listDeclaringObjects } from './users.ts';
 
@@ -18,6 +18,7 @@ export async function findStartupPasswords(
     change.readers.map((reader) => findStartupPasswordsOf(context, reader, change, call)),
   );
   const mayBeReadOnce = found.flatMap((each) => each.mayBeReadOnce ?? []);
+  const unwatched = found.flatMap((each) => each.unwatched ?? []);
   return {
     setByApps: found.flatMap(({ setByApps }) => setByApps),
     readByServers: found.flatMap(({ readByServers }) => readByServers),
@@ -25,6 +26,7 @@ export async function findStartupPasswords(
     superuser: found.flatMap(({ superuser }) => superuser),
     readOnce: found.flatMap(({ readOnce }) => readOnce),
     ...(mayBeReadOnce.length > 0 && { mayBeReadOnce }),
+    ...(unwatched.length > 0 && { unwatched }),
   };
 }
 
@@ -43,9 +45,9 @@ async function findStartupPasswordsOf(
       .map((each) => ({ ...each, isByHand: workload.replicas > 0 && workload.restartedBy.who === 'no' })),
   );
   const keys = possibleKeys(reader, change);
-  const isOwner = keys.includes('password') ? await initializesCluster(context, reader, call) : 'no';
-  const initial = [...keys.filter(isInitialPasswordName), ...(isOwner === 'yes' ? ['password'] : [])];
-  if (setting.length + own.length + initial.length === 0 && isOwner === 'no')
+  const role = keys.includes('password') ? await findUnmanagedRole(context, reader, call) : 'none';
+  const initial = [...keys.filter(isInitialPasswordName), ...(role === 'owner' ? ['password'] : [])];
+  if (setting.length + own.length + initial.length === 0 && role === 'none')
     return { setByApps: [], readByServers: [], needManualRestart: [], superuser: [], readOnce: [] };
   const content = await readSecretContent(context, reader, call);
   const from = (key: string) => vaultKeysIn(content, key, reader, change);
@@ -55,7 +57,8 @@ async function findStartupPasswordsOf(
     readByServers: atStart.filter(({ isByHand }) => !isByHand).flatMap(({ key }) => from(key)),
     needManualRestart: atStart.filter(({ isByHand }) => isByHand).flatMap(({ key }) => from(key)),
     superuser: setting.length === 0 ? [] : from('INIT_POSTGRES_SUPER_PASS'),
-    mayBeReadOnce: isOwner === 'unknown' ? from('password') : [],
+    unwatched: role === 'superuser' && !(operators.Cluster.label in content.labels) ? from('password') : [],
+    mayBeReadOnce: role === 'unknown' ? from('password') : [],
     readOnce: [
       ...new Set(
         [...own.filter(({ taken }) => taken === 'once').map(({ key }) => key), ...initial].flatMap(from),
@@ -78,21 +81,22 @@ function possibleKeys(
 }
 
 /**
- * Whether a CloudNativePG Cluster takes its owner's password from the Secret, without managing that role. The operator
+ * Whose password a CloudNativePG Cluster takes from the Secret, without managing that role. The operator
  * then never reports whether the database has a new password.
  */
-async function initializesCluster(
+async function findUnmanagedRole(
   context: DatabasesContext,
   { namespace, targetSecret }: SyncedSecret,
   call: Call,
-): Promise<'yes' | 'no' | 'unknown'> {
+): Promise<'owner' | 'superuser' | 'none' | 'unknown'> {
   const list = (kind: 'Cluster' | 'DatabaseRole'): ReturnType<typeof listDeclaringObjects> =>
     listDeclaringObjects(context, { kinds: [kind], namespace }, call);
   const { objects, unchecked } = await list('Cluster');
   if (unchecked.some(({ reason }) => reason.code === 'kind-unlisted')) return 'unknown';
-  if (!objects.some(({ bootstrapSecrets }) => bootstrapSecrets.includes(targetSecret))) return 'no';
+  if (!objects.some(({ bootstrapSecrets }) => bootstrapSecrets.includes(targetSecret)))
+    return objects.some(({ superuserSecret }) => superuserSecret === targetSecret) ? 'superuser' : 'none';
   const users = [...objects, ...(await list('DatabaseRole')).objects].flatMap((each) => each.users);
-  return users.some(({ secret }) => secret === targetSecret) ? 'no' : 'yes';
+  return users.some(({ secret }) => secret === targetSecret) ? 'none' : 'owner';
 }
 
 /** Whether a new pod will start after a rotation. Without one, nothing sets the new password. */

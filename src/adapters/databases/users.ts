@@ -18,6 +18,7 @@ import {
   listObjects,
   operators,
   readBootstrapSecrets,
+  readSuperuserSecret,
   readUsers,
 } from './objects.ts';
 import type { DatabaseOperator, DeclaredUser } from './operators.ts';
@@ -28,6 +29,7 @@ interface DeclaringObject extends ObjectName {
   readonly kind: DatabaseKind;
   readonly users: readonly DeclaredUser[];
   readonly bootstrapSecrets: readonly string[];
+  readonly superuserSecret: string | undefined;
 }
 
 /** Asks for every kind each time, because an operator may have just been installed. */
@@ -53,6 +55,7 @@ export async function listDeclaringObjects(
       ...name,
       users,
       bootstrapSecrets: readBootstrapSecrets(object),
+      superuserSecret: readSuperuserSecret(object),
     })),
     unchecked: [...found.flatMap(({ denied }) => denied ?? []), ...partial],
   };
@@ -69,7 +72,7 @@ export async function findUsers(
   );
   const all = declaring
     .flatMap(({ objects }) => objects)
-    .flatMap(({ users, bootstrapSecrets: _secrets, ...declaredBy }) =>
+    .flatMap(({ users, bootstrapSecrets: _secrets, superuserSecret: _superuser, ...declaredBy }) =>
       users.map((declared) => ({ declaredBy, declared })),
     );
   const unchecked = declaring.flatMap((each) => each.unchecked);

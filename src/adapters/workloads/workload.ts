@@ -8,6 +8,7 @@ import {
   type WorkloadKind,
   type WorkloadName,
 } from '../../core/ports/workloads.ts';
+import { allServerVariables } from '../../core/products/database-variables.ts';
 import { identifyKey, type KeyIdentity } from '../../core/products/identify.ts';
 import { looksLikeEncryptionKey } from '../../core/products/refused-names.ts';
 import type { CreationRefusal } from '../../core/reasons/pods.ts';
@@ -212,7 +213,10 @@ function renamedKeysOf(pod: PodSpec): Pick<WorkloadSummary, 'encryptionKeys' | '
       )
       .slice(0, maxRenamedKeys);
   const encryptionKeys = where((name, image) => looksLikeEncryptionKey(name, [image]));
-  const knownVariables = where((name, image) => isTelling(identifyKey({ names: [name], images: [image] })));
+  const knownVariables = where(
+    (name, image) =>
+      allServerVariables.has(name) || isTelling(identifyKey({ names: [name], images: [image] })),
+  );
   return {
     ...(encryptionKeys.length > 0 && { encryptionKeys }),
     ...(knownVariables.length > 0 && { knownVariables }),

@@ -7,7 +7,6 @@ import type { StoredEntries } from '../../keys/metadata/lists.ts';
 import { isFullyConfirmed } from '../../keys/metadata/locations.ts';
 import { readRecipe } from '../../keys/metadata/recipes.ts';
 import { findUnverifiedWrites } from '../../keys/metadata/unverified-writes.ts';
-import { looksLikePasswordHash } from '../../keys/selection/hash-names.ts';
 import { findNamesInUse } from '../../keys/selection/names-in-use.ts';
 import { type OtherHolder, unverifiableHolder } from '../delivery/state.ts';
 
@@ -16,9 +15,7 @@ export function findHashKeys(
   path: VaultPath,
   keys: readonly KeyName[],
 ): readonly KeyName[] {
-  return findNamesInUse(ports, path, keys).flatMap(({ key, namesOfValue }) =>
-    namesOfValue.some(looksLikePasswordHash) ? key : [],
-  );
+  return findNamesInUse(ports, path, keys).flatMap(({ key, isHash }) => (isHash ? key : []));
 }
 
 interface Rotation {

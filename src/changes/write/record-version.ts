@@ -16,6 +16,7 @@ import {
 } from '../../keys/metadata/changes.ts';
 import { writtenDatesPatch } from '../../keys/metadata/dates.ts';
 import { deliveredKeysPatch, retractedKeysPatch } from '../../keys/metadata/delivered-keys.ts';
+import { placeholdersPatch } from '../../keys/metadata/placeholders.ts';
 import { healthyVersionPatch, type PodsBefore, restorePatch } from '../../keys/metadata/restores.ts';
 import { scheduledDatesPatch } from '../../keys/metadata/rotation-policy.ts';
 import { updateHistory } from '../../keys/metadata/update.ts';
@@ -105,6 +106,7 @@ export async function recordAuthor(
       restores === undefined &&
       !replaces.mayBeUnhealthy(metadata) &&
       healthyVersionPatch(metadata, replaces.version, replaces.consumers)),
+    ...(['set', 'create'].includes(action ?? '') && placeholdersPatch(metadata, keys, record.version)),
     ...moreMetadata(metadata),
   });
   try {

@@ -55,6 +55,8 @@ export interface PasswordsSetAtStart {
   readonly readOnce: readonly KeyName[];
   /** The keys that may belong in `readOnce`, because the bot lacks permission to list CloudNativePG Clusters. */
   readonly mayBeReadOnce?: readonly KeyName[];
+  /** Passwords in a CloudNativePG Cluster's `superuserSecret`, if that lacks the label for noticing a change. */
+  readonly unwatched?: readonly KeyName[];
 }
 
 export interface ValueChange {

@@ -16,6 +16,7 @@ import {
   tokenName,
   usualNames,
 } from './common-names.ts';
+import { allServerVariables } from './database-variables.ts';
 import { findAppWithAdmin } from './first-start.ts';
 import { type KeyKind, keyKinds, type Product, splitNames } from './product.ts';
 import { findMentions, findProductByImage, products } from './products.ts';
@@ -81,7 +82,8 @@ interface Named {
 
 function isSetting(key: string, named: readonly Named[], { names, otherKeys }: Surroundings): boolean {
   if (names.some(isCredentialName)) return false;
-  if (isSettingName(key)) return named.every(({ identity }) => identity.isGuess);
+  const isDatabaseSetting = names.some((name) => allServerVariables.has(name) && isSettingName(name));
+  if (isSettingName(key) || isDatabaseSetting) return named.every(({ identity }) => identity.isGuess);
   return named.every(({ identity }) => identity.kind === 'file') && isPublicCertificate(key, otherKeys);
 }
 
@@ -219,7 +221,7 @@ function mayOwn(product: Product, name: string, { inPath: [owner] }: Surrounding
   return !/^(?:PASS(?:WORD)?|API_?KEY)$/.test(name) && !hasClients(owner);
 }
 
-function hasClients(product: Product | undefined): boolean {
+export function hasClients(product: Product | undefined): boolean {
   return Boolean(product && (product.isVendor ?? product.tokens ?? product.server));
 }
 

@@ -44,6 +44,8 @@ export interface Product {
   readonly formats?: readonly RequiredFormat[];
   /** Its keys that `rotate` refuses, as it does the names in `refusedNames`. Don't add one: scripts may rotate it. */
   readonly refused?: readonly RefusedName[];
+  /** Scripts keep the first values of release 0.6.0: they `enter` its `served` keys, or treat its `data` keys as `own`. */
+  readonly forScripts?: 'enter' | 'own';
   /** Where a person creates and revokes its tokens. Only a vendor has a `url`. */
   readonly tokens?: { readonly page: string; readonly url?: string };
   /**
@@ -66,17 +68,19 @@ type Evidence =
   | { readonly sources: readonly [SourceFile, ...SourceFile[]] }
   | { readonly own?: never; readonly served?: never };
 
-/** A path in a GitHub repository: `owner/repo:path`. */
+/** A path in a repository: `owner/repo:path`, with the host in front unless that is GitHub. */
 export type SourceFile = `${string}/${string}:${string}`;
 
 /** A kind of value that an app accepts. `kind` and `length` mean the same as in a recipe. */
 export interface RequiredFormat {
   /** Written like the names in `keys`. */
   readonly names: string;
-  readonly kind: 'password' | 'hex' | 'base64';
+  readonly kind: 'password' | 'hex' | 'base64' | 'base64url';
   readonly length: number;
   /** Set if the app also accepts a longer value. */
   readonly isMinimum?: true;
+  /** Set if it only applies to a key that the app's own image gets. */
+  readonly needsImage?: true;
   /** The file that requires the format. */
   readonly source: SourceFile;
 }

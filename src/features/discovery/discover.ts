@@ -13,6 +13,7 @@ import {
 } from '../../core/ports/topology.ts';
 import { identifyKey, type KeyIdentity } from '../../core/products/identify.ts';
 import { loginIdOf } from '../../core/products/login-id.ts';
+import { namesNoIssuer } from '../../core/products/own-names.ts';
 import { withoutTag } from '../../core/products/products.ts';
 import { uniqueBy } from '../../core/unique-by.ts';
 import { answerFor } from '../../keys/answer/answer.ts';
@@ -24,6 +25,7 @@ import { type FoundLogin, isDatabase, type KeyUse } from './logins/login.ts';
 import { findVendor } from './logins/vendor.ts';
 import { toWords } from './neighbours.ts';
 import { Network } from './network.ts';
+import { isBetweenPeers } from './peers.ts';
 import { proposeCheck, proposeIssuer } from './propose.ts';
 import { applySafetyRules } from './safety.ts';
 import { findWrittenPaths } from './terraform.ts';
@@ -149,6 +151,8 @@ function findingOf(facts: KeyFacts, network: Network, manager: string | undefine
   const chosen = fitting(identity, chooseLogin(inPods, inSecrets, facts.namespaces));
   const login = chosen ?? vendorLogin(facts, names);
   const evidence = evidenceOf(facts, chosen);
+  if (login === undefined && namesNoIssuer(names, identity) && isBetweenPeers(inPods))
+    return { ...common, class: 'restart', evidence: [...evidence, { code: 'peers' }], warnings: [] };
   if (login === undefined || answer.how === 'keep')
     return { ...common, class: classOfAnswer(answer), evidence, warnings: [] };
   const read = chosen?.use.key ?? key;

@@ -87,6 +87,7 @@ export type FoundEvidence =
   | { readonly code: 'variable'; readonly workload: string; readonly name: string }
   | { readonly code: 'workload'; readonly workload: string }
   | { readonly code: 'no-workload' }
+  | { readonly code: 'peers' }
   | { readonly code: 'image'; readonly workload: string; readonly image: string }
   | { readonly code: 'service'; readonly service: string }
   | { readonly code: 'setting'; readonly field: OpenField['field']; readonly name: string }

@@ -84,6 +84,13 @@ export class Network {
     return { host, port, server };
   }
 
+  /** Whether the host is a Service in front of the other app. */
+  leadsTo(app: App, host: string, { namespace, labels }: App): boolean {
+    const service = this.#services.get(this.resolve(app, host, undefined).service ?? '');
+    const wanted = service?.namespace === namespace ? Object.entries(service.selector) : [];
+    return wanted.length > 0 && wanted.every(([name, value]) => labels[name] === value);
+  }
+
   /** The best Service for a port of the server's container. */
   endpointOf(server: Server, port = server.kind.port): Endpoint | undefined {
     const all = (this.#inFront.get(server) ?? [])

@@ -63,6 +63,8 @@ export function describeEvidence(evidence: FoundEvidence): string {
       return `used by ${evidence.workload}`;
     case 'no-workload':
       return 'no workload found';
+    case 'peers':
+      return 'one of its containers has the other’s address';
     case 'image':
       return `${evidence.workload} runs ${evidence.image}`;
     case 'service':

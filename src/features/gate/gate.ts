@@ -16,7 +16,7 @@ import { removedKey } from './guards/removed-key.ts';
 import { runningSecret } from './guards/running-secret.ts';
 import { youngMount } from './guards/young-mount.ts';
 import { exceptions, type GateGuard, rules } from './rules.ts';
-import { confirmationError, notesOf, stoppedError } from './wording.ts';
+import { confirmationError, notesOf, placeholderError, stoppedError } from './wording.ts';
 
 const guards: Readonly<Record<GateGuard, Guard>> = {
   approval,
@@ -62,7 +62,10 @@ export async function inspect(context: GuardContext, whole: GatedChange): Promis
       isWarning: exception !== undefined || !hasEffects(whole),
     }));
   });
-  return (await Promise.all(found)).flat().toSorted(bySeriousness);
+  const findings = (await Promise.all(found)).flat().toSorted(bySeriousness);
+  const harm = findings.find((each) => losesValue(each) || each.code === 'leaked-before');
+  if (harm && creations.some(({ hasPlaceholder }) => hasPlaceholder)) throw placeholderError(harm);
+  return findings;
 }
 
 async function findCreation(context: GuardContext, write: PlannedWrite): Promise<readonly Creation[]> {

@@ -103,3 +103,14 @@ export function stoppedError(found: Found, { writes, hasWritten, route }: GatedC
     guide: 'gate.md',
   });
 }
+
+/** No answer allows a placeholder to replace a last copy, or a leaked value. */
+export function placeholderError(found: Found): ChatelaineError {
+  return new ChatelaineError({
+    code: 'not-rotatable',
+    activity: `writing a placeholder for ${found.target}`,
+    problem: found.code === 'leaked-before' ? 'an earlier value has leaked' : problemOf(found),
+    state: 'No placeholder was written.',
+    next: say`To enter the real value, run ${suggest('secret new', { target: found.target })}.`,
+  });
+}

@@ -8,6 +8,7 @@ import { commandExample } from '../../core/cards/message.ts';
 import { describeExpiryDate } from '../../core/expiry-date.ts';
 import { untilSeenToWork } from '../../core/products/replacement.ts';
 import { listKeys } from '../../core/text.ts';
+import { hasPlaceholder } from '../../keys/metadata/placeholders.ts';
 import type { KeyWork } from '../../keys/state/open-work.ts';
 import {
   findFailingSync,
@@ -76,6 +77,15 @@ const rows = {
     find: findLostEncryptionKeys,
     describe: (what) =>
       `A write outside Chatelaine removed the encryption key ${what}. Copy it back before the app restarts. If you meant to remove it, run a sync.`,
+  },
+  placeholder: {
+    label: 'placeholder',
+    isWarning: true,
+    find: ({ facts }) =>
+      facts?.keys
+        .filter(({ key }) => hasPlaceholder(facts.metadata, key))
+        .map(({ key }) => ({ key, occurrence: 'placeholder', next: 'set' as const })) ?? [],
+    describe: (what) => `Set ${what}: it only got a placeholder, so that its app could start.`,
   },
   unreadable: {
     label: 'unreadable metadata',

@@ -2,6 +2,9 @@
 
 import type { KeyName } from '../../core/names/names.ts';
 import { findKeyFormat } from '../../core/products/key-format.ts';
+import { isNamedLikeOwnSecret } from '../../core/products/own-names.ts';
+import { type Product } from '../../core/products/product.ts';
+import { findProductByImage } from '../../core/products/products.ts';
 import type { ValueOrigin } from '../../core/products/replacement.ts';
 import type { Location } from '../metadata/locations.ts';
 import type { Refusal } from '../refusals/refusal.ts';
@@ -19,6 +22,11 @@ export interface KeyAnswer {
   /** What the key looks like, whatever is recorded, and the location that follows from that. */
   readonly appearance: KeyReason;
   readonly suggestion: Location | undefined;
+  /** Its names in Vault, in Secrets and in pods, and the row of the table that it belongs to. */
+  readonly names: readonly string[];
+  readonly product: Product | undefined;
+  /** Set for a new key whose name only suggests that any value will do. */
+  readonly isLikelyOwn: boolean;
   /** The format of the last generated value, or else the one that the app is known to need. */
   readonly format: Recipe | undefined;
   /** Where a person gets a value. */
@@ -45,7 +53,7 @@ const suggestions: Readonly<Partial<Record<KeyReason['kind'], Location>>> = {
 };
 
 export function answerFor(facts: KnownFacts): KeyAnswer {
-  const { target, key } = facts;
+  const { target, key, identity, names = [key], otherKeys = [] } = facts;
   const objections = findObjections(facts);
   const { how, reason } = objections[0] ?? withoutObjection(facts);
   const appearance = appearanceOf(facts);
@@ -55,7 +63,11 @@ export function answerFor(facts: KnownFacts): KeyAnswer {
     how,
     reason,
     appearance,
-    suggestion: suggestions[appearance.kind],
+    // Only a workload's name makes a key `served` without a row.
+    suggestion: identity?.kind === 'served' && !identity.product ? undefined : suggestions[appearance.kind],
+    names,
+    product: identity?.product,
+    isLikelyOwn: facts.isNew === true && how === 'ask' && isNamedLikeOwnSecret(names, identity, otherKeys),
     format: formatOf(facts),
     origin: originOf(facts),
     objections,
@@ -68,9 +80,16 @@ function withoutObjection(facts: KnownFacts): Pick<KeyAnswer, 'how' | 'reason'> 
   return { how: 'generate', reason: locationOf(facts) ? { kind: 'recorded' } : appearanceOf(facts) };
 }
 
-function formatOf({ key, recipe, identity, names = [key] }: KnownFacts): Recipe | undefined {
+function formatOf(facts: KnownFacts): Recipe | undefined {
+  const { target, key, recipe, identity, names = [key], derivedNames = [], images = [] } = facts;
   if (recipe !== undefined) return recipe === 'unreadable' ? undefined : recipe;
-  const needed = findKeyFormat(identity?.product, names);
+  const running = images.map(findProductByImage);
+  const [needed] = [identity?.product, ...running, findProductByImage(target)].flatMap((product) => {
+    const format = findKeyFormat(product, names);
+    // A template that computes the app's key probably encodes the value itself.
+    const isEncoded = format?.kind.startsWith('base64') && findKeyFormat(product, derivedNames) === format;
+    return !format || isEncoded || (format.needsImage && !running.includes(product)) ? [] : format;
+  });
   return needed && createRecipe({ kind: needed.kind, length: needed.length });
 }
 

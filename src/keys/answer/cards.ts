@@ -80,12 +80,12 @@ export function locationQuestion(named: NamedKeys, asked: readonly AskedKey[], r
   const suggested = asked.filter((each) => each.suggestion === suggestion);
   const elsewhere = markAction({ ...named, properties: suggested.map(({ key }) => key) }, suggestion);
   const isByHand = suggested.every(({ appearance }) => madeByHand.includes(appearance.kind));
-  const isSafe = asked.every(({ appearance: { kind } }) => kind === 'own' || kind === 'served');
-  const uses = { label: 'Show where it is used', command: botCommand('secret uses', all) };
+  const unsure = asked.filter(({ appearance: { kind } }) => kind !== 'own' && kind !== 'served');
+  const enter = enterValueAction({ ...named, properties: unsure.map(({ key }) => key) });
   const choices: readonly Action[] =
     suggestion === 'vault-only'
       ? [
-          ...(isSafe ? [{ ...generate, style: 'primary' as const }] : [uses, generate]),
+          ...(unsure.length === 0 ? [{ ...generate, style: 'primary' as const }] : [enter, generate]),
           markAction(all, 'shared'),
         ]
       : [{ ...elsewhere, ...(isByHand && { label: 'Replace it by hand' }), style: 'primary' }, generate];

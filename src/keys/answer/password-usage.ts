@@ -38,6 +38,7 @@ export function locksOut(name: KeyName, { users, atStart }: PasswordUsage): bool
       ...atStart.needManualRestart,
       ...atStart.superuser,
       ...atStart.readOnce,
+      ...(atStart.unwatched ?? []),
       ...(atStart.mayBeReadOnce ?? []),
     ].includes(name) ||
     users.some(
@@ -54,6 +55,6 @@ export function locksOut(name: KeyName, { users, atStart }: PasswordUsage): bool
 export function passwordKeys({ users, atStart }: PasswordUsage): readonly KeyName[] {
   return [
     ...users.flatMap(({ password }) => password),
-    ...Object.values<readonly KeyName[]>({ ...atStart }).flat(),
+    ...Object.values<readonly KeyName[]>({ ...atStart, unwatched: [] }).flat(),
   ];
 }

@@ -19,7 +19,7 @@ import { looksLikePasswordHash } from '../selection/hash-names.ts';
 import { issuerEntriesAt, keysOfEntry } from '../selection/issuer-entries.ts';
 import { loginChecksAt, usesKey } from '../selection/login-checks.ts';
 import type { UsagePorts } from '../selection/names-in-use.ts';
-import { findStructuredKeys, hasKey, isNestedKey } from '../selection/nested.ts';
+import { findLeaves, findStructuredKeys, hasKey, isNestedKey } from '../selection/nested.ts';
 import { recogniseKeys } from '../selection/recognise.ts';
 import { checkNotParsed } from '../selection/template-uses.ts';
 import { answerFor, type KeyAnswer } from './answer.ts';
@@ -77,6 +77,7 @@ export function answersIn(
       target,
       key,
       isNew,
+      otherKeys: isNew ? [...keys, ...findLeaves(tree).names] : [],
       issuer: issuers.find((entry) => keysOfEntry(entry).includes(key)),
       hasLoginCheck: loginChecks.some((check) => usesKey(check, [key])),
       recorded: recorded.get(key),
@@ -134,6 +135,7 @@ function findDatabaseProblem(
 ): Refusal | undefined {
   if (atStart.superuser.includes(key)) return { code: 'superuser-password', target, key };
   if (isNew) return undefined;
+  if (atStart.unwatched?.includes(key)) return { code: 'superuser-unwatched', target, key };
   if (atStart.readOnce.includes(key)) return { code: 'password-read-once', target, key };
   return atStart.mayBeReadOnce?.includes(key)
     ? { code: 'password-may-be-read-once', target, key }

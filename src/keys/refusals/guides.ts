@@ -48,7 +48,7 @@ const sections: readonly { readonly guide: string; readonly codes: readonly Refu
   },
   {
     guide: 'databases.md#supported-setups',
-    codes: ['operator-blocked', 'superuser-password', 'password-read-once'],
+    codes: ['operator-blocked', 'superuser-password', 'superuser-unwatched', 'password-read-once'],
   },
   {
     guide: 'databases.md#rotation-without-downtime',

@@ -335,6 +335,10 @@ const texts: { readonly [Code in RefusalCode]: (parameters: RefusalParameters[Co
     problem: `\`${key}\` is the PostgreSQL superuser password. A new value would not be applied to the database, so apps would fail to start`,
     next: say`Change it in PostgreSQL first, then enter the new password: ${suggest('secret set', { target, properties: [key] })}.`,
   }),
+  'superuser-unwatched': ({ key }) => ({
+    problem: `PostgreSQL would keep the old \`${key}\`, because CloudNativePG doesn’t watch its superuser’s Secret`,
+    next: 'In Git, add `cnpg.io/reload: "true"` to spec.target.template.metadata.labels in the ExternalSecret for the Cluster’s superuserSecret. Then try the rotation again.',
+  }),
   'password-read-once': ({ target, key }) => ({
     problem: `the database only reads \`${key}\` during its initial setup, so it would ignore a new value`,
     next: say`Change it in the database first, then enter the new value: ${suggest('secret set', { target, properties: [key] })}. If mariadb-operator 26.6 or later manages this password, you only need to enter the new value. With CloudNativePG, ${commandExample('secret adopt')} makes it rotatable.`,

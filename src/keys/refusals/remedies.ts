@@ -60,6 +60,7 @@ export const remedies: Readonly<Record<RefusalCode, Remedy>> = {
   'restart-denied': 'setup',
   'key-is-username': 'setup',
   'operator-blocked': 'setup',
+  'superuser-unwatched': 'setup',
   'operator-failing': 'wait',
   'superuser-password': 'other-command',
   'password-read-once': 'other-command',

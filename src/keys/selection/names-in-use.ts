@@ -8,6 +8,7 @@ import {
   isPlainAdminPassword,
 } from '../../core/products/first-start.ts';
 import type { Ports } from '../../engine/operation.ts';
+import { looksLikePasswordHash } from './hash-names.ts';
 
 export interface UsagePorts {
   readonly secretSync: Pick<Ports['secretSync'], 'readersOf'>;
@@ -20,6 +21,9 @@ export interface KeyInUse {
   readonly names: readonly string[];
   /** Those of `names` under which the value itself is stored, and not something that a template computes from it. */
   readonly namesOfValue: readonly string[];
+  /** The keys of Secrets that a template computes from the value. */
+  readonly derivedNames: readonly string[];
+  readonly isHash: boolean;
   /** The variables that get the value in pods, if their names say what it is. */
   readonly variables: readonly string[];
   /** The keys that ExternalSecrets read from the same path. */
@@ -27,6 +31,9 @@ export interface KeyInUse {
   /** The workloads of the path's Secrets. */
   readonly workloads: readonly Workload[];
 }
+
+/** Argo CD keeps bcrypt hashes under these names. */
+const argoPassword = /^(?:admin|accounts\..+)\.password$/;
 
 export function findNamesInUse(
   ports: UsagePorts,
@@ -41,6 +48,7 @@ export function findNamesInUse(
   );
   const inPods = workloads.flatMap(({ knownVariables = [] }) => knownVariables);
   const otherKeys = [...new Set(reads.flatMap(({ property }) => property ?? []))];
+  const isForArgo = readers.some(({ targetSecret }) => targetSecret === 'argocd-secret');
   return keys.map((key) => {
     const secretKeys = reads.flatMap((read) => (read.property === key ? (read.secretKey ?? []) : []));
     // An app sees `laravel.APP_KEY` as `APP_KEY`, whether it extracts the object or parses it.
@@ -53,11 +61,15 @@ export function findNamesInUse(
       return sources.length > 0 && sources.every((each) => each.isDerived);
     };
     const names = [key, innermost, ...inSecrets];
+    const namesOfValue = [key, innermost, ...inSecrets.filter((name) => !isDerived(name))];
+    const isArgoHash = isForArgo && names.some((name) => argoPassword.test(name) && !isDerived(name));
     return {
       key,
       names,
       variables: inPods.flatMap((each) => (names.includes(each.key) ? each.name : [])),
-      namesOfValue: [key, innermost, ...inSecrets.filter((name) => !isDerived(name))],
+      namesOfValue,
+      derivedNames: inSecrets.filter(isDerived),
+      isHash: isArgoHash || namesOfValue.some(looksLikePasswordHash),
       otherKeys,
       workloads,
     };

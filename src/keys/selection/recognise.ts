@@ -4,13 +4,14 @@ import type { KeyName, VaultPath } from '../../core/names/names.ts';
 import type { KeyIdentity } from '../../core/products/identify.ts';
 import { looksLikePrivateKey } from '../../core/products/private-keys.ts';
 import { looksLikeEncryptionKey } from '../../core/products/refused-names.ts';
-import { looksLikePasswordHash } from './hash-names.ts';
 import { identifyKeys } from './identity.ts';
 import { findFirstStartKeys, findNamesInUse, type UsagePorts } from './names-in-use.ts';
 
 export interface RecognisedKey {
   /** The names under which the value is stored: in Vault, in Secrets and in pods. */
   readonly names: readonly string[];
+  readonly derivedNames: readonly string[];
+  readonly images: readonly string[];
   readonly identity: KeyIdentity | undefined;
   /** Whether `rotate` refuses it until a person confirms it. A few such keys are a vendor's, and protect nothing. */
   readonly hasRefusedName: boolean;
@@ -28,7 +29,7 @@ export function recogniseKeys(
   const identities = identifyKeys(ports, path, keys);
   const adminPasswords = findFirstStartKeys(ports, path, keys);
   return new Map(
-    findNamesInUse(ports, path, keys).map(({ key, names, namesOfValue, variables, workloads }) => {
+    findNamesInUse(ports, path, keys).map(({ key, names, namesOfValue, variables, workloads, ...use }) => {
       const images = workloads.flatMap((workload) => workload.images ?? []);
       const inPods = workloads.flatMap((workload) => workload.encryptionKeys ?? []);
       const own = [...namesOfValue, ...variables];
@@ -38,7 +39,9 @@ export function recogniseKeys(
         identity,
         hasRefusedName: names.some((each) => inPods.includes(each) || looksLikeEncryptionKey(each, images)),
         isPrivateKey: looksLikePrivateKey(own, identity),
-        isHash: namesOfValue.some(looksLikePasswordHash),
+        isHash: use.isHash,
+        derivedNames: use.derivedNames,
+        images,
         isAdminPassword: adminPasswords.some((each) => each.key === key),
       };
       return [key, recognised];

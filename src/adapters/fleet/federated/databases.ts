@@ -57,6 +57,7 @@ export function federateDatabases(members: Members): Databases {
         readByServers: union('readByServers'),
         needManualRestart: union('needManualRestart'),
         superuser: union('superuser'),
+        ...(union('unwatched').length > 0 && { unwatched: union('unwatched') }),
         readOnce: union('readOnce'),
         mayBeReadOnce: union('mayBeReadOnce'),
       };

@@ -22,14 +22,16 @@ const entered: Readonly<Record<OfferedKey['kind'], (app: string | undefined) => 
   setting: () => 'a setting, which you enter',
   file: () => 'a file, key or hash that can’t be random, which you enter',
   unknown: () => 'Chatelaine doesn’t know this key, so you enter it',
+  placeholder: (app) => `gets a placeholder, until you enter a token from ${app}`,
 };
 
 export function describeSource(key: OfferedKey): string {
-  const { kind, app, recipe, isChosen } = key;
-  if (recipe === undefined) return entered[kind](app);
+  const { kind, app, recipe, isChosen, hint } = key;
+  if (recipe === undefined || kind === 'placeholder') return entered[hint === 'weak' ? 'unknown' : kind](app);
   const format =
     isChosen || recipe.kind !== 'password' ? ` (${recipe.kind}, ${recipe.length} characters)` : '';
-  return `will be generated${format}${needsNewApp(key) ? ', unless the app has data from before' : ''}`;
+  const guess = hint === 'likely' ? ', because its name suggests that any value works' : '';
+  return `will be generated${format}${guess}${needsNewApp(key) ? ', unless the app has data from before' : ''}`;
 }
 
 /** With more keys, those with the same source share a line, so that the whole plan fits into a message. */
@@ -147,10 +149,27 @@ function offerActions(offer: Offer, args: OfferArguments): readonly Action[] {
   };
   if (!isComplete(offer) && (args.needs ?? []).length === 0) return [name];
   const inTerminal = botCommand('secret new', { ...unbound, source: [...(args.source ?? []), 'KEY=SOURCE'] });
+  const keys = offer.running || keysOfOffer(offer).length > maxSingleLines ? [] : keysOfOffer(offer);
   return [
     { label: 'Provide the values', command: botCommand('secret new', args), style: 'primary' },
+    ...keys.flatMap((key) => otherSource(key, unbound)).slice(0, 3),
     { ...form, label: 'Change…', inTerminal },
   ];
+}
+
+/** For a key that the bot is unsure of. The button shows the changed plan. */
+function otherSource({ id, kind, recipe, hint }: OfferedKey, args: OfferArguments): readonly Action[] {
+  const button = (label: string, source: string): readonly Action[] => [
+    {
+      label,
+      command: botCommand('secret new', { ...args, source: [...(args.source ?? []), `${id}=${source}`] }),
+    },
+  ];
+  if (hint === undefined && kind !== 'unknown') return [];
+  if (recipe !== undefined) return button(`Enter ${id} instead`, 'enter');
+  return hint === 'may-wait'
+    ? button(`Enter ${id} later`, 'later')
+    : button(`Generate ${id} instead`, 'generate');
 }
 
 /** `isInCrowd` is set if so many apps began to wait together with this one that Vault may be empty. */

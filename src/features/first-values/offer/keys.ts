@@ -1,8 +1,10 @@
 /** Turns the answer for a missing key into its line of an offer. */
 
 import { z } from 'zod';
+import { ChatelaineError } from '../../../core/errors.ts';
 import { KeyName } from '../../../core/names/names.ts';
 import { isDatabaseLogin } from '../../../core/products/common-names.ts';
+import { findMentions, findProductByImage } from '../../../core/products/products.ts';
 import { upperSnakeCase } from '../../../core/text.ts';
 import { clearRecipe, findObstruction, type KeyAnswer } from '../../../keys/answer/answer.ts';
 import type { KeyReason } from '../../../keys/answer/reason.ts';
@@ -14,19 +16,21 @@ export const OfferedKey = z.strictObject({
   name: KeyName,
   /** Tells it from a key of the same name at another path. */
   id: KeyName,
-  kind: z.enum(['own', 'data', 'database', 'issued', 'login', 'setting', 'file', 'unknown']),
+  kind: z.enum(['own', 'data', 'database', 'issued', 'login', 'setting', 'file', 'unknown', 'placeholder']),
   app: z.string().max(100).optional(),
   /** Absent if a person enters the value. */
   recipe: StoredRecipe.optional(),
-  /** Set if a person went against the suggestion, or picked the format. */
+  /** Set if the source or the format isn't the one that a script gets by default. */
   isChosen: z.literal(true).optional(),
   /** The location that is recorded for a later rotation. */
   location: z.enum(['vault-only', 'shared', 'external', 'encryption-key']).optional(),
+  /** How good the guess is that a random value works, or that the key can be entered later. The offer's ID leaves it out. */
+  hint: z.enum(['likely', 'weak', 'may-wait']).optional(),
 });
 
 export type OfferedKey = z.infer<typeof OfferedKey>;
 
-export const sourceChoices = ['enter', 'generate', ...valueKinds] as const;
+export const sourceChoices = ['enter', 'generate', 'later', ...valueKinds] as const;
 
 export interface SourceChoice {
   readonly source: (typeof sourceChoices)[number];
@@ -40,6 +44,9 @@ interface MissingKey {
   readonly isDatabasePassword: boolean;
   /** The issuer that has to create the value. */
   readonly issuer: string | undefined;
+  /** The images of the app's workloads. */
+  readonly images: readonly string[];
+  readonly isScript: boolean;
 }
 
 const lineKinds: Readonly<Partial<Record<KeyReason['kind'], OfferedKey['kind']>>> = {
@@ -58,26 +65,80 @@ const lineKinds: Readonly<Partial<Record<KeyReason['kind'], OfferedKey['kind']>>
 };
 
 /** Throws if the choice is a generated value that no command may write. */
-export function offerKey(missing: MissingKey, choice: SourceChoice | undefined): OfferedKey {
-  const { id, answer, issuer } = missing;
-  const isSuggested = isGeneratedByDefault(missing);
-  const { source, length } = choice ?? { source: isSuggested ? 'generate' : 'enter' };
+export function offerKey(found: MissingKey, choice: SourceChoice | undefined): OfferedKey {
+  const missing = { ...found, answer: answerToFollow(found) };
+  const { id, answer, issuer, isScript } = missing;
+  const guess = guessOf(missing);
+  const usual = guess !== 'likely' && isGeneratedByDefault(missing) ? 'generate' : 'enter';
+  const { source, length } = choice ?? { source: guess && !isScript ? sourcesInSlack[guess] : usual };
+  const waitsFor = usual === 'enter' ? findWaitingIssuer(missing) : undefined;
+  if (source === 'later') return placeholderFor(missing, waitsFor);
   const recipe = source === 'enter' ? undefined : recipeFor(answer, source, length);
-  const isChosen = source !== (isSuggested ? 'generate' : 'enter') || length !== undefined;
   const line = {
     name: answer.key,
     id,
     kind: kindOf(missing, recipe !== undefined),
     app: (issuer ?? answer.appearance.app)?.slice(0, 100),
     recipe: recipe && clearRecipe(answer, 'command', recipe),
-    isChosen: isChosen || undefined,
+    isChosen: source !== usual || length !== undefined || undefined,
   };
-  return { ...line, location: locationFor(line, answer) };
+  return { ...line, location: locationFor(line, answer), hint: waitsFor ? 'may-wait' : guess };
+}
+
+/** Scripts get the opposite, as in release 0.6.0. */
+const sourcesInSlack = { likely: 'generate', weak: 'enter' } as const;
+
+function answerToFollow({ answer, isScript }: MissingKey): KeyAnswer {
+  const { appearance, product } = answer;
+  const isOwn = isScript && product?.forScripts === 'own' && appearance.kind === 'data';
+  return isOwn ? { ...answer, appearance: { ...appearance, kind: 'own' } } : answer;
+}
+
+function guessOf(missing: MissingKey): 'likely' | 'weak' | undefined {
+  const { how, reason, product, isLikelyOwn } = missing.answer;
+  if (!mayGenerate(missing)) return undefined;
+  if (!isGeneratedByDefault(missing)) return isLikelyOwn ? 'likely' : undefined;
+  if (reason.kind === 'served' && product?.forScripts === 'enter') return 'likely';
+  // A database also reads variables that are no password.
+  return reason.kind === 'maybe-own' || (how === 'ask' && reason.kind !== 'login') ? 'weak' : undefined;
+}
+
+/** Names the app that issues a token, if it can't start without these values. */
+function findWaitingIssuer(missing: MissingKey): string | undefined {
+  const { names, product, appearance } = missing.answer;
+  const token = names.find((name) => /(?:api.?key|token)$/i.test(name));
+  if (!token || !mayGenerate(missing) || !['issued', 'unknown'].includes(appearance.kind)) return undefined;
+  const named = product ?? findMentions(token)[0]?.product;
+  const isWaiting = missing.images.some((image) => findProductByImage(image) === named);
+  return isWaiting && named?.tokens && !named.isVendor ? named.name : undefined;
+}
+
+function placeholderFor({ id, answer }: MissingKey, app: string | undefined): OfferedKey {
+  if (app === undefined)
+    throw new ChatelaineError({
+      code: 'bad-argument',
+      activity: `providing the values of ${answer.target}`,
+      problem: `${id} can’t be entered later, because it isn’t known as a token that this app issues`,
+      state: 'Nothing was changed.',
+      next: 'Enter it now, or generate it.',
+    });
+  const recipe = clearRecipe(answer, 'command', createRecipe({}));
+  return { name: answer.key, id, kind: 'placeholder', app, recipe, isChosen: true };
+}
+
+/** A key loses its recipe if a person writes a value for it first. */
+export function isPlaceholder({ kind, recipe }: OfferedKey): boolean {
+  return kind === 'placeholder' && recipe !== undefined;
+}
+
+function mayGenerate({ answer, issuer }: MissingKey): boolean {
+  return issuer === undefined && findObstruction([answer], 'command') === undefined;
 }
 
 /** A key that the bot doesn't know is entered, because it may be a vendor's. */
-function isGeneratedByDefault({ answer, isDatabasePassword, issuer }: MissingKey): boolean {
-  if (issuer !== undefined || findObstruction([answer], 'command') !== undefined) return false;
+function isGeneratedByDefault(missing: MissingKey): boolean {
+  const { answer, isDatabasePassword } = missing;
+  if (!mayGenerate(missing)) return false;
   return (
     ['generate', 'change-at-server', 'keep'].includes(answer.how) ||
     (answer.how === 'ask' && isDatabasePassword)

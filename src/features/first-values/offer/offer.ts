@@ -58,6 +58,8 @@ export interface OfferChanges {
   /** By the key's ID. */
   readonly sources: ReadonlyMap<string, SourceChoice>;
   readonly named: readonly KeyName[];
+  /** Set outside Slack. */
+  readonly isScript?: boolean;
 }
 
 export const noChanges: OfferChanges = { sources: new Map(), named: [] };
@@ -89,7 +91,8 @@ export async function buildOffer(
   );
   // The UIDs keep a button from applying to an ExternalSecret that someone has created again under the same name.
   const shown = [app.map(({ uid }) => uid), target, vault.mount, paths];
-  const id = createHash('sha256').update(JSON.stringify(shown)).digest('hex').slice(0, 12);
+  const text = JSON.stringify(shown, (field, value: unknown) => (field === 'hint' ? undefined : value));
+  const id = createHash('sha256').update(text).digest('hex').slice(0, 12);
   return { id, target, mount: vault.mount, paths, isFromGit, ...(await findRunning(context, app, needs)) };
 }
 
@@ -149,13 +152,20 @@ async function offerPath(
     .readersOf(path)
     .filter((each) => !hasNeverSynced(app[0]) && each.namespace === app[0].namespace)
     .map((each) => ({ ...each, reads: each.reads.filter((read) => read.path === path) }));
+  const { sources, isScript = false } = changes;
+  const images = app
+    .flatMap(({ namespace, targetSecret }) => context.workloads.workloadsUsing(namespace, targetSecret))
+    .flatMap((each) => each.images ?? []);
   return {
     path,
     keys: answers.map((answer) => {
       const id = idOf(path, answer.key);
       const isDatabasePassword = passwordKeys(databases).includes(answer.key);
       const entry = issuerEntriesAt(context, path, [answer.key]).find(({ method }) => method === 'issue');
-      return offerKey({ id, answer, isDatabasePassword, issuer: entry?.issuer }, changes.sources.get(id));
+      return offerKey(
+        { id, answer, isDatabasePassword, issuer: entry?.issuer, images, isScript },
+        sources.get(id),
+      );
     }),
     isOpenEnded,
     otherNamespaces: [...namespaces].toSorted().slice(0, maxNamespaces),

@@ -6,7 +6,7 @@ import type { RequestContext } from '../../../engine/operation.ts';
 import { pathsOf } from '../../../engine/permissions/visible-secrets.ts';
 import { type AppSecrets, findApp, isFailingSecret } from '../apps.ts';
 import { type SourceChoice, sourceChoices } from './keys.ts';
-import { buildOffer, maxOfferedKeys, type Offer, type OfferContext } from './offer.ts';
+import { buildOffer, keysOfOffer, maxOfferedKeys, type Offer, type OfferContext } from './offer.ts';
 
 const sourceEntry = new RegExp(`^([\\w.-]{1,253})=(${sourceChoices.join('|')})(?::(\\d{1,3}))?$`);
 
@@ -32,7 +32,8 @@ export const FirstValuesRequest = z.strictObject({
 
 export type FirstValuesRequest = z.infer<typeof FirstValuesRequest>;
 
-type OfferRequestContext = OfferContext & Pick<RequestContext, 'secrets' | 'permissions' | 'actor'>;
+type OfferRequestContext = OfferContext &
+  Pick<RequestContext, 'secrets' | 'permissions' | 'actor' | 'addNote'>;
 
 export interface FoundOffer {
   readonly app: AppSecrets;
@@ -52,7 +53,14 @@ export async function findOffer(
   const app = findApp(context, secret);
   for (const path of app.flatMap(pathsOf))
     permissions.require(actor, 'read', { namespace: secret.namespace, path });
-  const offer = await buildOffer(context, app, { sources: new Map(source.map(parseSource)), named: needs });
+  const sources = new Map(source.map(parseSource));
+  const offer = await buildOffer(context, app, {
+    sources,
+    named: needs,
+    isScript: actor.surface !== 'slack',
+  });
+  for (const { id, hint, recipe } of offer ? keysOfOffer(offer) : [])
+    if (hint === 'weak' && recipe && !sources.has(id)) context.addNote?.('generated-on-guess', id);
   return offer && { app, offer, isShown: offerToken.exec(provide)?.[1] === offer.id };
 }
 

@@ -18,6 +18,7 @@ import { formatObjectName } from '../../../core/names/names.ts';
 import { listKeys, nameKeys, nameOrCount, plural } from '../../../core/text.ts';
 import type { OperationStatus } from '../../../engine/operation.ts';
 import { describeSource } from '../offer/cards.ts';
+import { isPlaceholder } from '../offer/keys.ts';
 import { keysOfCommand } from './command.ts';
 import { enteredKeys, type FirstValuesState, namesOfKeys, type PathWrite } from './state.ts';
 
@@ -43,7 +44,7 @@ export function firstValuesCard(full: FirstValuesState, status: OperationStatus)
       lines: notes,
       actions: isValueSuspect(state) ? correctionActions(state) : [],
     },
-    unverified: unknownWriter(state, subject),
+    unverified: unknownWriter(state, subject) ?? awaitedTokens(state, notes),
     complete: () => ({
       title: `Created ${subject}`,
       lines: [
@@ -55,7 +56,9 @@ export function firstValuesCard(full: FirstValuesState, status: OperationStatus)
   }));
   // A delivery's own titles speak of an old value.
   const isIncomplete = phase === 'ended' && fault === undefined && card.state === 'warning';
-  return isIncomplete ? { ...card, title: `Created ${subject}, but couldn’t verify the result` } : card;
+  const later = namesOfKeys(full.paths.flatMap(({ keys }) => keys.filter(isPlaceholder)));
+  const open = later.length > 0 ? `you still have to enter ${nameKeys(later)}` : 'couldn’t verify the result';
+  return isIncomplete ? { ...card, title: `Created ${subject}, but ${open}` } : card;
 }
 
 function isUnwritten({ paths, byHand }: FirstValuesState): boolean {
@@ -135,6 +138,23 @@ function unknownWriter({ mount, paths }: FirstValuesState, subject: string): Del
         `Vault’s response was lost, so Chatelaine can’t confirm that the newest version of ${names.join(', ')} came from this request. If nobody else wrote there at that time, no action is needed.`,
       ],
     },
+  };
+}
+
+function awaitedTokens(state: FirstValuesState, notes: readonly Text[]): DeliveryWording['unverified'] {
+  const { target, paths } = state;
+  const all = paths.flatMap(({ path, keys }) => keys.filter(isPlaceholder).map((key) => ({ ...key, path })));
+  if (all.length === 0) return undefined;
+  const lines = all.map(
+    ({ id, app }) => `${id} is only a placeholder. Create a token in ${app}, then set it.`,
+  );
+  const actions = all.slice(0, 3).map(({ id, name, path }) => ({
+    label: `Set ${id}`,
+    command: botCommand('secret set', { target, path, properties: [name] }),
+  }));
+  return {
+    holders: all.map(({ name }) => ({ type: 'other', name, state: 'unverifiable' })),
+    conclusion: { state: 'warning', title: describeFirstValues(state), lines: [...lines, ...notes], actions },
   };
 }
 

@@ -30,8 +30,9 @@ import {
 } from '../../../engine/operation.ts';
 import type { StoredEntries } from '../../../keys/metadata/lists.ts';
 import { locationsPatch, readLocations } from '../../../keys/metadata/locations.ts';
+import { placeholdersPatch } from '../../../keys/metadata/placeholders.ts';
 import { createValues, valueSourcesPatch } from '../../../keys/values/sources.ts';
-import type { OfferedKey } from '../offer/keys.ts';
+import { isPlaceholder, type OfferedKey } from '../offer/keys.ts';
 import { firstValuesCard } from './cards.ts';
 import { checkFirstValues, sourcesOfKeys, valuesAt } from './plan.ts';
 import {
@@ -66,8 +67,9 @@ export function firstValuesOperation(sources: Sources): DeliveringOperation {
         state,
         state.paths.map(({ path, keys, write }) => ({
           path,
-          generated: namesOfKeys(keys.filter(({ recipe }) => recipe !== undefined)),
-          entered: namesOfKeys(enteredKeys(keys)),
+          generated: namesOfKeys(keys.filter((key) => key.recipe !== undefined && !isPlaceholder(key))),
+          entered: namesOfKeys([...enteredKeys(keys), ...keys.filter(isPlaceholder)]),
+          hasPlaceholder: keys.some(isPlaceholder),
           how: 'create',
           isDone: isWriteFinished(write),
         })),
@@ -131,7 +133,8 @@ function keysPatch(metadata: StoredEntries, keys: readonly OfferedKey[]): Metada
     location === undefined || recorded.has(name) ? [] : [[name, location] as const],
   );
   return {
-    ...valueSourcesPatch(metadata, sourcesOfKeys(keys)),
+    ...valueSourcesPatch(metadata, sourcesOfKeys(keys.filter((key) => !isPlaceholder(key)))),
+    ...placeholdersPatch(metadata, namesOfKeys(keys.filter(isPlaceholder)), 'open'),
     ...(located.length > 0 && locationsPatch(metadata, new Map(located))),
   };
 }

@@ -132,6 +132,9 @@ async function planKvRotation(context: PlanContext, request: RotationRequest): P
     metadata,
     readers: context.secretSync.readersOf(path),
   };
+  for (const { key, names, appearance } of plan.answers)
+    if (appearance.kind === 'served' && names.some((name) => /api.?key$/i.test(name)))
+      context.addNote?.('stored-by-clients', `${key} at ${context.vault.mount}/${path}`);
   const cautions = plan.answers.flatMap(cautionsOf);
   const state: KvRotationState = {
     ...plan.state,

@@ -529,3 +529,16 @@ describe('a password that only initializes a database', () => {
     expect(await found({ bootstrap, managed: { roles } })).toEqual([]);
   });
 });
+
+test.each([
+  [{}, ['db-password']],
+  [{ 'cnpg.io/reload': 'true' }, undefined],
+])('a superuser’s Secret with the labels %o has the unwatched keys %o', async (labels, keys) => {
+  const spec = { enableSuperuserAccess: true, superuserSecret: { name: 'paperless-db' } };
+  const { databases, change } = startWorld({
+    labels,
+    data: { password: '{{ index . "db-password" }}' },
+    objects: { Cluster: { metadata, spec } },
+  });
+  expect((await databases.passwordsSetAtStart(change, call())).unwatched).toEqual(keys);
+});

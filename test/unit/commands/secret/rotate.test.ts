@@ -132,7 +132,7 @@ describe('secret rotate', () => {
         Nothing has changed yet. Your answer will be saved with the secret.
         It is safe to rotate a value that is stored only in Vault, such as an app’s own API key. But if a database or another system also stores the value, a rotation would lock the app out.
         Never rotate a value that the app uses to encrypt data, or that it only reads during setup. The app’s data could become unreadable.
-        Show where it is used: /secret uses media/sonarr token
+        Enter a value: /secret set media/sonarr token
         Stored only in Vault, rotate now: /secret rotate media/sonarr token --location vault-only
         Also stored in another system: /secret policy media/sonarr token --location shared
         Other…: /secret policy media/sonarr token --location LOCATION

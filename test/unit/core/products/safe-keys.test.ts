@@ -17,6 +17,7 @@ test.each([
   ['meilisearch', 'docker.io/getmeili/meilisearch:v1.30', 'MEILI_MASTER_KEY', 'data'],
   ['argocd', 'quay.io/argoproj/argocd:v3', 'server.secretkey', 'data'],
   ['design', 'penpotapp/backend:2', 'PENPOT_SECRET_KEY', 'data'],
+  ['umami', 'ghcr.io/umami-software/umami:3', 'APP_SECRET', 'data'],
   ['wger', 'wger/server:2', 'SECRET_KEY', 'data'],
   ['vaultwarden', 'vaultwarden/server:1', 'ADMIN_TOKEN', 'first-start'],
   ['couchdb', 'couchdb:3', 'COUCHDB_SECRET', 'first-start'],

@@ -455,3 +455,20 @@ test('a certificate isn’t secret if its path has another key for the private k
   const findings = await findingsIn([secret('shop/shop', ['proxy-cert', 'proxy-key'])]);
   expect(findings.find(({ key }) => key === 'proxy-cert')?.class).toBe('not-secret');
 });
+
+test.each([
+  ['HMAC_KEY', 'http://inbox:80', 'inbox', true],
+  ['HMAC_KEY', 'http://other:80', 'inbox', false],
+  ['HMAC_KEY', 'http://inbox:80', 'sender', false],
+  ['INBOX_API_TOKEN', 'http://inbox:80', 'inbox', false],
+  ['STRIPE_WEBHOOK_SECRET', 'http://inbox:80', 'inbox', false],
+])('%s, sent to %s with the image %s, needs only a restart: %s', async (name, url, image, isOwn) => {
+  const [found] = await findingsIn([
+    secret('shop/pair', ['value']),
+    workload('shop/sender', container('sender:1', { [name]: 'pair#value', TARGET: url })),
+    workload('shop/inbox', container(`${image}:1`, { [name]: 'pair#value' })),
+    service('shop/inbox', 'inbox', { 80: 80 }),
+    service('shop/other', 'other', { 80: 80 }),
+  ]);
+  expect(found?.class === 'restart').toBe(isOwn);
+});

@@ -41,7 +41,6 @@ async function followFirstButtons({ inSlack, value }: World, line: string): Prom
   let last = line;
   for (let presses = 0; next !== undefined && presses < 4; presses += 1) {
     if (next.startsWith('secret set')) return 'entered';
-    if (next.startsWith('secret uses')) return 'shown';
     last = next;
     next = (await inSlack(next)).actions?.[0]?.command.line;
     if (value() !== canary) return 'generated';
@@ -70,8 +69,8 @@ const confirmed = (key: string) => ({
 const kinds = [
   ['SESSION_SECRET', {}, 'generated', false, false],
   ['SESSION_SECRET', stored('SESSION_SECRET', 'vault-only'), 'generated', true, true],
-  ['JWT_SIGNING_KEY', {}, 'shown', false, false],
-  ['flavour', {}, 'shown', false, false],
+  ['JWT_SIGNING_KEY', {}, 'entered', false, false],
+  ['flavour', {}, 'entered', false, false],
   ['SMTP_PASSWORD', {}, 'entered', false, false],
   ['SMTP_PASSWORD', stored('SMTP_PASSWORD', 'shared'), 'entered', false, false],
   ['RATES_API_TOKEN', {}, 'entered', false, false],
@@ -258,4 +257,24 @@ test('recording that only Vault has a vendor’s token doesn’t offer to rotate
     `secret policy ${app} GITHUB_TOKEN --location vault-only`,
   );
   expect(actions!.map(({ command }) => command.name)).toEqual(['secret set']);
+});
+
+test.each([
+  ['SONARR_API_KEY', true],
+  ['SESSION_SECRET', false],
+])('a rotation of %s mentions clients: %s', async (key, isSaid) => {
+  const { harness } = open(key, stored(key, 'vault-only'), ['sonarr:4']);
+  expect(wordsOf(await harness.ask(`secret rotate ${app} ${key}`)).includes('Clients that keep')).toBe(
+    isSaid,
+  );
+});
+
+test('a superuser’s password isn’t rotated while its operator wouldn’t notice', async () => {
+  const { harness } = open('password', stored('password', 'vault-only'));
+  const find = harness.cluster.passwordsSetAtStart.bind(harness.cluster);
+  harness.cluster.passwordsSetAtStart = async (...args) => ({
+    ...(await find(...args)),
+    unwatched: ['password'],
+  });
+  expect(wordsOf(await harness.ask(`secret rotate ${app} password`))).toContain('cnpg.io/reload');
 });

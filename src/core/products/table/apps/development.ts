@@ -30,8 +30,15 @@ export const development: readonly Product[] = [
   {
     name: 'Forgejo',
     image: /(?:^|\/)forgejo$/,
-    // Forgejo is developed on Codeberg, so this is a copy.
-    keys: { ...forgeKeys, sources: ['creator-signal/fork-forgejo-forgejo:routers/private/internal.go'] },
+    keys: { ...forgeKeys, sources: ['codeberg.org/forgejo/forgejo:routers/private/internal.go'] },
+    formats: [
+      {
+        names: 'OAUTH2_JWT_SECRET LFS_JWT_SECRET SERVER_LFS_JWT_SECRET',
+        kind: 'base64url',
+        length: 43,
+        source: 'codeberg.org/forgejo/forgejo:modules/generate/generate.go',
+      },
+    ],
     restartsFirstFor: 'METRICS_TOKEN',
     tokens: forgeTokens,
     refused: secretKeyOf(/forgejo/),
@@ -113,6 +120,15 @@ export const development: readonly Product[] = [
       own: 'API_SECRET_KEY',
       sources: ['apache/airflow:providers/fab/src/airflow/providers/fab/www/app.py'],
     },
+    // A Fernet key needs its padding, and Python decodes both alphabets.
+    formats: [
+      {
+        names: 'FERNET_KEY CORE_FERNET_KEY',
+        kind: 'base64',
+        length: 44,
+        source: 'apache/airflow:airflow-core/src/airflow/models/crypto.py',
+      },
+    ],
   },
   { name: 'Superset', keys: { data: 'SECRET_KEY' }, refused: secretKeyOf(/superset/) },
   {

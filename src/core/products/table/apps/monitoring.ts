@@ -1,7 +1,9 @@
 /** The table's rows for monitoring apps. */
 
 import { adminLogin, type Product } from '../../product.ts';
-import { laravel, secretKeyOf } from './rows.ts';
+import { laravel, protectingTokens, secretKeyOf } from './rows.ts';
+
+const plausibleSettings = 'plausible/analytics:config/runtime.exs';
 
 export const monitoring: readonly Product[] = [
   {
@@ -18,6 +20,15 @@ export const monitoring: readonly Product[] = [
       port: 3000,
       logins: [adminLogin(/^GF_SECURITY_ADMIN_PASSWORD$/, 'admin', /^(?:GF_)?SECURITY_ADMIN_USER$/)],
     },
+  },
+  {
+    name: 'Grafana Image Renderer',
+    aliases: 'GF_RENDERING',
+    keys: {
+      served: 'AUTH_TOKEN RENDERER_TOKEN',
+      sources: ['grafana/grafana-image-renderer:pkg/api/middleware/auth.go'],
+    },
+    forScripts: 'enter',
   },
   // Both reread most `*_file` settings, but not their configuration.
   { name: 'Prometheus', mountedValue: 'mostly-reread' },
@@ -36,8 +47,29 @@ export const monitoring: readonly Product[] = [
   { name: 'Gotify', keys: { 'first-start': 'DEFAULTUSER_PASS' }, tokens: { page: 'Apps' } },
   { name: 'ntfy', keys: { login: 'TOPIC' }, tokens: { page: 'Account → Access tokens' } },
   { name: 'Graylog', keys: { data: 'PASSWORD_SECRET' } },
-  // With a new key, returning visitors get new IDs. The recorded visits stay readable.
-  { name: 'Umami', keys: { own: 'APP_SECRET', sources: ['umami-software/umami:src/lib/crypto.ts'] } },
+  {
+    ...protectingTokens('Umami', 'umami-software/umami:src/app/api/auth/login/route.ts', 'APP_SECRET'),
+    forScripts: 'own',
+  },
+  {
+    name: 'Plausible',
+    image: /(?:^|\/)plausible(?:\/(?:analytics|community-edition))?$/,
+    formats: [
+      { names: 'SECRET_KEY_BASE', kind: 'password', length: 64, isMinimum: true, source: plausibleSettings },
+      { names: 'TOTP_VAULT_KEY', kind: 'base64', length: 44, source: plausibleSettings },
+    ],
+  },
+  {
+    name: 'Homarr',
+    formats: [
+      {
+        names: 'SECRET_ENCRYPTION_KEY',
+        kind: 'hex',
+        length: 64,
+        source: 'homarr-labs/homarr:packages/common/env.ts',
+      },
+    ],
+  },
   { name: 'CrowdSec', keys: { issued: 'ENROLL_KEY' }, tokens: { page: 'its CLI, with “cscli bouncers”' } },
   laravel('Speedtest Tracker', /speedtest-tracker/),
 ];

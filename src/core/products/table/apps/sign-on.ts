@@ -81,7 +81,20 @@ export const signOn: readonly Product[] = [
       },
     ],
   },
-  { name: 'Pomerium', keys: { data: 'SHARED_SECRET' } },
+  {
+    name: 'Pomerium',
+    keys: { data: 'SHARED_SECRET' },
+    // Its ingress controller is another program, with keys of the same names.
+    formats: [
+      {
+        names: 'SHARED_SECRET COOKIE_SECRET',
+        kind: 'base64',
+        length: 44,
+        needsImage: true,
+        source: 'pomerium/pomerium:pkg/cryptutil/encrypt.go',
+      },
+    ],
+  },
   {
     // Once the admin page has been saved, `config.json` overrides the variable.
     name: 'Vaultwarden',

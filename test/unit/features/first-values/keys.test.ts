@@ -1,0 +1,141 @@
+import { describe, expect, test } from 'vitest';
+import { externalSecret, workload } from '../../../support/fake-cluster.ts';
+import { shell } from '../../../support/harness.ts';
+import { expectUntouched, wordsOf } from '../../../support/read-card.ts';
+import { untilPasses } from '../../../support/until.ts';
+import { app, openNewApp } from './new-app.ts';
+
+function open(keys: string, image = 'example.org/notebook', more = {}) {
+  const world = openNewApp(
+    keys.split(' ').map((key) => `#${key}`),
+    { pods: { images: [image] }, ...more },
+  );
+  const inScript = (flags = '') => world.harness.ask(`secret new ${app} ${flags}`, shell);
+  return { ...world, inScript, runScript: async () => world.press(await inScript(), 'Provide', shell) };
+}
+
+const renamed = (from: string, to: string, more = {}) => ({ renamedInTemplate: [{ from, to, ...more }] });
+
+const generatesFirst = ({ lines }) => lines[0].includes('will be generated');
+
+test.each([
+  ['APP_SECRET', 'shop', true, false],
+  ['HMAC_KEY', 'shop', true, false],
+  ['APP_SECRET APP_ID', 'shop', false, false],
+  ['RECAPTCHA_SECRET', 'shop', false, false],
+  ['AUTH_KEYCLOAK_SECRET', 'shop', false, false],
+  ['SECRET_KEY', 'shop', false, false],
+  ['JWT_SIGNING_KEY', 'shop', false, true],
+  ['GF_RENDERING_RENDERER_TOKEN', 'grafana/grafana-image-renderer', true, false],
+  ['GF_RENDERING_RENDERER_TOKEN', 'grafana/grafana', false, false],
+])('%s in %s is generated in Slack: %s, and by a script: %s', async (keys, image, ...expected) => {
+  const { offer, inScript } = open(keys, image);
+  expect([await offer(), await inScript()].map(generatesFirst)).toEqual(expected);
+});
+
+test.each([
+  ['ledger', 'POSTGRES_DB', 'postgres', 'a setting'],
+  ['token_argon2', 'ADMIN_TOKEN', 'vaultwarden/server', 'hash'],
+  ['login', 'admin.password', 'argocd', 'hash'],
+])('not even a script generates %s as %s', async (key, to, image, line) => {
+  const secret = { ...renamed(key, to), ...(image === 'argocd' && { targetSecret: 'argocd-secret' }) };
+  const { inScript, harness } = open(key, image, { secret });
+  harness.cluster.readOnce.push('ledger');
+  expect(wordsOf(await inScript())).toContain(line);
+});
+
+test('a workload’s name only makes a script generate a token, with a warning', async () => {
+  const { offer, runScript, harness } = open('COURIER_API_TOKEN');
+  harness.cluster.run(workload('home/notebook-courier', { replicas: 0, ready: 0 }), 'notebook');
+  harness.cluster.containers.set('home/notebook-courier', {
+    runningSince: undefined,
+    startError: 'config-error',
+  });
+  expect(generatesFirst(await offer())).toBe(false);
+  expect(wordsOf(await runScript())).toMatch(/Created.*only guesses/s);
+});
+
+test('a suggestion records no location', async () => {
+  const { provide, harness } = open('APP_SECRET');
+  await provide();
+  expect((await harness.ask(`secret rotate ${app} APP_SECRET`)).title).toContain('also stored outside');
+});
+
+test.each([
+  ['SECRET_KEY', 'Generate SECRET_KEY', true],
+  ['JWT_SIGNING_KEY', 'Generate JWT', true],
+  ['APP_SECRET', 'Enter APP_SECRET', false],
+])('%s has a button for the other source', async (key, label, isGenerated) => {
+  const { offer, press, stored } = open(key, 'shop', { page: true });
+  const result = await press(await press(await offer(), label), 'Provide');
+  expect(wordsOf(result)).not.toContain('plan has changed');
+  expect(stored() !== undefined).toBe(isGenerated);
+});
+
+test('the same plan has the ID that it had in release 0.6.0', async () => {
+  const { offer } = open('APP_SECRET JWT_SIGNING_KEY PAPERLESS_API_TOKEN WIDGET', 'paperless-ngx');
+  const { actions } = await offer('--source APP_SECRET=generate --source JWT_SIGNING_KEY=enter');
+  expect(actions[0].command.args.provide).toBe('41085c08dcd9');
+});
+
+test('only Slack asks about Umami’s old data, and a script can still rotate its key', async () => {
+  const { provide, runScript, harness } = open('APP_SECRET', 'umami');
+  expect((await provide()).title).toContain('data from before');
+  expect((await runScript()).state).toBe('success');
+  expect((await harness.ask(`secret rotate ${app} APP_SECRET`, shell)).state).toBe('success');
+});
+
+test.each([
+  ['COOKIE_SECRET', 'pomerium/pomerium', /^[\w+/]{43}=$/, {}],
+  [
+    'COOKIE_SECRET',
+    'pomerium/pomerium',
+    /^\w{32}$/,
+    renamed('COOKIE_SECRET', 'COOKIE_SECRET', { isDerived: true }),
+  ],
+  ['POMERIUM_SHARED_SECRET', 'pomerium/ingress-controller', /^\w{32}$/, {}],
+  ['SECRET_ENCRYPTION_KEY', 'ghcr.io/homarr-labs/homarr', /^[\da-f]{64}$/, {}],
+  ['AIRFLOW__CORE__FERNET_KEY', 'apache/airflow', /^[\w+/]{43}=$/, {}],
+  ['SECRET_KEY_BASE', 'ghcr.io/plausible/community-edition', /^\w{64}$/, {}],
+  ['FORGEJO__oauth2__JWT_SECRET', 'forgejo/forgejo', /^[\w-]{43}$/, {}],
+])('%s in %s matches %s', async (key, image, format, secret) => {
+  const { offer, harness, stored } = open(key, image, { secret });
+  await harness.ask(`${(await offer()).actions[0].command.line} --no-old-data`);
+  expect(stored()[key]).toMatch(format);
+});
+
+describe('entering a token later', () => {
+  const key = 'PAPERLESS_API_TOKEN';
+
+  test('ends orange, and stays on the to-do list until the key is set', async () => {
+    const { offer, press, harness, enter, metadata } = open(`${key} SESSION_SECRET`, 'paperless-ngx', {
+      page: true,
+    });
+    const todo = async () => wordsOf(await harness.ask(`secret todo ${app}`));
+    const result = await press(await press(await offer(), `Enter ${key} later`), 'Provide');
+    expect(result).toMatchObject({ state: 'warning', title: expect.stringContaining('still have to enter') });
+    expect((await metadata()).custom['chatelaine-recipes']).not.toContain(key);
+    expect((await harness.ask(`secret status ${app}`)).state).toBe('warning');
+    await harness.ask(`secret rotate ${app} SESSION_SECRET`);
+    expect(await todo()).toContain('placeholder');
+    await enter(await press(result, 'Set'));
+    await untilPasses(async () => expect(await todo()).not.toContain('placeholder'));
+  });
+
+  test.each([
+    [key, 'shop'],
+    ['OPENAI_API_KEY', 'paperless-ngx'],
+  ])('is refused for %s in %s', async (name, image) => {
+    expect(wordsOf(await open(name, image).offer(`--source ${name}=later`))).toContain(
+      'can’t be entered later',
+    );
+  });
+
+  test('never replaces a last copy', async () => {
+    const { offer, harness } = open(key, 'paperless-ngx');
+    harness.cluster.add(externalSecret('home/older', [`${app}#${key}`], { syncedResourceVersion: '1-a' }));
+    const { line } = (await offer(`--source ${key}=later`)).actions[0].command;
+    expect(wordsOf(await harness.ask(`${line} --checked --confirm`))).toContain('No placeholder');
+    expectUntouched(harness);
+  });
+});

@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import type { Card, Text } from '../../src/core/cards/card.ts';
-import { closeSurvey, type Survey } from '../../src/core/evidence.ts';
+import { closeSurvey, type WorkSurvey } from '../../src/core/evidence.ts';
 import { staleCacheLines } from '../../src/core/ports/cluster.ts';
 import { count } from '../../src/core/text.ts';
 import { unsupportedPathLines, unsupportedPathsOf } from '../../src/engine/permissions/unsupported-paths.ts';
@@ -112,7 +112,7 @@ async function freezesInTheWay(
   return canAct ? freezeLines(context.freezes, context, context.clock.now()) : [];
 }
 
-function openCard(survey: Survey<WorkItem & { readonly mayAct: boolean }>, now: number): Card {
+function openCard(survey: WorkSurvey<WorkItem & { readonly mayAct: boolean }>, now: number): Card {
   const { found } = survey;
   if (found.length === 0) return noWorkCard(closeSurvey(survey));
   return { ...workCard(found, now), actions: nextActions(found.filter(({ mayAct }) => mayAct)) };

@@ -14,7 +14,7 @@ export type Closed<Seen = unknown> =
   | { readonly by: 'person'; readonly who: Pick<Actor, 'id'> };
 
 /** The result of a search for open work. It separates "there is none" from "couldn't look". */
-export interface Survey<Found, Seen = unknown, Gap = unknown> {
+export interface WorkSurvey<Found, Seen = unknown, Gap = unknown> {
   readonly found: readonly Found[];
   readonly checked: readonly Seen[];
   /** What should have been checked too, but couldn't be. */
@@ -22,7 +22,11 @@ export interface Survey<Found, Seen = unknown, Gap = unknown> {
 }
 
 /** Returns undefined unless the survey checked something, missed nothing and found nothing. */
-export function closeSurvey<Seen>({ found, checked, gaps }: Survey<unknown, Seen>): Closed<Seen> | undefined {
+export function closeSurvey<Seen>({
+  found,
+  checked,
+  gaps,
+}: WorkSurvey<unknown, Seen>): Closed<Seen> | undefined {
   return found.length + gaps.length === 0 && isNonEmpty(checked)
     ? { by: 'evidence', saw: checked }
     : undefined;

@@ -1,7 +1,7 @@
 /** Follows a leaked value that nobody has replaced to the path to which it may have been copied back or moved. */
 
 import type { Call } from '../../core/async/call.ts';
-import type { Survey } from '../../core/evidence.ts';
+import type { WorkSurvey } from '../../core/evidence.ts';
 import { isNameOf } from '../../core/names/locate.ts';
 import { formatObjectName, type KeyName, type VaultPath } from '../../core/names/names.ts';
 import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
@@ -26,7 +26,7 @@ export interface CopiedLeak extends Pick<KeyWork, 'key' | 'occurrence'> {
 }
 
 /** `checked` are the keys that were looked for, and `gaps` those of them that were found nowhere. */
-export type CopySurvey = Survey<CopiedLeak, KeyName, KeyName>;
+export type CopySurvey = WorkSurvey<CopiedLeak, KeyName, KeyName>;
 
 type Replacement = Pick<CopiedLeak, 'key'> & { readonly next: undefined };
 

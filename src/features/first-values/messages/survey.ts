@@ -1,6 +1,6 @@
 /** Checks whether an app has got the values that its message asked for. */
 
-import type { Survey } from '../../../core/evidence.ts';
+import type { WorkSurvey } from '../../../core/evidence.ts';
 import { formatObjectName, type KeyName, type VaultPath } from '../../../core/names/names.ts';
 import { pathsOf } from '../../../engine/permissions/visible-secrets.ts';
 import { includesKey } from '../../../keys/selection/missing.ts';
@@ -12,7 +12,7 @@ export async function surveyOffer(
   { secretSync, workloads }: AppPorts,
   { members, offer }: OfferMessage,
   keysAt: (path: VaultPath) => Promise<readonly KeyName[]>,
-): Promise<Survey<KeyName>> {
+): Promise<WorkSurvey<KeyName>> {
   const waiting = secretSync
     .externalSecrets()
     .filter((each) => members.includes(formatObjectName(each)))

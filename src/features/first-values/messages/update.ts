@@ -1,6 +1,6 @@
 /** Decides which messages about first values should be open. It does no I/O. */
 
-import { closeSurvey, type Survey } from '../../../core/evidence.ts';
+import { closeSurvey, type WorkSurvey } from '../../../core/evidence.ts';
 import type { KeyName } from '../../../core/names/names.ts';
 import { namespaceOf } from '../../../core/names/names.ts';
 import { isoTime, newIncident } from '../../incidents/incident.ts';
@@ -28,7 +28,7 @@ export interface SeenApps {
   /** Whether an operation now shows its card in the message. */
   readonly isTaken: (message: OfferMessage) => boolean;
   /** By the message's number, for those that `seemsProvided`. */
-  readonly surveys: ReadonlyMap<number, Survey<KeyName>>;
+  readonly surveys: ReadonlyMap<number, WorkSurvey<KeyName>>;
   readonly hasLostData: boolean;
 }
 

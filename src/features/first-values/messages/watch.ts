@@ -6,7 +6,7 @@ import { findLosses } from '../../../changes/lost/find.ts';
 import { type Call, within } from '../../../core/async/call.ts';
 import { isRecoverable } from '../../../core/async/interruption.ts';
 import { isKnownError } from '../../../core/errors.ts';
-import type { Survey } from '../../../core/evidence.ts';
+import type { WorkSurvey } from '../../../core/evidence.ts';
 import { locateName, noFocus } from '../../../core/names/locate.ts';
 import { type Actor, formatObjectName, type KeyName, type VaultPath } from '../../../core/names/names.ts';
 import type { SyncFailure } from '../../../core/ports/secret-sync.ts';
@@ -173,7 +173,7 @@ export class OfferWatch {
     const { unreachable = [] } = ports.cluster.health();
     const isUnsynced = (name: string): boolean =>
       unsynced.has(name) || unreachable.some((cluster) => cluster === locateName(noFocus, name).cluster);
-    const surveys = new Map<number, Survey<KeyName>>();
+    const surveys = new Map<number, WorkSurvey<KeyName>>();
     for (const each of this.store.state.incidents.filter(isOpenMessage))
       if (seemsProvided(each, { apps, isUnsynced }))
         surveys.set(each.number, await surveyOffer(ports, each, (path) => this.#keysAt(path, call)));

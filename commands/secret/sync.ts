@@ -12,6 +12,7 @@ import { regenerateArgument } from '../../src/interfaces/dispatcher/arguments/re
 import { secretTarget } from '../../src/interfaces/dispatcher/arguments/schemas.ts';
 import { type CommandContext, defineCommand } from '../../src/interfaces/dispatcher/command.ts';
 import { checkLastCopies } from '../../src/interfaces/dispatcher/plan/last-copies.ts';
+import { leakedPathsOf } from '../../src/keys/records/leaked-paths.ts';
 
 const schema = z.object({
   target: secretTarget(),
@@ -61,6 +62,12 @@ export const sync = defineCommand({
     if (context.stages !== undefined)
       return startStaged(context, context.stages, { action: 'sync', ...options, properties: [] });
     const secret = context.secrets.find(target, 'sync');
+    // The to-do list may show leaked versions whose marks the leader has yet to put back.
+    if (deleteLeaked && !context.call.isDryRun)
+      await leakedPathsOf(context, context.records).tidy(
+        secret.paths.map((path) => ({ path, target: secret.name, by: context.actor })),
+        context,
+      );
     const state = await planSync(context, secret, options);
     const operationCard = await start(context, syncOperation, state);
     const status = { label: 'Status', command: botCommand('secret status', { target: secret.name }) };

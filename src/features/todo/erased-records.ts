@@ -95,7 +95,7 @@ const recordNames: Readonly<Record<ErasedRecords, string>> = {
   policies: 'rotation schedule',
   locations: 'key locations',
   'encryption-keys': 'marks on encryption keys',
-  values: 'dates of expiry, leaks or revocation',
+  values: 'expiry or leak dates',
   history: 'history',
 };
 

@@ -41,13 +41,12 @@ export function withAnswers(
   };
 }
 
-/** Adds the leaks that were reported after the path was written again. */
+/** Adds the leaks that were reported after the path was written again. Each key is added once, so that a person can close it. */
 export function withLeaksOf(record: LeakedPathRecord, later: LeakedPathRecord = record): LeakedPathRecord {
   return {
     ...record,
-    keys: unique([...record.keys, ...later.keys]),
+    keys: unique([...record.keys, ...later.keys.filter((key) => !unreplacedKeys(record).includes(key))]),
     unreplaced: unique([record, later].flatMap(unreplacedKeys)),
-    unused: later.unused,
   };
 }
 

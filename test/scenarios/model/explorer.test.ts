@@ -82,9 +82,10 @@ const risks = [
 /** In each of these, something behind the bot's back hides a leaked value. */
 const upsets = [
   'plain-token: secret leaked apps/web --confirm; erase the metadata; the daily pass; follow the to-do list',
-  'plain-token: secret leaked apps/web --confirm (during a freeze); restore Vault to before the report; follow the to-do list',
+  'plain-generated: secret leaked apps/web --confirm (during a freeze); restore Vault to before the report; follow the to-do list',
   'plain-token: secret leaked apps/web --confirm; rename the app; follow the to-do list',
   'plain-token: secret leaked apps/web --confirm; delete the app and add it again; secret set apps/web token (old value); follow the to-do list',
+  'plain-token: secret leaked apps/web --confirm; delete the app and add it again; secret leaked apps/web --confirm; follow the to-do list',
   'plain-generated: secret leaked apps/web --confirm; restore the namespace; secret sync apps/web; secret sync apps/web --restart',
 ];
 

@@ -132,6 +132,11 @@ function remember(played: Played): Memory {
     if (isCommand(played, 'mark-revoked')) revoked = [...revoked, ...leaked];
   }
   closed = [...closed, ...trulyRevoked(played)];
+  // Once its location is lost, the list also asks the person to revoke a value that only the pods use.
+  const { move } = played;
+  if (move.type === 'command' && move.verb === 'revoked')
+    for (const key of world.keys.filter(({ name, server }) => server === undefined && hasWord(played, name)))
+      revoked = [...revoked, ...tokensNamed(after, key, move.words)];
   const accepted = logins.filter((each) => each.isAccepted && each.isAboutValue).map(({ value }) => value);
   // An issuer tests the key that it has made. Without a server, the pods are the evidence.
   // A value that nothing can test has to be kept as if it worked.

@@ -102,7 +102,7 @@ const isChangedByHand = ({ hasNoWorker, secondApp, keys }: World) =>
 
 /** A key that protects data or is only read at a first start relies on records that these moves destroy. */
 function upsets(world: World, state: State): Move[] {
-  const [{ protectsData, server, location }] = world.keys as [Key];
+  const [{ name: key, protectsData, server, location }] = world.keys as [Key];
   const isOrdinary = !protectsData && (server === undefined || location !== 'vault-only');
   if (
     !isChangedByHand(world) ||
@@ -112,6 +112,7 @@ function upsets(world: World, state: State): Move[] {
     state.earlierPaths.length > 0
   )
     return [];
+  const hasLeaked = state.memory.reports.some(({ values }) => values.includes(newestData(state)[key]!));
   const move = (name: string, upset: Upset) => outside(name, { what: 'upset', upset });
   return [
     ...when(
@@ -119,7 +120,7 @@ function upsets(world: World, state: State): Move[] {
       move('erase the metadata', 'erase'),
       ...when(state.vault.current === 1, move('restore Vault to before the report', 'lose-report')),
       move('rename the app', 'rename'),
-      move('delete the app and add it again', 'add-again'),
+      ...when(hasLeaked, move('delete the app and add it again', 'add-again')),
     ),
     ...when(
       state.vault.current > 1 && isDelivered(state),

@@ -270,7 +270,7 @@ class Stage implements Surroundings {
       for (const value of tokensNamed(state, revokes, words)) retire(state, revokes, value);
     const [servers, versions] = [structuredClone(state.servers), allData(state).length];
     if (entered !== undefined) this.input = this.#valueToEnter(entered);
-    const file = entered === undefined ? [] : ['--from-file', '-'];
+    const file = entered === undefined || words.includes('--from-file') ? [] : ['--from-file', '-'];
     // An item about the old path keeps the app's old name.
     const line = ['secret', verb, words.includes(path) ? path : secretName(state), ...words, ...file].join(
       ' ',

@@ -176,7 +176,7 @@ async function findInPath(
         const updates = await updateLeaks(mount, { path, target, open }, (metadata) =>
           withdrawnLeakPatch(metadata, report.at, only),
         );
-        await rememberLeaks(mount, updates, 'report');
+        await rememberLeaks(mount, updates, { isWithdrawal: true, isRequired: true });
         await leakedPathsOf(mount, records).tidy(
           [{ path, target, by: actor, withdrawn: report.keys }],
           mount,

@@ -216,7 +216,7 @@ async function recordConfirmation(context: CommandContext, secret: Subject, choi
   const { working, isConfirmed } = await runTests(context, tests, chosen);
   const change = changeFor(chosen.filter((each) => !working.includes(each)));
   const updates = await updateLeaks(context, { path, target: secret.name, open: leaks }, change);
-  await rememberLeaks(context, updates, withdraw ? 'revocation' : undefined);
+  await rememberLeaks(context, updates, { isWithdrawal: withdraw });
   await leakedPaths.tidy([{ path, target: secret.name, by: actor }], context);
   const { open, gaps, isComplete } = await secret.readOpenWork();
   const isUnclear = chosen.some(({ key }) => hasNamesake(secretSync.readersOf(path), path, key));

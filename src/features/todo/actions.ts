@@ -147,11 +147,15 @@ function nextStepOf(item: WorkItem): NextStep {
   if (item.obstacle?.code === 'suspected-encryption-key' && (item.dueKeys !== undefined || !item.policy))
     return markEncryptionKey;
   if (item.obstacle !== undefined) return isFutilePolicy(item) ? stopReminder : nextSteps.inspect;
+  return stepWithoutObstacle(item);
+}
+
+function stepWithoutObstacle(item: WorkItem): NextStep {
+  if (item.kind === 'leaked' && item.next === 'confirm' && item.key !== undefined) return confirmUnused;
   return item.missingKeys === undefined ? stepForKind(item) : provideMissing;
 }
 
-function stepForKind({ kind, next, isByHand, needsUndo, key }: WorkItem): NextStep {
-  if (kind === 'leaked' && next === 'confirm' && key !== undefined) return confirmUnused;
+function stepForKind({ kind, next, isByHand, needsUndo }: WorkItem): NextStep {
   if (needsUndo && next === 'sync') return undo;
   if (kind === 'password-not-set' && next === 'inspect') return undo;
   if (kind === 'revocation' && next === 'inspect') return nextSteps.revoke;

@@ -111,8 +111,8 @@ function withUpdates(paths: readonly RememberedPath[], updates: readonly PathUpd
   const all = new Map(paths.map((each) => [nameOfPath(each), each]));
   for (const { metadata, before, open = [], wasOpen = [], mount, path, target } of updates) {
     const known = all.get(nameOfPath({ mount, path }));
-    const current = metadata ? readPastLeaks(metadata) : [];
-    const withdrawn = (before ? readPastLeaks(before) : []).filter((each) => !isAmong(current, each));
+    const current = leaksOf(metadata);
+    const withdrawn = leaksOf(before).filter((each) => !isAmong(current, each));
     const leaks = (known?.leaks ?? [])
       .filter((each) => !isAmong(withdrawn, each))
       .map(
@@ -127,6 +127,10 @@ function withUpdates(paths: readonly RememberedPath[], updates: readonly PathUpd
     all.set(nameOfPath({ mount, path }), { ...known, mount, path, ...(target && { target }), leaks });
   }
   return [...all.values()];
+}
+
+function leaksOf(metadata: Dated | undefined): readonly PastLeak[] {
+  return metadata ? readPastLeaks(metadata) : [];
 }
 
 function asClosed({ isOpen: _isOpen, ...leak }: PastLeak): PastLeak {
@@ -194,20 +198,20 @@ interface CommandSource extends Viewpoint, Omit<MemorySource, 'instance'> {
   readonly addNote?: AddNote | undefined;
 }
 
-/** A failure only adds a note, because Vault has the change. It throws if a withdrawn report would stay open. */
+/** A failure only adds a note, because Vault has the change. Set `isRequired` if the memory would undo that change. */
 export async function rememberLeaks(
   context: CommandSource,
   changes: readonly PathUpdate[],
-  withdraws?: 'report' | 'revocation',
+  { isWithdrawal, isRequired }: { readonly isWithdrawal?: boolean; readonly isRequired?: true } = {},
 ): Promise<void> {
   // A repeated report changes the date of the earlier one, which must stay remembered.
-  const updates = withdraws ? changes : changes.map((each) => ({ ...each, before: undefined }));
+  const updates = isWithdrawal ? changes : changes.map((each) => ({ ...each, before: undefined }));
   const { records, clock, fleet, view, call, actor } = context;
   try {
     await saveLeakMemory({ records, clock, instance: otherVaultName(fleet, view) }, updates, call, actor);
   } catch (error) {
     if (!isRecoverable(error, call)) throw error;
-    if (withdraws === 'report' && error.code !== 'record-rejected') throw error;
+    if (isRequired && error.code !== 'record-rejected') throw error;
     context.addNote?.('not-remembered', error.problem);
   }
 }

@@ -37,8 +37,15 @@ export function withEarlierSyncs<Summary extends Syncs>(next: Summary, before: S
   const lateSyncs = isLate
     ? [...(before.lateSyncs ?? []), { previous, at }].slice(-maxLateSyncs)
     : before.lateSyncs;
-  // A watch can miss a sync, so the first one is dated by when the ExternalSecret became Ready.
-  const isFirst = Number.isNaN(previous) && next.ready.status === 'True';
-  const syncsSince = (isFirst && Math.min(at, Date.parse(next.ready.since ?? ''))) || before.syncsSince;
-  return { ...next, syncsSince, ...(lateSyncs && { lateSyncs }) };
+  return {
+    ...next,
+    syncsSince: firstSyncOf(next, before) || before.syncsSince,
+    ...(lateSyncs && { lateSyncs }),
+  };
+}
+
+/** NaN unless `next` has the first sync. A watch can miss one, so it also goes by when the ExternalSecret became Ready. */
+function firstSyncOf({ ready, refreshTime = '' }: Syncs, before: Syncs): number {
+  if (before.refreshTime !== undefined || ready.status !== 'True') return Number.NaN;
+  return Math.min(Date.parse(refreshTime), Date.parse(ready.since ?? ''));
 }

@@ -110,11 +110,15 @@ function versionsOf({ versions }: Dated, leak: PastLeak): Dated['versions'] {
   );
 }
 
+/** 0 if there is none. An open leak outlasts the versions that Vault drops. */
+function lastVersionOf(metadata: Dated, leak: PastLeak): number {
+  const dropped = leak.isOpen && leak.cause === 'leaked' ? (metadata.versions[0]?.version ?? 1) - 1 : 0;
+  return versionsOf(metadata, leak).at(-1)?.version ?? dropped;
+}
+
 /** Returns the newest version with the value, unless the history has the fact already. */
 export function findForgottenVersion(metadata: Dated, leak: PastLeak): number | undefined {
-  // An open leak outlasts the versions that Vault drops.
-  const dropped = leak.isOpen && leak.cause === 'leaked' ? (metadata.versions[0]?.version ?? 1) - 1 : 0;
-  const version = versionsOf(metadata, leak).at(-1)?.version ?? dropped;
+  const version = lastVersionOf(metadata, leak);
   if (version === 0) return undefined;
   const own = readValueRecords(metadata).filter(({ key }) => key === leak.key);
   const holders = own.filter((each) => mayBeInVersion(each, version));

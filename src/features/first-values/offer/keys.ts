@@ -108,7 +108,8 @@ function findWaitingIssuer(missing: MissingKey): string | undefined {
   const { names, product, appearance } = missing.answer;
   const token = names.find((name) => /(?:api.?key|token)$/i.test(name));
   if (!token || !mayGenerate(missing) || !['issued', 'unknown'].includes(appearance.kind)) return undefined;
-  const named = product ?? findMentions(token)[0]?.product;
+  const named =
+    product ?? findMentions(token).find((each) => each.product.isVendor ?? each.product.tokens)?.product;
   const isWaiting = missing.images.some((image) => findProductByImage(image) === named);
   return isWaiting && named?.tokens && !named.isVendor ? named.name : undefined;
 }

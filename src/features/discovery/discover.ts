@@ -151,10 +151,14 @@ function findingOf(facts: KeyFacts, network: Network, manager: string | undefine
   const chosen = fitting(identity, chooseLogin(inPods, inSecrets, facts.namespaces));
   const login = chosen ?? vendorLogin(facts, names);
   const evidence = evidenceOf(facts, chosen);
-  if (login === undefined && namesNoIssuer(names, identity) && isBetweenPeers(inPods))
-    return { ...common, class: 'restart', evidence: [...evidence, { code: 'peers' }], warnings: [] };
   if (login === undefined || answer.how === 'keep')
-    return { ...common, class: classOfAnswer(answer), evidence, warnings: [] };
+    return {
+      ...common,
+      class: classOfAnswer(answer),
+      evidence,
+      warnings: [],
+      ...asOwnToken(inPods, namesNoIssuer(names, identity), evidence),
+    };
   const read = chosen?.use.key ?? key;
   const issuer = issuerFor(read, login, network);
   const objection = issuer && objectionTo(key, login, manager ?? providerWith(facts, login));
@@ -166,6 +170,16 @@ function findingOf(facts: KeyFacts, network: Network, manager: string | undefine
     issuer: objection === undefined ? issuer : undefined,
     warnings: objection === undefined ? [] : [objection],
   });
+}
+
+function asOwnToken(
+  uses: readonly KeyUse[],
+  mayBeOwn: boolean,
+  evidence: readonly FoundEvidence[],
+): Partial<KeyFinding> {
+  return mayBeOwn && isBetweenPeers(uses)
+    ? { class: 'restart', evidence: [...evidence, { code: 'peers' }] }
+    : {};
 }
 
 function issuerFor(key: StoredKey, login: FoundLogin, network: Network): KeyFinding['issuer'] {

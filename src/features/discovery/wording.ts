@@ -53,7 +53,19 @@ export const fieldNames: Readonly<Record<OpenField['field'], string>> = {
   path: 'path',
 };
 
+const plainEvidence = {
+  'no-workload': 'no workload found',
+  peers: 'one of its containers has the other’s address',
+};
+
+function isPlain(
+  evidence: FoundEvidence,
+): evidence is Extract<FoundEvidence, { code: keyof typeof plainEvidence }> {
+  return evidence.code in plainEvidence;
+}
+
 export function describeEvidence(evidence: FoundEvidence): string {
+  if (isPlain(evidence)) return plainEvidence[evidence.code];
   switch (evidence.code) {
     case 'name':
       return `named ${evidence.name}`;
@@ -61,10 +73,6 @@ export function describeEvidence(evidence: FoundEvidence): string {
       return `${evidence.name} in ${evidence.workload}`;
     case 'workload':
       return `used by ${evidence.workload}`;
-    case 'no-workload':
-      return 'no workload found';
-    case 'peers':
-      return 'one of its containers has the other’s address';
     case 'image':
       return `${evidence.workload} runs ${evidence.image}`;
     case 'service':

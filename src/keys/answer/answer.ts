@@ -3,7 +3,7 @@
 import type { KeyName } from '../../core/names/names.ts';
 import { findKeyFormat } from '../../core/products/key-format.ts';
 import { isNamedLikeOwnSecret } from '../../core/products/own-names.ts';
-import { type Product } from '../../core/products/product.ts';
+import type { Product } from '../../core/products/product.ts';
 import { findProductByImage } from '../../core/products/products.ts';
 import type { ValueOrigin } from '../../core/products/replacement.ts';
 import type { Location } from '../metadata/locations.ts';

@@ -67,12 +67,18 @@ const lineKinds: Readonly<Partial<Record<KeyReason['kind'], OfferedKey['kind']>>
 /** Throws if the choice is a generated value that no command may write. */
 export function offerKey(found: MissingKey, choice: SourceChoice | undefined): OfferedKey {
   const missing = { ...found, answer: answerToFollow(found) };
-  const { id, answer, issuer, isScript } = missing;
   const guess = guessOf(missing);
   const usual = guess !== 'likely' && isGeneratedByDefault(missing) ? 'generate' : 'enter';
-  const { source, length } = choice ?? { source: guess && !isScript ? sourcesInSlack[guess] : usual };
+  const { source, length } = choice ?? { source: guess && !found.isScript ? sourcesInSlack[guess] : usual };
   const waitsFor = usual === 'enter' ? findWaitingIssuer(missing) : undefined;
   if (source === 'later') return placeholderFor(missing, waitsFor);
+  return { ...lineFor(missing, source, length, usual), hint: waitsFor ? 'may-wait' : guess };
+}
+
+type Source = Exclude<SourceChoice['source'], 'later'>;
+
+function lineFor(missing: MissingKey, source: Source, length: number | undefined, usual: Source): OfferedKey {
+  const { id, answer, issuer } = missing;
   const recipe = source === 'enter' ? undefined : recipeFor(answer, source, length);
   const line = {
     name: answer.key,
@@ -82,7 +88,7 @@ export function offerKey(found: MissingKey, choice: SourceChoice | undefined): O
     recipe: recipe && clearRecipe(answer, 'command', recipe),
     isChosen: source !== usual || length !== undefined || undefined,
   };
-  return { ...line, location: locationFor(line, answer), hint: waitsFor ? 'may-wait' : guess };
+  return { ...line, location: locationFor(line, answer) };
 }
 
 /** Scripts get the opposite, as in release 0.6.0. */
@@ -95,12 +101,12 @@ function answerToFollow({ answer, isScript }: MissingKey): KeyAnswer {
 }
 
 function guessOf(missing: MissingKey): 'likely' | 'weak' | undefined {
-  const { how, reason, product, isLikelyOwn } = missing.answer;
+  const { reason, product, isLikelyOwn } = missing.answer;
   if (!mayGenerate(missing)) return undefined;
   if (!isGeneratedByDefault(missing)) return isLikelyOwn ? 'likely' : undefined;
   if (reason.kind === 'served' && product?.forScripts === 'enter') return 'likely';
-  // A database also reads variables that are no password.
-  return reason.kind === 'maybe-own' || (how === 'ask' && reason.kind !== 'login') ? 'weak' : undefined;
+  // An unknown or issued key only gets here because a database reads it, which it may do for another purpose.
+  return ['maybe-own', 'unknown', 'issued'].includes(reason.kind) ? 'weak' : undefined;
 }
 
 /** Names the app that issues a token, if it can't start without these values. */
@@ -110,8 +116,9 @@ function findWaitingIssuer(missing: MissingKey): string | undefined {
   if (!token || !mayGenerate(missing) || !['issued', 'unknown'].includes(appearance.kind)) return undefined;
   const named =
     product ?? findMentions(token).find((each) => each.product.isVendor ?? each.product.tokens)?.product;
-  const isWaiting = missing.images.some((image) => findProductByImage(image) === named);
-  return isWaiting && named?.tokens && !named.isVendor ? named.name : undefined;
+  return missing.images
+    .map(findProductByImage)
+    .find((each) => each === named && each?.tokens && !each.isVendor)?.name;
 }
 
 function placeholderFor({ id, answer }: MissingKey, app: string | undefined): OfferedKey {

@@ -59,9 +59,12 @@ export async function findOffer(
     named: needs,
     isScript: actor.surface !== 'slack',
   });
-  for (const { id, hint, recipe } of offer ? keysOfOffer(offer) : [])
-    if (hint === 'weak' && recipe && !sources.has(id)) context.addNote?.('generated-on-guess', id);
-  return offer && { app, offer, isShown: offerToken.exec(provide)?.[1] === offer.id };
+  if (offer === undefined) return undefined;
+  const guessed = keysOfOffer(offer).filter(
+    ({ id, hint, recipe }) => hint === 'weak' && recipe && !sources.has(id),
+  );
+  for (const { id } of guessed) context.addNote?.('generated-on-guess', id);
+  return { app, offer, isShown: offerToken.exec(provide)?.[1] === offer.id };
 }
 
 function parseSource(entry: string): readonly [string, SourceChoice] {

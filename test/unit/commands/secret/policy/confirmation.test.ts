@@ -78,6 +78,7 @@ test.each([
 ])('lifting %s mark from a nested password leaves its first start open', (_, marked) => {
   const context = { secretSync: { readersOf: () => [] } };
   const request = {
+    target: app,
     path: app,
     tree: new Map([[nested, null]]),
     keys: [nested],

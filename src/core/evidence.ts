@@ -2,9 +2,9 @@
 
 import type { Actor } from './names/names.ts';
 
-export type NonEmpty<Item> = readonly [Item, ...Item[]];
+type NonEmpty<Item> = readonly [Item, ...Item[]];
 
-export function isNonEmpty<Item>(items: readonly Item[]): items is NonEmpty<Item> {
+function isNonEmpty<Item>(items: readonly Item[]): items is NonEmpty<Item> {
   return items.length > 0;
 }
 

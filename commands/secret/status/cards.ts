@@ -219,6 +219,10 @@ function stateOf(
   return cardStateOf(verdict, isBroken ? 'warning' : 'info');
 }
 
+function isStuck({ outcome, open }: Verdict): boolean {
+  return outcome === 'incomplete' || open.some(({ reason }) => reason?.code === 'reconcile-failed');
+}
+
 export function statusCard(
   context: CommandContext,
   secret: Secret,
@@ -230,8 +234,7 @@ export function statusCard(
   const notReady = readers.filter(({ ready }) => ready.status !== 'True');
   const missing = paths.flatMap((each) => missingLines(name, each, provideAction(secret, each)));
   const isBroken =
-    verdict.outcome === 'incomplete' ||
-    verdict.open.some(({ reason }) => reason?.code === 'reconcile-failed') ||
+    isStuck(verdict) ||
     inventory.sources.length > 0 ||
     !isFullyVisible(context.cluster) ||
     secret.readers.some(({ ready }) => ready.status !== 'True');

@@ -1,8 +1,7 @@
 /** Finds the open work that Vault's metadata shows for one path. */
 
 import { removedAmong } from '../../changes/lost/removed-keys.ts';
-import type { VaultPath } from '../../core/names/names.ts';
-import { formatObjectName } from '../../core/names/names.ts';
+import { formatObjectName, type VaultPath } from '../../core/names/names.ts';
 import { fetchesKey } from '../../keys/catalog/catalog.ts';
 import { readChanges, type VersionChange } from '../../keys/metadata/changes.ts';
 import type { Dated } from '../../keys/metadata/dates.ts';

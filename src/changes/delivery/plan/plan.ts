@@ -66,8 +66,7 @@ export async function previewDelivery(
   const { mode, isOtherLogin, isPassword = false, locksOutOldPods, isAccepted, maySync = () => true } = rules;
   const { permissions, actor } = context;
   const { databases, updateBlockerOf, doubtAbout, unloaded = [] } = recipients;
-  const waiting = rules.waiting?.readersFor(recipients.locations.paths ?? []) ?? [];
-  const readers = uniqueBy([...recipients.readers, ...waiting], formatObjectName);
+  const readers = readersToSync(recipients, rules);
   const { consumers, others } = settlePossibleConsumers(recipients, rules);
   const [policyStatusOf, unverifiable, unused] = await Promise.all([
     fetchPolicyStatuses(context, readers, consumers),
@@ -109,6 +108,13 @@ export async function previewDelivery(
     ...(locksOutOldPods && { locksOutOldPods }),
     ...timeLimitsOf(context, isAccepted),
   };
+}
+
+function readersToSync(
+  { readers, locations }: Recipients,
+  { waiting }: DeliveryRules,
+): readonly SyncedSecret[] {
+  return uniqueBy([...readers, ...(waiting?.readersFor(locations.paths ?? []) ?? [])], formatObjectName);
 }
 
 function timeLimitsOf(

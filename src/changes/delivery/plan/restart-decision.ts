@@ -1,7 +1,11 @@
 /** Decides which workloads are restarted for a new value. */
 
-import type { VaultPath } from '../../../core/names/names.ts';
-import { type Actor, formatObjectName, type QualifiedNamespace } from '../../../core/names/names.ts';
+import {
+  type Actor,
+  formatObjectName,
+  type QualifiedNamespace,
+  type VaultPath,
+} from '../../../core/names/names.ts';
 import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
 import {
   ignoresFileUpdates,

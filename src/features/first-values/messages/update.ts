@@ -1,8 +1,7 @@
 /** Decides which messages about first values should be open. It does no I/O. */
 
 import { closeSurvey, type WorkSurvey } from '../../../core/evidence.ts';
-import type { KeyName } from '../../../core/names/names.ts';
-import { namespaceOf } from '../../../core/names/names.ts';
+import { type KeyName, namespaceOf } from '../../../core/names/names.ts';
 import { isoTime, newIncident } from '../../incidents/incident.ts';
 import { atOnceMs } from '../apps.ts';
 import type { Offer } from '../offer/offer.ts';

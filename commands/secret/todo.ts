@@ -74,6 +74,7 @@ export const todo = defineCommand({
     const coverage = joinCoverage(lists.map(({ catalog }) => catalog));
     const gaps = [
       ...gapLines(coverage),
+      ...new Set(lists.flatMap((each) => each.gaps)),
       ...objects.gaps,
       ...staleCacheLines(cluster),
       ...(all.length === 0 ? [nothingChecked] : []),
@@ -97,7 +98,7 @@ export const todo = defineCommand({
         todo: items.map(workFacts),
         unchecked: uncheckedSources(cluster, {
           vault: coverage.unread.size > 0,
-          ...(objects.gaps.length > 0 && { cluster: true }),
+          ...([objects, ...lists].some((each) => each.gaps.length > 0) && { cluster: true }),
         }),
       }),
     };

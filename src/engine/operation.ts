@@ -28,6 +28,7 @@ import type { JournalEntry, JournalState } from './journal/entry.ts';
 import type { Touched } from './permissions/freeze-scope.ts';
 import type { Permissions } from './permissions/permissions.ts';
 import type { Secrets } from './permissions/visible-secrets.ts';
+import type { RecordStore } from './records/records.ts';
 import { safeParseStored } from './records/unknown-fields.ts';
 
 /** An operation without its steps, which may depend on services that the caller doesn't have. */
@@ -171,6 +172,7 @@ export interface OperationEnd extends Pick<OperationStatus, 'maySee'> {
  */
 export interface StepContext<State> extends Context {
   readonly id: string;
+  readonly records: RecordStore;
   /** A copy of the current state; only `save` and `update` change it. */
   readonly state: Readonly<State>;
   /** How many times another pod has taken over. After a takeover, a step checks more carefully before it acts. */

@@ -419,6 +419,7 @@ class OperationRun {
     const current = (): State => copyState(this.#state);
     return {
       id: this.#id,
+      records: this.#options.records,
       actor,
       get state() {
         return current();

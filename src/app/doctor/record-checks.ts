@@ -18,6 +18,7 @@ import { scheduleProblems } from '../../features/rotation/schedule/reported.ts';
 import { lastScheduledRun } from '../../features/rotation/schedule/schedule.ts';
 import { lastReminder } from '../../features/todo/reminder/reminder.ts';
 import { valueRequests } from '../../interfaces/web/one-time-links.ts';
+import { unrecordedWrites } from '../../keys/catalog/unrecorded-writes.ts';
 import { leakMemory } from '../../keys/records/leak-memory.ts';
 import { leakedObjects } from '../../keys/records/leaked-objects.ts';
 import { rolePolicies } from '../../keys/records/role-policies.ts';
@@ -45,6 +46,7 @@ export function recordChecks(operations: readonly Operation[] | undefined): read
     checkOf(proposalKind),
     checkOf(rolePolicies),
     checkOf(scheduleProblems),
+    checkOf(unrecordedWrites),
     checkOf(valueRequests),
     checkOf(welcomedUsers),
   ];

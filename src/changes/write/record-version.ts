@@ -2,10 +2,11 @@
 
 import { isInterruption, isRecoverableOrFrozen } from '../../core/async/interruption.ts';
 import { retryWhileUnavailable } from '../../core/async/retry.ts';
-import { describeUnknown, isKnownError, isTransient } from '../../core/errors.ts';
+import { describeUnknown, isKnownError, isTransient, transientCodes } from '../../core/errors.ts';
 import { type KeyName, VaultPath } from '../../core/names/names.ts';
 import type { MetadataChange, MetadataPatch, SecretMetadata } from '../../core/ports/vault.ts';
 import type { StepContext } from '../../engine/operation.ts';
+import { unrecordedWrites } from '../../keys/catalog/unrecorded-writes.ts';
 import {
   changePatch,
   clearedStaleReadPatch,
@@ -59,7 +60,10 @@ export interface AuthorRequest extends Pick<VersionChange, 'action' | 'reason' |
  * instead of throwing, because the value is already in Vault and delivery must continue.
  */
 export async function recordAuthor(
-  context: Pick<StepContext<never>, 'vault' | 'within' | 'actor' | 'id' | 'clock' | 'call' | 'log'>,
+  context: Pick<
+    StepContext<never>,
+    'vault' | 'records' | 'within' | 'actor' | 'id' | 'clock' | 'call' | 'log'
+  >,
   {
     path,
     write,
@@ -122,6 +126,8 @@ export async function recordAuthor(
   } catch (error) {
     if (isInterruption(error, context.call)) throw error;
     context.log.warn({ operation: context.id, path, reason: describeUnknown(error) }, 'version not recorded');
+    if (isKnownError(error, ...transientCodes, 'frozen', 'vault-login'))
+      await rememberWrite(context, path, record.version);
     // The dates of hundreds of keys may not fit. A version's record would claim that they are complete, so the author
     // goes into the list of changes instead.
     if (write.state === 'written' && !isTransient(error))
@@ -131,6 +137,24 @@ export async function recordAuthor(
         },
       );
     return describeRecordError(error);
+  }
+}
+
+/** Keeps the version on the to-do list. Not for lasting errors, after which no sync could close the item. */
+async function rememberWrite(
+  context: Parameters<typeof recordAuthor>[0],
+  path: VaultPath,
+  version: number,
+): Promise<void> {
+  const { records, vault, actor, clock, log } = context;
+  const call = context.within(recordTimeoutMs);
+  try {
+    await retryWhileUnavailable(clock, call, () =>
+      records.of(unrecordedWrites).keep({ vault: vault.identity, path, version, actor }, call),
+    );
+  } catch (error) {
+    if (isInterruption(error, context.call)) throw error;
+    log.warn({ path, reason: describeUnknown(error) }, 'unrecorded version not remembered');
   }
 }
 

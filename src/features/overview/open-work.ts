@@ -27,11 +27,19 @@ interface WorkContext extends Context {
   readonly gitops?: ProposalServices;
 }
 
-export function workSourceOf({ rotations, secretSync, workloads, gitops, clock }: WorkContext): WorkSource {
+export function workSourceOf({
+  rotations,
+  secretSync,
+  workloads,
+  gitops,
+  records,
+  clock,
+}: WorkContext): WorkSource {
   return {
     metadataCache: rotations,
     secretSync,
     workloads,
+    records,
     clock,
     awaitingValues: (call) => secretsAwaitingValues(gitops, call),
   };

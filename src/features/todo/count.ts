@@ -7,10 +7,7 @@ import { type WorkKind, workKinds } from './kinds.ts';
 import { joinWork, readAllWork, type WorkSource } from './read.ts';
 import { type ReminderOptions, reminderTimeoutMs } from './reminder/reminder.ts';
 
-type CountOptions = Pick<
-  ReminderOptions,
-  keyof WorkSource | 'cluster' | 'role' | 'log' | 'records' | 'instance'
->;
+type CountOptions = Pick<ReminderOptions, keyof WorkSource | 'cluster' | 'role' | 'log' | 'instance'>;
 
 /**
  * How often to check whether it is time to count again. It is short, so that a new leader has a count soon after its

@@ -25,12 +25,14 @@ export function keyWorkOf(kind: KeyWork['kind']): KindOfWork['find'] {
 
 /** Finds the bot's last write, unless that version or a later one was verified. */
 export function findUndelivered(subject: Subject): readonly WorkFinding[] {
-  const { facts, keyWork } = subject;
+  const { facts, keyWork, unrecordedVersions = [] } = subject;
   if (facts === undefined) return [];
   const { metadata } = facts;
   const verified = pathStateOf(metadata).delivered ?? metadata.partlyVerified?.version ?? 0;
   const written = readVersionRecords(metadata)
     .map((each) => each.version)
+    // A restore of Vault may have taken a version away.
+    .concat(unrecordedVersions.filter((each) => each <= metadata.currentVersion))
     .filter((each) => each > verified);
   const ofKeys = keyWork.filter(({ kind }) => kind === 'undelivered');
   if (written.every((each) => isUnread(subject, readChanges(metadata).get(each)))) return ofKeys;

@@ -22,6 +22,8 @@ export interface Subject {
   readonly readers: readonly SyncedSecret[];
   readonly policies: readonly RotationPolicy[];
   readonly facts?: PathFacts;
+  /** The bot's writes that the metadata doesn't show. */
+  readonly unrecordedVersions?: readonly number[] | undefined;
   readonly keys?: readonly KeyState[];
   readonly keyWork: readonly KeyWork[];
   readonly failure?: SyncFailure;

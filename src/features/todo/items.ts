@@ -5,6 +5,7 @@ import type { SyncedSecret, SyncFailure } from '../../core/ports/secret-sync.ts'
 import { pathsOf } from '../../engine/permissions/visible-secrets.ts';
 import type { PathSurroundings } from '../../keys/answer/read.ts';
 import type { Catalog, CatalogPath } from '../../keys/catalog/catalog.ts';
+import type { UnrecordedWrites } from '../../keys/catalog/unrecorded-writes.ts';
 import { type Dismissal, findDismissal } from '../../keys/metadata/dismissals.ts';
 import { noEntries, type StoredEntries } from '../../keys/metadata/lists.ts';
 import { readRenewalLink } from '../../keys/metadata/values/renewal-links.ts';
@@ -33,7 +34,7 @@ export interface FailingSecret {
 }
 
 type Entries = Pick<Catalog, 'paths' | 'roles' | 'mount' | 'issuers' | 'loginChecks' | 'rotationsPerDay'> &
-  Partial<Pick<Catalog, 'unread'>> &
+  Partial<Pick<Catalog, 'unread'> & Pick<UnrecordedWrites, 'unrecorded'>> &
   Pick<PathSurroundings, 'workloads'>;
 
 /** Lists the items that nobody has dismissed, most urgent first. */
@@ -47,7 +48,17 @@ export function findOpenWork(
 
 /** Like `findOpenWork`, but includes the dismissed items. */
 export function findWork(
-  { paths, roles, mount, issuers = [], loginChecks = [], unread, workloads, rotationsPerDay }: Entries,
+  {
+    paths,
+    roles,
+    mount,
+    issuers = [],
+    loginChecks = [],
+    unread,
+    unrecorded,
+    workloads,
+    rotationsPerDay,
+  }: Entries,
   now: number,
   failing: readonly FailingSecret[],
 ): readonly WorkItem[] {
@@ -60,8 +71,11 @@ export function findWork(
       loginChecks: checksByPath.get(each.path),
     };
     const surroundings = { workloads, issuers: setup.issuers, loginChecks: setup.loginChecks ?? [] };
+    const unrecordedVersions = unrecorded?.flatMap(({ record }) =>
+      record.path === each.path ? record.version : [],
+    );
     return itemsOf(
-      { mount, surroundings, dailyLimit, ...pathSubject(each, setup, now) },
+      { mount, unrecordedVersions, surroundings, dailyLimit, ...pathSubject(each, setup, now) },
       now,
       each.facts.metadata,
     );

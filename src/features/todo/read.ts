@@ -10,6 +10,7 @@ import type { PathSurroundings } from '../../keys/answer/read.ts';
 import { type Catalog, gapLines } from '../../keys/catalog/catalog.ts';
 import type { MetadataCache } from '../../keys/catalog/metadata-cache.ts';
 import type { Freshness } from '../../keys/catalog/read-cache.ts';
+import { readUnrecordedWrites } from '../../keys/catalog/unrecorded-writes.ts';
 import { type FailingSecret, findWork, type WorkItem } from './items.ts';
 import { readObjectWork } from './leaked-objects.ts';
 import { byUrgency } from './order.ts';
@@ -21,6 +22,7 @@ export interface WorkSource {
   readonly workloads: PathSurroundings['workloads'];
   /** Names the new secrets that wait for their first value. Their syncs are expected to fail. */
   readonly awaitingValues?: (call: Call) => Promise<ReadonlySet<string>>;
+  readonly records: RecordStore;
   readonly clock: Clock;
 }
 
@@ -31,33 +33,33 @@ export interface WorkList {
   readonly catalog: Catalog;
 }
 
-/** Lists only the work on `secrets`, which is how callers apply a user's grants. */
+/** Lists only the work on `secrets`, which is how callers apply a user's grants. `gaps` add to the catalog's. */
 export async function readWork(
   source: WorkSource,
   secrets: readonly SyncedSecret[],
   call: Call,
   freshness?: Freshness,
-): Promise<WorkList> {
+): Promise<WorkList & { readonly gaps: readonly string[] }> {
   const [catalog, failures] = await Promise.all([
     source.metadataCache.catalogWithLeaks(secrets, call, freshness),
     readUnexpectedFailures(source, call),
   ]);
+  const { unrecorded, gaps } = await readUnrecordedWrites(source.records, catalog, call);
   const all = findWork(
-    { ...catalog, workloads: source.workloads },
+    { ...catalog, unrecorded, workloads: source.workloads },
     source.clock.now(),
     failingAmong(secrets, failures),
   );
   const { open = [], dismissed = [] } = Object.groupBy(all, ({ dismissal }) =>
     dismissal ? 'dismissed' : 'open',
   );
-  return { open, dismissed, catalog };
+  return { open, dismissed, catalog, gaps };
 }
 
 /** Lists all work of a mount. The leaked objects belong to no mount, so the main one (`instance` is unset) has them. */
 export async function readAllWork(
   source: WorkSource & {
     readonly secretSync: Pick<SecretSync, 'externalSecrets'>;
-    readonly records: RecordStore;
     readonly instance?: string | undefined;
   },
   call: Call,
@@ -71,7 +73,7 @@ export async function readAllWork(
   const orphaned = await readOrphanedWork(metadataCache.leakedPaths, objects.paths, secretSync, call);
   return {
     ...work,
-    gaps: [...gapLines(work.catalog), ...objects.gaps, ...orphaned.gaps],
+    gaps: [...gapLines(work.catalog), ...work.gaps, ...objects.gaps, ...orphaned.gaps],
     open: joinWork([work.open, orphaned.items, instance === undefined ? objects.items : []]),
   };
 }

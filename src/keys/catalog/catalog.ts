@@ -19,6 +19,7 @@ export interface Catalog extends Coverage {
   readonly paths: readonly CatalogPath[];
   readonly roles: readonly CatalogRole[];
   readonly mount?: string;
+  readonly identity?: string;
   /** The configured issuers of the mount. */
   readonly issuers?: readonly IssuerEntry[] | undefined;
   readonly loginChecks?: readonly LoginCheck[] | undefined;

@@ -86,7 +86,7 @@ const maxLatest = 10;
 interface CacheOptions {
   readonly vault: Pick<
     Vault,
-    'annotate' | 'mount' | 'metadata' | 'versionKeys' | 'staticRole' | 'writeCount'
+    'annotate' | 'identity' | 'mount' | 'metadata' | 'versionKeys' | 'staticRole' | 'writeCount'
   >;
   readonly clock: Clock;
   readonly records: RecordStore;
@@ -136,7 +136,7 @@ export class MetadataCache {
   readonly #rolePolicies: RolePolicies;
   readonly #leaks: LeakedObjects;
   readonly #vaultName: string | undefined;
-  readonly #configured: Pick<Catalog, 'mount' | 'issuers' | 'loginChecks' | 'rotationsPerDay'>;
+  readonly #configured: Pick<Catalog, 'identity' | 'mount' | 'issuers' | 'loginChecks' | 'rotationsPerDay'>;
   readonly #clock: Clock;
   readonly #paths: ReadCache<VaultPath, PathFacts>;
   readonly #roles: ReadCache<string, Pick<CatalogRole, 'role' | 'status'>>;
@@ -148,7 +148,13 @@ export class MetadataCache {
       void erased.set(path, { ...erased.get(path), hasOpenLeak: true });
     this.leakedPaths = new LeakedPaths({ vault, records, vaultName, issuers, loginChecks, onRestored });
     this.#vaultName = vaultName;
-    this.#configured = { mount: vault.mount, issuers, loginChecks, rotationsPerDay };
+    this.#configured = {
+      identity: vault.identity,
+      mount: vault.mount,
+      issuers,
+      loginChecks,
+      rotationsPerDay,
+    };
     this.#clock = clock;
     this.#rolePolicies = new RolePolicies(records, vaultName);
     const source = { clock, writeCount: (path: string) => vault.writeCount(path) };

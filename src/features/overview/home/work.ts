@@ -5,6 +5,7 @@ import { botCommand } from '../../../core/cards/bot-command.ts';
 import { type Card, sentence } from '../../../core/cards/card.ts';
 import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
 import { secretsIn } from '../../../engine/permissions/visible-secrets.ts';
+import { readUnrecordedWrites } from '../../../keys/catalog/unrecorded-writes.ts';
 import { describeOutage } from '../../incidents/seal/wording.ts';
 import { buttonsOf, mayWorkOn } from '../../todo/actions.ts';
 import { findOpenWork, type WorkItem } from '../../todo/items.ts';
@@ -44,9 +45,10 @@ export async function readHomeWork(
         secrets,
         (await failures()).filter(({ bySeal }) => !(isDown && bySeal)),
       );
+      const { unrecorded, gaps } = await readUnrecordedWrites(records, catalog, call);
       const open = await markChecksInProgress(
         { records, vault: view.vault, call },
-        findOpenWork({ ...catalog, workloads: view.workloads }, now, failing),
+        findOpenWork({ ...catalog, unrecorded, workloads: view.workloads }, now, failing),
       );
       return {
         items: open.map((item) => ({
@@ -54,7 +56,7 @@ export async function readHomeWork(
           mayAct: mayWorkOn({ permissions: view.permissions, actor }, item),
         })),
         secrets,
-        isComplete: isDown ? secrets.length === 0 : catalog.unread.size === 0,
+        isComplete: isDown ? secrets.length === 0 : catalog.unread.size + gaps.length === 0,
       };
     }),
   );

@@ -12,7 +12,8 @@ import type { SecretSync } from '../../../core/ports/secret-sync.ts';
 import type { ReplyTarget, Surface } from '../../../core/ports/surface.ts';
 import type { Role } from '../../../engine/leader-election.ts';
 import { everyWhileLeading, type Loop } from '../../../engine/loops.ts';
-import type { RecordKind, RecordStore, StoredRecord } from '../../../engine/records/records.ts';
+import type { RecordKind, StoredRecord } from '../../../engine/records/records.ts';
+import { forgetDeliveredWrites } from '../../../keys/catalog/unrecorded-writes.ts';
 import { findBlockingFreeze } from '../../freeze/state.ts';
 import type { Freezes } from '../../freeze/store.ts';
 import type { WorkItem } from '../items.ts';
@@ -24,7 +25,6 @@ import { type WeeklySchedule, weeklySlot } from './slot.ts';
 export interface ReminderOptions extends WorkSource {
   readonly cluster: Pick<Cluster, 'health'>;
   readonly secretSync: Pick<SecretSync, 'externalSecrets' | 'failures'>;
-  readonly records: RecordStore;
   readonly freezes: Pick<Freezes, 'readRecent'>;
   readonly fleet: Pick<FleetLayout, 'clusters'>;
   readonly surface: Surface;
@@ -114,6 +114,7 @@ async function post(
   if ((catalog.checked === 0 && catalog.unreadable > 0) || options.role() !== 'leader') return;
   const { records, metadataCache, clock } = options;
   await updateLeakedPaths({ records, leakedPaths: metadataCache.leakedPaths }, open, { ...options, call });
+  await forgetDeliveredWrites(records, catalog, call);
   const frozen = await options.freezes.readRecent();
   const freezeOf: ReminderFacts['freezeOf'] = (item) =>
     findBlockingFreeze(frozen, () => touchedBy(item), options.fleet.clusters);

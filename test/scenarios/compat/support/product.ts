@@ -17,6 +17,7 @@ import { monthlyThread } from '../../../../src/features/rotation/schedule/monthl
 import { scheduleProblems } from '../../../../src/features/rotation/schedule/reported.ts';
 import { fieldsOf } from '../../../../src/interfaces/dispatcher/arguments/fields.ts';
 import { parseCommand } from '../../../../src/interfaces/dispatcher/arguments/parse.ts';
+import { unrecordedWrites } from '../../../../src/keys/catalog/unrecorded-writes.ts';
 import { leakMemory } from '../../../../src/keys/records/leak-memory.ts';
 import { readConfiguration } from '../../../../src/setup/config/load.ts';
 import { FakeLeases } from '../../../support/fake-leases.ts';
@@ -138,7 +139,7 @@ export function collectRecordFormats(): { formats: ReadonlyMap<string, RecordFor
   };
 }
 
-/** The records that only a scheduled rotation, a data loss or a leak in Vault writes. A release has their schemas, but no sample. */
+/** The records that only a scheduled rotation, a seal, a data loss or a leak in Vault writes. A release has their schemas, but no sample. */
 export function unsampledFormats(): ReadonlyMap<string, RecordFormat> {
   return new Map([
     [dataConfirmation.role, formatOf(dataConfirmation)],
@@ -146,6 +147,7 @@ export function unsampledFormats(): ReadonlyMap<string, RecordFormat> {
     [newInstallations.role, formatOf(newInstallations)],
     [monthlyThread.role, formatOf(monthlyThread)],
     [scheduleProblems.role, formatOf(scheduleProblems)],
+    [unrecordedWrites.role, formatOf(unrecordedWrites)],
   ]);
 }
 

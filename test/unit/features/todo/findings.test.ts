@@ -1,7 +1,11 @@
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { startDueRotations } from '../../../../src/features/rotation/schedule/schedule.ts';
+import { MetadataCache } from '../../../../src/keys/catalog/metadata-cache.ts';
+import { forgetDeliveredWrites } from '../../../../src/keys/catalog/unrecorded-writes.ts';
 import { externalSecret, workload } from '../../../support/fake-cluster.ts';
-import { canary, nightContext, openHarness } from '../../../support/harness.ts';
+import { fault } from '../../../support/fake-vault.ts';
+import { canary, clock, nightContext, openHarness } from '../../../support/harness.ts';
+import { failListsOf } from '../../../support/records.ts';
 
 const path = 'apps/web';
 
@@ -58,4 +62,38 @@ test('a key that nothing reads doesn’t close the item of an earlier write', as
   await harness.ask(`secret rotate ${path} cookie --no-restart`);
   expect((await harness.ask(`secret rotate ${path} spare`)).state).toBe('success');
   expect(await buttons()).toEqual([`Sync ${path}`]);
+});
+
+test('a write just before a seal is listed and remembered until a sync', async () => {
+  const { harness, night, buttons } = open();
+  const { vault, cluster, leases } = harness;
+  const { records, call } = nightContext(harness);
+  async function isRemembered() {
+    const catalog = await new MetadataCache({ vault, clock, records }).catalog(
+      cluster.externalSecrets(),
+      call,
+    );
+    await forgetDeliveredWrites(records, catalog, call);
+    return [...leases.stored.keys()].some((name) => name.startsWith('optional-write'));
+  }
+  const sealed = vi.spyOn(vault, 'annotate').mockImplementation(() => {
+    // Ends the retries, as their deadline would.
+    vi.spyOn(clock, 'sleep').mockRejectedValueOnce(fault('deadline-passed'));
+    throw fault('vault-sealed');
+  });
+  cluster.syncs.set(path, { state: 'failed', reason: { code: 'stored-text', text: 'Vault is sealed' } });
+  await night('cookie');
+  sealed.mockRestore();
+  cluster.syncs.clear();
+  expect(await isRemembered()).toBe(true);
+  expect(await buttons()).toEqual([`Sync ${path}`]);
+  await harness.ask(`secret sync ${path}`);
+  expect(await buttons()).toEqual([]);
+  expect(await isRemembered()).toBe(false);
+});
+
+test('the list says so if it can’t look for such writes', async () => {
+  const { harness } = open();
+  failListsOf(harness.leases, { role: 'optional-write' });
+  expect((await harness.ask('secret todo')).title).toBe('Can’t tell whether anything needs attention');
 });

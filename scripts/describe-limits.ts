@@ -52,8 +52,8 @@ const sections: Readonly<Record<string, readonly Limit[]>> = {
     ],
     [
       'Time that `/secret set` waits for you to write the value, if you use the Vault CLI instead of the web form',
-      'commands/secret/set.ts',
-      'byHandTimeoutMs',
+      'src/changes/entry/wait.ts',
+      'commandTimeoutMs',
       duration,
     ],
     [
@@ -147,7 +147,7 @@ const sections: Readonly<Record<string, readonly Limit[]>> = {
     ],
   ],
   Commands: [
-    ['Length of a Slack command', 'src/interfaces/slack/tokenize-input.ts', 'maxLength', characters],
+    ['Length of a Slack command', 'src/interfaces/slack/tokenize-input.ts', 'maxTypedLength', characters],
     ['Arguments in a command', 'src/interfaces/dispatcher/arguments/parse-words.ts', 'maxWords', number],
     ['Options shown in a Slack menu', 'src/interfaces/slack/forms/build.ts', 'maxOptions', number],
     [

@@ -166,6 +166,10 @@ export function readWorkload(kind: WorkloadKind, object: unknown): WorkloadSumma
   return isReconciled(kind) ? summariseFluxConsumer(kind, object) : summarisePods(kind, object);
 }
 
+function createdAtOf({ creationTimestamp = '' }: Manifest['metadata']): number | undefined {
+  return Date.parse(creationTimestamp) || undefined;
+}
+
 function summarisePods(kind: WorkloadKind, object: unknown): WorkloadSummary {
   const manifest = parseManifest(Manifest, object);
   const { metadata, spec } = manifest;
@@ -187,7 +191,7 @@ function summarisePods(kind: WorkloadKind, object: unknown): WorkloadSummary {
     ...(pod.imagePullSecrets.length > 0 ? {} : { imagePullAccount: pod.serviceAccountName || 'default' }),
     reloader,
     notRestartedReason,
-    createdAt: Date.parse(metadata.creationTimestamp ?? '') || undefined,
+    createdAt: createdAtOf(metadata),
     replicas: rollout.desired,
     mark,
     ...traitsOf(metadata, template),

@@ -27,9 +27,11 @@ interface CommandWait {
 /** How long to wait for another operation to release a path's lock. */
 const lockTimeoutMs = 15 * 60_000;
 
-/** A person has an hour to run the command. */
+/** How long a person has to run the command. */
+const commandTimeoutMs = 60 * 60_000;
+
 export function commandDeadline(now: number): string {
-  return new Date(now + 60 * 60_000).toISOString();
+  return new Date(now + commandTimeoutMs).toISOString();
 }
 
 /** Holds no lock while it waits, and then takes the locks. Returns false if nobody wrote in time. Safe to repeat. */

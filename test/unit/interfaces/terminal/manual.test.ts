@@ -91,7 +91,7 @@ test('a question links to its rule', () => {
     surprises: [{ code: 'read-by-vault' }],
     command: undefined,
   } as const;
-  expect(planCard({ id: '', steps: [], hiddenSteps: 0 }, options).details).toEqual([
+  expect(planCard({ id: '', steps: [], hiddenSteps: 0 }, { ...options, findings: [] }).details).toEqual([
     'For more information, see docs/special-cases.md#values-that-vault-itself-reads.',
   ]);
 });

@@ -56,19 +56,6 @@ export function trimEndSlashes(text: string): string {
   return text.slice(0, end);
 }
 
-/** The actions (`{{ … }}`) of a Go template. Takes linear time even if many are opened and none is closed. */
-export function templateActions(template: string): readonly string[] {
-  const actions: string[] = [];
-  let start = template.indexOf('{{');
-  while (start >= 0) {
-    const end = template.indexOf('}}', start + 2);
-    if (end < 0) break;
-    actions.push(template.slice(start, end + 2));
-    start = template.indexOf('{{', end + 2);
-  }
-  return actions;
-}
-
 /** A string literal of a Go template. */
 export const templateLiteral = /"[^"]*"|`[^`]*`/g;
 

@@ -4,6 +4,7 @@ import { connectVault } from '../../src/adapters/clients/vault/connect.ts';
 import { silentLog } from '../../src/core/log.ts';
 import { VaultMount } from '../../src/core/names/names.ts';
 import { comparePredictions, recordedRun, summarizeSecrets } from './differential/compare.ts';
+import { findIncompleteSecrets } from './differential/first-values.ts';
 import { runRounds } from './differential/run-rounds.ts';
 import { until } from './servers/until.ts';
 import { useCluster, vaultCall, writeBotFiles } from './support.ts';
@@ -38,9 +39,7 @@ const cluster = useCluster(async ({ adminApi, vault }) => {
   );
 });
 
-test('predicts which Secret keys a write changes, for random ExternalSecrets', {
-  timeout: 900_000 + count * 500,
-}, async () => {
+async function openServers() {
   const { adminApi: api, vault } = cluster();
   const { vaultToken: tokenFile } = await writeBotFiles(cluster());
   const bot = connectVault({
@@ -51,13 +50,18 @@ test('predicts which Secret keys a write changes, for random ExternalSecrets', {
   });
   onTestFinished(() => bot.close());
 
-  const servers = {
+  return {
     api,
     vault: vaultCall(vault.address, vault.rootToken),
     outline: bot.vault,
     store: 'token',
   };
-  const cases = await runRounds(servers, seed, count);
+}
+
+test('predicts which Secret keys a write changes, for random ExternalSecrets', {
+  timeout: 900_000 + count * 500,
+}, async () => {
+  const cases = await runRounds(await openServers(), seed, count);
 
   const { falseSuccesses, needlessRestarts, unverifiableOrdinary, counts } = comparePredictions(cases);
   const figures = {
@@ -80,4 +84,9 @@ test('predicts which Secret keys a write changes, for random ExternalSecrets', {
   const recorded = (await readFile(recordedRun.file, 'utf8')).split('\n');
   // A sync can also fail because of a race inside the operator, so failures aren't compared.
   expect(lines.filter((line) => !line.endsWith(' failed') && !recorded.includes(line))).toEqual([]);
+});
+
+// The random specs search the whole mount, so this test adds its paths after them.
+test('once the offered keys are written, External Secrets makes a complete Secret', async () => {
+  expect(await findIncompleteSecrets(await openServers())).toEqual([]);
 });

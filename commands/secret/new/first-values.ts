@@ -61,7 +61,13 @@ export const firstValueFlags = {
   }),
   needs: z.array(KeyName).max(maxOfferedKeys).optional().meta({
     title: 'Keys that the app needs',
-    description: 'Names of the keys, if the ExternalSecret extracts a path that doesn’t exist yet',
+    description: 'Names of the keys, if Chatelaine can’t tell which ones an extracted path lacks',
+    isAskedLater: true,
+  }),
+  into: FirstValuesRequest.shape.into.meta({
+    title: 'Paths for missing keys',
+    description:
+      'Where missing keys go if the ExternalSecret extracts several paths: PATH, or KEY=PATH for one key',
     isAskedLater: true,
   }),
   oldData: z.boolean().optional().meta({
@@ -158,13 +164,13 @@ export const firstValues = defineCommand({
 
 /** The answers to earlier questions are dropped, because they were about another plan. */
 function showOffer({ permissions, actor }: CommandContext, offer: Offer, request: FirstValuesRequest): Card {
-  const { provide, source = [], needs, reason } = request;
+  const { provide, source = [], needs, into, reason } = request;
   const chosen = keysOfOffer(offer).flatMap(({ id, isChosen, hint }) =>
     isChosen || hint ? source.filter((entry) => entry.startsWith(`${id}=`)).slice(-1) : [],
   );
   const card = offerCard(
     offer,
-    { provide: offer.id, source: chosen, needs, reason },
+    { provide: offer.id, source: chosen, needs, into, reason },
     visibleNamespaces(permissions, actor),
   );
   const changed = 'The plan has changed since you saw it, so nothing was written.';
@@ -216,7 +222,9 @@ async function prepareForm(
   const found = await findOffer(context, request);
   if (found === undefined) throw nothingMissing(target);
   const { offer } = found;
-  const takesNames = offer.paths.some(({ isOpenEnded, keys }) => isOpenEnded || keys.length === 0);
+  const takesNames =
+    (request.needs ?? []).length > 0 ||
+    offer.paths.some(({ isOpenEnded, keys }) => isOpenEnded || keys.length === 0);
   const rows = keysOfOffer(offer).map((key) => ({
     id: key.id,
     label: `${key.id}: ${describeSource(key)}`,
@@ -226,7 +234,16 @@ async function prepareForm(
   const offered = { ...choices, ...(mayWait && { later: 'Enter it later' }) };
   return {
     notes: ['You will see the plan before anything is written. Never type a value here.'],
-    hidden: ['provide', 'source', 'oldData', 'checked', 'confirm', 'copy', ...(takesNames ? [] : ['needs'])],
+    hidden: [
+      'provide',
+      'source',
+      'into',
+      'oldData',
+      'checked',
+      'confirm',
+      'copy',
+      ...(takesNames ? [] : ['needs']),
+    ],
     checklist: { field: 'source', choices: offered, rows, isPreview: true },
     submitLabel: 'Show plan',
   };

@@ -24,7 +24,7 @@ import { describeDuration } from '../../../src/core/time.ts';
 import { uniqueBy } from '../../../src/core/unique-by.ts';
 import { visibleNamespaces } from '../../../src/engine/permissions/permissions.ts';
 import type { Secret } from '../../../src/engine/permissions/visible-secrets.ts';
-import { isFailingSecret } from '../../../src/features/first-values/apps.ts';
+import { isFailingSecret, mayLackValues } from '../../../src/features/first-values/apps.ts';
 import { joinNames } from '../../../src/features/incidents/incident.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
 import { enterValueAction } from '../../../src/keys/answer/cards.ts';
@@ -106,18 +106,19 @@ function missingLines(name: string, status: PathStatus, { command }: Action): re
   ];
 }
 
-/** `secret new` only has a plan once External Secrets has noticed that something is missing. */
+/** Without `--provide`, `secret new` adds a key to an ExternalSecret that syncs. */
 function provideAction({ name, target }: Secret, { missing }: PathStatus): Action {
-  return isFailingSecret(target)
-    ? { label: 'Provide the values', command: botCommand('secret new', { target: name }) }
+  const provide = isFailingSecret(target) ? undefined : 'ask';
+  return mayLackValues(target)
+    ? { label: 'Provide the values', command: botCommand('secret new', { target: name, provide }) }
     : enterValueAction({ target: name, properties: missing });
 }
 
 function provideActions(secret: Secret, paths: readonly PathStatus[]): readonly Action[] {
   const isEmpty = ({ facts, lost }: PathStatus): boolean =>
-    facts.errorCode === 'vault-missing' && lost === undefined;
+    facts.errorCode === 'vault-missing' && (lost === undefined || secret.target.skipsMissing === true);
   const actions = paths
-    .filter((each) => lacksValues(each) || (isEmpty(each) && isFailingSecret(secret.target)))
+    .filter((each) => lacksValues(each) || (isEmpty(each) && mayLackValues(secret.target)))
     .map((each) => provideAction(secret, each));
   return uniqueBy(actions, ({ command }) => command.line);
 }

@@ -12,7 +12,12 @@ import {
 } from '../../../src/changes/holders/newest-value.ts';
 import { findLosses, lossOf } from '../../../src/changes/lost/find.ts';
 import { findRemovedKeys } from '../../../src/changes/lost/removed-keys.ts';
-import { describeLastCopy, recoveryLines, removedKeyLines } from '../../../src/changes/lost/wording.ts';
+import {
+  describeLastCopy,
+  describeSkipped,
+  recoveryLines,
+  removedKeyLines,
+} from '../../../src/changes/lost/wording.ts';
 import { expiryLines } from '../../../src/changes/write/version-expiry.ts';
 import { type Field, mentionActor, type Text } from '../../../src/core/cards/card.ts';
 import { quoted } from '../../../src/core/cards/message.ts';
@@ -41,6 +46,7 @@ import { locationLabels, readLocations, type StoredLocation } from '../../../src
 import { readManager } from '../../../src/keys/metadata/manager.ts';
 import type { RotationPolicy } from '../../../src/keys/metadata/rotation-policy.ts';
 import { readVerifiedVersion, readVersionRecords } from '../../../src/keys/metadata/versions.ts';
+import { inputsAt } from '../../../src/keys/selection/missing.ts';
 import { findLeaves, readKeyTree } from '../../../src/keys/selection/nested.ts';
 import { keysNamedByReaders } from '../../../src/keys/selection/select.ts';
 
@@ -157,6 +163,8 @@ async function readLoss(
     const { losses, metadata } = await findLosses(context, [target], path, keys ?? []);
     const [loss] = losses;
     if (loss === undefined) return undefined;
+    if (loss.mayBeSkipped && metadata === undefined)
+      return { isCertain: false, lines: [describeSkipped(loss)] };
     const lines = [`${describeLastCopy(loss)}.`, ...recoveryLines(loss, context, metadata)];
     return { isCertain: loss.isCertain, lines };
   } catch (error) {
@@ -276,10 +284,9 @@ function managerFields(metadata: SecretMetadata): readonly Field[] {
 }
 
 function missingKeys({ target }: Secret, path: VaultPath, keys: readonly KeyName[]): readonly KeyName[] {
-  const isOnlyExtract = target.reads.every((read) => read.how === 'data' || read.path === path);
   // While the sync works, a name that the template doesn't find is optional.
-  const inputs = isOnlyExtract && target.ready.status !== 'True' ? target.templateInputs : undefined;
-  const named = [...keysNamedByReaders([target], path, keys), ...(inputs ?? [])];
+  const inputs = target.ready.status === 'True' ? [] : inputsAt(target, path, () => true);
+  const named = [...keysNamedByReaders([target], path, keys), ...inputs];
   return [...new Set(named.filter((each) => !keys.includes(each)))];
 }
 

@@ -23,6 +23,7 @@ import { inspectOperatorVersion } from './operator-version.ts';
 import { checkStores, type FleetExpectations, readStores } from './stores/checks.ts';
 import { findUnreadyRoutes } from './stores/services.ts';
 import { pointsAtMount, type StoreSummary, type VaultIdentity } from './stores/stores.ts';
+import { failureGroup } from './sync/failure-groups.ts';
 
 const findings = findingsFor('External Secrets');
 
@@ -172,7 +173,7 @@ function checkFailures(failures: readonly SyncFailure[]): readonly Finding[] {
 function suggestFix([first]: readonly SyncFailure[]): Text {
   if (first === undefined) return '';
   const name = formatObjectName(first);
-  if (first.lacksValue)
+  if (first.lacksValue && !first.rejectsValue && first.group !== failureGroup('unrecognised'))
     return ['To see the affected key and the fix, run ', botCommand('secret status', { target: name })];
   return [
     `${first.fix === undefined ? '' : `${first.fix}. `}Then run `,

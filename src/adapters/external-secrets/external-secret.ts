@@ -72,6 +72,7 @@ export interface SecretSummary {
   readonly targetSecret: ResourceName;
   readonly creationPolicy: string;
   readonly immutable: boolean;
+  readonly skipsMissing?: true;
   /** The annotations that External Secrets copies to its Secret and that other tools act on. */
   readonly toolAnnotations: ToolAnnotations | undefined;
   /** Whether its Secret has the label `reconcile.fluxcd.io/watch: Enabled`. */
@@ -201,6 +202,7 @@ const Manifest = z.object({
       .object({
         name: ResourceName.optional(),
         creationPolicy: boundedText().default('Owner'),
+        deletionPolicy: boundedText().optional(),
         immutable: z.boolean().default(false),
         template: SecretTemplate.optional(),
         manifest: z.object({ kind: z.string() }).nullish(),
@@ -240,6 +242,7 @@ export function readExternalSecret(object: unknown): SecretSummary {
     ...choiceOf(spec),
     ...targetFields(metadata, spec),
     ...refreshFields(spec),
+    ...deletionFields(spec),
     ...(ownerName.success ? { owner: ownerName.data } : {}),
     isAsApplied: isAsApplied(metadata, (field) => readingFields.includes(field)),
     deleting: metadata.deletionTimestamp !== undefined,
@@ -453,6 +456,18 @@ function refreshFields({ refreshPolicy, refreshInterval, syncWindows }: Manifest
     refreshInterval: intern(refreshInterval),
     ...(syncWindows != null && { hasSyncWindows: true as const }),
   };
+}
+
+/** With `Delete`, there is no Secret unless another source has values. */
+function deletionFields({
+  target: { deletionPolicy },
+  data,
+  dataFrom,
+}: Manifest['spec']): Pick<SecretSummary, 'skipsMissing'> {
+  const sources = (): number => new Set([...data.map(({ remoteRef }) => remoteRef.key), ...dataFrom]).size;
+  return deletionPolicy === 'Merge' || (deletionPolicy === 'Delete' && sources() > 1)
+    ? { skipsMissing: true }
+    : {};
 }
 
 function targetFields(metadata: Manifest['metadata'], { target, dataFrom }: Manifest['spec']) {

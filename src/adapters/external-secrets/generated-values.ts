@@ -1,8 +1,8 @@
 /** Finds the parts of an ExternalSecret that produce a different value on every sync. */
 
+import { templateActions } from '../../core/formats/go-template.ts';
 import type { GeneratedValue } from '../../core/ports/secret-sync.ts';
 import { oneLine } from '../../core/sanitize.ts';
-import { templateActions } from '../../core/text.ts';
 import { dayMs, parseDuration } from '../../core/time.ts';
 import { uniqueBy } from '../../core/unique-by.ts';
 

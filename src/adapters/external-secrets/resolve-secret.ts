@@ -6,6 +6,7 @@ import type { SecretRead, SyncedSecret, UnsupportedRead } from '../../core/ports
 import { credentialsPath } from '../../core/ports/vault.ts';
 import { trimSlashes } from '../../core/text.ts';
 import { uniqueBy } from '../../core/unique-by.ts';
+import { prefixOf } from './effects/rewrite.ts';
 import { type EngineCredential, readCredential } from './engine-credentials.ts';
 import type { Reference, SecretSummary, StoreRef } from './external-secret.ts';
 import { type FindSearch, findMayMatch, searchesOf } from './find.ts';
@@ -192,7 +193,9 @@ function toSecretRead(reference: Reference, path: VaultPath): SecretRead {
   const version = reference.version === undefined ? {} : { version: reference.version };
   const decoding = reference.decoding === undefined ? {} : { decoding: reference.decoding };
   const selector = reference.property ? { selector: reference.property } : {};
-  if (how === 'extract') return { path, how, ...version, ...decoding, ...selector };
+  const prefix = prefixOf(reference);
+  if (how === 'extract')
+    return { path, how, ...version, ...decoding, ...selector, ...(prefix && { prefix }) };
   // A property may be an expression that selects part of a value. If it isn't a plain name, the whole secret counts
   // as read.
   const property = reference.property === undefined ? undefined : parseKey(reference.property);
@@ -223,6 +226,7 @@ function toSyncedSecret(summary: SecretSummary, reads: readonly SecretRead[], mo
     ...(summary.renamedInTemplate && { renamedInTemplate: summary.renamedInTemplate }),
     ...(summary.decodedInTemplate && { decodedInTemplate: summary.decodedInTemplate }),
     ...summary.formatUses,
+    ...(summary.skipsMissing && { skipsMissing: true }),
     refreshPolicy: summary.refreshPolicy,
     refreshInterval: summary.refreshInterval,
     ...(summary.hasSyncWindows && { hasSyncWindows: true }),

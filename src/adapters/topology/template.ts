@@ -1,8 +1,13 @@
 /** Renders an ExternalSecret's template without its values. */
 
-import { type Operand, type Pipeline, parseTemplate } from '../../core/formats/go-template.ts';
+import {
+  type Operand,
+  type Pipeline,
+  parseTemplate,
+  templateActions,
+} from '../../core/formats/go-template.ts';
 import { keysInParts, type Parts } from '../../core/ports/topology.ts';
-import { namesInAction, templateActions } from '../../core/text.ts';
+import { namesInAction } from '../../core/text.ts';
 
 /** After these functions, an app still gets the value itself. */
 const keepsValue = new Set(['toString', 'trim', 'quote', 'squote', 'urlquery', 'toJson']);

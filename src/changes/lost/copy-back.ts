@@ -48,7 +48,11 @@ function filterFor(loss: Loss): string | undefined {
 const validSecretKey = /^[\w.-]+$/;
 
 function keyInSecret({ reader, path }: Loss, key: KeyName): string | undefined {
-  const input = reader.reads.find((read) => read.path === path && read.property === key)?.secretKey ?? key;
+  const [extract, another] = reader.reads.filter(({ how }) => how === 'extract');
+  // With several extracts, the value may have come from another path.
+  const extracted = another === undefined ? (extract?.prefix ?? '') + key : undefined;
+  const input =
+    reader.reads.find((read) => read.path === path && read.property === key)?.secretKey ?? extracted;
   const name = reader.isPlain ? input : reader.copiedInTemplate?.find(({ from }) => from === input)?.to;
   return name !== undefined && validSecretKey.test(name) ? name : undefined;
 }

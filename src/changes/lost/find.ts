@@ -6,7 +6,7 @@ import type { KeyName, VaultPath } from '../../core/names/names.ts';
 import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
 import type { SecretMetadata, Vault } from '../../core/ports/vault.ts';
 import { pathsOf } from '../../engine/permissions/visible-secrets.ts';
-import { includesKey } from '../../keys/selection/missing.ts';
+import { includesKey, inputsAt } from '../../keys/selection/missing.ts';
 import { findLeaves, readKeyTree } from '../../keys/selection/nested.ts';
 import { dottedNames } from '../../keys/selection/versions.ts';
 
@@ -20,23 +20,36 @@ export interface Loss {
   readonly isWholePath: boolean;
   /** False if the keys may be new, for example because the spec has changed since the last sync. */
   readonly isCertain: boolean;
+  /** Set if the only doubt is that the last sync may have skipped the path. */
+  readonly mayBeSkipped?: true;
 }
+
+/** The keys of the reader's other paths. Undefined if they are unknown or gone. */
+type OtherKeys = (path: VaultPath) => readonly KeyName[] | undefined;
 
 /** Judges by the ExternalSecret alone. `existing` is undefined if the path or its newest version is gone. */
 export function lossOf(
   reader: SyncedSecret,
   path: VaultPath,
   existing: readonly KeyName[] | undefined,
+  others?: OtherKeys,
 ): Loss | undefined {
   const { syncedResourceVersion, secretHolds, ready } = reader;
   if (!syncedResourceVersion || secretHolds === 'nothing') return undefined;
-  const { named, inputs, isWholePath } = findLacking(reader, path, existing);
+  const { named, inputs, isWholePath } = findLacking(reader, path, existing, others);
   // While the sync works, a name that the template doesn't find may be optional.
   const needed = isWholePath || ready.status !== 'True' ? [...named, ...inputs] : named;
   const isNeeded = needed.length > 0 || isWholePath;
   if (!isNeeded && inputs.length === 0) return undefined;
   const keys = [...new Set(isNeeded ? needed : inputs)];
-  return { reader, path, keys, isWholePath, isCertain: isNeeded && secretHolds === undefined };
+  const loss = { reader, path, keys, isWholePath, isCertain: isNeeded && secretHolds === undefined };
+  // A template would have failed without its inputs.
+  const mayBeSkipped = loss.isCertain && reader.skipsMissing && inputs.length === 0;
+  return mayBeSkipped ? { ...loss, isCertain: false, mayBeSkipped } : loss;
+}
+
+function mayBeAdded({ isCertain, mayBeSkipped }: Loss): boolean {
+  return !isCertain && !mayBeSkipped;
 }
 
 /** Like `lossOf`, but leaves out an uncertain loss in a readable path, because the key has most likely just been added. */
@@ -44,24 +57,31 @@ export function likelyLossOf(
   reader: SyncedSecret,
   path: VaultPath,
   existing: readonly KeyName[] | undefined,
+  others?: OtherKeys,
 ): Loss | undefined {
-  const loss = lossOf(reader, path, existing);
-  return existing === undefined || loss?.isCertain ? loss : undefined;
+  const loss = lossOf(reader, path, existing, others);
+  return existing && loss && mayBeAdded(loss) ? undefined : loss;
 }
 
 /** `named` are read by `data` entries, and `inputs` by the template. */
 function findLacking(
-  { reads: all, templateInputs = [] }: SyncedSecret,
+  reader: SyncedSecret,
   path: VaultPath,
   existing: readonly KeyName[] | undefined,
+  others: OtherKeys | undefined,
 ): Readonly<Record<'named' | 'inputs', readonly KeyName[]>> & Pick<Loss, 'isWholePath'> {
-  const reads = all.filter((read) => read.path === path && read.version === undefined && read.how !== 'find');
-  const isOnlyExtract = all.every((read) => read.how !== 'extract' || reads.includes(read));
+  const reads = reader.reads.filter(
+    (read) => read.path === path && read.version === undefined && read.how !== 'find',
+  );
+  const hasElsewhere = (other: VaultPath, key: KeyName): boolean =>
+    reader.reads.some((read) => read.path === other && read.version) ||
+    includesKey(others?.(other) ?? [key], key);
+  const isPinned = reader.reads.some((read) => read.path === path && read.how === 'extract' && read.version);
   const lacking = (keys: readonly KeyName[]): KeyName[] =>
     keys.filter((key) => !includesKey(existing ?? [], key));
   return {
     named: lacking(reads.flatMap(({ property }) => property ?? [])),
-    inputs: isOnlyExtract ? lacking(templateInputs) : [],
+    inputs: isPinned ? [] : lacking(inputsAt(reader, path, hasElsewhere)),
     isWholePath: existing === undefined && reads.some(({ property }) => property === undefined),
   };
 }
@@ -75,7 +95,7 @@ export function isReadable(
 }
 
 interface PathLosses {
-  /** The certain ones come first. */
+  /** The likely ones come first. */
   readonly losses: readonly Loss[];
   /** Undefined if the path doesn't exist, or nothing is lost. */
   readonly metadata: SecretMetadata | undefined;
@@ -93,34 +113,48 @@ export async function findLosses(
   path: VaultPath,
   existing: readonly KeyName[],
 ): Promise<PathLosses> {
+  const failing = readers.filter((each) => each.syncedResourceVersion && each.ready.status === 'False');
+  const shared = failing.filter((each) => inputsAt(each, path).some((key) => !includesKey(existing, key)));
+  const others = await readKeys(
+    access,
+    shared.flatMap(pathsOf).filter((each) => each !== path),
+  ).catch((error: unknown) => {
+    if (!isKnownError(error, 'vault-denied')) throw error;
+    return undefined;
+  });
   const lossesIf = (keys: readonly KeyName[] | undefined): Loss[] =>
-    readers.flatMap((reader) => lossOf(reader, path, keys) ?? []);
+    readers.flatMap((reader) => lossOf(reader, path, keys, others) ?? []);
   // A path may also have no keys because their names aren't supported, which only its metadata can show.
   if (lossesIf(existing.length === 0 ? undefined : existing).length === 0)
     return { losses: [], metadata: undefined };
   const metadata = await unlessGone(access.vault.metadata(path, access.call));
   const isGone = existing.length === 0 && !isReadable(metadata);
   const all = lossesIf(isGone ? undefined : existing);
-  const certain = all.filter(({ isCertain }) => isCertain);
-  const uncertain = all.filter(({ isCertain }) => !isCertain);
-  if (isGone || uncertain.length === 0) return { losses: [...certain, ...uncertain], metadata };
+  const likely = all.filter((each) => !mayBeAdded(each));
+  const uncertain = all.filter(mayBeAdded);
+  if (isGone || uncertain.length === 0) return { losses: [...likely, ...uncertain], metadata };
   const earlier = await readEarlierKeys(access, path, metadata);
   const possible = uncertain
     .map((loss) => ({ ...loss, keys: loss.keys.filter((key) => includesKey(earlier, key)) }))
     .filter(({ keys }) => keys.length > 0);
-  return { losses: [...certain, ...possible], metadata };
+  return { losses: [...likely, ...possible], metadata };
 }
 
 /** Whether the Secret likely has the last copy of a value, from any path. Vault errors propagate. */
-export async function hasLostValue(
-  { vault, call }: { readonly vault: Pick<Vault, 'versionKeys'>; readonly call: Call },
-  reader: SyncedSecret,
-): Promise<boolean> {
-  for (const path of pathsOf(reader)) {
+export async function hasLostValue(access: KeyAccess, reader: SyncedSecret): Promise<boolean> {
+  const keysAt = await readKeys(access, pathsOf(reader));
+  return pathsOf(reader).some((path) => likelyLossOf(reader, path, keysAt(path), keysAt));
+}
+
+type KeyAccess = { readonly vault: Pick<Vault, 'versionKeys'>; readonly call: Call };
+
+async function readKeys({ vault, call }: KeyAccess, paths: readonly VaultPath[]): Promise<OtherKeys> {
+  const keys = new Map<VaultPath, readonly KeyName[] | undefined>();
+  for (const path of new Set(paths)) {
     const tree = await unlessGone(readKeyTree(vault, path, call));
-    if (likelyLossOf(reader, path, tree && findLeaves(tree).names) !== undefined) return true;
+    keys.set(path, tree && findLeaves(tree).names);
   }
-  return false;
+  return (path) => keys.get(path);
 }
 
 /** Vault keeps ten versions by default. */

@@ -25,6 +25,11 @@ export function describeLastCopy(
     : `Vault may have lost ${what}, in which case ${secret} has the last copy`;
 }
 
+/** For a path of which Vault has no trace. */
+export function describeSkipped({ reader, path }: Loss): string {
+  return `Its deletion policy lets it sync without ${path}. If that path existed at the last sync, the Secret ${reader.namespace}/${reader.targetSecret} may have its values, so copy them into Vault before the next one.`;
+}
+
 export function recoveryLines(
   loss: Loss,
   {

@@ -40,7 +40,32 @@ export function parseTemplate(source: string): readonly TemplateNode[] | undefin
 const maxDepth = 20;
 
 const tokenPattern =
-  /\s*(-?\}\}|\/\*[\s\S]*?\*\/|"(?:[^"\\\n]|\\.)*"|`[^`]*`|:=|[|(,]|\)(?:\.\w+)*|\$\w*(?:\.\w+)*|(?:\.\w+)+|\.|-?\d[\d.]*|\w+)/y;
+  /\s*(-?\}\}|\/\*[\s\S]*?\*\/|"(?:[^"\\\n]|\\.)*"|`[^`]*`|:=|[|(,]|\)(?:\.\w+)*|\$\w*(?:\.\w+)*|(?:\.\w+)+|\.|-?\d[\d.]*|\w+|'\\?.'|[^\s"`/])/y;
+
+/** Reads an action's tokens without its comments. Returns undefined if the action, a string or a comment isn't closed. */
+function readTokens(source: string, from: number): { tokens: string[]; end: number } | undefined {
+  tokenPattern.lastIndex = from;
+  const tokens: string[] = [];
+  for (;;) {
+    const token = tokenPattern.exec(source)?.[1];
+    if (token === undefined) return undefined;
+    if (token.endsWith('}}')) return { tokens, end: tokenPattern.lastIndex };
+    if (!token.startsWith('/*')) tokens.push(token);
+  }
+}
+
+/** The actions (`{{ … }}`) of any template, in linear time. One that can't be read extends to the last `}}`. */
+export function templateActions(source: string): readonly string[] {
+  const actions: string[] = [];
+  const last = source.lastIndexOf('}}');
+  let start = source.indexOf('{{');
+  while (start >= 0 && start < last) {
+    const end = readTokens(source, start + 2)?.end ?? last + 2;
+    actions.push(source.slice(start, end));
+    start = source.indexOf('{{', end);
+  }
+  return actions;
+}
 
 const unsupportedKeywords = ['define', 'template', 'block', 'break', 'continue'];
 
@@ -96,16 +121,10 @@ class TemplateParser {
   /** Returns the action's tokens without comments, or undefined at the end of the template. */
   #readAction(): string[] | undefined {
     if (this.#at >= this.#source.length) return undefined;
-    tokenPattern.lastIndex = this.#at + (this.#hasTrimMarker() ? 3 : 2);
-    const tokens: string[] = [];
-    for (;;) {
-      const token = tokenPattern.exec(this.#source)?.[1];
-      if (token === undefined) throw new UnsupportedSyntax();
-      if (token.endsWith('}}')) break;
-      if (!token.startsWith('/*')) tokens.push(token);
-    }
-    this.#at = tokenPattern.lastIndex;
-    return tokens;
+    const action = readTokens(this.#source, this.#at + (this.#hasTrimMarker() ? 3 : 2));
+    if (action === undefined) throw new UnsupportedSyntax();
+    this.#at = action.end;
+    return action.tokens;
   }
 }
 

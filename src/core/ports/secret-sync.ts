@@ -185,6 +185,12 @@ export interface SyncedSecret extends ObjectName {
   readonly templateKeys?: readonly string[];
   /** The Vault keys that its template needs from the paths that it extracts. Absent if there are none, or they are unknown. */
   readonly templateInputs?: readonly KeyName[];
+  /** Set instead if an extract has a `prefix`. These names include it. */
+  readonly prefixedInputs?: readonly KeyName[];
+  /** Set while it can read Vault but fails, if its template may need extracted keys that the bot can't name. */
+  readonly hasUnknownInputs?: true;
+  /** Set if its deletion policy lets it build a Secret without a path that doesn't exist. */
+  readonly skipsMissing?: true;
   /** Set if the Secret holds exactly the values that are read, under their own keys, with no template or rewrite. */
   readonly isPlain?: true;
   /** Set if it only adds keys to a Secret that something else may have made. */
@@ -328,6 +334,8 @@ export interface SecretRead {
   readonly decoding?: Decoding;
   /** The `property` of an extract, or of a data read if it is an expression instead of a plain name. */
   readonly selector?: string;
+  /** What an extract's `rewrite` puts before each key, if that is all it does. */
+  readonly prefix?: string;
 }
 
 /**
@@ -361,7 +369,7 @@ export interface SyncFailure extends ObjectName {
   /** When the failure began, by the API server's clock. */
   readonly since?: string;
   readonly noSecret: boolean;
-  /** Set if a path or key that the ExternalSecret reads is missing in Vault. */
+  /** Set if a missing path or key could cause this failure. Only Vault's key names show whether one does. */
   readonly lacksValue?: true;
   /** Set if a template or a decoding failed, which another value may fix. */
   readonly rejectsValue?: true;

@@ -4,6 +4,7 @@ import { formatWorkload } from '../../changes/delivery/state.ts';
 import { formatObjectName } from '../../core/names/names.ts';
 import type { SecretSync, SyncedSecret } from '../../core/ports/secret-sync.ts';
 import { runsPods, type Workloads } from '../../core/ports/workloads.ts';
+import { uniqueBy } from '../../core/unique-by.ts';
 import { pathsOf } from '../../engine/permissions/visible-secrets.ts';
 
 export interface AppPorts {
@@ -21,6 +22,10 @@ export function hasNeverSynced({ syncedResourceVersion, refreshTime }: SyncedSec
 /** With `deletionPolicy: Delete`, External Secrets reports a missing value as a successful sync. */
 export function isFailingSecret({ ready }: SyncedSecret): boolean {
   return ready.status === 'False' || ready.reason === 'SecretDeleted';
+}
+
+export function mayLackValues(secret: SyncedSecret): boolean {
+  return isFailingSecret(secret) || secret.skipsMissing === true;
 }
 
 /** The apps whose ExternalSecrets fail, and have never synced. */
@@ -75,10 +80,12 @@ function linksOf(
     ...workloads
       .workloadsUsing(namespace, targetSecret)
       .flatMap((each) => (runsPods(each.kind) ? formatWorkload(each) : [])),
-    ...pathsOf(secret)
-      .filter((path) => secretSync.readersOf(path).every(isFailingSecret))
-      .map((path) => `path ${path}`),
+    ...newPathsOf(secretSync, secret).map((path) => `path ${path}`),
   ];
+}
+
+function newPathsOf(secretSync: AppPorts['secretSync'], secret: SyncedSecret): readonly string[] {
+  return pathsOf(secret).filter((path) => secretSync.readersOf(path).every(isFailingSecret));
 }
 
 /** When the app's first ExternalSecret began to fail, in milliseconds. Zero if that is unknown. */
@@ -92,14 +99,21 @@ export const atOnceMs = 15 * 60_000;
 /** Threat: one tenant makes the bot report an empty Vault. A single namespace can only do so if nothing has synced. */
 const maxPerNamespace = 3;
 
-/** Names the apps that began to wait together with so many that Vault may be empty. */
+/** Names the apps that began to wait together with so many that Vault may be empty. Those that lack the same paths count as one. */
 export function findCrowds(ports: AppPorts, waiting: readonly AppSecrets[]): ReadonlySet<string> {
   // One commit may add a few apps. In a rebuilt cluster, nothing else has synced either.
   const limit = ports.secretSync.externalSecrets().every(hasNeverSynced) ? 3 : 5;
-  const apps = waiting.map((app) => ({ secret: app[0], since: failingSince(app) }));
+  const apps = waiting.map((app) => {
+    const unread = app.flatMap((each) => newPathsOf(ports.secretSync, each));
+    const paths = [...new Set(unread.length > 0 ? unread : app.flatMap(pathsOf))].toSorted().join();
+    return { secret: app[0], since: failingSince(app), paths };
+  });
   const names = new Set<string>();
   for (const [at, together] of Map.groupBy(apps, ({ since }) => since)) {
-    const near = apps.filter(({ since }) => Math.abs(since - at) <= atOnceMs);
+    const near = uniqueBy(
+      apps.filter(({ since }) => Math.abs(since - at) <= atOnceMs),
+      ({ paths }) => paths,
+    );
     const weight = [...Map.groupBy(near, ({ secret }) => secret.namespace).values()].reduce(
       (sum, { length }) => sum + Math.min(length, maxPerNamespace),
       0,

@@ -115,16 +115,15 @@ function lossAmong(
   factsByPath: ReadonlyMap<string, CatalogPath['facts']>,
   unread: Entries['unread'],
 ): Loss | undefined {
+  const isKnown = (path: string): boolean =>
+    unread?.has(path) === false && factsByPath.get(path)?.keysProblem === undefined;
+  const keysAt = (path: string): Loss['keys'] | undefined => {
+    const facts = factsByPath.get(path);
+    return isKnown(path) && isReadable(facts?.metadata) ? facts?.keys.map(({ key }) => key) : undefined;
+  };
   return pathsOf(secret)
-    .filter((path) => unread?.has(path) === false && factsByPath.get(path)?.keysProblem === undefined)
-    .map((path) => {
-      const facts = factsByPath.get(path);
-      return likelyLossOf(
-        secret,
-        path,
-        isReadable(facts?.metadata) ? facts?.keys.map(({ key }) => key) : undefined,
-      );
-    })
+    .filter(isKnown)
+    .map((path) => likelyLossOf(secret, path, keysAt(path), keysAt))
     .find((loss) => loss !== undefined);
 }
 

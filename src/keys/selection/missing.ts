@@ -2,10 +2,47 @@
 
 import type { Call } from '../../core/async/call.ts';
 import { isKnownError } from '../../core/errors.ts';
-import type { KeyName, VaultPath } from '../../core/names/names.ts';
+import { KeyName, type VaultPath } from '../../core/names/names.ts';
 import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
 import type { Vault } from '../../core/ports/vault.ts';
+import { uniqueBy } from '../../core/unique-by.ts';
 import { pathsOf } from '../../engine/permissions/visible-secrets.ts';
+
+export interface KeyAtPath {
+  readonly path: VaultPath;
+  readonly key: KeyName;
+}
+
+/**
+ * For each name that the template needs and no extracted path has, returns where it could be stored. A path whose
+ * prefix the name has takes precedence over those without one.
+ */
+export function findMissingInputs(
+  { reads, templateInputs, prefixedInputs }: SyncedSecret,
+  has: (path: VaultPath, key: KeyName) => boolean,
+  names: readonly KeyName[] = templateInputs ?? prefixedInputs ?? [],
+): readonly (readonly KeyAtPath[])[] {
+  return names.flatMap((name) => {
+    const places = reads.flatMap(({ how, path, prefix = '' }) => {
+      const key =
+        how === 'extract' && name.startsWith(prefix) && KeyName.safeParse(name.slice(prefix.length)).data;
+      return key ? { path, key } : [];
+    });
+    if (places.length === 0 || places.some(({ path, key }) => has(path, key))) return [];
+    const prefixed = places.filter(({ key }) => key !== name);
+    return [uniqueBy(prefixed.length > 0 ? prefixed : places, ({ path }) => path)];
+  });
+}
+
+/** The keys that the template may take from this path. `hasElsewhere` rules out those that another path supplies. */
+export function inputsAt(
+  secret: SyncedSecret,
+  path: VaultPath,
+  hasElsewhere: (other: VaultPath, key: KeyName) => boolean = () => false,
+): readonly KeyName[] {
+  const places = findMissingInputs(secret, (other, key) => other !== path && hasElsewhere(other, key));
+  return places.flat().flatMap((each) => (each.path === path ? each.key : []));
+}
 
 /**
  * Returns the missing keys of the first path that lacks any, or else those of the template. The list is empty if an
@@ -22,7 +59,7 @@ export function listMissingKeys(
     ),
   );
   const extracted = secret.reads.filter(({ how }) => how === 'extract').map(({ path }) => path);
-  const inputs = (secret.templateInputs ?? []).filter((key) => !extracted.some((path) => has(path, key)));
+  const inputs = findMissingInputs(secret, has).flatMap(([first]) => first?.key ?? []);
   const missing = [...named, inputs].find(({ length }) => length > 0);
   if (missing !== undefined) return [...new Set(missing)];
   return extracted.some((path) => keysAt(path) === undefined) ? [] : undefined;
@@ -33,7 +70,7 @@ export function includesKey(keys: readonly string[], key: KeyName): boolean {
   return keys.some((each) => `${key}.`.startsWith(`${each}.`) || each.startsWith(`${key}.`));
 }
 
-/** Like `listMissingKeys`, but asks Vault. Vault errors propagate. */
+/** Like `listMissingKeys`, but asks Vault, and is also empty if a failing template hides its keys. Vault errors propagate. */
 export async function findMissingKeys(
   secret: SyncedSecret,
   vault: Pick<Vault, 'keys'>,
@@ -47,5 +84,5 @@ export async function findMissingKeys(
       if (!isKnownError(error, 'vault-missing')) throw error;
     }
   }
-  return listMissingKeys(secret, (path) => existing.get(path));
+  return listMissingKeys(secret, (path) => existing.get(path)) ?? (secret.hasUnknownInputs && []);
 }

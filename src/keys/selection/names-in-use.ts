@@ -49,11 +49,15 @@ export function findNamesInUse(
   const inPods = workloads.flatMap(({ knownVariables = [] }) => knownVariables);
   const otherKeys = [...new Set(reads.flatMap(({ property }) => property ?? []))];
   const isForArgo = readers.some(({ targetSecret }) => targetSecret === 'argocd-secret');
+  // A working ExternalSecret is left out, because its other names could refuse a rotation that a release ran.
+  const prefixes = readers
+    .flatMap((reader) => (reader.ready.status === 'True' ? [] : reader.reads))
+    .flatMap((read) => (read.path === path && read.prefix) || []);
   return keys.map((key) => {
     const secretKeys = reads.flatMap((read) => (read.property === key ? (read.secretKey ?? []) : []));
     // An app sees `laravel.APP_KEY` as `APP_KEY`, whether it extracts the object or parses it.
     const innermost = key.slice(key.lastIndexOf('.') + 1);
-    const inputs = [key, innermost, ...secretKeys];
+    const inputs = [key, innermost, ...secretKeys, ...prefixes.map((prefix) => prefix + key)];
     const renamed = renames.filter(({ from }) => inputs.includes(from));
     const inSecrets = [...secretKeys, ...renamed.map(({ to }) => to)];
     const isDerived = (name: string): boolean => {

@@ -10,6 +10,7 @@ import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
 import { listKeys } from '../../core/text.ts';
 import { maySupply, type Secret } from '../../engine/permissions/visible-secrets.ts';
 import type { WriteAction } from '../refusals/refusal.ts';
+import { inputsAt } from './missing.ts';
 import { explainUnknownKeys } from './unsupported-paths.ts';
 
 /**
@@ -37,7 +38,7 @@ export function keysNamedByReaders(
 export function keysUsedByTemplates(readers: readonly SyncedSecret[], path: VaultPath): readonly KeyName[] {
   return readers
     .filter(({ reads }) => reads.some((read) => read.how === 'extract' && read.path === path))
-    .flatMap(({ template, templateInputs }): readonly string[] => template?.takes ?? templateInputs ?? [])
+    .flatMap((reader): readonly string[] => reader.template?.takes ?? inputsAt(reader, path))
     .flatMap((name) => KeyName.safeParse(name).data ?? []);
 }
 

@@ -40,7 +40,7 @@ export interface Case extends RandomSpec {
 
 const casesPerRound = 25;
 
-const group = '/apis/external-secrets.io/v1';
+export const group = '/apis/external-secrets.io/v1';
 
 /** Runs rounds until at least `count` ExternalSecrets have synced. */
 export async function runRounds(servers: Servers, seed: string, count: number): Promise<readonly Case[]> {
@@ -104,7 +104,7 @@ async function runRound(servers: Servers, seed: string, round: number): Promise<
   }));
 }
 
-async function need(answer: Promise<Answer>): Promise<void> {
+export async function need(answer: Promise<Answer>): Promise<void> {
   const { status, body } = await answer;
   if (status >= 300) throw new Error(`Vault responded with ${status} ${JSON.stringify(body)}`);
 }
@@ -119,7 +119,7 @@ async function fillVault(vault: VaultCall, { secrets }: Contents): Promise<void>
   );
 }
 
-const isSynced = ({ metadata, status }: Body) =>
+export const isSynced = ({ metadata, status }: Body) =>
   status?.syncedResourceVersion === syncedResourceVersion(metadata);
 
 const hasFailed = ({ status }: Body) => status?.conditions?.[0]?.status === 'False';
@@ -139,19 +139,26 @@ async function waitForSyncs(api: Api, collection: string): Promise<readonly Body
   return items.filter((each) => isSynced(each));
 }
 
-async function readSecrets(api: Api, namespace: string): Promise<ReadonlyMap<string, SecretData>> {
+export async function readSecrets(api: Api, namespace: string): Promise<ReadonlyMap<string, SecretData>> {
   const { items } = await api.need('GET', `/api/v1/namespaces/${namespace}/secrets`);
   return new Map(items.map(({ metadata, data }: Body) => [metadata.name, data]));
 }
 
-async function predict(
-  { api, outline, store }: Servers,
-  objects: readonly Body[],
-  write: VaultWrite,
-): Promise<readonly SecretEffect[]> {
+export async function indexOf({ api, store }: Servers, objects: readonly Body[]): Promise<SecretIndex> {
   const manifest = await api.need('GET', `${group}/clustersecretstores/${store}`);
   const index = new SecretIndex({ addresses: [manifest.spec.provider.vault.server], mount: 'kv' });
   index.putStore(readStore('ClusterSecretStore', manifest));
   for (const object of objects) index.put(readExternalSecret(object));
-  return predictEffects(index, write, outline, { signal: AbortSignal.timeout(60_000), requestId: 'r-diff' });
+  return index;
+}
+
+async function predict(
+  servers: Servers,
+  objects: readonly Body[],
+  write: VaultWrite,
+): Promise<readonly SecretEffect[]> {
+  return predictEffects(await indexOf(servers, objects), write, servers.outline, {
+    signal: AbortSignal.timeout(60_000),
+    requestId: 'r-diff',
+  });
 }

@@ -5,7 +5,13 @@ import { isFullRun } from '../../support/sample.ts';
 import { database } from './database.ts';
 import { evidence, neverReadyApps } from './evidence.ts';
 import { failingApps } from './failing-apps.ts';
-import { emptyVault, firstValuesByCommand, firstValuesByPage, movingApp } from './first-values.ts';
+import {
+  emptyVault,
+  firstValuesByCommand,
+  firstValuesByPage,
+  movingApp,
+  slowDatabase,
+} from './first-values.ts';
 import { healthyApps } from './healthy-apps.ts';
 import { issuedKeys } from './issuers/keys.ts';
 import { appliedPasswords } from './issuers/passwords.ts';
@@ -35,6 +41,7 @@ describe.concurrent('on real pods', () => {
 });
 
 describe.concurrent('on real pods, with login checks', () => {
+  slowDatabase();
   loginChecks();
   passwordFiles();
   // Three apps that wait before anything has synced would look like an empty Vault.

@@ -7,11 +7,13 @@ import { findLeaks } from '../../scenarios/bot/find-leaks.ts';
 import { bringByHand, bringByPage, pageLinkIn } from '../bring-value.ts';
 import { runCopy } from '../copy-secret.ts';
 import { bot as botAccount } from '../servers/cluster.ts';
+import { applyManifests } from '../servers/manifests.ts';
 import { until } from '../servers/until.ts';
+import { workloadManifest } from './app-manifests.ts';
 import { alertSeat, type Chat, openChat, type Shown } from './chat.ts';
 import type { Installation } from './install-bot.ts';
 import { applyNewApp, type NewApp, type NewAppOptions } from './new-app.ts';
-import { containersOf, isReady, isWaiting, listPods, valueIn } from './pod.ts';
+import { containersOf, isReady, isWaiting, listPods, signal, valueIn } from './pod.ts';
 import { type Scene, scenario } from './scenario.ts';
 
 /** A setting, a generated key and a vendor's key. */
@@ -63,6 +65,42 @@ export function movingApp(): void {
     expect(await app.stored()).toEqual({ version: 1, values: running });
     const served = await Promise.all((await app.pods()).filter(isReady).map(valueIn));
     expect(served).toEqual([Object.values(running).join('\n')]);
+  });
+}
+
+export function slowDatabase(): void {
+  scenario('a new app that exits until its database is ready is never red', async ({ bot, apps }) => {
+    const { cluster } = bot;
+    const database = workloadManifest(apps.namespace, {
+      name: 'store',
+      script: 'await_signal; serve; idle',
+      probe: true,
+      container: { envFrom: [{ secretRef: { name: 'notebook' } }] },
+    });
+    await applyManifests(cluster.adminApi, [database]);
+    // The database becomes ready during the back-off after the fourth exit.
+    const prelude = 'echo >>/state/runs; [ "$(wc -l </state/runs)" -gt 4 ] || exit 1; ';
+    const app = await applyNewApp(bot, apps.namespace, { keys: ['JWT_SECRET'], prelude });
+    const offer = await app.message(`needs 1 value at kv/${app.id}`);
+    await app.provide(offer);
+    const starting = await until(
+      async () => {
+        const hasExited = (await app.pods())
+          .flatMap(containersOf)
+          .some(({ restartCount, state }) => restartCount + (state.running ? 0 : 1) > 3);
+        return (
+          hasExited &&
+          (await listPods(cluster, apps.namespace, 'store')).find(
+            (pod) => containersOf(pod)[0]?.state.running,
+          )
+        );
+      },
+      { what: `${app.id} to exit four times`, deadlineMs: 300_000 },
+    );
+    await signal(starting);
+    const { state, states, text } = await app.result(offer);
+    expect(state, text).toBe('success');
+    expect(states).not.toContain('failure');
   });
 }
 

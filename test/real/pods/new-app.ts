@@ -15,6 +15,8 @@ export interface NewAppOptions {
   /** With `extract`, only the workload names the keys. Default: `data`. */
   readonly reads?: 'data' | 'extract';
   readonly replicas?: number;
+  /** Commands that run before the app serves. */
+  readonly prelude?: string;
   /** The values of a hand-made Secret, with which the app runs before it gets its ExternalSecret. */
   readonly running?: Readonly<Record<string, string>>;
 }
@@ -36,7 +38,7 @@ export interface NewApp {
 export async function applyNewApp(
   { cluster, slack }: Installation,
   namespace: string,
-  { name = 'notebook', keys, reads = 'data', replicas = 1, running }: NewAppOptions,
+  { name = 'notebook', keys, reads = 'data', replicas = 1, prelude = '', running }: NewAppOptions,
 ): Promise<NewApp> {
   const id = `${namespace}/${name}`;
   const env = keys.map((key) => ({ name: key, valueFrom: { secretKeyRef: { name, key } } }));
@@ -46,7 +48,7 @@ export async function applyNewApp(
   }[reads];
   const workload = workloadManifest(namespace, {
     name,
-    script: `TOKEN=$(printf '%s\\n' ${keys.map((key) => `"$${key}"`).join(' ')}); serve; idle`,
+    script: `${prelude}TOKEN=$(printf '%s\\n' ${keys.map((key) => `"$${key}"`).join(' ')}); serve; idle`,
     probe: true,
     spec: { replicas },
     ...(reads === 'extract' && { container: { envFrom: [], env } }),

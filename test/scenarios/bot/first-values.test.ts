@@ -67,3 +67,28 @@ test('a path that a PushSecret is about to write gets no plan', async () => {
   await expect.poll(refusal).toContain('PushSecret writes kv/media/pushed');
   expect(messagesAbout('media/pushed').map(textOf).join()).not.toContain('needs 1 value');
 });
+
+test('a key that is added to a template is named in the alert, and its path survives the form', async () => {
+  const put = (text: string) => {
+    const { spec, ...rest } = externalSecretOf({ name: 'board' }, 'media');
+    const dataFrom = ['media/common', 'media/board'].map((key) => ({ extract: { key } }));
+    world.kubernetes.put({
+      ...rest,
+      spec: { ...spec, data: [], dataFrom, target: { template: { data: { text } } } },
+    });
+  };
+  for (const path of ['media/common', 'media/board']) world.vault.write(path, { OLD: 'old' }, 'ada');
+  put('{{ .OLD }}');
+  await expect.poll(() => world.kubernetes.object('Secret', 'media', 'board')).toBeDefined();
+  put('{{ .OLD }}{{ .SESSION_SECRET }}');
+  const alert = await untilSays('media/board', 'Vault has no value for SESSION_SECRET');
+  const question = await pressAndSee(world, alert, 'Provide the values', { about: 'Which path' });
+  const plan = await pressAndSee(world, question.entry, 'Use kv/media/board', { about: 'needs 1 value' });
+  await press(world, plan.entry, 'Change…');
+  const isLoaded = (view) => view && formText(world, view).includes('SESSION_SECRET');
+  await world.slack.until(() => isLoaded(world.slack.modal(people.admin)), 'the form');
+  const answer = nextCard(world, { about: 'media/board needs' });
+  await world.slack.submit({ user: people.admin, values: { 'row:source:SESSION_SECRET': 'hex' } });
+  await pressAndSee(world, (await answer('the form')).entry, 'Provide the values', { about: 'Created' });
+  expect(world.vault.read('media/board').data).toHaveProperty('SESSION_SECRET');
+});

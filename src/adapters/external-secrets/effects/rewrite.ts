@@ -41,6 +41,17 @@ export function hasMerge({ rewrite }: Renaming): boolean {
   return rewrite !== 'unreadable' && rewrite?.some(({ merge }) => merge !== undefined) === true;
 }
 
+/** Returns undefined unless the rewrite only puts the same text before every key. */
+export function prefixOf({ rewrite = [] }: Renaming): string | undefined {
+  if (rewrite === 'unreadable' || rewrite.length !== 1) return undefined;
+  const { regexp, transform } = rewrite[0] ?? {};
+  if (regexp === undefined) return /^([\w-]+)\{\{ *\.value *\}\}$/.exec(transform?.template ?? '')?.[1];
+  if (regexp.source === '^') return /^[\w-]+$/.exec(regexp.target)?.[0];
+  return /^\^?\(\.[*+]\)\$?$/.test(regexp.source)
+    ? /^([\w-]+)\$(?:1|\{1\})$/.exec(regexp.target)?.[1]
+    : undefined;
+}
+
 /** Returns the keys of one `dataFrom` entry under their final names. */
 export function applyRenaming(source: TracedValue, { rewrite, isUnicode }: Renaming): TracedValue {
   if (rewrite === undefined) return renameKeys(source, (name) => convertName(name, isUnicode === true));

@@ -9,7 +9,7 @@ import { ChangeWaiter, ignoreUnreachable } from '../../clients/kubernetes/change
 import { parseSecret, type SecretSummary } from '../external-secret.ts';
 import { unverifiableFor } from '../pins.ts';
 import type { SyncContext } from './context.ts';
-import { newestWarning } from './events.ts';
+import { newestWarning, reportsCreation } from './events.ts';
 import { explainSync } from './explain-failure.ts';
 import { evaluateStatus, type FailedSync, newerFailure, type Observation, timedOutSync } from './outcome.ts';
 
@@ -45,7 +45,19 @@ class SyncWatch {
       { intervalMs: () => this.#msUntilRead(), waiter },
       () => this.#checkCache() ?? this.#checkServer(),
     );
+    const isImmutable = outcome?.state === 'unverifiable' && outcome.reason.code === 'target-immutable';
+    if (isImmutable && (await this.#hasCreatedSecret())) return { state: 'live' };
     return outcome ?? this.#failure ?? timedOutSync(this.#latest, this.#context.index.stores());
+  }
+
+  /** A first sync also succeeds if it leaves someone else's Secret as it is. Its Event can come after the status. */
+  async #hasCreatedSecret(): Promise<boolean> {
+    if (this.#ticket.before !== '') return false;
+    const { clock } = this.#context;
+    const end = clock.monotonic() + 3_000;
+    const check = async (): Promise<boolean | undefined> =>
+      reportsCreation(await this.#events()) || (clock.monotonic() < end ? undefined : false);
+    return (await pollUntilDeadline({ clock, call: this.#call }, { intervalMs: 250 }, check)) === true;
   }
 
   /**

@@ -1,4 +1,4 @@
-/** Reads the Warning Events that say why an ExternalSecret fails. */
+/** Reads the Events that say how an ExternalSecret's sync went. */
 
 import { z } from 'zod';
 import type { Call } from '../../../core/async/call.ts';
@@ -94,4 +94,8 @@ export function newestWarning(answer: unknown): EventSummary {
   if (!list.success) return { readable: false };
   const [warning] = list.data.items.flatMap(warningOf).toSorted((a, b) => b.at - a.at);
   return warning === undefined ? { readable: true } : { readable: true, warning };
+}
+
+export function reportsCreation(answer: unknown): boolean {
+  return EventList.safeParse(answer).data?.items.some(({ reason }) => reason === 'Created') === true;
 }

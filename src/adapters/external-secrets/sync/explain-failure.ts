@@ -75,6 +75,7 @@ const knownFailures: readonly (Explanation & { readonly pattern: RegExp })[] = [
   {
     pattern: /apply template|execute template/i,
     cause: 'template-failed',
+    lacksValue: true,
   },
   {
     pattern: /decoding strategy|illegal base64/i,

@@ -82,6 +82,8 @@ function failureOf(secret: SecretSummary, warning: Warning | undefined): SyncFai
   return {
     ...base,
     ...flags,
+    // Without its Event, a template that lacks a key only has a generic status.
+    ...(cause === undefined && secret.templateTexts && { lacksValue: true }),
     ...(valueErrors.has(cause) && { rejectsValue: true }),
     description: clauseOf(phrase),
     ...(fix !== undefined && { fix }),

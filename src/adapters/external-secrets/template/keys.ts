@@ -1,7 +1,7 @@
 /** Works out which keys of a Secret an ExternalSecret's template builds, and from which values. */
 
 import { z } from 'zod';
-import { templateActions } from '../../../core/text.ts';
+import { templateActions } from '../../../core/formats/go-template.ts';
 import { copyOf } from '../../clients/kubernetes/fields.ts';
 import { derivedFrom, mergeObjects, objectOf, type TracedValue, unchanged } from '../effects/traced-value.ts';
 import { traceTemplate } from './flow.ts';

@@ -1,7 +1,8 @@
 /** Finds the values that a template puts into the Secret under another key, or in another form. */
 
+import { templateActions } from '../../../core/formats/go-template.ts';
 import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
-import { namesInAction, templateActions } from '../../../core/text.ts';
+import { namesInAction } from '../../../core/text.ts';
 import { copyOf, intern } from '../../clients/kubernetes/fields.ts';
 import type { TemplateTexts } from './keys.ts';
 import { maxNameLength, maxReferences, type SecretTemplate } from './template.ts';

@@ -1,8 +1,9 @@
 /** Finds the keys that an ExternalSecret's template uses. */
 
 import { z } from 'zod';
+import { templateActions } from '../../../core/formats/go-template.ts';
 import { anyName } from '../../../core/ports/secret-sync.ts';
-import { namesInAction, templateActions, templateLiteral } from '../../../core/text.ts';
+import { namesInAction, templateLiteral } from '../../../core/text.ts';
 import { copyOf, intern, listOf } from '../../clients/kubernetes/fields.ts';
 import { templateTexts } from '../generated-values.ts';
 

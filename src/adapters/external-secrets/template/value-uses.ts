@@ -5,9 +5,10 @@ import {
   type Pipeline,
   parseTemplate,
   type TemplateNode,
+  templateActions,
 } from '../../../core/formats/go-template.ts';
 import { anyName, type TemplateUse } from '../../../core/ports/secret-sync.ts';
-import { namesInAction, templateActions } from '../../../core/text.ts';
+import { namesInAction } from '../../../core/text.ts';
 import { uniqueBy } from '../../../core/unique-by.ts';
 import { copyOf } from '../../clients/kubernetes/fields.ts';
 import { templateTexts } from '../generated-values.ts';

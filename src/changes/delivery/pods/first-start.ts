@@ -70,8 +70,11 @@ function currentPods(pods: readonly Pod[]): readonly Pod[] {
 
 const pollMs = 1_000;
 
-/** A new app often exits a few times while its database starts. */
+/** A new app often exits a few times while something that it needs starts. */
 const toleratedRestarts = 3;
+
+/** Limits the requests of each poll. */
+const maxPeers = 10;
 
 /** Waits until the pods have run for the settle time, keep crashing, or have had the time for a rollout. */
 export async function awaitFirstStart(
@@ -92,10 +95,17 @@ export async function awaitFirstStart(
       ? { code: 'rolled-out', replicas: currentPods(pods).length }
       : { code: 'settling', seconds: settleMs / 1_000, isProbed: false };
   };
+  // A database's operator has only just reported that it accepts the password.
+  const earliest = state.databaseUsers.length > 0 ? clock.now() : Number.NEGATIVE_INFINITY;
   const reason = await poll(context, { intervalMs: pollMs }, async () => {
     const found = await inspectPods(context, consumer, judge);
-    if (found.code === 'rolled-out' || clock.monotonic() >= deadline || keepsCrashing(found))
-      return asResult(found);
+    const isOver = found.code === 'rolled-out' || clock.monotonic() >= deadline;
+    const restarts = found.code === 'pod-starting' ? found.problem.restartCount : undefined;
+    if (restarts !== undefined && (isOver || restarts >= toleratedRestarts)) {
+      if (await crashesOnItsOwn(context, consumer, { earliest, isOver })) return asResult(found);
+      if (isOver) return found;
+    }
+    if (isOver) return asResult(found);
     show(found);
     return undefined;
   });
@@ -121,8 +131,55 @@ function findObstacle(
   return current.length === 0 ? { code: 'no-pods' } : oldPodReason(current.filter(isOld));
 }
 
-function keepsCrashing(reason: Reason): boolean {
-  return reason.code === 'pod-starting' && (reason.problem.restartCount ?? 0) >= toleratedRestarts;
+/**
+ * Whether a run has exited that began once the plan's other workloads were ready. Those get the settle time on top,
+ * because a database without a probe is ready before it answers. One that crashes too is waited for until its next try.
+ */
+async function crashesOnItsOwn(
+  context: StepContext<DeliveryState>,
+  consumer: ConsumerProgress,
+  { earliest, isOver }: { readonly earliest: number; readonly isOver: boolean },
+): Promise<boolean> {
+  const { state, clock } = context;
+  const list = async (each: ConsumerProgress): Promise<readonly Pod[] | undefined> => {
+    const pods = await inspectPods(context, each, currentPods);
+    return 'code' in pods ? undefined : pods;
+  };
+  const peers = state.consumers.filter(
+    (each) =>
+      runsPods(each.kind) &&
+      each.namespace === consumer.namespace &&
+      each.by !== 'nobody' &&
+      formatWorkload(each) !== formatWorkload(consumer),
+  );
+  const all = await Promise.all(peers.slice(0, maxPeers).map(list));
+  const isServing = (pod: Pod): boolean => countServing([pod], { now: clock.now(), settleMs: 0 }) > 0;
+  const readyAt = all.flatMap((pods = []) =>
+    pods.filter(isServing).map(({ readinessSince }) => readinessSince),
+  );
+  const since = Math.max(earliest, Math.max(...readyAt) + (isOver ? 0 : settleMsOf(state)));
+  const hasExited = ({ containers }: Pod): boolean =>
+    containers.some(
+      ({ isInit, runningSince, lastExit }) =>
+        lastExit !== undefined &&
+        lastExit.startedAt > since &&
+        !(isInit && lastExit.exitCode === 0) &&
+        (isOver || runningSince === undefined),
+    );
+  const isDecided = all.every((pods) => pods?.some((pod) => isServing(pod) || hasExited(pod)));
+  return isDecided && (await list(consumer))?.some(hasExited) === true;
+}
+
+/** Whether a workload whose first start failed has come up since, while the others were awaited. */
+export async function hasStartedSince(
+  context: StepContext<DeliveryState>,
+  consumer: ConsumerProgress,
+): Promise<boolean> {
+  if (consumer.by !== 'kubelet' || consumer.state !== 'failed') return false;
+  return (
+    (await inspectPods(context, consumer, (pods) => findObstacle(consumer, pods, context.clock.now()))) ===
+    undefined
+  );
 }
 
 function asResult(reason: Reason): Reason {

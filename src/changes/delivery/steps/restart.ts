@@ -23,7 +23,7 @@ import {
 } from '../plan/restart-decision.ts';
 import { WaitCancellation } from '../pods/cancellation.ts';
 import { withReason } from '../pods/evidence.ts';
-import { awaitFirstStart } from '../pods/first-start.ts';
+import { awaitFirstStart, hasStartedSince } from '../pods/first-start.ts';
 import { PodFollower, type PodResult } from '../pods/follow.ts';
 import { Peers } from '../pods/peers.ts';
 import { ServerRestarts } from '../pods/servers.ts';
@@ -119,6 +119,9 @@ export async function restartConsumers(
       }
     }),
   );
+  for (const [index, each] of consumers.entries())
+    if (await hasStartedSince(context, each))
+      consumers[index] = await awaitFirstStart(context, each, () => undefined);
   context.update({ consumers });
 }
 

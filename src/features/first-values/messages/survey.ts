@@ -26,7 +26,8 @@ export async function surveyOffer(
   const paths = offer?.paths.filter(({ path }) => waiting.flatMap(pathsOf).includes(path)) ?? [];
   const found: KeyName[] = [];
   for (const { path, keys } of paths) {
-    const existing = await keysAt(path);
+    const others = offer?.unplaced?.paths.includes(path) ? offer.unplaced.paths : [path];
+    const existing = (await Promise.all(others.map(keysAt))).flat();
     found.push(...keys.flatMap(({ id, name }) => (includesKey(existing, name) ? [] : id)));
   }
   // If nothing names a path's keys, only a sync shows that they are the right ones.

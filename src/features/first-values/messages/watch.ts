@@ -198,8 +198,8 @@ export class OfferWatch {
   async #offerFor(app: AppSecrets, budget: { left: number }, call: Call): Promise<WaitingApp['offer']> {
     const { ports, clock } = this.#options;
     const key = JSON.stringify(
-      app.map(({ uid, reads, templateInputs, namespace, targetSecret }) => [
-        [uid, reads, templateInputs],
+      app.map(({ uid, reads, templateInputs, prefixedInputs, namespace, targetSecret }) => [
+        [uid, reads, templateInputs, prefixedInputs],
         ports.workloads.workloadsUsing(namespace, targetSecret).map(({ name }) => name),
       ]),
     );

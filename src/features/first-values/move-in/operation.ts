@@ -117,7 +117,7 @@ async function planDelivery(context: Context): Promise<void> {
   const planning = planContextOf(context, settings);
   const first = planning.secrets.find(target, 'sync');
   const all = members.map((name) => planning.secrets.find(name, 'sync'));
-  const needs = await findNeeds(context, [first.target, ...all.map((each) => each.target)], []);
+  const needs = await findNeeds(context, [first.target, ...all.map((each) => each.target)]);
   if (needs.length > 0)
     return context.save({
       missing: needs.flatMap(({ path, keys }) => (keys.length > 0 ? keys : `${mount}/${path}`)),

@@ -4,7 +4,7 @@ import { botCommand, type SuggestedArguments } from '../../../core/cards/bot-com
 import type { Action, Card } from '../../../core/cards/card.ts';
 import { guideLine } from '../../../core/cards/packaged-files.ts';
 import { namespaceOf } from '../../../core/names/names.ts';
-import { count, listInProse, listKeys, plural } from '../../../core/text.ts';
+import { count, listInProse, listKeys, nameKeys, plural } from '../../../core/text.ts';
 import { needsNewApp, type OfferedKey } from './keys.ts';
 import { keysOfOffer, type Offer, type OfferedPath } from './offer.ts';
 
@@ -46,7 +46,10 @@ function keyLines(keys: readonly OfferedKey[], isCompact: boolean): readonly str
 
 function pathLines(offer: Offer, { path, keys, isOpenEnded }: OfferedPath): readonly string[] {
   const where = `${offer.mount}/${path}`;
-  if (keys.length === 0) return [`${where} doesn’t exist, and nothing in the cluster names its keys.`];
+  if (keys.length === 0)
+    return [
+      `The app reads ${where}, but nothing in the cluster names its keys in a way that Chatelaine can follow.`,
+    ];
   return [
     ...(offer.paths.length > 1 ? [`At ${where}:`] : []),
     ...keyLines(keys, keysOfOffer(offer).length > maxSingleLines),
@@ -86,7 +89,8 @@ function isComplete({ paths }: Offer): boolean {
 
 /** `args.provide` binds the first button to this offer. */
 export function offerCard(offer: Offer, args: OfferArguments, maySee: MaySee = () => true): Card {
-  const { target, paths, isFromGit } = offer;
+  const { target, paths, isFromGit, unplaced } = offer;
+  if (unplaced !== undefined) return pathQuestion(offer, unplaced, args);
   const doubts = doubtLines(offer, maySee);
   const isShared = paths.some(({ otherNamespaces }) => otherNamespaces.length > 0);
   return {
@@ -111,6 +115,26 @@ export function offerCard(offer: Offer, args: OfferArguments, maySee: MaySee = (
   };
 }
 
+/** Each button shows the plan for its path. */
+function pathQuestion(
+  offer: Offer,
+  { keys, paths }: NonNullable<Offer['unplaced']>,
+  args: OfferArguments,
+): Card {
+  const { target, mount } = offer;
+  const choose = (entry: string): Action['command'] =>
+    botCommand('secret new', { ...args, target, provide: undefined, into: [...(args.into ?? []), entry] });
+  return {
+    state: 'waiting',
+    title: `${target} needs ${nameKeys(keys)}. Which path should hold ${plural(keys.length, 'it', 'them')}?`,
+    lines: [
+      `Everything that extracts the path will get ${listKeys(keys)} too, so choose the app’s own unless you mean to share.`,
+      ...(keys.length > 1 ? [['To place one key, run ', choose('KEY=PATH')]] : []),
+    ],
+    actions: paths.map((path) => ({ label: `Use ${mount}/${path}`, command: choose(path) })),
+  };
+}
+
 function runningLines({ running }: Offer): readonly string[] {
   if (running === undefined) return [];
   const { secrets, isPartlyInVault } = running;
@@ -125,13 +149,13 @@ function runningLines({ running }: Offer): readonly string[] {
 /** Copying comes first, unless someone has already copied, or has chosen other values. */
 function withCopyButton(
   { target, running }: Offer,
-  { provide, source = [] }: OfferArguments,
+  { provide, into, source = [] }: OfferArguments,
   others: readonly Action[],
 ): readonly Action[] {
   if (running === undefined) return others;
   const copy = {
     label: 'Copy its values into Vault',
-    command: botCommand('secret new', { target, provide, copy: true }),
+    command: botCommand('secret new', { target, provide, into, copy: true }),
   };
   return running.isPartlyInVault || source.length > 0
     ? [...others, copy]

@@ -6,17 +6,26 @@ import { KeyName, type VaultPath } from '../../../core/names/names.ts';
 import type { SecretRead, SyncedSecret } from '../../../core/ports/secret-sync.ts';
 import type { KeyTree, Vault } from '../../../core/ports/vault.ts';
 import { pathsOf } from '../../../engine/permissions/visible-secrets.ts';
-import { includesKey } from '../../../keys/selection/missing.ts';
+import { findMissingInputs, includesKey, type KeyAtPath } from '../../../keys/selection/missing.ts';
 import { findLeaves, readKeyTree } from '../../../keys/selection/nested.ts';
 import type { AppPorts, AppSecrets } from '../apps.ts';
 
 export interface PathNeeds {
   readonly path: VaultPath;
-  /** Empty if the path doesn't exist, and nothing names its keys. */
+  /** Empty if nothing names the keys that the path lacks. */
   readonly keys: readonly KeyName[];
   readonly tree: KeyTree;
   /** Set if the app takes whatever keys the new path gets, so that it may need more than the bot has found. */
   readonly isOpenEnded: boolean;
+  /** The keys that are only here on a guess, each with all the paths that could hold it. */
+  readonly unplaced: readonly { readonly key: KeyName; readonly paths: VaultPath[] }[];
+}
+
+export interface KeyChoices {
+  /** The keys that a person adds. Absent if nobody can be asked for names. */
+  readonly named?: readonly KeyName[];
+  /** Where keys go that several paths could hold: `KEY=PATH`, or `PATH` for the rest. */
+  readonly into?: readonly string[] | undefined;
 }
 
 type Ports = AppPorts & { readonly vault: Pick<Vault, 'versionKeys'>; readonly call: Call };
@@ -25,13 +34,13 @@ type Ports = AppPorts & { readonly vault: Pick<Vault, 'versionKeys'>; readonly c
 type Trees = ReadonlyMap<VaultPath, KeyTree | undefined>;
 
 /**
- * `named` are the keys that a person adds. Returns nothing if new keys wouldn't help, because a missing path is pinned
+ * Returns nothing if new keys wouldn't help, because a missing path is pinned
  * to a version or read through an expression. Throws Vault's errors, also for a deleted version.
  */
 export async function findNeeds(
   ports: Ports,
   app: AppSecrets,
-  named: readonly KeyName[],
+  { named, into = [] }: KeyChoices = {},
 ): Promise<readonly PathNeeds[]> {
   const paths = [...new Set(app.flatMap(pathsOf))];
   const trees: Trees = new Map(
@@ -40,18 +49,42 @@ export async function findNeeds(
   const isGone = ({ path, how }: SecretRead): boolean => how !== 'find' && trees.get(path) === undefined;
   const unmet = app.flatMap(({ reads }) => reads.filter(isGone));
   if (unmet.some(({ version, selector }) => (version ?? selector) !== undefined)) return [];
-  const wanted = app.flatMap((secret) => wantedBy(ports, secret, trees));
-  const needs = paths.map((path) => ({
-    path,
-    keys: wanted.flatMap((each) => (each.path === path ? each.key : [])),
-    tree: trees.get(path) ?? new Map(),
-    isOpenEnded: app.some((secret) => takesAnyKey(secret, path) && trees.get(path) === undefined),
-  }));
-  const isEmpty = ({ path, keys }: PathNeeds): boolean => keys.length === 0 && trees.get(path) === undefined;
-  const home = needs.find(isEmpty) ?? needs.find(({ isOpenEnded }) => isOpenEnded);
-  return needs
-    .map((each) => ({ ...each, keys: [...new Set([...each.keys, ...(each === home ? named : [])])] }))
-    .filter((each) => each.keys.length > 0 || isEmpty(each));
+  const place = (places: readonly KeyAtPath[]): readonly Wanted[] =>
+    choosePlace(ports, app, places, { trees, into });
+  const has = (path: VaultPath, key: KeyName): boolean =>
+    includesKey(findLeaves(trees.get(path) ?? new Map()).names, key);
+  const found = app.flatMap((secret) => wantedBy(ports, secret, trees, has)).flatMap(place);
+  const gone = paths.filter((path) => trees.get(path) === undefined);
+  const empty = gone.filter((path) => !found.some((each) => each.path === path));
+  const open = gone.filter((path) => app.some((secret) => takesAnyKey(secret, path)));
+  const [home] = [...empty, ...open];
+  const unclear = [
+    ...new Set(
+      app.flatMap((each) => extractsOf(each).filter((path) => each.hasUnknownInputs ?? gone.includes(path))),
+    ),
+  ];
+  const added = (named ?? []).flatMap((key) => {
+    if (app.some(({ prefixedInputs }) => prefixedInputs?.includes(key))) return [];
+    if (home !== undefined) return place([{ path: home, key }]);
+    const isNew = !found.some((each) => each.key === key) && !unclear.some((path) => has(path, key));
+    return isNew ? place(unclear.map((path) => ({ path, key }))) : [];
+  });
+  const wanted = [...found, ...added];
+  const unnamed = named !== undefined && wanted.length + gone.length === 0 ? unclear.slice(0, 1) : empty;
+  // Release 0.6.0 had prefixed keys named, and its offers' IDs depend on that order.
+  const first = app.some(({ prefixedInputs }) => prefixedInputs) ? (named ?? []) : [];
+  return paths.flatMap((path) => {
+    const own = wanted.filter((each) => each.path === path);
+    const keys = own.map(({ key }) => key);
+    if (keys.length === 0 && !unnamed.includes(path)) return [];
+    return {
+      path,
+      keys: [...new Set([...first.filter((key) => keys.includes(key)), ...keys])],
+      tree: trees.get(path) ?? new Map(),
+      isOpenEnded: open.includes(path),
+      unplaced: own.flatMap(({ key, among }) => (among ? { key, paths: among } : [])),
+    };
+  });
 }
 
 /** Whether Vault has every path that the app names. Throws like `findNeeds`. */
@@ -74,36 +107,48 @@ function takesAnyKey({ reads, templateKeys }: SyncedSecret, path: VaultPath): bo
   );
 }
 
+function extractsOf({ reads }: SyncedSecret): readonly VaultPath[] {
+  return reads.flatMap(({ how, path }) => (how === 'extract' ? path : []));
+}
+
+/** Returns the possible places of each missing value. */
 function wantedBy(
   ports: Ports,
   secret: SyncedSecret,
   trees: Trees,
-): readonly { readonly path: VaultPath; readonly key: KeyName }[] {
-  const has = (path: VaultPath, key: KeyName): boolean =>
-    includesKey(findLeaves(trees.get(path) ?? new Map()).names, key);
+  has: (path: VaultPath, key: KeyName) => boolean,
+): readonly (readonly KeyAtPath[])[] {
   const named = secret.reads.flatMap(({ path, property: key, version }) =>
-    key === undefined || version !== undefined || has(path, key) ? [] : { path, key },
+    key === undefined || version !== undefined || has(path, key) ? [] : [[{ path, key }]],
   );
-  const extracted = secret.reads.flatMap(({ how, path }) => (how === 'extract' ? path : []));
-  const path = extracted.find((each) => trees.get(each) === undefined);
-  if (path === undefined) return [...named, ...addedToTemplate(ports, secret, extracted, has)];
-  const inputs = [...(secret.templateInputs ?? []), ...keysInWorkloads(ports, secret)];
-  const missing = inputs.filter((key) => !extracted.some((each) => has(each, key)));
-  return [...named, ...missing.map((key) => ({ path, key }))];
+  const isNew = extractsOf(secret).some((path) => trees.get(path) === undefined);
+  const inWorkloads = isNew ? findMissingInputs(secret, has, keysInWorkloads(ports, secret)) : [];
+  return [...named, ...findMissingInputs(secret, has), ...inWorkloads];
 }
 
-/** If a template extracts several paths, its new keys belong in the one that no other namespace reads. */
-function addedToTemplate(
+/** `among` is set if the path is a guess. */
+type Wanted = KeyAtPath & { readonly among?: VaultPath[] };
+
+/** The only path that has to be created gets the key. Otherwise the guess is the one that scripts rely on. */
+function choosePlace(
   { secretSync }: Ports,
-  { namespace, templateInputs = [] }: SyncedSecret,
-  extracted: readonly VaultPath[],
-  has: (path: VaultPath, key: KeyName) => boolean,
-): ReturnType<typeof wantedBy> {
-  const isOwn = (each: VaultPath): boolean =>
-    secretSync.readersOf(each).every((reader) => reader.namespace === namespace);
-  const path = extracted.find(isOwn) ?? extracted[0];
-  const missing = templateInputs.filter((key) => !extracted.some((each) => has(each, key)));
-  return path === undefined ? [] : missing.map((key) => ({ path, key }));
+  [{ namespace }]: AppSecrets,
+  places: readonly KeyAtPath[],
+  { trees, into }: { readonly trees: Trees; readonly into: readonly string[] },
+): readonly Wanted[] {
+  const chosen =
+    places.find(({ path, key }) => into.includes(`${key}=${path}`)) ??
+    places.find(({ path }) => into.includes(path));
+  if (chosen !== undefined) return [chosen];
+  const gone = places.filter(({ path }) => trees.get(path) === undefined);
+  const likely = gone.length > 0 ? gone : places;
+  if (likely.length < 2) return likely;
+  const own = places.filter(({ path }) =>
+    secretSync.readersOf(path).every((each) => each.namespace === namespace),
+  );
+  return [...gone, ...own, ...places]
+    .slice(0, 1)
+    .map((each) => ({ ...each, among: likely.map(({ path }) => path) }));
 }
 
 /** A Secret's keys are only Vault's if nothing renames them. */

@@ -19,7 +19,7 @@ import { mayRead } from '../../../keys/selection/select.ts';
 import { type AppSecrets, hasNeverSynced } from '../apps.ts';
 import { findSign, secretOf } from '../move-in/signs.ts';
 import { needsNewApp, OfferedKey, offerKey, type SourceChoice } from './keys.ts';
-import { findNeeds, type PathNeeds } from './needs.ts';
+import { findNeeds, type KeyChoices, type PathNeeds } from './needs.ts';
 
 export const maxOfferedKeys = 50;
 
@@ -45,6 +45,10 @@ export const Offer = z.strictObject({
   mount: z.string().max(200),
   paths: z.array(OfferedPath).max(maxPaths),
   isFromGit: z.boolean(),
+  /** The keys whose path is a guess, and the paths to choose from. The ID leaves it out. */
+  unplaced: z
+    .strictObject({ keys: z.array(KeyName).max(maxOfferedKeys), paths: z.array(VaultPath).max(maxPaths) })
+    .optional(),
   /** Set if pods have started with these Secrets. The ID leaves it out, because the gate asks in any case. */
   running: z
     .strictObject({ secrets: z.array(z.string().max(400)).max(maxPaths), isPartlyInVault: z.boolean() })
@@ -54,15 +58,14 @@ export const Offer = z.strictObject({
 export type Offer = z.infer<typeof Offer>;
 
 /** A person's changes to an offer. */
-export interface OfferChanges {
+export interface OfferChanges extends KeyChoices {
   /** By the key's ID. */
   readonly sources: ReadonlyMap<string, SourceChoice>;
-  readonly named: readonly KeyName[];
   /** Set outside Slack. */
   readonly isScript?: boolean;
 }
 
-export const noChanges: OfferChanges = { sources: new Map(), named: [] };
+export const noChanges: OfferChanges = { sources: new Map() };
 
 export type OfferContext = Pick<
   View,
@@ -78,7 +81,7 @@ export async function buildOffer(
   const { vault, secretSync, deployer } = context;
   const target = formatObjectName(app[0]);
   if (app.length > maxPaths) throw tooLarge(target);
-  const needs = await findNeeds(context, app, changes.named);
+  const needs = await findNeeds(context, app, changes);
   if (needs.length === 0) return undefined;
   if (needs.length > maxPaths || needs.flatMap(({ keys }) => keys).length > maxOfferedKeys)
     throw tooLarge(target);
@@ -93,7 +96,21 @@ export async function buildOffer(
   const shown = [app.map(({ uid }) => uid), target, vault.mount, paths];
   const text = JSON.stringify(shown, (field, value: unknown) => (field === 'hint' ? undefined : value));
   const id = createHash('sha256').update(text).digest('hex').slice(0, 12);
-  return { id, target, mount: vault.mount, paths, isFromGit, ...(await findRunning(context, app, needs)) };
+  return {
+    id,
+    target,
+    mount: vault.mount,
+    paths,
+    isFromGit,
+    ...unplacedIn(needs),
+    ...(await findRunning(context, app, needs)),
+  };
+}
+
+function unplacedIn(needs: readonly PathNeeds[]): Pick<Offer, 'unplaced'> {
+  const all = needs.flatMap(({ unplaced }) => unplaced);
+  const paths = [...new Set(all.flatMap((each) => each.paths))].slice(0, maxPaths);
+  return all.length === 0 ? {} : { unplaced: { keys: [...new Set(all.map(({ key }) => key))], paths } };
 }
 
 async function findRunning(
@@ -194,11 +211,15 @@ async function assertNotPushed(
 
 function assertAllUsed(
   target: string,
-  { sources, named }: OfferChanges,
+  { sources, named = [], into = [] }: OfferChanges,
   paths: readonly OfferedPath[],
 ): void {
   const keys = paths.flatMap((each) => each.keys);
+  const places = paths.flatMap((each) =>
+    each.keys.flatMap(({ name }) => [each.path, `${name}=${each.path}`]),
+  );
   const isKnown =
+    into.every((entry) => places.includes(entry)) &&
     [...sources.keys()].every((id) => keys.some((key) => key.id === id)) &&
     named.every((name) => keys.some((key) => key.name === name));
   if (isKnown) return;

@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { KeyName } from '../../../core/names/names.ts';
 import type { RequestContext } from '../../../engine/operation.ts';
 import { pathsOf } from '../../../engine/permissions/visible-secrets.ts';
-import { type AppSecrets, findApp, isFailingSecret } from '../apps.ts';
+import { type AppSecrets, findApp, mayLackValues } from '../apps.ts';
 import { type SourceChoice, sourceChoices } from './keys.ts';
 import { buildOffer, keysOfOffer, maxOfferedKeys, type Offer, type OfferContext } from './offer.ts';
 
@@ -26,6 +26,7 @@ export const FirstValuesRequest = z.strictObject({
   provide: z.string(),
   source: z.array(SourceEntry).max(maxOfferedKeys).optional(),
   needs: z.array(KeyName).max(maxOfferedKeys).optional(),
+  into: z.array(z.string().max(800)).max(maxOfferedKeys).optional(),
   oldData: z.boolean().optional(),
   reason: z.string().optional(),
 });
@@ -45,11 +46,11 @@ export interface FoundOffer {
 /** Returns undefined if no new key would help. Throws not-permitted before it asks Vault which keys exist. */
 export async function findOffer(
   context: OfferRequestContext,
-  { target, provide, source = [], needs = [] }: FirstValuesRequest,
+  { target, provide, source = [], needs = [], into }: FirstValuesRequest,
 ): Promise<FoundOffer | undefined> {
   const { secrets, permissions, actor } = context;
   const secret = secrets.find(target, 'read').target;
-  if (!isFailingSecret(secret)) return undefined;
+  if (!mayLackValues(secret)) return undefined;
   const app = findApp(context, secret);
   for (const path of app.flatMap(pathsOf))
     permissions.require(actor, 'read', { namespace: secret.namespace, path });
@@ -57,6 +58,7 @@ export async function findOffer(
   const offer = await buildOffer(context, app, {
     sources,
     named: needs,
+    into,
     isScript: actor.surface !== 'slack',
   });
   if (offer === undefined) return undefined;
@@ -64,7 +66,15 @@ export async function findOffer(
     ({ id, hint, recipe }) => hint === 'weak' && recipe && !sources.has(id),
   );
   for (const { id } of guessed) context.addNote?.('generated-on-guess', id);
-  return { app, offer, isShown: offerToken.exec(provide)?.[1] === offer.id };
+  return { app, offer: settlePaths(context, offer), isShown: offerToken.exec(provide)?.[1] === offer.id };
+}
+
+/** A script gets a warning instead of the question about the path. */
+function settlePaths({ actor, addNote }: OfferRequestContext, offer: Offer): Offer {
+  const { unplaced, ...settled } = offer;
+  if (unplaced === undefined || actor.surface === 'slack') return offer;
+  addNote?.('path-guessed', ...unplaced.keys);
+  return settled;
 }
 
 function parseSource(entry: string): readonly [string, SourceChoice] {

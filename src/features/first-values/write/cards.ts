@@ -18,7 +18,7 @@ import { formatObjectName } from '../../../core/names/names.ts';
 import { listKeys, nameKeys, nameOrCount, plural } from '../../../core/text.ts';
 import type { OperationStatus } from '../../../engine/operation.ts';
 import { describeSource } from '../offer/cards.ts';
-import { isPlaceholder } from '../offer/keys.ts';
+import { isPlaceholder, needsNewApp } from '../offer/keys.ts';
 import { keysOfCommand } from './command.ts';
 import { enteredKeys, type FirstValuesState, namesOfKeys, type PathWrite } from './state.ts';
 
@@ -41,7 +41,7 @@ export function firstValuesCard(full: FirstValuesState, status: OperationStatus)
     failure: fault && stopped(state, fault),
     incomplete: {
       explain: (reason) => `The values are in Vault. ${reason}`,
-      lines: notes,
+      lines: [...replacementLines(state), ...notes],
       actions: isValueSuspect(state) ? correctionActions(state) : [],
     },
     unverified: unknownWriter(state, subject) ?? awaitedTokens(state, notes),
@@ -121,7 +121,46 @@ function correctionActions({ target, paths }: FirstValuesState): readonly Action
   const status = { label: 'Status', command: botCommand('secret status', { target }) };
   const { path, keys = [] } = paths.find((each) => enteredKeys(each.keys).length > 0) ?? {};
   const command = botCommand('secret set', { target, path, properties: namesOfKeys(enteredKeys(keys)) });
-  return path === undefined ? [status] : [{ label: 'Correct a value…', command, opensForm: true }, status];
+  const again = paths.flatMap((each) => {
+    const safe = refusedKeys(each).filter((key) => !needsNewApp(key));
+    const kind = safe[0]?.recipe?.kind === 'base64' ? 'hex' : 'base64';
+    const rotate = botCommand('secret rotate', {
+      target,
+      path: each.path,
+      properties: namesOfKeys(safe),
+      kind,
+    });
+    const which = paths.length > 1 ? ` ${nameKeys(safe.map(({ id }) => id))}` : '';
+    return safe.length === 0
+      ? []
+      : { label: `Generate${which} again in another format…`, command: rotate, opensForm: true };
+  });
+  return [
+    ...(path === undefined ? [] : [{ label: 'Correct a value…', command, opensForm: true }]),
+    ...again.slice(0, 3),
+    status,
+  ];
+}
+
+function refusedKeys({ keys, refused = [] }: PathWrite): PathWrite['keys'] {
+  return keys.filter(({ name }) => refused.includes(name));
+}
+
+/** These get no button, because a migration may already have stored data with them. */
+function replacementLines({ target, paths }: FirstValuesState): readonly Text[] {
+  return paths.flatMap((each) =>
+    refusedKeys(each)
+      .filter(needsNewApp)
+      .map(({ id, name, recipe, location }) => [
+        `${id} was generated (${recipe?.kind}, ${recipe?.length} characters). If the app needs another format, and has stored no data with this value, run `,
+        botCommand('secret set', {
+          target,
+          path: each.path,
+          properties: [name],
+          replaceEncryptionKey: location === 'encryption-key' || undefined,
+        }),
+      ]),
+  );
 }
 
 function unknownWriter({ mount, paths }: FirstValuesState, subject: string): DeliveryWording['unverified'] {

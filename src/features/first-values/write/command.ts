@@ -6,6 +6,7 @@ import { renderShellCommand } from '../../../core/cards/shell-command.ts';
 import type { Permit } from '../../../core/permit.ts';
 import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
 import type { Context } from '../../../engine/operation.ts';
+import { inputsAt } from '../../../keys/selection/missing.ts';
 import { enteredKeys, type FirstValuesState, namesOfKeys, type PathWrite } from './state.ts';
 
 /** Makes the operation wait for their command. */
@@ -34,11 +35,12 @@ export function withVaultCommand(
 }
 
 /** Whether the entered values alone would make a Secret that lacks some of its keys. */
-function wouldSyncEarly({ reads, templateInputs = [] }: SyncedSecret, { path, keys }: PathWrite): boolean {
+function wouldSyncEarly(reader: SyncedSecret, { path, keys }: PathWrite): boolean {
+  const { reads } = reader;
   const generated = namesOfKeys(keys.filter(({ recipe }) => recipe !== undefined));
   if (generated.length === 0 || generated.length === keys.length) return false;
   const required = [
-    ...templateInputs,
+    ...inputsAt(reader, path),
     ...reads.flatMap((read) => (read.path === path && read.property) || []),
   ];
   const readsAll = reads.some(({ how, ...read }) => how === 'find' || (read.path === path && !read.property));

@@ -35,6 +35,7 @@ import { createValues, valueSourcesPatch } from '../../../keys/values/sources.ts
 import { isPlaceholder, type OfferedKey } from '../offer/keys.ts';
 import { firstValuesCard } from './cards.ts';
 import { checkFirstValues, sourcesOfKeys, valuesAt } from './plan.ts';
+import { recordRefusedKeys } from './refused.ts';
 import {
   contextsOfPaths,
   enteredKeys,
@@ -154,6 +155,7 @@ async function testAndSync(context: Context): Promise<void> {
 
 async function verifyPaths(context: Context): Promise<void> {
   for (const part of contextsOfPaths(context)) await verifyVersion(part);
+  await recordRefusedKeys(context);
 }
 
 const watch: OperationWatch<FirstValuesState> = {
@@ -167,7 +169,8 @@ const watch: OperationWatch<FirstValuesState> = {
           { path, version: write.version },
           { consumers: change.consumers },
         );
-    return change;
+    // A pod that has recovered runs with the values.
+    return change && { ...change, paths: context.state.paths.map(({ refused: _refused, ...each }) => each) };
   },
 };
 

@@ -37,6 +37,8 @@ const PathWrite = z.strictObject({
   isGeneratedLocally: z.literal(true).optional(),
   /** Set if a person has written all the keys. */
   isByHand: z.literal(true).optional(),
+  /** The generated keys with which every container that got them has failed. */
+  refused: z.array(KeyName).optional(),
 });
 
 export type PathWrite = z.infer<typeof PathWrite>;

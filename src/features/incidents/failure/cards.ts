@@ -83,7 +83,9 @@ function repairLine(incident: FailureIncident): Text {
     return `Vault has no value for ${names}, which ${first.name} needs.`;
   }
   if (first !== undefined && incident.needsKeyNames === true)
-    return `${first.name} extracts a Vault path that doesn’t exist. Name the keys that the app needs.`;
+    return formatMarkup(
+      `${capitalise(description)}. Chatelaine can’t tell which keys ${first.name} needs, so name any that Vault lacks.`,
+    );
   const cause = `${capitalise(description)}.${fix === undefined ? '' : ` ${fix}.`}`;
   if (members.length + beyond > 1)
     return formatMarkup(

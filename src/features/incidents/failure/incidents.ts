@@ -32,7 +32,7 @@ export const FailureIncident = z.strictObject({
   fix: shortText.optional(),
   /** The keys that the first failing ExternalSecret reads but Vault lacks, such as `api-key token`. */
   missing: shortText.optional(),
-  /** Set instead if it extracts a path that doesn't exist, and nothing names the keys. */
+  /** Set instead if it may lack extracted keys that nothing names. */
   needsKeyNames: z.boolean().optional(),
   /** Set instead if its Secret has the last copy of a value. */
   isLost: z.boolean().optional(),

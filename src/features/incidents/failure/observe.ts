@@ -47,7 +47,7 @@ export class FailureObserver {
   problem: string | undefined;
   readonly #options: FailureSources;
   readonly #allMounts: readonly FailureSources[];
-  /** Caches the missing keys by ExternalSecret and failure start time, so that Vault is queried only once. */
+  /** Caches the missing keys by ExternalSecret, start time and cause, so that Vault is queried only once. */
   readonly #missing = new LRUCache<string, { readonly keys: MissingValues | undefined }>({ max: 100 });
 
   constructor(options: FailureSources, allMounts: readonly FailureSources[]) {
@@ -106,7 +106,7 @@ export class FailureObserver {
     const found = new Map<string, MissingValues>();
     for (const failure of lacking) {
       const name = formatObjectName(failure);
-      const key = `${name} ${failure.since}`;
+      const key = `${name} ${failure.since} ${failure.group}`;
       try {
         const known = this.#missing.get(key) ?? { keys: await this.#options.missingKeys?.(failure, call) };
         this.#missing.set(key, known);

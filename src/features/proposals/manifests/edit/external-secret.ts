@@ -2,7 +2,8 @@
 
 import { isSeq, type YAMLSeq } from 'yaml';
 import { replaceAllAsGo } from '../../../../core/formats/go-regexp.ts';
-import { namesInAction, quoteIfWord, templateActions, templateLiteral } from '../../../../core/text.ts';
+import { templateActions } from '../../../../core/formats/go-template.ts';
+import { namesInAction, quoteIfWord, templateLiteral } from '../../../../core/text.ts';
 import { dataEntry, isGoIdentifier, isSecretKey, keyTemplate } from '../build-external-secret.ts';
 import { writesDefaults } from '../conventions.ts';
 import { notEditable, planRefused } from '../errors.ts';

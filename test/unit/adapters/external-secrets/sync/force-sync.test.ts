@@ -231,3 +231,18 @@ describe('a sync', () => {
     expect(await outcome).toEqual({ state: 'live' });
   });
 });
+
+test.each([
+  ['creates its Secret', [], 'live'],
+  [
+    'finds a Secret',
+    [{ apiVersion: 'v1', kind: 'Secret', metadata: jellyfin, data: { k: 'eA==' } }],
+    'unverifiable',
+  ],
+])('the first sync of an immutable target that %s', async (_, secrets, state) => {
+  const { adapter } = await startCluster({
+    objects: [...secrets, manifest('media/jellyfin', { target: { immutable: true } })],
+  });
+  const ticket = { ...(await marked(adapter.secretSync)), before: '' };
+  expect(await adapter.secretSync.awaitSync(ticket, call())).toMatchObject({ state });
+});

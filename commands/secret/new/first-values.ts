@@ -234,16 +234,7 @@ async function prepareForm(
   const offered = { ...choices, ...(mayWait && { later: 'Enter it later' }) };
   return {
     notes: ['You will see the plan before anything is written. Never type a value here.'],
-    hidden: [
-      'provide',
-      'source',
-      'into',
-      'oldData',
-      'checked',
-      'confirm',
-      'copy',
-      ...(takesNames ? [] : ['needs']),
-    ],
+    hidden: ['provide', 'source', 'oldData', 'checked', 'confirm', 'copy', ...(takesNames ? [] : ['needs'])],
     checklist: { field: 'source', choices: offered, rows, isPreview: true },
     submitLabel: 'Show plan',
   };

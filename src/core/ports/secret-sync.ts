@@ -187,7 +187,7 @@ export interface SyncedSecret extends ObjectName {
   readonly templateInputs?: readonly KeyName[];
   /** Set instead if an extract has a `prefix`. These names include it. */
   readonly prefixedInputs?: readonly KeyName[];
-  /** Set while it can read Vault but fails, if its template may need extracted keys that the bot can't name. */
+  /** Set while a new spec can read Vault but fails, if its template may need extracted keys that the bot can't name. */
   readonly hasUnknownInputs?: true;
   /** Set if its deletion policy lets it build a Secret without a path that doesn't exist. */
   readonly skipsMissing?: true;

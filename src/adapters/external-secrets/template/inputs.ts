@@ -14,14 +14,15 @@ import { explainFailure } from '../sync/explain-failure.ts';
 
 /** Names no key if a value could come from anywhere but an `extract` of the bot's mount, at most with a prefix. */
 export function templateInputsOf(
-  { templateTexts, references, generatorSources, ready }: SecretSummary,
+  { templateTexts, references, generatorSources, ready, isCurrent }: SecretSummary,
   reads: readonly SecretRead[],
 ): Pick<SyncedSecret, 'templateInputs' | 'prefixedInputs' | 'hasUnknownInputs'> {
   const sources = references.filter(({ how }) => how !== 'data');
   const extracts = reads.filter(({ how, selector }) => how === 'extract' && selector === undefined);
   if (templateTexts === undefined || extracts.length === 0) return {};
   const hasRead = ready.status === 'False' && explainFailure(ready.message) === undefined;
-  const unknown = hasRead ? ({ hasUnknownInputs: true } as const) : {};
+  // If this spec has synced, a key that it lacks may be a lost one, which no guard could name.
+  const unknown = hasRead && !isCurrent ? ({ hasUnknownInputs: true } as const) : {};
   const isRenamed = sources.some((each) => each.rewrite !== undefined && prefixOf(each) === undefined);
   if (generatorSources !== undefined || extracts.length !== sources.length || isRenamed) return unknown;
   const { data, maps, metadata, loaded } = templateTexts;

@@ -166,7 +166,10 @@ async function crashesOnItsOwn(
         !(isInit && lastExit.exitCode === 0) &&
         (isOver || runningSince === undefined),
     );
-  const isDecided = all.every((pods) => pods?.some((pod) => isServing(pod) || hasExited(pod)));
+  // A workload that wasn't waiting for its Secret may be scaled to zero.
+  const isDecided = all.every((pods, at) =>
+    pods?.length === 0 ? peers[at]?.by !== 'kubelet' : pods?.some((pod) => isServing(pod) || hasExited(pod)),
+  );
   return isDecided && (await list(consumer))?.some(hasExited) === true;
 }
 

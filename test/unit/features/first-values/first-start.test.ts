@@ -43,8 +43,9 @@ test('a database that never gets ready is named instead of its app', async () =>
 
 test('an app that comes up while another workload is awaited is judged again', async () => {
   const { provide } = withDatabase((look, recover) => {
-    if (look === 3) recover();
-    return { isReady: look > 1 };
+    if (look === 4) recover();
+    // The second look is the one on the app's behalf.
+    return { isReady: look === 2 || look > 3 };
   });
   expect((await provide()).state).toBe('success');
 });

@@ -23,7 +23,12 @@ const templated = (text: string, dataFrom = [own], key = 'OUT') => ({
 function open(spec: object, { exists = false, status = {} } = {}) {
   const index = new SecretIndex(identity);
   index.putStore(store('vault', { path: 'kv' }));
-  const waiting = { ready: failed, syncedResourceVersion: undefined, refreshTime: undefined };
+  const waiting = {
+    ready: failed,
+    syncedResourceVersion: undefined,
+    refreshTime: undefined,
+    isCurrent: false,
+  };
   const { secret } = index.resolve({ ...secretSummary(app, { spec }), ...waiting, ...status });
   const world = openNewApp([], { grants: [grant(8, shell.id, ['read', 'rotate'], ['*'], ['**'])] });
   world.harness.cluster.add(secret);
@@ -48,6 +53,13 @@ test('the names are asked for if a failing template hides them', async () => {
   const { offer } = open(templated('{{ if eq .OLD "on" }}{{ .A }}{{ end }}'), { exists: true });
   expect((await offer()).actions[0].label).toBe('Name the keys…');
   expect(keysIn(await offer('--needs A'))).toEqual(['A']);
+});
+
+test('hidden names aren’t asked for once the spec has synced', async () => {
+  const spec = templated('{{ if eq .OLD "on" }}{{ .A }}{{ end }}');
+  expect(wordsOf(await open(spec, { exists: true, status: synced }).offer('--needs A'))).toContain(
+    'no missing key',
+  );
 });
 
 describe('with a prefix', () => {

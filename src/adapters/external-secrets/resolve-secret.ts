@@ -268,7 +268,7 @@ function templateKeysOf({ templateTexts }: SecretSummary): Pick<SyncedSecret, 't
 function lastCopyFields(summary: SecretSummary): Pick<SyncedSecret, 'secretHolds' | 'copiedInTemplate'> {
   const { syncedResourceVersion, isCurrent, ready, templateTexts } = summary;
   const code = syncedResourceVersion && noNewValueReason(summary)?.code;
-  if (code === 'target-missing' || code === 'target-deleted') return { secretHolds: 'nothing' };
+  if (['target-missing', 'target-deleted'].some((each) => each === code)) return { secretHolds: 'nothing' };
   const copiedInTemplate = ready.status === 'True' ? [] : namesCopiedIn(templateTexts?.data ?? {});
   return {
     ...(syncedResourceVersion && !isCurrent && { secretHolds: 'earlier-spec' }),

@@ -48,9 +48,11 @@ function filterFor(loss: Loss): string | undefined {
 const validSecretKey = /^[\w.-]+$/;
 
 function keyInSecret({ reader, path }: Loss, key: KeyName): string | undefined {
-  const [extract, another] = reader.reads.filter(({ how }) => how === 'extract');
+  const [only, another] = reader.reads.flatMap(({ how, prefix = '' }) =>
+    how === 'extract' ? prefix + key : [],
+  );
   // With several extracts, the value may have come from another path.
-  const extracted = another === undefined ? (extract?.prefix ?? '') + key : undefined;
+  const extracted = another === undefined ? only : undefined;
   const input =
     reader.reads.find((read) => read.path === path && read.property === key)?.secretKey ?? extracted;
   const name = reader.isPlain ? input : reader.copiedInTemplate?.find(({ from }) => from === input)?.to;

@@ -43,8 +43,12 @@ export function lossOf(
   if (!isNeeded && inputs.length === 0) return undefined;
   const keys = [...new Set(isNeeded ? needed : inputs)];
   const loss = { reader, path, keys, isWholePath, isCertain: isNeeded && secretHolds === undefined };
-  // A template would have failed without its inputs.
-  const mayBeSkipped = loss.isCertain && reader.skipsMissing && inputs.length === 0;
+  return allowForSkipping(loss, inputs);
+}
+
+/** A template would have failed without its inputs, so those weren't skipped. */
+function allowForSkipping(loss: Loss, inputs: readonly KeyName[]): Loss {
+  const mayBeSkipped = loss.isCertain && loss.reader.skipsMissing && inputs.length === 0;
   return mayBeSkipped ? { ...loss, isCertain: false, mayBeSkipped } : loss;
 }
 

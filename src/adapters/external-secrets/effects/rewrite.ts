@@ -45,12 +45,15 @@ export function hasMerge({ rewrite }: Renaming): boolean {
 export function prefixOf({ rewrite = [] }: Renaming): string | undefined {
   if (rewrite === 'unreadable' || rewrite.length !== 1) return undefined;
   const { regexp, transform } = rewrite[0] ?? {};
-  if (regexp === undefined) return /^([\w-]+)\{\{ *\.value *\}\}$/.exec(transform?.template ?? '')?.[1];
-  if (regexp.source === '^') return /^[\w-]+$/.exec(regexp.target)?.[0];
-  return /^\^?\(\.[*+]\)\$?$/.test(regexp.source)
-    ? /^([\w-]+)\$(?:1|\{1\})$/.exec(regexp.target)?.[1]
-    : undefined;
+  const step = regexp === undefined ? transform?.template : `${regexp.source} → ${regexp.target}`;
+  return prefixSteps.map((pattern) => pattern.exec(step ?? '')?.[1]).find(Boolean);
 }
+
+const prefixSteps = [
+  /^\^?\(\.[*+]\)\$? → ([\w-]+)\$(?:1|\{1\})$/, // (.*) → app_$1
+  /^\^ → ([\w-]+)$/, // ^ → app_
+  /^([\w-]+)\{\{ *\.value *\}\}$/, // app_{{ .value }}
+];
 
 /** Returns the keys of one `dataFrom` entry under their final names. */
 export function applyRenaming(source: TracedValue, { rewrite, isUnicode }: Renaming): TracedValue {

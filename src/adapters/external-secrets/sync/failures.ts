@@ -52,11 +52,6 @@ function withStoreAdvice(
     : failure;
 }
 
-const valueErrors: ReadonlySet<SyncFailureCause | undefined> = new Set([
-  'template-failed',
-  'decoding-failed',
-] as const);
-
 function failureOf(secret: SecretSummary, warning: Warning | undefined): SyncFailure {
   const { name, ready } = secret;
   const base = { ...name, since: ready.since };
@@ -82,15 +77,19 @@ function failureOf(secret: SecretSummary, warning: Warning | undefined): SyncFai
   return {
     ...base,
     ...flags,
-    // Without its Event, a template that lacks a key only has a generic status.
-    ...(cause === undefined && secret.templateTexts && { lacksValue: true }),
-    ...(valueErrors.has(cause) && { rejectsValue: true }),
+    ...valueFlags(secret, cause),
     description: clauseOf(phrase),
     ...(fix !== undefined && { fix }),
     group: causedByVault ? describeStore(secret) : failureGroup(cause ?? 'unrecognised'),
     bySeal: causedByVault,
     noSecret: false,
   };
+}
+
+/** Without its Event, a template that lacks a key only has a generic status. */
+function valueFlags({ templateTexts }: SecretSummary, cause?: SyncFailureCause): Partial<SyncFailure> {
+  if (cause === undefined) return templateTexts ? { lacksValue: true } : {};
+  return cause === 'template-failed' || cause === 'decoding-failed' ? { rejectsValue: true } : {};
 }
 
 const unrecognised = {

@@ -11,21 +11,31 @@ import type { SecretRead, SyncedSecret } from '../../../core/ports/secret-sync.t
 import { prefixOf } from '../effects/rewrite.ts';
 import type { SecretSummary } from '../external-secret.ts';
 import { explainFailure } from '../sync/explain-failure.ts';
+import type { TemplateTexts } from './keys.ts';
 
-/** Names no key if a value could come from anywhere but an `extract` of the bot's mount, at most with a prefix. */
 export function templateInputsOf(
-  { templateTexts, references, generatorSources, ready, isCurrent }: SecretSummary,
+  summary: SecretSummary,
   reads: readonly SecretRead[],
 ): Pick<SyncedSecret, 'templateInputs' | 'prefixedInputs' | 'hasUnknownInputs'> {
-  const sources = references.filter(({ how }) => how !== 'data');
+  const { templateTexts, ready, isCurrent } = summary;
   const extracts = reads.filter(({ how, selector }) => how === 'extract' && selector === undefined);
   if (templateTexts === undefined || extracts.length === 0) return {};
-  const hasRead = ready.status === 'False' && explainFailure(ready.message) === undefined;
+  const { keys, isPartial } = findInputs(summary, templateTexts, extracts.length);
   // If this spec has synced, a key that it lacks may be a lost one, which no guard could name.
-  const unknown = hasRead && !isCurrent ? ({ hasUnknownInputs: true } as const) : {};
+  const isUnknown = isPartial && !isCurrent && ready.status === 'False' && !explainFailure(ready.message);
+  const field = extracts.some(({ prefix }) => prefix) ? 'prefixedInputs' : 'templateInputs';
+  return { ...(keys.length > 0 && { [field]: keys }), ...(isUnknown && { hasUnknownInputs: true }) };
+}
+
+/** Names no key if a value could come from anywhere but an `extract` of the bot's mount, at most with a prefix. */
+function findInputs(
+  { references, generatorSources }: SecretSummary,
+  { data, maps, metadata, loaded }: TemplateTexts,
+  extracts: number,
+): { readonly keys: readonly KeyName[]; readonly isPartial: boolean } {
+  const sources = references.filter(({ how }) => how !== 'data');
   const isRenamed = sources.some((each) => each.rewrite !== undefined && prefixOf(each) === undefined);
-  if (generatorSources !== undefined || extracts.length !== sources.length || isRenamed) return unknown;
-  const { data, maps, metadata, loaded } = templateTexts;
+  if (generatorSources || extracts !== sources.length || isRenamed) return { keys: [], isPartial: true };
   const parsed = [...Object.values(data), ...maps, ...metadata].map((text) =>
     text === null ? undefined : parseTemplate(text),
   );
@@ -39,8 +49,7 @@ export function templateInputsOf(
   const keys = [...names].flatMap((name) => KeyName.safeParse(name).data ?? []);
   const isPartial =
     loaded !== undefined || parsed.includes(undefined) || possible.some(({ name }) => !names.has(name));
-  const field = extracts.some(({ prefix }) => prefix) ? 'prefixedInputs' : 'templateInputs';
-  return { ...(keys.length > 0 && { [field]: keys }), ...(isPartial && unknown) };
+  return { keys, isPartial };
 }
 
 interface Input {

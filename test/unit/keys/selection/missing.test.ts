@@ -27,7 +27,9 @@ test.each([
     {
       ...extract('media/app'),
       data: [{ secretKey: 'renamed', remoteRef: { key: 'media/app', property: 'api-key' } }],
-      ...template('{{ index . "a" | default "b" }}{{ if .c }}{{ .d }}{{ end }}{{ printf "x" .renamed }}'),
+      ...template(
+        '{{ index . "a" | default "b" }}{{ if index . "c" }}{{ .d }}{{ end }}{{ printf "x" .renamed }}',
+      ),
     },
     undefined,
   ],
@@ -35,7 +37,7 @@ test.each([
   [
     'unnamed keys behind a rewrite',
     {
-      ...extract('media/gone', { rewrite: [{ regexp: { source: '(.*)', target: 'app_$1' } }] }),
+      ...extract('media/gone', { rewrite: [{ regexp: { source: '(.*)', target: '${1}_a' } }] }),
       ...template('{{ .app_a }}'),
     },
     [],

@@ -39,7 +39,8 @@ import {
   type LeakedObject,
   LeakedObjects,
 } from '../../../src/keys/records/leaked-objects.ts';
-import { hasLostMetadata, leakedPathsOf } from '../../../src/keys/records/leaked-paths.ts';
+import { leakedPathsOf, type OrphanedPath } from '../../../src/keys/records/leaked-paths.ts';
+import { findLeftoverReport } from '../../../src/keys/records/path-record.ts';
 import { hasNamesake, nameKeyIn } from '../../../src/keys/selection/sources.ts';
 import { namesOfObject, namesOfOrphan, namesOfPath } from './freeze.ts';
 
@@ -107,20 +108,18 @@ async function findInMount(
       target,
       touched: namesOfPath(mount, path, secretSync.readersOf(path)),
     })),
-    ...orphaned
-      .filter((each) => !hasLostMetadata(each))
-      .map(({ record }) => ({
-        path: record.path,
-        target: record.target,
-        touched: namesOfOrphan(mount, record),
-      })),
+    ...orphaned.map(({ record }) => ({
+      path: record.path,
+      target: record.target,
+      touched: namesOfOrphan(mount, record),
+    })),
   ].filter(({ path, target }) =>
     permissions.allows(actor, 'rotate', { namespace: namespaceOf(target), path }),
   );
   const inPaths = await mapConcurrently(
     uniqueBy(paths, ({ path }) => path),
     maxConcurrentReads,
-    (each) => findInPath({ ...mount, records: context.records }, each, keys, memory),
+    (each) => findInPath({ ...mount, records: context.records }, each, keys, { memory, orphaned }),
   );
   const ofRoles = targetsByRole(selected)
     .filter(({ role }) => isAmong(keys, role.name))
@@ -148,7 +147,7 @@ async function findInPath(
     touched,
   }: { readonly path: VaultPath; readonly target: string } & Pick<ReportedLeak, 'touched'>,
   keys: LeakScope['keys'],
-  memory: MountMemory,
+  { memory, orphaned }: { readonly memory: MountMemory; readonly orphaned: readonly OrphanedPath[] },
 ): Promise<readonly ReportedLeak[]> {
   const { vault, call, secretSync, fleet, view, records, actor } = mount;
   const stored = await vault.metadata(path, call).catch((error: unknown) => {
@@ -159,7 +158,11 @@ async function findInPath(
   const open = openLeaksIn(memory, path);
   const current = previewHistory(stored, openLeaksPatch(stored, open));
   const only = keys && resolveLeakedKeys(mount, path, keys, reportedKeys(current));
-  const report = latestLeakReport(current, only);
+  const record = orphaned.find((each) => each.record.path === path)?.record;
+  const leftover = record && findLeftoverReport(record, current);
+  const latest = latestLeakReport(current, only);
+  const isLatest = leftover?.keys.every((key) => isAmong(keys, key) && leftover.at >= (latest?.at ?? ''));
+  const report = isLatest ? leftover : latest;
   if (report === undefined) return [];
   const isUnclear = report.keys.some((key) => hasNamesake(secretSync.readersOf(path), path, key));
   return [
@@ -174,12 +177,15 @@ async function findInPath(
       },
       async close() {
         const updates = await updateLeaks(mount, { path, target, open }, (metadata) =>
-          withdrawnLeakPatch(metadata, report.at, only),
+          report === leftover ? {} : withdrawnLeakPatch(metadata, report.at, only),
         );
         await rememberLeaks(mount, updates, { isWithdrawal: true, isRequired: true });
         await leakedPathsOf(mount, records).tidy(
           [{ path, target, by: actor, withdrawn: report.keys }],
           mount,
+          (error) => {
+            if (!isKnownError(error, 'record-rejected')) throw error;
+          },
         );
       },
     },

@@ -26,6 +26,7 @@ import {
   verifiedVersionPatch,
   versionRecordPatch,
 } from '../../keys/metadata/versions.ts';
+import { isReported } from '../../keys/state/leaks-in-use.ts';
 import { pathStateOf } from '../../keys/state/path.ts';
 import { isValueSuspect } from '../delivery/blame.ts';
 import {
@@ -43,6 +44,8 @@ export interface AuthorRequest extends Pick<VersionChange, 'action' | 'reason' |
   readonly path: VaultPath;
   readonly write: WriteProgress;
   readonly keys: readonly KeyName[];
+  /** Those that Vault didn't have, and that a person has entered. */
+  readonly entered?: readonly KeyName[] | undefined;
   /** The version of which this one is a copy. */
   readonly restores?: number | undefined;
   /** The version that it replaces, and the workloads that had that one. */
@@ -68,6 +71,7 @@ export async function recordAuthor(
     path,
     write,
     keys,
+    entered,
     action,
     reason,
     restores,
@@ -93,6 +97,7 @@ export async function recordAuthor(
       keys,
       restores,
       isAfterLeak,
+      isEnteredAgain: entered?.some((key) => isReported(metadata, key)),
       skipsRestart,
       requestedBy,
       writtenBy,

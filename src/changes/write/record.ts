@@ -27,6 +27,7 @@ export async function recordVersion(
   context: StepContext<VersionState>,
   action: VersionChange['action'],
   moreMetadata: (metadata: StoredEntries) => MetadataPatch = () => ({}),
+  entered: readonly KeyName[] | undefined = action === 'set' ? context.state.created : undefined,
 ): Promise<void> {
   const { path, write, properties: keys, databaseUsers, restores, before, consumers, reason } = context.state;
   const { loginChecks = [], others = [] } = context.state;
@@ -36,6 +37,7 @@ export async function recordVersion(
     path,
     write,
     keys: names,
+    entered,
     // An undo by hand runs as a `set`.
     action: action === 'set' && restores !== undefined ? 'undo' : action,
     reason,

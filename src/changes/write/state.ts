@@ -81,7 +81,7 @@ export const versionFields = {
   confirms: z.array(KeyName).optional(),
   /** The delivered keys that no pod has run with, and no operator has applied. */
   unusedKeys: z.array(KeyName).optional(),
-  /** The keys with a check that get their first value. */
+  /** The keys that get their first value. Only set if one has a check or has leaked. */
   created: z.array(KeyName).optional(),
   /** Set if the planned version has every key, so that the gate needn't read them again. */
   createsNoKey: z.literal(true).optional(),

@@ -29,6 +29,8 @@ const VersionChange = z.object({
   /** The version of which this one is a copy. */
   restores: z.coerce.number().int().positive().optional(),
   isAfterLeak: z.stringbool().optional(),
+  /** Set if a person entered a key that had leaked and was then removed. */
+  isEnteredAgain: z.stringbool().optional(),
   /** Set by `--no-restart`. */
   skipsRestart: z.stringbool().optional(),
   /** The keys that were delivered while no pod ran with them, and no operator applied them. */
@@ -212,6 +214,7 @@ function formatChange({
   keys,
   restores,
   isAfterLeak,
+  isEnteredAgain,
   skipsRestart,
   requestedBy,
   writtenBy,
@@ -219,8 +222,8 @@ function formatChange({
 }: Omit<VersionChange, 'outcome' | 'keyCount'>): string {
   const fields = new URLSearchParams({ action, keyCount: String(keys.length) });
   if (restores !== undefined) fields.set('restores', String(restores));
-  if (isAfterLeak === true) fields.set('isAfterLeak', '1');
-  if (skipsRestart === true) fields.set('skipsRestart', '1');
+  for (const [name, isSet] of Object.entries({ isAfterLeak, isEnteredAgain, skipsRestart }))
+    if (isSet === true) fields.set(name, '1');
   if (requestedBy !== undefined) fields.set('requestedBy', requestedBy.slice(0, 40));
   if (writtenBy !== undefined) fields.set('writtenBy', writtenBy.slice(0, 40));
   for (const key of keys) {

@@ -3,6 +3,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { KeyName } from '../../core/names/names.ts';
 import type { SecretMetadata } from '../../core/ports/vault.ts';
+import type { LeakReport } from '../metadata/values/leak-reports.ts';
 import { findForgottenVersion, type PastLeak } from '../metadata/values/past-leaks.ts';
 import { findUnreplacedLeaks, findWriteSince, isReported } from '../state/leaks-in-use.ts';
 import type { PathSetup } from '../state/read-evidence.ts';
@@ -89,6 +90,16 @@ export function isAnsweredBy(
   // Release 0.6.0 may have left its record behind after a withdrawal. `findOpenFacts` covers its other leaks.
   if (record.unused === undefined && memory !== undefined) return true;
   return [...keys, ...keysInUse(record)].every((key) => withdrawn.includes(key) || isReported(metadata, key));
+}
+
+/** The report that only the record still has, for example after an interrupted withdrawal. */
+export function findLeftoverReport(
+  record: LeakedPathRecord,
+  metadata: SecretMetadata,
+): LeakReport | undefined {
+  const keys = unique([...record.keys, ...keysInUse(record)]).filter((key) => !isReported(metadata, key));
+  const isSamePath = record.createdAt === metadata.createdTime;
+  return isSamePath && keys.length > 0 ? { at: record.reportedAt, keys } : undefined;
 }
 
 /** Release 0.6.0 marks no leak as open, and its record may be outdated. It counts if nothing can have replaced the value. */

@@ -1,7 +1,7 @@
 /** Finds the leaked values that an app may still use, whether or not they were revoked. */
 
 import type { KeyName } from '../../core/names/names.ts';
-import { readChanges } from '../metadata/changes.ts';
+import { readChanges, type VersionChange } from '../metadata/changes.ts';
 import { type Dated, isRotatedSince } from '../metadata/dates.ts';
 import { findDismissal } from '../metadata/dismissals.ts';
 import { findKeyPair, readRecipe } from '../metadata/recipes.ts';
@@ -47,12 +47,16 @@ export function findWriteSince(
   key: KeyName,
   reportedAt: string,
 ): 'generated' | 'entered' | 'entered-anew' | undefined {
-  if (!isRotatedSince(metadata, key, reportedAt)) return undefined;
   const changes = readChanges(metadata);
+  const hasKey = ({ keys, keyCount }: VersionChange): boolean => keys.includes(key) || keys.length < keyCount;
+  // A pasted command has no confirmed author, so only its change shows it.
+  const last = Math.max(...[...changes].flatMap(([version, each]) => (hasKey(each) ? version : [])));
+  if (changes.get(last)?.isEnteredAgain) return 'entered-anew';
+  if (!isRotatedSince(metadata, key, reportedAt)) return undefined;
   const { action } =
     versionsThatWrote(metadata, key)
       .flatMap((version) => changes.get(version) ?? [])
-      .find(({ keys, keyCount }) => keys.includes(key) || keys.length < keyCount) ?? {};
+      .find(hasKey) ?? {};
   if (action !== 'create') return action === 'rotate' ? 'generated' : 'entered';
   return (readRecipe(metadata, key) ?? findKeyPair(metadata, key)) ? 'generated' : 'entered-anew';
 }

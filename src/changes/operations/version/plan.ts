@@ -235,9 +235,10 @@ function planForKeys(
 ): Pick<VersionState, 'confirms' | 'created' | 'createsNoKey' | 'leakedVersions'> {
   const states = keyStatesOf(setupOf(context, path), metadata);
   const confirms = unconfirmedKeys(states).filter((key) => keys.includes(key));
+  const hasLeaked = states.some(({ key, leaks }) => created.includes(key) && leaks.length > 0);
   return {
     ...(confirms.length > 0 && { confirms }),
-    ...(loginChecksAt(context, path, created).length > 0 && { created }),
+    ...((hasLeaked || loginChecksAt(context, path, created).length > 0) && { created }),
     ...(created.length === 0 && { createsNoKey: true }),
     ...(finishesLeak === true && planLeakedVersions(context, [{ path, metadata, written: keys }])),
   };

@@ -105,7 +105,8 @@ async function writePaths(context: Context, { random, pendingValues }: Sources):
       throw error;
     }
     const { isByHand, keys } = part.state;
-    await recordVersion(part, isByHand ? 'set' : 'create', (metadata) => keysPatch(metadata, keys));
+    const byPerson = namesOfKeys(enteredKeys(keys));
+    await recordVersion(part, isByHand ? 'set' : 'create', (metadata) => keysPatch(metadata, keys), byPerson);
   }
   const writes = context.state.paths.map(({ write }) => write);
   const version = writes.every(({ state }) => state === 'written') ? writes[0]?.version : undefined;

@@ -1,11 +1,12 @@
 /** A leak stays open although its path's metadata has lost it. */
 
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import type { Card } from '../../../../src/core/cards/card.ts';
 import { silentLog } from '../../../../src/core/log.ts';
 import { dayMs } from '../../../../src/core/time.ts';
 import { watchErasedRecords } from '../../../../src/features/todo/erased-records.ts';
 import { MetadataCache } from '../../../../src/keys/catalog/metadata-cache.ts';
+import { fault } from '../../../support/fake-vault.ts';
 import { canary, clock, openHarness, shownText } from '../../../support/harness.ts';
 import { contentOf, putSigned, recordsIn } from '../../../support/records.ts';
 
@@ -100,6 +101,18 @@ test('withdrawing a later report leaves the erased one', async () => {
   await t.ask(`secret leaked ${path} --withdraw --confirm`);
   expect(await t.steps()).toEqual(['revoke']);
 });
+
+test.each(['replace', 'remove'] as const)(
+  'a withdrawal that can’t %s a Lease fails, and can be repeated',
+  async (verb) => {
+    const t = await reported();
+    const withdraw = async () => (await t.ask(`secret leaked ${path} token --withdraw --confirm`)).state;
+    const broken = vi.spyOn(t.leases, verb).mockRejectedValue(fault('kubernetes-denied'));
+    expect([await withdraw(), await t.steps()]).toEqual(['failure', ['revoke']]);
+    broken.mockRestore();
+    expect([await withdraw(), await t.steps()]).toEqual(['success', []]);
+  },
+);
 
 test('it outlasts a year, and the version that leaked', async () => {
   const t = await reported();

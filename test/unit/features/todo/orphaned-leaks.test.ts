@@ -7,6 +7,7 @@ import { readAllWork } from '../../../../src/features/todo/read.ts';
 import { MetadataCache } from '../../../../src/keys/catalog/metadata-cache.ts';
 import { alphabets, recipeKey } from '../../../../src/keys/values/generate.ts';
 import { externalSecret } from '../../../support/fake-cluster.ts';
+import { enterValue } from '../../../support/fake-logins.ts';
 import { openGitHarness } from '../../../support/git-harness.ts';
 import {
   admin,
@@ -20,6 +21,8 @@ import {
 } from '../../../support/harness.ts';
 import { inSlack } from '../../../support/in-slack.ts';
 import { contentOf, putSigned, recordsIn } from '../../../support/records.ts';
+import { until } from '../../../support/until.ts';
+import { app, openNewApp } from '../first-values/new-app.ts';
 
 const call = { signal: new AbortController().signal, requestId: 'test' };
 
@@ -251,6 +254,57 @@ describe('a revoked value that was copied', () => {
     expect(leakRecords(harness)).toEqual([]);
   });
 });
+
+test.each([
+  ['a removed key on the page', true, {}, question],
+  ['a removed key with the pasted command', false, {}, question],
+  ['a key that Vault still has', true, { token: canary }, []],
+])('setting %s only closes its leak if that replaces a value', async (_case, page, kept, expected) => {
+  const [harness, path] = [openHarness({ page }), 'home/sonarr'];
+  harness.vault.put(path, { token: canary }, { 'chatelaine-locations': 'token=external' });
+  await onlyReport(harness, path);
+  await harness.ask(`secret mark-revoked ${path} token`);
+  harness.vault.overwrite(path, { url: 'https://example.org', ...kept });
+  if (page) await enterValue(harness, canary, admin, { path, key: 'token' });
+  else {
+    const asked = harness.ask(`secret set ${path} token`);
+    const last = () => harness.messages.at(-1)?.at(-1);
+    await until('the command is shown', () => JSON.stringify(last() ?? '').includes('kv patch'));
+    harness.vault.overwrite(path, { url: 'https://example.org', token: canary });
+    await asked;
+    await until(
+      'the value is delivered',
+      () => 'chatelaine-proven' in harness.vault.store.entry(path).custom,
+    );
+  }
+  expect(await leaks(harness)).toEqual(expected);
+  await harness.ask(`secret mark-revoked ${path} token --unused`);
+  expect(await leaks(harness)).toEqual([]);
+});
+
+test.each([true, false])(
+  'an entered first value closes no leak, although the key once had a recipe (page: %s)',
+  async (page) => {
+    const key = 'GITHUB_TOKEN';
+    const { harness, provide, enter, lastCard } = openNewApp([`#${key}`], { page });
+    const custom = {
+      'chatelaine-locations': `${key}=external`,
+      [recipeKey]: `${key}=password:32:${alphabets[0]}`,
+    };
+    harness.vault.put(app, { [key]: canary }, custom);
+    await onlyReport(harness, app);
+    await harness.ask(`secret mark-revoked ${app} ${key}`);
+    harness.vault.overwrite(app, {});
+    const asked = provide();
+    if (page) await enter(await asked);
+    else {
+      await until('the command is shown', () => JSON.stringify(lastCard() ?? '').includes('kv patch'));
+      harness.vault.overwrite(app, { [key]: canary });
+    }
+    await until('the value is delivered', () => 'chatelaine-proven' in harness.vault.store.entry(app).custom);
+    expect(await leaks(harness)).toEqual([`${app} ${key} ${page ? 'confirm' : 'set'}`]);
+  },
+);
 
 test('a leak that its own batch closes leaves no record', async () => {
   const harness = openHarness();

@@ -7,8 +7,8 @@ import { exceptions, type FindingCode, type GateGuard, rules } from '../src/feat
 const findings: Readonly<Record<FindingCode, string>> = {
   'encryption-key-lost': 'A Secret has the last copy of what may be an encryption key',
   'generated-over-running':
-    'Generated values would replace the Secret of [an app that moves in](first-values.md#an-app-that-moves-in)',
-  'running-values': 'Entered values would replace such a Secret, or only the pods still have its values',
+    'Generated values would replace those of [an app that moves in](first-values.md#an-app-that-moves-in), or those that only its pods still have',
+  'running-values': 'Entered values would replace them',
   'value-lost': 'A Secret has the last copy of another value that Vault has lost',
   'data-lost': 'Vault may have [lost data](runbooks/restore.md)',
   'restarts-last-copies':

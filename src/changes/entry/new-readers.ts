@@ -2,13 +2,14 @@
 
 import { isRecoverable } from '../../core/async/interruption.ts';
 import { retryWhileUnavailable } from '../../core/async/retry.ts';
-import type { KeyName, VaultPath } from '../../core/names/names.ts';
+import { formatObjectName, type KeyName, type ObjectName, type VaultPath } from '../../core/names/names.ts';
 import type { StepContext } from '../../engine/operation.ts';
 import { checkRestarts } from '../checks/restarts.ts';
 import type { DeliveryChoices } from '../delivery/plan/choices.ts';
 import { inspectionContextOf } from '../delivery/plan/context.ts';
 import { findDatabaseUsage } from '../delivery/plan/database-usage.ts';
 import { previewDelivery } from '../delivery/plan/plan.ts';
+import { skipRestart } from '../delivery/plan/restart-decision.ts';
 import {
   type ConsumerProgress,
   type DeliveryState,
@@ -29,6 +30,7 @@ interface WrittenPath extends DeliveryChoices {
   /** 0 if the bot has yet to create the path. */
   readonly version: number;
   readonly isUndo?: boolean;
+  readonly createsNoKey?: true | undefined;
 }
 
 const timeoutMs = 60_000;
@@ -43,7 +45,11 @@ export async function withNewReaders(
   written: WrittenPath,
 ): Promise<{ readonly holders: DeliveredTo; readonly hasNew: boolean }> {
   const search = async (): Promise<DeliveredTo> =>
-    withBaselines(context, onlyNew(await planAgain(context, written), planned));
+    withOwnValuesKept(
+      context,
+      await withBaselines(context, onlyNew(await planAgain(context, written), planned)),
+      written,
+    );
   const added = await retryWhileUnavailable(context.clock, context.call, search, { timeoutMs }).catch(
     (error: unknown): DeliveredTo => {
       if (!isRecoverable(error, context.call)) throw error;
@@ -96,6 +102,27 @@ async function planAgain(
     plan,
     version === 0 ? [] : [{ path, keys, metadata: await vault.metadata(path, call) }],
   );
+}
+
+/** If a new ExternalSecret was waiting for the written key, its running pods have their values from another Secret. */
+async function withOwnValuesKept(
+  { vault, secretSync, call }: Context,
+  added: DeliveredTo,
+  { path, version, createsNoKey, isUndo }: WrittenPath,
+): Promise<DeliveredTo> {
+  if (createsNoKey || isUndo || version === 0 || added.readers.length === 0) return added;
+  const written = (await vault.metadata(path, call)).versions.find((each) => each.version === version);
+  // External Secrets reports whole seconds.
+  const hadSynced = (reader: ObjectName): boolean =>
+    Date.parse(secretSync.externalSecret(reader)?.refreshTime ?? '') + 1_000 <
+    Date.parse(written?.createdTime ?? '');
+  const names = new Set(added.readers.filter((each) => !hadSynced(each)).map(formatObjectName));
+  const consumers = added.consumers.map((each) =>
+    each.by === 'bot' && each.readers.some((name) => names.has(name))
+      ? skipRestart(each, { code: 'last-copies' })
+      : each,
+  );
+  return { ...added, consumers };
 }
 
 function onlyNew(found: DeliveredTo, planned: DeliveredTo): DeliveredTo {

@@ -248,6 +248,7 @@ export function rotateState(): KvRotationState {
       { name: 'api-key' as KeyName, recipe: { kind: 'password', length: 32, alphabet: 'alphanumeric' } },
     ],
     before: 7,
+    createsNoKey: true,
     write: { state: 'waiting' },
     readers: [
       { namespace: media, name: name('jellyfin'), state: 'waiting' },

@@ -105,6 +105,7 @@ async function lookAgain(context: StepContext<SetByHandState>): Promise<void> {
     keys: state.properties.map(({ name }) => name),
     version: state.write.version ?? state.before,
     isUndo: state.restores !== undefined,
+    createsNoKey: state.createsNoKey,
   });
   context.update(holders);
 }

@@ -57,10 +57,10 @@ function instructions({
   return [
     isOnlyInPods
       ? `Only the running pods still have the values of ${source}, so don’t restart them. Copy these from their variables or files, in one write for each path:`
-      : `The ExternalSecret renames, combines or converts values, or Vault already has some. Compare its spec with ${source}, and copy these by hand, in one write for each path:`,
+      : `The ExternalSecret merges, combines or converts values, or Vault already has some. Compare its spec with ${source}, and copy these by hand, in one write for each path:`,
     ...paths.map(
       ({ path, keys }) => `• ${mount}/${path}: ${keys.length === 0 ? 'every key' : listKeys(keys)}`,
     ),
-    'The first sync drops every key that the ExternalSecret doesn’t produce, so check that none is left out.',
+    'Unless it merges, the first sync drops every key that the ExternalSecret doesn’t produce, so check that none is left out.',
   ];
 }

@@ -35,7 +35,8 @@ export function mappingOf(
   );
   const extracted = reads.flatMap(({ how, path }) => (how === 'extract' ? path : []));
   const [home, another] = extracted.filter((path) => keysAt(path).length === 0);
-  if (isConverted || hasOtherSources || secretHolds === 'nothing' || another !== undefined) return undefined;
+  if (isConverted || hasOtherSources || reader.merges || secretHolds === 'nothing' || another !== undefined)
+    return undefined;
   // A `data` entry overrides an extracted key.
   const inputs = new Map<string, Place>([
     ...extracted.flatMap(keysAt).map((key) => [key, []] as const),

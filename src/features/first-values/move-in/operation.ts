@@ -1,6 +1,7 @@
 /** The operation that waits until a person has copied an app's values into Vault, and then hands over to a sync. */
 
 import { planContextOf } from '../../../changes/delivery/plan/context.ts';
+import { waitForClusters } from '../../../changes/delivery/plan/loading-clusters.ts';
 import type { DeliveryState } from '../../../changes/delivery/state.ts';
 import { awaitCommand } from '../../../changes/entry/wait.ts';
 import { planSync } from '../../../changes/operations/sync/plan.ts';
@@ -10,7 +11,7 @@ import { vaultLock } from '../../../changes/write/vault-lock.ts';
 import { waitUntil } from '../../../core/async/poll.ts';
 import { say, suggest } from '../../../core/cards/message.ts';
 import { ChatelaineError } from '../../../core/errors.ts';
-import { formatObjectName, namespaceOf } from '../../../core/names/names.ts';
+import { formatObjectName, namespaceOf, type VaultPath } from '../../../core/names/names.ts';
 import { noteSteps, type PlanStep } from '../../../core/plan.ts';
 import { uniqueBy } from '../../../core/unique-by.ts';
 import { narrowContext } from '../../../engine/child.ts';
@@ -81,8 +82,29 @@ const pollMs = 2_000;
 /** The sync is planned after the copy, so there are no baselines to keep meanwhile. */
 const noDelivery: DeliveryState = { readers: [], consumers: [], databaseUsers: [], syncMs: 0, rolloutMs: 0 };
 
+export function nameReaders(
+  { secretSync }: Pick<Context, 'secretSync'>,
+  paths: readonly { readonly path: VaultPath }[],
+): string[] {
+  return [...new Set(paths.flatMap(({ path }) => secretSync.possibleReadersOf(path)).map(formatObjectName))];
+}
+
+/** Threat: someone begins to read the path while the command waits, and so gets the app's values. */
+function assertSameReaders(context: Context, state: string): void {
+  const { target, paths, readers } = context.state;
+  if (nameReaders(context, paths).every((name) => readers.includes(name))) return;
+  throw new ChatelaineError({
+    code: 'bad-argument',
+    activity: `moving ${target} to Vault`,
+    problem: 'another ExternalSecret has begun to read one of its paths',
+    state,
+    next: say`To see what reads them, run ${suggest('secret uses', { target })}.`,
+  });
+}
+
 async function awaitCopy(context: Context): Promise<void> {
   const { target, paths, until } = context.state;
+  if (context.takenOver > 0) await waitForClusters(context);
   const countWritten = async (): Promise<number> => {
     const now = await Promise.all(paths.map(({ path }) => readPath(context, path, true)));
     return paths.filter(({ before }, index) => now[index]?.metadata.currentVersion !== before).length;
@@ -91,6 +113,7 @@ async function awaitCopy(context: Context): Promise<void> {
     until,
     pollMs,
     locks: paths.map(({ path }) => vaultLock(context.vault, path, `moving ${target} to Vault`)),
+    assertWanted: async () => assertSameReaders(context, 'Don’t run the command that was shown.'),
     async isWritten() {
       if ((await countWritten()) === 0) return false;
       // The command writes one path after another, and the Secret may have no key for some.
@@ -102,7 +125,11 @@ async function awaitCopy(context: Context): Promise<void> {
       return true;
     },
   });
-  if (isCopied) return;
+  if (isCopied)
+    return assertSameReaders(
+      context,
+      'The values are in Vault, but Chatelaine hasn’t synced or restarted anything.',
+    );
   throw new ChatelaineError({
     code: 'deadline-passed',
     activity: `waiting for the values of ${target}`,

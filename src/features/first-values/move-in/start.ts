@@ -14,7 +14,7 @@ import type { FoundOffer } from '../offer/request.ts';
 import type { ProvideContext } from '../write/start.ts';
 import { namesOfKeys } from '../write/state.ts';
 import { copyCommand, mappingOf } from './command.ts';
-import { checkMoveIn, moveIn } from './operation.ts';
+import { checkMoveIn, moveIn, nameReaders } from './operation.ts';
 import { secretOf } from './signs.ts';
 import type { MoveInState } from './state.ts';
 
@@ -37,6 +37,7 @@ export async function startMoveIn(
     target,
     members: app.map(formatObjectName),
     secrets: [...new Set(copied.map(nameOf))],
+    readers: nameReaders(context, offer.paths),
     isOnlyInPods: copied.some(({ secretHolds }) => secretHolds === 'nothing'),
     cluster,
     mount,

@@ -10,6 +10,8 @@ export const MoveInState = z.strictObject({
   /** The app's ExternalSecrets, and the Secrets to copy, with their namespace. */
   members: z.array(z.string()),
   secrets: z.array(z.string()),
+  /** Every ExternalSecret that could read the paths when the command was shown. */
+  readers: z.array(z.string()),
   isOnlyInPods: z.boolean(),
   cluster: ClusterName.optional(),
   mount: z.string(),

@@ -27,7 +27,7 @@ async function findOverwritten(
     const own = loss.keys.filter((key) => keys.includes(key));
     return {
       code: mayLoseEncryptionKey(context, loss, creation) ? 'encryption-key-lost' : 'value-lost',
-      subject: `${formatFullName(view, loss.reader)} ${path}`,
+      subject: `${formatFullName(view, loss.reader)} ${path} ${loss.isWholePath}`,
       names: [isVisible(loss) ? describeLastCopy(loss) : describeLastCopy({ ...loss, keys: own }, true)],
       advice: loss === hit.find(isVisible) ? recoveryLines(loss, context, metadata) : [],
       instead: { label: 'Status', command: botCommand('secret status', { target }) },

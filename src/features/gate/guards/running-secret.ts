@@ -43,7 +43,7 @@ async function inspectSecret(
   const target = isVisible && reader ? formatFullName(context.view, reader) : undefined;
   return [
     {
-      code: sign === 'in-use' && generated.length > 0 ? 'generated-over-running' : codes[sign],
+      code: codes[sign] === 'running-values' && generated.length > 0 ? 'generated-over-running' : codes[sign],
       subject: formatFullName(context.view, secret),
       names: [isVisible ? `the Secret ${formatObjectName(secret)}` : 'a Secret in another namespace'],
       instead:

@@ -12,8 +12,8 @@ import { hashOf, planId } from './summary.ts';
 
 const maxConcurrentParts = 8;
 
-/** Release 0.6.0 has these in its buttons' IDs. Each also covers the earlier ones, so the questions come to an end. */
-const lossLevels = [undefined, 'last-copies-unchecked', 'restarts-last-copies', 'data-lost'] as const;
+/** The questions that a button of release 0.6.0 can answer. Its ID has the most serious one. */
+const earlierQuestions = ['data-lost', 'restarts-last-copies', 'last-copies-unchecked'];
 
 /** What the gate has found during one request. */
 export class RequestFindings {
@@ -57,7 +57,8 @@ export class RequestFindings {
 
   /** The ID for a button that runs the plan. It covers the questions, so a new finding is a new question. */
   confirmationId(steps: readonly PlanStep[]): string {
-    return this.#idsOf(planId(steps))[0] ?? '';
+    const ids = this.questions.map(({ id }) => id).toSorted();
+    return ids.length === 0 ? planId(steps) : hashOf([planId(steps), ...ids].join(' '));
   }
 
   /** The button that also saves an answer. It only answers the question in the card's title. */
@@ -70,18 +71,11 @@ export class RequestFindings {
 
   /** Returns why this ID doesn't confirm the plan. */
   findUnconfirmed(id: unknown, steps: readonly PlanStep[]): GateFinding | 'changed' | undefined {
-    return [...this.#idsOf(planId(steps)), this.lastingAnswer(steps)?.id].some((each) => each === id)
-      ? undefined
-      : (this.questions[0] ?? 'changed');
-  }
-
-  #idsOf(plan: string): readonly string[] {
     const { questions } = this;
-    const level = lossLevels.findLastIndex((each) => questions.some(({ code }) => code === each));
-    const others = questions.flatMap(({ code, id }) => (lossLevels.some((each) => each === code) ? [] : id));
-    return lossLevels.slice(Math.max(0, level)).map((each) => {
-      const text = [plan, each ?? [], others.toSorted()].flat().join(' ');
-      return text === plan ? plan : hashOf(text);
-    });
+    const earlier = earlierQuestions
+      .filter((_, at) => questions.every(({ code }) => earlierQuestions.includes(code, at)))
+      .map((code) => hashOf(`${planId(steps)} ${code}`));
+    const valid = [this.confirmationId(steps), this.lastingAnswer(steps)?.id, ...earlier];
+    return valid.some((each) => each === id) ? undefined : (questions[0] ?? 'changed');
   }
 }

@@ -44,7 +44,7 @@ export function readCommandName(stored: string): { readonly name: string; readon
 }
 
 /** Without a plan ID, `--confirm` lets these commands change whatever their arguments select by then. */
-const openEnded = ['secret rotate', 'secret leaked', 'secret remove'];
+const openEnded = ['secret rotate', 'secret leaked', 'secret remove', 'secret new'];
 
 /**
  * Makes a button that confirms no particular plan show the current one first. Earlier releases posted such buttons,

@@ -23,7 +23,7 @@ async function startWaiting(line: string, actor = admin, options = {}) {
 }
 
 function addReader(cluster, name: string, read = `${path}#api-key`) {
-  cluster.add(externalSecret(name, [read]));
+  cluster.add(externalSecret(name, [read], { refreshTime: '2020-01-01T00:00:00Z' }));
   cluster.run(workload(name));
 }
 

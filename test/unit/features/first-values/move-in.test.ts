@@ -103,3 +103,17 @@ test.each([
   const mapping = mappingOf(waitingSecret(app, reads, more), (path) => (path === 'shared' ? ['smtp'] : []));
   expect(mapping && Object.fromEntries(mapping)).toEqual(expected);
 });
+
+test.each([true, false])('a new reader ends the wait (already copied: %s)', async (isCopied) => {
+  const { copy, harness } = openRunning(['#JWT_SECRET']);
+  const { result } = await copy();
+  harness.cluster.add(waitingSecret('media/spy', [app]));
+  if (isCopied) harness.vault.overwrite(app, { JWT_SECRET: 'old' });
+  expect(shownText(await result)).toContain('has begun to read');
+  expect(harness.cluster.marks).toEqual([]);
+});
+
+test('a script needs --confirm to generate values that only the pods have', async () => {
+  const { provide, stored } = openRunning(undefined, { secret: { secretHolds: 'nothing' } });
+  expect([shownText(await provide()).includes('--confirm'), stored()]).toEqual([true, undefined]);
+});

@@ -1,9 +1,11 @@
 import { describe, expect, test, vi } from 'vitest';
+import { asButtonRequest } from '../../../../src/interfaces/dispatcher/plan/flags.ts';
 import { externalSecret, workload } from '../../../support/fake-cluster.ts';
 import { fault } from '../../../support/fake-vault.ts';
 import { rejectNewValues } from '../../../support/fake-worker.ts';
 import { admin, grant, mediaPerson, shell } from '../../../support/harness.ts';
 import { inSlack } from '../../../support/in-slack.ts';
+import { waitFor } from '../../../support/until.ts';
 import { app as newApp, openNewApp, waitingSecret } from '../first-values/new-app.ts';
 import { app, flatText, openWorld, routes, situations } from './world.ts';
 
@@ -103,6 +105,13 @@ describe('a mount without an old value', () => {
     },
   );
 
+  test('“new” doesn’t cover another mount', async () => {
+    const { harness, ask, answer } = open();
+    await answer('It is a new installation');
+    harness.vault.mount = 'other';
+    expect((await ask('home/next')).title).toBe(question);
+  });
+
   test('someone whose grant covers only part of it answers for one app', async () => {
     const { actions } = await open().ask(newApp, mediaPerson);
     expect(actions.map(({ label }) => label)).toEqual(['Vault status', 'Only this app is new']);
@@ -135,4 +144,63 @@ test('the schedule only warns of a removed key that protects no data', async () 
     [app],
     expect.stringContaining('SMTP_PASSWORD'),
   ]);
+});
+
+function runOther({ cluster, key }) {
+  cluster.add(waitingSecret('media/other', [`${app}#${key}`]));
+  cluster.run(workload('media/other'));
+}
+
+test('an answer about one running Secret doesn’t cover another', async () => {
+  const world = await openWorld(routes['set a missing key by page']);
+  situations.runningSecret(world);
+  const link = await world.press(await inSlack(world.harness, await world.line()));
+  runOther(world);
+  expect((await world.submit(link)).state).toBe('refused');
+});
+
+test('a warning about one lost key doesn’t cover the loss of its whole path', async () => {
+  const world = await openWorld(routes['set a missing key by page']);
+  world.vault.put(app, { other: 'kept' });
+  world.cluster.add(waitingSecret(app, [app, `${app}#${world.key}`], { syncedResourceVersion: '1' }));
+  const link = await inSlack(world.harness, await world.line());
+  world.vault.store.remove(app, 'somebody');
+  expect((await world.submit(link)).state).toBe('refused');
+});
+
+test('an app that begins to read a missing key while its command waits isn’t restarted', async () => {
+  const world = await openWorld(routes['set a missing key by command']);
+  const result = inSlack(world.harness, await world.line());
+  await waitFor(() => world.lastText().includes('bao kv'), 'the command');
+  runOther(world);
+  world.vault.overwrite(app, { [world.key]: 'pasted' });
+  expect([(await result).state, world.cluster.restarted]).toEqual(['warning', [app]]);
+});
+
+test('a permit doesn’t outlast a wait without the lock', async () => {
+  const world = await openWorld(routes['set by command']);
+  const result = inSlack(world.harness, `secret set ${app} id`);
+  await waitFor(() => world.lastText().includes('-cas=7'), 'the command');
+  await world.ask(`secret rotate ${app} ${world.key} --no-restart`);
+  await waitFor(() => flatText(world.messages[0].at(-1)).includes('-cas=8'), 'the new command');
+  situations.removedKey(world);
+  world.vault.overwrite(app, { [world.key]: 'kept', id: 'pasted' });
+  await result;
+  expect(world.cluster.restarted).toEqual([]);
+});
+
+test('a removed key outside the grant isn’t named', async () => {
+  const { harness, vault, cluster, line } = await openWorld(routes.rotate);
+  vault.put('private/keys', { a: 'a', N8N_ENCRYPTION_KEY: 'b' }, {}, 1);
+  vault.overwrite('private/keys', { a: 'a' });
+  cluster.add(externalSecret('media/second', ['private/keys'], { targetSecret: 'plex' }));
+  const text = flatText(await inSlack(harness, await line(), mediaPerson));
+  expect([text.includes('don’t have access to'), /N8N|private/.test(text)]).toEqual([true, false]);
+});
+
+test('an old button with --confirm shows the question', async () => {
+  const world = await openWorld(routes['first values']);
+  situations.runningSecret(world);
+  await world.run(asButtonRequest(world.read(`${await world.line()} --confirm`)));
+  expect(world.effects()).toBe(0);
 });

@@ -16,6 +16,7 @@ import {
 import { DataObserver } from '../../../../../src/features/incidents/data/observe.ts';
 import { readLosses } from '../../../../../src/features/incidents/data/open-losses.ts';
 import { startDueRotations } from '../../../../../src/features/rotation/schedule/schedule.ts';
+import { hashOf } from '../../../../../src/interfaces/dispatcher/plan/summary.ts';
 import { externalSecret, workload } from '../../../../support/fake-cluster.ts';
 import { fault } from '../../../../support/fake-vault.ts';
 import { canary, clock, nightContext, openHarness, shownText } from '../../../../support/harness.ts';
@@ -510,13 +511,17 @@ test.each([`rotate ${path} other --dry-run`, 'rotate apps/*'])(
   },
 );
 
-test('a preview’s warning about a loss also covers a less serious one', async () => {
+test('a button of release 0.6.0 that warned of a loss also covers a less serious one', async () => {
   const t = await open();
   await t.lose([path]);
   const preview = await inSlack(t.harness, 'secret rotate apps/*');
   expect(preview.lines[0]).toContain('Vault may have lost data');
   await t.confirm();
-  await inSlack(t.harness, confirmationOf(preview));
+  const plain = confirmationOf(await t.ask('secret rotate apps/*'));
+  await inSlack(
+    t.harness,
+    plain.replace(/(?<=--plan )\w+/, (id) => hashOf(`${id} data-lost`)),
+  );
   expect(t.cluster.restarted).toHaveLength(1);
 });
 

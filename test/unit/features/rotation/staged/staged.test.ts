@@ -29,7 +29,7 @@ function stateAt(current: number) {
 test('a takeover checks the permission for the stage in progress', () => {
   const checked: unknown[] = [];
   const permissions = { require: (_actor, _permission, scope) => checked.push(scope) };
-  staged.check({ state: stateAt(1), permissions, portsFor: () => ({}) } as never);
+  staged.check({ state: stateAt(1), permissions, portsFor: () => ({}), gateFor: () => undefined } as never);
   expect(checked).toEqual([{ namespace: 'production:media', path: 'media/jellyfin', holders: [] }]);
 });
 

@@ -72,6 +72,7 @@ async function resultWithApp(states: readonly Partial<Container>[]): Promise<unk
     },
     save: async (change: object) => void Object.assign(context.state, change),
     call: { signal: new AbortController().signal },
+    passGate: async () => ({}),
     within: () => ({ signal: deadline.signal }),
     clock: {
       now: () => 100_000,

@@ -37,7 +37,7 @@ import { moveIn } from '../features/first-values/move-in/operation.ts';
 import { firstValuesOperation } from '../features/first-values/write/operation.ts';
 import { handleFirstValues } from '../features/first-values/write/start.ts';
 import { firstValuesType } from '../features/first-values/write/state.ts';
-import { createGates } from '../features/freeze/gate.ts';
+import { createFreezeChecks } from '../features/freeze/check.ts';
 import { Freezes } from '../features/freeze/store.ts';
 import { createPassGate } from '../features/gate/gate.ts';
 import { createDataChecks } from '../features/incidents/data/hold.ts';
@@ -158,7 +158,7 @@ export async function assemble(
   const operations = createOperations({
     ...shared,
     records,
-    createGate: createGates(shared),
+    createFreezeCheck: createFreezeChecks(shared),
     passGate: createPassGate({ records, gitops }),
     createDataCheck: createDataChecks({ records, clock }),
     surface: surfaceWithVaultCli(surface, connections.productOf),

@@ -477,7 +477,7 @@ export interface Context extends View {
 }
 
 /** Keeps an operation from changing anything while it is frozen. */
-export interface Gate {
+export interface FreezeCheck {
   /**
    * Checks the freezes, and throws the error `frozen` if one of them stops the operation. Returns only when it is
    * certain that none does.
@@ -490,18 +490,18 @@ export interface Gate {
 }
 
 /**
- * Creates an operation's gate: the freeze check that runs before each step and each change.
+ * Creates the freeze check that runs before each step and each change.
  *
  * `touches` returns the secrets, namespaces and paths that the operation changes in its current state. `assertHeld`
- * throws lease-lost if another pod may have taken over, and the gate calls it on every check. Threat: a paused pod
+ * throws lease-lost if another pod may have taken over, and is called on every check. Threat: a paused pod
  * wakes up right before a change, and makes it after another pod has taken over.
  */
-export type CreateGate = (
+export type CreateFreezeCheck = (
   touches: () => Touched,
   assertHeld: () => void,
   view?: View,
   checkData?: DataCheck,
-) => Gate;
+) => FreezeCheck;
 
 /** Throws data-lost if Vault may have lost data, and Kubernetes errors. */
 export type DataCheck = (call: Call) => Promise<void>;
@@ -513,7 +513,7 @@ export type CreateDataCheck = (
 ) => DataCheck;
 
 /** A freeze check that always passes, for operations that change no secret. */
-export const openGate: Gate = {
+export const noFreezeCheck: FreezeCheck = {
   pass: async () => undefined,
   prefetch: () => undefined,
   guard: (ports) => ports,

@@ -18,15 +18,15 @@ import type { Journal } from './journal/journal.ts';
 import { acquireLocks, releaseLocks } from './locks.ts';
 import {
   type CreateDataCheck,
-  type CreateGate,
+  type CreateFreezeCheck,
   changeOf,
   type DataCheck,
   type EndedOperation,
   type FinalState,
-  type Gate,
+  type FreezeCheck,
+  noFreezeCheck,
   type Operation,
   type OperationStart,
-  openGate,
   type PassGate,
   type Ports,
   type StepContext,
@@ -44,7 +44,7 @@ import { openStoredView } from './views.ts';
 const maxCorrections = 10;
 
 export interface RunOptions extends RunMessageOptions {
-  readonly createGate: CreateGate;
+  readonly createFreezeCheck: CreateFreezeCheck;
   readonly passGate: PassGate;
   readonly createDataCheck?: CreateDataCheck;
   /** Whether this process takes over the operations of dead pods, and watches ended ones. The CLI doesn't. */
@@ -120,7 +120,7 @@ class OperationRun {
   readonly #startedAt: number;
   readonly message: RunMessage;
   /** The freeze check. It runs before each step, and the ports run it before each change. */
-  #gate: Gate = openGate;
+  #freezeCheck: FreezeCheck = noFreezeCheck;
   /**
    * The clients and permissions for the operation's cluster and mount. The clients check the freezes before each
    * change. `#enter` sets this before any step runs.
@@ -132,7 +132,7 @@ class OperationRun {
   #state: State;
   /** Whether a newer release has added fields to the stored state. */
   readonly #hasUnknownFields: boolean;
-  /** By the name of the Vault. All gates share them. */
+  /** By the name of the Vault. All freeze checks share them. */
   readonly #dataChecks = new Map<string, DataCheck | undefined>();
   #heldLocks: JournalEntry['locks'];
   /** A permit only counts under the locks with which it was given. */
@@ -173,20 +173,21 @@ class OperationRun {
       touches === 'no secret' ? [] : touches(this.#state),
     );
     this.#unguardedView = view;
-    this.#gate = touches === 'no secret' ? openGate : this.#createGate(() => touches(this.#state));
+    this.#freezeCheck =
+      touches === 'no secret' ? noFreezeCheck : this.#createFreezeCheck(() => touches(this.#state));
     this.#view = {
-      ...portsOf(this.#gate.guard(view)),
+      ...portsOf(this.#freezeCheck.guard(view)),
       permissions: view.permissions,
       view: view.view,
       fleet: view.fleet,
     };
   }
 
-  #createGate(touches: () => Touched, view = this.#unguardedView): Gate {
+  #createFreezeCheck(touches: () => Touched, view = this.#unguardedView): FreezeCheck {
     const { vault } = view.view;
     if (!this.#dataChecks.has(vault) && this.#operation.ignoresLostData !== true)
       this.#dataChecks.set(vault, this.#options.createDataCheck?.(view, this.#journal.entry));
-    return this.#options.createGate(
+    return this.#options.createFreezeCheck(
       touches,
       () => this.#journal.assertHeld(),
       view,
@@ -213,11 +214,11 @@ class OperationRun {
     let fault: JournalEntry['fault'];
     try {
       this.#enter(this.#journal.entry.view);
-      this.#gate.prefetch(dispatcherReadMs);
+      this.#freezeCheck.prefetch(dispatcherReadMs);
       await this.#onceCached(() => this.#operation.check(this.#stepContext()));
       for (const [index, step] of this.#operation.steps.entries()) {
         if (index < this.#journal.entry.step) continue;
-        await this.#gate.pass(this.#call);
+        await this.#freezeCheck.pass(this.#call);
         assertNotExpired(this.#operation, this.#state, this.#journal.entry, this.#options.clock.now());
         this.#options.log.debug({ ...this.#fields(), step: step.name }, 'step started');
         await step.run(this.#stepContext());
@@ -436,7 +437,7 @@ class OperationRun {
       save: async (change) => {
         this.#state = { ...this.#state, ...change };
         // The next call may be a write, so read the freezes while saving.
-        this.#gate.prefetch();
+        this.#freezeCheck.prefetch();
         await this.#journal.save({ state: this.#stateToSave() }, this.#call);
         this.message.showProgress();
       },
@@ -449,7 +450,7 @@ class OperationRun {
       },
       portsFor: (touches, name) => {
         const view = name === undefined ? this.#unguardedView : this.#options.fleet.viewOf(name);
-        return portsOf(this.#createGate(touches, view).guard(view));
+        return portsOf(this.#createFreezeCheck(touches, view).guard(view));
       },
       update: (change) => {
         this.#state = { ...this.#state, ...change };

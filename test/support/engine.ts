@@ -4,13 +4,14 @@ import type { Clock } from '../../src/core/clock.ts';
 import { type Log, silentLog } from '../../src/core/log.ts';
 import type { View } from '../../src/engine/operation.ts';
 import { createOperations, type OperationsOptions } from '../../src/engine/operations.ts';
-import { createGates } from '../../src/features/freeze/gate.ts';
+import { createFreezeChecks } from '../../src/features/freeze/check.ts';
 import { Freezes } from '../../src/features/freeze/store.ts';
 import { createPassGate } from '../../src/features/gate/gate.ts';
 import type { ProposalServices } from '../../src/features/proposals/services.ts';
 import { onlyView } from './fleet-of-one.ts';
 
-interface EngineOptions extends Omit<OperationsOptions, keyof View | 'createGate' | 'passGate' | 'log'> {
+interface EngineOptions
+  extends Omit<OperationsOptions, keyof View | 'createFreezeCheck' | 'passGate' | 'log'> {
   readonly ports: Omit<View, 'view' | 'fleet'>;
   readonly gitops?: ProposalServices | undefined;
   readonly log?: Log | undefined;
@@ -23,13 +24,13 @@ export function startEngine({ ports, log = silentLog, freezeClocks, ...options }
   const { records, clock } = options;
   const view = onlyView(ports);
   const freezes = new Freezes({ records, clock: freezeClocks?.stale ?? clock });
-  const createGate = createGates({ ...view, freezes, clock: freezeClocks?.pauses ?? clock });
+  const createFreezeCheck = createFreezeChecks({ ...view, freezes, clock: freezeClocks?.pauses ?? clock });
   const operations = createOperations({
     ...options,
     ...view,
     log,
-    createGate,
+    createFreezeCheck,
     passGate: createPassGate(options),
   });
-  return { ...view, records, clock, log, freezes, createGate, operations };
+  return { ...view, records, clock, log, freezes, createFreezeCheck, operations };
 }

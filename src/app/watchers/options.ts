@@ -17,7 +17,7 @@ import type { ReplyTarget, ThreadedSurface } from '../../core/ports/surface.ts';
 import type { Fleet, Operations, View } from '../../engine/operation.ts';
 import type { RecordStore } from '../../engine/records/records.ts';
 import { mountViews, openStoredView } from '../../engine/views.ts';
-import { createGates } from '../../features/freeze/gate.ts';
+import { createFreezeChecks } from '../../features/freeze/check.ts';
 import type { Freezes } from '../../features/freeze/store.ts';
 import { createDataChecks } from '../../features/incidents/data/hold.ts';
 import { defaultApplyTimeoutMs } from '../../features/proposals/proposal.ts';
@@ -79,8 +79,8 @@ export function startConfiguredWatch(options: StartOptions, parts: WatchParts, s
   const createDataCheck = createDataChecks({ records: parts.records, clock });
   const tasks: DeletionOptions = {
     fleet: parts.home.fleet,
-    createGate: (view) => (touches, assertHeld) =>
-      createGates({ freezes: parts.freezes, permissions: view.permissions, clock })(
+    createFreezeCheck: (view) => (touches, assertHeld) =>
+      createFreezeChecks({ freezes: parts.freezes, permissions: view.permissions, clock })(
         touches,
         assertHeld,
         view,

@@ -17,7 +17,7 @@ import { lockoutOf } from '../../core/presets/presets.ts';
 import { count } from '../../core/text.ts';
 import { dayMs } from '../../core/time.ts';
 import { everyWhileLeading, type Loop } from '../../engine/loops.ts';
-import type { CreateGate, Fleet, View } from '../../engine/operation.ts';
+import type { CreateFreezeCheck, Fleet, View } from '../../engine/operation.ts';
 import type { LoginTest } from '../../keys/metadata/login-tests.ts';
 import { serverOf } from '../../keys/selection/login-checks.ts';
 import type { KeyState } from '../../keys/state/assess.ts';
@@ -29,7 +29,7 @@ import { hasOutlastedLock, maxRefusals, recentRefusals } from './lockout.ts';
 
 export interface DailyTestOptions {
   readonly fleet: Fleet;
-  readonly createGate: (view: View) => CreateGate;
+  readonly createFreezeCheck: (view: View) => CreateFreezeCheck;
   readonly clock: Clock;
   readonly log: Log;
   /** Absent if there is no channel for alerts. */
@@ -179,7 +179,7 @@ export class DailyLoginTest {
       const touches = (): readonly string[] => checks.flatMap(({ check }) => touchedByPath(view, check.path));
       try {
         await this.#options
-          .createGate(view)(touches, () => undefined, view)
+          .createFreezeCheck(view)(touches, () => undefined, view)
           .pass(call);
         return false;
       } catch (error) {

@@ -9,7 +9,7 @@ import { viewOfMount } from '../../../core/ports/fleet.ts';
 import type { IssuerEntry, IssuerOutcome } from '../../../core/ports/issuers.ts';
 import { workerDeadlineMs } from '../../../core/ports/worker.ts';
 import { everyWhileLeading, type Loop } from '../../../engine/loops.ts';
-import type { CreateGate, Fleet, View } from '../../../engine/operation.ts';
+import type { CreateFreezeCheck, Fleet, View } from '../../../engine/operation.ts';
 import { type CredentialRecord, credentialRecordsPatch } from '../../../keys/metadata/credentials.ts';
 import { updateHistory } from '../../../keys/metadata/update.ts';
 import { keyStateOf, setupOf } from '../../../keys/state/read.ts';
@@ -17,7 +17,7 @@ import { touchedByPath } from '../../holders/touched-by-path.ts';
 
 export interface DeletionOptions {
   readonly fleet: Fleet;
-  readonly createGate: (view: View) => CreateGate;
+  readonly createFreezeCheck: (view: View) => CreateFreezeCheck;
   readonly clock: Clock;
   readonly log: Log;
 }
@@ -59,14 +59,14 @@ export async function deleteDueCredentials(options: DeletionOptions, call: Call)
 }
 
 async function deleteDue(
-  { createGate, clock, log }: DeletionOptions,
+  { createFreezeCheck, clock, log }: DeletionOptions,
   view: View,
   entry: IssuerEntry,
   call: Call,
 ): Promise<void> {
   const { path, secretKey } = entry;
   const touches = (): readonly string[] => touchedByPath(view, path);
-  const { vault, worker } = createGate(view)(touches, () => undefined, view).guard(view);
+  const { vault, worker } = createFreezeCheck(view)(touches, () => undefined, view).guard(view);
   const issuers = worker?.issuers;
   // Taken before the records are read, because an undo can take a credential off the schedule until it is due.
   const now = clock.now();

@@ -134,7 +134,7 @@ export function startBot(around: Surroundings, role: 'first' | 'successor') {
     },
   });
   const { signal } = new AbortController();
-  const tasks = { ...shared, createGate: () => engine.createGate };
+  const tasks = { ...shared, createFreezeCheck: () => engine.createFreezeCheck };
   return {
     kill() {
       isDead = true;

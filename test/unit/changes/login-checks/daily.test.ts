@@ -3,7 +3,7 @@ import { DailyLoginTest } from '../../../../src/changes/login-checks/daily.ts';
 import type { Card } from '../../../../src/core/cards/card.ts';
 import { silentLog } from '../../../../src/core/log.ts';
 import { permissionsFrom } from '../../../../src/engine/permissions/check-permission.ts';
-import { createGates } from '../../../../src/features/freeze/gate.ts';
+import { createFreezeChecks } from '../../../../src/features/freeze/check.ts';
 import { clusterPorts } from '../../../support/fake-cluster.ts';
 import { enterValue, openWithLogins } from '../../../support/fake-logins.ts';
 import { fault } from '../../../support/fake-vault.ts';
@@ -25,7 +25,7 @@ function open() {
   const clock = { ...fastClock(20), now: () => Date.now() + today * 86_400_000 };
   const options = {
     fleet: view.fleet,
-    createGate: () => createGates({ freezes, permissions, clock }),
+    createFreezeCheck: () => createFreezeChecks({ freezes, permissions, clock }),
     clock,
     log: silentLog,
     alert: async (card: Card) => alerts.push(card),

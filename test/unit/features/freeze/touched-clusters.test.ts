@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { systemClock } from '../../../../src/core/clock.ts';
 import { ChatelaineError } from '../../../../src/core/errors.ts';
 import { FreezeScope, parseScope } from '../../../../src/engine/permissions/freeze-scope.ts';
-import { createGates } from '../../../../src/features/freeze/gate.ts';
+import { createFreezeChecks } from '../../../../src/features/freeze/check.ts';
 import { findBlockingFreeze, recentThaws } from '../../../../src/features/freeze/state.ts';
 import { Freezes } from '../../../../src/features/freeze/store.ts';
 import { touchedInClusters } from '../../../../src/features/freeze/touched-clusters.ts';
@@ -142,8 +142,8 @@ test('the gate checks the clusters of its view, and waits for one that is still 
     let checks = 0;
     const health = () => ({ unreachable: ++checks > loadsAfter ? [] : ['production'] });
     const view = { fleet, view: {}, cluster: { health }, secretSync: { possibleReadersOf: () => [] } };
-    const createGate = createGates({ freezes, permissions: permissions as never, clock });
-    return createGate(
+    const createFreezeCheck = createFreezeChecks({ freezes, permissions: permissions as never, clock });
+    return createFreezeCheck(
       () => [...staging, 'own'],
       () => undefined,
       view as never,

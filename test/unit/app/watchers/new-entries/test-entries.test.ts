@@ -3,7 +3,7 @@ import { isWorthRetrying } from '../../../../../src/app/watchers/new-entries/res
 import { testEntries } from '../../../../../src/app/watchers/new-entries/test-entries.ts';
 import { silentLog } from '../../../../../src/core/log.ts';
 import { permissionsFrom } from '../../../../../src/engine/permissions/check-permission.ts';
-import { createGates } from '../../../../../src/features/freeze/gate.ts';
+import { createFreezeChecks } from '../../../../../src/features/freeze/check.ts';
 import { clusterPorts } from '../../../../support/fake-cluster.ts';
 import { openWithIssuers } from '../../../../support/fake-issuers.ts';
 import { openWithLogins } from '../../../../support/fake-logins.ts';
@@ -18,8 +18,8 @@ function tester({ harness, worker }, end: string, items: readonly object[]) {
   worker.selfTest = async () => end;
   const view = onlyView({ ...clusterPorts(cluster), vault, worker, deployer, permissions });
   const clock = { ...fastClock(20), now: () => Date.now() + 86_400_000 };
-  const createGate = () => createGates({ freezes, permissions, clock });
-  const options = { fleet: view.fleet, createGate, clock, log: silentLog };
+  const createFreezeCheck = () => createFreezeChecks({ freezes, permissions, clock });
+  const options = { fleet: view.fleet, createFreezeCheck, clock, log: silentLog };
   const call = { signal: new AbortController().signal, requestId: 'leader' };
   const entries = items.map((item) => ({ id: '', view, ...item }));
   return async (id: string) =>

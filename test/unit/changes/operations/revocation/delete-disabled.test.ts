@@ -2,7 +2,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { deleteDueCredentials } from '../../../../../src/changes/operations/revocation/delete-disabled.ts';
 import { silentLog } from '../../../../../src/core/log.ts';
 import { permissionsFrom } from '../../../../../src/engine/permissions/check-permission.ts';
-import { createGates } from '../../../../../src/features/freeze/gate.ts';
+import { createFreezeChecks } from '../../../../../src/features/freeze/check.ts';
 import { clusterPorts } from '../../../../support/fake-cluster.ts';
 import { openWithIssuers } from '../../../../support/fake-issuers.ts';
 import { fastClock } from '../../../../support/fast-clock.ts';
@@ -26,9 +26,9 @@ async function afterRotation() {
   /** Returns the state of the old key, and that of its record. */
   async function runOnDay(day: number) {
     const clock = { ...fastClock(20), now: () => Date.now() + day * 86_400_000 };
-    const createGate = () => createGates({ freezes, permissions, clock });
+    const createFreezeCheck = () => createFreezeChecks({ freezes, permissions, clock });
     await deleteDueCredentials(
-      { fleet, createGate, clock, log: silentLog },
+      { fleet, createFreezeCheck, clock, log: silentLog },
       { signal: new AbortController().signal, requestId: 'leader' },
     );
     return [

@@ -1,11 +1,11 @@
-/** The freeze check (the "gate") that an operation must pass before it changes anything. */
+/** The freeze check that an operation must pass before it changes anything. */
 
 import type { Call } from '../../core/async/call.ts';
 import { isRecoverable } from '../../core/async/interruption.ts';
 import type { Clock } from '../../core/clock.ts';
 import { refuseWriteInDryRun } from '../../core/plan.ts';
 import type { LoginChecks } from '../../core/ports/login-checks.ts';
-import type { CreateGate, Ports } from '../../engine/operation.ts';
+import type { CreateFreezeCheck, Ports } from '../../engine/operation.ts';
 import type { Touched } from '../../engine/permissions/freeze-scope.ts';
 import type { Permissions } from '../../engine/permissions/permissions.ts';
 import { frozenError } from './frozen-error.ts';
@@ -13,7 +13,7 @@ import { findBlockingFreeze } from './state.ts';
 import type { Freezes } from './store.ts';
 import { touchedInClusters } from './touched-clusters.ts';
 
-export interface GateOptions {
+export interface FreezeCheckOptions {
   readonly freezes: Freezes;
   readonly permissions: Permissions;
   readonly clock: Clock;
@@ -28,11 +28,11 @@ const retryPauseMs = 500;
 const maxWaitsForCluster = 20;
 
 /**
- * Creates gates. A gate is the freeze check that an operation must pass before each step and each change. Nothing may
- * be changed while the freezes can't be read, so a gate retries for as long as the call lasts, and then throws the
+ * Creates the freeze check that an operation must pass before each step and each change. Nothing may
+ * be changed while the freezes can't be read, so the check retries for as long as the call lasts, and then throws the
  * last error.
  */
-export function createGates({ freezes, permissions, clock }: GateOptions): CreateGate {
+export function createFreezeChecks({ freezes, permissions, clock }: FreezeCheckOptions): CreateFreezeCheck {
   return (touches, assertHeld, view, checkData = async () => undefined) => {
     const touched = (): Touched => touchedInClusters(touches(), view);
     async function pass(call: Call): Promise<void> {
@@ -160,7 +160,7 @@ const allowedWhileFrozen: PortMethods = {
   gitHost: [...reads.gitHost, 'setStatus'],
 };
 
-/** Returns the ports for a dry run: behind a gate that never opens. */
+/** Returns the ports for a dry run: behind a check that never passes. */
 export function readOnlyPorts(ports: Ports): Ports {
   return guardPorts(ports, reads, refuseWriteInDryRun);
 }

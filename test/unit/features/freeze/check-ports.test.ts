@@ -3,7 +3,7 @@ import type { Call } from '../../../../src/core/async/call.ts';
 import { systemClock } from '../../../../src/core/clock.ts';
 import { Namespace, ResourceName } from '../../../../src/core/names/names.ts';
 import { permissionsFrom } from '../../../../src/engine/permissions/check-permission.ts';
-import { createGates } from '../../../../src/features/freeze/gate.ts';
+import { createFreezeChecks } from '../../../../src/features/freeze/check.ts';
 import { clusterPorts } from '../../../support/fake-cluster.ts';
 import { FakeFlux } from '../../../support/fake-flux.ts';
 import { FakeSnapshots } from '../../../support/fake-snapshots.ts';
@@ -24,7 +24,7 @@ test.each([
   const harness = openHarness();
   await harness.ask('secret freeze --reason moving');
   const permissions = permissionsFrom([], { secretSync: harness.cluster, deployer: new FakeFlux() });
-  const gate = createGates({ freezes: harness.freezes, permissions, clock: systemClock })(
+  const gate = createFreezeChecks({ freezes: harness.freezes, permissions, clock: systemClock })(
     () => ['media'],
     () => undefined,
   );
@@ -43,7 +43,7 @@ test('a freeze doesn’t block checking whether an ExternalSecret was reviewed',
   const harness = openHarness();
   await harness.ask('secret freeze --reason moving');
   const ports = { ...harness, ...clusterPorts(harness.cluster), deployer: harness.flux };
-  const gate = createGates({
+  const gate = createFreezeChecks({
     freezes: harness.freezes,
     permissions: permissionsFrom([], ports),
     clock: systemClock,

@@ -259,7 +259,8 @@ function seedWorkloads(): readonly Manifest[] {
     }),
     workload('Deployment', 'home', 'mealie', {
       image: 'ghcr.io/mealie-recipes/mealie:v3.2.1',
-      container: envFrom('mealie-secret'),
+      // Its ExternalSecret has never synced, so it only runs because the Secret is optional.
+      container: { envFrom: [{ secretRef: { name: 'mealie-secret', optional: true } }] },
     }),
     workload('Deployment', 'observability', 'grafana', {
       image: 'docker.io/grafana/grafana:12.2.0',

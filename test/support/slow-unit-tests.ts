@@ -56,6 +56,7 @@ export const slowUnitTests = [
   'engine/permissions/patterns',
   'features/first-values/messages',
   'features/incidents/alerts',
+  'features/gate/gate',
   'features/gate/routes',
   'features/incidents/data/aftermath',
   'features/incidents/data/watch',

@@ -49,41 +49,38 @@ export const firstValueFlags = {
     .optional()
     .meta({
       title: 'Plan for first values',
-      description:
-        'Write the missing values of an ExternalSecret, if their plan is still the one with this ID',
+      description: 'Write the missing values, if their plan still has this ID',
       isAskedLater: true,
     }),
   source: z.array(SourceEntry).max(maxOfferedKeys).optional().meta({
     title: 'Sources',
     description:
-      'How a missing key gets its value: KEY=enter, KEY=generate, KEY=later for a token that the app itself issues, or a kind with an optional length, such as KEY=hex:64',
+      'KEY=enter, KEY=generate, KEY=later (for a token that the app issues), or a format such as KEY=hex:64',
     isAskedLater: true,
   }),
   needs: z.array(KeyName).max(maxOfferedKeys).optional().meta({
     title: 'Keys that the app needs',
-    description: 'Names of the keys, if Chatelaine can’t tell which ones an extracted path lacks',
+    description: 'Names of the missing keys, if the spec has none',
     isAskedLater: true,
   }),
   into: FirstValuesRequest.shape.into.meta({
     title: 'Paths for missing keys',
-    description:
-      'Where missing keys go if the ExternalSecret extracts several paths: PATH, or KEY=PATH for one key',
+    description: 'Which of several paths gets missing keys: PATH or KEY=PATH',
     isAskedLater: true,
   }),
   oldData: z.boolean().optional().meta({
     title: 'Data from before',
-    description:
-      'Whether the app has data from before. If so, you enter its old encryption keys and database passwords',
+    description: 'Whether the app has data from before. If so, you enter its old keys',
     isAskedLater: true,
   }),
   copy: z.boolean().optional().meta({
     title: 'Copy',
-    description: 'Show how to copy the values of the app’s current Secret into Vault, and then deliver them',
+    description: 'Show how to copy the app’s current Secret into Vault',
     isAskedLater: true,
   }),
   checked: z.boolean().optional().meta({
     title: 'Path checked',
-    description: 'Write first values although the path is shared or has other values, or Vault may be empty',
+    description: 'Continue although the path is shared or in use, or Vault may be empty',
     isAskedLater: true,
   }),
 };

@@ -12,7 +12,7 @@ import { eventually, Installation } from '../support/installation.ts';
 import type { JsonSchema } from '../support/json-schema.ts';
 import { roleOf } from '../support/leases.ts';
 import { describeMetrics } from '../support/metrics.ts';
-import { addNewApps } from '../support/new-apps.ts';
+import { addNewApps, moveAppIn } from '../support/new-apps.ts';
 import { locksByOperation, namesWritten, recordLeases } from '../support/observations.ts';
 import { collectRecordFormats, listOperations, unsampledFormats, version } from '../support/product.ts';
 import {
@@ -106,6 +106,7 @@ async function freezeStoredData(program: Bundle, withClusters: readonly string[]
     await installation.run('/secret leaked network/envoy-gateway --confirm', people.admin);
     const isStored = (role: string): boolean => installation.leases().some((lease) => roleOf(lease) === role);
     await addNewApps(installation);
+    await moveAppIn(installation);
     setControllerRunning(world.kubernetes, false);
     for (const role of formats.keys().filter((each) => !unsampledFormats().has(each)))
       await eventually(`the scenario to store a ${role} record`, () => isStored(role));

@@ -19,3 +19,17 @@ export async function addNewApps(installation: Installation): Promise<void> {
   await eventually('the message about the new app', () => findButton() !== undefined);
   await installation.run(`/${findButton()}`, people.admin);
 }
+
+/** A person copies the values of another app. */
+export async function moveAppIn(installation: Installation): Promise<void> {
+  const { kubernetes, vault } = installation.world;
+  const secret = externalSecretOf({ name: 'ledger', keys: { JWT_SECRET: '?' } }, 'media');
+  kubernetes.put(secret);
+  const isShown = (words: string) => () => JSON.stringify(installation.messages()).includes(words);
+  await eventually('the message about the app', isShown('secret new media/ledger --provide'));
+  await installation.resultOf('the copy', async () => {
+    await installation.send('/secret new media/ledger --copy', people.admin);
+    await eventually('the command that copies', isShown('Copy the values of media/ledger'));
+    vault.write('media/ledger', { JWT_SECRET: 'copied' }, 'ada');
+  });
+}

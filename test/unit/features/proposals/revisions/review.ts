@@ -80,7 +80,10 @@ export async function openReview(options: ReviewOptions = {}) {
     /** Puts an ExternalSecret into the cluster, as the deployer would. */
     apply({ metadata, spec } = manifest) {
       const name = { namespace: metadata.namespace ?? 'media', name: metadata.name };
-      const status = { conditions: [{ type: 'Ready', status: 'True', reason: 'SecretSynced' }] };
+      const status = {
+        conditions: [{ type: 'Ready', status: 'True', reason: 'SecretSynced' }],
+        refreshTime: new Date().toISOString(),
+      };
       cluster.index.put(
         readExternalSecret({ metadata: { ...name, uid: 'u', resourceVersion: '1' }, spec, status }),
       );

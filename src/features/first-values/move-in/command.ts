@@ -15,28 +15,23 @@ export type Mapping = ReadonlyMap<string, Place>;
 /** Threat: whoever edits the ExternalSecret puts shell syntax into a key's name. */
 const validKey = /^[\w.-]+$/;
 
+function canBeCopied({ reads, hasOtherSources, merges, secretHolds }: SyncedSecret): boolean {
+  const isConverted = reads.some(
+    ({ how, property, version, decoding, selector }) =>
+      (version ?? decoding ?? selector) !== undefined || (how !== 'extract' && property === undefined),
+  );
+  return !(isConverted || hasOtherSources || merges || secretHolds === 'nothing');
+}
+
 /** Returns undefined unless the next sync would give each key back exactly as it was copied. */
 export function mappingOf(
   reader: SyncedSecret,
   keysAt: (path: VaultPath) => readonly KeyName[],
 ): Mapping | undefined {
-  const {
-    reads,
-    isPlain,
-    hasOtherSources,
-    secretHolds,
-    templateKeys,
-    template,
-    copiedInTemplate = [],
-  } = reader;
-  const isConverted = reads.some(
-    ({ how, property, version, decoding, selector }) =>
-      (version ?? decoding ?? selector) !== undefined || (how !== 'extract' && property === undefined),
-  );
+  const { reads, isPlain, templateKeys, template, copiedInTemplate = [] } = reader;
   const extracted = reads.flatMap(({ how, path }) => (how === 'extract' ? path : []));
   const [home, another] = extracted.filter((path) => keysAt(path).length === 0);
-  if (isConverted || hasOtherSources || reader.merges || secretHolds === 'nothing' || another !== undefined)
-    return undefined;
+  if (!canBeCopied(reader) || another !== undefined) return undefined;
   // A `data` entry overrides an extracted key.
   const inputs = new Map<string, Place>([
     ...extracted.flatMap(keysAt).map((key) => [key, []] as const),

@@ -14,31 +14,53 @@ import { hasNeverSynced } from '../apps.ts';
  */
 export type Sign = 'in-use' | 'only-in-pods' | 'merges' | 'older-workload' | 'pods-unlisted';
 
+type Context = Pick<View, 'workloads'> & { readonly call: Call };
+
 /** One commit's objects can be applied hours apart, for example while a dependency isn't ready. */
 const muchOlderMs = 24 * 60 * 60_000;
 
 /** `reader` is undefined if the ExternalSecret doesn't exist yet. Makes no request if its Secret came from Vault. */
 export async function findSign(
-  { workloads, call }: Pick<View, 'workloads'> & { readonly call: Call },
+  context: Context,
   secret: ObjectName,
   reader: SyncedSecret | undefined,
 ): Promise<Sign | undefined> {
-  const isGone = reader?.secretHolds === 'nothing';
-  if (reader !== undefined && !hasNeverSynced(reader) && !isGone) return undefined;
+  if (reader === undefined) return findInPods(context, secret, 'in-use');
+  if (reader.secretHolds === 'nothing')
+    return reader.merges ? undefined : findInPods(context, secret, 'only-in-pods');
+  if (!hasNeverSynced(reader)) return undefined;
   // Pods are expected to run with the keys that the Secret already has.
-  if (reader?.merges) return isGone ? undefined : 'merges';
-  const pods = await workloads.pods({ namespace: secret.namespace }, call).catch((error: unknown) => {
+  if (reader.merges) return 'merges';
+  return (await findInPods(context, secret, 'in-use')) ?? findOlderWorkload(context, reader);
+}
+
+async function findInPods(
+  { workloads, call }: Context,
+  { namespace, name }: ObjectName,
+  sign: Sign,
+): Promise<Sign | undefined> {
+  try {
+    return (await workloads.pods({ namespace }, call)).some((each) => hasStartedWith(each, name))
+      ? sign
+      : undefined;
+  } catch (error) {
     if (!isRecoverable(error, call)) throw error;
-    return undefined;
-  });
-  if (pods?.some((each) => hasStartedWith(each, secret.name))) return isGone ? 'only-in-pods' : 'in-use';
-  if (pods === undefined) return 'pods-unlisted';
-  const since = Date.parse(reader?.ready.since ?? '');
-  const users = isGone ? [] : workloads.workloadsUsing(secret.namespace, secret.name);
-  const isOlder = users.some(
-    ({ createdAt, appliedAt = '' }) =>
-      (createdAt ?? since) < since - muchOlderMs || Date.parse(appliedAt) < since,
-  );
+    return 'pods-unlisted';
+  }
+}
+
+/** An ExternalSecret that has never synced has been failing since it was created. */
+function findOlderWorkload(
+  { workloads }: Context,
+  { namespace, targetSecret, ready }: SyncedSecret,
+): Sign | undefined {
+  const since = Date.parse(ready.since ?? '');
+  const isOlder = workloads
+    .workloadsUsing(namespace, targetSecret)
+    .some(
+      ({ createdAt = since, appliedAt = '' }) =>
+        createdAt < since - muchOlderMs || Date.parse(appliedAt) < since,
+    );
   return isOlder ? 'older-workload' : undefined;
 }
 

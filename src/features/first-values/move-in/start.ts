@@ -56,7 +56,11 @@ export async function startMoveIn(
       return mapping === undefined ? [] : [[each.targetSecret, mapping] as const];
     }),
   );
-  const isPlain = mappings.size === copied.length && running?.isPartlyInVault !== true;
+  const places = [...mappings.values()].flatMap((each) => [...each.values()]);
+  const isCovered = places.every(
+    ([path]) => path === undefined || state.paths.some((each) => each.path === path),
+  );
+  const isPlain = isCovered && mappings.size === copied.length && running?.isPartlyInVault !== true;
   const command = isPlain
     ? renderShellCommand(copyCommand(permit, { ...state, namespace, mappings }))
     : undefined;

@@ -128,10 +128,15 @@ function pathQuestion(
     state: 'waiting',
     title: `${target} needs ${nameKeys(keys)}. Which path should hold ${plural(keys.length, 'it', 'them')}?`,
     lines: [
+      ...runningLines(offer),
       `Everything that extracts the path will get ${listKeys(keys)} too, so choose the app’s own unless you mean to share.`,
       ...(keys.length > 1 ? [['To place one key, run ', choose('KEY=PATH')]] : []),
     ],
-    actions: paths.map((path) => ({ label: `Use ${mount}/${path}`, command: choose(path) })),
+    actions: withCopyButton(
+      offer,
+      args,
+      paths.map((path) => ({ label: `Use ${mount}/${path}`, command: choose(path) })),
+    ),
   };
 }
 

@@ -57,7 +57,7 @@ export async function findNeeds(
   const gone = paths.filter((path) => trees.get(path) === undefined);
   const empty = gone.filter((path) => !found.some((each) => each.path === path));
   const open = gone.filter((path) => app.some((secret) => takesAnyKey(secret, path)));
-  const [home] = [...empty, ...open];
+  const homes = empty.length > 0 ? empty : open;
   const unclear = [
     ...new Set(
       app.flatMap((each) => extractsOf(each).filter((path) => each.hasUnknownInputs ?? gone.includes(path))),
@@ -65,7 +65,7 @@ export async function findNeeds(
   ];
   const added = (named ?? []).flatMap((key) => {
     if (app.some(({ prefixedInputs }) => prefixedInputs?.includes(key))) return [];
-    if (home !== undefined) return place([{ path: home, key }]);
+    if (homes.length > 0) return place(homes.map((path) => ({ path, key })));
     const isNew = !found.some((each) => each.key === key) && !unclear.some((path) => has(path, key));
     return isNew ? place(unclear.map((path) => ({ path, key }))) : [];
   });

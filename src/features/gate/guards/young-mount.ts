@@ -35,13 +35,14 @@ export const youngMount: Guard = async ({ creations }, context) => {
   };
   const isOld = await hasOldValue(context).catch(unknown);
   if (isOld) return [];
-  const [nodes, stored] = await Promise.all([
-    vault.replicas(call).catch(unknown),
-    records.of(newInstallations).get(call).catch(unknown),
+  const [entry, remembered = []] = await Promise.all([
+    identifyMount(context).catch(unknown),
+    records
+      .of(newInstallations)
+      .get(call)
+      .then((stored) => stored?.record, unknown),
   ]);
-  const clusterId = nodes?.find((each) => each.state === 'active')?.clusterId;
-  const entry = clusterId && `${clusterId} ${vault.mount}`;
-  if (entry && stored?.record?.includes(entry)) return [];
+  if (entry && remembered.includes(entry)) return [];
   return [
     {
       code: isOld === undefined ? 'mount-age-unknown' : 'young-mount',
@@ -52,6 +53,11 @@ export const youngMount: Guard = async ({ creations }, context) => {
     },
   ];
 };
+
+async function identifyMount({ vault, call }: GuardContext): Promise<string | undefined> {
+  const clusterId = (await vault.replicas(call)).find((each) => each.clusterId !== undefined)?.clusterId;
+  return clusterId && `${clusterId} ${vault.mount}`;
+}
 
 /** Stops at the first old value. Returns undefined if it couldn't see every path. */
 async function hasOldValue({ vault, clock, call }: GuardContext): Promise<boolean | undefined> {

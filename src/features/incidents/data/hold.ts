@@ -34,6 +34,8 @@ export function createDataChecks(options: HoldOptions): CreateDataCheck {
   return (view, journal) => {
     const instance = otherVaultName(view.fleet, view.view);
     const warnedAbout = journal?.notes?.find(({ code }) => code === 'data-lost')?.names ?? [];
+    const isAnswered = (id: string): boolean =>
+      warnedAbout.includes(id) || journal?.answers?.includes(findingId('data-lost', id)) === true;
     const checkedAt = checkedByRequestAt(clock, journal);
     let [readAt, probeAt] = [checkedAt + trustMs.record, checkedAt + trustMs.probe];
     let isHeld = false;
@@ -43,8 +45,7 @@ export function createDataChecks(options: HoldOptions): CreateDataCheck {
       const record = stored && stateOfRecord(stored);
       const incident = record && findOpenLoss(record);
       if (incident !== undefined) {
-        const id = lossId({ instance, incident });
-        if (warnedAbout.includes(id) || journal?.answers?.includes(findingId('data-lost', id))) return false;
+        if (isAnswered(lossId({ instance, incident }))) return false;
         return (await readConfirmation(records, { instance, incident }, call)) === undefined;
       }
       const began = clock.monotonic();

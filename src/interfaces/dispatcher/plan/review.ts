@@ -293,19 +293,28 @@ function planAnswer(
 /** Ties the confirmation button of a command's own preview to its plan. A dry run shows the whole plan instead. */
 async function completePreview(context: CommandContext, request: Request, answer: Answer): Promise<Answer> {
   const { rawArgs } = request;
-  const { card, planned } = answer;
+  const { card } = answer;
   if (card === undefined) return answer;
   const { actions = [] } = card;
   const confirmation = actions.find(({ confirms }) => confirms);
   if (confirmation === undefined && !isDryRun(rawArgs)) return answer;
-  const steps = answer.plan ?? (planned && (await stepsOfWork(context, planned)));
+  const steps = await inspectPreview(context, request, answer);
   if (steps === undefined) return answer;
   await noteStaleReads(context, steps);
-  if (planned !== undefined) await request.findings.inspect(context, planned);
   if (isDryRun(rawArgs))
     return planAnswer(context, steps, 'dry-run', { command: confirmation?.command, request });
   const withAnswers = { ...card, actions: [...actions, ...answerActions(context, request, steps)] };
   return withPlanId({ ...answer, card: withAnswers }, steps, context, request);
+}
+
+async function inspectPreview(
+  context: CommandContext,
+  { findings }: Request,
+  { plan, planned }: Answer,
+): Promise<readonly PlanStep[] | undefined> {
+  if (planned === undefined) return plan;
+  await findings.inspect(context, planned);
+  return plan ?? stepsOfWork(context, planned);
 }
 
 function withPlanId(

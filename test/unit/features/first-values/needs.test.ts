@@ -149,3 +149,10 @@ test('apps that lack the same path are no crowd', () => {
   cluster.add(...['a', 'b', 'c', 'd', 'e'].map((name) => waitingSecret(`${name}/web`, ['common#A'])));
   expect(findCrowds(view, findWaitingApps(view)).size).toBe(0);
 });
+
+test('a named key isn’t put into one of several new paths on a guess', async () => {
+  const { harness, offer } = openNewApp([app]);
+  harness.cluster.add(waitingSecret(`${app}-db`, [`${app}-db`]));
+  const { actions } = await offer('--needs password');
+  expect(actions.map(({ label }) => label)).toEqual([`Use kv/${app}`, `Use kv/${app}-db`]);
+});

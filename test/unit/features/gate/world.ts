@@ -109,7 +109,7 @@ export async function openWorld(route: Route, key = 'SESSION_SECRET') {
       const line = lineOf(route.line ?? '');
       if (!line.includes('--checked') || line.includes('--copy')) return line;
       const { actions } = await harness.ask(line);
-      return `${line} --provide ${actions.find(({ command }) => command.args.provide).command.args.provide}`;
+      return `${line} --provide ${String(actions.find(({ command }) => command.args.provide).command.args.provide)}`;
     },
     night: () =>
       startDueRotations(nightContext(harness), [

@@ -37,7 +37,7 @@ export function findUndelivered(subject: Subject): readonly WorkFinding[] {
   const ofKeys = keyWork.filter(({ kind }) => kind === 'undelivered');
   if (written.every((each) => isUnread(subject, readChanges(metadata).get(each)))) return ofKeys;
   const version = Math.max(...written);
-  const needsUndo = version === metadata.currentVersion && wouldUndoHelp(metadata, keyWork);
+  const needsUndo = version === metadata.currentVersion && wouldUndoHelp(metadata, subject);
   return [
     { occurrence: String(version), version, next: 'sync', ...(needsUndo && { needsUndo }) },
     ...ofKeys.filter(({ doubt }) => doubt !== 'untested'),
@@ -55,9 +55,12 @@ function isUnread({ path = '', readers }: Subject, change: VersionChange | undef
 }
 
 /** Whether the current version broke an app, and the last healthy one is readable and safe to go back to. */
-function wouldUndoHelp(metadata: Dated, keyWork: readonly KeyWork[]): boolean {
+function wouldUndoHelp(metadata: Dated, { keyWork, surroundings }: Subject): boolean {
   const change = readChanges(metadata).get(metadata.currentVersion);
   if (change?.outcome !== 'failing' || change.restores !== undefined) return false;
+  // Such an issuer only takes a password that the worker has just generated.
+  const oneWay = surroundings?.issuers.filter(({ method }) => method === 'replace');
+  if (oneWay?.some(({ secretKey }) => change.keys.includes(secretKey))) return false;
   const state = pathStateOf(metadata);
   const healthy = metadata.versions.find(({ version }) => version === state.lastHealthy());
   const isDead = keyWork.some(({ kind, isReplaced }) => isReplaced && ['revoked', 'expired'].includes(kind));

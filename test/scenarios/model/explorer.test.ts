@@ -91,6 +91,7 @@ const upsets = [
 
 /** Each leads to a state whose way out needs a rule of its own. */
 const hardStates = [
+  'app: secret set apps/web password (wrong value); secret rotate apps/web password --confirm (the app crashes with new values)',
   'database: write password outside; secret rotate apps/web cookie --confirm (the app crashes with new values)',
   'database: secret rotate apps/web password --confirm (the app crashes with new values); secret undo apps/web --version 1 --from 3 --confirm',
   'access-key-refused: secret set apps/web secret (wrong value); secret leaked apps/web --confirm (the bot is killed after the write)',

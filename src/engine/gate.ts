@@ -1,4 +1,4 @@
-/** What an operation tells the gate about its change. features/gate has the guards and their rules. */
+/** Describes an operation's change to the gate. features/gate has the guards and their rules. */
 
 import { createHash } from 'node:crypto';
 import { z } from 'zod';

@@ -334,7 +334,7 @@ export interface SecretRead {
   readonly decoding?: Decoding;
   /** The `property` of an extract, or of a data read if it is an expression instead of a plain name. */
   readonly selector?: string;
-  /** What an extract's `rewrite` puts before each key, if that is all it does. */
+  /** The prefix that an extract's `rewrite` adds to each key, if it makes no other change. */
   readonly prefix?: string;
 }
 

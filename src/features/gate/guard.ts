@@ -1,4 +1,4 @@
-/** What a guard is given, and what it answers. */
+/** The input and result types of a guard. */
 
 import type { PathMetadata } from '../../changes/checks/change.ts';
 import { isRecoverable } from '../../core/async/interruption.ts';

@@ -1,4 +1,4 @@
-/** What the gate does with each finding, and the routes' exceptions. Slack asks about every finding. */
+/** The gate's rule for each finding, and the routes' exceptions. Slack asks about every finding. */
 
 import type { NoteCode } from '../../core/request-notes.ts';
 import type { ChangeRoute } from '../../engine/gate.ts';

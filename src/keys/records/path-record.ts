@@ -11,7 +11,7 @@ import { findUnrevokedLeaks } from '../state/unrevoked-leaks.ts';
 import type { MountMemory } from './leak-memory.ts';
 import type { LeakedPathRecord } from './leaked-objects.ts';
 
-/** What a person has said about some keys. */
+/** A user's answers about leaked keys. */
 export interface LeakAnswers {
   /** Only counts if the metadata is gone. */
   readonly revoked?: readonly KeyName[];
@@ -64,9 +64,9 @@ export function withMetadata(
   const unreplaced = findUnreplacedLeaks(setup, metadata);
   const dates = [...unrevoked, ...unreplaced].flatMap(({ date }) => date ?? []).toSorted();
   const keys = unique(unrevoked.map(({ key }) => key));
-  // The metadata takes any write for a replacement, but whoever adds a removed key again may enter its old value.
+  // The metadata counts every write as a replacement, but a removed key may be added again with its old value.
   const addedAgain = keysInUse(record).filter(
-    (key) => isReported(metadata, key) && findWriteSince(metadata, key, record.reportedAt) === 'entered-anew',
+    (key) => isReported(metadata, key) && findWriteSince(metadata, key, record.reportedAt) === 'reentered',
   );
   return {
     ...record,

@@ -41,24 +41,24 @@ export function isReported(metadata: Dated, key: KeyName): boolean {
   return reportedKeys(metadata).includes(key);
 }
 
-/** How the bot last wrote a key, if it has since a report. `entered-anew` means that Vault had no value for it. */
+/** Classifies the bot's last write of a key since a report. `reentered` means that Vault had no value for it. */
 export function findWriteSince(
   metadata: Dated,
   key: KeyName,
   reportedAt: string,
-): 'generated' | 'entered' | 'entered-anew' | undefined {
+): 'generated' | 'entered' | 'reentered' | undefined {
   const changes = readChanges(metadata);
   const hasKey = ({ keys, keyCount }: VersionChange): boolean => keys.includes(key) || keys.length < keyCount;
   // A pasted command has no confirmed author, so only its change shows it.
   const last = Math.max(...[...changes].flatMap(([version, each]) => (hasKey(each) ? version : [])));
-  if (changes.get(last)?.isEnteredAgain) return 'entered-anew';
+  if (changes.get(last)?.isEnteredAgain) return 'reentered';
   if (!isRotatedSince(metadata, key, reportedAt)) return undefined;
   const { action } =
     versionsThatWrote(metadata, key)
       .flatMap((version) => changes.get(version) ?? [])
       .find(hasKey) ?? {};
   if (action !== 'create') return action === 'rotate' ? 'generated' : 'entered';
-  return (readRecipe(metadata, key) ?? findKeyPair(metadata, key)) ? 'generated' : 'entered-anew';
+  return (readRecipe(metadata, key) ?? findKeyPair(metadata, key)) ? 'generated' : 'reentered';
 }
 
 /**

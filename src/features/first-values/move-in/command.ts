@@ -12,7 +12,7 @@ type Place = readonly [path?: VaultPath, key?: string];
 /** By the Secret's key. `*` stands for any other. */
 export type Mapping = ReadonlyMap<string, Place>;
 
-/** Threat: whoever edits the ExternalSecret puts shell syntax into a key's name. */
+/** Threat: shell injection through a key name in the ExternalSecret. */
 const validKey = /^[\w.-]+$/;
 
 function canBeCopied({ reads, hasOtherSources, merges, secretHolds }: SyncedSecret): boolean {

@@ -51,7 +51,7 @@ export type PlanOccasion = keyof typeof headings | GateFinding;
 interface PlanCardOptions {
   readonly occasion: PlanOccasion;
   readonly surprises: readonly Surprise[];
-  /** What the gate asks about. */
+  /** The findings that need confirmation. */
   readonly findings: readonly GuardFinding[];
   /** Runs exactly this plan. Absent if there is nothing to run. */
   readonly command: BotCommand | undefined;

@@ -15,7 +15,7 @@ const maxConcurrentParts = 8;
 /** The questions that a button of release 0.6.0 can answer. Its ID has the most serious one. */
 const earlierQuestions = ['data-lost', 'restarts-last-copies', 'last-copies-unchecked'];
 
-/** What the gate has found during one request. */
+/** Collects the gate's findings for one request. */
 export class RequestFindings {
   /** Scripts and agents can't answer a question. */
   readonly canAsk: boolean;
@@ -49,7 +49,7 @@ export class RequestFindings {
     return this.canAsk ? this.all.filter(({ isWarning }) => !isWarning) : [];
   }
 
-  /** What is still worth saying once the plan runs. */
+  /** The findings to include in the result. */
   get warnings(): readonly GateFinding[] {
     const isAsked = this.canAsk && !this.isConfirmed;
     return this.all.filter(({ code, isWarning }) => !(isAsked && !isWarning && isSettledByAnswer(code)));

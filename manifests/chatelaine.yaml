@@ -1,5 +1,5 @@
 # The chart with the values of flux/app/helmrelease.yaml, for the tests and for clusters without Helm. Not to be edited:
-# docs/testing.md has how it is made.
+# test/README.md has how it is made.
 ---
 # Source: chatelaine/templates/snapshots/namespace.yaml
 # A dedicated namespace without Secrets, so that a pod here has none to mount. The quota on Jobs limits how many

@@ -1,5 +1,5 @@
 # An example of the objects that worker.checks adds to worker.yaml, or changes. To get them for your own checks, run
-# helm template. Not to be edited: docs/testing.md has how it is made.
+# helm template. Not to be edited: test/README.md has how it is made.
 ---
 # Source: chatelaine/templates/worker/login-checks.yaml
 # In addition to DNS and Vault, these pods can reach their URLs.

@@ -1,5 +1,5 @@
 # The objects that the chart value worker.enabled adds or changes. Apply this after chatelaine.yaml. Not to be edited:
-# docs/testing.md has how it is made.
+# test/README.md has how it is made.
 ---
 # Source: chatelaine/templates/worker/namespace.yaml
 # Anyone who can create a pod in this namespace can use the worker's Vault role, which reads secrets. The quota limits

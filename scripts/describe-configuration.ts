@@ -81,29 +81,50 @@ function describeAlternatives(alternatives: readonly Schema[]): string {
 }
 
 function describeScalar({ type, format, minimum, maximum }: Schema): string {
-  if (type === 'integer' || type === 'number') return `${type}, ${minimum} to ${maximum}`;
+  if (type === 'integer') return `${minimum} to ${maximum}`;
+  if (type === 'number') return `decimal, ${minimum} to ${maximum}`;
   if (format === 'uri') return 'URL';
   return type === 'object' ? 'object' : (type ?? 'string');
 }
 
-function describeDefault({ schema, required }: Key): string {
-  if (required) return '**required**';
-  if (schema.default === undefined || schema.properties !== undefined) return '';
-  return `\`${inline(schema.default)}\``;
+function describeKey({ path, schema, required }: Key): string {
+  const hasDefault = schema.default !== undefined && schema.properties === undefined;
+  const facts = [
+    ...[describeType(schema)].filter((type) => !['string', 'object', 'list of object'].includes(type)),
+    ...(required ? ['**required**'] : []),
+    ...(hasDefault ? [`default \`${inline(schema.default)}\``] : []),
+  ];
+  const name = `- \`${path}\`${facts.length === 0 ? '' : ` (${facts.join('; ')})`}`;
+  return schema.description === undefined ? name : `${name}: ${schema.description}`;
 }
 
-/** Returns a Markdown table of all keys. */
-function keyTable(): string {
-  const rows = configurationKeys().map((key) =>
-    [`\`${key.path}\``, describeType(key.schema), describeDefault(key), key.schema.description ?? '']
-      .map((cell) => cell.replaceAll('|', '\\|'))
-      .join(' | '),
+/** Lists the keys by section. A key that another object also has only refers to that object. */
+function keyLists(): string {
+  const keys = configurationKeys();
+  const parentOf = ({ path }: Key): string => path.replace(/\.[^.]+$/, '');
+  const meaningOf = (key: Key): string => JSON.stringify({ ...key, path: key.path.split('.').at(-1) });
+  const firsts = new Map(
+    keys
+      .toSorted((a, b) => a.path.split('.').length - b.path.split('.').length)
+      .toReversed()
+      .map((key) => [meaningOf(key), key]),
   );
-  return [
-    '| Key | Type | Default | Description |',
-    '|---|---|---|---|',
-    ...rows.map((row) => `| ${row} |`),
-  ].join('\n');
+  const firstOf = (key: Key): Key => firsts.get(meaningOf(key)) ?? key;
+  const repeats = keys.filter((key) => firstOf(key) !== key);
+  const shown = keys.filter(
+    (key) => !repeats.some(({ path }) => parentOf(key).replace(/\[\]$/, '') === path),
+  );
+  const rows = Map.groupBy(shown, (key) =>
+    repeats.includes(key) ? `${parentOf(key)} ${parentOf(firstOf(key))}` : key,
+  );
+  return [...rows.values()]
+    .flatMap(([key, ...more]) => {
+      if (key === undefined) return [];
+      if (!repeats.includes(key))
+        return `${key.path.includes('.') ? '' : `\n### ${key.path}\n`}${describeKey(key)}`;
+      return `- ${[key, ...more].map(({ path }) => `\`${path}\``).join(', ')}: As in \`${parentOf(firstOf(key))}\``;
+    })
+    .join('\n');
 }
 
 const secrets = '/var/run/secrets';
@@ -307,7 +328,7 @@ const samples: Readonly<Record<string, { readonly value: unknown; readonly off?:
   'web.page.publicUrl': { value: 'https://secrets.example.org' },
 };
 
-/** Returns a complete configuration with each key's description. A test loads it with the real configuration loader. */
+/** Returns a complete configuration. A test loads it with the real configuration loader. */
 export function exampleConfiguration(): string {
   return `${exampleOf(configurationSchema(), '', '').join('\n')}\n`;
 }
@@ -315,16 +336,12 @@ export function exampleConfiguration(): string {
 function exampleOf(schema: Schema, prefix: string, indent: string): readonly string[] {
   return Object.entries(schema.properties ?? {}).flatMap(([name, each]) => {
     const path = prefix === '' ? name : `${prefix}.${name}`;
-    const comment = each.description === undefined ? [] : [`${indent}# ${each.description}`];
     const sample = samples[path] ?? { value: each.default };
     if (each.properties !== undefined && !sample.off) {
-      return [...comment, `${indent}${name}:`, ...exampleOf(each, path, `${indent}  `)];
+      return [`${indent}${name}:`, ...exampleOf(each, path, `${indent}  `)];
     }
     if (sample.value === undefined) throw new Error(`there is no sample value for ${path}`);
-    return [
-      ...comment,
-      ...entry(name, sample.value).map((line) => `${indent}${sample.off ? '# ' : ''}${line}`),
-    ];
+    return entry(name, sample.value).map((line) => `${indent}${sample.off ? '# ' : ''}${line}`);
   });
 }
 
@@ -342,7 +359,12 @@ function entry(name: string, value: unknown): readonly string[] {
 }
 
 function inline(value: unknown): string {
-  return stringify(value, { collectionStyle: 'flow', lineWidth: 0, singleQuote: true }).trim();
+  return stringify(value, {
+    collectionStyle: 'flow',
+    flowCollectionPadding: false,
+    lineWidth: 0,
+    singleQuote: true,
+  }).trim();
 }
 
 /** Returns the text of docs/configuration.md. */
@@ -351,46 +373,18 @@ export function configurationPage(): string {
 
 This page lists every configuration key. **In an installed bot, they go under \`config\` in the Helm values,** as the [recipes](recipes.md) show.
 
-The chart turns those values into one YAML file, which the CLI can read too. Pass the file's path with
-\`--config FILE\` or the \`CHATELAINE_CONFIG\` environment variable. The default is \`chatelaine.yaml\` in the working directory.
+The CLI reads the same keys from \`--config FILE\`, \`CHATELAINE_CONFIG\` or \`chatelaine.yaml\`. The file contains no secrets: each credential names a file or an
+environment variable. Unknown keys are errors, and YAML anchors and merge keys work. Editors can use the [schema](reference/chatelaine.schema.json).
 
-The file contains no secrets. For each token or other credential, you specify the file or environment variable that contains it.
-
-Chatelaine validates the configuration at startup, and reports all errors at once. Each error message includes the line number and the key, but never the
-value. Unknown keys are rejected, so a misspelt key can't go unnoticed. You can use YAML anchors and merge keys (\`<<\`), and the file can end with \`---\`.
-
-For completion and validation in your editor, start the file with this line:
-
-\`\`\`yaml
-# yaml-language-server: $schema=./docs/reference/chatelaine.schema.json
-\`\`\`
+A minimal configuration needs \`slack.botToken\`, \`slack.appToken\`, \`vault.address\`, \`vault.auth\`, \`groups\` and \`grants\`. The
+[full example](reference/chatelaine.example.yaml) has every key.
 
 ## Keys
 
-A key that ends in \`Seconds\`, \`Hours\` or \`Days\` takes a plain number in that unit. In a key's name, \`[]\` stands for each item of a list.
-If a required key belongs to an optional section, you only need to set the key when you use that section.
-
-${keyTable()}
-
-## Grants without paths
-
-If a grant lists specific namespaces and omits \`paths\`, its users can only write to a Vault path when both of these conditions are met:
-
-- No other namespace reads the path.
-- The ExternalSecrets that read the path were applied by Flux from your GitOps repository (\`git.repository\`).
-
-Without these rules, anyone who can create an ExternalSecret could point it at another team's path, and then use the bot to overwrite that team's secret.
-If you deploy with Argo CD, the second condition is never met, so you must set \`paths\` to allow writes. See [Permissions](permissions.md#grants-without-paths).
-
-## Full example
-
-Keys that are commented out in this example are either rarely needed or alternatives to other keys. A minimal configuration needs only \`slack.botToken\`,
-\`slack.appToken\`, \`vault.address\`, \`vault.auth\`, \`groups\` and \`grants\`.
-
-\`\`\`yaml
-${exampleConfiguration()}\`\`\`
+\`[]\` stands for each item of a list. A required key is only required if you use its section.
+${keyLists()}
 
 ---
-This page is generated from the schema in \`src/setup/config/schema/schema.ts\` by \`npm run docs\`.
+Generated by \`npm run docs\`.
 `;
 }

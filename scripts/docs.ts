@@ -4,12 +4,13 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { chartSchema } from './describe-chart.ts';
 import { commandsPage } from './describe-commands.ts';
-import { configurationPage, configurationSchema } from './describe-configuration.ts';
+import { configurationPage, configurationSchema, exampleConfiguration } from './describe-configuration.ts';
 import { gatePage } from './describe-gate.ts';
 import { limitsPage } from './describe-limits.ts';
 import { loginTypesPage } from './describe-login-types.ts';
 import { metricsPage } from './describe-metrics.ts';
 import { resultPage, resultSchema } from './describe-result.ts';
+import { todoPage } from './describe-todo.ts';
 import { stampedManifests } from './stamp-version.ts';
 
 /** Returns the generated files by path. A test checks that the committed copies are up to date. */
@@ -23,6 +24,8 @@ export function documents(): Readonly<Record<string, string>> {
     'docs/limits.md': limitsPage(),
     'docs/login-types.md': loginTypesPage(),
     'docs/metrics.md': metricsPage(),
+    'docs/todo-items.md': todoPage(),
+    'docs/reference/chatelaine.example.yaml': exampleConfiguration(),
     'docs/reference/chatelaine.schema.json': `${JSON.stringify(configurationSchema(), undefined, 2)}\n`,
     'manifests/chart/values.schema.json': `${JSON.stringify(chartSchema(), undefined, 2)}\n`,
     ...stampedManifests(),

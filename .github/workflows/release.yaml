@@ -1,6 +1,6 @@
 # A tag v1.2.3 publishes the image ghcr.io/OWNER/chatelaine:1.2.3 and the chart ghcr.io/OWNER/charts/chatelaine:1.2.3, where OWNER
 # owns this repository. Both are signed with the identity of this workflow, so there is no signing key to steal. The npm
-# package is attached to the GitHub release, and published to npm if the owner has switched that on. See docs/publishing.md.
+# package is attached to the GitHub release, and published to npm if the owner has switched that on. See scripts/PUBLISHING.md.
 name: Release
 on:
   push:
@@ -136,7 +136,7 @@ jobs:
       - name: Publish the CLI to npm
         run: |
           if [ "$PUBLISH_NPM" != true ]; then
-            echo "::notice::Skipped publishing to npm, because the repository variable PUBLISH_NPM isn't true. See docs/publishing.md."
+            echo "::notice::Skipped publishing to npm, because the repository variable PUBLISH_NPM isn't true. See scripts/PUBLISHING.md."
             exit 0
           fi
           tarball=chatelaine-${GITHUB_REF_NAME#v}.tgz

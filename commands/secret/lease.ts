@@ -57,7 +57,7 @@ declare module '../../src/core/cards/bot-command.ts' {
 /**
  * Requests temporary access to a credential. A teammate approves the request in Vault, and Vault revokes the
  * credential when it expires. The bot has no permission to do either. See
- * docs/design.md#temporary-access.
+ * src/DESIGN.md#temporary-access.
  */
 export const lease = defineCommand({
   name: 'secret lease',

@@ -22,19 +22,19 @@ import { until } from './servers/until.ts';
 
 const manifests = join(chart, '..');
 const header = `# The chart with the values of flux/app/helmrelease.yaml, for the tests and for clusters without Helm. Not to be edited:
-# docs/testing.md has how it is made.
+# test/README.md has how it is made.
 `;
 
 const workerHeader = `# The objects that the chart value worker.enabled adds or changes. Apply this after chatelaine.yaml. Not to be edited:
-# docs/testing.md has how it is made.
+# test/README.md has how it is made.
 `;
 
 const issuerHeader = `# An example of the objects that one item of worker.issuers adds to worker.yaml, or changes. To get them for your own
-# issuers, run helm template. Not to be edited: docs/testing.md has how it is made.
+# issuers, run helm template. Not to be edited: test/README.md has how it is made.
 `;
 
 const checksHeader = `# An example of the objects that worker.checks adds to worker.yaml, or changes. To get them for your own checks, run
-# helm template. Not to be edited: docs/testing.md has how it is made.
+# helm template. Not to be edited: test/README.md has how it is made.
 `;
 
 const gitea = {

@@ -164,7 +164,7 @@ const isoTime = /\b\d{4}-\d\d-\d\dT\d\d:\d\d(?::\d\d(?:\.\d{1,9})?)?Z/;
 const markup = new RegExp(`${quotation.source}|\`([^\`]+)\`|(${isoTime.source})|(${userId.source})`, 'g');
 
 /**
- * The only parser of message text (docs/design.md#messages): finds commands and code between backticks, times,
+ * The only parser of message text (src/DESIGN.md#messages): finds commands and code between backticks, times,
  * and the given Slack user IDs. Quotations stay text.
  */
 export function formatMarkup(source: string, mentions: readonly string[] = []): readonly Inline[] {

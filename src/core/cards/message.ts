@@ -1,6 +1,6 @@
 /**
  * Builds the sentences of errors from parts, so that nobody has to search them for commands or people later.
- * The text format is described in docs/design.md#messages.
+ * The text format is described in src/DESIGN.md#messages.
  */
 
 import { type BotCommand, botCommand, type CommandName, type SuggestedArguments } from './bot-command.ts';

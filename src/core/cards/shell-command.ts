@@ -40,7 +40,7 @@ export function shell(
 }
 
 /**
- * Reads a command that was stored as text (docs/design.md#messages). Returns undefined if it is the
+ * Reads a command that was stored as text (src/DESIGN.md#messages). Returns undefined if it is the
  * same for every target.
  */
 export function parseShellCommand(stored: string): ShellCommand | undefined {

@@ -33,7 +33,7 @@ afterAll(() => rmSync(cwd, { recursive: true }));
 test.each([
   [['README.md', 'CONTRIBUTING.md', 'src/engine/README.md', 'docs/images/rotate.png'], 'false'],
   // The tests only mention these two pages in comments.
-  [['docs/issuers.md', 'docs/testing.md'], 'false'],
+  [['docs/issuers.md', 'test/README.md'], 'false'],
   [['docs/install.md'], 'true'],
   [['docs/interfaces.md'], 'true'],
   [['docs/runbooks/lost-quorum.md'], 'true'],

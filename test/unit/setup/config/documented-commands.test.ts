@@ -10,12 +10,12 @@ import { parseWords } from '../../../../src/interfaces/dispatcher/arguments/pars
 
 const root = join(import.meta.dirname, '../../../..');
 
-// The command reference shows usage patterns, and the design page shows source code.
+// The command reference shows usage patterns.
 const pages = [
   'README.md',
   'SECURITY.md',
   ...readdirSync(join(root, 'docs'))
-    .filter((name) => name.endsWith('.md') && !['commands.md', 'design.md'].includes(name))
+    .filter((name) => name.endsWith('.md') && name !== 'commands.md')
     .map((name) => `docs/${name}`),
 ];
 

@@ -195,8 +195,10 @@ describe('the configuration reference', () => {
   test('describes every key', () => {
     expect(keys.length).toBeGreaterThan(40);
     const page = pages['docs/configuration.md'] ?? '';
+    const repeated = page.match(/(?<=`)[\w.[\]]+(?=`.*: As in `)/g) ?? [];
+    expect(repeated).toContain('vaults[].auth');
     for (const { path, schema } of keys) {
-      expect(page).toContain(`\`${path}\``);
+      if (!repeated.some((each) => path.startsWith(each))) expect(page).toContain(`\`${path}\``);
       if (!path.endsWith('auth.kubernetes'))
         expect(schema.description, `${path} has no description`).toBeDefined();
     }
@@ -232,7 +234,7 @@ test('the command reference lists every command and flag', () => {
     for (const { isPositional: byPosition, flag, label } of fieldsOf(command)) {
       expect(section).toContain(byPosition ? `\`${label.toUpperCase()}\`` : `\`--${flag}\``);
     }
-    expect(section).toContain(`Requires the \`${command.permission}\` permission`);
+    expect(page).toContain(`| ${command.summary} | \`${command.permission}\` |`);
     for (const example of command.examples) expect(section).toContain(`/${withShownName(example)}`);
   }
 });

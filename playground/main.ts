@@ -139,7 +139,7 @@ async function servePage(scene: Scene, port: number): Promise<void> {
 async function runLines({ slack, git }: Scene, { lines, as }: PlaygroundOptions): Promise<boolean> {
   const { id: user } = findPerson(slack.seed, as);
   const write = (text: string): void => void process.stdout.write(`${text}\n`);
-  const conversation: Conversation = { slack, user, channel: channels.platform, write };
+  const conversation: Conversation = { slack, user, channel: channels.platform, write, staged };
   let succeeded = true;
   for (const each of lines) {
     const run =

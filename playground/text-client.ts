@@ -23,6 +23,8 @@ export interface Conversation {
    * because the bot may post a second message after its final reply.
    */
   readonly quiet?: number;
+  /** The secrets that lack a value from the start. The bot's own notice about one is no reply. */
+  readonly staged?: readonly string[];
 }
 
 const defaultQuietMs = 300;
@@ -205,8 +207,11 @@ class ReplyWatcher {
   }
 
   #answers(): readonly Entry[] {
+    const { user, staged = [] } = this.#options;
+    const isNotice = (entry: Entry): boolean =>
+      staged.some((name) => entry.text.startsWith(`⏳ ${name} needs`)) && !hasRequest(entry);
     return this.#all().filter(
-      (entry) => entry.author !== this.#options.user && this.#before.get(entry.ts) !== entry.version,
+      (entry) => entry.author !== user && !isNotice(entry) && this.#before.get(entry.ts) !== entry.version,
     );
   }
 

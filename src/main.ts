@@ -17,6 +17,7 @@ import { readLeaseArguments, runLease } from './app/lease.ts';
 import { migrationInterrupted, runMigrate } from './app/migrate.ts';
 import { stoppedEarly } from './app/own-login/cards.ts';
 import { openOwnLoginMode } from './app/own-login/own-login.ts';
+import { suggestionFormatter } from './app/own-login/suggestions.ts';
 import { assertRequestNeedsNoBot, isForOwnLogin } from './app/own-login/supported.ts';
 import { needsInstallation } from './app/read-only/answers.ts';
 import { findBotNamespace } from './app/read-only/installed.ts';
@@ -46,14 +47,14 @@ import { exitCodeFlagProblem } from './interfaces/terminal/exit-code-flag.ts';
 import { answerWithoutConfiguration, findHelp, previewRequest } from './interfaces/terminal/help.ts';
 import { lookUpManual } from './interfaces/terminal/manual.ts';
 import { serveMcp } from './interfaces/terminal/mcp/mcp.ts';
-import { ownLoginFlagsFor, readOwnLoginFlags } from './interfaces/terminal/own-login.ts';
+import { readOwnLoginFlags } from './interfaces/terminal/own-login.ts';
 import { openProcessOutput } from './interfaces/terminal/process-output.ts';
 import { openProgress } from './interfaces/terminal/progress.ts';
 import { openQuestions } from './interfaces/terminal/questions.ts';
 import { worksReadOnly } from './interfaces/terminal/read-only-commands.ts';
 import type { TerminalStyle } from './interfaces/terminal/render-card.ts';
 import { exitCodes, reportError } from './interfaces/terminal/result.ts';
-import { createShellFormatter, quoteForShell } from './interfaces/terminal/shell-commands.ts';
+import { createShellFormatter } from './interfaces/terminal/shell-commands.ts';
 import { stopSignal } from './interfaces/terminal/stop-signal.ts';
 import { terminalCommands } from './interfaces/terminal/terminal-commands.ts';
 import { createTerminalSurface } from './interfaces/terminal/terminal-surface.ts';
@@ -96,7 +97,7 @@ async function main(): Promise<number> {
     write(help);
     return exitCodes.done;
   }
-  const own = isBotCommand(parsed.options.words) ? readOwnLoginFlags(parsed.options) : {};
+  const own = isBotCommand(parsed.options.words) ? readOwnLoginFlags(parsed.options, process.env) : {};
   const options = { ...parsed.options, ...own };
   const applied = applyNamespaceFlag(commands, options.words);
   return 'problem' in applied ? printUsageError(applied.problem) : run({ ...options, ...applied });
@@ -158,7 +159,7 @@ function useConfiguration(file: string): CliMode {
 }
 
 function useOwnAccess(options: CliOptions, signal: AbortSignal): Promise<CliMode> {
-  const { cluster, words, ownLogin } = options;
+  const { cluster, words, ownLogin, output } = options;
   const { name: command, isDryRun, hasAnswers, rawArgs } = previewRequest(commands, words);
   const isReadOnly = !hasAnswers && worksReadOnly(command, isDryRun);
   const isOffered = isForOwnLogin(command, rawArgs);
@@ -168,7 +169,7 @@ function useOwnAccess(options: CliOptions, signal: AbortSignal): Promise<CliMode
   trustSystemCas();
   const common = { clock: systemClock, log: terminalLog(), version, signal };
   const access = { ...common, env: process.env, folder: userFolder(), cluster, command };
-  if (ownLogin === undefined || !isOffered) return openReadOnlyMode(access);
+  if (ownLogin === undefined || !isOffered) return openReadOnlyMode(access, ownLogin !== undefined);
   // Standard output is only for the result.
   const questions = openQuestions({
     ...common,
@@ -178,19 +179,14 @@ function useOwnAccess(options: CliOptions, signal: AbortSignal): Promise<CliMode
     style: styleFor(options),
     interrupted: stoppedEarly,
   });
-  return openOwnLoginMode({ ...access, ...ownLogin, questions, readValueFile: readFileOrInput });
+  return openOwnLoginMode({ ...access, ...ownLogin, output, questions, readValueFile: readFileOrInput });
 }
 
 const readFileOrInput: ValueFiles['read'] = (file, call) => readValueFile(file, process.stdin, call);
 
-/** A suggested command keeps the flags that chose the cluster and the credentials. */
 function styleFor(options: CliOptions): TerminalStyle {
-  const { ownLogin } = options;
-  const withFlags = (line: string): string => {
-    const flags = [...(ownLogin ? ownLoginFlagsFor(line, ownLogin) : []), ...clusterFlags(options)];
-    return [formatCommand(line), ...flags.map(quoteForShell)].join(' ');
-  };
-  return { ...terminal.style, formatCommand: withFlags };
+  const isBrief = process.stdout.isTTY && process.stderr.isTTY && options.isVerbose !== true;
+  return { ...terminal.style, formatCommand: suggestionFormatter(commands, options), isBrief };
 }
 
 /** npm runs a script in the package's directory, and passes the user's directory as INIT_CWD. */

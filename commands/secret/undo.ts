@@ -15,7 +15,7 @@ import { endWaitOfHolder } from '../../src/changes/operations/restore/take-over.
 import { planSet, type SetContext } from '../../src/changes/operations/set/plan.ts';
 import type { SetState } from '../../src/changes/operations/set/state.ts';
 import { vaultLock } from '../../src/changes/write/vault-lock.ts';
-import type { Answer } from '../../src/core/cards/card.ts';
+import { type Answer, formatMarkup } from '../../src/core/cards/card.ts';
 import { say, suggest } from '../../src/core/cards/message.ts';
 import { ChatelaineError } from '../../src/core/errors.ts';
 import { formatPlainName } from '../../src/core/names/locate.ts';
@@ -202,7 +202,7 @@ async function rotateAgain(
       state: 'info',
       title: `Rotate ${target} again?`,
       lines: [
-        `${why}. Nothing has changed yet.`,
+        formatMarkup(`${why}. Nothing has changed yet.`),
         ...credentialWarnings({ credentials: issuers.map((each) => plannedCredential(each)) }),
       ],
       actions: [{ label: 'Rotate again', command, confirms: true }],
@@ -219,7 +219,7 @@ async function planRestore(
 ): Promise<RestoreState> {
   const { reason, regenerate, rereads } = request;
   const path = singlePath(secret, context.vault.mount);
-  const { restores, keys, effects, issuers, current } = chosen;
+  const { restores, keys, reverts, effects, issuers, current } = chosen;
   const planned = await planSet(context, {
     target: secret.name,
     keys,
@@ -229,6 +229,7 @@ async function planRestore(
     rereads,
     path,
     isRestore: true,
+    reverts,
     restores,
     issuers,
   });

@@ -152,6 +152,12 @@ const wording = {
 
 export type NoteCode = keyof typeof wording;
 
+/** Replaces a warning that is out of date once the change has succeeded. */
+const afterSuccess: Readonly<Record<string, (names: Names) => string>> = {
+  'restarts-last-copies': (workloads) =>
+    `If ${listInProse(workloads)} had the only copy of a value that Vault has lost, that copy is now gone.`,
+};
+
 /** Any code is accepted, so that a journal with a note of a later release still opens. */
 export const StoredNote = z.strictObject({ code: z.string(), names: z.array(z.string()) });
 
@@ -189,7 +195,11 @@ export function withRequestNotes(card: Card, notes: readonly StoredNote[] = []):
   const { lines = [] } = card;
   const added = notes
     .filter(({ code }) => Object.hasOwn(wording, code))
-    .map(({ code, names }) => describeRequestNote(code as NoteCode, names))
+    .map(
+      ({ code, names }) =>
+        (card.state === 'success' && afterSuccess[code]?.(names)) ||
+        describeRequestNote(code as NoteCode, names),
+    )
     .filter((line) => !lines.includes(line));
   return added.length === 0 ? card : { ...card, lines: [...lines, ...added] };
 }

@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { botCommand } from '../../../src/core/cards/bot-command.ts';
 import type { Answer, Text } from '../../../src/core/cards/card.ts';
 import { commandExample } from '../../../src/core/cards/message.ts';
-import { ChatelaineError } from '../../../src/core/errors.ts';
+import { ChatelaineError, isKnownError } from '../../../src/core/errors.ts';
 import { quote } from '../../../src/core/sanitize.ts';
 import { count } from '../../../src/core/text.ts';
 import { typedName } from '../../../src/interfaces/dispatcher/arguments/schemas.ts';
@@ -21,6 +21,7 @@ import { updateHistory } from '../../../src/keys/metadata/update.ts';
 import {
   failureLines,
   readScope,
+  readWholeScope,
   type Scope,
   type ScopePath,
   stateOfChanges,
@@ -73,7 +74,7 @@ export const classify = defineCommand({
   notDone: (target) => `The keys in ${target} were not classified`,
   summary: 'See what the bot could do for each key, and record which are safe to rotate',
   details: [
-    `Lists every key with its evidence, and suggests a location for those that have none. Only the answers that you submit are saved. To change an existing location, use ${commandExample('secret policy')}.`,
+    `Lists every key with its evidence, and suggests a location for those that have none. The list only requires the read permission. Only the answers that you submit are saved. To change an existing location, use ${commandExample('secret policy')}.`,
   ],
   guide: 'inventory.md',
   examples: [
@@ -86,6 +87,7 @@ export const classify = defineCommand({
   allowedWhileFrozen: false,
   spansMounts: true,
   needsPerson: ({ set }) => set !== undefined,
+  onlyShows: ({ set }) => set === undefined,
   args: schema,
   positional: ['target'],
   async prepareForm(context, target, { set }) {
@@ -104,7 +106,11 @@ export const classify = defineCommand({
         facts: () => ({ ...overviewFacts(found.scope, found.keys), unchecked }),
       };
     }
-    const scope = await readScope(context, target, { maxAgeMs: 0 });
+    const scope = await readScope(context, target, { maxAgeMs: 0 }).catch((error: unknown) => {
+      if (set.length > 0 || !isKnownError(error, 'not-permitted')) throw error;
+      return undefined;
+    });
+    if (scope === undefined) return answerViewer(target, await readWholeScope(context, target));
     if (set.length > 0) {
       const answers = matchAnswers(scope, set);
       context.reviewPlan(
@@ -128,6 +134,19 @@ export const classify = defineCommand({
     };
   },
 });
+
+function answerViewer(target: string, scope: Scope): Answer {
+  const keys = keysIn(scope).map(overviewByName);
+  const card = overviewCard(target, keys, [
+    ...gapsIn(scope),
+    'Saving an answer requires the policy permission.',
+  ]);
+  return {
+    outcome: 'answered',
+    card: { ...card, state: 'info', actions: [] },
+    facts: () => overviewFacts(scope, keys),
+  };
+}
 
 interface AnsweredKey extends ScopeKey {
   readonly answer: Location;

@@ -196,14 +196,21 @@ export function visibleSecret(context: CommandContext, secret: Secret): Secret {
 }
 
 /** Describes the objects that may not have the newest value. Those that the requester may not see are only counted. */
-function holderLines(inventory: StatusInventory, canSee: Visibility, canSync: boolean): readonly string[] {
+function holderLines(
+  inventory: StatusInventory,
+  canSee: Visibility,
+  canSync: boolean,
+  hasLastCopies: boolean,
+): readonly string[] {
   const all = allHolders(inventory);
   const verdict = verdictOf(all);
   const open = verdict.open.filter((each) => isVisible(each, canSee));
   return [
     ...reasonsOf(visibleFailing(verdict, canSee)),
     ...(canSync
-      ? outdatedLines(open.filter(({ state, reason }) => state === 'stale' && reason === undefined))
+      ? outdatedLines(
+          open.filter(({ state, reason }) => !hasLastCopies && state === 'stale' && reason === undefined),
+        )
       : ['It has never synced. Fix the cause, and External Secrets will try again automatically.']),
     ...reasonsOf(open.filter(({ state, reason }) => state !== 'failing' && reason !== undefined)),
     ...(verdict.outcome === 'success' ? unconfirmedLines(all) : []),
@@ -229,6 +236,7 @@ export function statusCard(
   secret: Secret,
   paths: readonly PathStatus[],
   inventory: StatusInventory,
+  hasLastCopies: boolean,
 ): Card {
   const { name, target, readers } = visibleSecret(context, secret);
   const verdict = verdictOf(allHolders(inventory));
@@ -246,7 +254,7 @@ export function statusCard(
   const isExpiring = paths.some(({ expiry }) => expiry?.isSoon === true);
   return {
     state: stateOf(verdict, {
-      isAtRisk: isExpiring || paths.some(({ lost }) => lost !== undefined),
+      isAtRisk: hasLastCopies || isExpiring || paths.some(({ lost }) => lost !== undefined),
       isBroken,
     }),
     title: failingTitle(name, verdict, canSee) ?? titleOf(secret, notReady, verdict, paths),
@@ -257,7 +265,7 @@ export function statusCard(
         ? [...missing, ...reasonsOf(visibleFailing(verdict, canSee)), ...staleCacheLines(context.cluster)]
         : [
             ...notReady.map(failureLine),
-            ...holderLines(inventory, canSee, !hasNeverSynced),
+            ...holderLines(inventory, canSee, !hasNeverSynced, hasLastCopies),
             ...staleCacheLinesBesideHolders(context.cluster),
           ]),
       ...paths.flatMap(({ line, notes = [], expiry }) => [line, ...notes, ...(expiry?.lines ?? [])]),

@@ -98,7 +98,10 @@ function itemLines(items: readonly WorkItem[], now: number): readonly Text[] {
     ),
     ...distinctProblems(items)
       .filter(isUnrecorded)
-      .map(({ version }) => `The change to v${version} is still on the to-do list. Run a sync to close it.`),
+      .map(
+        ({ version }) =>
+          `The change to v${version} is still on the to-do list. If its command is still running, wait for that result. Otherwise, run a sync to close it.`,
+      ),
   ];
 }
 

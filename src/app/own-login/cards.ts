@@ -1,6 +1,6 @@
 /** The wording of `--own-login` without a configuration file. */
 
-import type { Answer, Card, Text } from '../../core/cards/card.ts';
+import { type Answer, type Card, type KeyAssumption, type Text } from '../../core/cards/card.ts';
 import { errorCard } from '../../core/cards/error-card.ts';
 import { say, suggest } from '../../core/cards/message.ts';
 import { ChatelaineError } from '../../core/errors.ts';
@@ -17,13 +17,15 @@ type Typed = Pick<DispatchRequest, 'command' | 'rawArgs'>;
 export interface CheckedPlan {
   readonly steps: readonly PlanStep[];
   readonly wayBack: WayBack | undefined;
+  readonly isGuided: boolean;
   /** Set if the Vault token may expire before the plan has run (ISO 8601). */
   readonly tokenExpires: string | undefined;
 }
 
-export function describeAccess(assumed: Assumptions): readonly string[] {
+/** `isAsked` is set if the question about the Vault names the store's address. */
+export function describeAccess(assumed: Assumptions, isAsked = false): readonly string[] {
   return [
-    `Using your own login for the context ${assumed.context} and ${describeVault(assumed)}.`,
+    `Using your own login for the context ${assumed.context} and ${isAsked ? `the Vault at ${assumed.address}` : describeVault(assumed)}.`,
     ...describeLimits(assumed),
   ];
 }
@@ -31,13 +33,15 @@ export function describeAccess(assumed: Assumptions): readonly string[] {
 /** Adds the lines that only apply to this mode. */
 export function describeOwnPlan(
   request: Typed,
-  { steps, wayBack, tokenExpires }: CheckedPlan,
+  { steps, wayBack, tokenExpires, isGuided }: CheckedPlan,
 ): readonly Text[] {
   const { rereads, every = 'never' } = request.rawArgs;
   const restored = steps.find(({ action }) => action === 'restore')?.restoredVersion;
   const lines: readonly (Text | false)[] = [
     'Chatelaine can’t see other clusters, or a bot elsewhere that shares this Vault.',
-    request.command.name === 'secret rotate' && wayBack !== undefined && describeWayBack(request, wayBack),
+    request.command.name !== 'secret new' &&
+      wayBack !== undefined &&
+      describeWayBack(request, wayBack, isGuided),
     restored !== undefined && `To copy v${restored}, Chatelaine reads its values with your token.`,
     rereads === false &&
       'With --no-rereads, the workloads that mount the value are restarted after a change.',
@@ -51,7 +55,15 @@ export function describeOwnPlan(
   return lines.filter((line) => line !== false);
 }
 
-function describeWayBack({ rawArgs }: Typed, { version, isPermitted }: WayBack): string {
+function describeWayBack(
+  { command, rawArgs }: Typed,
+  { version, isPermitted }: WayBack,
+  isGuided: boolean,
+): string {
+  if (command.name === 'secret set' && isPermitted)
+    return isGuided
+      ? `A wrong value can take the app down. Chatelaine then offers to put v${version} back, unless that has leaked or was revoked.`
+      : 'A wrong value can take the app down, and stays until you undo the change yourself.';
   if (rawArgs['rollback'] === false)
     return 'With --no-rollback, the new value stays even if it breaks an app.';
   return isPermitted
@@ -63,8 +75,42 @@ export function withMoreLines(card: Card, lines: readonly Text[]): Card {
   return { ...card, lines: [...(card.lines ?? []), ...lines] };
 }
 
+export function guidedPlan({ rawArgs }: Typed, card: Card, assumption: KeyAssumption | undefined): Card {
+  const assumed = assumption?.how === 'generate' ? assumption.lines : [];
+  return {
+    ...card,
+    title: `Plan for ${String(rawArgs['target'])}`,
+    lines: [...assumed, ...(card.lines ?? [])],
+  };
+}
+
+/** A plan's steps are its fields, which would otherwise follow its warnings. */
+export function withStepsFirst({ fields = [], ...card }: Card): readonly Card[] {
+  const { state, title } = card;
+  return fields.length === 0
+    ? [card]
+    : [
+        { state, title, fields },
+        { ...card, title: 'Notes' },
+      ];
+}
+
+export function withSourceHint(offer: Card): Card {
+  const hint = 'To choose differently for a key, add --source KEY=generate or --source KEY=enter.';
+  return withMoreLines({ ...offer, actions: [] }, [hint]);
+}
+
+export function vendorCard({ keys, lines }: KeyAssumption): Card {
+  return { state: 'waiting', title: `${keys.join(', ')} has to come from its vendor`, lines };
+}
+
+export const noUndoOffered: Card = {
+  state: 'warning',
+  title: 'The old value has leaked, was revoked or has expired, so set a working one instead of going back',
+};
+
 export function sameVaultQuestion({ address, context, store }: Assumptions): string {
-  return `Is ${address} the same Vault that the context ${context} reads as ${nameOfStore(store)}?`;
+  return `The cluster (${context}) reads from ${nameOfStore(store)}. Is that the same Vault as ${address}?`;
 }
 
 export function vaultNotConfirmed({ address, context, store }: Assumptions): ChatelaineError {
@@ -110,14 +156,13 @@ export function interruptedAnswer({ command, rawArgs }: Typed, hasWritten: boole
     suggest('secret sync', { target }),
     suggest('secret undo', { target }),
   ];
-  const advice =
-    command.name === 'secret policy'
-      ? { state: 'The settings may have been saved.', next: 'To make sure, run the command again.' }
-      : {
-          state:
-            'Vault may have a new version that the apps don’t have yet. Nothing continues in the background, and nothing is undone automatically.',
-          next: say`To see the state, run ${status}. To finish the change, run ${sync}. If it broke an app, run ${undo}.`,
-        };
+  const advice = !command.writes
+    ? { state: 'The change may have been saved.', next: 'To make sure, run the command again.' }
+    : {
+        state:
+          'Vault may have a new version that the apps don’t have yet. Nothing continues in the background, and nothing is undone automatically.',
+        next: say`To see the state, run ${status}. To finish the change, run ${sync}. If it broke an app, run ${undo}.`,
+      };
   const error = hasWritten
     ? new ChatelaineError({
         code: 'stopping',

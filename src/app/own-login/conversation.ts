@@ -1,7 +1,8 @@
 /** Takes a request to its end as Slack's buttons do: through its questions, and then its plan. */
 
 import { randomUUID } from 'node:crypto';
-import type { Action, Answer, Card, Text } from '../../core/cards/card.ts';
+import { type Action, type Answer, type Card, type KeyAssumption, type Text } from '../../core/cards/card.ts';
+import { isKnownError } from '../../core/errors.ts';
 import type { PlanStep } from '../../core/plan.ts';
 import type { RawArguments } from '../../interfaces/dispatcher/arguments/raw.ts';
 import { isReadOnly } from '../../interfaces/dispatcher/command.ts';
@@ -11,7 +12,18 @@ import { worksWithOwnLogin } from '../../interfaces/terminal/own-login.ts';
 import type { Questions } from '../../interfaces/terminal/questions.ts';
 import { worksReadOnly } from '../../interfaces/terminal/read-only-commands.ts';
 import { splitMarkup } from '../../interfaces/terminal/shell-commands.ts';
-import { declinedAnswer, interruptedAnswer, withMoreLines } from './cards.ts';
+import {
+  declinedAnswer,
+  guidedPlan,
+  interruptedAnswer,
+  noUndoOffered,
+  refusedAnswer,
+  vendorCard,
+  withMoreLines,
+  withSourceHint,
+  withStepsFirst,
+} from './cards.ts';
+import { findAssumed, findUndo, restoresBadValue } from './next-steps.ts';
 import { assertParsedNeedsNoBot } from './supported.ts';
 import type { WriteGate } from './write-gate.ts';
 
@@ -20,6 +32,12 @@ export interface Conversation {
   readonly questions: Questions;
   readonly gate: WriteGate;
   readonly yes: boolean;
+  /** Set for a person who gave neither `--yes` nor `--output json`. Only they are led on to another command. */
+  readonly isGuided: boolean;
+  /** Set if the request took the place of a question. */
+  readonly assumption?: KeyAssumption | undefined;
+  /** Set if the request is an undo that the person didn't type. */
+  readonly isOffer?: true;
   /** Throws if the plan must not run. Returns the lines to add to its card. */
   checkPlan(request: DispatchRequest, steps: readonly PlanStep[]): Promise<readonly Text[]>;
   /** Throws unless the Vault is known to be this cluster's. May ask. */
@@ -44,12 +62,14 @@ export async function converse(conversation: Conversation, request: DispatchRequ
   const plan = answer.facts?.().plan;
   if (plan === undefined)
     return askQuestion(conversation, request, { ...answer, card: withoutUnknownPlan(card) });
+  if (conversation.isOffer && restoresBadValue(answer)) return { card: noUndoOffered };
   const shown = { ...answer, card: withMoreLines(card, await conversation.checkPlan(request, plan.steps)) };
   return isDryRun(rawArgs) ? shown : confirmPlan(conversation, request, shown, plan.id);
 }
 
-function send({ dispatcher }: Conversation, request: DispatchRequest): Promise<Answer> {
-  return dispatcher.run({ ...request, rawArgs: adaptArguments(request), deliveryId: randomUUID() });
+function send({ dispatcher, isGuided }: Conversation, request: DispatchRequest): Promise<Answer> {
+  const replyTo = { ...request.replyTo, ...(isGuided && { prompts: 'true' }) };
+  return dispatcher.run({ ...request, replyTo, rawArgs: adaptArguments(request), deliveryId: randomUUID() });
 }
 
 /** There is no worker to choose or to require: the user's own token restores, and does so by default. */
@@ -75,11 +95,12 @@ function isChoice({ command, opensForm }: Action): boolean {
 
 /** A button that opens a form stays on the card, as a command to fill in. */
 function showWithoutChoices(
-  { questions }: Conversation,
+  { questions, isGuided }: Conversation,
   { requestId: _id, ...card }: Card,
 ): readonly Action[] {
   const { actions = [] } = card;
-  questions.show({ ...card, actions: actions.filter(({ opensForm }) => opensForm) });
+  const shown = { ...card, actions: actions.filter(({ opensForm }) => opensForm) };
+  for (const part of isGuided ? withStepsFirst(shown) : [shown]) questions.show(part);
   return actions.filter(isChoice);
 }
 
@@ -99,7 +120,7 @@ function findOfferButton(
   if (rawArgs['provide'] !== unknownPlan || isDryRun(rawArgs)) return undefined;
   const mayCopy = actions.some(({ command }) => 'copy' in command.args);
   if (mayCopy && questions.hasPerson && !yes && rawArgs['confirm'] !== true) return undefined;
-  return actions.find(({ command: { args } }) => 'provide' in args && !('copy' in args));
+  return actions.find(({ command: { args } }) => args['provide'] !== undefined && !('copy' in args));
 }
 
 async function askQuestion(
@@ -107,10 +128,16 @@ async function askQuestion(
   request: DispatchRequest,
   answer: Shown,
 ): Promise<Answer> {
-  const { questions } = conversation;
+  const { questions, isGuided } = conversation;
+  const assumed = isGuided && !isDryRun(request.rawArgs) && findAssumed(request, answer);
+  if (assumed)
+    return converse(
+      { ...conversation, assumption: assumed.assumption },
+      requestOf(conversation, request, assumed),
+    );
   const accept = findOfferButton(conversation, request, answer.card);
   if (accept !== undefined) {
-    showWithoutChoices(conversation, answer.card);
+    showWithoutChoices(conversation, isGuided ? withSourceHint(answer.card) : answer.card);
     // The button would drop the answers that were typed as flags.
     const provide = String(accept.command.args['provide']);
     return converse(conversation, { ...request, rawArgs: { ...request.rawArgs, provide } });
@@ -134,7 +161,7 @@ async function follow(conversation: Conversation, request: DispatchRequest, acti
 function requestOf(
   { dispatcher }: Conversation,
   request: DispatchRequest,
-  { command }: Action,
+  { command }: Pick<Action, 'command'>,
 ): DispatchRequest {
   const parsed = dispatcher.parse(splitMarkup(command.line), request.actor, () => true);
   if (parsed.kind !== 'ready') throw new Error(`A button of ${request.command.name} can't be run`);
@@ -172,9 +199,12 @@ async function askAboutPlan(
   answer: Shown,
   id: string,
 ): Promise<Answer> {
-  const choices = showWithoutChoices(conversation, answer.card);
+  const { questions, assumption, isGuided } = conversation;
+  const card = isGuided && !isPreview(answer) ? guidedPlan(request, answer.card, assumption) : answer.card;
+  const choices = showWithoutChoices(conversation, card);
   await conversation.confirmVault();
-  const action = await chooseAmong(conversation.questions, request, choices);
+  if (assumption?.how === 'enter') questions.show(vendorCard(assumption));
+  const action = await chooseAmong(conversation, request, choices);
   if (action === undefined) return declinedAnswer(request);
   if (action.command.args['plan'] !== id) return follow(conversation, request, action);
   const isAsTyped = action.confirms && !isPreview(answer);
@@ -187,7 +217,7 @@ async function askAboutPlan(
 
 /** `--rereads` has already answered the question that the other buttons ask. */
 async function chooseAmong(
-  questions: Questions,
+  { questions, assumption, isOffer }: Conversation,
   { rawArgs }: DispatchRequest,
   all: readonly Action[],
 ): Promise<Action | undefined> {
@@ -197,7 +227,9 @@ async function chooseAmong(
   const [only, another] = choices;
   if (only === undefined) return undefined;
   if (another !== undefined) return questions.choose(choices);
-  return (await questions.confirm(`${only.label}?`)) ? only : undefined;
+  // Pasting the vendor's value confirms the plan.
+  if (assumption?.how === 'enter') return only;
+  return (await questions.confirm(isOffer ? 'Put the old value back?' : `${only.label}?`)) ? only : undefined;
 }
 
 /** A plan ID that the user typed stays, so that another plan doesn't run in its place. */
@@ -211,9 +243,10 @@ async function runPlan(
   request: DispatchRequest,
   confirmed: DispatchRequest,
 ): Promise<Answer> {
-  const { gate, questions, yes } = conversation;
+  const { gate, questions, yes, assumption } = conversation;
   await conversation.beforeChange(request);
   const answer = await gate.whileOpen(() => send(conversation, confirmed));
+  await offerUndo(conversation, request, answer);
   const { card, operationCard } = answer;
   if (card === undefined)
     return operationCard === undefined ? interruptedAnswer(request, gate.hasWritten) : answer;
@@ -222,5 +255,24 @@ async function runPlan(
   if (plan === undefined || yes) return answer;
   questions.show({ state: 'warning', title: 'The plan has changed since you saw it' });
   const { plan: _plan, ...rawArgs } = request.rawArgs;
-  return converse(conversation, { ...request, rawArgs });
+  // A value is only asked for once, so it can't confirm a second plan.
+  const kept = assumption?.how === 'enter' ? undefined : assumption;
+  return converse({ ...conversation, assumption: kept }, { ...request, rawArgs });
+}
+
+/** Whatever becomes of the undo, the command's result is still that its value broke an app. */
+async function offerUndo(
+  conversation: Conversation,
+  request: DispatchRequest,
+  failed: Answer,
+): Promise<void> {
+  const command = conversation.isGuided && findUndo(request, failed);
+  if (!command) return;
+  const undo = requestOf(conversation, request, { command });
+  const offer = { ...conversation, assumption: undefined, isOffer: true } as const;
+  const { card } = await converse(offer, undo).catch((error: unknown) => {
+    if (!isKnownError(error)) throw error;
+    return error.code === 'stopping' ? declinedAnswer(undo) : refusedAnswer(undo, error);
+  });
+  if (card !== undefined) conversation.questions.show(card);
 }

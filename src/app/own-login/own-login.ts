@@ -6,7 +6,8 @@ import type { Answer } from '../../core/cards/card.ts';
 import { isKnownError } from '../../core/errors.ts';
 import { isSameVault } from '../../core/names/vault-address.ts';
 import type { DispatchRequest } from '../../interfaces/dispatcher/dispatcher-interface.ts';
-import { clusterFlags, type OwnLoginFlags } from '../../interfaces/terminal/command-line.ts';
+import { isDryRun } from '../../interfaces/dispatcher/plan/flags.ts';
+import { type CliOptions, clusterFlags, type OwnLoginFlags } from '../../interfaces/terminal/command-line.ts';
 import type { Questions } from '../../interfaces/terminal/questions.ts';
 import type { LoadedConfiguration } from '../../setup/config/load.ts';
 import type { TerminalRunner } from '../assemble.ts';
@@ -29,6 +30,7 @@ import { promptOnce, readOnce } from './values.ts';
 import { WriteGate } from './write-gate.ts';
 
 export interface OwnLoginOptions extends ReadOnlyOptions, OwnLoginFlags {
+  readonly output: CliOptions['output'];
   readonly questions: Questions;
   readonly readValueFile: ValueFiles['read'];
 }
@@ -54,17 +56,28 @@ export async function openOwnLoginMode(options: OwnLoginOptions): Promise<CliMod
   const search = { surveyor, context: assumed().context, clusterFlags: clusterFlags(options) };
   let vaultConfirmation: Promise<void> | undefined;
   let running: DispatchRequest | undefined;
-  const prompt = promptOnce(questions, fromFiles);
+  const isGuided = questions.hasPerson && !yes && options.output === 'text';
+  const isVaultAsked =
+    isGuided && storeAddress === undefined && !isSameVault(assumed().address ?? '', assumed().store.server);
+  const prompt = promptOnce(
+    questions,
+    fromFiles,
+    () => isGuided && running?.command.name === 'secret rotate',
+  );
   const conversationWith = (runner: TerminalRunner): Conversation => ({
     dispatcher: runner.dispatcher,
     questions,
     gate,
     yes,
+    isGuided,
     async checkPlan(request, steps) {
       const wayBack = await checkPlan({ ...runner, surveyor, call }, steps);
       const { expires } = runner.home.vault.session();
       const tokenExpires = Date.parse(expires ?? '') - clock.now() < usualDurationMs ? expires : undefined;
-      return [...describeAccess(assumed()), ...describeOwnPlan(request, { steps, wayBack, tokenExpires })];
+      return [
+        ...describeAccess(assumed(), isVaultAsked && !isDryRun(request.rawArgs)),
+        ...describeOwnPlan(request, { steps, wayBack, tokenExpires, isGuided }),
+      ];
     },
     confirmVault: () => (vaultConfirmation ??= confirmVault(assumed(), options)),
     // A prompt can stay open for hours.

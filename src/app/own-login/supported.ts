@@ -3,8 +3,10 @@
 import { ChatelaineError } from '../../core/errors.ts';
 import type { PlanAction, PlanStep } from '../../core/plan.ts';
 import { isBatchTarget } from '../../features/rotation/rotate-target.ts';
-import type { RawArguments } from '../../interfaces/dispatcher/arguments/raw.ts';
 import { worksWithOwnLogin } from '../../interfaces/terminal/own-login.ts';
+
+/** Those of a request, or of a button. */
+type Arguments = Readonly<Record<string, unknown>>;
 
 const jobsOfTheBot: Readonly<Record<string, string>> = {
   'secret leaked': 'handling a leak',
@@ -13,7 +15,7 @@ const jobsOfTheBot: Readonly<Record<string, string>> = {
 };
 
 /** Names the part of a request that needs the bot, if any. */
-function findJobOfTheBot(name: string, { target, auto, properties }: RawArguments): string | undefined {
+function findJobOfTheBot(name: string, { target, auto, properties }: Arguments): string | undefined {
   if (!worksWithOwnLogin(name)) return jobsOfTheBot[name] ?? 'this command';
   if (name === 'secret rotate' && isBatchTarget(String(target).trim().replaceAll(' ', ',')))
     return 'rotating several secrets at once';
@@ -21,17 +23,17 @@ function findJobOfTheBot(name: string, { target, auto, properties }: RawArgument
   return auto === true ? 'a schedule' : undefined;
 }
 
-export function isForOwnLogin(name: string, rawArgs: RawArguments): boolean {
+export function isForOwnLogin(name: string, rawArgs: Arguments): boolean {
   return findJobOfTheBot(name, rawArgs) === undefined;
 }
 
-export function assertRequestNeedsNoBot(name: string, rawArgs: RawArguments): void {
+export function assertRequestNeedsNoBot(name: string, rawArgs: Arguments): void {
   const job = findJobOfTheBot(name, rawArgs);
   if (job !== undefined) throw needsBot(job);
 }
 
 /** Only the cluster shows whether `secret new NAME` is about first values. The dispatcher then implies `--provide`. */
-export function assertParsedNeedsNoBot(name: string, rawArgs: RawArguments): void {
+export function assertParsedNeedsNoBot(name: string, rawArgs: Arguments): void {
   assertRequestNeedsNoBot(name, rawArgs);
   if (name === 'secret new' && !('provide' in rawArgs))
     throw needsBot(

@@ -49,11 +49,17 @@ export interface Assumptions extends Pick<Discovery, 'store' | 'otherVaults'> {
   readonly ignoredVariables: readonly string[];
 }
 
-export function withAssumptions(answer: Answer, assumed: Assumptions, offersOwnLogin = false): Answer {
+export function withAssumptions(
+  answer: Answer,
+  assumed: Assumptions,
+  offersOwnLogin = false,
+  canRun?: (command: Action['command']) => boolean,
+): Answer {
   const { card, facts, outcome } = answer;
   if (card === undefined) return answer;
   const isOffered = ({ command, opensForm }: Action): boolean =>
-    opensForm !== true && worksReadOnly(command.name, command.args['dryRun'] === true);
+    opensForm !== true &&
+    (canRun?.(command) === true || worksReadOnly(command.name, command.args['dryRun'] === true));
   const hasLogin = assumed.address !== undefined && assumed.hasToken;
   const isPlan = outcome === 'planned';
   const gap = isPlan ? describeGap(card, hasLogin) : [];

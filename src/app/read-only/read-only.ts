@@ -45,7 +45,7 @@ export interface CliMode
   readonly adapt?: (runner: TerminalRunner) => Dispatcher;
 }
 
-export async function openReadOnlyMode(options: ReadOnlyOptions): Promise<CliMode> {
+export async function openReadOnlyMode(options: ReadOnlyOptions, hasOwnLogin = false): Promise<CliMode> {
   const { loaded, own, assumed } = await openOwnAccess(options);
   return {
     loaded,
@@ -57,6 +57,7 @@ export async function openReadOnlyMode(options: ReadOnlyOptions): Promise<CliMod
           await dispatcher.run(request),
           assumed(),
           isForOwnLogin(request.command.name, request.rawArgs),
+          ({ name, args }) => hasOwnLogin && isForOwnLogin(name, args),
         ),
     }),
   };

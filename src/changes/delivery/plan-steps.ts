@@ -67,7 +67,7 @@ export function stepsOfDelivery(
       ({ path, newest, isRequested, unproven }): readonly PlanStep[] => {
         const object = inVault(`${viewer.vault.mount}/${path}`, viewer);
         const message = isRequested
-          ? 'the leaked ones, if every workload has the current version'
+          ? 'only those that leaked, and only if no workload still uses them'
           : 'only once the new version is verified everywhere, and only if their replacements are proven to work';
         const step: PlanStep = { action: 'delete-versions', ...object, message };
         return unproven === undefined

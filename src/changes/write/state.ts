@@ -38,6 +38,7 @@ export interface VersionState extends DeliveryState, Pick<ValueWrite, 'issued' |
   readonly before: number;
   /** For a rollback, the version that is copied. */
   readonly restores?: number | undefined;
+  readonly passwordChange?: 'none' | 'unknown' | undefined;
   readonly write: WriteProgress;
   readonly lastProvenVersion?: number | undefined;
   readonly hasNoEarlierWrite?: true | undefined;

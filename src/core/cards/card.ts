@@ -316,7 +316,15 @@ export function withFullStop(text: string): string {
   return /[.?!]$/.test(text) ? text : `${text}.`;
 }
 
+/** The likely answer to a question about keys. A person at a terminal sees it with the plan, instead of the question. */
+export interface KeyAssumption {
+  readonly how: 'generate' | 'enter';
+  readonly keys: readonly string[];
+  readonly lines: readonly Text[];
+}
+
 export interface Answer {
+  readonly assumption?: KeyAssumption | undefined;
   /** Shown only to the requester. */
   readonly card?: Card;
   /**

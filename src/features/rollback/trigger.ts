@@ -161,8 +161,8 @@ export function notRolledBackLine(
   return `Chatelaine didn’t undo the ${nameChange(change)} of ${change.target} automatically, because ${reason}.`;
 }
 
-export function nameChange(change: WithLoginChecks): string {
-  return isRefusedEntry(change) ? 'change' : 'rotation';
+export function nameChange(change: WithLoginChecks & { readonly source?: DeliverySource }): string {
+  return change.source === 'entered' || isRefusedEntry(change) ? 'change' : 'rotation';
 }
 
 /** Adds lines after the first, which says what is failing. */

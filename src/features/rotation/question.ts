@@ -3,12 +3,13 @@
 import { z } from 'zod';
 import type { PlanContext } from '../../changes/delivery/plan/context.ts';
 import { type BotCommand, botCommand } from '../../core/cards/bot-command.ts';
-import type { Answer, Card } from '../../core/cards/card.ts';
+import type { Answer } from '../../core/cards/card.ts';
 import { errorCard } from '../../core/cards/error-card.ts';
 import type { ChatelaineError } from '../../core/errors.ts';
 import { KeyName, type VaultPath } from '../../core/names/names.ts';
 import { errorFacts } from '../../core/result/facts.ts';
 import { type Secret, singlePath } from '../../engine/permissions/visible-secrets.ts';
+import { assumptionFor, vendorAssumption } from '../../keys/answer/assumption.ts';
 import {
   encryptionKeyQuestion,
   enterValueAction,
@@ -38,7 +39,7 @@ export async function askAboutKeys(
   error: ChatelaineError,
   request: Request,
 ): Promise<Answer> {
-  return { card: await questionFor(context, secret, error, request), facts: () => errorFacts(error) };
+  return { ...(await questionFor(context, secret, error, request)), facts: () => errorFacts(error) };
 }
 
 async function questionFor(
@@ -46,14 +47,17 @@ async function questionFor(
   secret: Secret,
   error: ChatelaineError,
   { keys, path: chosen, recipeOptions, command }: Request,
-): Promise<Card> {
+): Promise<Answer> {
   const { vault, secretSync, call } = context;
   const target = secret.name;
   const unknown = z.array(KeyName).parse(error.candidates ?? keys);
   const named = { target, properties: unknown, path: chosen };
   if (error instanceof RefusalError && error.refusal.code === 'issued-elsewhere') {
     const card = errorCard(error, undefined, `${target} was not rotated`);
-    return { ...card, state: 'warning', actions: [enterValueAction(named), otherAction(named)] };
+    return {
+      card: { ...card, state: 'warning', actions: [enterValueAction(named), otherAction(named)] },
+      assumption: vendorAssumption(error.refusal.key, error.refusal.origin),
+    };
   }
   const path = singlePath(secret, vault.mount);
   const [metadata, tree] = await Promise.all([vault.metadata(path, call), readKeyTree(vault, path, call)]);
@@ -63,14 +67,16 @@ async function questionFor(
   if (suspected.length > 0) {
     const own = { ...named, properties: suspected.map(({ key }) => key) };
     const confirmCommand = botCommand('secret policy', { ...own, location: 'vault-only', confirm: true });
-    return suspected.every(({ how }) => how === 'enter')
+    const card = suspected.every(({ how }) => how === 'enter')
       ? privateKeyQuestion(own, suspected, confirmCommand)
       : encryptionKeyQuestion({ named: own, isMarked: false, confirmCommand });
+    return { card };
   }
   const asked = answers.map((answer) => ({
     ...answer,
     recipe: chooseRecipe(context, structure, answer, recipeOptions),
     isGuessed: recipeOptions.kind === undefined && answer.format === undefined,
   }));
-  return locationQuestion(named, asked, command(keys.length > 0 ? keys : unknown));
+  const card = locationQuestion(named, asked, command(keys.length > 0 ? keys : unknown));
+  return { card, assumption: assumptionFor(answers) };
 }

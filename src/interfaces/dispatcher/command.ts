@@ -118,6 +118,8 @@ export interface Command {
    * must be among this one's, which parses them.
    */
   readonly variantFor?: (rawArgs: RawArguments) => Command | undefined;
+  /** Whether the command only shows something with these arguments, so that `read` is enough. */
+  readonly onlyShows?: (rawArgs: RawArguments) => boolean;
   /** Defines the parser, the help, the modal, and the terminal's flags and completion. */
   readonly args: z.ZodObject;
   /** Positional arguments, in order; the last may be a list. All others are flags. */

@@ -224,7 +224,7 @@ async function runCommand(
   const requester = { ...secretLookups(options), actor };
   try {
     assertHumanIfRequired(request);
-    requireSomewhere(options, actor, command.permission);
+    requirePermission(options, request);
     assertCanSign(options, command);
     const args = argsOf(command, request);
     const call = { signal: deadline.signal, requestId, actor, onRead: request.onRead };
@@ -285,6 +285,11 @@ async function runCommand(
   } finally {
     deadline.clear();
   }
+}
+
+function requirePermission(options: DispatchOptions, { command, rawArgs, actor }: DispatchRequest): void {
+  const isViewing = command.onlyShows?.(rawArgs) === true && !mayRunSomewhere(options, actor, command);
+  requireSomewhere(options, actor, isViewing ? 'read' : command.permission);
 }
 
 function typedValueFacts(): ResultFacts {

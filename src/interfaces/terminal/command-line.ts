@@ -27,6 +27,7 @@ export interface CliOptions {
   readonly output: (typeof outputFormats)[number];
   /** Whether `--exit-code` was passed. */
   readonly failIfUnhealthy: boolean;
+  readonly isVerbose?: true;
   /** Set by `readOwnLoginFlags`, for `--own-login` without a configuration file. */
   readonly ownLogin?: OwnLoginFlags;
   /** The command and its arguments. If there are none, the bot starts. */
@@ -51,7 +52,10 @@ export function readCommandLine(
   if (output === undefined || (output === 'csv' && !isList(words)))
     return { kind: 'wrong', why: '--output must be text or json, or csv for secret list' };
   const named = flags.get('--config') ?? env['CHATELAINE_CONFIG'];
-  const rest = [...words.filter((word) => word !== '--exit-code'), ...argv.slice(end)];
+  const rest = [
+    ...words.filter((word) => word !== '--exit-code' && word !== '--verbose'),
+    ...argv.slice(end),
+  ];
   return {
     kind: 'run',
     options: {
@@ -60,6 +64,7 @@ export function readCommandLine(
       cluster: { kubeconfig: flags.get('--kubeconfig'), context: flags.get('--context') },
       output,
       failIfUnhealthy: words.includes('--exit-code'),
+      ...(words.includes('--verbose') && { isVerbose: true }),
       words: rest,
     },
   };

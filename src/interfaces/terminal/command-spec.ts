@@ -80,7 +80,8 @@ const clusterFlagSpecs: readonly FlagSpec[] = [
 const ownLoginFlagSpecs: readonly FlagSpec[] = [
   {
     name: 'own-login',
-    description: 'Use your own kubeconfig and Vault token, if there is no configuration file',
+    description:
+      'Use your own kubeconfig and Vault token, if there is no configuration file. Same as CHATELAINE_OWN_LOGIN=1',
   },
   { name: 'yes', description: 'With --own-login and no configuration file, run the plan without asking' },
   {
@@ -156,6 +157,7 @@ export function specOf(command: Command, formatExample: (line: string) => string
       ...(name === 'secret new' ? [firstValueFileFlag] : []),
       ...(worksReadOnly(name, true) || worksWithOwnLogin(name) ? clusterFlagSpecs : []),
       ...outputFlags,
+      { name: 'verbose', description: 'Also show the details of each message in a terminal' },
       helpFlag,
     ],
     valueTables: fields.filter(hasExplainedChoices).map((field) => ({

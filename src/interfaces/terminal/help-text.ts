@@ -6,6 +6,9 @@ import { type CommandTree, childrenOf } from './command-tree.ts';
 
 const width = 80;
 
+const ownLoginHint =
+  'To change a secret without the bot, add --own-login or set CHATELAINE_OWN_LOGIN=1. This uses your own kubeconfig and Vault token.';
+
 type Row = readonly [term: string, description: string];
 
 /** Returns the page of `chatelaine --help`. */
@@ -20,6 +23,7 @@ export function everydayHelp({ root, commands }: CommandTree): string {
       ['chatelaine secret list', 'Look at your own cluster, without installing'],
       ['chatelaine init', 'Install the bot'],
     ]),
+    wrap(ownLoginHint),
     wrap(describeOtherGroups()),
     [
       'Run "chatelaine help --all" for all commands, tools and exit codes.',
@@ -38,6 +42,7 @@ export function fullHelp(tree: CommandTree): string {
     ...grouped.map(([title, members]) => table(title, members.map(commandRow))),
     table('Setup and tools', others.map(commandRow)),
     table('Flags', tree.root.flags.map(flagRow)),
+    wrap(ownLoginHint),
     list('Examples', tree.root.examples),
     table('Exit codes', [
       ['0', 'Success'],

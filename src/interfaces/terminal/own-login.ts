@@ -2,18 +2,23 @@
 
 import { type CliOptions, hasNoConfiguration, type OwnLoginFlags, parseFlags } from './command-line.ts';
 
-const changes = ['secret rotate', 'secret set', 'secret sync', 'secret undo', 'secret policy', 'secret new'];
+const changes = ['rotate', 'set', 'sync', 'undo', 'policy', 'new', 'revoked', 'dismiss'];
 
 export function worksWithOwnLogin(name: string): boolean {
-  return changes.includes(name);
+  return changes.some((each) => name === `secret ${each}`);
 }
 
 /** Takes the flags out of the words. With a configuration file they stay, because `undo` has its own `--own-login`. */
-export function readOwnLoginFlags(options: CliOptions): Pick<CliOptions, 'words' | 'ownLogin'> {
+export function readOwnLoginFlags(
+  options: CliOptions,
+  env: NodeJS.ProcessEnv,
+): Pick<CliOptions, 'words' | 'ownLogin'> {
   const { words } = options;
   const end = words.includes('--') ? words.indexOf('--') : words.length;
   const typed = words.slice(0, end);
-  if (!typed.includes('--own-login') || !hasNoConfiguration(options)) return { words };
+  const isDefault =
+    /^(?:1|true)$/.test(env['CHATELAINE_OWN_LOGIN'] ?? '') && !typed.includes('--no-own-login');
+  if (!(isDefault || typed.includes('--own-login')) || !hasNoConfiguration(options)) return { words };
   const rest = typed.filter((word) => word !== '--own-login' && word !== '--yes');
   const address = parseFlags(rest, ['--store-address']);
   const { files, words: left } = readFileFlags(address.words);
@@ -34,18 +39,4 @@ function readFileFlags(words: readonly string[]): Pick<CliOptions, 'words'> & Pi
   );
   if (words[1] !== 'new' || flagWithoutValue !== undefined || files.has('')) return { words };
   return { files, words: [...left, ...[...files.keys()].flatMap((key) => ['--source', `${key}=enter`])] };
-}
-
-/** The flags for a command that a message suggests. `--yes` isn't among them, because it was meant for another plan. */
-export function ownLoginFlagsFor(
-  line: string,
-  { storeAddress, files = new Map() }: OwnLoginFlags,
-): readonly string[] {
-  const words = line.slice(1).split(' ');
-  if (!worksWithOwnLogin(words.slice(0, 2).join(' '))) return [];
-  return [
-    ...(words.includes('--own-login') ? [] : ['--own-login']),
-    ...(storeAddress ? ['--store-address', storeAddress] : []),
-    ...(words[1] === 'new' ? [...files].flatMap(([key, file]) => ['--from-file', `${key}=${file}`]) : []),
-  ];
 }

@@ -6,6 +6,7 @@ const queries = [
   'secret uses',
   'secret history',
   'secret todo',
+  'secret get',
   // Without answers to save.
   'secret classify',
   'vault status',

@@ -21,11 +21,13 @@ export interface TerminalStyle {
   readonly formatCommand?: ShellFormatter;
   /** Shows times in the local time zone, instead of as ISO 8601. */
   readonly hasLocalTimes?: boolean;
+  /** Leaves out what Slack has under Details. For a person who didn't ask for `--verbose`. */
+  readonly isBrief?: boolean;
 }
 
 /** Renders a card as text that ends in a line break. Colours only repeat what the icon and the words say. */
 export function renderCard(original: Card, style: TerminalStyle): string {
-  const card = adaptCard(original, style);
+  const card = adaptCard(style.isBrief === true ? briefCard(original) : original, style);
   const lines = [
     ...(card.lines ?? []).map((line) => plainText(line)),
     ...snippetLines(card),
@@ -38,6 +40,15 @@ export function renderCard(original: Card, style: TerminalStyle): string {
     ...(card.requestId === undefined ? [] : [`Request ${card.requestId}`]),
   ];
   return [titleLine(card, style), ...lines.map((line) => `  ${sanitise(line)}`), ''].join('\n');
+}
+
+/** A failure keeps its details. So do an operation that partly failed, and a preview, where they may be the plan. */
+function briefCard({ askedBy: _askedBy, ...card }: Card): Card {
+  const hasFailed = card.state === 'failure' || (card.state === 'warning' && card.steps !== undefined);
+  if (hasFailed || card.actions?.some(({ confirms }) => confirms)) return card;
+  const { details: _details, requestId: _id, steps = [], ...brief } = card;
+  const isShown = ({ state }: Step): boolean => card.state !== 'success' || state !== 'done';
+  return { ...brief, steps: steps.filter(isShown) };
 }
 
 function adaptCard(original: Card, { formatCommand, hasLocalTimes }: TerminalStyle): Card {

@@ -9,7 +9,7 @@ import { listKeys } from '../../core/text.ts';
 import type { Permission, Permissions } from '../../engine/permissions/permissions.ts';
 import { pathsOf, type Secret, type Secrets } from '../../engine/permissions/visible-secrets.ts';
 import { readKeyTree } from './nested.ts';
-import { adviceIfValue, mayBeValue } from './select.ts';
+import { adviceIfValue, findMistypedKey, mayBeValue } from './select.ts';
 import { type KeysByPath, sourcesOf } from './sources.ts';
 import { explainUnknownKeys } from './unsupported-paths.ts';
 
@@ -210,12 +210,17 @@ function noSuchKey(
   names: readonly KeyName[],
 ): ChatelaineError {
   const isHidden = mayBeValue(permission, keys, names);
+  const meant = findMistypedKey(
+    keys,
+    secret.target.reads.flatMap(({ property }) => property ?? []).filter((key) => !keys.includes(key)),
+  );
+  const caution = isHidden ? `${adviceIfValue(actor)} ` : '';
   return new ChatelaineError({
     code: 'no-such-property',
     activity: `looking for ${secret.name}`,
     ...explainUnknownKeys(secret.target, vault.mount, names, {
       problem: `this secret doesn’t read ${isHidden ? 'a key with that name' : listKeys(names)} from any of its paths (${secret.where})`,
-      next: say`${isHidden ? `${adviceIfValue(actor)} ` : ''}To list its keys, run ${suggest('secret get', { target: secret.name })}`,
+      next: say`${meant === undefined ? caution : `Did you mean ${meant}? `}To list its keys, run ${suggest('secret get', { target: secret.name })}`,
     }),
     state: 'Nothing was changed.',
     argument: 'properties',

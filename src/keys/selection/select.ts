@@ -134,6 +134,9 @@ function unknownKeys(
       next: say`To use the name in Vault, run ${suggest(`secret ${action}`, { target: secret.name, properties: inVault })}`,
     };
   if (mayBeValue(action, keys, unknown)) {
+    const meant = findMistypedKey(keys, all);
+    if (meant !== undefined)
+      return { problem: `${where} has no key with that name`, next: `Did you mean ${meant}?` };
     const known = keys.filter((name) => all.includes(name));
     return {
       problem: `${where} has no key with ${keys.length === 1 ? 'that name' : 'one of those names'}`,
@@ -175,7 +178,22 @@ function suggestNewKey({ name }: Secret, action: WriteAction, placeholder: strin
 }
 
 function suggestKeys(unknown: readonly KeyName[], all: readonly KeyName[]): string {
-  const similar = unknown.flatMap((name) => closestMatch(name, all) ?? []);
+  const similar = unknown.flatMap((name) => similarKey(name, all) ?? []);
   if (similar.length === unknown.length) return `Did you mean ${similar.join(', ')}? `;
   return all.length === 0 ? '' : `Available keys: ${all.join(', ')}. `;
+}
+
+/** Also finds a key whose name has more words, such as OPENAI_API_KEY for OPENAI_KEY. */
+function similarKey(typed: string, all: readonly string[]): string | undefined {
+  const wordsOf = (name: string): readonly string[] => name.toLowerCase().split(/[-_.]/);
+  const [only, another] = all.filter((key) => wordsOf(typed).every((word) => wordsOf(key).includes(word)));
+  return closestMatch(typed, all) ?? (another === undefined ? only : undefined);
+}
+
+/** Only a single name of several words counts, because `password1` is a likelier value than a typo. */
+export function findMistypedKey(
+  [typed = '', another]: readonly string[],
+  all: readonly string[],
+): string | undefined {
+  return another === undefined && /[-_]/.test(typed) ? similarKey(typed, all) : undefined;
 }

@@ -14,6 +14,7 @@ import { measureCli } from './measure-cli.ts';
 import { measureClusters } from './measure-clusters.ts';
 import { measureConventions } from './measure-conventions.ts';
 import { measureDiscovery } from './measure-discovery.ts';
+import { measureFirstUse } from './measure-first-use.ts';
 import { measureIdle } from './measure-idle.ts';
 import { measureInventory } from './measure-inventory.ts';
 import { measureLeak } from './measure-leak.ts';
@@ -56,6 +57,7 @@ const benchmarks: Readonly<Record<string, () => Promise<readonly Row[]>>> = {
   'instant-rotation': () =>
     measureRotation({ name: 'instant sync', reconcileMs: 1, rolloutMs: 1, rounds: 40 }),
   conventions: measureConventions,
+  'first-use': measureFirstUse,
   discovery: measureDiscovery,
   parsers: async () => measureParsers(),
   cache: () => measureFullCache(bundle()),

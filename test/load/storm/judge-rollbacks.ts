@@ -55,7 +55,7 @@ function reportsRollback(card: Card, app: App): boolean {
 }
 
 function deniesRollback({ text }: Card, { name }: App): boolean {
-  return new RegExp(`didn’t undo the rotation of \\S*${name} automatically`).test(text);
+  return new RegExp(`didn’t undo the (?:rotation|change) of \\S*${name} automatically`).test(text);
 }
 
 function claimsRecovery({ text, isReply }: Card, { name, key }: App): boolean {

@@ -33,6 +33,7 @@ test('one message takes a new app from its manifest to a running pod', async () 
   await press(world, question.entry, 'No, it is new');
   const result = await untilSays('media/notebook', '✅ Created JWT_SECRET and N8N_ENCRYPTION_KEY');
   expect(result.ts).toBe(offer.ts);
+  expect(messagesAbout('have data from before?')).toEqual([]);
   expect(textOf(result)).toContain('Deployment media/notebook is running');
   expect(JSON.stringify(world.kubernetes.object('Deployment', 'media', 'notebook').spec)).not.toMatch(
     /restart/i,

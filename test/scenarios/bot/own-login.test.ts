@@ -1,6 +1,6 @@
 /** `--own-login` without a configuration file, on the mock servers. test/real/pods/tutorial runs it in a terminal. */
 
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
@@ -10,13 +10,13 @@ import type { Received } from '../../../playground/http-stand-in.ts';
 import { startWorld } from '../../../playground/world.ts';
 import { stoppedEarly } from '../../../src/app/own-login/cards.ts';
 import { openOwnLoginMode } from '../../../src/app/own-login/own-login.ts';
+import { suggestionFormatter } from '../../../src/app/own-login/suggestions.ts';
 import { readValueFile } from '../../../src/app/value-file.ts';
 import { startTerminal } from '../../../src/app.ts';
 import { systemClock } from '../../../src/core/clock.ts';
 import { createLog } from '../../../src/core/log.ts';
 import { runCli } from '../../../src/interfaces/terminal/cli.ts';
 import { openQuestions } from '../../../src/interfaces/terminal/questions.ts';
-import { createShellFormatter } from '../../../src/interfaces/terminal/shell-commands.ts';
 import { createTerminalSurface } from '../../../src/interfaces/terminal/terminal-surface.ts';
 import { objectsOf } from './apps.ts';
 
@@ -27,6 +27,7 @@ interface Run {
   /** What the person types at each prompt. Without it, there is no terminal. */
   readonly types?: readonly (string | (() => string))[];
   readonly yes?: boolean;
+  readonly output?: 'json';
   readonly storeAddress?: string | undefined;
   readonly token?: string;
   readonly kubeToken?: string;
@@ -67,7 +68,11 @@ async function open() {
       version: 'test',
       log: createLog('debug', 'test', { write: (entry) => void (logged += entry) }),
     };
-    const style = { colours: false, width: 120, formatCommand: createShellFormatter(commands) };
+    const formatCommand = suggestionFormatter(commands, {
+      cluster: {},
+      ownLogin: { yes, storeAddress: undefined },
+    });
+    const style = { colours: false, width: 120, formatCommand, isBrief: types !== undefined };
     const stdin = Readable.from([Buffer.from(options.stdin ?? '')]);
     const { adapt, loaded, ...setup } = await openOwnLoginMode({
       ...common,
@@ -77,6 +82,7 @@ async function open() {
       folder,
       signal,
       yes,
+      output: options.output ?? 'text',
       files: options.files,
       storeAddress: 'storeAddress' in options ? options.storeAddress : server,
       questions: openQuestions({
@@ -150,7 +156,7 @@ test('a person confirms the Vault and the plan, and only the value, its metadata
   expect(text).toMatch(
     /context playground and the Vault at .*can’t see other clusters.*reads v7 with your token.*Run this plan\? .*… .*✓ Rotated api-key/s,
   );
-  expect(text).toContain(`Is ${vault.url} the same Vault that the context playground reads as ${server}?`);
+  expect(text).toContain(`reads from ${server}. Is that the same Vault as ${vault.url}?`);
   expect([code, reads]).toEqual([0, []]);
   expect(
     writes.filter((each) => !/^PATCH .*\/(?:kv\/(?:meta)?data|externalsecrets|deployments)\//.test(each)),
@@ -218,16 +224,19 @@ test('set takes a value at a hidden prompt or from standard input, and undo brin
 
 test('a question’s buttons are choices, and a saved answer isn’t reported as a rotation', async () => {
   const { run, vault, annotate } = await open();
-  await annotate(app, { 'chatelaine-locations': null });
-  const script = await run(rotate);
+  const path = 'home/home-assistant';
+  const line = `secret rotate ${path} mqtt-password`;
+  await annotate(path, { 'chatelaine-locations': null });
+  const script = await run(line);
   expect(script.text).toContain('also stored outside Vault?');
   expect(script.text).not.toContain('--plan');
   expect([script.code, script.writes]).toEqual([1, []]);
-  const saved = await run(rotate, { types: ['1', 'y'] });
-  expect(vault.custom(app)['chatelaine-locations']).toBe('api-key=external');
+  const saved = await run(line, { types: ['1', 'y'] });
+  expect(saved.text.split('Type a number')[0].split(/\s+/).length).toBeLessThan(60);
+  expect(vault.custom(path)['chatelaine-locations']).toBe('mqtt-password=shared');
   expect(saved.code).toBe(1);
-  await annotate(app, { 'chatelaine-locations': null });
-  expect((await run(rotate, { types: ['2', 'y'] })).code).toBe(0);
+  await annotate(path, { 'chatelaine-locations': null });
+  expect((await run(line, { types: ['2', 'y'] })).code).toBe(0);
 });
 
 test('new provides the first values of an app, and writes no metadata before them', async () => {
@@ -352,4 +361,91 @@ test('it checks the permissions before it writes, and says if the token couldn�
   const plan = await run(`${rotate} --dry-run`, { token });
   expect(plan.text).toMatch(/can’t restore v7.*token expires at/s);
   expect([plan.code, plan.writes]).toEqual([0, []]);
+});
+
+test('a key that the bot knows gets the README’s prompts, and a script still gets the question', async () => {
+  const { run, annotate, vault } = await open();
+  const readme = await readFile('README.md', 'utf8');
+  const [, line, sample] = /^\$ chatelaine (secret rotate .*) --own-login\n([^`]+)```/m.exec(readme);
+  await annotate('sonarr', { 'chatelaine-locations': null, 'chatelaine-recipes': null });
+  expect((await run(line, { yes: true, types: [''] })).text).toContain('also stored outside Vault?');
+  const { text } = await run(line, { types: ['y', 'y'], storeAddress: undefined });
+  // A terminal replaces the progress with the result.
+  const shown = text.replace(/^● .*\n(?: .*\n)*/m, '').replaceAll('\r', '');
+  expect(shown.replaceAll(vault.url, 'https://vault.example.com')).toBe(sample);
+});
+
+test('rotate asks for a vendor’s value, but only a person, and only if that is the whole request', async () => {
+  const { run, vault, annotate } = await open();
+  const path = 'network/external-dns';
+  const line = `secret rotate ${path} api-token`;
+  await annotate(path, { 'chatelaine-locations': null });
+  for (const [typed, options] of [
+    [line, { yes: true, types: [''] }],
+    [line, { output: 'json', types: [''] }],
+    [`${line} --kind hex`, { types: [''] }],
+    ['secret rotate security/oauth2-proxy client-secret cookie-secret', { types: [''] }],
+  ] as const)
+    expect.soft((await run(typed, options)).text).not.toContain('It won’t be shown');
+  expect((await run(line, { types: ['y'] })).writes).toEqual([]);
+  const { code, text } = await run(line, { types: ['from-the-vendor'] });
+  expect(text).toMatch(/Restart .*from Cloudflare.*https:\/\/dash\.cloudflare\.com.*Enter api-token/s);
+  expect([code, vault.read(path).data['api-token']]).toEqual([0, 'from-the-vendor']);
+});
+
+test('every command that is offered for a vendor’s token runs, and one of them closes its to-do item', async () => {
+  const { run } = await open();
+  const todo = async () => (await run('secret todo media')).text;
+  const replaced = await run('secret rotate media/plex claim-token', { types: ['from-the-vendor'] });
+  expect(await todo()).toMatch(/Revoke .*claim-token/);
+  const unknown = await run('secret rotate media/plex other');
+  expect(unknown.text).toContain('secret new media/plex other (requires the bot)');
+  const texts = [replaced.text, await todo(), (await run('secret status media/plex')).text];
+  const offered = new Set(texts.join('').match(/(?<=: chatelaine ).*/g));
+  expect([...offered].join()).toMatch(/mark-revoked.*dismiss/);
+  for (const line of offered) {
+    const { code, text } = await run(line.replace('--own-login', '--dry-run'));
+    expect.soft(code, `${line}\n${text}`).toBe(0);
+  }
+  expect((await run('secret dismiss media/plex --reason later')).code).toBe(0);
+  expect((await run('secret dismiss media/plex --reopen')).code).toBe(0);
+  expect((await run([...offered][0].replace(' --own-login', ''), { types: ['y'] })).code).toBe(0);
+  expect(await todo()).not.toMatch(/Revoke .*claim-token/);
+});
+
+test.each([
+  ['agrees', { types: ['y', 'wrong', 'y'] }, {}, /offers to put v7 back.*Put the old value back\?.*✓ Undid/s],
+  ['presses Ctrl-C', { types: ['y', 'wrong'] }, {}, /Put the old value back\?.*was not undone\n$/s],
+  ['has a leak', { types: ['y', 'wrong', 'y'] }, { 'chatelaine-leaked': 'v7' }, /set a working one instead/],
+  ['gave --yes', { yes: true, types: ['wrong', 'y'] }, {}, /stays until you undo/],
+])('an entered value crashes the app, and the person %s', async (who, options, custom, message) => {
+  const { run, value, kubernetes, annotate } = await open();
+  const old = value();
+  await annotate(app, custom);
+  kubernetes.setBehavior(app, { crashes: 'on new value' });
+  const { code, text } = await run(`secret set ${app} api-key`, options);
+  expect(text).toMatch(message);
+  expect([code, value()]).toEqual([3, who === 'agrees' ? old : 'wrong']);
+});
+
+test('an undo only warns about the keys that it reverts, or says that it can’t tell', async () => {
+  const { run } = await open();
+  await run('secret rotate home/paperless secret-key');
+  const unknown = await run('secret undo home/paperless --version 1');
+  expect(unknown.text).toMatch(/can’t tell which keys have changed.*db-password is also stored/s);
+  const { text } = await run('secret undo home/paperless', { types: ['y'] });
+  expect(text).toMatch(/✓ Undid.*reverted secret-key.*No other key changed/s);
+  expect(text).not.toMatch(/db-password|PostgreSQL password/);
+});
+
+test('a person enters a first value that a script would generate on a guess', async () => {
+  const { run, kubernetes } = await open();
+  for (const each of objectsOf({ name: 'wiki', keys: { SIGNING_KEY: '?' } })) kubernetes.put(each);
+  await expect
+    .poll(() => JSON.stringify(kubernetes.object('ExternalSecret', 'media', 'wiki').status))
+    .toContain('False');
+  expect((await run('secret new media/wiki', {})).text).toContain('SIGNING_KEY: will be generated');
+  expect((await run('secret new media/wiki', { types: [''] })).text).toContain(
+    'SIGNING_KEY (you enter the value)',
+  );
 });

@@ -21,7 +21,7 @@ const patience = { timeout: 60_000 };
 const phone = { width: 390, height: 844 };
 
 it('classifies the playground’s keys as in the README’s sample', async () => {
-  const sample = /secret classify .*\n(.+), …/.exec(readFileSync('README.md', 'utf8'))?.[1] ?? 'no sample';
+  const sample = /secret classify\n(.+), …/.exec(readFileSync('README.md', 'utf8'))?.[1] ?? 'no sample';
   const env = { KUBECONFIG: /KUBECONFIG=(\S+)/.exec(playground.greeting)?.[1] ?? '/dev/null' };
   const { stdout } = await promisify(execFile)(process.execPath, ['src/main.ts', 'secret', 'classify'], {
     env,

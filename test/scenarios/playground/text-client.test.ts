@@ -18,17 +18,21 @@ async function talk(line: string, define: Define): Promise<{ ok: boolean; lines:
   closing.push(() => app.stop());
   const lines: string[] = [];
   const write = (text: string): void => void lines.push(text);
-  const ok = await converse({ slack, user: people.requester, channel: channels.platform, write }, line);
+  const ok = await converse(
+    { slack, user: people.requester, channel: channels.platform, write, staged: ['home/mealie'] },
+    line,
+  );
   return { ok, lines };
 }
 
 const title = (text: string) => ({ type: 'header', text: { type: 'plain_text', text } }) as const;
 
-it('prints the final state of an edited message once, and reports success', async () => {
+it('prints the final state of an edited message once, without a staged notice, and reports success', async () => {
   const { ok, lines } = await talk('/secret rotate media/jellyfin', (app) => {
     app.command('/secret', async ({ ack, client }) => {
       await ack();
       const channel = channels.platform;
+      await client.apiCall('chat.postMessage', { channel, text: '⏳ home/mealie needs 1 value' });
       const posted = (await client.apiCall('chat.postMessage', { channel, text: '🔄 Rotating' })) as {
         ts?: string;
       };

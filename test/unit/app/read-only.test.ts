@@ -53,6 +53,7 @@ test.each([
   ['secret uses media/jellyfin', /home\/homarr/],
   ['secret history media/jellyfin', /v7/],
   ['secret classify', /^\S+ \d+ keys: \d+ can be .*SONARR_API_KEY.*chatelaine init/s],
+  ['secret get media/jellyfin', /kv get -mount=kv media\/jellyfin/],
   ['secret todo', /open|attention|to do/i],
   ['vault status', /ClusterSecretStore|Vault is/],
   [
@@ -190,6 +191,9 @@ test('logs in once with a credential plugin, and keeps the flags in suggested co
 test.each([
   ['secret rotate media/jellyfin', {}, 1, /add --dry-run.*chatelaine init/],
   ['secret sync media/jellyfin', {}, 1, /add --own-login/],
+  ['secret sync media/jellyfin --yes', { CHATELAINE_OWN_LOGIN: '1' }, 1, /--own-login would bypass/],
+  ['secret sync media/jellyfin --yes --config a.yaml', { CHATELAINE_OWN_LOGIN: '1' }, 2, /unknown flag/],
+  ['mcp', { CHATELAINE_OWN_LOGIN: '1' }, 1, /chatelaine.yaml: file not found/],
   ['secret sync media/jellyfin --yes', {}, 2, /unknown flag/],
   ['secret sync media/jellyfin --own-login --config a.yaml', {}, 2, /unknown flag/],
   ['secret sync media/jellyfin --own-login', { VAULT_ADDR: undefined }, 1, /VAULT_ADDR isn’t set/],

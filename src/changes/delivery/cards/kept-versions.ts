@@ -57,7 +57,7 @@ export function describeLoss({ code, keys, versions }: UnprovenVersions): string
   const undo = `Undo will no longer work once the leaked ${listVersions(versions)} ${plural(versions.length, 'is', 'are')} deleted.`;
   return code === 'protects-data'
     ? `Backups and stored data may still need the old ${listKeys(keys)}. Keep a copy if they do. ${undo}`
-    : `Nothing has tested the current ${listKeys(keys)}. ${undo}`;
+    : `Nothing has tested the current ${listKeys(keys)}, so check first that the app works with it. ${undo}`;
 }
 
 /** Adds nothing unless a version waits for a person's decision. */

@@ -12,8 +12,11 @@ import { type DeliveryState, formatWorkload } from '../state.ts';
  * Describes who is locked out once the database has, or may have, the new password. `isSetByVault` is true if Vault
  * has changed the password itself, instead of an operator that reads it from the Secret.
  */
-export function describeLockOut(state: DeliveryState, isSetByVault = false): string | undefined {
-  const { databaseUsers } = state;
+export function describeLockOut(
+  state: DeliveryState & { readonly passwordChange?: string | undefined },
+  isSetByVault = false,
+): string | undefined {
+  const databaseUsers = state.passwordChange === 'none' ? [] : state.databaseUsers;
   const [first] = databaseUsers;
   if (first === undefined && !isSetByVault) return describeOldPods(state);
   // If a database user failed or timed out, the card's description of that problem already says who can log in.

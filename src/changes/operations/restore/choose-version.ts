@@ -6,7 +6,7 @@ import { KeyName, type VaultPath } from '../../../core/names/names.ts';
 import type { IssuerEntry } from '../../../core/ports/issuers.ts';
 import { type SecretMetadata, undeleteCommand } from '../../../core/ports/vault.ts';
 import type { Context } from '../../../engine/operation.ts';
-import { readLastRestore } from '../../../keys/metadata/restores.ts';
+import { findKeysChangedBetween, readLastRestore } from '../../../keys/metadata/restores.ts';
 import { existingKeyNames } from '../../../keys/selection/existing.ts';
 import { issuerEntriesAt, managedKeysAt } from '../../../keys/selection/issuer-entries.ts';
 import { pathStateOf } from '../../../keys/state/path.ts';
@@ -23,6 +23,8 @@ export interface ChosenRestore {
   readonly restores: number;
   /** The keys of the current version and of the one to restore. A rollback can change, add or remove any of them. */
   readonly keys: readonly KeyName[];
+  /** Those that get another value, or go. Absent if that isn't on record. */
+  readonly reverts: readonly KeyName[] | undefined;
   readonly effects: RestoreEffects;
   /** The entries whose credentials may change. Absent if there are none. */
   readonly issuers: readonly IssuerEntry[] | undefined;
@@ -59,9 +61,11 @@ export async function findRestore(
   const issuers = issuerEntriesAt({ worker }, path).filter(
     ({ secretKey }) => restored.includes(secretKey) && (mayChangeAny || effects.reverted.includes(secretKey)),
   );
+  const written = findKeysChangedBetween(metadata, restores, metadata.currentVersion);
   return {
     restores,
     keys,
+    reverts: written && [...written, ...effects.reverted, ...removed],
     effects,
     issuers: issuers.length === 0 ? undefined : issuers,
     current: metadata.currentVersion,

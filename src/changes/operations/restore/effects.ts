@@ -73,6 +73,9 @@ export function effectLines(state: Rollback, { phase }: Pick<OperationStatus, 'p
         `Warning: the value of ${key} in v${restores} ${cause === 'revoked' ? 'was reported as revoked' : 'expired'} on ${on}, so it probably no longer works.`,
     ),
     ...describeKeyChanges(effects, `v${restores}`, isDone),
+    write.state === 'written' && effects.reverted.length > 0 && !effects.mayRevertOthers
+      ? 'No other key changed.'
+      : undefined,
   ];
   return [...lines.flatMap((line) => line ?? []), ...pauseLines(state)];
 }

@@ -9,6 +9,7 @@ import type { SecretValues } from '../../../core/ports/vault.ts';
 import { listKeys } from '../../../core/text.ts';
 import type { StepContext } from '../../../engine/operation.ts';
 import { type Secret, singlePath } from '../../../engine/permissions/visible-secrets.ts';
+import { passwordKeys } from '../../../keys/answer/password-usage.ts';
 import { answersAt, type KeysOfPath } from '../../../keys/answer/read.ts';
 import type { Dated } from '../../../keys/metadata/dates.ts';
 import type { StoredEntries } from '../../../keys/metadata/lists.ts';
@@ -51,6 +52,8 @@ export interface SetOptions extends DeliveryChoices, Pick<VersionRequest, 'issue
   readonly replaceEncryptionKey?: true | undefined;
   /** Whether the person restores an earlier version of the whole path. */
   readonly isRestore?: true;
+  /** The keys that the restore changes, if they are known. */
+  readonly reverts?: readonly KeyName[] | undefined;
 }
 
 export interface SetContext extends PlanContext {
@@ -91,26 +94,63 @@ export async function planSet(context: SetContext, options: SetOptions): Promise
   const parsing = await checkEnteredValues(context, plan, options.values);
   const replaced = keys.filter((each) => existing.includes(each));
   if (options.isRestore !== true) assertReplaceable(metadata, replaced, { ...options, target: secret.name });
-  // A restore also replaces the keys inside objects.
-  const changed = options.isRestore ? [...new Set([...replaced, ...findLeaves(tree).names])] : replaced;
-  const suspected = findSuspectedEncryptionKeys(context, path, changed);
   return {
     ...state,
     ...parsing,
     properties: keys.map((name) => chooseKey(tree, name)),
     ...issuedValues(metadata, { keys, replaced, external: externalKeysOf(state) }, options),
     ...originOf(context, { target: secret.name, path, metadata, tree }, replaced, options),
+    ...(options.isRestore && passwordChangeOf(plan, options)),
     warnings: [
-      ...encryptionWarnings(metadata, changed, suspected),
-      ...locationWarnings(
-        metadata,
-        secret.name,
-        replaced.filter((key) => ![...managedKeysAt(context, path), ...externalKeysOf(state)].includes(key)),
-      ),
+      ...keyWarnings(context, plan, replaced, options),
       ...(options.isRestore ? [] : substitutionWarnings(workloads, options.values !== undefined)),
-      ...decodingWarnings(keys.flatMap((key) => decodingsOf(readers, path, key, tree))),
+      ...decodingWarnings(
+        changedAmong(keys, options).flatMap((key) => decodingsOf(readers, path, key, tree)),
+      ),
     ],
   };
+}
+
+/** An object changes with the keys inside it. */
+function changedAmong(keys: readonly KeyName[], { reverts }: SetOptions): readonly KeyName[] {
+  const isWithin = (inner: string, outer: string): boolean => `${inner}.`.startsWith(`${outer}.`);
+  return keys.filter((key) => reverts?.some((each) => isWithin(key, each) || isWithin(each, key)) ?? true);
+}
+
+function passwordChangeOf(
+  { state, databases }: VersionPlan,
+  options: SetOptions,
+): Pick<SetState, 'passwordChange'> {
+  if (state.databaseUsers.length === 0) return {};
+  if (options.reverts === undefined) return { passwordChange: 'unknown' };
+  return changedAmong(passwordKeys(databases), options).length === 0 ? { passwordChange: 'none' } : {};
+}
+
+function keyWarnings(
+  context: SetContext,
+  { state, metadata, tree }: VersionPlan,
+  replaced: readonly KeyName[],
+  options: SetOptions,
+): readonly string[] {
+  const { target, path } = state;
+  const { isRestore, reverts, restores } = options;
+  // A restore also replaces the keys inside objects.
+  const changed = changedAmong(
+    [...new Set([...replaced, ...(isRestore ? findLeaves(tree).names : [])])],
+    options,
+  );
+  const explained = [...managedKeysAt(context, path), ...externalKeysOf(state)];
+  const others = changedAmong(replaced, options).filter((key) => !explained.includes(key));
+  const warnings = [
+    ...encryptionWarnings(metadata, changed, findSuspectedEncryptionKeys(context, path, changed)),
+    ...locationWarnings(context, { target, path, metadata, tree }, others),
+  ];
+  return isRestore && reverts === undefined && warnings.length > 0
+    ? [
+        `Chatelaine can’t tell which keys have changed since v${restores}, so it warns about all of them.`,
+        ...warnings,
+      ]
+    : warnings;
 }
 
 /** Throws if a value can't be delivered, or was published in a pull request. Adds the HelmReleases that would change one to the holders. */
@@ -258,10 +298,14 @@ async function resolvePath(
 }
 
 /** These are shown before the write and in the result, so they must be true at both times. */
-function locationWarnings(metadata: StoredEntries, target: string, names: readonly KeyName[]): string[] {
+function locationWarnings(context: SetContext, secret: KeysOfPath, names: readonly KeyName[]): string[] {
+  const { metadata, target } = secret;
   const locations = readLocations(metadata, names);
   const shared = names.filter((name) => locations.get(name) === 'shared');
-  const unknown = names.filter((name) => !locations.has(name));
+  // A vendor already has the value that it issued.
+  const unknown = answersAt(context, secret, names).flatMap(({ key, origin }) =>
+    locations.has(key) || origin ? [] : key,
+  );
   return [
     ...(shared.length === 0
       ? []

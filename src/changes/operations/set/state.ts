@@ -12,6 +12,8 @@ import { RestoreEffects } from '../restore/effects.ts';
 /** The state of `set` when a person enters the values on the one-time page. It never contains a value. */
 export const SetState = z.strictObject({
   ...versionFields,
+  /** Set if an undo isn't known to change the passwords of its database users. Only messages depend on it. */
+  passwordChange: z.enum(['none', 'unknown']).optional(),
   properties: z.array(KeyChoice),
   /** Warnings about these keys, for the card. */
   warnings: z.array(z.string()),

@@ -25,7 +25,7 @@ import { describeFailing } from '../../delivery/cards/failures.ts';
 import { describeLockOut } from '../../delivery/cards/lock-out.ts';
 import { describeDelivered, partitionByAction } from '../../delivery/cards/workloads.ts';
 import { deliveryInventory } from '../../delivery/inventory.ts';
-import { type DeliveryState, isUpToDate } from '../../delivery/state.ts';
+import { isUpToDate } from '../../delivery/state.ts';
 import { type Verdict, verdictOf } from '../../verdict/verdict.ts';
 import {
   describeDroppedVersion,
@@ -120,12 +120,13 @@ function detailsOf(
   { takenOver }: OperationStatus,
   wording: VersionWording,
 ): readonly Text[] {
-  const { before, lastProvenVersion } = state;
+  const { before, lastProvenVersion, restores } = state;
+  const previous = restores === undefined ? 'The previous version is' : 'The version before the undo was';
   return [
     `Value: ${wording.value}`,
     ...reasonLines(state),
     ...(state.loginChecks === undefined && state.write.version !== undefined ? ['No login was tested.'] : []),
-    ...(before === 0 ? [] : [`The previous version is v${before}.`]),
+    ...(before === 0 ? [] : [`${previous} v${before}.`]),
     ...(before === 0 || lastProvenVersion === undefined || lastProvenVersion === before
       ? []
       : [`The last delivered version was v${lastProvenVersion}.`]),
@@ -136,9 +137,9 @@ function detailsOf(
 }
 
 /** Explains the order of events if a database has to apply the new password. */
-function databaseLines({ databaseUsers, consumers }: DeliveryState): readonly Text[] {
+function databaseLines({ databaseUsers, consumers, passwordChange }: VersionState): readonly Text[] {
   const [first] = databaseUsers;
-  if (first === undefined) return [];
+  if (first === undefined || passwordChange === 'none') return [];
   const { restarted } = partitionByAction(consumers.filter(({ by }) => by !== 'nobody'));
   if (restarted.length === 0) return [`${first.operator} will set the new password in ${first.server}.`];
   const names = nameOrCount(restarted.map(formatObjectName), 'workload');
@@ -288,14 +289,14 @@ function unread(state: VersionState, wording: VersionWording): DeliveryWording['
 }
 
 /** `PostgreSQL accepts the new password for paperless. ` */
-function describeDatabases({ databaseUsers, restores }: VersionState): string {
+function describeDatabases({ databaseUsers, restores, passwordChange }: VersionState): string {
   const [first] = databaseUsers;
-  if (first === undefined) return '';
+  if (first === undefined || passwordChange === 'none') return '';
   const users = nameOrCount(
     databaseUsers.map(({ user }) => user),
     'user',
   );
-  return `The ${first.server} password for ${users} was ${restores === undefined ? 'updated' : 'set back'}. `;
+  return `The ${first.server} password for ${users} was ${restores === undefined ? 'updated' : 'set back'}${passwordChange ? ', if it had changed' : ''}. `;
 }
 
 const untrackedReasons = {

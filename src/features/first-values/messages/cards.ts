@@ -47,7 +47,10 @@ function summaryCard({ members, crowd, endedAt, withdrawn }: OfferMessage, menti
     isLoud: true,
     title: `${count(apps, 'app')} ${plural(apps, 'lacks its', 'lack their')} values. Is Vault empty, or the wrong one?`,
     lines: [
-      [...people, `Vault lacks values for ${listNames(members)}, and many apps began to fail at once.`],
+      [
+        ...people,
+        `Vault lacks values for ${members.length === apps ? '' : 'the ExternalSecrets '}${listNames(members)}, and many apps began to fail at once.`,
+      ],
       'If this cluster was rebuilt, restore Vault first: follow docs/runbooks/restore.md. New values would lock the apps out of their data.',
       ['If the apps really are new, run ', botCommand('secret new', { target: 'NAME' }), ' for each.'],
     ],

@@ -67,7 +67,9 @@ function doubtLines({ mount, paths }: Offer, maySee: MaySee): readonly string[] 
     const names = [...visible, ...(hidden > 0 ? [`${count(hidden, 'namespace')} that you can’t see`] : [])];
     return [
       ...(names.length > 0 ? [`${mount}/${path} is also read in ${listInProse(names)}.`] : []),
-      ...(hasOtherValues ? [`${mount}/${path} already has other values, which this app doesn’t have.`] : []),
+      ...(hasOtherValues
+        ? [`${mount}/${path} already has other values, which won’t change. Check that it is this app’s path.`]
+        : []),
     ];
   });
 }
@@ -100,7 +102,11 @@ export function offerCard(offer: Offer, args: OfferArguments, maySee: MaySee = (
       ...runningLines(offer),
       ...paths.flatMap((each) => pathLines(offer, each)),
       ...doubts,
-      ...(isFromGit ? [] : ['Chatelaine can’t confirm that this ExternalSecret came from Git.']),
+      ...(isFromGit
+        ? []
+        : [
+            'Continue only if you know this app: Chatelaine can’t confirm that this ExternalSecret came from Git.',
+          ]),
     ],
     actions: withCopyButton(offer, args, offerActions(offer, { ...args, target })),
     details: [

@@ -69,7 +69,7 @@ export function offerKey(found: MissingKey, choice: SourceChoice | undefined): O
   const missing = { ...found, answer: answerToFollow(found) };
   const guess = guessOf(missing);
   const usual = guess !== 'likely' && isGeneratedByDefault(missing) ? 'generate' : 'enter';
-  const { source, length } = choice ?? { source: guess && !found.isScript ? sourcesInSlack[guess] : usual };
+  const { source, length } = choice ?? { source: guess && !found.isScript ? sourcesForPeople[guess] : usual };
   const waitsFor = usual === 'enter' ? findWaitingIssuer(missing) : undefined;
   if (source === 'later') return placeholderFor(missing, waitsFor);
   return { ...lineFor(missing, source, length, usual), hint: waitsFor ? 'may-wait' : guess };
@@ -92,7 +92,7 @@ function lineFor(missing: MissingKey, source: Source, length: number | undefined
 }
 
 /** Scripts get the opposite, as in release 0.6.0. */
-const sourcesInSlack = { likely: 'generate', weak: 'enter' } as const;
+const sourcesForPeople = { likely: 'generate', weak: 'enter' } as const;
 
 function answerToFollow({ answer, isScript }: MissingKey): KeyAnswer {
   const { appearance, product } = answer;

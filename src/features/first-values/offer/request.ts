@@ -34,7 +34,8 @@ export const FirstValuesRequest = z.strictObject({
 export type FirstValuesRequest = z.infer<typeof FirstValuesRequest>;
 
 type OfferRequestContext = OfferContext &
-  Pick<RequestContext, 'secrets' | 'permissions' | 'actor' | 'addNote'>;
+  Pick<RequestContext, 'secrets' | 'permissions' | 'actor' | 'addNote'> &
+  Partial<Pick<RequestContext, 'replyTo'>>;
 
 export interface FoundOffer {
   readonly app: AppSecrets;
@@ -59,7 +60,7 @@ export async function findOffer(
     sources,
     named: needs,
     into,
-    isScript: actor.surface !== 'slack',
+    isScript: isScript(context),
   });
   if (offer === undefined) return undefined;
   const guessed = keysOfOffer(offer).filter(
@@ -69,11 +70,15 @@ export async function findOffer(
   return { app, offer: settlePaths(context, offer), isShown: offerToken.exec(provide)?.[1] === offer.id };
 }
 
+function isScript({ actor, replyTo }: OfferRequestContext): boolean {
+  return actor.surface !== 'slack' && replyTo?.['prompts'] === undefined;
+}
+
 /** A script gets a warning instead of the question about the path. */
-function settlePaths({ actor, addNote }: OfferRequestContext, offer: Offer): Offer {
+function settlePaths(context: OfferRequestContext, offer: Offer): Offer {
   const { unplaced, ...settled } = offer;
-  if (unplaced === undefined || actor.surface === 'slack') return offer;
-  addNote?.('path-guessed', ...unplaced.keys);
+  if (unplaced === undefined || !isScript(context)) return offer;
+  context.addNote?.('path-guessed', ...unplaced.keys);
   return settled;
 }
 

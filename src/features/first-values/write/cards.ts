@@ -107,7 +107,8 @@ function stopped(state: FirstValuesState, fault: StopReason): Conclusion {
   const lines = [...errorLines(fault), ...metadataLines(state)];
   if (paths.every(({ write }) => write.version !== undefined)) {
     const sync = { label: 'Sync', command: botCommand('secret sync', { target }) };
-    const title = `Wrote ${describeFirstValues(state)}, but stopped before the app was verified`;
+    const isOwn = paths.every(({ write }) => write.state === 'written');
+    const title = `${isOwn ? 'Wrote' : 'Found'} ${describeFirstValues(state)}, but stopped before the app was verified`;
     return { state: 'warning', title, lines, actions: [sync, status] };
   }
   const actions = [{ label: 'Try again', command: botCommand('secret new', { target }) }, status];

@@ -4,7 +4,7 @@ import { type BotCommand, botCommand } from '../../../core/cards/bot-command.ts'
 import type { Action, Card, Inline, Text } from '../../../core/cards/card.ts';
 import type { Actor } from '../../../core/names/names.ts';
 import { type SyncHealth, scaleControllerCommands } from '../../../core/ports/sync-health.ts';
-import { count, listInProse, plural } from '../../../core/text.ts';
+import { count, listInProse, plural, quoteIfWord } from '../../../core/text.ts';
 import { uniqueBy } from '../../../core/unique-by.ts';
 import { duplicateCard, lateLine } from '../cards.ts';
 import { isoTime } from '../incident.ts';
@@ -83,7 +83,7 @@ function leakLines(leaks: ReturnedLeaks | undefined): readonly Text[] {
   if (leaks === undefined) return [];
   const { values, more, problem, droppedUpTo } = leaks;
   const names = listSome(
-    values.map(({ key, path }) => `\`${key}\` in ${path}`),
+    values.map(({ key, path }) => `${quoteIfWord(key)} in ${path}`),
     more,
   );
   const total = values.length + more;

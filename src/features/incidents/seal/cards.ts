@@ -373,12 +373,13 @@ function describeHoldersNeeded(replica: BrokenReplica, people: number): string {
       : `${left} key holders must each run this command`;
   }
   const held = people === 1 ? 'You hold an unseal key' : 'Each of you holds an unseal key';
-  if (left === 1) return `${held}. Unsealing requires one key. Run this command`;
-  if (people === 1) return `Unsealing requires ${left} keys. Run this command once with each key`;
+  const more = keysEntered(replica) > 0 ? ' more' : '';
+  if (left === 1) return `${held}. Unsealing requires one${more} key. Run this command`;
+  if (people === 1) return `Unsealing requires ${left}${more} keys. Run this command once with each key`;
   const missing = left - people;
   const call =
     missing > 0 ? `, so you need to contact ${missing} more key ${plural(missing, 'holder', 'holders')}` : '';
-  return `${held}. Unsealing requires ${left} keys${call}. Each key holder must run this command`;
+  return `${held}. Unsealing requires ${left}${more} keys${call}. Each key holder must run this command`;
 }
 
 type BrokenReplica = Pick<

@@ -99,6 +99,8 @@ function headingFor(
   [only, another]: readonly Surprise[],
 ): Pick<Card, 'state' | 'title'> & { readonly label: string } {
   if (typeof occasion === 'object') return { state: 'warning', ...questionAbout(occasion) };
+  if (occasion === 'dry-run' && only?.code === 'deletes-needed-version')
+    return { ...headings[occasion], title: 'Delete the leaked versions? Nothing has changed yet' };
   if (occasion !== 'surprising' || only?.code !== 'mounted-file' || another !== undefined)
     return headings[occasion];
   const names = nameOrCount(only.workloads, 'workload');

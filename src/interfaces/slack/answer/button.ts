@@ -63,6 +63,9 @@ export async function answerAction(
   }
 }
 
+/** The answers to the questions about first values. They aren't red, because neither answer is the risky one. */
+const answerFlag = / --(?:old-data|no-old-data|checked)(?= |$)/;
+
 async function runButton(
   context: SlackContext,
   interaction: Interaction,
@@ -70,7 +73,8 @@ async function runButton(
   value: string,
 ): Promise<void> {
   const line = currentButtonCommand(action?.text?.text, value);
-  const isConfirmation = action !== undefined && confirms(action) && container?.is_ephemeral === true;
+  const isConfirmation =
+    action !== undefined && (confirms(action) || answerFlag.test(line)) && container?.is_ephemeral === true;
   await Promise.all([
     answerLine(context, { ...interaction, isButton: true }, [], line),
     isConfirmation ? replacePreview(context, interaction, line) : undefined,
@@ -89,7 +93,7 @@ function confirms({ action_id: id, style }: BlockActions['actions'][number]): bo
 function replacePreview(context: SlackContext, interaction: Interaction, line: string): Promise<void> {
   const { claimedUser, responseUrl } = interaction;
   // The button added these flags, so the user wouldn't recognise them.
-  const request = commandFromLine(line.replace(/ --(?:confirm|plan \w+|from \d+)(?= |$)/g, ''));
+  const request = commandFromLine(line.replace(/ --(?:confirm|plan \w+|provide \S+|from \d+)(?= |$)/g, ''));
   const card: Card = {
     state: 'info',
     title: 'You confirmed this request',

@@ -5,7 +5,7 @@ import type { ValueOutcome } from '../../../../src/keys/values/request.ts';
 import { externalSecret, workload } from '../../../support/fake-cluster.ts';
 import { fault } from '../../../support/fake-vault.ts';
 import { type Harness, mediaPerson, openHarness, shownText } from '../../../support/harness.ts';
-import { expectUntouched } from '../../../support/read-card.ts';
+import { expectUntouched, wordsOf } from '../../../support/read-card.ts';
 
 const call = { signal: new AbortController().signal, requestId: 'test' };
 const brought = 'CANARY-brought-7d21';
@@ -127,6 +127,16 @@ describe('secret set with the one-time page', () => {
       'You don’t have permission to set secret values',
     );
     expectUntouched(harness);
+  });
+
+  test.each([
+    ['OPENAI_KEY', /Did you mean OPENAI_API_KEY\?$/],
+    ['password1', /If that was a value/],
+    ['password OPENAI_KEY', /If that was a value/],
+  ])('tells a mistyped key from a possible value: %s', async (typed, advice) => {
+    const harness = openHarness();
+    harness.vault.overwrite('media/jellyfin', { OPENAI_API_KEY: 'a', password: 'b' });
+    expect(wordsOf(await harness.ask(`secret set media/jellyfin ${typed}`))).toMatch(advice);
   });
 
   test('accepts only existing keys', async () => {

@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { botCommand } from '../../../../src/core/cards/bot-command.ts';
 import type { Card } from '../../../../src/core/cards/card.ts';
 import { renderCard } from '../../../../src/interfaces/terminal/render-card.ts';
 import { anyCharacter } from '../../../support/any-character.ts';
@@ -105,4 +106,17 @@ describe('a card in a terminal', () => {
     const text = renderCard({ state: 'info', title: 'x', table: { columns: ['a', 'b'], rows } }, plain);
     expect(text.split('\n')).toHaveLength(10_003);
   });
+});
+
+test.each([
+  [{ state: 'success' }, false],
+  [{ state: 'warning' }, false],
+  [{ state: 'warning', steps: [] }, true],
+  [{ state: 'failure' }, true],
+  [{ state: 'info', actions: [{ label: 'Run', command: botCommand('secret list'), confirms: true }] }, true],
+] as const)('a brief card like %j has its details: %s', (card, hasDetails) => {
+  const style = { colours: false, width: 80, isBrief: true };
+  const text = renderCard({ ...card, title: 'Title', lines: ['A warning'], details: ['Background'] }, style);
+  expect(text).toContain('A warning');
+  expect(text.includes('Background')).toBe(hasDetails);
 });

@@ -50,6 +50,7 @@ describe('an entered value without a check', () => {
     const { actions } = await set('password');
     expect(actions[0].command.name).toBe('secret todo');
     const preview = await harness.ask(actions.at(-1).command);
+    expect(preview.title).toContain('Delete the leaked versions?');
     expect(wordsOf(preview)).toMatch(/Undo will no longer work once the leaked .*v7 (is|are) deleted/);
     expect(isReadable(7)).toBe(true);
     expect((await harness.ask(preview.actions[0].command)).state).toBe('success');

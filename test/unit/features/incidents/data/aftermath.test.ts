@@ -26,7 +26,7 @@ import { failListsOf, recordsIn } from '../../../../support/records.ts';
 
 const path = 'apps/web';
 const call = { signal: new AbortController().signal, requestId: 'test' };
-const named = 'reported as leaked or revoked: `token` in kv/apps/web.';
+const named = 'reported as leaked or revoked: “token” in kv/apps/web.';
 
 async function open(location = 'vault-only') {
   const harness = openHarness({ page: true });
@@ -302,6 +302,7 @@ test('pods that are older than a sync from the restored Vault only restart on re
   const status = await t.ask(`secret status ${path}`);
   expect(status).toMatchObject({ state: 'warning', title: expect.stringContaining('the only copy') });
   expect(status.actions.map(({ label }) => label)).not.toContain('Sync');
+  expect(wordsOf(status)).not.toMatch(/run a sync/i);
   cluster.restarted.length = 0;
   const due = [{ path, key: 'other', names: [path], days: 30, last: '', due: '' }];
   const night = nightContext(t.harness, 1);
@@ -392,7 +393,7 @@ test('a confirmed rotation restarts such pods, and says so', async () => {
   await t.confirm();
   const card = await inSlack(t.harness, `secret rotate ${path} other --confirm`);
   expect(card.state).toBe('success');
-  expect(wordsOf(card)).toContain('may have the only copy');
+  expect(wordsOf(card)).toContain('that copy is now gone');
   expect(t.cluster.restarted).toHaveLength(1);
 });
 
@@ -583,7 +584,7 @@ test('a check for leaks that runs out of time continues where it stopped', async
   first = undefined;
   await t.check();
   expect(t.isOpen()).toBe(false);
-  expect(t.alert()).toContain('`token` in kv/apps/slow and `token` in kv/apps/web');
+  expect(t.alert()).toContain('“token” in kv/apps/slow and “token” in kv/apps/web');
 });
 
 test('a sync that follows a confirmation is no loss, even before the leader’s next check', async () => {

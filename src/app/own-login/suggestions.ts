@@ -1,0 +1,42 @@
+/** Formats the commands that messages suggest, so that they run with the same cluster and credentials. */
+
+import type { Command } from '../../interfaces/dispatcher/command.ts';
+import { type CliOptions, clusterFlags, type OwnLoginFlags } from '../../interfaces/terminal/command-line.ts';
+import { previewRequest } from '../../interfaces/terminal/help.ts';
+import { worksReadOnly } from '../../interfaces/terminal/read-only-commands.ts';
+import {
+  createShellFormatter,
+  quoteForShell,
+  type ShellFormatter,
+  splitMarkup,
+} from '../../interfaces/terminal/shell-commands.ts';
+import { isForOwnLogin } from './supported.ts';
+
+export function suggestionFormatter(
+  commands: readonly Command[],
+  options: Pick<CliOptions, 'ownLogin' | 'cluster'>,
+): ShellFormatter {
+  const format = createShellFormatter(commands);
+  return (line) => {
+    const withFlags = (flags: readonly string[]): string =>
+      [format(line), ...[...flags, ...clusterFlags(options)].map(quoteForShell)].join(' ');
+    if (options.ownLogin === undefined) return withFlags([]);
+    const words = splitMarkup(line.slice(1));
+    const { name, rawArgs, isDryRun, hasAnswers } = previewRequest(commands, words);
+    if (isForOwnLogin(name, rawArgs)) return withFlags(flagsFor(words, options.ownLogin));
+    const runs = name === '' || (!hasAnswers && worksReadOnly(name, isDryRun));
+    return runs ? withFlags([]) : `${format(line)} (requires the bot)`;
+  };
+}
+
+/** `--yes` isn't among them, because it was meant for another plan. */
+function flagsFor(
+  words: readonly string[],
+  { storeAddress, files = new Map() }: OwnLoginFlags,
+): readonly string[] {
+  return [
+    ...(words.includes('--own-login') ? [] : ['--own-login']),
+    ...(storeAddress ? ['--store-address', storeAddress] : []),
+    ...(words[1] === 'new' ? [...files].flatMap(([key, file]) => ['--from-file', `${key}=${file}`]) : []),
+  ];
+}

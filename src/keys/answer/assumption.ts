@@ -1,0 +1,39 @@
+/** Says what the bot assumes about keys that it recognises, but whose location nobody has recorded. */
+
+import type { KeyAssumption } from '../../core/cards/card.ts';
+import { untilSeenToWork, type ValueOrigin } from '../../core/products/replacement.ts';
+import type { KeyAnswer } from './answer.ts';
+import { describeKeyReason } from './reason.ts';
+
+/** Returns undefined if a person has to be asked. */
+export function assumptionFor(answers: readonly KeyAnswer[]): KeyAssumption | undefined {
+  const [first, another] = answers;
+  if (first?.appearance.kind === 'issued' && first.product !== undefined && another === undefined) {
+    const { key, product, appearance } = first;
+    const vendor = vendorAssumption(key, { issuer: product.name, ...product.tokens });
+    const guess = `${describeKeyReason({ key, ...appearance })} If it isn’t, stop and add --location vault-only.`;
+    return { ...vendor, lines: [guess, ...vendor.lines] };
+  }
+  if (
+    answers.some(
+      ({ suggestion, appearance }) => suggestion !== 'vault-only' || appearance.kind === 'maybe-own',
+    )
+  )
+    return undefined;
+  const lines = [
+    ...answers.map(({ key, appearance }) => describeKeyReason({ key, ...appearance })),
+    'This plan assumes that no database, vendor or stored data depends on the old value, and records that as “vault-only”.',
+  ];
+  return { how: 'generate', keys: answers.map(({ key }) => key), lines };
+}
+
+export function vendorAssumption(
+  key: string,
+  { issuer = 'its vendor', page, url }: ValueOrigin = {},
+): KeyAssumption {
+  const lines = [
+    `Get a new one from ${issuer}${page === undefined ? '' : ` (${page})`}${url === undefined ? '.' : `: ${url}`}`,
+    `Keep the old one ${untilSeenToWork([])}, then revoke it there. If it has leaked, revoke it now.`,
+  ];
+  return { how: 'enter', keys: [key], lines };
+}

@@ -221,6 +221,7 @@ export function dismissAction(item: WorkItem): Action {
     label: 'Dismiss…',
     command: botCommand('secret dismiss', { ...argumentsOf(item), kind: item.kind }),
     opensForm: true,
+    inTerminal: botCommand('secret dismiss', { ...argumentsOf(item), kind: item.kind, reason: 'REASON' }),
   };
 }
 

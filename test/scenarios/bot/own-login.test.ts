@@ -236,7 +236,7 @@ test('a question’s buttons are choices, and a saved answer isn’t reported as
   expect(vault.custom(path)['chatelaine-locations']).toBe('mqtt-password=shared');
   expect(saved.code).toBe(1);
   await annotate(path, { 'chatelaine-locations': null });
-  expect((await run(line, { types: ['2', 'y'] })).code).toBe(0);
+  expect((await run(line, { types: ['2', '1'] })).code).toBe(0);
 });
 
 test('new provides the first values of an app, and writes no metadata before them', async () => {
@@ -397,7 +397,7 @@ test('every command that is offered for a vendor’s token runs, and one of them
   const { run } = await open();
   const todo = async () => (await run('secret todo media')).text;
   const replaced = await run('secret rotate media/plex claim-token', { types: ['from-the-vendor'] });
-  expect(await todo()).toMatch(/Revoke .*claim-token/);
+  expect(await todo()).toMatch(/old value of claim-token/);
   const unknown = await run('secret rotate media/plex other');
   expect(unknown.text).toContain('secret new media/plex other (requires the bot)');
   const texts = [replaced.text, await todo(), (await run('secret status media/plex')).text];
@@ -410,7 +410,7 @@ test('every command that is offered for a vendor’s token runs, and one of them
   expect((await run('secret dismiss media/plex --reason later')).code).toBe(0);
   expect((await run('secret dismiss media/plex --reopen')).code).toBe(0);
   expect((await run([...offered][0].replace(' --own-login', ''), { types: ['y'] })).code).toBe(0);
-  expect(await todo()).not.toMatch(/Revoke .*claim-token/);
+  expect(await todo()).not.toMatch(/old value of claim-token/);
 });
 
 test.each([
@@ -438,14 +438,14 @@ test('an undo only warns about the keys that it reverts, or says that it can’t
   expect(text).not.toMatch(/db-password|PostgreSQL password/);
 });
 
-test('a person enters a first value that a script would generate on a guess', async () => {
+test('a person gets the same suggestion for a first value as in Slack, and a script doesn’t', async () => {
   const { run, kubernetes } = await open();
-  for (const each of objectsOf({ name: 'wiki', keys: { SIGNING_KEY: '?' } })) kubernetes.put(each);
+  for (const each of objectsOf({ name: 'wiki', keys: { APP_SECRET: '?' } })) kubernetes.put(each);
   await expect
     .poll(() => JSON.stringify(kubernetes.object('ExternalSecret', 'media', 'wiki').status))
     .toContain('False');
-  expect((await run('secret new media/wiki', {})).text).toContain('SIGNING_KEY: will be generated');
+  expect((await run('secret new media/wiki', {})).text).toContain('APP_SECRET (you enter the value)');
   expect((await run('secret new media/wiki', { types: [''] })).text).toContain(
-    'SIGNING_KEY (you enter the value)',
+    'APP_SECRET (password',
   );
 });

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { canary, type Harness, openHarness } from '../../../../support/harness.ts';
+import { canary, type Harness, openHarness, stranger, syncPerson } from '../../../../support/harness.ts';
 import { wordsOf } from '../../../../support/read-card.ts';
 
 const locationsIn = ({ vault }: Harness, path: string) =>
@@ -93,4 +93,15 @@ test('a key that is not a secret stays out of rotations, reminders and leak repo
   ])
     expect(wordsOf(await harness.ask(`secret ${line}`))).not.toContain('db-host');
   expect(harness.vault.writes).toContain('patch home/paperless token');
+});
+
+test('a viewer gets the keys in their own namespaces, and can’t save an answer', async () => {
+  const harness = openHarness();
+  const card = await harness.ask('secret classify', syncPerson);
+  expect(wordsOf(card)).toContain('kv/media/sonarr/token');
+  expect(JSON.stringify(card)).not.toMatch(/home\/|shared\/smtp/);
+  expect((await harness.ask('secret classify', stranger)).state).toBe('failure');
+  const refusal = await harness.ask('secret classify media --set kv/media/sonarr/token=external', syncPerson);
+  expect(refusal.state).toBe('failure');
+  expect(harness.vault.writes).toEqual([]);
 });

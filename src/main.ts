@@ -169,7 +169,11 @@ function useOwnAccess(options: CliOptions, signal: AbortSignal): Promise<CliMode
   trustSystemCas();
   const common = { clock: systemClock, log: terminalLog(), version, signal };
   const access = { ...common, env: process.env, folder: userFolder(), cluster, command };
-  if (ownLogin === undefined || !isOffered) return openReadOnlyMode(access, ownLogin !== undefined);
+  if (ownLogin === undefined || !isOffered)
+    return openReadOnlyMode(access, {
+      hasOwnLogin: ownLogin !== undefined,
+      isBrief: styleFor(options).isBrief,
+    });
   // Standard output is only for the result.
   const questions = openQuestions({
     ...common,
@@ -185,7 +189,8 @@ function useOwnAccess(options: CliOptions, signal: AbortSignal): Promise<CliMode
 const readFileOrInput: ValueFiles['read'] = (file, call) => readValueFile(file, process.stdin, call);
 
 function styleFor(options: CliOptions): TerminalStyle {
-  const isBrief = process.stdout.isTTY && process.stderr.isTTY && options.isVerbose !== true;
+  const isBrief =
+    options.output === 'text' && process.stdout.isTTY && process.stderr.isTTY && options.isVerbose !== true;
   return { ...terminal.style, formatCommand: suggestionFormatter(commands, options), isBrief };
 }
 

@@ -43,6 +43,7 @@ export interface Assumptions extends Pick<Discovery, 'store' | 'otherVaults'> {
   /** The address that the user gave. */
   readonly address: string | undefined;
   readonly hasToken: boolean;
+  readonly isBrief?: boolean;
   readonly skipsVerification: boolean;
   readonly hasTlsFailure: boolean;
   /** The settings of the Vault CLI that have no effect here. */
@@ -110,7 +111,9 @@ function describeAssumptions(assumed: Assumptions): readonly string[] {
   const missing =
     address === undefined ? 'Set VAULT_ADDR, and log in to Vault' : 'Log in to Vault, or set VAULT_TOKEN';
   return [
-    `Read-only, because there is no configuration file. Used the context ${context} and ${describeVault(assumed)}. Freezes, grants and the bot’s other records weren’t checked.`,
+    assumed.isBrief === true
+      ? `Used the context ${context} and ${describeVault(assumed)}. If a bot is installed, its records weren’t checked.`
+      : `Read-only, because there is no configuration file. Used the context ${context} and ${describeVault(assumed)}. Freezes, grants and the bot’s other records weren’t checked.`,
     ...(address !== undefined && hasToken
       ? []
       : [
@@ -157,7 +160,7 @@ export function describeVault({ store, address }: Assumptions): string {
   if (address === undefined) return `its stores for ${nameOfStore(store)}, without contacting Vault`;
   return isSameVault(address, store.server)
     ? `the Vault at ${nameOfStore(store)}`
-    : `the Vault at ${address}, assuming that it is the one that the stores call ${nameOfStore(store)}`;
+    : `the Vault at ${address}, assuming that it is the one that the cluster reads at ${nameOfStore(store)}`;
 }
 
 export function nameOfStore({ server, vaultNamespace }: VaultStore): string {

@@ -45,7 +45,10 @@ export interface CliMode
   readonly adapt?: (runner: TerminalRunner) => Dispatcher;
 }
 
-export async function openReadOnlyMode(options: ReadOnlyOptions, hasOwnLogin = false): Promise<CliMode> {
+export async function openReadOnlyMode(
+  options: ReadOnlyOptions,
+  { hasOwnLogin = false, isBrief = false } = {},
+): Promise<CliMode> {
   const { loaded, own, assumed } = await openOwnAccess(options);
   return {
     loaded,
@@ -55,7 +58,7 @@ export async function openReadOnlyMode(options: ReadOnlyOptions, hasOwnLogin = f
       run: async (request) =>
         withAssumptions(
           await dispatcher.run(request),
-          assumed(),
+          { ...assumed(), isBrief },
           isForOwnLogin(request.command.name, request.rawArgs),
           ({ name, args }) => hasOwnLogin && isForOwnLogin(name, args),
         ),

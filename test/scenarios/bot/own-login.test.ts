@@ -445,7 +445,5 @@ test('a person gets the same suggestion for a first value as in Slack, and a scr
     .poll(() => JSON.stringify(kubernetes.object('ExternalSecret', 'media', 'wiki').status))
     .toContain('False');
   expect((await run('secret new media/wiki', {})).text).toContain('APP_SECRET (you enter the value)');
-  expect((await run('secret new media/wiki', { types: [''] })).text).toContain(
-    'APP_SECRET (password',
-  );
+  expect((await run('secret new media/wiki', { types: [''] })).text).toContain('APP_SECRET (password');
 });

@@ -191,7 +191,7 @@ test('logs in once with a credential plugin, and keeps the flags in suggested co
 test.each([
   ['secret rotate media/jellyfin', {}, 1, /add --dry-run.*chatelaine init/],
   ['secret sync media/jellyfin', {}, 1, /add --own-login/],
-  ['secret sync media/jellyfin --yes', { CHATELAINE_OWN_LOGIN: '1' }, 1, /--own-login would bypass/],
+  ['secret leaked media --yes', { CHATELAINE_OWN_LOGIN: '1' }, 1, /leak requires a running bot/],
   ['secret sync media/jellyfin --yes --config a.yaml', { CHATELAINE_OWN_LOGIN: '1' }, 2, /unknown flag/],
   ['mcp', { CHATELAINE_OWN_LOGIN: '1' }, 1, /chatelaine.yaml: file not found/],
   ['secret sync media/jellyfin --yes', {}, 2, /unknown flag/],

@@ -31,7 +31,7 @@ export function restorePreviewCard(
     state: 'info',
     title: `Undo the changes to ${target} since v${restores}?`,
     lines: [
-      `Nothing has changed yet. If you confirm, a copy of v${restores} will replace v${before} of ${mount}/${path}. Chatelaine will then sync it${restart}.`,
+      `Nothing has been undone yet. If you confirm, a copy of v${restores} will replace v${before} of ${mount}/${path}. Chatelaine will then sync it${restart}.`,
       ...effectLines(state, { phase: 'working' }),
       ...openCredentials(state, 'issue').map(
         ({ issuer }) =>

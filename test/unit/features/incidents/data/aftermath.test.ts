@@ -530,7 +530,7 @@ test('a script’s plan ID still runs after a loss, with a warning', async () =>
   const t = await open();
   const preview = await t.ask(`secret rotate ${path} other --dry-run`);
   await t.lose([path]);
-  expect(wordsOf(await t.ask(confirmationOf(preview)))).toContain('may have the only copy');
+  expect(wordsOf(await t.ask(confirmationOf(preview)))).toContain('had the only copy');
   expect(t.cluster.restarted).toHaveLength(1);
 });
 

@@ -57,11 +57,7 @@ Labels never contain the name of a secret, path, namespace or person. Metrics ar
 Vault or any other service.
 
 ## Available metrics
-A *command* is a request that a user sends to the bot, such as \`/secret rotate\`. Commands that are run with the CLI are not counted. An *operation* is a task
-with several steps that the bot carries out, such as rotating a secret and restarting the workloads that use it.
-
-One bot pod at a time is the *leader*, which does the background monitoring. Metrics marked "Leader only" are reported only by that pod.
-Aggregate these metrics with \`max\` rather than \`sum\`, for example \`max(chatelaine_frozen)\`.
+Commands that are run with the CLI aren't counted. Aggregate the metrics marked "Leader only" with \`max\` rather than \`sum\`.
 
 ${metricTable()}
 

@@ -56,6 +56,8 @@ export interface AuthorRequest extends Pick<VersionChange, 'action' | 'reason' |
   };
   /** Returns additional changes to store in the same request, given the current metadata. */
   readonly moreMetadata?: ((metadata: SecretMetadata) => MetadataPatch) | undefined;
+  /** Gets the metadata with all these changes, before each attempt to save it. */
+  readonly observe?: (metadata: SecretMetadata) => void;
 }
 
 /**
@@ -78,6 +80,7 @@ export async function recordAuthor(
     skipsRestart,
     replaces,
     moreMetadata = () => ({}),
+    observe,
   }: AuthorRequest,
 ): Promise<string | undefined> {
   if (write.version === undefined) return undefined;
@@ -125,6 +128,10 @@ export async function recordAuthor(
         path,
         (each) => scheduledDatesPatch(each, record.version - 1),
         change,
+        (each) => {
+          observe?.(each);
+          return {};
+        },
       ),
     );
     return undefined;

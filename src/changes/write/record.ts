@@ -16,6 +16,7 @@ import { readVersionRecords } from '../../keys/metadata/versions.ts';
 import { keyStatesOf, setupOf } from '../../keys/state/read.ts';
 import { confirmation, usage } from '../../keys/state/record.ts';
 import { inspectionContextOf } from '../delivery/plan/context.ts';
+import { hasDefaultUndo } from './default-undo.ts';
 import { findDeliveredKeys, wasDeliveredToo } from './delivered-keys.ts';
 import { describeRecordError, recordAuthor, recordVerifiedVersion } from './record-version.ts';
 import type { VersionState } from './state.ts';
@@ -61,6 +62,10 @@ export async function recordVersion(
       ...(restores !== undefined && pausedByRestorePatch(metadata, restores, names)),
       ...moreMetadata(metadata),
     }),
+    observe(metadata) {
+      if (before > 0 && !hasDefaultUndo(context, context.state, metadata))
+        context.update({ hasNoDefaultUndo: true });
+    },
   });
   context.update(unrecorded === undefined ? { recorded: true } : { unrecorded });
 }

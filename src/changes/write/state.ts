@@ -42,6 +42,7 @@ export interface VersionState extends DeliveryState, Pick<ValueWrite, 'issued' |
   readonly write: WriteProgress;
   readonly lastProvenVersion?: number | undefined;
   readonly hasNoEarlierWrite?: true | undefined;
+  readonly hasNoDefaultUndo?: true | undefined;
   readonly skipsRestart?: true | undefined;
   readonly destroysPrevious?: boolean | undefined;
   readonly dropsWorking?: DroppedVersion | undefined;
@@ -72,6 +73,8 @@ export const versionFields = {
   lastProvenVersion: z.int().optional(),
   /** Set if someone else wrote the version before, and no earlier write of the bot is left to verify. */
   hasNoEarlierWrite: z.literal(true).optional(),
+  /** Set if an undo of this write has to name its version. */
+  hasNoDefaultUndo: z.literal(true).optional(),
   /** Set by `--no-restart`. */
   skipsRestart: z.literal(true).optional(),
   /** Set if Vault keeps only one version of the path, so that there is no way back. */

@@ -17,13 +17,12 @@ import { targetOf } from './target.ts';
 
 /** `name` is the key that the step would change. */
 export function withWorkingStep(subject: Subject, found: WorkFinding, name = found.key): WorkFinding {
-  const { next, policy } = found;
+  const { next } = found;
   if (next !== 'rotate' && next !== 'set') return found;
   const known = knownKeyOf(subject, name);
   if (known === undefined) return found;
   const { target, key } = known;
-  if (policy !== undefined && isGone(subject, key))
-    return withRefusal(known, found, { code: 'key-removed', target, keys: [key] });
+  if (isGone(subject, key)) return withRefusal(known, found, { code: 'key-removed', target, keys: [key] });
   return withDailyLimit(subject, known, withAnswer(known, found, answerForKnown(known)));
 }
 

@@ -56,6 +56,8 @@ function describeObstacle(item: WorkItem): Text {
   if (pinned !== undefined)
     return ` It is pinned to v${pinned}, so remove remoteRef.version in Git, then ${next} it.`;
   if (obstacle === undefined) return [];
+  if (obstacle.code === 'key-removed' && item.policy === undefined)
+    return ' The key is no longer in Vault. If the app needs it, put it back and replace it. Otherwise, make sure that nothing accepts its value, and dismiss this item.';
   const error = new RefusalError(obstacle, `changing ${target}`);
   // Someone has written a value by hand already, and another such write wouldn't close the item either.
   if (obstacle.code === 'too-often' && item.isUncertain === true)

@@ -105,13 +105,8 @@ function noWayBackLines({ destroysPrevious, dropsWorking, write }: VersionState)
 }
 
 function rollBackActions(state: VersionState): readonly Action[] {
-  // `undo` doesn't choose a version that a check has refused, even if there is no other.
-  // A made-up control stands in for such a value.
-  const hasNoDefault =
-    state.before === 1 &&
-    state.loginChecks?.some(({ before, control }) => before === 'refused' || control === 'made-up');
   return state.before > 0 && state.restores === undefined && !state.destroysPrevious
-    ? [rollBackAction(state, 'Undo', hasNoDefault ? state.before : undefined)]
+    ? [rollBackAction(state, 'Undo', state.hasNoDefaultUndo ? state.before : undefined)]
     : [];
 }
 

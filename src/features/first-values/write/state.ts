@@ -20,6 +20,7 @@ export const PathVersion = SetState.pick({
   expiries: true,
   lastProvenVersion: true,
   hasNoEarlierWrite: true,
+  hasNoDefaultUndo: true,
   destroysPrevious: true,
   dropsWorking: true,
   confirms: true,

@@ -1,9 +1,10 @@
 /** Puts the leaked values on the to-do list, so that they stay there if the batch doesn't replace them. */
 
+import { findRemovedKeys } from '../../../changes/lost/removed-keys.ts';
 import { isRecoverable, isRecoverableOrFrozen } from '../../../core/async/interruption.ts';
 import { mapConcurrently } from '../../../core/async/map-concurrently.ts';
 import { isKnownError } from '../../../core/errors.ts';
-import { type KeyName, namespaceOf } from '../../../core/names/names.ts';
+import { type KeyName, namespaceOf, type VaultPath } from '../../../core/names/names.ts';
 import { otherVaultName, type ViewName } from '../../../core/ports/fleet.ts';
 import { credentialsPath, type MetadataPatch, type SecretMetadata } from '../../../core/ports/vault.ts';
 import { uniqueBy } from '../../../core/unique-by.ts';
@@ -188,17 +189,32 @@ async function recordAll({ call }: Context, writes: readonly LeakWrite[]): Promi
 
 /** `only` is set if the report names keys. */
 async function recordPath(
-  { vault, call, permissions, actor }: Context,
+  context: Context,
   { path, target }: LeakedPath,
   since: string,
   { only, memory }: { readonly only?: readonly KeyName[] | undefined; readonly memory?: MountMemory } = {},
 ): Promise<readonly PathUpdate[]> {
+  const { vault, call, permissions, actor } = context;
   permissions.require(actor, 'rotate', { namespace: namespaceOf(target), path });
   const { names } = findLeaves(await existingKeys(vault, path, call));
-  const leaked = names.filter((name) => only?.includes(name) ?? true);
+  const leaked = [...names, ...(await removedKeysInUse(context, path))].filter(
+    (name) => only?.includes(name) ?? true,
+  );
   return updateLeaks({ vault, call }, { path, target, open: openLeaksIn(memory, path) }, (metadata) =>
     leakPatch(metadata, leaked, since, only),
   );
+}
+
+/** A failure mustn't keep the other keys off the list. The old version then stays listed, because an app may need it. */
+async function removedKeysInUse(context: Context, path: VaultPath): Promise<readonly KeyName[]> {
+  const { vault, call, secretSync } = context;
+  try {
+    const used = { path, metadata: await vault.metadata(path, call) };
+    return (await findRemovedKeys(context, used, secretSync.readersOf(path))).map(({ key }) => key);
+  } catch (error) {
+    if (!isRecoverable(error, call)) throw error;
+    return [];
+  }
 }
 
 function leakPatch(

@@ -266,8 +266,10 @@ class Stage implements Surroundings {
     if (fault === 'frozen') await this.#runAside('secret freeze --reason maintenance');
     if (verb === 'undo' && this.installation.world.hasNoWorker) this.#undoByHand(Number(words[1]));
     if (fault === 'crash') this.cluster.onlyStartsWith = state.cluster.pods[0]?.data;
-    if (revokes !== undefined)
+    if (revokes !== undefined) {
+      await this.#restartIfTold();
       for (const value of tokensNamed(state, revokes, words)) retire(state, revokes, value);
+    }
     const [servers, versions] = [structuredClone(state.servers), allData(state).length];
     if (entered !== undefined) this.input = this.#valueToEnter(entered);
     const file = entered === undefined || words.includes('--from-file') ? [] : ['--from-file', '-'];
@@ -288,6 +290,15 @@ class Stage implements Surroundings {
   async #runAside(line: string): Promise<void> {
     const report = await this.finish(this.bot.run(line, `${line}-${this.#state.moves}`));
     if (report?.result.error !== undefined) this.errors.push(`${line}: ${report.result.error.code}`);
+  }
+
+  /** Only the words of the to-do list say that a paused app needs a restart before its token is revoked. */
+  async #restartIfTold(): Promise<void> {
+    if (this.installation.world.notRestarted !== 'paused') return;
+    const todo = await this.finish(this.bot.run('secret todo', `advice-${this.#state.moves}`));
+    if (!JSON.stringify(todo).includes('yourself before you revoke')) return;
+    this.#actOutside({ what: 'restart' });
+    await passTime(minuteMs);
   }
 
   /** A person runs the command that the bot shows, unless it has refused the undo. */

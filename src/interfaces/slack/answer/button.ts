@@ -17,14 +17,8 @@ import type { BlockActions, FormView } from '../payloads.ts';
 import { Acknowledger } from '../receive/acknowledge.ts';
 import { createDeliveryId } from '../receive/deduplicate.ts';
 import { unpackCommand } from '../render/button-value.ts';
-import {
-  confirmActionPrefix,
-  detailsAction,
-  formActionPrefix,
-  linkActionPrefix,
-  renderDetails,
-  unpackDetails,
-} from '../render/render.ts';
+import { confirmActionPrefix, detailsAction, formActionPrefix, linkActionPrefix } from '../render/buttons.ts';
+import { renderDetails, unpackDetails } from '../render/render.ts';
 import { answerLine } from './command.ts';
 import { commandFromForm } from './form.ts';
 

@@ -15,8 +15,8 @@ import { type FormField, fieldsOf } from '../../dispatcher/arguments/fields.ts';
 import type { RawArguments, RawValue } from '../../dispatcher/arguments/raw.ts';
 import type { Checklist, Command, FormContent } from '../../dispatcher/command.ts';
 import { isDryRun, storedCommandName } from '../../dispatcher/plan/flags.ts';
+import { linesUpTo } from '../render/lines.ts';
 import { renderPlain, renderText } from '../render/mrkdwn.ts';
-import { linesUpTo } from '../render/render.ts';
 
 export interface Form {
   readonly command: Command;

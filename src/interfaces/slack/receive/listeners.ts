@@ -22,7 +22,7 @@ import {
   SlashCommand,
   ViewSubmission,
 } from '../payloads.ts';
-import { detailsAction, formActionPrefix, linkActionPrefix, runActionPrefix } from '../render/render.ts';
+import { detailsAction, formActionPrefix, linkActionPrefix, runActionPrefix } from '../render/buttons.ts';
 import type { WorkTracker } from '../work-tracker.ts';
 import { type Acknowledgement, Acknowledger, ephemeralResponse, replaceForm } from './acknowledge.ts';
 

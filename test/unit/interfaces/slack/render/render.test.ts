@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { commandFromLine } from '../../../../../src/core/cards/bot-command.ts';
@@ -226,4 +227,16 @@ describe('a snippet', () => {
   test('is left out if only a part would fit', () => {
     expect(texts(Array(400).fill('x'.repeat(40)))).toEqual([expect.stringContaining('too long for Slack')]);
   });
+});
+
+test('says so if a card has more pages than Slack allows buttons', () => {
+  const noise = (seed: number) =>
+    createHash('shake256', { outputLength: 360 }).update(`${seed}`).digest('base64');
+  const { blocks } = renderCard({
+    state: 'info',
+    title: 'Plan',
+    lines: Array.from({ length: 110 }, (_, seed) => noise(seed)),
+  });
+  expect(JSON.stringify(blocks.at(-2))).toContain('Show page 26');
+  expect(JSON.stringify(blocks.at(-1))).toMatch(/\d+ more not shown/);
 });

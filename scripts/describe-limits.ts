@@ -275,7 +275,7 @@ This page lists the limits that are built into the Chatelaine bot and can't be c
 An *operation* is a task with several steps, such as rotating a secret and restarting the workloads that use it.
 
 Other limits are adjustable, and are described in [Configuration](configuration.md). They include how often a secret can be rotated, how long the bot waits
-for syncs and rollouts, and when pull requests expire. For the number of bot pods that you can run, see [High availability](upgrading.md#high-availability).
+for syncs and rollouts, and when pull requests expire. For the number of bot pods that you can run, see [High availability](recipes.md#high-availability).
 For unsupported setups, see [Compatibility](compatibility.md).
 
 Keep a Vault path below about 70 keys, or fewer if their names have more than 24 characters. Above that, its custom metadata can run out of room for schedules and leak records.

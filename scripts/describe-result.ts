@@ -158,7 +158,7 @@ If a command can't read or verify some of the data that it needs, the \`unchecke
 | \`pods\` | The pods of some workloads |
 | \`dates\` | The ages and policies of some keys in \`secret list\`. This doesn't affect \`--exit-code\` |
 | \`freezes\` | Active freezes |
-| \`grants\` | Whether the bot would let you run the command. Only [without a configuration file](interfaces.md#without-a-configuration-file) |
+| \`grants\` | Whether the bot would let you run the command. Only [without a configuration file](own-login.md#look-without-changing-anything) |
 | \`proposals\` | Pull requests that the bot is tracking |
 | \`role-policies\` | Rotation policies of database roles |
 | \`confirmations\` | Manual disaster recovery checks that people have confirmed with \`/vault confirm\` |

@@ -66,7 +66,7 @@ export const dismiss = defineCommand({
   details: [
     'Records who dismissed the item, and why. The item returns if its cause occurs again, and a value that was about to expire returns when it has expired.',
   ],
-  guide: 'todo.md',
+  guide: 'review.md#the-to-do-list',
   examples: [
     'secret dismiss home/paperless smtp-password --kind expiring --reason "account closes this week"',
   ],

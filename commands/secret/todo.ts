@@ -47,7 +47,7 @@ export const todo = defineCommand({
   details: [
     'Lists leaked, expiring and overdue values, old values to revoke, unverified deliveries, paused schedules and failing syncs. An item closes when its cause is gone, or when someone dismisses it.',
   ],
-  guide: 'todo.md',
+  guide: 'review.md#the-to-do-list',
   examples: ['secret todo', 'secret todo media --kind expiring'],
   permission: 'read',
   writes: false,

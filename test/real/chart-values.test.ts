@@ -158,8 +158,20 @@ test('resources reach every container of every Job, and keep the other defaults'
   );
 });
 
-describe('docs/recipes.md', () => {
-  const page = readFileSync(join(chart, '../../docs/recipes.md'), 'utf8');
+describe('the recipes in the manual', () => {
+  const read = (name: string): string => readFileSync(join(chart, '../../docs', name), 'utf8');
+  const page = [
+    ...[
+      'recipes.md',
+      'permissions.md',
+      'git-host.md',
+      'worker.md',
+      'login-checks.md',
+      'snapshots.md',
+      'upgrading.md',
+    ].map(read),
+    read('interfaces.md').split('## Coding agents')[0],
+  ].join('');
   const recipes = page.split(/^## /m).flatMap((section) =>
     [...section.matchAll(/^ *```yaml\n([\s\S]+?)^ *```/gm)].map(([, text]) => ({
       title: section.split('\n')[0],
@@ -190,15 +202,16 @@ describe('docs/recipes.md', () => {
       'Deployment',
       '{"key":"git-token","path":"token"}',
     ],
+    'Add a check': [{ worker: { checks: [{ type: 'sonarr' }] } }, 'CronJob', '"login-checks"'],
     'Enable the worker': [{ worker: { checks: [{ type: 'valkey' }] } }, 'CronJob', '"issuer-gitea"'],
-    'Take Vault snapshots': [{ recovery: { shareHolders: ['admins'] } }, 'PersistentVolumeClaim', '"nas"'],
+    'Enable snapshots': [{ recovery: { shareHolders: ['admins'] } }, 'PersistentVolumeClaim', '"nas"'],
     'Set the time zone and the hours': [
       { alerts: { autoRotation: { from: 10 } }, slack: { quietHours: { to: 7 } } },
       'ConfigMap',
       'Europe/Berlin',
     ],
     'Upgrade the bot': [{}, 'Deployment', '"registry.example.org/chatelaine:9fceb02d'],
-    'While the bot is down': [{ web: { metrics: {} } }, 'PrometheusRule', '"ChatelaineSilent"'],
+    'Monitor the bot': [{ web: { metrics: {} } }, 'PrometheusRule', '"ChatelaineSilent"'],
   };
 
   test('every YAML block has a test', () => {

@@ -76,7 +76,7 @@ export const classify = defineCommand({
   details: [
     `Lists every key with its evidence, and suggests a location for those that have none. The list only requires the read permission. Only the answers that you submit are saved. To change an existing location, use ${commandExample('secret policy')}.`,
   ],
-  guide: 'inventory.md',
+  guide: 'review.md#classify-your-keys',
   examples: [
     'secret classify',
     'secret classify home',

@@ -65,7 +65,7 @@ export const list = defineCommand({
   details: [
     'If you combine filters, a secret must match them all. To export one row per key, run this command in a terminal with --output csv or --output json.',
   ],
-  guide: 'inventory.md',
+  guide: 'review.md',
   examples: [
     'secret list',
     'secret list media',

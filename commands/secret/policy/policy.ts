@@ -182,7 +182,7 @@ export const policy = defineCommand({
     'To set the interval for several secrets at once, list their names or use a pattern such as media/*. You will see a preview first.',
     'Use --location to record whether a value is also stored outside Vault, for example in a database. Chatelaine uses this setting to decide whether the value is safe to rotate.',
   ],
-  guide: 'rotation.md#scheduled-rotation',
+  guide: 'scheduled-rotation.md',
   examples: [
     'secret policy home/paperless db-password --location shared',
     'secret policy media/jellyfin --every 90d --auto',

@@ -60,7 +60,7 @@ export const remove = defineCommand({
     'By default, this command only shows a preview. Add --confirm to open the pull request.',
     'If you remove a whole secret, Chatelaine also deletes its data from Vault after the pull request is merged. This is a soft delete, so a Vault admin can undo it. Chatelaine skips the deletion if anything else in Git or in the cluster still uses the data.',
   ],
-  guide: 'creating-secrets.md#removing-secrets',
+  guide: 'removing-secrets.md',
   examples: [
     'secret remove media/jellyfin',
     'secret remove home/paperless secret-key --confirm --reason "no longer used"',

@@ -94,7 +94,7 @@ export const revoked = defineCommand({
     'Run this command after you have revoked a replaced or leaked value, such as a vendor’s API token. Chatelaine records your name and the date. If the key has a login check, it also tests the value, and keeps the item open if it still works. It also closes the leak of a secret that was removed.',
     `It revokes nothing. To have Chatelaine revoke a credential at a configured issuer, run ${commandExample('secret revoke')}.`,
   ],
-  guide: 'todo.md',
+  guide: 'entering-values.md#revoking-the-old-value',
   examples: ['secret revoked home/paperless smtp-password'],
   permission: 'set',
   writes: false,

@@ -35,7 +35,7 @@ export const status = defineCommand({
   notDone: (target) => `Can’t show the status of ${target}`,
   summary: 'Check whether workloads use a secret’s latest version',
   details: ['You can also check a certificate by specifying the name of the Certificate or its Secret.'],
-  guide: 'status.md',
+  guide: 'review.md#check-one-secret',
   examples: ['secret status media/jellyfin', 'secret status network/envoy-gateway'],
   permission: 'read',
   writes: false,

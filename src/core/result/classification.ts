@@ -15,7 +15,7 @@ export const classification = listOf(
   'Every key, with what the bot could do for it. Only returned by `secret classify`',
   {
     id: text('Name of the key for `--set`'),
-    class: z.enum(keyClasses).describe('See [What the bot could do](inventory.md#what-the-bot-could-do)'),
+    class: z.enum(keyClasses).describe('See [What the bot could do](review.md#classify-your-keys)'),
     location: text('Recorded location').optional(),
     evidence: listOf('What the class is based on', statement),
     warnings: listOf('Why the key gets no issuer, or what would revert a rotation', statement),

@@ -1,4 +1,4 @@
-/** Finds the sections of the manual that have a word in their heading. */
+/** Finds the sections of the manual that have a word in their heading or their text. */
 
 export interface Page {
   readonly path: string;
@@ -18,10 +18,9 @@ const recipesPage = 'docs/recipes.md';
 
 /** Returns the best section, followed by a list of the other matches. Undefined if no heading has all the typed words. */
 export function searchHeadings(pages: readonly Page[], typed: string): string | undefined {
-  const stems = typed.trim().split(/\s+/).map(stemOf);
   const [best, ...others] = pages
     .flatMap(sectionsOf)
-    .filter(({ heading }) => stems.every((each) => stemsIn(heading).includes(each)))
+    .filter(({ heading }) => hasWords(heading, typed))
     .toSorted(
       (a, b) =>
         Number(b.path === recipesPage) - Number(a.path === recipesPage) ||
@@ -29,9 +28,26 @@ export function searchHeadings(pages: readonly Page[], typed: string): string | 
         a.heading.length - b.heading.length,
     );
   if (best === undefined) return undefined;
-  const width = Math.max(...others.map(({ path }) => path.length));
-  const rows = others.map(({ path, heading }) => `${path.padEnd(width)}  ${heading}\n`);
-  return `${best.text.trimEnd()}\n\nFrom ${best.path}.${rows.length === 0 ? '' : ' See also:'}\n${rows.join('')}`;
+  return `${best.text.trimEnd()}\n\nFrom ${best.path}.${others.length === 0 ? '' : ' See also:'}\n${listOf(others)}`;
+}
+
+/** Lists the sections that have all the typed words before their first subsection. Undefined if there are none. */
+export function searchText(pages: readonly Page[], typed: string): string | undefined {
+  const found = pages.flatMap(sectionsOf).filter(({ text }) => hasWords(text.replace(/\n##.*/s, ''), typed));
+  return found.length === 0 ? undefined : `No heading matches, but these sections do:\n${listOf(found)}`;
+}
+
+function hasWords(text: string, typed: string): boolean {
+  const stems = stemsIn(text);
+  return typed
+    .trim()
+    .split(/\s+/)
+    .every((word) => stems.includes(stemOf(word)));
+}
+
+function listOf(sections: readonly Section[]): string {
+  const width = Math.max(...sections.map(({ path }) => path.length));
+  return sections.map(({ path, heading }) => `${path.padEnd(width)}  ${heading}\n`).join('');
 }
 
 function sectionsOf({ path, text }: Page): readonly Section[] {
@@ -47,8 +63,8 @@ function sectionsOf({ path, text }: Page): readonly Section[] {
 }
 
 /** A word with hyphens counts both whole and in parts. */
-function stemsIn(heading: string): readonly string[] {
-  return [...(heading.match(/\w[\w-]*/g) ?? []), ...(heading.match(/\w+/g) ?? [])].map(stemOf);
+function stemsIn(text: string): readonly string[] {
+  return [...(text.match(/\w[\w-]*/g) ?? []), ...(text.match(/\w+/g) ?? [])].map(stemOf);
 }
 
 /** Makes `upgrade`, `upgrades` and `Upgrading` equal. */

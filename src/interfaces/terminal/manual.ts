@@ -5,20 +5,25 @@ import { join, relative, sep } from 'node:path';
 import { commandNamed } from '../dispatcher/arguments/parse.ts';
 import type { Command } from '../dispatcher/command.ts';
 import { findHelp } from './help.ts';
-import { type Page, searchHeadings } from './manual-sections.ts';
+import { type Page, searchHeadings, searchText } from './manual-sections.ts';
+import { movedTo } from './moved-pages.ts';
 
 const rootPages = ['README.md', 'SECURITY.md', 'CHANGELOG.md'];
 
 /** The pages that a new user needs, in order. The others are reference. */
-const firstPages = ['README.md', 'docs/install.md', 'docs/everyday.md', 'docs/recipes.md'];
-
-/** A page that was merged away stays as a pointer, because installed bots refer to it. Lists leave it out. */
-const stubStart = 'Moved to [';
+const firstPages = [
+  'README.md',
+  'docs/README.md',
+  'docs/everyday.md',
+  'docs/concepts.md',
+  'docs/own-login.md',
+  'docs/install.md',
+];
 
 /** These anchors keep old links working in a browser, and are only noise in a terminal. */
 const formerHeadings = /<a id="[\w-]+"><\/a>/g;
 
-/** Finds a file, or else the page or the help for a command such as `rotate`, or else a word in a heading. */
+/** Finds a file, or else the page or the help for a command such as `rotate`, or else a word. */
 export function lookUpManual(
   packageRoot: string,
   commands: readonly Command[],
@@ -30,16 +35,23 @@ export function lookUpManual(
     (name) => commandNamed(commands, name) ?? [],
   );
   if (command?.guide !== undefined) return readManual(packageRoot, command.guide);
+  const pages = searchedPages(packageRoot);
   return (
     findHelp(commands, [...(command?.name.split(' ') ?? words), '--help']) ??
-    searchHeadings(searchedPages(packageRoot), words.join(' '))
+    searchHeadings(pages, words.join(' ')) ??
+    searchText(pages, words.join(' '))
   );
 }
 
-/** Leaves out the changelog, whose headings describe earlier releases. */
+/** Leaves out the changelog, which describes earlier releases, and the index, which only has links. */
 function searchedPages(packageRoot: string): readonly Page[] {
   return [...listTextFiles(packageRoot, 'docs').toSorted(), ...rootPages]
-    .filter((path) => path.endsWith('.md') && path !== 'CHANGELOG.md' && existsSync(join(packageRoot, path)))
+    .filter(
+      (path) =>
+        path.endsWith('.md') &&
+        !['CHANGELOG.md', 'docs/README.md'].includes(path) &&
+        existsSync(join(packageRoot, path)),
+    )
     .map((path) => ({ path, text: readPage(packageRoot, path) }));
 }
 
@@ -56,6 +68,8 @@ export function readManual(packageRoot: string, typed = 'docs'): string | undefi
   const files = ['docs', 'manifests'].flatMap((folder) => listTextFiles(packageRoot, folder));
   const name = typed.replace(/#.*|\/$/, '');
   const spellings = [name, `docs/${name}`, `docs/${name}.md`, portable(relative(packageRoot, name))];
+  const [moved] = spellings.flatMap((each) => movedTo(each, typed.split('#')[1]) ?? []);
+  if (moved !== undefined) return readMovedPage(packageRoot, moved);
   const inRoot = rootPages.filter((page) => existsSync(join(packageRoot, page)));
   const file =
     inRoot.find((page) =>
@@ -63,10 +77,7 @@ export function readManual(packageRoot: string, typed = 'docs'): string | undefi
     ) ?? spellings.find((each) => files.includes(each));
   const read = (path: string): string => readPage(packageRoot, path);
   if (file !== undefined) return read(file);
-  const inside = files
-    .filter((each) => spellings.some((folder) => each.startsWith(`${folder}/`)))
-    .filter((each) => !read(each).startsWith(stubStart))
-    .toSorted();
+  const inside = files.filter((each) => spellings.some((folder) => each.startsWith(`${folder}/`))).toSorted();
   if (inside.length === 0) return undefined;
   const width = Math.max(...inside.map((path) => path.length));
   const list = (paths: readonly string[]): string =>
@@ -78,6 +89,14 @@ export function readManual(packageRoot: string, typed = 'docs'): string | undefi
     `Reference:\n${list(all.filter((page) => !firstPages.includes(page)))}`,
     'Name a page, a command or a word in a heading, as in: chatelaine docs upgrade\n',
   ].join('\n');
+}
+
+/** The contributors' pages are in a clone, but not in the package or the image. */
+function readMovedPage(packageRoot: string, link: string): string {
+  const path = link.replace(/#.*/, '');
+  return existsSync(join(packageRoot, path))
+    ? `This is now in ${link}.\n\n${readPage(packageRoot, path)}`
+    : `This page is now ${path} in Chatelaine’s source repository. For an overview, run: chatelaine docs concepts\n`;
 }
 
 /** Manifests are listed by their paths alone. */

@@ -173,7 +173,7 @@ function missingSettings(outcome: Outcome): readonly string[] {
       configuration.vault.caFile === undefined &&
       `In ${plan.values.path}, set vaultCa to Vault’s CA certificate (PEM), and config.vault.caFile to ${vaultCaFile}.`,
     isUnpinned &&
-      'Pin the chart to the commit that you built the image from. The chart currently tracks main, so it could become newer than your image. See docs/recipes.md#upgrade-the-bot.',
+      'Pin the chart to the commit that you built the image from. The chart currently tracks main, so it could become newer than your image. See docs/upgrading.md#upgrade-the-bot.',
   ];
   return missing.filter((each) => each !== false);
 }
@@ -197,7 +197,7 @@ function usualSteps({
     skipsVerification(chart) &&
       'Verify the chart’s signature yourself, because that requires Flux 2.8 or later. See docs/init.md.',
     hasExtendedWorker &&
-      'If the installed chart is older than this CLI, upgrade it together with these values. See docs/recipes.md#upgrade-the-bot.',
+      'If the installed chart is older than this CLI, upgrade it together with these values. See docs/upgrading.md#upgrade-the-bot.',
     ...(isRunning && plan.changes.length === 0 ? [] : plan.deploySteps),
     ...adminSteps,
     configuration?.git !== undefined &&

@@ -3,6 +3,7 @@
 import { readFileSync } from 'node:fs';
 import type { Page } from 'playwright-core';
 import { expect, it, onTestFinished } from 'vitest';
+import { isUpdating, updateSample } from './samples.ts';
 import { enterValue, messages, noChromium, openPage, say, startChromium } from './start-chromium.ts';
 import { startPlayground } from './start-playground.ts';
 
@@ -11,7 +12,6 @@ const instruction =
 
 /** The replies that a reader waits for, but that the page doesn't show. */
 const unshownReplies: Readonly<Record<string, RegExp>> = {
-  '/secret policy media/sonarr SONARR_API_KEY --every 90d --auto': /✅ .* automatically every 90 days/,
   '/secret rotate media/jellyfin api-key': /✅ Rotated api-key in media\/jellyfin/,
   'I revoked': /✅ .*revo/,
   Approve: /approved by ada/,
@@ -30,6 +30,16 @@ async function press(page: Page, label: string): Promise<void> {
   await page.getByRole('button', { name }).or(page.getByRole('link', { name })).last().click();
 }
 
+async function expectSample(page: Page, sample: string): Promise<void> {
+  const conversation = async (): Promise<string> => (await messages(page).allTextContents()).join('\n');
+  try {
+    for (const line of sample.trim().split('\n')) await expect.poll(conversation).toContain(line);
+  } catch (error) {
+    if (!isUpdating) throw error;
+    updateSample('docs/everyday.md', sample, (await messages(page).allInnerTexts()).join('\n').split('\n'));
+  }
+}
+
 it('the everyday page works from top to bottom, and leaves nothing to do in media', async (context) => {
   const browser = await startChromium();
   if (browser === undefined) return context.skip(noChromium);
@@ -46,8 +56,7 @@ it('the everyday page works from top to bottom, and leaves nothing to do in medi
     if (command !== undefined) await say(page, command);
     if (button !== undefined) await press(page, button);
     if (account !== undefined) await page.getByRole('radio', { name: account, exact: true }).check();
-    for (const line of sample?.trim().split('\n') ?? [])
-      await expect.poll(conversation).toContain(line.trim());
+    if (sample !== undefined) await expectSample(page, sample);
     const reply = unshownReplies[command ?? button ?? ''];
     if (reply !== undefined) await expect.poll(conversation).toMatch(reply);
   }

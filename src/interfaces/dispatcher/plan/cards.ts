@@ -41,7 +41,7 @@ const rules: Readonly<Partial<Record<Surprise['code'], { readonly guide: string 
   'drops-working-version': { guide: 'login-checks.md#what-a-test-counts-for' },
   'drops-encryption-key': { guide: 'special-cases.md#old-encryption-keys' },
   'first-start-password': { guide: 'login-checks.md#without-a-check' },
-  'deletes-needed-version': { guide: 'todo.md#deleting-leaked-versions' },
+  'deletes-needed-version': { guide: 'leaks.md#deleting-leaked-versions' },
   'other-clusters': { guide: 'clusters.md#shared-vault-paths' },
 };
 

@@ -1,4 +1,4 @@
-/** Tests docs/recipes.md: uninstalling the bot, and upgrading the previous release through Git. */
+/** Tests docs/upgrading.md: uninstalling the bot, and upgrading the previous release through Git. */
 
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -15,8 +15,8 @@ const clusterKinds =
 
 export async function uninstall(loop: Loop): Promise<void> {
   const { person, web } = loop;
-  const recipes = await readFile(join(import.meta.dirname, '../../../../docs/recipes.md'), 'utf8');
-  const recipe = /^## Uninstall the bot$.*?^## /ms.exec(recipes)?.[0] ?? '';
+  const page = await readFile(join(import.meta.dirname, '../../../../docs/upgrading.md'), 'utf8');
+  const recipe = /^## Uninstall the bot$.*?^## /ms.exec(page)?.[0] ?? '';
   const blocks = [...recipe.matchAll(/```sh\n(.*?)```/gs)].map(([, block = '']) =>
     block.replaceAll('bao ', 'vault '),
   );

@@ -24,9 +24,7 @@ test.each(['install', 'docs/install.md#prerequisites', join(root, 'docs/install.
 );
 
 test('lists the pages, or a directory', () => {
-  expect(readManual(root)).toMatch(
-    /\ndocs\/everyday.md +Everyday use\ndocs\/recipes.md +Recipes\n\nReference:\n/,
-  );
+  expect(readManual(root)).toMatch(/\ndocs\/install.md +Getting started\n\nReference:\n/);
   expect(readManual(root)).toMatch(/^SECURITY.md +Security$/m);
   expect(readManual(root, 'manifests/slack/')).toContain('manifests/slack/app-manifest.yaml\n');
 });
@@ -34,9 +32,9 @@ test('lists the pages, or a directory', () => {
 test.each([
   ['rotate', '# Rotating secrets'],
   ['secret undo', '# History and undo'],
-  ['mark-revoked', '# Expiry, revocation'],
+  ['mark-revoked', '## Revoking the old value'],
   ['unseal', '# Vault is sealed'],
-  ['status', '# Status'],
+  ['status', '## Check one secret'],
   ['vault status', 'chatelaine vault status'],
   ['playground', 'chatelaine playground [flags]'],
   ['README.md', '# Chatelaine'],
@@ -60,9 +58,9 @@ test.each([
 });
 
 test('prints only the best section, and lists the other matches', () => {
-  const text = lookUpManual(root, commands, ['uninstall']);
+  const text = lookUpManual(root, commands, ['signing key']);
   expect(text?.match(/^#+ /gm)).toHaveLength(1);
-  expect(text).toMatch(/From docs\/recipes.md. See also:\n(?:.+\n)*docs\/upgrading.md +Uninstalling\n/);
+  expect(text).toMatch(/From docs\/upgrading.md. See also:\ndocs\/json-output.md +Without a signing key\n/);
 });
 
 test('a section includes its subsections, and a comment in a code block isn’t a heading', () => {
@@ -96,13 +94,14 @@ test('a question links to its rule', () => {
   ]);
 });
 
-test('prints a page that has moved, but doesn’t list it', () => {
-  expect(readManual(root, 'doctor')).toMatch(/^Moved to /);
-  expect(readManual(root)).not.toContain('docs/doctor.md');
+test('lists the sections that mention a word, if no heading has it', () => {
+  expect(lookUpManual(root, commands, ['Velero'])).toMatch(
+    /:\ndocs\/upgrading.md +Restoring from a cluster backup\n$/,
+  );
 });
 
 test('leaves out the anchors of former headings', () => {
-  expect(readManual(root, 'history')).toContain('\n- [The worker](worker.md)\n');
+  expect(readManual(root, 'commands')).not.toContain('<a id=');
 });
 
 test.each(['nonsense', ' ', 'package.json', 'docs/../package.json', '../README', join(root, 'LICENSE')])(

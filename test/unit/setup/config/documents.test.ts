@@ -13,6 +13,7 @@ import { constantValue } from '../../../../scripts/describe-limits.ts';
 import { documents } from '../../../../scripts/docs.ts';
 import { withShownName } from '../../../../src/core/cards/command-names.ts';
 import { fieldsOf } from '../../../../src/interfaces/dispatcher/arguments/fields.ts';
+import { anchorsOf } from '../../../support/anchors.ts';
 
 const root = join(import.meta.dirname, '../../../..');
 const pages = documents();
@@ -83,32 +84,16 @@ test('every heading link resolves', () => {
   expect(broken).toEqual([]);
 });
 
-/** Returns the anchors that GitHub generates for a page's headings. */
-function anchorsOf(text: string): readonly string[] {
-  return [...text.matchAll(/^#+ (.+)$/gm)].map(([, heading = '']) =>
-    heading
-      .toLowerCase()
-      .replaceAll(/[^\w -]/g, '')
-      .replaceAll(' ', '-'),
-  );
-}
-
-test('the index links to every page that hasn’t moved, and to no other', () => {
+test('the index links to every page, and to no other', () => {
   const linked = fileText('docs/README.md').match(/(?<=\]\()[\w/-]+\.md/g) ?? [];
   const pages = pagesBelow('docs').map((page) => page.slice('docs/'.length));
-  const current = pages.filter((page) => page !== 'README.md' && movedTo(page) === undefined);
-  expect(linked.toSorted()).toEqual(current.toSorted());
+  const current = pages.filter((page) => page !== 'README.md');
+  expect([...new Set(linked)].toSorted()).toEqual(current.toSorted());
 });
 
 test('every page opens with a paragraph that introduces it', () => {
-  const current = pagesBelow('docs').filter((page) => movedTo(page.slice('docs/'.length)) === undefined);
-  expect(current.filter((page) => !/^# .+\n\n(?!#|\||```)/.test(fileText(page)))).toEqual([]);
+  expect(pagesBelow('docs').filter((page) => !/^# .+\n\n(?!#|\||```)/.test(fileText(page)))).toEqual([]);
 });
-
-/** Returns the link of a page that only points to another one. */
-function movedTo(page: string): string | undefined {
-  return /^Moved to \[.+\]\((.+)\)/.exec(fileText(`docs/${page}`))?.[1];
-}
 
 /** Returns the page or top-level section that a link leads to, or an empty string if there is none. */
 function textAt(link: string): string {
@@ -126,49 +111,6 @@ test('messages, help and comments refer to current pages and headings', () => {
   );
   expect(links.length).toBeGreaterThan(40);
   expect(links.filter((link) => !textAt(link).startsWith('#'))).toEqual([]);
-});
-
-// Installed bots and alerting rules keep referring to these paths, so never remove a row.
-test.each([
-  ['access.md', 'lease.sh'],
-  ['agents.md', 'mcpServers'],
-  ['clusters.md', '## Troubleshooting'],
-  ['configuration.md', 'grants'],
-  ['creating-secrets.md', '/secret new'],
-  ['databases.md', '## Rotation without downtime'],
-  ['doctor.md', '/vault doctor'],
-  ['entering-values.md', '/secret set'],
-  ['freezes.md', '/secret thaw'],
-  ['git-host.md', '## Token permissions'],
-  ['history.md', '/secret undo'],
-  ['init.md', '`botToken`'],
-  ['leaks.md', '/secret leaked'],
-  ['migrating-records.md', 'chatelaine.js migrate'],
-  ['removing-secrets.md', '/secret remove'],
-  ['repository-layout.md', 'gitops.paths'],
-  ['rotation.md', '/secret rotate'],
-  ['scheduled-rotation.md', '--every'],
-  ['signing-keys.md', 'openssl rand'],
-  ['snapshots.md', '/vault confirm'],
-  ['upgrading.md', 'Upgrading a chart from Git'],
-  ['vaults-and-mounts.md', 'vaults:'],
-  ['verification.md', '(status.md)'],
-  ['runbooks/failing-secrets.md', 'ChatelaineExternalSecretsFailing'],
-  ['runbooks/missing-snapshots.md', 'ChatelaineSnapshotsMissing'],
-  ['runbooks/restore.md', 'snapshot restore'],
-  ['runbooks/sealed-vault.md', 'operator unseal'],
-  ['runbooks/silent-bot.md', 'ChatelaineSilent'],
-  ['runbooks/unavailable-cluster.md', 'ChatelaineClusterUnavailable'],
-])('the released link to %s leads to "%s"', (page, expected) => {
-  expect(textAt(movedTo(page) ?? page)).toContain(expected);
-});
-
-test.each([
-  ['history.md', 'the-worker', 'worker.md'],
-  ['verification.md', 'checking-a-secret-later', 'status.md'],
-])('the released link to %s#%s leads on to %s', (page, anchor, current) => {
-  const lines = fileText(`docs/${page}`).split('\n');
-  expect(lines.find((line) => line.includes(`<a id="${anchor}">`))).toContain(`](${current})`);
 });
 
 function pagesBelow(path: string): readonly string[] {

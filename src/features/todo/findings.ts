@@ -58,11 +58,12 @@ function isUnread({ path = '', readers }: Subject, change: VersionChange | undef
 function wouldUndoHelp(metadata: Dated, { keyWork, surroundings }: Subject): boolean {
   const change = readChanges(metadata).get(metadata.currentVersion);
   if (change?.outcome !== 'failing' || change.restores !== undefined) return false;
-  // Such an issuer only takes a password that the worker has just generated.
-  const oneWay = surroundings?.issuers.filter(({ method }) => method === 'replace');
-  if (oneWay?.some(({ secretKey }) => change.keys.includes(secretKey))) return false;
   const state = pathStateOf(metadata);
   const healthy = metadata.versions.find(({ version }) => version === state.lastHealthy());
+  // Such an issuer only takes a password that the worker has just generated.
+  const oneWay = surroundings?.issuers.filter(({ method }) => method === 'replace');
+  const revertsSeveral = healthy?.version !== metadata.currentVersion - 1;
+  if (oneWay?.some(({ secretKey }) => revertsSeveral || change.keys.includes(secretKey))) return false;
   const isDead = keyWork.some(({ kind, isReplaced }) => isReplaced && ['revoked', 'expired'].includes(kind));
   return healthy?.state === 'live' && !state.hasLeaked(healthy.version) && !isDead;
 }

@@ -62,6 +62,7 @@ const longer = [
 
 /** In each of these, the bot's advice or its own work could cost the app a value that it needs. */
 const risks = [
+  'app: secret rotate apps/web password --confirm (the app crashes with new values); secret rotate apps/web cookie --confirm (the app crashes with new values)',
   'plain-first-start: write without GF_SECURITY_ADMIN_PASSWORD outside; secret leaked apps/web --confirm; follow the to-do list',
   'plain-token-paused: secret set apps/web token (working value); revoke the v1 token as told',
   'line-break: secret rotate apps/web password --confirm (the app crashes with new values); secret set apps/web password (same value)',

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { readManual } from '../../../../src/interfaces/terminal/manual.ts';
-import { movedPages, movedTo } from '../../../../src/interfaces/terminal/moved-pages.ts';
+import { movedPages } from '../../../../src/interfaces/terminal/moved-pages.ts';
 import { anchorsOf } from '../../../support/anchors.ts';
 
 const root = join(import.meta.dirname, '../../../..');
@@ -15,8 +15,7 @@ const released = readFileSync(join(import.meta.dirname, 'moved-pages.txt'), 'utf
 test.each([...new Set([...released, ...movedPages.keys()])])(
   '%s leads to a page with its heading',
   (link) => {
-    const [page, anchor] = link.split('#');
-    const [path, heading] = (movedTo(page, anchor) ?? `docs/${link}`).split('#');
+    const [path, heading] = (movedPages.get(link) ?? `docs/${link}`).split('#');
     const [title] = anchorsOf(readFileSync(join(root, path), 'utf8'));
     expect(anchorsOf(readManual(root, `docs/${link}`) ?? '')).toContain(heading ?? title);
   },

@@ -20,6 +20,7 @@ const findings: Readonly<Record<FindingCode, string>> = {
   'removed-other-key': 'An app would restart without another removed key',
   'last-copies-unchecked': 'The bot couldn’t check for lost values',
   'leaked-before': 'A key is entered again while its leak is open',
+  'former-path': 'A path that nothing reads has a similar name, and keys that a new ExternalSecret lacks',
   'merged-secret': 'First values go into an existing Secret (`creationPolicy: Merge`)',
   'older-workload': 'A workload is over a day older than its ExternalSecret, which has never synced',
   'pods-unlisted': 'The pods of such an ExternalSecret can’t be listed',
@@ -35,6 +36,7 @@ const guards: Readonly<Record<GateGuard, string>> = {
   lastCopy: 'a last copy in a Secret',
   lastCopyInPods: 'a last copy in pods',
   runningSecret: 'a Secret that has other values',
+  formerPath: 'a moved app’s values',
   youngMount: 'a young mount',
   removedKey: 'a removed key',
   limits: 'a dropped version',
@@ -53,6 +55,7 @@ const routes: Readonly<Record<ChangeRoute, string>> = {
   merge: 'The write after a merge',
   sync: '`sync`',
   revoke: '`revoke`',
+  'soft-delete': 'Showing the command that soft-deletes an unread path',
 };
 
 const cells = { warn: 'Warns', confirm: 'Needs `--confirm`', stop: 'Stops' };

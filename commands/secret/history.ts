@@ -2,10 +2,11 @@
 
 import { z } from 'zod';
 import { botCommand } from '../../src/core/cards/bot-command.ts';
-import { type Inline, mentionActor, type Text } from '../../src/core/cards/card.ts';
+import { type Answer, type Inline, mentionActor, type Text } from '../../src/core/cards/card.ts';
 import { quoted } from '../../src/core/cards/message.ts';
 import type { SecretMetadata } from '../../src/core/ports/vault.ts';
 import type { ResultEntry } from '../../src/core/result/schema.ts';
+import type { Secret } from '../../src/engine/permissions/visible-secrets.ts';
 import { findBusyPaths } from '../../src/features/overview/checks-in-progress.ts';
 import { secretTarget } from '../../src/interfaces/dispatcher/arguments/schemas.ts';
 import { defineCommand } from '../../src/interfaces/dispatcher/command.ts';
@@ -17,6 +18,7 @@ import {
   type VersionRecord,
 } from '../../src/keys/metadata/versions.ts';
 import { findMissingTest, type MissingTest } from '../../src/keys/state/read-replacements.ts';
+import { describeUnread, findUnreadInstead, namePath, pathFacts, type UnreadInMount } from './unread.ts';
 
 const schema = z.object({ target: secretTarget() });
 
@@ -42,7 +44,12 @@ export const history = defineCommand({
   positional: ['target'],
   async handler(context, { target }) {
     const { secrets, vault, call } = context;
-    const secret = secrets.find(target, 'read');
+    let secret: Secret;
+    try {
+      secret = secrets.find(target, 'read');
+    } catch (error) {
+      return unreadHistory(await findUnreadInstead(context, target, error));
+    }
     const all = await Promise.all(
       secret.paths.map(async (path) => ({ path, metadata: await vault.metadata(path, call) })),
     );
@@ -75,6 +82,25 @@ export const history = defineCommand({
     };
   },
 });
+
+function unreadHistory(mounts: readonly UnreadInMount[]): Answer {
+  const { state, title, lines = [] } = describeUnread(mounts).card;
+  const all = mounts.flatMap(({ context, found }) => found.map((each) => ({ ...each, context })));
+  const versions = all.flatMap(({ context, path, metadata }) => [
+    `${namePath(context, path)}:`,
+    ...timeline(metadata, false),
+    ...limitLines(metadata),
+  ]);
+  return {
+    card: { state, title, lines: [...lines, ...versions] },
+    facts: () => ({
+      paths: all.map(({ context, path, metadata }) => ({
+        ...pathFacts(context, path),
+        ...historyFacts(metadata),
+      })),
+    }),
+  };
+}
 
 function historyFacts(metadata: SecretMetadata): Partial<ResultEntry<'paths'>> {
   const { currentVersion, versions } = metadata;

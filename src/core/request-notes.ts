@@ -97,6 +97,11 @@ const wording = {
   'restart-withheld': () =>
     'Chatelaine restarts nothing, because it couldn’t check for lost values. Sync again later, or add --restart if Vault has the right values.',
 
+  'former-path': () =>
+    'Vault may already have this app’s values, at a similar path that no ExternalSecret reads. If the app was moved or its path is mistyped, it needs those instead of new ones.',
+  'former-paths-unchecked': () =>
+    'Chatelaine couldn’t check every other path, so it can’t tell whether Vault already has this app’s values.',
+
   // These name Secrets.
   'generated-over-running': runningValues,
   'running-values': runningValues,

@@ -15,7 +15,8 @@ export type ChangeRoute =
   | 'pull-request'
   | 'merge'
   | 'sync'
-  | 'revoke';
+  | 'revoke'
+  | 'soft-delete';
 
 /** A new version of a KV path. */
 export interface PlannedWrite {

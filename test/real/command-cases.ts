@@ -158,6 +158,9 @@ export const commandCases: Readonly<Record<string, CommandCase>> = {
   'bao kv get -version=${} -format=json -mount=${} ${} | jq -e \'.data.data | {"${}": (.["${}"] // error("no ${}"))}\' | bao kv patch -cas=${} -mount=${} ${} -':
     { fill: [['1', 'kv', 'media/lost', 'key', 'key', 'key', '2', 'kv', 'media/lost']] },
   'bao kv get -mount=${} ${}': { fill: [['kv', 'media/app']] },
+  'bao kv get -version=${} -format=json -mount=${} ${} | jq -e \'.data.data // error("no values")${}\' | bao kv ${} -cas=${} -mount=${} ${} -':
+    { runBy: 'test/real/shared-cluster/unread-paths.test.ts' },
+  'bao kv delete -versions=${} ${}': { runBy: 'test/real/shared-cluster/unread-paths.test.ts' },
   'bao kv undelete -versions=${} ${}': { fill: [['1', 'kv/media/app']] },
   'bao kv get -mount=${} -field=${} ${}': { fill: [['kv', 'key', 'media/app']] },
   'bao kv rollback -mount=${} -version=${} ${}': { fill: [['kv', '1', 'media/app']] },

@@ -113,7 +113,12 @@ const siblings: Readonly<Record<string, readonly string[]>> = {
   'src/features/recovery': [],
   'src/features/todo': ['src/features/freeze'],
   'src/features/proposals': ['src/features/freeze'],
-  'src/features/first-values': ['src/features/incidents', 'src/features/proposals'],
+  'src/features/unread-paths': ['src/features/freeze', 'src/features/proposals', 'src/features/todo'],
+  'src/features/first-values': [
+    'src/features/unread-paths',
+    'src/features/incidents',
+    'src/features/proposals',
+  ],
   'src/features/gate': ['src/features/first-values', 'src/features/incidents', 'src/features/proposals'],
   'src/features/rotation': [
     'src/features/gate',

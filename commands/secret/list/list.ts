@@ -3,12 +3,14 @@
 import { z } from 'zod';
 import { botCommand } from '../../../src/core/cards/bot-command.ts';
 import type { Action, Answer } from '../../../src/core/cards/card.ts';
+import { ChatelaineError } from '../../../src/core/errors.ts';
 import { secretTargets } from '../../../src/interfaces/dispatcher/arguments/schemas.ts';
 import { defineCommand, type WiredTo } from '../../../src/interfaces/dispatcher/command.ts';
 import { uncheckedSources } from '../../../src/interfaces/dispatcher/facts/queries.ts';
 import { typedCommand } from '../../../src/interfaces/dispatcher/help.ts';
 import { reportFreezes, uncheckedLines } from '../../../src/interfaces/dispatcher/signed-state.ts';
 import { parseScopes } from '../policy/scope.ts';
+import { listUnread } from '../unread.ts';
 import { listCard } from './cards.ts';
 import { activeFilters, type Entry, matches } from './entries.ts';
 import { listFacts } from './facts.ts';
@@ -44,6 +46,10 @@ const schema = z.object({
     title: 'Missing a policy',
     description: 'Only list secrets with a key that has neither a rotation policy nor an expiry date',
   }),
+  unread: z.boolean().optional().meta({
+    title: 'Unread paths',
+    description: 'List the Vault paths that no ExternalSecret reads instead, such as those of deleted apps',
+  }),
   sort: z.enum(sortOrders).optional().meta({
     title: 'Sort by',
     description: 'Sort order (default: secrets with problems first)',
@@ -76,9 +82,10 @@ export const list = defineCommand({
   permission: 'read',
   writes: false,
   spansMounts: true,
-  args: schema satisfies WiredTo<typeof schema, ListRequest>,
+  args: schema satisfies WiredTo<typeof schema, ListRequest, 'unread'>,
   positional: ['namespace'],
-  async handler(context, request): Promise<Answer> {
+  async handler(context, { unread, ...request }): Promise<Answer> {
+    if (unread) return listUnread(context, onlyName(request));
     const listing = await readListing(context, request);
     const { cluster, health, coverage, shown } = listing;
     const isAboutDates = activeFilters(request).length > 0;
@@ -108,6 +115,17 @@ export const list = defineCommand({
     };
   },
 });
+
+function onlyName({ namespace, ...flags }: ListRequest): string | undefined {
+  if (!Object.values(flags).some(Boolean)) return namespace;
+  throw new ChatelaineError({
+    code: 'bad-argument',
+    activity: 'reading the arguments',
+    problem: '`--unread` can’t be combined with other filters or with `--sort`',
+    state: 'Nothing was changed.',
+    next: 'To narrow the list, add a part of a path.',
+  });
+}
 
 function actionsOf({ request, health, shown, work }: Listing): readonly Action[] {
   const broken = shown.find(({ name }) => health.notSyncing.has(name) || health.failing.has(name))?.name;

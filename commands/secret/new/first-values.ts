@@ -5,11 +5,17 @@ import type { Call } from '../../../src/core/async/call.ts';
 import type { Answer, Card } from '../../../src/core/cards/card.ts';
 import { say, suggest } from '../../../src/core/cards/message.ts';
 import { ChatelaineError } from '../../../src/core/errors.ts';
-import { KeyName } from '../../../src/core/names/names.ts';
+import { KeyName, VaultPath } from '../../../src/core/names/names.ts';
 import { visibleNamespaces } from '../../../src/engine/permissions/permissions.ts';
 import { findCrowds, findWaitingApps, isFailingSecret } from '../../../src/features/first-values/apps.ts';
 import { isInSummary } from '../../../src/features/first-values/messages/record.ts';
-import { startMoveIn } from '../../../src/features/first-values/move-in/start.ts';
+import { withFormerAdvice } from '../../../src/features/first-values/move-in/cards.ts';
+import {
+  findFormerPaths,
+  lacksOf,
+  withFormerPaths,
+} from '../../../src/features/first-values/move-in/former-paths.ts';
+import { startMoveIn, startPathCopy } from '../../../src/features/first-values/move-in/start.ts';
 import {
   describeSource,
   isDoubtful,
@@ -28,6 +34,7 @@ import {
 } from '../../../src/features/first-values/offer/request.ts';
 import { provideValues } from '../../../src/features/first-values/write/start.ts';
 import { approvedValues } from '../../../src/features/proposals/first-values.ts';
+import { maySeePath } from '../../../src/features/unread-paths/find.ts';
 import type { RawArguments } from '../../../src/interfaces/dispatcher/arguments/raw.ts';
 import { reasonArgument, typedName } from '../../../src/interfaces/dispatcher/arguments/schemas.ts';
 import {
@@ -78,6 +85,11 @@ export const firstValueFlags = {
     description: 'Show how to copy the app’s current Secret into Vault',
     isAskedLater: true,
   }),
+  from: VaultPath.optional().meta({
+    title: 'Old path',
+    description: 'Copy from this unread Vault path instead of the Secret',
+    isAskedLater: true,
+  }),
   checked: z.boolean().optional().meta({
     title: 'Path checked',
     description: 'Continue although the path is shared or in use, or Vault may be empty',
@@ -102,7 +114,8 @@ export function fitsFirstValues(rawArgs: RawArguments): boolean {
 
 export function impliesFirstValues(rawArgs: RawArguments, findTarget: FindTarget): RawArguments {
   if (!fitsFirstValues(rawArgs)) return {};
-  if (Object.keys(firstValueFlags).some((key) => key in rawArgs)) return { provide: showOnly };
+  if (Object.keys(firstValueFlags).some((key) => key in rawArgs))
+    return { provide: showOnly, ...('from' in rawArgs && { copy: true }) };
   const secret = String(rawArgs['target']).includes('/') ? findTarget('rotate') : undefined;
   return secret !== undefined && isFailingSecret(secret) ? { provide: showOnly } : {};
 }
@@ -128,7 +141,7 @@ export const firstValues = defineCommand({
   permission: 'rotate',
   writes: true,
   needsPerson: ({ provide, copy }) => provide !== showOnly || copy === true,
-  args: schema satisfies WiredTo<typeof schema, FirstValuesRequest, 'checked' | 'confirm' | 'copy'>,
+  args: schema satisfies WiredTo<typeof schema, FirstValuesRequest, 'checked' | 'confirm' | 'copy' | 'from'>,
   positional: ['target'],
   viewFor(fleet, { target }, actor) {
     const route = routeTarget(fleet, { actor, target, permission: 'read' });
@@ -141,13 +154,14 @@ export const firstValues = defineCommand({
       checked: _checked,
       confirm: _confirm,
       copy,
+      from,
       ...request
     } = { ...given, provide: given.provide ?? showOnly };
     const found = await findOffer(context, request);
     if (found === undefined) throw nothingMissing(given.target);
     // A copy takes nothing from the offer, but an answer about its readers only holds for that offer.
     const isTypedCopy = copy === true && request.provide === showOnly;
-    if (!found.isShown && !isTypedCopy) return { card: showOffer(context, found.offer, request) };
+    if (!found.isShown && !isTypedCopy) return { card: await showOffer(context, found.offer, request) };
     const question = await findQuestion(context, found, {
       ...given,
       ...request,
@@ -155,20 +169,26 @@ export const firstValues = defineCommand({
     });
     if (question !== undefined) return question;
     const planning = { ...context, approved: (call: Call) => approvedValues(context, call) };
+    if (copy && from) return startPathCopy(planning, found, request.provide, from);
     return copy ? startMoveIn(planning, found, request.provide) : provideValues(planning, found, request);
   },
 });
 
 /** The answers to earlier questions are dropped, because they were about another plan. */
-function showOffer({ permissions, actor }: CommandContext, offer: Offer, request: FirstValuesRequest): Card {
+async function showOffer(context: CommandContext, offer: Offer, request: FirstValuesRequest): Promise<Card> {
+  const { permissions, actor } = context;
   const { provide, source = [], needs, into, reason } = request;
   const chosen = keysOfOffer(offer).flatMap(({ id, isChosen, hint }) =>
     isChosen || hint ? source.filter((entry) => entry.startsWith(`${id}=`)).slice(-1) : [],
   );
-  const card = offerCard(
-    offer,
-    { provide: offer.id, source: chosen, needs, into, reason },
-    visibleNamespaces(permissions, actor),
+  const args = { provide: offer.id, source: chosen, needs, into, reason };
+  const { found, gaps } = await findFormerPaths(context, lacksOf(offer), 'change');
+  if (gaps.length > 0) context.addNote?.('former-paths-unchecked');
+  const card = withFormerAdvice(
+    offerCard(offer, args, visibleNamespaces(permissions, actor)),
+    withFormerPaths(offer, found, (each) => maySeePath(context, each)),
+    args,
+    actor.surface === 'slack' ? 'person' : 'script',
   );
   const changed = 'The plan has changed since you saw it, so nothing was written.';
   return provide === showOnly ? card : { ...card, lines: [changed, ...(card.lines ?? [])] };
@@ -231,7 +251,16 @@ async function prepareForm(
   const offered = { ...choices, ...(mayWait && { later: 'Enter it later' }) };
   return {
     notes: ['You will see the plan before anything is written. Never type a value here.'],
-    hidden: ['provide', 'source', 'oldData', 'checked', 'confirm', 'copy', ...(takesNames ? [] : ['needs'])],
+    hidden: [
+      'provide',
+      'source',
+      'oldData',
+      'checked',
+      'confirm',
+      'copy',
+      'from',
+      ...(takesNames ? [] : ['needs']),
+    ],
     checklist: { field: 'source', choices: offered, rows, isPreview: true },
     submitLabel: 'Show plan',
   };

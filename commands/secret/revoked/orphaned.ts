@@ -5,7 +5,6 @@ import { ChatelaineError, isKnownError } from '../../../src/core/errors.ts';
 import { closeSurvey } from '../../../src/core/evidence.ts';
 import { isNameOf } from '../../../src/core/names/locate.ts';
 import { type KeyName, lowerCase, namespaceOf, type VaultPath } from '../../../src/core/names/names.ts';
-import { viewOfMount } from '../../../src/core/ports/fleet.ts';
 import { listKeys } from '../../../src/core/text.ts';
 import { readVisibleObjectWork } from '../../../src/features/overview/open-work.ts';
 import { nextActions } from '../../../src/features/todo/actions.ts';
@@ -13,6 +12,7 @@ import { showAllWork, workLines } from '../../../src/features/todo/cards.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
 import { LeakedObjects, type LeakedPathRecord } from '../../../src/keys/records/leaked-objects.ts';
 import { leakedPathsOf, type OrphanedPath } from '../../../src/keys/records/leaked-paths.ts';
+import { inEachMount } from '../each-mount.ts';
 import { assertNotFrozen, namesOfOrphan } from '../leaked/freeze.ts';
 
 export interface RevocationRequest {
@@ -32,7 +32,10 @@ export async function findRemovedSecret(
   context: CommandContext,
   request: RevocationRequest,
 ): Promise<RemovedSecret | undefined> {
-  const all = await listRemoved(context, request).catch((error: unknown) => {
+  const isWanted = (record: LeakedPathRecord, { permissions, actor }: CommandContext): boolean =>
+    isNamed(record, request) &&
+    permissions.allows(actor, 'read', { namespace: namespaceOf(record.target), path: record.path });
+  const all = await listRemoved(context, isWanted).catch((error: unknown) => {
     if (!isKnownError(error)) throw error;
     return [];
   });
@@ -48,23 +51,17 @@ export async function findRemovedSecret(
   return found;
 }
 
-async function listRemoved(
-  context: CommandContext,
-  request: RevocationRequest,
+export async function listRemoved(
+  routed: CommandContext,
+  isWanted: (record: LeakedPathRecord, context: CommandContext) => boolean,
 ): Promise<readonly RemovedSecret[]> {
-  const { fleet, records, actor, call } = context;
+  const { records, call } = routed;
   const { paths } = await new LeakedObjects(records).list(call);
-  const inMounts = fleet.mounts.map(async (mount) => {
-    const own = context.inView(viewOfMount(mount));
-    const named = paths
-      .filter((each) => isNamed(each, request))
-      .filter(({ target, path }) =>
-        own.permissions.allows(actor, 'read', { namespace: namespaceOf(target), path }),
-      );
-    const found = await leakedPathsOf(own, records).findOrphaned(named, own.secretSync, call);
-    return found.map((each) => ({ ...each, context: own }));
+  return inEachMount(routed, async (context) => {
+    const wanted = paths.filter((each) => isWanted(each, context));
+    const found = await leakedPathsOf(context, records).findOrphaned(wanted, context.secretSync, call);
+    return found.map((each) => ({ ...each, context }));
   });
-  return (await Promise.all(inMounts)).flat();
 }
 
 export function isNamed(

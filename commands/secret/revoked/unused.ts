@@ -3,13 +3,12 @@
 import type { Answer } from '../../../src/core/cards/card.ts';
 import { ChatelaineError } from '../../../src/core/errors.ts';
 import { formatObjectName, type KeyName, namespaceOf } from '../../../src/core/names/names.ts';
-import { viewOfMount } from '../../../src/core/ports/fleet.ts';
 import { listKeys } from '../../../src/core/text.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
-import { LeakedObjects, type LeakedPathRecord } from '../../../src/keys/records/leaked-objects.ts';
+import type { LeakedPathRecord } from '../../../src/keys/records/leaked-objects.ts';
 import { leakedPathsOf } from '../../../src/keys/records/leaked-paths.ts';
 import { assertNotFrozen, namesOfOrphan } from '../leaked/freeze.ts';
-import { confirmationAnswer, isNamed, type RevocationRequest } from './orphaned.ts';
+import { confirmationAnswer, isNamed, listRemoved, type RevocationRequest } from './orphaned.ts';
 
 /** `target` and `path` are those on the to-do list, which for a copy differ from the record's. */
 interface Question extends Pick<LeakedPathRecord, 'target' | 'mount' | 'path'> {
@@ -60,26 +59,19 @@ async function findQuestions(
   routed: CommandContext,
   request: RevocationRequest,
 ): Promise<readonly Question[]> {
-  const { fleet, records, actor, call } = routed;
-  const { paths } = await new LeakedObjects(records).list(call);
-  const inMounts = fleet.mounts.map(async (mount) => {
-    const context = routed.inView(viewOfMount(mount));
-    const orphaned = await leakedPathsOf(context, records).findOrphaned(paths, context.secretSync, call);
-    return orphaned.flatMap(({ record, copies, untraced }) =>
+  return (await listRemoved(routed, () => true))
+    .flatMap(({ record, copies, untraced, context }) =>
       [
         ...untraced.map((key) => ({ key })),
         ...copies.flatMap(({ key, path, readers }) =>
           readers.map((each) => ({ key, path, target: formatObjectName(each) })),
         ),
       ].map((each): Question => ({ ...record, ...each, record, context })),
-    );
-  });
-  return (await Promise.all(inMounts))
-    .flat()
+    )
     .filter(
       (each) => isNamed(each, request) && (request.keys.length === 0 || request.keys.includes(each.key)),
     )
     .filter(({ context, target, path }) =>
-      context.permissions.allows(actor, 'read', { namespace: namespaceOf(target), path }),
+      context.permissions.allows(context.actor, 'read', { namespace: namespaceOf(target), path }),
     );
 }

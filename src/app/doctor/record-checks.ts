@@ -17,6 +17,7 @@ import { monthlyThread } from '../../features/rotation/schedule/monthly-thread.t
 import { scheduleProblems } from '../../features/rotation/schedule/reported.ts';
 import { lastScheduledRun } from '../../features/rotation/schedule/schedule.ts';
 import { lastReminder } from '../../features/todo/reminder/reminder.ts';
+import { lastReaders } from '../../features/unread-paths/last-readers.ts';
 import { valueRequests } from '../../interfaces/web/one-time-links.ts';
 import { unrecordedWrites } from '../../keys/catalog/unrecorded-writes.ts';
 import { leakMemory } from '../../keys/records/leak-memory.ts';
@@ -37,6 +38,7 @@ export function recordChecks(operations: readonly Operation[] | undefined): read
     checkOf(freezeRecord),
     checkOf(incidentHistory),
     checkOf(lastScheduledRun),
+    checkOf(lastReaders),
     checkOf(lastReminder),
     checkOf(leakedObjects),
     checkOf(leakMemory),

@@ -7,6 +7,7 @@ import type { View } from '../../engine/operation.ts';
 import { OfferWatch } from '../../features/first-values/messages/watch.ts';
 import { type AnnounceOptions, announceFreezes } from '../../features/freeze/announce.ts';
 import type { FreezeStatus } from '../../features/freeze/state.ts';
+import { createPassGate } from '../../features/gate/gate.ts';
 import { monitorClusters } from '../../features/incidents/cluster/alert.ts';
 import { unavailableClusters } from '../../features/incidents/cluster/observe.ts';
 import { monitorData } from '../../features/incidents/data/alert.ts';
@@ -32,6 +33,7 @@ import {
 } from '../../features/rotation/schedule/schedule.ts';
 import { WorkCount, workReadings } from '../../features/todo/count.ts';
 import { type ReminderOptions, remindOfOpenWork } from '../../features/todo/reminder/reminder.ts';
+import { UnreadWatch } from '../../features/unread-paths/watch.ts';
 import { findUnfinishedChanges } from '../../keys/catalog/unfinished-changes.ts';
 import { type Readings, unlessQuiet, type Watcher } from './watcher.ts';
 
@@ -102,6 +104,9 @@ export function watchAlerts(options: AlertOptions): Watcher {
           secretSync: withoutSealFailures(mount, monitors),
           role: unlessQuiet(role, options.isQuiet),
         }),
+      ),
+      ...mounts.flatMap(({ ports }) =>
+        ports ? new UnreadWatch({ ...options, ports, passGate: createPassGate(options) }).loop() : [],
       ),
       ...(nightly === undefined ? [] : [runScheduledRotations(nightly, ...laterNightly)]),
       announceFreezes(options),

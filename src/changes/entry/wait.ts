@@ -4,7 +4,8 @@ import { isDeepStrictEqual } from 'node:util';
 import { isRecoverable } from '../../core/async/interruption.ts';
 import { poll } from '../../core/async/poll.ts';
 import { retryWhileUnavailable } from '../../core/async/retry.ts';
-import type { KeyName, VaultPath } from '../../core/names/names.ts';
+import { ChatelaineError } from '../../core/errors.ts';
+import type { KeyName, QualifiedNamespace, ResourceName, VaultPath } from '../../core/names/names.ts';
 import type { Lock, StepContext } from '../../engine/operation.ts';
 import { existingKeys } from '../../keys/selection/existing.ts';
 import { findLeaves } from '../../keys/selection/nested.ts';
@@ -14,6 +15,8 @@ import { recordRolloutBaselines } from '../delivery/steps/prepare.ts';
 type Context = StepContext<DeliveryState>;
 
 interface CommandWait {
+  /** The wait ends once all these ExternalSecrets are deleted. */
+  readonly targets: readonly string[];
   /** When to stop waiting, in ISO 8601. */
   readonly until: string;
   readonly pollMs: number;
@@ -63,9 +66,24 @@ function awaitWrite(context: Context, wait: CommandWait): Promise<boolean> {
     const isWritten = await wait.isWritten().catch(unknown);
     if (isWritten) return true;
     await wait.assertWanted?.();
+    if (isWritten === false) assertNotDeleted(context, wait.targets);
     if (isWritten === false && !isDeepStrictEqual(baselines, { consumers, databaseUsers }))
       context.update(baselines);
     return timeLeftMs() <= 0 ? false : undefined;
+  });
+}
+
+function assertNotDeleted({ cluster, secretSync }: Context, targets: readonly string[]): void {
+  const { ready, problems } = cluster.health();
+  const exists = (target: string): boolean =>
+    secretSync.secretOwners(...(target.split('/') as [QualifiedNamespace, ResourceName])).length > 0;
+  if (!ready || problems.length > 0 || targets.length === 0 || targets.some(exists)) return;
+  throw new ChatelaineError({
+    code: 'no-such-secret',
+    activity: 'waiting for your Vault command',
+    problem: 'the ExternalSecret was deleted',
+    state: 'Chatelaine wrote nothing, and any values stay in Vault.',
+    next: 'Don’t run the command that was shown. If the app was moved, start again with its new name.',
   });
 }
 

@@ -8,6 +8,7 @@ import { findLeaves } from '../../keys/selection/nested.ts';
 import { shareLosses } from '../incidents/data/open-losses.ts';
 import { servicesInView } from '../proposals/services.ts';
 import type { Creation, Guard, GuardContext, GuardFinding } from './guard.ts';
+import { formerPath } from './guards/former-path.ts';
 import { lastCopy } from './guards/last-copy.ts';
 import { leak } from './guards/leak.ts';
 import { lastCopyInPods, lostData } from './guards/lost-data.ts';
@@ -24,6 +25,7 @@ const guards: Readonly<Record<GateGuard, Guard>> = {
   lastCopy,
   lastCopyInPods,
   runningSecret,
+  formerPath,
   youngMount,
   removedKey,
   limits,

@@ -9,6 +9,7 @@ export type GateGuard =
   | 'lastCopy'
   | 'lastCopyInPods'
   | 'runningSecret'
+  | 'formerPath'
   | 'youngMount'
   | 'removedKey'
   | 'limits'
@@ -37,6 +38,7 @@ export const rules = {
   'removed-other-key': { script: 'warn', nobody: 'warn' },
   'last-copies-unchecked': { script: 'warn', nobody: 'warn' },
   'leaked-before': { script: 'warn', nobody: 'warn' },
+  'former-path': { script: 'warn', nobody: 'warn', isDoubt: true },
   'merged-secret': { script: 'warn', nobody: 'warn', isDoubt: true },
   'older-workload': { script: 'warn', nobody: 'warn', isDoubt: true },
   'pods-unlisted': { script: 'warn', nobody: 'warn', isDoubt: true },
@@ -80,4 +82,5 @@ export const exceptions: Readonly<Record<ChangeRoute, Partial<Record<GateGuard, 
   },
   sync: {},
   revoke: {},
+  'soft-delete': {},
 };

@@ -35,6 +35,7 @@ export function questionAbout({ code, target }: Found): { readonly title: string
     'drops-version': anyway('This makes Vault drop a version that is still needed'),
     'last-copies-unchecked': anyway('Can’t tell whether this destroys the only copy of a value'),
     'leaked-before': { title: `Do you have a new value for ${target}?`, label: 'Yes, it is new' },
+    'former-path': { title: `Was ${target} moved, or is its path mistyped?`, label: 'No, it is new' },
     'merged-secret': mayReplace,
     'older-workload': mayReplace,
     'pods-unlisted': mayReplace,
@@ -90,6 +91,7 @@ const commands = {
   merge: 'secret new',
   sync: 'secret sync',
   revoke: 'secret revoke',
+  'soft-delete': 'secret status',
 } as const satisfies Record<ChangeRoute, string>;
 
 export function stoppedError(found: Found, { writes, hasWritten, route }: GatedChange): ChatelaineError {

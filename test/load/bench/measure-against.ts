@@ -10,6 +10,7 @@ import { commonOptions, withoutSettleTime } from './common-options.ts';
 import { ask, settledMemory } from './measure-cache.ts';
 import { sampleList } from './measure-inventory.ts';
 import { sampleSealAlert } from './measure-seal.ts';
+import { measureUnreadPaths } from './measure-unread-paths.ts';
 import type { Row } from './report.ts';
 import { sampleSize } from './sample-size.ts';
 import { appName, clusterSeed, vaultSeed } from './seed-rotations.ts';
@@ -27,6 +28,7 @@ const comparisons = [
   { name: 'cache', run: measureFullCache, rounds: 8, maxRatio: 1.05 },
   { name: 'seal', run: measureSealAlert, rounds: sampleSize(5, 2), maxRatio: 1.05 },
   { name: 'idle', run: measureIdleCpu, rounds: sampleSize(4, 2), maxRatio: 1.1 },
+  { name: 'paths', run: measureUnreadPaths, rounds: sampleSize(3, 1), maxRatio: 1.1 },
   { name: 'pods', run: measureManyPods, rounds: 3, maxRatio: 1.1 },
 ];
 

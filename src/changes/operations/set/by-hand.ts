@@ -5,7 +5,7 @@ import { retryWhileUnavailable } from '../../../core/async/retry.ts';
 import { say, suggest } from '../../../core/cards/message.ts';
 import { renderShellCommand } from '../../../core/cards/shell-command.ts';
 import { ChatelaineError } from '../../../core/errors.ts';
-import { namespaceOf } from '../../../core/names/names.ts';
+import { formatObjectName, namespaceOf } from '../../../core/names/names.ts';
 import { defineOperation, type StepContext } from '../../../engine/operation.ts';
 import { readVersionRecords } from '../../../keys/metadata/versions.ts';
 import { timeToVerifyMs } from '../../delivery/inventory.ts';
@@ -62,6 +62,7 @@ async function wait(context: StepContext<SetByHandState>): Promise<void> {
   for (;;) {
     const { before, mount, path, lock: key, target, until } = context.state;
     const hasWritten = await awaitCommand(context, {
+      targets: context.state.readers.map(formatObjectName),
       until,
       pollMs: 5_000,
       locks: [{ key, what: `delivering the new version of ${target}` }],

@@ -5,6 +5,7 @@ import type { Action, Card, Inline } from '../../../core/cards/card.ts';
 import type { Actor } from '../../../core/names/names.ts';
 import { count, listKeys, plural } from '../../../core/text.ts';
 import { listNames } from '../../incidents/failure/incidents.ts';
+import { withFormerAdvice } from '../move-in/cards.ts';
 import { offerCard } from '../offer/cards.ts';
 import type { OfferMessage } from './record.ts';
 
@@ -23,7 +24,8 @@ export function messageCard(message: OfferMessage, mention: readonly Actor[]): C
   const { offer, number, withdrawn, lacking } = message;
   if (offer === undefined) return summaryCard(message, mention);
   const { target, id } = offer;
-  if (withdrawn === undefined) return offerCard(offer, { provide: `${id}-${number}` });
+  const args = { provide: `${id}-${number}` };
+  if (withdrawn === undefined) return withFormerAdvice(offerCard(offer, args), offer, args, 'channel');
   const status = { label: 'Status', command: botCommand('secret status', { target }) };
   if (withdrawn === 'suspended' && lacking !== undefined) {
     const rest = lacking.length === 0 ? 'hasn’t synced them yet' : `still lacks ${listKeys(lacking)}`;

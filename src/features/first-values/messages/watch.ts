@@ -19,6 +19,7 @@ import type { DataGuard } from '../../incidents/data/guard.ts';
 import { IncidentStore } from '../../incidents/incident-store.ts';
 import type { SharedMonitorOptions } from '../../incidents/monitor-options.ts';
 import { type AppSecrets, failingSince, findCrowds, findWaitingApps, hasNeverSynced } from '../apps.ts';
+import { findFormerPaths, lacksOf, withFormerPaths } from '../move-in/former-paths.ts';
 import { hasEveryPath } from '../offer/needs.ts';
 import { buildOffer, noChanges, type Offer } from '../offer/offer.ts';
 import { listWaitingAction, messageCard } from './cards.ts';
@@ -217,10 +218,13 @@ export class OfferWatch {
   }
 
   async #lookUp(app: AppSecrets, call: Call): Promise<WaitingApp['offer']> {
-    const context = { ...this.#options.ports, call };
+    const { ports, records, clock } = this.#options;
+    const context = { ...ports, records, clock, call };
     const offer = await buildOffer(context, app, noChanges);
     if (offer === undefined) return (await hasEveryPath(context, app)) ? 'complete' : 'refused';
-    return (await this.#hasLoss(offer, call)) ? 'refused' : offer;
+    if (await this.#hasLoss(offer, call)) return 'refused';
+    const { found } = await findFormerPaths(context, lacksOf(offer), 'background');
+    return withFormerPaths(offer, found, ({ isOwn }) => isOwn);
   }
 
   /** Another ExternalSecret may have synced these values, so that its Secret has their last copy. */

@@ -1,11 +1,14 @@
-/** The card that shows how to copy an app's values into Vault. */
+/** The cards that show how to copy an app's values into Vault. */
 
 import { botCommand } from '../../../core/cards/bot-command.ts';
-import type { Card, Text } from '../../../core/cards/card.ts';
+import type { Action, Card, Text } from '../../../core/cards/card.ts';
 import { errorLines } from '../../../core/cards/error-card.ts';
 import { parseShellCommand } from '../../../core/cards/shell-command.ts';
-import { listInProse, listKeys, plural } from '../../../core/text.ts';
+import { namespaceOf } from '../../../core/names/names.ts';
+import { count, listInProse, listKeys, plural } from '../../../core/text.ts';
 import type { OperationStatus } from '../../../engine/operation.ts';
+import type { OfferArguments } from '../offer/cards.ts';
+import type { Offer } from '../offer/offer.ts';
 import type { MoveInState } from './state.ts';
 
 export function moveInCard(state: MoveInState, { fault }: OperationStatus): Card {
@@ -31,8 +34,8 @@ export function moveInCard(state: MoveInState, { fault }: OperationStatus): Card
     state: 'working',
     title: `Copy the values of ${target} into Vault`,
     lines: [
-      ...instructions(state),
-      'Chatelaine will then sync, restart the app and verify its pods. Afterwards, stop whatever made the old Secret from updating it.',
+      ...(state.from ? pathInstructions(state, state.from) : instructions(state)),
+      `Chatelaine will then sync, restart the app and verify its pods. ${state.from ? 'The old path stays as it is.' : 'Afterwards, stop whatever made the old Secret from updating it.'}`,
       ['This request expires ', { time: until }, '.'],
     ],
   };
@@ -63,4 +66,62 @@ function instructions({
     ),
     'Unless it merges, the first sync drops every key that the ExternalSecret doesn’t produce, so check that none is left out.',
   ];
+}
+
+function otherTeamWarning(where: string): string {
+  return `Chatelaine can’t confirm that the same namespace last synced ${where}, so make sure that it isn’t another team’s.`;
+}
+
+function pathInstructions(
+  { command = '', mount, readers, members }: MoveInState,
+  { path, isOwn }: NonNullable<MoveInState['from']>,
+): readonly Text[] {
+  const others = readers.filter((name) => !members.includes(name)).length;
+  const recipients = listInProse([
+    ...members,
+    ...(others > 0 ? [count(others, 'other ExternalSecret')] : []),
+  ]);
+  return [
+    `${recipients} will get the values.${isOwn ? '' : ` ${otherTeamWarning(`${mount}/${path}`)}`}`,
+    `Run this with jq and your own Vault login. It copies from ${mount}/${path} without printing or replacing a value.`,
+    [parseShellCommand(command) ?? { code: command }],
+    'Open leaks, and marks such as “encryption key”, only follow the copy if you run it before this request expires.',
+  ];
+}
+
+/** Puts the paths that may have the app's values first. A script's first button stays the one that it expects. */
+export function withFormerAdvice(
+  card: Card,
+  { former, target, mount, running, paths }: Offer,
+  { provide, source, needs, into }: OfferArguments,
+  audience: 'channel' | 'person' | 'script',
+): Card {
+  if (former === undefined) return card;
+  const { lines = [], actions = [] } = card;
+  const isShared = paths.some(({ otherNamespaces }) => otherNamespaces.length > 0);
+  const recipients = `Apps in the namespace ${namespaceOf(target)}${isShared ? ' and in others' : ''}`;
+  const named = former.map(({ path, isOwn }) => {
+    const origin = isOwn
+      ? 'This namespace was the last to sync it.'
+      : `${recipients} would get its values. ${otherTeamWarning('it')}${audience === 'person' ? ' A copy continues in a direct message.' : ''}`;
+    return `This app’s values may already be at ${mount}/${path}, which no ExternalSecret reads. ${origin}`;
+  });
+  const advice =
+    named.length > 0
+      ? 'If the app was moved or its path is mistyped, correct the path in its manifest, or copy the values.'
+      : 'This app’s values may already be at a similar path. Only someone whose grant’s paths cover it can see which.';
+  const buttons: Action[] = former.map(({ path: from }) => ({
+    label: `Copy from ${mount}/${from}`,
+    command: botCommand('secret new', { target, provide, source, needs, into, copy: true, from }),
+  }));
+  if (audience === 'channel' && named.length === 0)
+    buttons.push({ label: 'Find its old values', command: botCommand('secret new', { target }) });
+  const isFirst = audience !== 'script' && running === undefined;
+  return {
+    ...card,
+    lines: [...named, `${advice} Otherwise:`, ...lines],
+    actions: isFirst
+      ? [...buttons, ...actions.map(({ style: _style, ...action }) => action)]
+      : [...actions, ...buttons],
+  };
 }

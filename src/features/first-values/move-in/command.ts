@@ -1,10 +1,11 @@
-/** Builds the command with which a person copies the values of an app's own Secrets into Vault. */
+/** Builds the commands with which a person copies an app's values to its paths, from its Secrets or from another path. */
 
 import { type ShellCommand, shell } from '../../../core/cards/shell-command.ts';
 import type { KeyName, Namespace, VaultPath } from '../../../core/names/names.ts';
 import type { Permit } from '../../../core/permit.ts';
 import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
 import { includesKey } from '../../../keys/selection/missing.ts';
+import type { MoveInState } from './state.ts';
 
 /** Where a Secret's key goes. It keeps its name unless one is given. Empty if Vault already has it. */
 type Place = readonly [path?: VaultPath, key?: string];
@@ -77,5 +78,24 @@ export function copyCommand(_permit: Permit, { namespace, mappings, mount, paths
     const write = before === 0 ? 'put' : 'patch';
     return shell`kubectl get secret -n ${namespace} ${[...mappings.keys()].join(' ')} -o json | jq -e '${filter}' | bao kv ${write} -cas=${before} -mount=${mount} ${path} -`;
   });
+  return inSequence(parts);
+}
+
+/** A path without `keys` gets them all. */
+export function pathCopyCommand(
+  _permit: Permit,
+  { mount, paths }: MoveInState,
+  from: VaultPath,
+  version: number,
+): ShellCommand {
+  const parts = paths.map(({ path, before, keys }) => {
+    const selection = keys.length === 0 ? '' : ` | {${keys.map((key) => `"${key}"`).join(', ')}}`;
+    const write = before === 0 ? 'put' : 'patch';
+    return shell`bao kv get -version=${version} -format=json -mount=${mount} ${from} | jq -e '.data.data // error("no values")${selection}' | bao kv ${write} -cas=${before} -mount=${mount} ${path} -`;
+  });
+  return inSequence(parts);
+}
+
+function inSequence(parts: readonly ShellCommand[]): ShellCommand {
   return { shell: parts.flatMap((each, at) => [at === 0 ? '' : ' && ', ...each.shell]) };
 }

@@ -21,6 +21,7 @@ import { inVault } from '../../../engine/plan-steps.ts';
 import { despiteOutage } from '../../../engine/worker-job.ts';
 import { findNeeds } from '../offer/needs.ts';
 import { moveInCard } from './cards.ts';
+import { copyCautions } from './cautions.ts';
 import { MoveInState } from './state.ts';
 
 type Context = StepContext<MoveInState>;
@@ -72,6 +73,7 @@ export function checkMoveIn({
   permissions,
   actor,
 }: Pick<Context, 'state' | 'permissions' | 'actor'>): void {
+  if (state.from) permissions.require(actor, 'read', { path: state.from.path, isChosen: true });
   for (const { path } of state.paths)
     for (const permission of ['set', 'sync'] as const)
       permissions.require(actor, permission, { namespace: namespaceOf(state.target), path });
@@ -103,13 +105,14 @@ function assertSameReaders(context: Context, state: string): void {
 }
 
 async function awaitCopy(context: Context): Promise<void> {
-  const { target, paths, until } = context.state;
+  const { target, paths, until, from } = context.state;
   if (context.takenOver > 0) await waitForClusters(context);
   const countWritten = async (): Promise<number> => {
     const now = await Promise.all(paths.map(({ path }) => readPath(context, path, true)));
     return paths.filter(({ before }, index) => now[index]?.metadata.currentVersion !== before).length;
   };
   const isCopied = await awaitCommand(narrowContext(context, { read: () => noDelivery, write: () => ({}) }), {
+    targets: [target],
     until,
     pollMs,
     locks: paths.map(({ path }) => vaultLock(context.vault, path, `moving ${target} to Vault`)),
@@ -125,6 +128,7 @@ async function awaitCopy(context: Context): Promise<void> {
       return true;
     },
   });
+  if (isCopied && from) await despiteOutage(context, () => copyCautions(context, from.path));
   if (isCopied)
     return assertSameReaders(
       context,

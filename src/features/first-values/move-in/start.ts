@@ -1,19 +1,23 @@
-/** Shows a person how to copy the values of a running app into Vault. */
+/** Shows a person how to copy the values of a running or moved app to its paths. */
 
 import { commandDeadline } from '../../../changes/entry/wait.ts';
 import { readPath } from '../../../changes/operations/version/plan.ts';
 import type { Answer } from '../../../core/cards/card.ts';
+import { say, suggest } from '../../../core/cards/message.ts';
 import { renderShellCommand } from '../../../core/cards/shell-command.ts';
+import { ChatelaineError } from '../../../core/errors.ts';
 import { locate } from '../../../core/names/locate.ts';
 import { formatObjectName, type KeyName, type VaultPath } from '../../../core/names/names.ts';
 import { pathsOf } from '../../../engine/permissions/visible-secrets.ts';
 import { start } from '../../../engine/start.ts';
 import { findLeaves } from '../../../keys/selection/nested.ts';
+import { maySeePath, type UnreadSource } from '../../unread-paths/find.ts';
 import { findOfferMessage } from '../messages/record.ts';
 import type { FoundOffer } from '../offer/request.ts';
 import type { ProvideContext } from '../write/start.ts';
 import { namesOfKeys } from '../write/state.ts';
-import { copyCommand, mappingOf } from './command.ts';
+import { copyCommand, mappingOf, pathCopyCommand } from './command.ts';
+import { type FormerPath, findFormerPaths, keysToCopy, lacksOf } from './former-paths.ts';
 import { checkMoveIn, moveIn, nameReaders } from './operation.ts';
 import { secretOf } from './signs.ts';
 import type { MoveInState } from './state.ts';
@@ -23,7 +27,7 @@ export async function startMoveIn(
   { app, offer }: FoundOffer,
   token: string,
 ): Promise<Answer> {
-  const { target, mount, running } = offer;
+  const { running } = offer;
   const nameOf = (reader: (typeof app)[number]): string => formatObjectName(secretOf(reader));
   const copied = app.filter((each) => running?.secrets.includes(nameOf(each)) ?? true);
   const all = [...new Set(copied.flatMap(pathsOf))];
@@ -34,19 +38,14 @@ export async function startMoveIn(
     findLeaves(stored.get(path)?.tree ?? new Map()).names;
   const { cluster, namespace } = locate(context.view, app[0]);
   const state: MoveInState = {
-    target,
-    members: app.map(formatObjectName),
+    ...commonState(context, { app, offer }),
     secrets: [...new Set(copied.map(nameOf))],
-    readers: nameReaders(context, offer.paths),
     isOnlyInPods: copied.some(({ secretHolds }) => secretHolds === 'nothing'),
     cluster,
-    mount,
     paths: offer.paths.flatMap(({ path, keys }) => {
       const before = stored.get(path)?.metadata.currentVersion;
       return before === undefined ? [] : { path, before, keys: namesOfKeys(keys) };
     }),
-    until: commandDeadline(context.clock.now()),
-    settings: context.settings,
   };
   checkMoveIn({ ...context, state });
   const { permit } = await context.reviewWork({ kind: moveIn.kind, state });
@@ -64,7 +63,84 @@ export async function startMoveIn(
   const command = isPlain
     ? renderShellCommand(copyCommand(permit, { ...state, namespace, mappings }))
     : undefined;
+  return startInMessage(context, { ...state, command }, token);
+}
+
+function commonState(
+  context: ProvideContext,
+  { app, offer }: Omit<FoundOffer, 'isShown'>,
+): Omit<MoveInState, 'secrets' | 'isOnlyInPods' | 'paths'> {
+  return {
+    target: offer.target,
+    members: app.map(formatObjectName),
+    readers: nameReaders(context, offer.paths),
+    mount: offer.mount,
+    until: commandDeadline(context.clock.now()),
+    settings: context.settings,
+  };
+}
+
+async function startInMessage(context: ProvideContext, state: MoveInState, token: string): Promise<Answer> {
   const messageRef = await findOfferMessage(context, token);
   const starter = { ...context, ...(messageRef && { replaces: { messageRef } }) };
-  return { operationCard: await start(starter, moveIn, { ...state, command }) };
+  return { operationCard: await start(starter, moveIn, state) };
+}
+
+export async function startPathCopy(
+  context: ProvideContext & UnreadSource,
+  found: FoundOffer,
+  token: string,
+  from: VaultPath,
+): Promise<Answer> {
+  const all = await findFormerPaths(context, lacksOf(found.offer), 'change');
+  const former = all.found.find((each) => each.path === from && maySeePath(context, each));
+  const paths = former ? await planPathCopy(context, found, former) : [];
+  if (former === undefined || paths.length === 0) throw nothingToCopy(found.offer.target);
+  const { isOwn, metadata } = former;
+  const planned = {
+    ...commonState(context, found),
+    secrets: [],
+    isOnlyInPods: false,
+    paths,
+    from: { path: from, isOwn },
+  };
+  checkMoveIn({ ...context, state: planned });
+  const { permit } = await context.reviewWork({ kind: moveIn.kind, state: planned });
+  const state = {
+    ...planned,
+    command: renderShellCommand(pathCopyCommand(permit, planned, from, metadata.currentVersion)),
+  };
+  if (isOwn || context.replyTo['surface'] !== 'slack') return startInMessage(context, state, token);
+  // Without a channel, the card is a direct message.
+  const replyTo = { surface: 'slack', user: context.actor.id };
+  return { operationCard: await start({ ...context, replyTo }, moveIn, state) };
+}
+
+/** Copies only the keys that the app lacks, unless it takes every key of a new path. */
+async function planPathCopy(
+  context: ProvideContext,
+  { offer }: FoundOffer,
+  former: FormerPath,
+): Promise<MoveInState['paths']> {
+  const filled = offer.paths.filter(({ path }) => former.fills.includes(path));
+  const planned = filled.map(async ({ path, keys: wanted, isOpenEnded }) => {
+    const { metadata, tree } = await readPath(context, path);
+    const before = metadata.currentVersion;
+    if (before === 0 && (isOpenEnded || wanted.length === 0)) return [{ path, before, keys: [] }];
+    const keys = keysToCopy(former, namesOfKeys(wanted), findLeaves(tree).names);
+    return keys.length === 0 ? [] : [{ path, before, keys }];
+  });
+  return (await Promise.all(planned)).flat();
+}
+
+/** It is the same for a path that doesn't exist as for one that the user may not see. */
+function nothingToCopy(target: string): ChatelaineError {
+  return new ChatelaineError({
+    code: 'bad-argument',
+    activity: `copying the values of ${target}`,
+    problem:
+      'your grant’s `paths` don’t cover that path, or it isn’t a similar, unread path whose keys can be copied',
+    state: 'Nothing was changed.',
+    next: say`Ask an admin, or see the other choices with ${suggest('secret new', { target })}.`,
+  });
 }

@@ -12,6 +12,8 @@ export const MoveInState = z.strictObject({
   secrets: z.array(z.string()),
   /** Every ExternalSecret that could read the paths when the command was shown. */
   readers: z.array(z.string()),
+  /** Set instead of `secrets` for a copy within Vault. Unless it `isOwn`, only the requester may see it. */
+  from: z.strictObject({ path: VaultPath, isOwn: z.boolean() }).optional(),
   isOnlyInPods: z.boolean(),
   cluster: ClusterName.optional(),
   mount: z.string(),

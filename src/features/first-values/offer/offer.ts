@@ -49,6 +49,11 @@ export const Offer = z.strictObject({
   unplaced: z
     .strictObject({ keys: z.array(KeyName).max(maxOfferedKeys), paths: z.array(VaultPath).max(maxPaths) })
     .optional(),
+  /** Set if unread paths may have the values. It only lists those that may be named. The ID leaves it out. */
+  former: z
+    .array(z.strictObject({ path: VaultPath, isOwn: z.boolean() }))
+    .max(maxPaths)
+    .optional(),
   /** Set if pods have started with these Secrets. The ID leaves it out, because the gate asks in any case. */
   running: z
     .strictObject({ secrets: z.array(z.string().max(400)).max(maxPaths), isPartlyInVault: z.boolean() })

@@ -30,6 +30,7 @@ export async function awaitEnteredValues(context: Context, keysPatch: KeysPatch)
   const { byHand } = state;
   if (byHand === undefined || byHand.hasWritten) return;
   const hasWritten = await awaitCommand(context, {
+    targets: [state.target],
     until: byHand.until,
     pollMs: 2_000,
     locks: locksOfPaths(vault, state),

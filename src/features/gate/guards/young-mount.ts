@@ -4,9 +4,9 @@ import { z } from 'zod';
 import { isRecoverable } from '../../../core/async/interruption.ts';
 import { botCommand } from '../../../core/cards/bot-command.ts';
 import { isKnownError } from '../../../core/errors.ts';
-import { VaultPath } from '../../../core/names/names.ts';
 import { everything } from '../../../engine/permissions/freeze-scope.ts';
 import type { RecordKind } from '../../../engine/records/records.ts';
+import { walkMount } from '../../../keys/catalog/walk-mount.ts';
 import { hasNeverSynced } from '../../first-values/apps.ts';
 import type { Guard, GuardContext, GuardFinding } from '../guard.ts';
 
@@ -61,31 +61,23 @@ async function identifyMount({ vault, call }: GuardContext): Promise<string | un
 
 /** Stops at the first old value. Returns undefined if it couldn't see every path. */
 async function hasOldValue({ vault, clock, call }: GuardContext): Promise<boolean | undefined> {
-  const open = [''];
-  let isComplete = true;
-  async function isOld(name: string): Promise<boolean> {
-    const path = name === '' ? name : VaultPath.safeParse(name.replace(/\/$/, '')).data;
-    if (path === undefined) isComplete = false;
-    else if (path === '' || name.endsWith('/'))
-      open.unshift(...(await vault.list(path, call)).slice(0, maxRequests).map((each) => name + each));
-    else {
+  let [isComplete, requests] = [true, 0];
+  const onGap = (): void => {
+    isComplete = false;
+  };
+  for await (const path of walkMount({ vault, call }, onGap)) {
+    requests += 1;
+    if (requests > maxRequests) return undefined;
+    try {
       const { createdTime = '', versions } = await vault.metadata(path, call);
       const times = [createdTime, ...versions.map((each) => each.createdTime)];
-      return times.some((time) => Date.parse(time) < clock.now() - weekMs);
+      if (times.some((time) => Date.parse(time) < clock.now() - weekMs)) return true;
+    } catch (error) {
+      if (!isKnownError(error, 'vault-missing', 'vault-denied')) throw error;
+      if (error.code === 'vault-denied') onGap();
     }
-    return false;
   }
-  const skip = (error: unknown): false => {
-    if (!isKnownError(error, 'vault-missing', 'vault-denied')) throw error;
-    isComplete &&= error.code === 'vault-missing';
-    return false;
-  };
-  for (let requests = 0; requests < maxRequests; requests += 1) {
-    const name = open.shift();
-    if (name === undefined) return isComplete ? false : undefined;
-    if (await isOld(name).catch(skip)) return true;
-  }
-  return undefined;
+  return isComplete ? false : undefined;
 }
 
 /** Threat: one team's answer silences the question for the apps of all the others. */

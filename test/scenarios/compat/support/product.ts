@@ -15,6 +15,7 @@ import { newInstallations } from '../../../../src/features/gate/guards/young-mou
 import { dataConfirmation } from '../../../../src/features/incidents/data/open-losses.ts';
 import { monthlyThread } from '../../../../src/features/rotation/schedule/monthly-thread.ts';
 import { scheduleProblems } from '../../../../src/features/rotation/schedule/reported.ts';
+import { lastReaders } from '../../../../src/features/unread-paths/last-readers.ts';
 import { fieldsOf } from '../../../../src/interfaces/dispatcher/arguments/fields.ts';
 import { parseCommand } from '../../../../src/interfaces/dispatcher/arguments/parse.ts';
 import { unrecordedWrites } from '../../../../src/keys/catalog/unrecorded-writes.ts';
@@ -144,6 +145,7 @@ export function unsampledFormats(): ReadonlyMap<string, RecordFormat> {
   return new Map([
     [dataConfirmation.role, formatOf(dataConfirmation)],
     [leakMemory.role, formatOf(leakMemory)],
+    [lastReaders.role, formatOf(lastReaders)],
     [newInstallations.role, formatOf(newInstallations)],
     [monthlyThread.role, formatOf(monthlyThread)],
     [scheduleProblems.role, formatOf(scheduleProblems)],

@@ -20,5 +20,5 @@ test('an older release may ignore only these kinds of record', () => {
     recordChecks(undefined)
       .map(({ role }) => role)
       .filter(isOptionalRole),
-  ).toEqual(['optional-new-mounts', 'optional-write']);
+  ).toEqual(['optional-new-mounts', 'optional-last-readers', 'optional-write']);
 });

@@ -270,3 +270,14 @@ test('a missing path that gets pinned is left to the alert', async () => {
   expect(await check(60_000)).toEqual([]);
   expect(cards()[0].title).toContain('can’t offer values');
 });
+
+test('a message hints at a similar path without naming it, and lists the mount once a day', async () => {
+  const { check, cards, harness } = openWatch();
+  harness.vault.put('private/notebook', { SESSION_SECRET: canary });
+  const list = vi.spyOn(harness.vault, 'list');
+  await check();
+  await check(23 * 3_600_000);
+  expect(cards()[0].actions[0].label).toBe('Find its old values');
+  expect(JSON.stringify(cards())).not.toContain('private');
+  expect(list).toHaveBeenCalledOnce();
+});

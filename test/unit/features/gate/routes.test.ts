@@ -108,6 +108,13 @@ const rows: Readonly<Record<string, Row>> = {
     does: 'asks',
     except: { ignores: /copy|pull request/ },
   },
+  'values at a former path': {
+    arrange: situations.formerPath,
+    on: 'creation',
+    says: /may already have this app’s values/,
+    does: 'asks',
+    except: { ignores: /copy|pull request/ },
+  },
   'a young mount': {
     arrange: situations.youngMount,
     on: 'creation',

@@ -173,6 +173,7 @@ export const situations = {
   },
   runningSecret: ({ cluster }: World) => cluster.containers.delete(app),
   mergedSecret: (world: World) => changeSecret(world, { merges: true }),
+  formerPath: ({ vault, key }: World) => vault.put(`old/${app}`, { [key]: canary }),
   youngMount: ({ vault }: World) => vault.store.remove('archive', 'setup'),
   pinnedVersion({ vault, cluster }: World) {
     vault.put(app, { other: canary }, {}, 10);

@@ -1,0 +1,183 @@
+/** The answers of `list`, `status` and `history` about paths that nothing reads. */
+
+import { botCommand } from '../../src/core/cards/bot-command.ts';
+import type { Answer } from '../../src/core/cards/card.ts';
+import { isKnownError } from '../../src/core/errors.ts';
+import { isNameOf, locateName, noFocus } from '../../src/core/names/locate.ts';
+import { formatObjectName, lowerCase, VaultPath } from '../../src/core/names/names.ts';
+import { mountOf, shownVaultName, viewField } from '../../src/core/ports/fleet.ts';
+import type { ResultEntry } from '../../src/core/result/schema.ts';
+import { listInProse, nameOrCount } from '../../src/core/text.ts';
+import { daysSince, describeAge } from '../../src/core/time.ts';
+import { compilePattern } from '../../src/engine/permissions/patterns.ts';
+import { describeGaps, unseenReaders } from '../../src/features/unread-paths/cards.ts';
+import {
+  findUnreadPaths,
+  listMount,
+  maySeePath,
+  type UnreadGap,
+  type UnreadPath,
+  type UnreadSurvey,
+} from '../../src/features/unread-paths/find.ts';
+import type { PathMemory } from '../../src/features/unread-paths/last-readers.ts';
+import type { CommandContext } from '../../src/interfaces/dispatcher/command.ts';
+import { clusterNamedBy } from '../../src/interfaces/dispatcher/routing/route.ts';
+import { historyOf } from '../../src/keys/metadata/history.ts';
+import { findLeaves } from '../../src/keys/selection/nested.ts';
+import { inEachMount } from './each-mount.ts';
+
+export interface UnreadInMount extends UnreadSurvey {
+  readonly context: CommandContext;
+}
+
+/** Returns the typed name without its cluster, unless that cluster doesn't use this mount. Throws bad-argument. */
+function nameInMount({ fleet, view }: CommandContext, typed: string): string | undefined {
+  const cluster = clusterNamedBy(fleet, typed);
+  return cluster === undefined || mountOf(fleet, view)?.clusters.includes(cluster)
+    ? locateName(noFocus, typed).name
+    : undefined;
+}
+
+/** `filter` has parts of paths, or patterns, separated by commas. */
+export async function listUnread(routed: CommandContext, filter = ''): Promise<Answer> {
+  const all = await inEachMount(routed, async (context) => {
+    const words = filter.split(',').flatMap((each) => nameInMount(context, each) ?? []);
+    if (words.length === 0) return [];
+    const patterns = words.map(compilePattern);
+    const matches = (path: string): boolean =>
+      words.some((word) => `${context.vault.mount}/${path}`.includes(word)) ||
+      patterns.some((each) => each.test(path));
+    const isWanted = (each: PathMemory): boolean =>
+      matches(lowerCase(each.path)) && maySeePath(context, each);
+    return [{ context, ...(await findUnreadPaths(context, await listMount(context, 'query'), isWanted)) }];
+  });
+  const { card, facts } = describeUnread(all);
+  return { card, facts: () => ({ ...facts(), externalSecrets: [] }) };
+}
+
+/** Finds a path by its name or its last reader's, after the search for a secret has thrown `error`. Otherwise rethrows that. */
+export async function findUnreadInstead(
+  routed: CommandContext,
+  target: string,
+  error: unknown,
+): Promise<readonly UnreadInMount[]> {
+  if (!isKnownError(error, 'no-such-secret', 'bad-argument', 'not-permitted')) throw error;
+  const all = await inEachMount(routed, async (context) => {
+    const name = nameInMount(context, target);
+    if (name === undefined) return [];
+    const prefix = lowerCase(`${context.vault.mount}/`);
+    const typed = name.startsWith(prefix) ? name.slice(prefix.length) : name;
+    // A typed name has lost its capitals, so only a listing can find a path that has some.
+    const listed = typed === name ? [] : (await listMount(context, 'query')).found;
+    const isWanted = (each: PathMemory): boolean =>
+      maySeePath(context, each) &&
+      (lowerCase(each.path) === typed ||
+        visibleReaders(context, each).some((reader) => isNameOf(target, reader)));
+    const found = listed.concat(VaultPath.safeParse(typed).data ?? []);
+    const survey = await findUnreadPaths(context, { found, gaps: [] }, isWanted);
+    return survey.found.length === 0 ? [] : [{ context, ...survey }];
+  });
+  if (all.length === 0) throw error;
+  return all;
+}
+
+function visibleReaders(context: CommandContext, { path, readers }: PathMemory): readonly string[] {
+  return readers.filter((each) => maySeePath(context, { path, readers: [each] })).map(formatObjectName);
+}
+
+export function unreadStatus(all: readonly UnreadInMount[], target: string): Answer {
+  const { card, facts } = describeUnread(all);
+  const readers = new Set(
+    all.flatMap(({ context, found }) => found.flatMap((each) => visibleReaders(context, each))),
+  );
+  return {
+    card: {
+      ...card,
+      lines: [
+        ...(readers.size === 0 ? [] : [`Last synced by ${listInProse([...readers])}.`]),
+        ...(card.lines ?? []),
+      ],
+      actions: [{ label: 'History', command: botCommand('secret history', { target }) }],
+    },
+    facts: () => ({ ...facts(), upToDate: false }),
+  };
+}
+
+export function namePath({ fleet, view }: CommandContext, path: string): string {
+  const vault = shownVaultName(fleet, view.vault);
+  return `${view.mount}/${path}${vault === undefined ? '' : ` (${vault})`}`;
+}
+
+export function pathFacts(
+  context: CommandContext,
+  path: string,
+): Pick<ResultEntry<'paths'>, 'vault' | 'mount' | 'path'> {
+  return { vault: viewField(context).view?.vault, mount: context.vault.mount, path };
+}
+
+function keyFacts(
+  context: CommandContext,
+  { path, metadata, tree }: UnreadPath,
+): readonly ResultEntry<'keys'>[] {
+  const { names, unsupported } = findLeaves(tree);
+  const place = { ...pathFacts(context, path), externalSecrets: [] };
+  const rows = names.map((key) => {
+    const { changedAt, isEstimate: estimated, location, expires: expiresOn } = historyOf(metadata).value(key);
+    const ageDays = changedAt === undefined ? undefined : daysSince(changedAt, context.clock.now());
+    return { ...place, key, location, changedAt, ageDays, estimated, expiresOn };
+  });
+  return unsupported.length === 0 ? rows : [...rows, { ...place, problem: 'unsupported-name' }];
+}
+
+const sourcesOfGaps: Partial<Record<UnreadGap, ResultEntry<'unchecked'>>> = {
+  cluster: 'cluster',
+  'other-readers': 'cluster',
+  records: 'proposals',
+};
+
+export function describeUnread(all: readonly UnreadInMount[]): Required<Pick<Answer, 'card' | 'facts'>> {
+  const gaps = all.flatMap((each) => each.gaps);
+  const paths = all
+    .flatMap(({ context, found }) =>
+      found.map((each) => ({ context, name: namePath(context, each.path), keys: keyFacts(context, each) })),
+    )
+    .toSorted((a, b) => a.name.localeCompare(b.name));
+  const rows = paths.flatMap(({ context, name, keys }) =>
+    keys.map(({ key = '(unsupported name)', changedAt, estimated }) => [
+      name,
+      key,
+      changedAt ? `${estimated ? '~' : ''}${describeAge(context.clock.now() - Date.parse(changedAt))}` : '?',
+    ]),
+  );
+  const none =
+    gaps.length > 0
+      ? 'Can’t tell whether every path is read'
+      : 'Found no unread path that your grant’s paths cover';
+  // This row marks an export as incomplete.
+  const unlisted = all
+    .filter((each) => each.gaps.some((gap) => !(gap in sourcesOfGaps)))
+    .map(({ context }) => ({
+      ...pathFacts(context, ''),
+      externalSecrets: [],
+      problem: 'unreadable' as const,
+    }));
+  return {
+    card: {
+      state: gaps.length > 0 ? 'warning' : 'info',
+      title:
+        rows.length === 0
+          ? none
+          : `No ExternalSecret reads ${nameOrCount(
+              paths.map(({ name }) => name),
+              'path',
+            )}`,
+      lines: [...(rows.length === 0 ? [] : [unseenReaders]), ...describeGaps(gaps)],
+      ...(rows.length > 0 && { table: { columns: ['Path', 'Key', 'Age'], rows } }),
+      details: ['Soft-deleted paths, and those whose names Chatelaine doesn’t support, aren’t listed.'],
+    },
+    facts: () => ({
+      unchecked: [...new Set(gaps.map((gap) => sourcesOfGaps[gap] ?? 'vault'))],
+      keys: [...paths.flatMap(({ keys }) => keys), ...unlisted],
+    }),
+  };
+}

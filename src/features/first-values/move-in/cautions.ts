@@ -1,0 +1,54 @@
+/** Carries open leaks and restrictive marks over to a copy. Nothing that permits or proves something follows it. */
+
+import { readPath } from '../../../changes/operations/version/plan.ts';
+import type { KeyName, VaultPath } from '../../../core/names/names.ts';
+import type { MetadataPatch } from '../../../core/ports/vault.ts';
+import type { StepContext } from '../../../engine/operation.ts';
+import type { StoredEntries } from '../../../keys/metadata/lists.ts';
+import { isStricter, locationsPatch, readLocations } from '../../../keys/metadata/locations.ts';
+import { updateHistory } from '../../../keys/metadata/update.ts';
+import { leakReportPatch } from '../../../keys/metadata/values/leak-reports.ts';
+import { LeakedObjects } from '../../../keys/records/leaked-objects.ts';
+import { leakedPathsOf } from '../../../keys/records/leaked-paths.ts';
+import { keysInUse } from '../../../keys/records/path-record.ts';
+import { includesKey } from '../../../keys/selection/missing.ts';
+import { findLeaves } from '../../../keys/selection/nested.ts';
+import { findUnreplacedLeaks } from '../../../keys/state/leaks-in-use.ts';
+import type { MoveInState } from './state.ts';
+
+/** Safe to repeat. */
+export async function copyCautions(context: StepContext<MoveInState>, from: VaultPath): Promise<void> {
+  const { records, call, clock, actor: by, state } = context;
+  const { metadata: old } = await readPath(context, from, true);
+  const leakedPaths = leakedPathsOf(context, records);
+  // The record still has a leak that another tool has erased from the metadata.
+  const recorded = leakedPaths.among((await new LeakedObjects(records).list(call)).paths);
+  const open = [
+    ...recorded.filter(({ path }) => path === from).flatMap(keysInUse),
+    ...findUnreplacedLeaks({}, old).map(({ key }) => key),
+  ];
+  const at = new Date(clock.now()).toISOString();
+  for (const { path, keys } of state.paths) {
+    const { names } = findLeaves((await readPath(context, path, true)).tree);
+    const copied = names.filter((key) => keys.length === 0 || includesKey(keys, key));
+    if (copied.length === 0) continue;
+    const leaked = copied.filter((key) => open.includes(key));
+    await updateHistory(
+      context,
+      path,
+      (metadata) => marksPatch(old, metadata, copied),
+      (metadata) => (leaked.length === 0 ? {} : leakReportPatch(metadata, leaked, at, leaked)),
+    );
+    if (leaked.length > 0) await leakedPaths.confirm({ path, target: state.target, by }, context);
+  }
+}
+
+function marksPatch(old: StoredEntries, metadata: StoredEntries, keys: readonly KeyName[]): MetadataPatch {
+  const [before, now] = [readLocations(old, keys), readLocations(metadata, keys)];
+  const marks = keys.flatMap((key) => {
+    const mark = before.get(key) ?? 'vault-only';
+    if (mark === 'not-secret' || !isStricter(mark, now.get(key) ?? 'vault-only')) return [];
+    return [[key, mark === 'unreadable' ? 'encryption-key' : mark] as const];
+  });
+  return marks.length === 0 ? {} : locationsPatch(metadata, new Map(marks));
+}

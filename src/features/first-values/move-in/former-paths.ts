@@ -1,0 +1,89 @@
+/** Looks for a new app's values among the paths that nothing reads, in case it was moved or its path is mistyped. */
+
+import { locate, qualifiedNamespace } from '../../../core/names/locate.ts';
+import { KeyName, type VaultPath } from '../../../core/names/names.ts';
+import { includesKey } from '../../../keys/selection/missing.ts';
+import { findLeaves } from '../../../keys/selection/nested.ts';
+import {
+  findUnreadPaths,
+  type ListOccasion,
+  listMount,
+  type UnreadPath,
+  type UnreadSource,
+  type UnreadSurvey,
+} from '../../unread-paths/find.ts';
+import { resembles } from '../../unread-paths/same-app.ts';
+import { hasNeverSynced } from '../apps.ts';
+import type { Offer } from '../offer/offer.ts';
+
+interface Lack {
+  readonly path: VaultPath;
+  /** Empty if nothing names them. */
+  readonly keys: readonly KeyName[];
+}
+
+export interface FormerPath extends UnreadPath {
+  /** The new paths that it has values for. */
+  readonly fills: readonly VaultPath[];
+  /** Whether only namespaces that were the last to sync it read those. Otherwise no channel may learn its name. */
+  readonly isOwn: boolean;
+}
+
+const maxCandidates = 20;
+
+export function lacksOf({ paths }: Offer): readonly Lack[] {
+  return paths.map(({ path, keys }) => ({ path, keys: keys.map(({ name }) => name) }));
+}
+
+/** The result is for any user. Makes no request unless a reader has never synced. */
+export async function findFormerPaths(
+  source: UnreadSource,
+  lacks: readonly Lack[],
+  occasion: ListOccasion,
+): Promise<UnreadSurvey<FormerPath>> {
+  const waiting = lacks.flatMap((lack) => {
+    const readers = source.secretSync.readersOf(lack.path).filter(hasNeverSynced);
+    return readers.length === 0 ? [] : { ...lack, readers, isLike: resembles(lack.path, readers) };
+  });
+  if (waiting.length === 0) return { found: [], gaps: [] };
+  const listed = await listMount(source, occasion);
+  const { found, gaps } = await findUnreadPaths(
+    source,
+    listed,
+    (old) => waiting.some(({ isLike }) => isLike(old)),
+    maxCandidates,
+  );
+  const all = found.flatMap((old) => {
+    const { names } = findLeaves(old.tree);
+    const filled = waiting.filter(
+      ({ keys, isLike }) => isLike(old) && (keys.length === 0 || keys.some((key) => includesKey(names, key))),
+    );
+    const owners = old.readers.flatMap(({ namespace, hasOwnStore }) => (hasOwnStore ? [] : namespace));
+    const isOwn = filled
+      .flatMap(({ path }) => source.secretSync.possibleReadersOf(path))
+      .every((each) => owners.includes(qualifiedNamespace(locate(source.view, each))));
+    return filled.length === 0 ? [] : { ...old, fills: filled.map(({ path }) => path), isOwn };
+  });
+  return { found: all.toSorted((a, b) => Number(b.isOwn) - Number(a.isOwn)), gaps };
+}
+
+/** Adds to an offer only the names that its audience may see. */
+export function withFormerPaths(
+  offer: Offer,
+  found: readonly FormerPath[],
+  mayName: (path: FormerPath) => boolean,
+): Offer {
+  const named = found.filter(mayName).slice(0, 3);
+  return found.length === 0 ? offer : { ...offer, former: named.map(({ path, isOwn }) => ({ path, isOwn })) };
+}
+
+/** The top-level keys that hold the wanted ones, except for those that would replace a value. */
+export function keysToCopy(
+  { tree }: FormerPath,
+  wanted: readonly KeyName[],
+  existing: readonly KeyName[],
+): KeyName[] {
+  return [...tree.keys()]
+    .flatMap((name) => KeyName.safeParse(name).data ?? [])
+    .filter((name) => includesKey(wanted, name) && !includesKey(existing, name));
+}

@@ -1,0 +1,99 @@
+import { expect, test, vi } from 'vitest';
+import { readLocations } from '../../../../src/keys/metadata/locations.ts';
+import { fault } from '../../../support/fake-vault.ts';
+import { admin, canary, shell } from '../../../support/harness.ts';
+import { inSlack } from '../../../support/in-slack.ts';
+import { waitFor } from '../../../support/until.ts';
+import { flat, old, openDeletedApp, person } from '../unread-paths/deleted-app.ts';
+import { call, openNewApp, waitingSecret } from './new-app.ts';
+
+const app = 'store/shop-web';
+
+async function openMoved({ name = app, reads = [`${name}#SESSION_SECRET`], ...options } = {}) {
+  const world = await openDeletedApp(options);
+  world.cluster.add(waitingSecret(name, reads));
+  return world;
+}
+
+test('the old values come first, but a script still gets new ones, with a warning', async () => {
+  const { ask, vault } = await openMoved();
+  const { lines, actions } = await ask(`secret new ${app}`);
+  expect([lines[0], actions[0].label]).toEqual([expect.stringContaining(old), `Copy from kv/${old}`]);
+  const text = flat(await ask((await ask(`secret new ${app}`, shell)).actions[0].command, shell));
+  expect(text).toContain('may already have this app’s values');
+  expect(text).not.toContain(old);
+  expect(vault.writes).toContain(`create ${app}`);
+});
+
+test('a path with other keys isn’t suggested, and a failed list is mentioned', async () => {
+  const { ask, vault } = await openMoved({ keys: ['other'] });
+  vault.fails.set('list', fault('vault-denied'));
+  const text = flat(await ask(`secret new ${app}`));
+  expect(text).not.toContain(old);
+  expect(text).toContain('couldn’t check every other path');
+});
+
+test.each(['no-paths', 'other-paths'])('a grant with %s neither shows nor copies the path', async (id) => {
+  const { ask } = await openMoved();
+  expect(JSON.stringify(await ask(`secret new ${app}`, person(id)))).not.toContain(old);
+  const copy = async (from) => flat(await ask(`secret new ${app} --from ${from}`, person(id)));
+  expect(await copy(old)).toBe(await copy('apps/none'));
+});
+
+test.each([
+  ['the same namespace', {}, undefined],
+  ['another namespace', { name: 'media/shop' }, admin.id],
+  ['a namespace that never synced it', { secret: { secretHolds: 'earlier-spec' } }, admin.id],
+  [
+    'a namespace with its own store',
+    { before: ({ cluster }) => cluster.pointing.push({ namespace: 'store' }) },
+    admin.id,
+  ],
+  [
+    'a path that others read',
+    { before: ({ cluster }) => cluster.add(waitingSecret('media/spy', [app])) },
+    admin.id,
+  ],
+])('a copy to %s only goes to a channel if the path was its own', async (_what, options, user) => {
+  const { harness, operations } = await openMoved(options);
+  const start = vi.spyOn(operations, 'start').mockResolvedValue({ state: 'info', title: 'Started' });
+  await inSlack(harness, `secret new ${options.name ?? app} --from ${old} --checked`);
+  const [{ replyTo, state }] = start.mock.lastCall;
+  expect(replyTo).toEqual({ surface: 'slack', user });
+  expect(state.command).toContain(`| {"SESSION_SECRET"}' | bao kv put -cas=0`);
+});
+
+test('only open leaks and restrictive marks follow the copy', async () => {
+  const keys = ['STRIPE_API_KEY', 'SESSION_SECRET', 'host', 'seed'];
+  const { ask, vault, messages } = await openMoved({
+    keys,
+    reads: [app],
+    custom: {
+      'chatelaine-locations': 'STRIPE_API_KEY=external,SESSION_SECRET=vault-only,host=not-secret',
+      'chatelaine-encryption-keys': 'seed=yes',
+    },
+    before: (harness) => harness.ask('secret leaked store/shop STRIPE_API_KEY --confirm'),
+  });
+  const { length } = messages;
+  const result = ask(`secret new ${app} --from ${old}`);
+  await waitFor(() => messages.length > length, 'the command');
+  vault.overwrite(app, Object.fromEntries(keys.map((key) => [key, canary])));
+  expect((await result).state).not.toBe('success');
+  expect(Object.fromEntries(readLocations(await vault.metadata(app, call), keys))).toEqual({
+    STRIPE_API_KEY: 'external',
+    seed: 'encryption-key',
+  });
+  expect(flat(await ask(`secret status ${app}`))).toMatch(/STRIPE_API_KEY.*leak|leak.*STRIPE_API_KEY/i);
+});
+
+test.each([
+  ['a copy', ({ offer }) => offer('--copy')],
+  ['first values', ({ provide }) => provide()],
+  ['set', ({ harness }) => harness.ask('secret set media/sonarr token')],
+])('the wait for %s ends when its ExternalSecret is deleted', async (_what, begin) => {
+  const world = openNewApp(['#STRIPE_API_KEY']);
+  const result = begin(world);
+  await waitFor(() => world.lastCard() !== undefined, 'the command');
+  world.harness.cluster.external.clear();
+  expect(flat(await result)).toContain('ExternalSecret was deleted');
+});

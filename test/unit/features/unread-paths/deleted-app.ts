@@ -1,0 +1,62 @@
+/** An app that the bot saw syncing, and that was then deleted. */
+
+import { onTestFinished } from 'vitest';
+import { dayMs } from '../../../../src/core/time.ts';
+import { createPassGate } from '../../../../src/features/gate/gate.ts';
+import { UnreadWatch } from '../../../../src/features/unread-paths/watch.ts';
+import { externalSecret } from '../../../support/fake-cluster.ts';
+import { canary, clock, grant, openHarness, shownText } from '../../../support/harness.ts';
+import { recordsIn } from '../../../support/records.ts';
+import { call } from '../first-values/new-app.ts';
+
+export const old = 'apps/shop';
+
+export const person = (id: string) => ({ id, name: id, surface: 'slack' }) as const;
+
+export const flat = (card) => shownText(card).replace(/\s+/g, ' ');
+
+const may = ['read', 'rotate', 'set', 'sync'];
+
+const grants = [
+  grant(3, 'owner', may, ['store'], ['apps/**']),
+  grant(4, 'no-paths', may, ['store']),
+  grant(5, 'other-paths', may, ['store'], ['store/**']),
+  grant(6, 'other-namespace', may, ['media'], ['apps/**']),
+];
+
+export async function openDeletedApp({
+  keys = ['STRIPE_API_KEY', 'SESSION_SECRET'],
+  custom = {},
+  secret = {},
+  before = (_harness) => undefined,
+} = {}) {
+  const harness = openHarness({ grants });
+  onTestFinished(() => harness.operations.close());
+  const { vault, cluster, leases, view: ports, freezes } = harness;
+  vault.put(old, Object.fromEntries(keys.map((key) => [key, canary])), custom, 2);
+  cluster.add(externalSecret('store/shop', [old], secret));
+  const [records, posted] = [recordsIn(leases), []];
+  const surface = { show: async (_place, card) => posted.push(flat(card)) };
+  /** Each check is that of a new leader. Day 0 is a Sunday. */
+  async function check(day: number) {
+    const weekly = { day: 'monday', hour: 9, zone: 'UTC' };
+    const now = () => Date.parse('2026-11-22T12:00:00Z') + day * dayMs;
+    const passGate = createPassGate({ records });
+    await new UnreadWatch({
+      ports,
+      records,
+      freezes,
+      surface,
+      weekly,
+      passGate,
+      clock: { ...clock, now },
+      isQuiet: () => false,
+    }).check(call);
+    return posted.splice(0).join();
+  }
+  await before(harness);
+  await check(0);
+  cluster.external.delete('store/shop');
+  await check(0);
+  return { ...harness, harness, check, surface };
+}

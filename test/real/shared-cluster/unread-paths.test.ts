@@ -143,6 +143,5 @@ describe('what a deleted or moved app leaves in Vault', () => {
     expect(await list()).not.toContain('store/shop');
     await paste(reminder, /bao kv undelete \S+ kv\/store\/shop/);
     expect(await inVault('store/shop')).toEqual(values);
-    console.log(cardsOf(world).map(textOf).join('\n\n'));
   });
 });

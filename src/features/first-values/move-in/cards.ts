@@ -4,7 +4,7 @@ import { botCommand } from '../../../core/cards/bot-command.ts';
 import type { Action, Card, Text } from '../../../core/cards/card.ts';
 import { errorLines } from '../../../core/cards/error-card.ts';
 import { parseShellCommand } from '../../../core/cards/shell-command.ts';
-import { namespaceOf } from '../../../core/names/names.ts';
+import { type Actor, namespaceOf } from '../../../core/names/names.ts';
 import { count, listInProse, listKeys, plural } from '../../../core/text.ts';
 import type { OperationStatus } from '../../../engine/operation.ts';
 import type { OfferArguments } from '../offer/cards.ts';
@@ -66,6 +66,14 @@ function instructions({
     ),
     'Unless it merges, the first sync drops every key that the ExternalSecret doesn’t produce, so check that none is left out.',
   ];
+}
+
+export function copiedLeakCard(target: string, person: Actor): Card {
+  return {
+    state: 'warning',
+    title: [{ person }, `, the copy gave ${target} a leaked value, which still has to be replaced`],
+    actions: [{ label: 'Status', command: botCommand('secret status', { target }) }],
+  };
 }
 
 function otherTeamWarning(where: string): string {

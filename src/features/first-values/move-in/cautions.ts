@@ -14,6 +14,7 @@ import { keysInUse } from '../../../keys/records/path-record.ts';
 import { includesKey } from '../../../keys/selection/missing.ts';
 import { findLeaves } from '../../../keys/selection/nested.ts';
 import { findUnreplacedLeaks } from '../../../keys/state/leaks-in-use.ts';
+import { copiedLeakCard } from './cards.ts';
 import type { MoveInState } from './state.ts';
 
 /** Safe to repeat. */
@@ -39,7 +40,9 @@ export async function copyCautions(context: StepContext<MoveInState>, from: Vaul
       (metadata) => marksPatch(old, metadata, copied),
       (metadata) => (leaked.length === 0 ? {} : leakReportPatch(metadata, leaked, at, leaked)),
     );
-    if (leaked.length > 0) await leakedPaths.confirm({ path, target: state.target, by }, context);
+    if (leaked.length === 0) continue;
+    await leakedPaths.confirm({ path, target: state.target, by }, context);
+    await context.reply(copiedLeakCard(state.target, by), 'copied leak');
   }
 }
 

@@ -65,7 +65,7 @@ test.each([
 
 test('only open leaks and restrictive marks follow the copy', async () => {
   const keys = ['STRIPE_API_KEY', 'SESSION_SECRET', 'host', 'seed'];
-  const { ask, vault, messages } = await openMoved({
+  const { ask, vault, messages, replies } = await openMoved({
     keys,
     reads: [app],
     custom: {
@@ -78,7 +78,8 @@ test('only open leaks and restrictive marks follow the copy', async () => {
   const result = ask(`secret new ${app} --from ${old}`);
   await waitFor(() => messages.length > length, 'the command');
   vault.overwrite(app, Object.fromEntries(keys.map((key) => [key, canary])));
-  expect((await result).state).not.toBe('success');
+  await result;
+  expect([...replies.values()].map(flat).join()).toContain('a leaked value');
   expect(Object.fromEntries(readLocations(await vault.metadata(app, call), keys))).toEqual({
     STRIPE_API_KEY: 'external',
     seed: 'encryption-key',

@@ -113,7 +113,7 @@ const rows: Readonly<Record<string, Row>> = {
     on: 'creation',
     says: /may already have this app’s values/,
     does: 'asks',
-    except: { ignores: /copy|pull request/ },
+    except: { ignores: /copy/ },
   },
   'a young mount': {
     arrange: situations.youngMount,

@@ -169,7 +169,7 @@ export const firstValues = defineCommand({
     });
     if (question !== undefined) return question;
     const planning = { ...context, approved: (call: Call) => approvedValues(context, call) };
-    if (copy && from) return startPathCopy(planning, found, request.provide, from);
+    if (from) return startPathCopy(planning, found, request.provide, from);
     return copy ? startMoveIn(planning, found, request.provide) : provideValues(planning, found, request);
   },
 });

@@ -55,12 +55,7 @@ function hasSynced({ ready, secretHolds }: SyncedSecret): boolean {
   return ready.status === 'True' && ready.reason === 'SecretSynced' && secretHolds === undefined;
 }
 
-/** Updates `known` from the caches, and returns whether it has changed. */
-export function trackReaders(
-  known: Map<VaultPath, PathMemory>,
-  secretSync: SecretSync,
-  now: number,
-): boolean {
+function findSyncedPaths(secretSync: SecretSync): ReadonlyMap<VaultPath, PathMemory['readers']> {
   const withStore = new Set(secretSync.stores('any-mount').map(({ namespace }) => namespace));
   const synced = new Map<VaultPath, PathMemory['readers']>();
   for (const secret of secretSync.externalSecrets().filter(hasSynced))
@@ -70,6 +65,16 @@ export function trackReaders(
       const others = synced.get(path) ?? [];
       if (others.length < maxLastReaders) synced.set(path, others.concat(reader));
     }
+  return synced;
+}
+
+/** Updates `known` from the caches, and returns whether it has changed. */
+export function trackReaders(
+  known: Map<VaultPath, PathMemory>,
+  secretSync: SecretSync,
+  now: number,
+): boolean {
+  const synced = findSyncedPaths(secretSync);
   const changed: PathMemory[] = [];
   for (const [path, readers] of synced)
     if (!isDeepStrictEqual(known.get(path), { path, readers })) changed.push({ path, readers });

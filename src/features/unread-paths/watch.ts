@@ -15,7 +15,13 @@ import { type ReminderOptions, reminderTimeoutMs } from '../todo/reminder/remind
 import { weeklySlot } from '../todo/reminder/slot.ts';
 import { findReasonToKeep, vendorKeysOf } from './advice.ts';
 import { type AdvisedPath, unreadReminderCard } from './cards.ts';
-import { findUnreadPaths, seesEveryCluster, type UnreadPath, type UnreadSource } from './find.ts';
+import {
+  findUnreadPaths,
+  seesEveryCluster,
+  type UnreadPath,
+  type UnreadSource,
+  type UnreadSurvey,
+} from './find.ts';
 import { lastReadersOf, type PathMemory, trackReaders, trimToRecord } from './last-readers.ts';
 
 interface Options
@@ -62,7 +68,7 @@ export class UnreadWatch {
   }
 
   async check(call: Call): Promise<void> {
-    const { ports, records, clock, isQuiet } = this.#options;
+    const { ports, records, clock } = this.#options;
     const source = { ...ports, records, clock, call };
     const known = (this.#known ??= await this.#load(source));
     if (!seesEveryCluster(ports) || this.#stored?.rejected?.problem === 'unreadable') return;
@@ -71,7 +77,7 @@ export class UnreadWatch {
       this.#isUnsaved = true;
     this.#tracked = secrets;
     if (this.#isUnsaved && !(await this.#save(source, known))) return;
-    if (clock.now() >= this.#remindAt && !isQuiet()) await this.#remind(source, known);
+    await this.#remind(source, known);
   }
 
   #forget(): void {
@@ -95,7 +101,8 @@ export class UnreadWatch {
   }
 
   async #remind(source: UnreadSource, known: Map<VaultPath, PathMemory>): Promise<void> {
-    const { clock, weekly, surface, place } = this.#options;
+    const { clock, weekly, surface, place, isQuiet } = this.#options;
+    if (clock.now() < this.#remindAt || isQuiet()) return;
     const isDue = ({ unreadSince, isAnnounced }: PathMemory): boolean =>
       unreadSince !== undefined &&
       !isAnnounced &&
@@ -106,23 +113,23 @@ export class UnreadWatch {
     const { found, gaps } = await findUnreadPaths(source, { found: [], gaps: [] }, ({ path }) =>
       due.some((each) => each.path === path),
     );
-    if (
-      gaps.includes('vault') ||
-      gaps.includes('cluster') ||
-      (gaps.includes('records') && found.length === 0)
-    )
-      return;
-    const advised: AdvisedPath[] = [];
-    for (const each of found) {
-      const deletion = gaps.length > 0 ? 'unchecked' : await this.#permitDeletion(source, each);
-      advised.push({ ...each, deletion, vendorKeys: vendorKeysOf(source, each) });
-    }
+    // After an outage, the next check tries again.
+    if (found.length === 0 && gaps.some((gap) => ['vault', 'cluster', 'records'].includes(gap))) return;
+    const advised = await this.#advise(source, { found, gaps });
     const card = cardInView(source.fleet, source.view, unreadReminderCard(source.vault.mount, advised, gaps));
     // The first save shows that no other pod has announced them. A crash before the second repeats the message.
     if (!(await this.#save(source, known))) return;
     if (advised.length > 0) await surface.show(place, card, source.call);
     for (const each of due) known.set(each.path, { ...each, isAnnounced: true });
     await this.#save(source, known);
+  }
+
+  #advise(source: UnreadSource, { found, gaps }: UnreadSurvey): Promise<readonly AdvisedPath[]> {
+    const all = found.map(async (each): Promise<AdvisedPath> => {
+      const deletion = gaps.length > 0 ? 'unchecked' : await this.#permitDeletion(source, each);
+      return { ...each, deletion, vendorKeys: vendorKeysOf(source, each) };
+    });
+    return Promise.all(all);
   }
 
   async #permitDeletion(source: UnreadSource, unread: UnreadPath): Promise<AdvisedPath['deletion']> {

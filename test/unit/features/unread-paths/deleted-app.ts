@@ -28,7 +28,7 @@ export async function openDeletedApp({
   keys = ['STRIPE_API_KEY', 'SESSION_SECRET'],
   custom = {},
   secret = {},
-  before = (_harness) => undefined,
+  before = async (_harness) => undefined,
 } = {}) {
   const harness = openHarness({ grants });
   onTestFinished(() => harness.operations.close());

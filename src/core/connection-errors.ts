@@ -1,8 +1,9 @@
 /** Interprets the error codes of failed network connections. */
 
-/** The codes for a tunnel that an HTTP proxy didn't open. */
+/** The codes for a tunnel that a proxy didn't open. */
 export const proxyErrorCodes = {
   unreachable: 'PROXY_UNREACHABLE',
+  invalid: 'PROXY_INVALID',
   login: 'PROXY_LOGIN_FAILED',
   refused: 'PROXY_REFUSED',
 } as const;
@@ -17,6 +18,8 @@ const connectErrors: Readonly<Record<string, string>> = {
   EACCES: 'is unreachable',
   UND_ERR_CONNECT_TIMEOUT: 'didn’t accept the connection in time',
   ERR_SSL_WRONG_VERSION_NUMBER: 'doesn’t use TLS at this address',
+  ERR_SSL_TLSV13_ALERT_CERTIFICATE_REQUIRED: 'requires a client certificate',
+  [proxyErrorCodes.invalid]: 'is behind a proxy whose URL isn’t valid',
   [proxyErrorCodes.unreachable]: 'is behind a proxy that didn’t respond',
   [proxyErrorCodes.login]: 'is behind a proxy that requires valid credentials',
   [proxyErrorCodes.refused]: 'is behind a proxy that refused or failed to connect to it',

@@ -2,7 +2,7 @@
 
 import { readFileSync } from 'node:fs';
 import { z } from 'zod';
-import type { HttpProxy } from '../adapters/clients/proxy.ts';
+import type { OutboundProxy } from '../adapters/clients/proxy.ts';
 import { withoutVaultUiPath } from '../core/pasted-values.ts';
 import type { ReportedFailure } from '../core/ports/worker-job.ts';
 import type { VaultAccess } from './vault-session.ts';
@@ -61,7 +61,10 @@ export function accessTo(vault: WorkerSettings['vaults'][number], settings: Work
   return { address, namespace, ca, proxy, auth: { kind: 'kubernetes', mount: login, role, tokenFile } };
 }
 
-export function workerProxyFor({ proxy }: WorkerSettings, use: 'vault' | 'issuers'): HttpProxy | undefined {
+export function workerProxyFor(
+  { proxy }: WorkerSettings,
+  use: 'vault' | 'issuers',
+): OutboundProxy | undefined {
   if (proxy?.for.includes(use) !== true) return undefined;
   const { url, credentialsFile: file } = proxy;
   return { url, credentials: file === undefined ? undefined : () => readFileSync(file, 'utf8').trim() };

@@ -1,7 +1,7 @@
 /** Logs in to Vault for the duration of one action of the worker. */
 
 import { Transport } from '../adapters/clients/http.ts';
-import type { HttpProxy } from '../adapters/clients/proxy.ts';
+import type { Network } from '../adapters/clients/pool.ts';
 import { logIn, type VaultAuth } from '../adapters/clients/vault/auth.ts';
 import { openClient, type VaultConnection } from '../adapters/clients/vault/request.ts';
 import { type Clock, systemClock } from '../core/clock.ts';
@@ -10,12 +10,11 @@ import type { ReportedFailure } from '../core/ports/worker-job.ts';
 import { trimEndSlashes } from '../core/text.ts';
 import { WorkerError } from './error.ts';
 
-export interface VaultAccess {
+export interface VaultAccess extends Network {
   readonly address: string;
   readonly namespace?: string | undefined;
-  /** The CA certificates (PEM) to trust instead of the default ones, or all of a user's own TLS settings. */
-  readonly ca?: ConstructorParameters<typeof Transport>[0];
-  readonly proxy?: HttpProxy | undefined;
+  /** The CA certificates (PEM) to trust instead of the default ones. They replace `tls`. */
+  readonly ca?: string | undefined;
   /** The worker's ServiceAccount, or a function that returns a user's own token. */
   readonly auth: VaultAuth | (() => string);
   readonly clock?: Clock;
@@ -29,11 +28,11 @@ export interface LoggedIn {
 
 /** Threat: an error may contain a value, so every error becomes a code, and nothing else about it is kept. */
 export async function withVaultSession<Result>(
-  { address, namespace, ca, proxy, auth, clock = systemClock }: VaultAccess,
+  { address, namespace, ca, tls, proxy, headers, auth, clock = systemClock }: VaultAccess,
   signal: AbortSignal,
   action: (vault: LoggedIn) => Promise<Result>,
 ): Promise<Result | ReportedFailure> {
-  const transport = new Transport(ca, proxy);
+  const transport = new Transport(ca ?? tls, proxy, headers);
   const send = openClient(trimEndSlashes(address), namespace, transport);
   const connection = { send, transport, clock, random: Math.random };
   try {

@@ -44,6 +44,7 @@ const packages: Readonly<Record<string, readonly string[]>> = {
   'age-encryption': ['src/adapters/clients/sops'],
   pino: ['src/core/log.ts'],
   'prom-client': ['src/app/metrics'],
+  socks: ['src/adapters/clients/proxy.ts'],
   undici: ['src/adapters/clients', 'src/interfaces/slack'],
   ws: ['playground'],
 };

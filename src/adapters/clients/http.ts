@@ -1,13 +1,13 @@
 /** Sends HTTP requests with bounded retries, for the Vault, Kubernetes and Git clients. */
 
-import { Agent, type Dispatcher } from 'undici';
+import type { Dispatcher } from 'undici';
 import { type Backoff, backoff } from '../../core/async/backoff.ts';
 import { type Clock, finishedReason } from '../../core/clock.ts';
 import { certificateProblemOf, describeConnectionError, isTlsFailure } from '../../core/connection-errors.ts';
 import { ChatelaineError, isKnownError } from '../../core/errors.ts';
-import { type HttpProxy, openProxyPool } from './proxy.ts';
+import { type Network, openPool } from './pool.ts';
 import { ResponseCollector } from './response-collector.ts';
-import { type TlsSettings, tlsOptions } from './tls.ts';
+import type { TlsSettings } from './tls.ts';
 
 /** How a request is sent and retried. */
 export interface ExchangeOptions {
@@ -148,35 +148,24 @@ export async function withTimeout<T>(
 
 /** A connection pool for one server. */
 export class Transport {
-  readonly #tls: TlsSettings;
-  readonly #proxy: HttpProxy | undefined;
+  readonly #network: Network;
   #agent: Dispatcher;
   #isClosed = false;
 
   /** A string is the same as `{ ca }`. */
-  constructor(tls: TlsSettings | string = {}, proxy?: HttpProxy) {
-    this.#proxy = proxy;
-    this.#tls = typeof tls === 'string' ? { ca: tls } : tls;
+  constructor(tls: TlsSettings | string = {}, proxy?: Network['proxy'], headers?: Network['headers']) {
+    this.#network = { tls: typeof tls === 'string' ? { ca: tls } : tls, proxy, headers };
     this.#agent = this.#open();
   }
 
   #open(): Dispatcher {
-    const options = {
-      // Turn off HTTP/2: Node 24.21 has been seen to write empty HTTP/2 frames endlessly, which hung the process and
-      // used gigabytes of memory.
-      allowH2: false,
-      connections: 8,
-      pipelining: 1,
-      keepAliveTimeout: 30_000,
-      connect: { timeout: 5_000, ...tlsOptions(this.#tls) },
-    };
-    return this.#proxy === undefined ? new Agent(options) : openProxyPool(this.#proxy, options, this.#tls);
+    return openPool(this.#network, { connections: 8, pipelining: 1, keepAliveTimeout: 30_000 });
   }
 
   /** Throws NoResponse. */
   send(request: Request): Promise<HttpResponse> {
     return sendOnce(this.#agent, request).catch((error: unknown) => {
-      if (error instanceof NoResponse && error.isTls) this.#tls.onFailure?.();
+      if (error instanceof NoResponse) this.#network.tls?.onFailure?.(error.isTls ? 'tls' : 'other');
       throw error;
     });
   }

@@ -1,67 +1,97 @@
-/** Opens connection pools that tunnel through an HTTP proxy. */
+/** Opens a tunnel through an HTTP or SOCKS proxy. */
 
 import type { Socket } from 'node:net';
-import { callbackify } from 'node:util';
-import { Agent, buildConnector, Client, type Dispatcher } from 'undici';
+import { Client } from 'undici';
 import { proxyErrorCodes } from '../../core/connection-errors.ts';
-import { type TlsSettings, tlsOptions } from './tls.ts';
 
-export interface HttpProxy {
+export interface OutboundProxy {
   readonly url: string;
   /** Returns `USERNAME:PASSWORD`. */
   readonly credentials?: (() => string) | undefined;
+  /** Without it, connections to Kubernetes Services are direct. */
+  readonly coversServices?: true;
+  /** Set if the proxy is only used when another route fails. */
+  readonly fallbackFor?: FirstRoute;
 }
 
-const timeoutMs = 5_000;
-
-/**
- * Returns a pool whose connections go through the proxy, except those to Kubernetes Services. `tls` applies to the
- * server, not to the proxy. undici's ProxyAgent isn't used, because its errors don't tell the proxy from the server.
- */
-export function openProxyPool(
-  proxy: HttpProxy,
-  options: Agent.Options = {},
-  tls: TlsSettings = {},
-): Dispatcher {
-  const connector = buildConnector({ timeout: timeoutMs, ...tlsOptions(tls), allowH2: false });
-  const open = (target: buildConnector.Options): Promise<Socket> =>
-    new Promise((resolve, reject) => {
-      connector(target, (error, socket) => (error === null ? resolve(socket) : reject(error)));
-    });
-  async function connect(target: buildConnector.Options): Promise<Socket> {
-    if (isServiceHost(target.hostname)) return open(target);
-    const isTls = target.protocol === 'https:';
-    const defaultPort = isTls ? ':443' : ':80';
-    const httpSocket = await openTunnel(proxy, `${target.host}${target.port ? '' : defaultPort}`);
-    return isTls ? open({ ...target, httpSocket }) : httpSocket;
-  }
-  return new Agent({
-    ...options,
-    allowH2: false,
-    connect: callbackify(connect) as unknown as buildConnector.connector,
-  });
+interface FirstRoute {
+  /** Undefined for a direct connection. */
+  readonly proxy?: OutboundProxy | undefined;
+  /** The route that connected. Every pool keeps to it, because the two routes may lead to different servers. */
+  choice?: Promise<OutboundProxy | undefined> | undefined;
 }
 
-function isServiceHost(hostname: string): boolean {
+interface Destination {
+  readonly host: string;
+  readonly port: number;
+}
+
+export function isProxyUrl(url: string): boolean {
+  return /^(?:https?|socks(?:4a?|5h?)?):\/\/./.test(url);
+}
+
+export function isServiceHost(hostname: string): boolean {
   return /\.svc(?:\.cluster\.local)?\.?$/.test(hostname);
 }
 
-async function openTunnel({ url, credentials }: HttpProxy, host: string): Promise<Socket> {
+/** Removes the brackets around an IPv6 address. */
+export function bareHost(hostname: string): string {
+  return hostname.replace(/^\[|\]$/g, '');
+}
+
+/** Throws one of `proxyErrorCodes`. undici's proxy agents aren't used, because their errors don't tell the proxy from the server. */
+export async function openTunnel(proxy: OutboundProxy, to: Destination, timeoutMs: number): Promise<Socket> {
+  if (!isProxyUrl(URL.parse(proxy.url)?.href ?? '')) throw tunnelError(proxyErrorCodes.invalid);
+  return (proxy.url.startsWith('socks') ? openSocksTunnel : openHttpTunnel)(proxy, to, timeoutMs);
+}
+
+async function openHttpTunnel(
+  { url, credentials }: OutboundProxy,
+  to: Destination,
+  timeoutMs: number,
+): Promise<Socket> {
+  const host = to.host.includes(':') ? `[${to.host}]:${to.port}` : `${to.host}:${to.port}`;
   const login = credentials && {
     'proxy-authorization': `Basic ${Buffer.from(credentials()).toString('base64')}`,
   };
-  const client = new Client(new URL(url).origin, {
-    allowH2: false,
-    connectTimeout: timeoutMs,
-    headersTimeout: timeoutMs,
-  });
-  const response = await client.connect({ path: host, headers: { host, ...login } }).catch(() => undefined);
+  const { origin, hostname } = new URL(url);
+  const client = new Client(origin, { allowH2: false, connectTimeout: timeoutMs, headersTimeout: timeoutMs });
+  // Without `servername`, undici would expect the server's name in the certificate of an HTTPS proxy.
+  const request = { path: host, headers: { host, ...login }, servername: bareHost(hostname) };
+  const response = await client.connect(request).catch(() => undefined);
   client.close().catch(() => undefined);
   if (response === undefined) throw tunnelError(proxyErrorCodes.unreachable);
   const socket = response.socket.on('error', () => undefined) as Socket;
   if (response.statusCode === 200) return socket;
   socket.destroy();
   throw tunnelError(response.statusCode === 407 ? proxyErrorCodes.login : proxyErrorCodes.refused);
+}
+
+/** As in Go, the proxy looks up the server's name, with `socks5://` too. */
+async function openSocksTunnel(
+  { url, credentials }: OutboundProxy,
+  destination: Destination,
+  timeout: number,
+): Promise<Socket> {
+  const { SocksClient } = (await import('socks')).default;
+  const { protocol, hostname, port } = new URL(url);
+  const [userId, password] = credentials?.().split(/:(.*)/s) ?? [];
+  const type = protocol.startsWith('socks4') ? 4 : 5;
+  const proxy = { host: bareHost(hostname), port: Number(port || 1080), type, userId, password } as const;
+  try {
+    const { socket } = await SocksClient.createConnection({
+      command: 'connect',
+      proxy,
+      destination,
+      timeout,
+    });
+    return socket.on('error', () => undefined);
+  } catch (error) {
+    // The library's error has no code, and contains the password. `ssh -D` hangs up if it can't reach the server.
+    const output = String(error);
+    if (/authentication/i.test(output)) throw tunnelError(proxyErrorCodes.login);
+    throw tunnelError(/rejected|closed/.test(output) ? proxyErrorCodes.refused : proxyErrorCodes.unreachable);
+  }
 }
 
 function tunnelError(code: string): Error {

@@ -4,25 +4,30 @@ import { isIP } from 'node:net';
 import tls, { type ConnectionOptions, type PeerCertificate } from 'node:tls';
 
 export interface TlsSettings {
-  /** PEM of the CA that signed the server's certificate. With it, no other CA is trusted. */
-  readonly ca?: string | undefined;
+  /** PEM of a root CA, an intermediate CA or the server's own certificate. With it, nothing else is trusted. */
+  readonly ca?: ConnectionOptions['ca'];
+  /** Returns the client's certificate and private key. */
+  readonly client?: (() => Pick<ConnectionOptions, 'cert' | 'key'>) | undefined;
   /** The name that the certificate must have, instead of the URL's host. */
   readonly serverName?: string | undefined;
   readonly skipsVerification?: boolean | undefined;
-  /** Called when a handshake fails. */
-  readonly onFailure?: () => void;
+  /** Called when a request gets no response. */
+  readonly onFailure?: (cause: 'tls' | 'other') => void;
   /** Called with the server's verified chain after each full handshake. */
   readonly onCertificate?: (host: string, certificate: PeerCertificate) => void;
 }
 
 export function tlsOptions({
   ca,
+  client,
   serverName,
   skipsVerification,
   onCertificate,
-}: TlsSettings): Pick<ConnectionOptions, 'ca' | 'servername' | 'checkServerIdentity' | 'rejectUnauthorized'> {
+}: TlsSettings): Omit<ConnectionOptions, 'port'> {
   return {
-    ca,
+    // As in Go, a trusted certificate needn't be a root.
+    ...(ca && { ca, allowPartialTrustChain: true }),
+    ...client?.(),
     // TLS doesn't allow an IP address as the name that the client asks for.
     ...(serverName !== undefined && isIP(serverName) === 0 && { servername: serverName }),
     ...((serverName ?? onCertificate) !== undefined && {

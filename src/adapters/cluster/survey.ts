@@ -14,12 +14,13 @@ import { createApi, type KubernetesApi, undefinedIfMissing } from '../clients/ku
 import { type Connection, openConnection } from '../clients/kubernetes/connection.ts';
 import { type ClusterAccess, loadKubeConfig } from '../clients/kubernetes/kubeconfig.ts';
 import { listIfInstalled } from '../clients/kubernetes/list.ts';
-import { applyProxyVariables, showPluginOutput } from '../clients/kubernetes/personal-kubeconfig.ts';
+import { limitPlugins, showPluginOutput } from '../clients/kubernetes/personal-kubeconfig.ts';
 import { readOnlySend } from '../clients/kubernetes/read-only.ts';
 import { createSend, loadCredentials, type Send } from '../clients/kubernetes/request.ts';
 import { type ResourceRef, resources } from '../clients/kubernetes/resources.ts';
 import { assertLoggedIn, reviewAccess } from '../clients/kubernetes/self-review.ts';
 import { ServerClock } from '../clients/kubernetes/server-clock.ts';
+import { proxyFromVariables } from '../clients/proxy-variables.ts';
 import { findUnsupportedSync, hasVaultSecretsOperator } from '../external-secrets/api-support.ts';
 import { readExternalSecret } from '../external-secrets/external-secret.ts';
 import { readStoreAuthority } from '../external-secrets/stores/authority.ts';
@@ -77,9 +78,10 @@ export function openSurveyor(options: SurveyOptions): Surveyor {
   const { access, env, version, clock, log, isReadOnly, reviewsAccess } = options;
   const userAgent = `chatelaine/${version}`;
   const config = loadKubeConfig(access, process.stdin.isTTY);
-  applyProxyVariables(config, env);
+  limitPlugins(config);
   showPluginOutput(config);
-  const connection = openConnection(config, clock, userAgent);
+  const proxy = proxyFromVariables(config.getCurrentCluster()?.server ?? '', env);
+  const connection = openConnection(config, clock, userAgent, proxy);
   const serverClock = new ServerClock(clock, log);
   const sendAny = createSend({ connection, clock, serverClock, log, random: Math.random, userAgent });
   const send = isReadOnly ? readOnlySend(sendAny, reviewsAccess ? () => false : undefined) : sendAny;

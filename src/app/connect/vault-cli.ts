@@ -1,11 +1,17 @@
 /** Reads the settings of the user's Vault or OpenBao CLI, as that CLI does. */
 
 import { spawnSync } from 'node:child_process';
+import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
+import { z } from 'zod';
+import type { Network } from '../../adapters/clients/pool.ts';
+import { proxyFromVariables } from '../../adapters/clients/proxy-variables.ts';
 import type { TlsSettings } from '../../adapters/clients/tls.ts';
 import { ChatelaineError } from '../../core/errors.ts';
+import { decodeText } from '../../core/formats/yaml.ts';
+import { trimEndSlashes } from '../../core/text.ts';
 import { describeReadError } from '../../setup/config/checked-file.ts';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
@@ -24,15 +30,53 @@ export function readOwnAddress(env: Environment): string | undefined {
   return readOwnSetting(env, 'ADDR');
 }
 
-/** The variables that are set and change how the Vault CLI connects, but have no effect here. */
-export function findIgnoredVariables(env: Environment): readonly string[] {
-  return ['CLIENT_CERT', 'AGENT_ADDR', 'PROXY_ADDR', 'HTTP_PROXY'].flatMap(
-    (setting) => findVariable(env, setting) ?? [],
-  );
+/** Throws config-invalid if the CA certificates can't be read. Any other invalid setting is left out. */
+export function readOwnNetwork(env: Environment, address: string): Network {
+  const proxy = readOwnSetting(env, 'PROXY_ADDR') ?? readOwnSetting(env, 'HTTP_PROXY');
+  return {
+    tls: readOwnTls(env),
+    proxy: proxyFromVariables(address, env, proxy),
+    headers: readOwnHeaders(env),
+  };
 }
 
-export function skipsOwnVerification(env: Environment): boolean {
-  return /^(?:1|t|true)$/i.test(readOwnSetting(env, 'SKIP_VERIFY') ?? '');
+/** Like the Vault CLI, this refuses Vault's own headers, which could select another namespace or token. */
+const OwnHeaders = z.record(
+  z.string().regex(/^(?!x-vault-)[\w!#$%&'*+.^`|~-]+$/i),
+  z.string().regex(/^[\t\x20-\x7e]*$/),
+);
+
+/** The HTTP client sets or refuses these. */
+const transportHeader = /^(?:host|connection|content-length|transfer-encoding|keep-alive|upgrade|expect)$/;
+
+/** Returns undefined if `VAULT_HEADERS` is unset or invalid. */
+export function readOwnHeaders(env: Environment): Network['headers'] {
+  const { VAULT_HEADERS: text, VAULT_ADDR: address } = env;
+  // Threat: the headers log in to the gateway of another server than the one in BAO_ADDR.
+  if (!text || (address && trimEndSlashes(address) !== trimEndSlashes(readOwnAddress(env) ?? '')))
+    return undefined;
+  try {
+    const headers = Object.entries(OwnHeaders.parse(JSON.parse(text)))
+      .map(([name, value]) => [name.toLowerCase(), value] as const)
+      .filter(([name]) => !transportHeader.test(name));
+    return () => Object.fromEntries(headers);
+  } catch {
+    return undefined;
+  }
+}
+
+/** Returns undefined unless the variables name an unexpired certificate and its key. */
+export function readClientCertificate(env: Environment): TlsSettings['client'] {
+  const [cert = '', key = ''] = ['CLIENT_CERT', 'CLIENT_KEY'].map((each) =>
+    readIfPossible(readOwnSetting(env, each)),
+  );
+  try {
+    const parsed = new X509Certificate(cert);
+    const isValid = parsed.checkPrivateKey(createPrivateKey(key)) && parsed.validToDate > new Date();
+    return isValid ? () => ({ cert, key }) : undefined;
+  } catch {
+    return undefined;
+  }
 }
 
 /** Throws config-invalid if the CA certificates can't be read. */
@@ -42,8 +86,9 @@ export function readOwnTls(env: Environment): TlsSettings {
       readCertificates(env, 'CACERT', (file) => readFileSync(file, 'utf8')) ??
       readOwnSetting(env, 'CACERT_BYTES') ??
       readCertificates(env, 'CAPATH', readDirectory),
+    client: readClientCertificate(env),
     serverName: readOwnSetting(env, 'TLS_SERVER_NAME'),
-    skipsVerification: skipsOwnVerification(env),
+    skipsVerification: /^(?:1|t|true)$/i.test(readOwnSetting(env, 'SKIP_VERIFY') ?? ''),
   };
 }
 
@@ -74,12 +119,18 @@ function readDirectory(directory: string): string {
     .join('\n');
 }
 
-/** Returns the token from the variable, else from the token helper, else from `~/.vault-token`. */
+/** Returns the token from the variable, else from the token helper, else from a file. */
 export function readOwnToken(env: Environment): string | undefined {
   const home = env['HOME'] ?? homedir();
   const token =
-    readOwnSetting(env, 'TOKEN') ?? askTokenHelper(env, home) ?? readIfPossible(join(home, '.vault-token'));
+    readOwnSetting(env, 'TOKEN') ?? askTokenHelper(env, home) ?? readIfPossible(findTokenFile(env));
   return token?.trim() || undefined;
+}
+
+/** Only OpenBao's CLI knows `BAO_TOKEN_PATH`, so that file only comes first for `BAO_ADDR`. */
+export function findTokenFile(env: Environment): string | undefined {
+  const files = [env['BAO_TOKEN_PATH'], join(env['HOME'] ?? homedir(), '.vault-token')];
+  return (env['BAO_ADDR'] ? files : files.toReversed()).find((file) => readIfPossible(file)?.trim());
 }
 
 /** A helper may wait for the user to unlock a keychain. */
@@ -103,9 +154,10 @@ function askTokenHelper(env: Environment, home: string): string | undefined {
   return (status === 0 && stdout.trim()) || undefined;
 }
 
-function readIfPossible(file: string): string | undefined {
+function readIfPossible(file: string | undefined): string | undefined {
   try {
-    return readFileSync(file, 'utf8');
+    // PowerShell writes UTF-16.
+    return file && decodeText(readFileSync(file));
   } catch {
     return undefined;
   }

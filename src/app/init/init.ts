@@ -7,7 +7,6 @@ import { basename, delimiter, dirname, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { z } from 'zod';
 import { openSecretCreator } from '../../adapters/clients/kubernetes/create-secret.ts';
-import { proxyFromVariables } from '../../adapters/clients/proxy-variables.ts';
 import { createEncrypter } from '../../adapters/clients/sops/write-secret.ts';
 import { openSettings } from '../../adapters/clients/vault/settings.ts';
 import { openSurveyor, type Surveyor } from '../../adapters/cluster/survey.ts';
@@ -31,8 +30,9 @@ import { openPrompt, type Prompt, type PromptOptions } from '../../setup/init/in
 import type { InitPorts } from '../../setup/init/options.ts';
 import { announceVault, type ConfiguredVault, findVaultTarget } from '../../setup/init/vault/target.ts';
 import { setUpVault, type VaultSetupResult } from '../../setup/init/vault/vault.ts';
+import { describeIgnoredVariables, withIgnoredVariables } from '../connect/ignored-variables.ts';
 import { findKubeconfig, resolveUserPath } from '../connect/own-kubeconfig.ts';
-import { readOwnAddress, readOwnSetting, readOwnTls, readOwnToken } from '../connect/vault-cli.ts';
+import { readOwnAddress, readOwnNetwork, readOwnSetting, readOwnToken } from '../connect/vault-cli.ts';
 import { discoverKeys } from '../discover-keys.ts';
 import { type CheckOptions, createChecks } from './credential-checks.ts';
 import { keyLister } from './key-lister.ts';
@@ -57,6 +57,14 @@ export interface InstallOptions extends CheckOptions {
 export async function runInit(options: InstallOptions, words: readonly string[]): Promise<number> {
   const read = parseInitArguments(words);
   if (read === 'help' || read === 'wrong') return printHelp(options, read, words);
+  const { env, write, writeError = write } = options;
+  for (const line of describeIgnoredVariables(env, false)) writeError(`${line}\n`);
+  return runSetup(options, read).catch((error: unknown) => {
+    throw withIgnoredVariables(error, env);
+  });
+}
+
+async function runSetup(options: InstallOptions, read: InitArguments): Promise<number> {
   const { clock, version, signal, ownFolder, packagedFiles } = options;
   const checkout = readCheckout(resolve(options.folder, read.repository ?? '.'));
   const answers =
@@ -209,14 +217,7 @@ function openVaultSettings({ env, clock }: InstallOptions, namespace: string | u
   const address = readOwnAddress(env);
   const token = address === undefined ? undefined : readOwnToken(env);
   if (address === undefined || token === undefined) return undefined;
-  return openSettings({
-    address,
-    namespace,
-    token: () => token,
-    tls: readOwnTls(env),
-    proxy: proxyFromVariables(address, env),
-    clock,
-  });
+  return openSettings({ address, namespace, token: () => token, ...readOwnNetwork(env, address), clock });
 }
 
 interface InitArguments {

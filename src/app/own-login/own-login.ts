@@ -1,6 +1,5 @@
 /** Starts the CLI with `--own-login` and no configuration file: the bot's engine, with the user's own credentials. */
 
-import { proxyFromVariables } from '../../adapters/clients/proxy-variables.ts';
 import type { FileValue, ValueFiles } from '../../changes/entry/terminal.ts';
 import type { Answer } from '../../core/cards/card.ts';
 import { isKnownError } from '../../core/errors.ts';
@@ -12,7 +11,6 @@ import type { Questions } from '../../interfaces/terminal/questions.ts';
 import type { LoadedConfiguration } from '../../setup/config/load.ts';
 import type { TerminalRunner } from '../assemble.ts';
 import { restoreWithAccess } from '../connect/own-login.ts';
-import { readOwnTls } from '../connect/vault-cli.ts';
 import type { Assumptions } from '../read-only/answers.ts';
 import { type CliMode, openOwnAccess, type ReadOnlyOptions } from '../read-only/read-only.ts';
 import {
@@ -40,7 +38,7 @@ const usualDurationMs = 10 * 60_000;
 
 /** Throws like `openOwnAccess`. */
 export async function openOwnLoginMode(options: OwnLoginOptions): Promise<CliMode> {
-  const { env, clock, questions, yes, storeAddress, signal } = options;
+  const { clock, questions, yes, storeAddress, signal } = options;
   const call = { signal, requestId: 'own-login' };
   // A suggested command repeats the names of the files, so none of them may turn out to be a mistyped value.
   const fromFiles = new Map<string, FileValue>();
@@ -50,6 +48,7 @@ export async function openOwnLoginMode(options: OwnLoginOptions): Promise<CliMod
     loaded,
     own,
     surveyor,
+    network,
     token = '',
     assumed,
   } = await openOwnAccess(options, { mayWrite: gate.mayWrite, storeAddress });
@@ -97,13 +96,7 @@ export async function openOwnLoginMode(options: OwnLoginOptions): Promise<CliMod
     }
   }
   const { address, namespace } = loaded.configuration.vault;
-  const restore = restoreWithAccess({
-    address,
-    namespace,
-    ca: readOwnTls(env),
-    proxy: proxyFromVariables(address, env),
-    auth: () => token,
-  });
+  const restore = restoreWithAccess({ address, namespace, ...network, auth: () => token });
   return {
     loaded: withoutTakeovers(loaded),
     own,

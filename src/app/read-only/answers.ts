@@ -1,5 +1,6 @@
 /** The wording of the CLI without a configuration file: what it assumed, and what it can't do. */
 
+import type { Network } from '../../adapters/clients/pool.ts';
 import type { Action, Answer, Card } from '../../core/cards/card.ts';
 import { ChatelaineError } from '../../core/errors.ts';
 import type { Namespace } from '../../core/names/names.ts';
@@ -10,6 +11,7 @@ import type { ResultFacts } from '../../core/result/schema.ts';
 import { oneLine } from '../../core/sanitize.ts';
 import { worksReadOnly } from '../../interfaces/terminal/read-only-commands.ts';
 import { installedCli } from '../../setup/init/release.ts';
+import { describeIgnoredVariables } from '../connect/ignored-variables.ts';
 import type { Discovery } from './discover.ts';
 
 /** `namespace` is that of the bot, if the user is in a repository that installs it. */
@@ -44,10 +46,7 @@ export interface Assumptions extends Pick<Discovery, 'store' | 'otherVaults'> {
   readonly address: string | undefined;
   readonly hasToken: boolean;
   readonly isBrief?: boolean;
-  readonly skipsVerification: boolean;
-  readonly hasTlsFailure: boolean;
-  /** The settings of the Vault CLI that have no effect here. */
-  readonly ignoredVariables: readonly string[];
+  readonly describeConnection: () => readonly string[];
 }
 
 export function withAssumptions(
@@ -127,7 +126,7 @@ function describeAssumptions(assumed: Assumptions): readonly string[] {
 export function describeLimits(assumed: Assumptions): readonly string[] {
   const { otherVaults, address } = assumed;
   return [
-    ...(address === undefined ? [] : describeConnection(assumed)),
+    ...(address === undefined ? [] : assumed.describeConnection()),
     ...(otherVaults.length === 0
       ? []
       : [
@@ -136,23 +135,24 @@ export function describeLimits(assumed: Assumptions): readonly string[] {
   ];
 }
 
-function describeConnection({
-  skipsVerification,
-  hasTlsFailure,
-  ignoredVariables,
-}: Assumptions): readonly string[] {
+export function describeConnection(
+  env: NodeJS.ProcessEnv,
+  { tls }: Network,
+  failures: ReadonlySet<'tls' | 'other'>,
+): readonly string[] {
+  const trust = tls?.ca
+    ? 'Check that the CA you set issued Vault’s certificate'
+    : 'For a private CA, set VAULT_CACERT';
   return [
-    ...(hasTlsFailure
+    ...(failures.has('tls')
       ? [
-          'The TLS connection to Vault failed. For a private CA, set VAULT_CACERT. If the certificate has another name than the address, set VAULT_TLS_SERVER_NAME.',
+          `The TLS connection to Vault failed. ${trust}. If the certificate has another name than the address, set VAULT_TLS_SERVER_NAME. For a client certificate, set VAULT_CLIENT_CERT and VAULT_CLIENT_KEY.`,
         ]
       : []),
-    ...(skipsVerification
+    ...(tls?.skipsVerification
       ? ['Vault’s certificate wasn’t verified, because VAULT_SKIP_VERIFY or BAO_SKIP_VERIFY is set.']
       : []),
-    ...(ignoredVariables.length === 0
-      ? []
-      : [`Ignored ${listSome(ignoredVariables)}, which only the Vault CLI supports.`]),
+    ...describeIgnoredVariables(env, failures.size > 0),
   ];
 }
 

@@ -1,6 +1,6 @@
 /** Starts the CLI without a configuration file: read-only, with the user's own kubeconfig and Vault token. */
 
-import { proxyFromVariables } from '../../adapters/clients/proxy-variables.ts';
+import { chooseRoute, type Network } from '../../adapters/clients/pool.ts';
 import { absentVault } from '../../adapters/clients/vault/absent.ts';
 import type { OwnToken } from '../../adapters/clients/vault/auth.ts';
 import { connectVault } from '../../adapters/clients/vault/connect.ts';
@@ -14,18 +14,12 @@ import { url } from '../../setup/config/schema/fields.ts';
 import { sharesVault } from '../../setup/init/stores/mounts.ts';
 import type { TerminalRunner } from '../assemble.ts';
 import type { OwnAccess, StartOptions } from '../connect/adapters.ts';
+import { withIgnoredVariables } from '../connect/ignored-variables.ts';
 import { findKubeconfig } from '../connect/own-kubeconfig.ts';
-import {
-  findIgnoredVariables,
-  readOwnAddress,
-  readOwnSetting,
-  readOwnTls,
-  readOwnToken,
-  skipsOwnVerification,
-} from '../connect/vault-cli.ts';
+import { readOwnAddress, readOwnNetwork, readOwnSetting, readOwnToken } from '../connect/vault-cli.ts';
 import { discoverKeys } from '../discover-keys.ts';
 import { isForOwnLogin } from '../own-login/supported.ts';
-import { type Assumptions, withAssumptions } from './answers.ts';
+import { type Assumptions, describeConnection, withAssumptions } from './answers.ts';
 import { discover, needsReads } from './discover.ts';
 import { findBotNamespace } from './installed.ts';
 
@@ -74,6 +68,7 @@ interface Writing {
 interface OpenedAccess extends Pick<StartOptions, 'loaded'> {
   readonly own: OwnAccess;
   readonly surveyor: Surveyor;
+  readonly network: Network;
   readonly token: string | undefined;
   readonly assumed: () => Assumptions;
 }
@@ -99,18 +94,16 @@ export async function openOwnAccess(
     const namespace = readOwnSetting(env, 'NAMESPACE');
     const found = discover(stores, { address, namespace, storeAddress }, context);
     const token = address === undefined ? undefined : readOwnToken(env);
-    let hasTlsFailure = false;
-    const openVault = vaultOpener(options, address, { token: () => token, mayWrite }, () => {
-      hasTlsFailure = true;
-    });
+    const failures = new Set<'tls' | 'other'>();
+    const network = address === undefined ? {} : await prepareNetwork(env, address, failures);
+    const openVault = vaultOpener(options, address, { token: () => token, mayWrite }, network);
     const assumed = {
       ...found,
       context,
       botNamespace: () => findBotNamespace(options.folder),
       address,
       hasToken: token !== undefined,
-      skipsVerification: skipsOwnVerification(env),
-      ignoredVariables: findIgnoredVariables(env),
+      describeConnection: () => describeConnection(env, network, failures),
     };
     return {
       loaded: found.loaded,
@@ -128,27 +121,38 @@ export async function openOwnAccess(
         },
       },
       surveyor,
+      network,
       token,
-      assumed: () => ({ ...assumed, hasTlsFailure }),
+      assumed: () => assumed,
     };
   } catch (error) {
     await surveyor.close();
-    throw error;
+    throw withIgnoredVariables(error, env);
   }
+}
+
+async function prepareNetwork(
+  env: NodeJS.ProcessEnv,
+  address: string,
+  failures: Set<'tls' | 'other'>,
+): Promise<Network> {
+  const network = readOwnNetwork(env, address);
+  // The choice can take longer than a request for the seal status may. If it fails, the first request says why.
+  await chooseRoute(new URL(address), network).catch(() => undefined);
+  return { ...network, tls: { ...network.tls, onFailure: (cause) => void failures.add(cause) } };
 }
 
 /** Threat: someone creates a store that points at their own server. So the address only ever comes from the user. */
 function vaultOpener(
-  { env, clock, log }: ReadOnlyOptions,
+  { clock, log }: ReadOnlyOptions,
   address: string | undefined,
   login: Pick<OwnToken, 'token' | 'mayWrite'>,
-  onFailure: () => void,
+  network: Network,
 ): OwnAccess['openVault'] {
   return (section) => {
     const { mount, namespace } = section;
     if (address === undefined) return absentVault(mount, noAddress());
     const auth = { kind: 'own-token', ...login, mounts: mountsOf(section) } as const;
-    const network = { tls: { ...readOwnTls(env), onFailure }, proxy: proxyFromVariables(address, env) };
     return connectVault({ address, namespace, mount, auth, ...network, clock, log });
   };
 }

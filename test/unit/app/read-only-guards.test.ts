@@ -105,7 +105,7 @@ test.each([
   expect(needsReads(stores)).toBe(true);
   const found = discover(stores, { address, namespace: undefined }, 'home');
   expect(found.loaded.configuration.vault).toMatchObject({ ...vault, address });
-  const assumed = { ...found, context: 'home', address, hasToken: true, ignoredVariables: [] };
+  const assumed = { ...found, context: 'home', address, hasToken: true, describeConnection: () => [] };
   const { card } = withAssumptions({ card: { state: 'info', title: 'Secrets' } }, assumed);
   expect(card?.lines?.at(-1)).toContain(`The secrets from ${other} weren’t checked`);
 });

@@ -7,7 +7,7 @@ import type { DoctorCheck } from '../../../core/ports/doctor.ts';
 import type { GitHost, LoginsByPerson } from '../../../core/ports/git-host.ts';
 import { trimEndSlashes } from '../../../core/text.ts';
 import { Transport } from '../http.ts';
-import type { HttpProxy } from '../proxy.ts';
+import type { OutboundProxy } from '../proxy.ts';
 import type { Connection } from './dialect.ts';
 import { createGitDoctorCheck } from './doctor.ts';
 import { createGitHost } from './git-host.ts';
@@ -34,7 +34,7 @@ export interface GitOptions {
   readonly version: string;
   /** PEM of the CA that signed the host's certificate. If set, no other CA is trusted. */
   readonly ca?: string;
-  readonly proxy?: HttpProxy | undefined;
+  readonly proxy?: OutboundProxy | undefined;
   /** Replaces the HTTP transport in tests. */
   readonly transport?: Pick<Transport, 'send' | 'close'>;
   readonly deadlineMs?: number;

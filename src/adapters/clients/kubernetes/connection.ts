@@ -3,8 +3,11 @@
 import type { AgentOptions } from 'node:https';
 import { isDeepStrictEqual } from 'node:util';
 import { type Cluster, HttpMethod, KubeConfig, RequestContext } from '@kubernetes/client-node';
-import { Agent, type buildConnector, type Dispatcher } from 'undici';
+import { type Dispatcher, ProxyAgent } from 'undici';
 import type { Clock } from '../../../core/clock.ts';
+import { openPool, withHeaders } from '../pool.ts';
+import type { OutboundProxy } from '../proxy.ts';
+import { readProxySetting } from '../proxy-variables.ts';
 import type { KubeconfigUser } from './kubeconfig-users.ts';
 import { TokenFile } from './token-file.ts';
 
@@ -26,10 +29,15 @@ export interface Connection {
 /**
  * Opens the connection, and makes client-node reuse it. By default, client-node creates an undici Agent for every
  * request that has a CA, so each request needs its own TLS handshake. This replaces its `createDispatcher` with one
- * that caches the Agent.
+ * that caches the Agent. `proxy` applies unless the kubeconfig has a `proxy-url`.
  */
-export function openConnection(config: KubeConfig, clock: Clock, userAgent: string): Connection {
-  const pools = new Pools(config);
+export function openConnection(
+  config: KubeConfig,
+  clock: Clock,
+  userAgent: string,
+  proxy?: OutboundProxy,
+): Connection {
+  const pools = new Pools(config, proxy);
   const authenticate = config.applySecurityAuthentication.bind(config);
   config.applySecurityAuthentication = async (context) => {
     await authenticate(context);
@@ -55,39 +63,21 @@ export function openConnection(config: KubeConfig, clock: Clock, userAgent: stri
   };
 }
 
-type CreateDispatcher = (cluster: Cluster | null, options: AgentOptions) => Dispatcher | undefined;
-
 /**
  * Keeps idle connections open for longer than undici's default of 4 s, with which every rotation would need a new
  * handshake. The limits stay below the 90 s after which the API server closes idle connections.
- *
- * HTTP/2 is off because Node 24.21 has been seen to write empty HTTP/2 frames endlessly, which hung the bot.
  */
-const keepAlive = { keepAliveTimeout: 30_000, keepAliveMaxTimeout: 60_000, allowH2: false };
-
-/** Adds the headers here, because client-node can't send a header twice, and each group needs its own. */
-function impersonate(dispatcher: Dispatcher, user: KubeconfigUser | null): Dispatcher {
-  const added = user?.impersonation;
-  if (added === undefined) return dispatcher;
-  return dispatcher.compose(
-    (dispatch) => (request, handler) =>
-      dispatch(
-        { ...request, headers: { ...(request.headers as Record<string, string>), ...added } },
-        handler,
-      ),
-  );
-}
+const timeouts = { keepAliveTimeout: 30_000, keepAliveMaxTimeout: 60_000, connectTimeout: 10_000 };
 
 class Pools {
   readonly #config: KubeConfig;
-  readonly #createDispatcher: CreateDispatcher;
+  readonly #proxy: OutboundProxy | undefined;
   #closed = false;
   #pool: { readonly options: unknown; readonly dispatcher: Dispatcher } | undefined;
 
-  constructor(config: KubeConfig) {
+  constructor(config: KubeConfig, proxy: OutboundProxy | undefined) {
     this.#config = config;
-    const createDispatcher = Reflect.get(config, 'createDispatcher') as CreateDispatcher;
-    this.#createDispatcher = createDispatcher.bind(config);
+    this.#proxy = proxy;
   }
 
   /**
@@ -102,15 +92,31 @@ class Pools {
     )
       return this.#pool.dispatcher;
     void this.#pool?.dispatcher.close().catch(() => undefined);
-    const dispatcher =
-      dispatcherOptions.type === 'agent'
-        ? new Agent({ connect: dispatcherOptions.connect as buildConnector.BuildOptions, ...keepAlive })
-        : (this.#createDispatcher(cluster, options) ?? new Agent(keepAlive));
-    this.#pool = {
-      options: dispatcherOptions,
-      dispatcher: impersonate(dispatcher, this.#config.getCurrentUser()),
-    };
+    this.#pool = { options: dispatcherOptions, dispatcher: this.#open(cluster, options) };
     return this.#pool.dispatcher;
+  }
+
+  #open(
+    cluster: Cluster | null,
+    { ca, cert, key, servername, rejectUnauthorized }: AgentOptions,
+  ): Dispatcher {
+    const user: KubeconfigUser | null = this.#config.getCurrentUser();
+    // client-node can't send a header twice, and each impersonated group needs its own.
+    const added = user?.impersonation;
+    const headers = added && (() => added);
+    const { proxyUrl, server = '' } = cluster ?? {};
+    // kubectl asks the proxy to forward plain HTTP, and many proxies allow no tunnel for that.
+    if (proxyUrl?.startsWith('http') && server.startsWith('http:'))
+      return withHeaders(new ProxyAgent(proxyUrl), { headers });
+    // An invalid `proxy-url` must fail, and not lead to a direct connection.
+    const proxy = proxyUrl ? (readProxySetting(proxyUrl) ?? { url: '', coversServices: true }) : this.#proxy;
+    const tls = {
+      ca,
+      client: () => ({ cert, key }),
+      serverName: servername,
+      skipsVerification: rejectUnauthorized === false,
+    };
+    return openPool({ tls, proxy, headers }, timeouts);
   }
 
   plain(): Dispatcher {

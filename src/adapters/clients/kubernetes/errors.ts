@@ -175,11 +175,19 @@ function describeRefusal(request: RequestSummary, status: number): RefusalText {
       ...(status === 429 || isRead(request) ? {} : { state: unknownState }),
     };
   }
-  return {
-    code: 'kubernetes-unexpected',
-    problem: `the API server returned an unexpected status (HTTP ${status})`,
-    next: 'Check the API server log for this request.',
-  };
+  return { code: 'kubernetes-unexpected', ...describeUnexpected(status) };
+}
+
+function describeUnexpected(status: number): Pick<RefusalText, 'problem' | 'next'> {
+  return status < 400
+    ? {
+        problem: `the response was a redirect (HTTP ${status}), which Chatelaine never follows`,
+        next: 'Use the API server’s own URL.',
+      }
+    : {
+        problem: `the API server returned an unexpected status (HTTP ${status})`,
+        next: 'Check the API server log for this request.',
+      };
 }
 
 export function resourceOf({ where }: RequestSummary): string {

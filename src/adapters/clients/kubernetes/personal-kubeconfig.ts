@@ -2,16 +2,26 @@
 
 import { type SpawnOptions, spawn } from 'node:child_process';
 import type { KubeConfig } from '@kubernetes/client-node';
-import { proxyFromVariables } from '../proxy-variables.ts';
 
-/** Applies `HTTPS_PROXY` to the clusters that have no `proxy-url`. */
-export function applyProxyVariables(config: KubeConfig, env: NodeJS.ProcessEnv): void {
-  config.clusters = config.clusters.map((cluster) => {
-    const proxy = proxyFromVariables(cluster.server, env);
-    if (cluster.proxyUrl || proxy === undefined) return cluster;
-    const login = proxy.credentials?.().split(':').map(encodeURIComponent).join(':');
-    return { ...cluster, proxyUrl: login === undefined ? proxy.url : proxy.url.replace('//', `//${login}@`) };
-  });
+interface PluginRunner {
+  getCredential?: (user: unknown) => Promise<unknown>;
+}
+
+/**
+ * Starts no credential plugin for a user who has a token, and otherwise one at a time. client-node would start one for
+ * each waiting request, and each may open a browser.
+ */
+export function limitPlugins(config: KubeConfig): void {
+  config.users = config.users.map((user) => (user.token ? { ...user, exec: undefined } : user));
+  for (const runner of Reflect.get(config, 'authenticators') as readonly PluginRunner[]) {
+    const run = runner.getCredential?.bind(runner);
+    if (run === undefined) continue;
+    let running: Promise<unknown> | undefined;
+    runner.getCredential = (user) =>
+      (running ??= run(user).finally(() => {
+        running = undefined;
+      }));
+  }
 }
 
 /**

@@ -41,6 +41,7 @@ export async function lookUpToken(
   connection: VaultConnection,
   token: string,
   signal: AbortSignal,
+  onRefusal?: (response: HttpResponse) => undefined,
 ): Promise<Omit<IssuedToken, 'token'> | undefined> {
   const info: RequestInfo = {
     activity: "looking up the bot's token",
@@ -54,7 +55,7 @@ export async function lookUpToken(
     { method: 'GET', path: info.path, headers: { 'x-vault-token': token } },
     signal,
   );
-  if (response.status === 403) return undefined;
+  if (response.status === 403) return onRefusal?.(response);
   if (response.status !== 200) throw responseError(info, response);
   const lookup = TokenLookup.safeParse(response.body);
   if (!lookup.success) throw unexpectedResponseError(info, response);
@@ -121,9 +122,14 @@ async function useOwnToken(
 ): Promise<IssuedToken> {
   const next = 'Log in with the Vault CLI, or set VAULT_TOKEN.';
   if (token === undefined) throw authError('you aren’t logged in to Vault', next);
-  const lookup = /^[\x21-\x7e]+$/.test(token) ? await lookUpToken(connection, token, signal) : undefined;
+  const lookup = /^[\x21-\x7e]+$/.test(token) ? await lookUpToken(connection, token, signal, assertNoGateway) : undefined;
   if (lookup === undefined) throw authError('your Vault token is invalid or has expired', next);
   return { token, ...lookup };
+}
+
+function assertNoGateway(refusal: HttpResponse): undefined {
+  if (isFromVault(refusal)) return;
+  throw authError('a gateway in front of Vault refused the request (HTTP 403)', 'If it requires a header, check VAULT_HEADERS.');
 }
 
 async function readToken(file: string): Promise<string> {

@@ -13,8 +13,7 @@ import type { ShortLock } from '../../../core/ports/leases.ts';
 import { credentialsPath, type Replication, type Vault } from '../../../core/ports/vault.ts';
 import { trimEndSlashes, trimSlashes } from '../../../core/text.ts';
 import { Transport, withTimeout } from '../http.ts';
-import type { HttpProxy } from '../proxy.ts';
-import type { TlsSettings } from '../tls.ts';
+import type { Network } from '../pool.ts';
 import { getAccessEnd, getAccessTerms, getAccessTicket, listAccessLogins } from './access.ts';
 import { annotate, type LockingKv } from './annotate.ts';
 import { fetchAppliedIndex } from './applied-index.ts';
@@ -39,7 +38,7 @@ import { createSecret, deleteVersions, patchSecret, rotateStaticRole } from './w
 
 const Unsealed = z.object({ sealed: z.literal(false), cluster_id: z.string().max(128).default('') });
 
-export interface VaultOptions {
+export interface VaultOptions extends Network {
   /**
    * The Vault's name in the configuration, or undefined for the main Vault. It becomes part of lock keys, so that the
    * same path in two Vaults has separate locks.
@@ -52,11 +51,8 @@ export interface VaultOptions {
   readonly auth: VaultAuth | OwnToken;
   /** The URL of each Vault node, because each has its own seal status. Default: `address` as the only node. */
   readonly replicas?: readonly ReplicaAddress[];
-  /** PEM file of the CA that signed the server's certificate. */
+  /** PEM file of the CA that signed the server's certificate. It replaces `tls`. */
   readonly caFile?: string;
-  /** Applies if there is no `caFile`. */
-  readonly tls?: TlsSettings;
-  readonly proxy?: HttpProxy | undefined;
   /** Awaited before each request that uses the bot's token. If it throws, the request isn't sent. */
   readonly beforeRequest?: ((signal: AbortSignal) => Promise<void>) | undefined;
   /** Guards changes to metadata if the server has no check-and-set for them. A client that only reads needs none. */
@@ -96,7 +92,11 @@ export function connectVault(options: VaultOptions): VaultAdapter {
   const namespace = trimSlashes(options.namespace ?? '');
   const certificates = new ServerCertificates(clock);
   const tls = options.caFile === undefined ? options.tls : { ca: readCa(options.caFile, options.name) };
-  const transport = new Transport({ ...tls, onCertificate: certificates.note }, options.proxy);
+  const transport = new Transport(
+    { ...tls, onCertificate: certificates.note },
+    options.proxy,
+    options.headers,
+  );
   const connection: VaultConnection = {
     send: openClient(address, options.namespace, transport),
     transport,

@@ -105,7 +105,8 @@ function sealedText(response: HttpResponse): ErrorText | undefined {
 function errorTextFor(info: RequestInfo, response: HttpResponse): ErrorText {
   const { status } = response;
   if (status === 403) return denied(info);
-  if (isRedirect(status) || (status === 503 && isFromVault(response))) {
+  if (isRedirect(status)) return redirected(info, status);
+  if (status === 503 && isFromVault(response)) {
     return {
       // A write may still have been applied. A standby forwards requests to the active node, and gives this same
       // response if that node applied the write and then crashed.
@@ -156,6 +157,19 @@ function unavailableReasons({ status, body }: HttpResponse): readonly string[] {
  */
 export function isFromVault({ isJson, body }: HttpResponse): boolean {
   return isJson && ErrorBody.safeParse(body).success;
+}
+
+/** A standby also redirects a write that it has forwarded, if the active node then crashes. */
+function redirected({ writes }: RequestInfo, status: number): ErrorText {
+  return {
+    code: writes ? 'vault-no-answer' : 'vault-unreachable',
+    problem: `the response was a redirect (HTTP ${status}), which Chatelaine never follows`,
+    next:
+      status === 307
+        ? say`A standby redirects if it can’t forward to an active node. Run ${suggest('vault status')} to check the nodes, or use the active node’s URL.`
+        : 'Use the URL that it redirects to, such as https:// instead of http://.',
+    mayBeApplied: true,
+  };
 }
 
 function denied({ capability, path }: RequestInfo): ErrorText {

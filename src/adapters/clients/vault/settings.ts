@@ -9,21 +9,18 @@ import type { VaultMount } from '../../../core/names/names.ts';
 import type { Vault } from '../../../core/ports/vault.ts';
 import { trimEndSlashes } from '../../../core/text.ts';
 import { Transport } from '../http.ts';
-import type { HttpProxy } from '../proxy.ts';
-import type { TlsSettings } from '../tls.ts';
+import type { Network } from '../pool.ts';
 import { annotate, type LockingKv } from './annotate.ts';
 import { type RequestInfo, responseError } from './errors.ts';
 import { ProductDetector } from './product.ts';
 import { getKeyNames, getMetadata } from './read.ts';
 import { type ApiRequest, apiPath, openClient, sendRequest } from './request.ts';
 
-export interface SettingsOptions {
+export interface SettingsOptions extends Network {
   readonly address: string;
   readonly namespace?: string | undefined;
   /** Returns the user's own token. It is read for every request. */
   readonly token: () => string;
-  readonly tls?: TlsSettings;
-  readonly proxy?: HttpProxy | undefined;
   readonly clock?: Clock;
 }
 
@@ -37,11 +34,10 @@ export function openSettings({
   address,
   namespace,
   token,
-  tls,
-  proxy,
   clock = systemClock,
+  ...network
 }: SettingsOptions) {
-  const transport = new Transport(tls, proxy);
+  const transport = new Transport(network.tls, network.proxy, network.headers);
   const connection = {
     send: openClient(trimEndSlashes(address), namespace, transport),
     transport,

@@ -21,7 +21,7 @@ async function send(
 ): ReturnType<Fetch> {
   if (typeof body === 'object') throw new TypeError('file uploads are not supported');
   const { origin, pathname, search, href } = new URL(url);
-  // For the reason why HTTP/2 is off, see `Transport` in src/adapters/clients/http.ts.
+  // For the reason why HTTP/2 is off, see src/adapters/clients/pool.ts.
   const request = { origin, path: pathname + search, method, headers, body, signal, allowH2: false };
   const response = await pool.request(request).catch((cause: unknown) => {
     throw new TypeError('fetch failed', { cause });

@@ -55,3 +55,19 @@ test.each([
     isProxied ? ['http://proxy.test:3128', 'me:p@ss'] : undefined,
   );
 });
+
+test.each([
+  ['https://vault.test', { HTTPS_PROXY: 'http://a.test' }, undefined, undefined],
+  ['https://vault.test', { HTTPS_PROXY: 'socks5://a.test' }, undefined, 'direct'],
+  ['https://vault.security.svc', { HTTPS_PROXY: 'http://a.test' }, undefined, 'direct'],
+  ['http://vault.test', { HTTP_PROXY: 'http://a.test' }, undefined, 'direct'],
+  ['https://vault.test', { NO_PROXY: '*' }, 'http://a.test', 'direct'],
+  ['https://vault.test', { HTTPS_PROXY: 'http://b.test' }, 'http://a.test', 'http://b.test'],
+])(
+  'for %s with %j and the override %s, the route before the proxy is %s',
+  (address, env, override, first) => {
+    const { url, fallbackFor } = proxyFromVariables(address, env, override) ?? {};
+    expect(url).toContain('a.test');
+    expect(fallbackFor && (fallbackFor.proxy?.url ?? 'direct')).toBe(first);
+  },
+);

@@ -5,7 +5,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
 import { Transport } from '../../../../src/adapters/clients/http.ts';
-import { readOwnAddress, readOwnTls, readOwnToken } from '../../../../src/app/connect/vault-cli.ts';
+import { describeIgnoredVariables } from '../../../../src/app/connect/ignored-variables.ts';
+import {
+  readOwnAddress,
+  readOwnHeaders,
+  readOwnTls,
+  readOwnToken,
+} from '../../../../src/app/connect/vault-cli.ts';
 import { makeCertificate } from '../../adapters/clients/vault/make-certificate.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'chatelaine-vault-cli-'));
@@ -23,6 +29,7 @@ test('an empty BAO_ADDR doesn’t hide VAULT_ADDR', () => {
 
 describe('the token', () => {
   const helper = `token_helper = "${write('helper', '#!/bin/sh\necho "$1-helper$VAULT_ADDR"\n')}"\n`;
+  const BAO_TOKEN_PATH = write('token', 'path');
   const failing = `token_helper = "${write('failing', '#!/bin/sh\necho locked; exit 1\n')}"\n`;
 
   test.each([
@@ -32,6 +39,11 @@ describe('the token', () => {
     ['OpenBao has its own helper', { BAO_ADDR: 'b' }, { '.bao': helper }, 'get-helper'],
     ['Vault’s helper isn’t asked for BAO_ADDR', { BAO_ADDR: 'b' }, { '.vault': helper }, 'file'],
     ['VAULT_CONFIG_PATH names the helper', { VAULT_CONFIG_PATH: write('config', helper) }, {}, 'get-helper'],
+    ['BAO_TOKEN_PATH comes first for BAO_ADDR', { BAO_ADDR: 'b', BAO_TOKEN_PATH }, {}, 'path'],
+    ['BAO_TOKEN_PATH comes second otherwise', { BAO_TOKEN_PATH }, {}, 'file'],
+    ['BAO_TOKEN_PATH is the only file', { BAO_TOKEN_PATH }, { '.vault-token': '' }, 'path'],
+    ['BAO_TOKEN_PATH is no file', { BAO_ADDR: 'b', BAO_TOKEN_PATH: directory }, {}, 'file'],
+    ['the file is in UTF-16', {}, { '.vault-token': Buffer.from('\ufefffile\r\n', 'utf16le') }, 'file'],
     ['a comment names no helper', {}, { '.vault': `# ${helper}` }, 'file'],
     ['a failing helper’s output is no token', {}, { '.vault': failing }, 'file'],
   ])('%s', (_what, env, files, expected) => {
@@ -73,4 +85,35 @@ describe('a server with a private certificate for vault.test', () => {
 
 test('names the variable of a directory that is missing', () => {
   expect(() => readOwnTls({ BAO_CAPATH: join(directory, 'none') })).toThrow('the directory in BAO_CAPATH');
+});
+
+test('leaves out the headers that belong to the connection', () => {
+  expect(readOwnHeaders({ VAULT_HEADERS: '{"X-Gate":"a","Host":"b"}' })?.()).toEqual({ 'x-gate': 'a' });
+});
+
+describe('ignored variables', () => {
+  const [valid, expired] = [makeCertificate('me'), makeCertificate('me', { days: [-2, -1] })];
+  const VAULT_CLIENT_KEY = write('hunter2.key', expired.key);
+
+  test.each([
+    ['invalid JSON', { VAULT_HEADERS: 'hunter2' }],
+    ['a header of Vault', { VAULT_HEADERS: '{"x-Vault-Namespace":"hunter2"}' }],
+    ['a line break', { VAULT_HEADERS: '{"a":"hunter2\\n"}' }],
+    ['another server’s headers', { VAULT_HEADERS: '{"a":"hunter2"}', VAULT_ADDR: 'a', BAO_ADDR: 'b' }],
+    ['the wrong key', { VAULT_CLIENT_CERT: write('valid', valid.cert), VAULT_CLIENT_KEY }],
+    ['an expired certificate', { VAULT_CLIENT_CERT: write('expired', expired.cert), VAULT_CLIENT_KEY }],
+    ['an unknown kind of proxy', { https_proxy: 'ftp://me:hunter2@proxy.test' }],
+    ['a missing token file', { BAO_TOKEN_PATH: join(directory, 'hunter2') }],
+    ['an agent', { VAULT_AGENT_ADDR: 'hunter2' }],
+  ])('warns about %s, without the value', (_what, env) => {
+    const lines = describeIgnoredVariables({ ...env, HOME: directory }, false);
+    expect(lines).toEqual([expect.stringContaining(`Ignored ${Object.keys(env)[0]}`)]);
+    expect(lines[0]).not.toContain('hunter2');
+  });
+
+  test('names ALL_PROXY only after a failure, and a valid proxy never', () => {
+    const env = { ALL_PROXY: 'socks5://proxy.test', HTTPS_PROXY: 'socks5://proxy.test' };
+    expect(describeIgnoredVariables(env, false)).toEqual([]);
+    expect(describeIgnoredVariables(env, true)).toEqual([expect.stringContaining('Ignored ALL_PROXY,')]);
+  });
 });

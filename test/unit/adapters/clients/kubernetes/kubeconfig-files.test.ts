@@ -8,7 +8,7 @@ import { sendOnce } from '../../../../../src/adapters/clients/http.ts';
 import { openConnection } from '../../../../../src/adapters/clients/kubernetes/connection.ts';
 import { loadKubeConfig } from '../../../../../src/adapters/clients/kubernetes/kubeconfig.ts';
 import {
-  applyProxyVariables,
+  limitPlugins,
   showPluginOutput,
 } from '../../../../../src/adapters/clients/kubernetes/personal-kubeconfig.ts';
 import { loadCredentials } from '../../../../../src/adapters/clients/kubernetes/request.ts';
@@ -105,10 +105,18 @@ test('shows what a failing plugin prints, but keeps it out of the error', async 
   expect(shown.join('')).toBe('session expired\n');
 });
 
-test('applies HTTPS_PROXY to the API server', () => {
-  const config = load(complete(1).replace('127.0.0.1', 'api.test'));
-  applyProxyVariables(config, { HTTPS_PROXY: 'http://me:p%40ss@proxy.test:3128' });
-  expect(config.getCurrentCluster()?.proxyUrl).toBe('http://me:p%40ss@proxy.test:3128');
+test.each([
+  ['once for all waiting requests', {}, 'started\n'],
+  ['never if the user has a token', { token: 'own' }, ''],
+])('starts a plugin %s', async (_what, user, expected) => {
+  const script = `echo started >&2; echo '{"status":{"token":"from-plugin"}}'`;
+  const config = loadUser({ ...user, exec: { command: 'sh', args: ['-c', script] } });
+  const shown: unknown[] = [];
+  limitPlugins(config);
+  showPluginOutput(config, { write: (text) => shown.push(text) > 0 });
+  const connection = openConnection(config, systemClock, 'test');
+  await Promise.all([connection.authorise(), connection.authorise()]);
+  expect(shown.join('')).toBe(expected);
 });
 
 test('finds a plugin relative to the kubeconfig, and gives it KUBERNETES_EXEC_INFO', async () => {
@@ -128,14 +136,14 @@ test('finds a plugin relative to the kubeconfig, and gives it KUBERNETES_EXEC_IN
 });
 
 /** Returns the headers that a plain HTTP server receives. */
-async function headersSentAs(user: object | undefined) {
+async function headersSentAs(user: object | undefined, proxy?: (url: string) => string) {
   const server = createServer((request, response) => response.end(JSON.stringify(request.headersDistinct)));
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const url = `http://127.0.0.1:${server.address().port}`;
   const config = load(
     JSON.stringify({
       'current-context': 'x',
-      clusters: [{ name: 'c', cluster: { server: url } }],
+      clusters: [{ name: 'c', cluster: { server: url, 'proxy-url': proxy?.(url) } }],
       users: user && [{ name: 'u', user }],
       contexts: [{ name: 'x', context: { cluster: 'c', user: user && 'u' } }],
     }),
@@ -166,4 +174,16 @@ test('impersonates each group with its own header', async () => {
     'impersonate-extra-a.test%2fwhy': ['audit'],
   });
   expect(headers).not.toHaveProperty('impersonate-uid');
+});
+
+test('an invalid proxy-url doesn’t lead to a direct connection', async () => {
+  await expect(headersSentAs({}, (url) => url.replace('http', 'ftp'))).rejects.toThrow(
+    'whose URL isn’t valid',
+  );
+});
+
+test('plain HTTP goes through a proxy-url that allows no tunnel', async () => {
+  expect(await headersSentAs({}, (url) => url.replace('//', '//me:pass@'))).toHaveProperty(
+    'proxy-authorization',
+  );
 });

@@ -76,6 +76,7 @@ describe('an unsuccessful response', () => {
     ],
     [404, 'kubernetes-missing', 'the cluster doesn’t have the resource type “leases”'],
     [409, 'kubernetes-conflict', 'someone else changed the object at the same time'],
+    [301, 'kubernetes-unexpected', 'the response was a redirect (HTTP 301), which Chatelaine never follows'],
     [422, 'kubernetes-unexpected', 'the API server returned an unexpected status (HTTP 422)'],
     [429, 'kubernetes-unreachable', 'the API server returned a server error (HTTP 429)'],
     [500, 'kubernetes-unreachable', 'the API server returned a server error (HTTP 500)'],

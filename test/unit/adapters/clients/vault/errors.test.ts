@@ -38,7 +38,7 @@ describe('a Vault that is', () => {
     const faults = [await faultOf(read(), 'vault-unreachable'), await faultOf(patch(), 'vault-no-answer')];
     // The active node may have died after applying the write.
     expect(faults.map(({ state }) => state)).toEqual([unchanged, unknownOutcome]);
-    for (const { problem: wrong } of faults) expect(wrong).toContain('there is no active node');
+    for (const { problem: wrong } of faults) expect(wrong).toContain('a redirect (HTTP 307)');
     // The redirect names the former leader, which must not receive anything.
     expect(world.received.filter(({ server }) => server !== 'vault')).toEqual([]);
   });

@@ -1,0 +1,91 @@
+/** Opens the connection pools of all clients, directly or through a proxy. */
+
+import type { Socket } from 'node:net';
+import { callbackify } from 'node:util';
+import { Agent, buildConnector, type Dispatcher } from 'undici';
+import { isTlsFailure } from '../../core/connection-errors.ts';
+import { bareHost, isServiceHost, type OutboundProxy, openTunnel } from './proxy.ts';
+import { type TlsSettings, tlsOptions } from './tls.ts';
+
+/** How to reach one server. */
+export interface Network {
+  /** Applies to the server, not to the proxy. */
+  readonly tls?: TlsSettings | undefined;
+  readonly proxy?: OutboundProxy | undefined;
+  /** Returns headers for every request. They may be secrets, and a function can't be logged. */
+  readonly headers?: (() => Readonly<Record<string, string | string[]>>) | undefined;
+}
+
+type Target = buildConnector.Options;
+
+type Dial = (target: Target, proxy: OutboundProxy | undefined) => Promise<Socket>;
+
+const defaultTimeoutMs = 5_000;
+
+/** Shorter than the minute after which many load balancers drop an idle connection. */
+const keepAliveMs = 30_000;
+
+/**
+ * HTTP/2 is off: Node 24.21 has been seen to write empty HTTP/2 frames endlessly, which hung the process and used
+ * gigabytes of memory.
+ */
+export function openPool(network: Network, options: Agent.Options = {}): Dispatcher {
+  const { connectTimeout = defaultTimeoutMs } = options;
+  const dial = dialler(network, connectTimeout);
+  const viaProxy = callbackify(async (target: Target) => dial(target, await chooseRoute(target, network)));
+  const connect = network.proxy
+    ? (viaProxy as unknown as buildConnector.connector)
+    : connector(network, connectTimeout);
+  return withHeaders(new Agent({ ...options, allowH2: false, connect }), network);
+}
+
+export function withHeaders(pool: Dispatcher, { headers }: Network): Dispatcher {
+  if (headers === undefined) return pool;
+  return pool.compose(
+    (dispatch) => (request, handler) =>
+      dispatch(
+        { ...request, headers: { ...headers(), ...(request.headers as Record<string, string>) } },
+        handler,
+      ),
+  );
+}
+
+/**
+ * Returns the proxy to use, if any. For a fallback, it tries both routes in turn, without sending a request, and throws
+ * if neither connects.
+ */
+export async function chooseRoute(target: Target, network: Network): Promise<OutboundProxy | undefined> {
+  const first = network.proxy?.fallbackFor;
+  if (first === undefined) return network.proxy;
+  const attempt = async (proxy: OutboundProxy | undefined): Promise<OutboundProxy | undefined> => {
+    (await dialler(network, defaultTimeoutMs)(target, proxy)).destroy();
+    return proxy;
+  };
+  first.choice ??= attempt(first.proxy).catch((firstError: unknown) =>
+    attempt(network.proxy).catch((error: unknown) => {
+      first.choice = undefined;
+      throw isTlsFailure(firstError) ? firstError : error;
+    }),
+  );
+  return first.choice;
+}
+
+function connector({ tls = {} }: Network, timeout: number): buildConnector.connector {
+  return buildConnector({ ...tlsOptions(tls), timeout, keepAliveInitialDelay: keepAliveMs, allowH2: false });
+}
+
+function dialler(network: Network, timeoutMs: number): Dial {
+  const connect = connector(network, timeoutMs);
+  const open = (target: Target): Promise<Socket> =>
+    new Promise((resolve, reject) => {
+      connect(target, (error, socket) => (error === null ? resolve(socket) : reject(error)));
+    });
+  return async ({ protocol, host, hostname, port }, proxy) => {
+    const target = { protocol, host, hostname: bareHost(hostname), port };
+    if (proxy === undefined || (isServiceHost(hostname) && !proxy.coversServices)) return open(target);
+    const isTls = protocol === 'https:';
+    const to = { host: target.hostname, port: Number(port || (isTls ? 443 : 80)) };
+    const httpSocket = (await openTunnel(proxy, to, timeoutMs)).setKeepAlive(true, keepAliveMs);
+    return isTls ? open({ ...target, httpSocket }) : httpSocket;
+  };
+}

@@ -1,0 +1,63 @@
+/** Names the connection variables that the CLI doesn't follow. It never shows a value, which may be a secret. */
+
+import { readProxySetting } from '../../adapters/clients/proxy-variables.ts';
+import { amendError, isKnownError } from '../../core/errors.ts';
+import { type Environment, findTokenFile, readClientCertificate, readOwnHeaders } from './vault-cli.ts';
+
+interface Rule {
+  readonly names: RegExp;
+  /** Default: the CLI never follows these variables. */
+  readonly isFollowed?: (env: Environment, name: string) => unknown;
+  readonly why: string;
+  /** Set for variables that are common, and harmless while the connection works. */
+  readonly onlyAfterFailure?: true;
+}
+
+const onlyVaultCli = 'which only the Vault CLI supports';
+
+const rules: readonly Rule[] = [
+  { names: /^(?:BAO|VAULT)_(?:AGENT_ADDR|SRV_LOOKUP|MFA)$/, why: onlyVaultCli },
+  { names: /^(?:BAO|VAULT)_(?:CLIENT_TIMEOUT|MAX_RETRIES)$/, why: onlyVaultCli, onlyAfterFailure: true },
+  {
+    names: /^ALL_PROXY$/i,
+    why: 'as kubectl and the Vault CLI do. Set HTTPS_PROXY instead',
+    onlyAfterFailure: true,
+  },
+  {
+    names: /^(?:HTTPS?_PROXY|https?_proxy|(?:BAO|VAULT)_(?:PROXY_ADDR|HTTP_PROXY))$/,
+    isFollowed: (env, name) => readProxySetting(env[name]),
+    why: 'which must be an http://, https:// or socks5:// URL',
+  },
+  {
+    names: /^(?:BAO|VAULT)_CLIENT_(?:CERT|KEY)$/,
+    isFollowed: readClientCertificate,
+    why: 'because a client certificate needs two readable PEM files: an unexpired certificate and its key',
+  },
+  {
+    names: /^VAULT_HEADERS$/,
+    isFollowed: readOwnHeaders,
+    why: 'which must be a JSON object of strings without X-Vault- headers, and is only sent to VAULT_ADDR',
+  },
+  {
+    names: /^BAO_TOKEN_PATH$/,
+    isFollowed: (env, name) => findTokenFile(env) === env[name],
+    why: 'which must name a file with a token, and only takes precedence over ~/.vault-token if BAO_ADDR is set',
+  },
+];
+
+export function describeIgnoredVariables(env: Environment, hasFailed: boolean): readonly string[] {
+  return rules.flatMap(({ names, isFollowed, why, onlyAfterFailure }) => {
+    const ignored = Object.keys(env).filter(
+      (name) => names.test(name) && env[name] && !isFollowed?.(env, name),
+    );
+    return ignored.length === 0 || (onlyAfterFailure && !hasFailed)
+      ? []
+      : `Ignored ${ignored.join(' and ')}, ${why}.`;
+  });
+}
+
+/** Adds the ignored variables to the error of a failed connection. Returns any other error as it is. */
+export function withIgnoredVariables(error: unknown, env: Environment): unknown {
+  if (!isKnownError(error, 'kubernetes-unreachable', 'vault-unreachable')) return error;
+  return amendError(error, { state: [error.state, ...describeIgnoredVariables(env, true)].join(' ') });
+}

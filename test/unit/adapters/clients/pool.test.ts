@@ -1,0 +1,85 @@
+import { createServer } from 'node:https';
+import { expect, test } from 'vitest';
+import { sendOnce } from '../../../../src/adapters/clients/http.ts';
+import { type Network, openPool } from '../../../../src/adapters/clients/pool.ts';
+import { readProxySetting } from '../../../../src/adapters/clients/proxy-variables.ts';
+import { listenForTest, startSocksProxy } from '../../../support/local-network.ts';
+import { makeCertificate } from './vault/make-certificate.ts';
+
+const root = makeCertificate('root', { isAuthority: true });
+const issuing = makeCertificate('issuing', { isAuthority: true, issuer: { name: 'root', ...root } });
+const issue = () =>
+  makeCertificate('127.0.0.1', { otherNames: ['vault.invalid'], issuer: { name: 'issuing', ...issuing } });
+const leaf = issue();
+const chain = { cert: leaf.cert + issuing.cert, key: leaf.key };
+const tls = { ca: root.cert };
+
+async function serve(name: string, certificate = chain) {
+  const server = createServer(certificate, (_request, response) => response.end(name));
+  const port = await listenForTest(server);
+  return { server, port, url: `https://127.0.0.1:${port}` };
+}
+
+/** Returns the name of the server that answered, or the error. */
+function ask(url: string, network: Network): Promise<unknown> {
+  const pool = openPool(network);
+  return sendOnce(pool, {
+    method: 'GET',
+    url,
+    headers: {},
+    wantsText: true,
+    signal: new AbortController().signal,
+  })
+    .then(({ body }) => body, String)
+    .finally(() => pool.destroy());
+}
+
+test.each([
+  ['the intermediate CA', { ca: issuing.cert }, 'served'],
+  ['the server’s certificate', { ca: leaf.cert }, 'served'],
+  ['another certificate of that CA', { ca: issue().cert }, 'untrusted'],
+  [
+    'a foreign CA of the same name',
+    { ca: makeCertificate('issuing', { isAuthority: true }).cert },
+    'untrusted',
+  ],
+  ['the server’s certificate for another name', { ca: leaf.cert, serverName: 'other.invalid' }, 'ALTNAME'],
+])('trusting %s', async (_what, trusted, expected) => {
+  expect(await ask((await serve('served')).url, { tls: trusted })).toContain(expected);
+});
+
+test.each([
+  ['vault.invalid', 'p%40:ss', 'served', [443]],
+  ['other.invalid', 'p%40:ss', 'ALTNAME', [443]],
+  ['vault.invalid', 'wrong', 'requires valid credentials', []],
+])('SOCKS to %s with the password %s: %s', async (host, password, expected, ports) => {
+  const socks = await startSocksProxy((await serve('served')).port, 'p@:ss');
+  const proxy = readProxySetting(socks.url.replace('//', `//me:${password}@`));
+  expect(await ask(`https://${host}`, { tls, proxy })).toContain(expected);
+  expect(socks.asked).toEqual(ports);
+});
+
+async function withFallback(certificate = chain): Promise<Network> {
+  const { url } = await startSocksProxy((await serve('proxied', certificate)).port);
+  return { tls, proxy: { url, fallbackFor: {} } };
+}
+
+test('once a direct connection has worked, no pool switches to the fallback', async () => {
+  const [{ url, server }, network] = [await serve('direct'), await withFallback()];
+  expect(await ask(url, network)).toBe('direct');
+  server.setSecureContext(makeCertificate('stranger'));
+  expect(await ask(url, network)).toContain('untrusted');
+});
+
+test('uses the fallback if another server has the address', async () => {
+  const { url } = await serve('direct', makeCertificate('stranger'));
+  expect(await ask(url, await withFallback())).toBe('proxied');
+});
+
+test('chooses again if neither route connected', async () => {
+  const stranger = makeCertificate('stranger');
+  const [{ url, server }, network] = [await serve('direct', stranger), await withFallback(stranger)];
+  expect(await ask(url, network)).toContain('untrusted');
+  server.setSecureContext(chain);
+  expect(await ask(url, network)).toBe('direct');
+});

@@ -140,6 +140,7 @@ async function dispatch(options: CliOptions): Promise<number> {
     return answer.state === 'info' ? exitCodes.done : exitCodes.usage;
   }
   try {
+    skipWasmOptimisation();
     const signal = abortOnStop(options.ownLogin === undefined ? interrupted : stoppedEarly);
     const setup = hasNoConfiguration(options)
       ? await useOwnAccess(options, signal)
@@ -166,7 +167,6 @@ function useOwnAccess(options: CliOptions, signal: AbortSignal): Promise<CliMode
   if (!isReadOnly && ownLogin === undefined)
     throw needsInstallation(command, findBotNamespace(userFolder()), isOffered);
   if (!isReadOnly) assertRequestNeedsNoBot(command, rawArgs);
-  trustSystemCas();
   const common = { clock: systemClock, log: terminalLog(), version, signal };
   const access = { ...common, env: process.env, folder: userFolder(), cluster, command };
   if (ownLogin === undefined || !isOffered)
@@ -437,8 +437,11 @@ function interrupted(): ChatelaineError {
 function saveMemory(): void {
   setFlagsFromString('--optimize-for-size');
   setFlagsFromString('--max-semi-space-size=2');
-  // Turn off the optimising compiler for WebAssembly. Optimising undici's HTTP parser, which is WebAssembly, would
-  // take 15 MB and a tenth of the startup time.
+  skipWasmOptimisation();
+}
+
+/** Optimising undici's HTTP parser, which is WebAssembly, would take 15 MB and a tenth of the startup time. */
+function skipWasmOptimisation(): void {
   setFlagsFromString('--no-wasm-dynamic-tiering');
   setFlagsFromString('--no-wasm-tier-up');
 }

@@ -1,5 +1,6 @@
 /** Parses and formats times and durations. */
 
+import { rememberLast } from './remember-last.ts';
 import { count } from './text.ts';
 
 export const dayMs = 24 * 60 * 60_000;
@@ -41,7 +42,7 @@ const unitMs: Readonly<Record<string, number>> = {
  * Threat: anyone who can write an ExternalSecret chooses this text. Parsing takes linear time, because a number can
  * only end where a unit begins.
  */
-export function parseDuration(text: string): number {
+export const parseDuration: (text: string) => number = rememberLast((text) => {
   const [, sign, amount = ''] = /^([+-]?)(.*)$/.exec(text.trim()) ?? [];
   if (amount === '0') return 0;
   if (!/^(?:(?:\d+(?:\.\d*)?|\.\d+)(?:ns|us|µs|μs|ms|s|m|h))+$/.test(amount)) return Number.NaN;
@@ -50,7 +51,7 @@ export function parseDuration(text: string): number {
     0,
   );
   return sign === '-' ? -sum : sum;
-}
+});
 
 /** Shortens a Go duration: `1h0m0s` becomes `1h`. */
 export function shortDuration(text: string): string {

@@ -195,8 +195,9 @@ const Manifest = z.object({
     deletionTimestamp: z.string().optional(),
   }),
   spec: ReadingSpec.extend({
-    refreshPolicy: z.enum(['Periodic', 'OnChange', 'CreatedOnce']).catch('Periodic'),
-    refreshInterval: boundedText().catch('1h'),
+    // Without a default, `catch` would build an error for every object that omits the field.
+    refreshPolicy: z.enum(['Periodic', 'OnChange', 'CreatedOnce']).default('Periodic').catch('Periodic'),
+    refreshInterval: boundedText().default('1h').catch('1h'),
     syncWindows: z.unknown().optional(),
     target: z
       .object({
@@ -227,7 +228,7 @@ export function readExternalSecret(object: unknown): SecretSummary {
   const references = all.filter((each) => each.how === 'find' || each.isMetadata !== true);
   const mark = metadata.annotations?.['force-sync'];
   const owner = metadata.ownerReferences?.find((each) => each.kind === 'ClusterExternalSecret');
-  const ownerName = ResourceName.safeParse(owner?.name);
+  const ownerName = owner && ResourceName.safeParse(owner.name).data;
   return {
     name: { namespace: intern(metadata.namespace) as Namespace, name: metadata.name },
     uid: metadata.uid,
@@ -243,7 +244,7 @@ export function readExternalSecret(object: unknown): SecretSummary {
     ...targetFields(metadata, spec),
     ...refreshFields(spec),
     ...deletionFields(spec),
-    ...(ownerName.success ? { owner: ownerName.data } : {}),
+    ...(ownerName && { owner: ownerName }),
     isAsApplied: isAsApplied(metadata, (field) => readingFields.includes(field)),
     deleting: metadata.deletionTimestamp !== undefined,
     ...statusFields(status),

@@ -59,6 +59,8 @@ export function normaliseFolder(
 }
 
 function relativeTo(path: string, root: string): string | undefined {
+  // Most paths have no empty or dotted segment to clean.
+  if (!/(?:^|\/)(?:[./]|$)/.test(path) && path.startsWith(`${root}/`)) return path.slice(root.length + 1);
   const clean = posix.resolve('/', `/v1/${path}`);
   if (clean === `/v1/${root}`) return '';
   return clean.startsWith(`/v1/${root}/`) ? clean.slice(`/v1/${root}/`.length) : undefined;

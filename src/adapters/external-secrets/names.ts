@@ -1,6 +1,7 @@
 /** Validates the Vault paths and keys that ExternalSecrets refer to, with a cache. */
 
 import { LRUCache } from 'lru-cache';
+import { z } from 'zod';
 import { KeyName, VaultPath } from '../../core/names/names.ts';
 
 /*
@@ -9,11 +10,13 @@ import { KeyName, VaultPath } from '../../core/names/names.ts';
  */
 const paths = new LRUCache<string, { readonly path?: VaultPath }>({ max: 4_000 });
 
+const CompiledPath = z.compile(VaultPath);
+
 /** The path, if Chatelaine accepts it. */
 export function parsePath(text: string): VaultPath | undefined {
   const cached = paths.get(text);
   if (cached !== undefined) return cached.path;
-  const path = VaultPath.safeParse(text).data;
+  const path = CompiledPath.safeParse(text).data;
   paths.set(text, path === undefined ? {} : { path });
   return path;
 }

@@ -1,6 +1,7 @@
 /** Starts the CLI without a configuration file: read-only, with the user's own kubeconfig and Vault token. */
 
 import { chooseRoute, type Network } from '../../adapters/clients/pool.ts';
+import { trustSystemCas } from '../../adapters/clients/tls.ts';
 import { absentVault } from '../../adapters/clients/vault/absent.ts';
 import type { OwnToken } from '../../adapters/clients/vault/auth.ts';
 import { connectVault } from '../../adapters/clients/vault/connect.ts';
@@ -16,7 +17,13 @@ import type { TerminalRunner } from '../assemble.ts';
 import type { OwnAccess, StartOptions } from '../connect/adapters.ts';
 import { withIgnoredVariables } from '../connect/ignored-variables.ts';
 import { findKubeconfig } from '../connect/own-kubeconfig.ts';
-import { readOwnAddress, readOwnNetwork, readOwnSetting, readOwnToken } from '../connect/vault-cli.ts';
+import {
+  readOwnAddress,
+  readOwnNetwork,
+  readOwnSetting,
+  readOwnTls,
+  readOwnToken,
+} from '../connect/vault-cli.ts';
 import { discoverKeys } from '../discover-keys.ts';
 import { isForOwnLogin } from '../own-login/supported.ts';
 import { type Assumptions, describeConnection, withAssumptions } from './answers.ts';
@@ -89,6 +96,7 @@ export async function openOwnAccess(
   const surveyor = openSurveyor({ ...options, access, isReadOnly: true, reviewsAccess: writes });
   try {
     const { connection } = surveyor;
+    if (mayNeedSystemCas(env, connection)) trustSystemCas();
     const context = oneLine(connection.config.getCurrentContext(), 200);
     const stores = await surveyor.stores(needsReads, { signal, requestId: 'discovery' });
     const namespace = readOwnSetting(env, 'NAMESPACE');
@@ -129,6 +137,19 @@ export async function openOwnAccess(
     await surveyor.close();
     throw withIgnoredVariables(error, env);
   }
+}
+
+/** Loading the system's CAs is slow. A server without a CA of its own needs them, and so may a proxy or an OIDC login. */
+function mayNeedSystemCas(env: NodeJS.ProcessEnv, { config, server }: OwnAccess['connection']): boolean {
+  const { caData, caFile, proxyUrl } = config.getCurrentCluster() ?? {};
+  const address = readOwnAddress(env);
+  const urls = [
+    caData || caFile ? '' : server,
+    address && (readOwnTls(env).ca ? '' : address),
+    proxyUrl,
+    ...Object.keys(env).map((name) => (/proxy/i.test(name) ? env[name] : '')),
+  ];
+  return urls.some((each) => /https:/i.test(each ?? '')) || Boolean(config.getCurrentUser()?.authProvider);
 }
 
 async function prepareNetwork(

@@ -24,13 +24,17 @@ const plainClient = `
   } while (next);
   console.log('listed ' + count);`;
 
-/** Runs Node.js in a pseudo-terminal, and returns when each text first appears. Stops it after the last. */
+/**
+ * Runs Node.js in a pseudo-terminal, and returns when each text first appears. Then it stops the process, or waits for it
+ * and appends its CPU time.
+ */
 async function timeTexts(
   args: readonly string[],
   texts: readonly string[],
-  options: SpawnOptionsWithoutStdio,
+  { stops, ...options }: SpawnOptionsWithoutStdio & { readonly stops?: true },
 ): Promise<readonly number[]> {
-  const command = `exec ${[process.execPath, ...args].map(quoteForShell).join(' ')}`;
+  const line = [process.execPath, ...args].map(quoteForShell).join(' ');
+  const command = stops ? `exec ${line}` : `${line}; times`;
   const started = performance.now();
   const child = spawn('script', ['-qfec', command, '/dev/null'], options);
   const times: number[] = [];
@@ -41,11 +45,16 @@ async function timeTexts(
       if (!output.includes(text)) return;
       times.push(performance.now() - started);
     }
-    child.kill('SIGKILL');
+    if (stops) child.kill('SIGKILL');
   });
   await once(child, 'close');
   if (times.length < texts.length) throw new Error(`unexpected output: ${output}`);
-  return times;
+  const used = [...output.matchAll(/(\d+)m([\d.]+)s/g)].slice(-2);
+  const cpuMs = used.reduce(
+    (sum, [, minutes, seconds]) => sum + Number(minutes) * 60_000 + Number(seconds) * 1000,
+    0,
+  );
+  return stops ? times : [...times, cpuMs];
 }
 
 const measures = [
@@ -53,6 +62,7 @@ const measures = [
   { what: 'secret list, until it reads Vault', hasTarget: false },
   { what: 'secret status, until its progress', hasTarget: true },
   { what: 'secret status, until its answer', hasTarget: true },
+  { what: 'secret status, CPU time', hasTarget: false, isCpu: true },
 ];
 
 export async function measureReadOnly(bundle: string): Promise<readonly Row[]> {
@@ -70,7 +80,10 @@ export async function measureReadOnly(bundle: string): Promise<readonly Row[]> {
     for (let round = 0; round < sampleSize(7, 1); round += 1)
       samples.push([
         ...(await timeTexts(plainArgs, ['listed 100'], options)),
-        ...(await timeTexts([bundle, 'secret', 'list'], [loading, 'Reading Vault paths'], options)),
+        ...(await timeTexts([bundle, 'secret', 'list'], [loading, 'Reading Vault paths'], {
+          ...options,
+          stops: true,
+        })),
         ...(await timeTexts(
           [bundle, 'secret', 'status', 'media/jellyfin'],
           [loading, 'newest version'],
@@ -78,9 +91,9 @@ export async function measureReadOnly(bundle: string): Promise<readonly Row[]> {
         )),
       ]);
     const medianAt = (at: number): number => median(samples.map((each) => each[at] ?? Number.NaN));
-    return measures.map(({ what, hasTarget }, at) => {
-      const time = medianAt(at + 1);
-      const ratio = time / medianAt(0);
+    return measures.map(({ what, hasTarget, isCpu }, at) => {
+      const time = medianAt(at + 2);
+      const ratio = time / medianAt(isCpu ? 1 : 0);
       return {
         what: `${what}, as a ratio to a plain list`,
         measured: `${ratio.toFixed(2)} (${milliseconds(time)})`,

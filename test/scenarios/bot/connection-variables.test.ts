@@ -21,9 +21,13 @@ test('an undo with --own-login takes the tunnel, the client certificate and the 
   const { kubernetes, vault } = world;
   kubernetes.remove('ServiceAccount', 'chatelaine', 'chatelaine');
   const HOME = dirname(world.config);
-  const write = (name: string, text: string) => writeFile(join(HOME, name), text).then(() => join(HOME, name));
+  const write = (name: string, text: string) =>
+    writeFile(join(HOME, name), text).then(() => join(HOME, name));
   const { cert, key } = makeCertificate('127.0.0.1');
-  const gateway = await startGateway(vault.url, { tls: { cert, key, ca: cert, requestCert: true }, password });
+  const gateway = await startGateway(vault.url, {
+    tls: { cert, key, ca: cert, requestCert: true },
+    password,
+  });
   const env = {
     HOME,
     CHATELAINE_LOG: 'trace',
@@ -43,7 +47,9 @@ test('an undo with --own-login takes the tunnel, the client certificate and the 
   const child = execFile(process.execPath, [program, ...line.split(' ')], { cwd: dirname(program), env });
   onTestFinished(() => void child.kill('SIGKILL'));
   for (const stream of [child.stdout, child.stderr]) stream?.on('data', (text) => void (output += text));
-  await expect.poll(() => vault.read('media/jellyfin').version > before || child.exitCode !== null).toBe(true);
+  await expect
+    .poll(() => vault.read('media/jellyfin').version > before || child.exitCode !== null)
+    .toBe(true);
   expect(vault.read('media/jellyfin').version, output).toBe(before + 1);
   expect(output).not.toContain(password);
 });

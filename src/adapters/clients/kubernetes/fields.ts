@@ -2,6 +2,7 @@
 
 import { z } from 'zod';
 import type { ReadyCondition } from '../../../core/ports/secret-sync.ts';
+import { rememberLast } from '../../../core/remember-last.ts';
 import { oneLine } from '../../../core/sanitize.ts';
 
 /** Conditions of a custom resource's status, as External Secrets writes them. */
@@ -61,6 +62,10 @@ export function intern(text: string): string {
   return text;
 }
 
+const cleanReason = rememberLast((text) => intern(oneLine(text, 80)));
+
+const cleanMessage = rememberLast((text) => intern(oneLine(text)));
+
 const noCondition: ReadyCondition = { status: 'Unknown', reason: '', message: '' };
 
 /** The Ready condition, or Unknown without a reason if there is none yet. */
@@ -69,8 +74,8 @@ export function readyCondition(conditions: Conditions): ReadyCondition {
   if (ready === undefined) return noCondition;
   return {
     status: ready.status,
-    reason: intern(oneLine(ready.reason, 80)),
-    message: intern(oneLine(ready.message)),
+    reason: cleanReason(ready.reason),
+    message: cleanMessage(ready.message),
     ...(ready.lastTransitionTime == null ? {} : { since: ready.lastTransitionTime }),
   };
 }

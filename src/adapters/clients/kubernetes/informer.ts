@@ -288,13 +288,15 @@ export interface InformerState {
   readonly problem?: string;
 }
 
-const Meta = z.object({
-  metadata: z.object({
-    name: z.string(),
-    namespace: z.string().optional(),
-    resourceVersion: z.string().optional(),
+const Meta = z.compile(
+  z.object({
+    metadata: z.object({
+      name: z.string(),
+      namespace: z.string().optional(),
+      resourceVersion: z.string().optional(),
+    }),
   }),
-});
+);
 
 function statusOf(error: unknown): number | undefined {
   if (isKnownError(error)) return error.status;

@@ -122,14 +122,19 @@ async function useOwnToken(
 ): Promise<IssuedToken> {
   const next = 'Log in with the Vault CLI, or set VAULT_TOKEN.';
   if (token === undefined) throw authError('you aren’t logged in to Vault', next);
-  const lookup = /^[\x21-\x7e]+$/.test(token) ? await lookUpToken(connection, token, signal, assertNoGateway) : undefined;
+  const lookup = /^[\x21-\x7e]+$/.test(token)
+    ? await lookUpToken(connection, token, signal, assertNoGateway)
+    : undefined;
   if (lookup === undefined) throw authError('your Vault token is invalid or has expired', next);
   return { token, ...lookup };
 }
 
 function assertNoGateway(refusal: HttpResponse): undefined {
   if (isFromVault(refusal)) return;
-  throw authError('a gateway in front of Vault refused the request (HTTP 403)', 'If it requires a header, check VAULT_HEADERS.');
+  throw authError(
+    'a gateway in front of Vault refused the request (HTTP 403)',
+    'If it requires a header, check VAULT_HEADERS.',
+  );
 }
 
 async function readToken(file: string): Promise<string> {

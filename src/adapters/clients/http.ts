@@ -165,7 +165,8 @@ export class Transport {
   /** Throws NoResponse. */
   send(request: Request): Promise<HttpResponse> {
     return sendOnce(this.#agent, request).catch((error: unknown) => {
-      if (error instanceof NoResponse) this.#network.tls?.onFailure?.(error.isTls ? 'tls' : 'other');
+      if (error instanceof NoResponse)
+        this.#network.tls?.onFailure?.(error.isTls ? 'tls' : error.isSent ? 'unanswered' : 'unreachable');
       throw error;
     });
   }

@@ -3,6 +3,7 @@
 import type { Socket } from 'node:net';
 import { Client } from 'undici';
 import { proxyErrorCodes } from '../../core/connection-errors.ts';
+import { tlsOptions } from './tls.ts';
 
 export interface OutboundProxy {
   readonly url: string;
@@ -55,9 +56,15 @@ async function openHttpTunnel(
     'proxy-authorization': `Basic ${Buffer.from(credentials()).toString('base64')}`,
   };
   const { origin, hostname } = new URL(url);
-  const client = new Client(origin, { allowH2: false, connectTimeout: timeoutMs, headersTimeout: timeoutMs });
-  // Without `servername`, undici would expect the server's name in the certificate of an HTTPS proxy.
-  const request = { path: host, headers: { host, ...login }, servername: bareHost(hostname) };
+  // By default, undici would expect the server's name in the certificate of an HTTPS proxy.
+  const connect = tlsOptions({ serverName: bareHost(hostname) });
+  const client = new Client(origin, {
+    connect,
+    allowH2: false,
+    connectTimeout: timeoutMs,
+    headersTimeout: timeoutMs,
+  });
+  const request = { path: host, headers: { host, ...login }, servername: connect.servername };
   const response = await client.connect(request).catch(() => undefined);
   client.close().catch(() => undefined);
   if (response === undefined) throw tunnelError(proxyErrorCodes.unreachable);

@@ -3,6 +3,9 @@
 import { isIP } from 'node:net';
 import tls, { type ConnectionOptions, type PeerCertificate } from 'node:tls';
 
+/** `unanswered` may mean a missing client certificate, because some gateways then just hang up. */
+export type ConnectionFailure = 'tls' | 'unanswered' | 'unreachable';
+
 export interface TlsSettings {
   /** PEM of a root CA, an intermediate CA or the server's own certificate. With it, nothing else is trusted. */
   readonly ca?: ConnectionOptions['ca'];
@@ -12,7 +15,7 @@ export interface TlsSettings {
   readonly serverName?: string | undefined;
   readonly skipsVerification?: boolean | undefined;
   /** Called when a request gets no response. */
-  readonly onFailure?: (cause: 'tls' | 'other') => void;
+  readonly onFailure?: (cause: ConnectionFailure) => void;
   /** Called with the server's verified chain after each full handshake. */
   readonly onCertificate?: (host: string, certificate: PeerCertificate) => void;
 }

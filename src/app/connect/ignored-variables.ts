@@ -59,5 +59,9 @@ export function describeIgnoredVariables(env: Environment, hasFailed: boolean): 
 /** Adds the ignored variables to the error of a failed connection. Returns any other error as it is. */
 export function withIgnoredVariables(error: unknown, env: Environment): unknown {
   if (!isKnownError(error, 'kubernetes-unreachable', 'vault-unreachable')) return error;
-  return amendError(error, { state: [error.state, ...describeIgnoredVariables(env, true)].join(' ') });
+  const relevant = Object.entries(env).filter(
+    ([name]) => error.code === 'vault-unreachable' || !/^(?:BAO|VAULT)_/.test(name),
+  );
+  const ignored = describeIgnoredVariables(Object.fromEntries(relevant), true);
+  return amendError(error, { state: [error.state, ...ignored].join(' ') });
 }

@@ -1,6 +1,7 @@
 /** The wording of the CLI without a configuration file: what it assumed, and what it can't do. */
 
 import type { Network } from '../../adapters/clients/pool.ts';
+import type { ConnectionFailure } from '../../adapters/clients/tls.ts';
 import type { Action, Answer, Card } from '../../core/cards/card.ts';
 import { ChatelaineError } from '../../core/errors.ts';
 import type { Namespace } from '../../core/names/names.ts';
@@ -12,6 +13,7 @@ import { oneLine } from '../../core/sanitize.ts';
 import { worksReadOnly } from '../../interfaces/terminal/read-only-commands.ts';
 import { installedCli } from '../../setup/init/release.ts';
 import { describeIgnoredVariables } from '../connect/ignored-variables.ts';
+import { readOwnAddress } from '../connect/vault-cli.ts';
 import type { Discovery } from './discover.ts';
 
 /** `namespace` is that of the bot, if the user is in a repository that installs it. */
@@ -138,16 +140,21 @@ export function describeLimits(assumed: Assumptions): readonly string[] {
 export function describeConnection(
   env: NodeJS.ProcessEnv,
   { tls }: Network,
-  failures: ReadonlySet<'tls' | 'other'>,
+  failures: ReadonlySet<ConnectionFailure>,
 ): readonly string[] {
+  const mayNeedClient =
+    failures.has('tls') || (failures.has('unanswered') && readOwnAddress(env)?.startsWith('https:'));
   const trust = tls?.ca
     ? 'Check that the CA you set issued Vault’s certificate'
     : 'For a private CA, set VAULT_CACERT';
   return [
     ...(failures.has('tls')
       ? [
-          `The TLS connection to Vault failed. ${trust}. If the certificate has another name than the address, set VAULT_TLS_SERVER_NAME. For a client certificate, set VAULT_CLIENT_CERT and VAULT_CLIENT_KEY.`,
+          `The TLS connection to Vault failed. ${trust}. If the certificate has another name than the address, set VAULT_TLS_SERVER_NAME.`,
         ]
+      : []),
+    ...(mayNeedClient
+      ? ['If Vault requires a client certificate, check VAULT_CLIENT_CERT and VAULT_CLIENT_KEY.']
       : []),
     ...(tls?.skipsVerification
       ? ['Vault’s certificate wasn’t verified, because VAULT_SKIP_VERIFY or BAO_SKIP_VERIFY is set.']

@@ -1,7 +1,7 @@
 /** Starts the CLI without a configuration file: read-only, with the user's own kubeconfig and Vault token. */
 
 import { chooseRoute, type Network } from '../../adapters/clients/pool.ts';
-import { trustSystemCas } from '../../adapters/clients/tls.ts';
+import { type ConnectionFailure, trustSystemCas } from '../../adapters/clients/tls.ts';
 import { absentVault } from '../../adapters/clients/vault/absent.ts';
 import type { OwnToken } from '../../adapters/clients/vault/auth.ts';
 import { connectVault } from '../../adapters/clients/vault/connect.ts';
@@ -102,7 +102,7 @@ export async function openOwnAccess(
     const namespace = readOwnSetting(env, 'NAMESPACE');
     const found = discover(stores, { address, namespace, storeAddress }, context);
     const token = address === undefined ? undefined : readOwnToken(env);
-    const failures = new Set<'tls' | 'other'>();
+    const failures = new Set<ConnectionFailure>();
     const network = address === undefined ? {} : await prepareNetwork(env, address, failures);
     const openVault = vaultOpener(options, address, { token: () => token, mayWrite }, network);
     const assumed = {
@@ -155,7 +155,7 @@ function mayNeedSystemCas(env: NodeJS.ProcessEnv, { config, server }: OwnAccess[
 async function prepareNetwork(
   env: NodeJS.ProcessEnv,
   address: string,
-  failures: Set<'tls' | 'other'>,
+  failures: Set<ConnectionFailure>,
 ): Promise<Network> {
   const network = readOwnNetwork(env, address);
   // The choice can take longer than a request for the seal status may. If it fails, the first request says why.

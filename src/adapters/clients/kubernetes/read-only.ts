@@ -1,6 +1,6 @@
 /** Limits what the CLI does with a person's own Kubernetes credentials. */
 
-import { ChatelaineError, isKnownError } from '../../../core/errors.ts';
+import { amendError, ChatelaineError, isKnownError } from '../../../core/errors.ts';
 import { resourceOf } from './errors.ts';
 import type { ApiRequest, Send } from './request.ts';
 import type { ResourceKind } from './resources.ts';
@@ -26,6 +26,8 @@ export function readOnlySend(send: Send, mayWrite?: () => boolean): Send {
         next: 'To install the bot, run `chatelaine init`.',
       });
     return send(request, call).catch((error: unknown) => {
+      if (isKnownError(error, 'kubernetes-unreachable') && error.status === undefined)
+        throw amendError(error, { next: 'Test this kubeconfig with kubectl, then try again.' });
       throw isKnownError(error, 'kubernetes-denied') ? aboutPerson(request, error) : error;
     });
   };

@@ -173,6 +173,7 @@ const restricted: Readonly<Record<string, readonly string[]>> = {
   // The worker reads values, so it gets no client for Kubernetes or a Git host.
   'src/worker': [
     'src/adapters/clients/http.ts',
+    'src/adapters/clients/pool.ts',
     'src/adapters/clients/proxy.ts',
     'src/adapters/clients/vault',
   ],

@@ -20,7 +20,7 @@ const rules: readonly Rule[] = [
   { names: /^(?:BAO|VAULT)_(?:CLIENT_TIMEOUT|MAX_RETRIES)$/, why: onlyVaultCli, onlyAfterFailure: true },
   {
     names: /^ALL_PROXY$/i,
-    why: 'as kubectl and the Vault CLI do. Set HTTPS_PROXY instead',
+    why: 'which the Kubernetes and Vault CLIs ignore too. Set HTTPS_PROXY instead',
     onlyAfterFailure: true,
   },
   {

@@ -126,9 +126,9 @@ function describeAssumptions(assumed: Assumptions): readonly string[] {
 
 /** Says what went wrong with the connection to Vault, or was left out. */
 export function describeLimits(assumed: Assumptions): readonly string[] {
-  const { otherVaults, address } = assumed;
+  const { otherVaults } = assumed;
   return [
-    ...(address === undefined ? [] : assumed.describeConnection()),
+    ...assumed.describeConnection(),
     ...(otherVaults.length === 0
       ? []
       : [

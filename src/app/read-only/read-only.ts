@@ -1,7 +1,6 @@
 /** Starts the CLI without a configuration file: read-only, with the user's own kubeconfig and Vault token. */
 
-import { chooseRoute, type Network } from '../../adapters/clients/pool.ts';
-import { type ConnectionFailure, trustSystemCas } from '../../adapters/clients/tls.ts';
+import type { Network } from '../../adapters/clients/pool.ts';
 import { absentVault } from '../../adapters/clients/vault/absent.ts';
 import type { OwnToken } from '../../adapters/clients/vault/auth.ts';
 import { connectVault } from '../../adapters/clients/vault/connect.ts';
@@ -17,18 +16,13 @@ import type { TerminalRunner } from '../assemble.ts';
 import type { OwnAccess, StartOptions } from '../connect/adapters.ts';
 import { withIgnoredVariables } from '../connect/ignored-variables.ts';
 import { findKubeconfig } from '../connect/own-kubeconfig.ts';
-import {
-  readOwnAddress,
-  readOwnNetwork,
-  readOwnSetting,
-  readOwnTls,
-  readOwnToken,
-} from '../connect/vault-cli.ts';
+import { readOwnAddress, readOwnSetting, readOwnToken } from '../connect/vault-cli.ts';
 import { discoverKeys } from '../discover-keys.ts';
 import { isForOwnLogin } from '../own-login/supported.ts';
-import { type Assumptions, describeConnection, withAssumptions } from './answers.ts';
+import { type Assumptions, withAssumptions } from './answers.ts';
 import { discover, needsReads } from './discover.ts';
 import { findBotNamespace } from './installed.ts';
+import { prepareNetwork } from './network.ts';
 
 export interface ReadOnlyOptions
   extends Pick<StartOptions, 'clock' | 'log' | 'version'>,
@@ -96,14 +90,12 @@ export async function openOwnAccess(
   const surveyor = openSurveyor({ ...options, access, isReadOnly: true, reviewsAccess: writes });
   try {
     const { connection } = surveyor;
-    if (mayNeedSystemCas(env, connection)) trustSystemCas();
+    const { describeConnection, ...network } = await prepareNetwork(env, connection);
     const context = oneLine(connection.config.getCurrentContext(), 200);
     const stores = await surveyor.stores(needsReads, { signal, requestId: 'discovery' });
     const namespace = readOwnSetting(env, 'NAMESPACE');
     const found = discover(stores, { address, namespace, storeAddress }, context);
     const token = address === undefined ? undefined : readOwnToken(env);
-    const failures = new Set<ConnectionFailure>();
-    const network = address === undefined ? {} : await prepareNetwork(env, address, failures);
     const openVault = vaultOpener(options, address, { token: () => token, mayWrite }, network);
     const assumed = {
       ...found,
@@ -111,7 +103,7 @@ export async function openOwnAccess(
       botNamespace: () => findBotNamespace(options.folder),
       address,
       hasToken: token !== undefined,
-      describeConnection: () => describeConnection(env, network, failures),
+      describeConnection,
     };
     return {
       loaded: found.loaded,
@@ -137,30 +129,6 @@ export async function openOwnAccess(
     await surveyor.close();
     throw withIgnoredVariables(error, env);
   }
-}
-
-/** Loading the system's CAs is slow. A server without a CA of its own needs them, and so may a proxy or an OIDC login. */
-function mayNeedSystemCas(env: NodeJS.ProcessEnv, { config, server }: OwnAccess['connection']): boolean {
-  const { caData, caFile, proxyUrl } = config.getCurrentCluster() ?? {};
-  const address = readOwnAddress(env);
-  const urls = [
-    caData || caFile ? '' : server,
-    address && (readOwnTls(env).ca ? '' : address),
-    proxyUrl,
-    ...Object.keys(env).map((name) => (/proxy/i.test(name) ? env[name] : '')),
-  ];
-  return urls.some((each) => /https:/i.test(each ?? '')) || Boolean(config.getCurrentUser()?.authProvider);
-}
-
-async function prepareNetwork(
-  env: NodeJS.ProcessEnv,
-  address: string,
-  failures: Set<ConnectionFailure>,
-): Promise<Network> {
-  const network = readOwnNetwork(env, address);
-  // The choice can take longer than a request for the seal status may. If it fails, the first request says why.
-  await chooseRoute(new URL(address), network).catch(() => undefined);
-  return { ...network, tls: { ...network.tls, onFailure: (cause) => void failures.add(cause) } };
 }
 
 /** Threat: someone creates a store that points at their own server. So the address only ever comes from the user. */

@@ -31,7 +31,7 @@ function ask(url: string, network: Network): Promise<unknown> {
     signal: new AbortController().signal,
   })
     .then(({ body }) => body, String)
-    .finally(() => pool.destroy());
+    .finally(() => void pool.destroy());
 }
 
 test.each([

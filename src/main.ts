@@ -190,7 +190,7 @@ const readFileOrInput: ValueFiles['read'] = (file, call) => readValueFile(file, 
 
 function styleFor(options: CliOptions): TerminalStyle {
   const isBrief =
-    options.output === 'text' && process.stdout.isTTY && process.stderr.isTTY && options.isVerbose !== true;
+    options.output === 'text' && process.stdout.isTTY && process.stderr.isTTY && !options.isVerbose;
   return { ...terminal.style, formatCommand: suggestionFormatter(commands, options), isBrief };
 }
 

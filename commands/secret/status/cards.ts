@@ -235,8 +235,7 @@ export function statusCard(
   context: CommandContext,
   secret: Secret,
   paths: readonly PathStatus[],
-  inventory: StatusInventory,
-  hasLastCopies: boolean,
+  { hasLastCopies, ...inventory }: StatusInventory & { readonly hasLastCopies: boolean },
 ): Card {
   const { name, target, readers } = visibleSecret(context, secret);
   const verdict = verdictOf(allHolders(inventory));
@@ -251,10 +250,10 @@ export function statusCard(
   const hasNeverSynced = readers.every(
     ({ ready, refreshTime }) => ready.status === 'False' && refreshTime === undefined,
   );
-  const isExpiring = paths.some(({ expiry }) => expiry?.isSoon === true);
   return {
     state: stateOf(verdict, {
-      isAtRisk: hasLastCopies || isExpiring || paths.some(({ lost }) => lost !== undefined),
+      isAtRisk:
+        hasLastCopies || paths.some(({ expiry, lost }) => expiry?.isSoon === true || lost !== undefined),
       isBroken,
     }),
     title: failingTitle(name, verdict, canSee) ?? titleOf(secret, notReady, verdict, paths),

@@ -80,7 +80,10 @@ export const status = defineCommand({
     };
     const card = isWaiting
       ? awaitingValueCard(secret, paths)
-      : whileBeingChecked(statusCard(context, secret, paths, inventory, copies.length > 0), work);
+      : whileBeingChecked(
+          statusCard(context, secret, paths, { ...inventory, hasLastCopies: copies.length > 0 }),
+          work,
+        );
     const lines = [...(card.lines ?? []), ...uncheckedLines(unsignedSources(context, secret))];
     return {
       card: withLastCopies(withWork(context, secret, { ...card, lines }, work), secret.name, copies),

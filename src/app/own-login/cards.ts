@@ -1,6 +1,6 @@
 /** The wording of `--own-login` without a configuration file. */
 
-import { type Answer, type Card, type KeyAssumption, type Text } from '../../core/cards/card.ts';
+import type { Answer, Card, KeyAssumption, Text } from '../../core/cards/card.ts';
 import { errorCard } from '../../core/cards/error-card.ts';
 import { say, suggest } from '../../core/cards/message.ts';
 import { ChatelaineError } from '../../core/errors.ts';

@@ -1,7 +1,7 @@
 /** Takes a request to its end as Slack's buttons do: through its questions, and then its plan. */
 
 import { randomUUID } from 'node:crypto';
-import { type Action, type Answer, type Card, type KeyAssumption, type Text } from '../../core/cards/card.ts';
+import type { Action, Answer, Card, KeyAssumption, Text } from '../../core/cards/card.ts';
 import { isKnownError } from '../../core/errors.ts';
 import type { PlanStep } from '../../core/plan.ts';
 import type { RawArguments } from '../../interfaces/dispatcher/arguments/raw.ts';
@@ -37,7 +37,7 @@ export interface Conversation {
   /** Set if the request took the place of a question. */
   readonly assumption?: KeyAssumption | undefined;
   /** Set if the request is an undo that the person didn't type. */
-  readonly isOffer?: true;
+  readonly isOffer?: boolean;
   /** Throws if the plan must not run. Returns the lines to add to its card. */
   checkPlan(request: DispatchRequest, steps: readonly PlanStep[]): Promise<readonly Text[]>;
   /** Throws unless the Vault is known to be this cluster's. May ask. */
@@ -150,7 +150,7 @@ async function askQuestion(
 /** A query or a saved answer doesn't finish the request, so the request is repeated afterwards. */
 async function follow(conversation: Conversation, request: DispatchRequest, action: Action): Promise<Answer> {
   const next = requestOf(conversation, request, action);
-  const answer = await converse(conversation, next);
+  const answer = await converse({ ...conversation, assumption: undefined, isOffer: false }, next);
   const { card, outcome } = answer;
   if (card === undefined || next.command === request.command) return answer;
   if (!isReadOnly(next.command) && card.state !== 'success' && outcome === undefined) return answer;
@@ -243,7 +243,7 @@ async function runPlan(
   request: DispatchRequest,
   confirmed: DispatchRequest,
 ): Promise<Answer> {
-  const { gate, questions, yes, assumption } = conversation;
+  const { gate, yes } = conversation;
   await conversation.beforeChange(request);
   const answer = await gate.whileOpen(() => send(conversation, confirmed));
   await offerUndo(conversation, request, answer);
@@ -252,7 +252,11 @@ async function runPlan(
     return operationCard === undefined ? interruptedAnswer(request, gate.hasWritten) : answer;
   const { error, plan } = answer.facts?.() ?? {};
   if (error?.code === 'stopping') return interruptedAnswer(request, gate.hasWritten);
-  if (plan === undefined || yes) return answer;
+  return plan === undefined || yes ? answer : showChangedPlan(conversation, request);
+}
+
+function showChangedPlan(conversation: Conversation, request: DispatchRequest): Promise<Answer> {
+  const { questions, assumption } = conversation;
   questions.show({ state: 'warning', title: 'The plan has changed since you saw it' });
   const { plan: _plan, ...rawArgs } = request.rawArgs;
   // A value is only asked for once, so it can't confirm a second plan.
@@ -269,7 +273,7 @@ async function offerUndo(
   const command = conversation.isGuided && findUndo(request, failed);
   if (!command) return;
   const undo = requestOf(conversation, request, { command });
-  const offer = { ...conversation, assumption: undefined, isOffer: true } as const;
+  const offer = { ...conversation, assumption: undefined, isOffer: true };
   const { card } = await converse(offer, undo).catch((error: unknown) => {
     if (!isKnownError(error)) throw error;
     return error.code === 'stopping' ? declinedAnswer(undo) : refusedAnswer(undo, error);

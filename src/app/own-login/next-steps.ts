@@ -37,10 +37,15 @@ export function findUndo(
   { command }: DispatchRequest,
   { operationCard, facts }: Answer,
 ): BotCommand | undefined {
-  const first = operationCard?.state === 'failure' ? operationCard.actions?.[0]?.command : undefined;
-  if (command.name !== 'secret set' || first?.name !== 'secret undo') return undefined;
-  const { previousVersion, version } = facts?.().paths?.[0] ?? {};
-  return botCommand('secret undo', { ...first.args, version: previousVersion, from: version });
+  if (command.name !== 'secret set' || operationCard?.state !== 'failure') return undefined;
+  const [first] = operationCard.actions ?? [];
+  const [written] = facts?.().paths ?? [];
+  if (first?.command.name !== 'secret undo' || written === undefined) return undefined;
+  return botCommand('secret undo', {
+    ...first.command.args,
+    version: written.previousVersion,
+    from: written.version,
+  });
 }
 
 /** Whether the previewed undo would bring back a leaked, revoked or expired value. */

@@ -27,7 +27,7 @@ export interface CliOptions {
   readonly output: (typeof outputFormats)[number];
   /** Whether `--exit-code` was passed. */
   readonly failIfUnhealthy: boolean;
-  readonly isVerbose?: true;
+  readonly isVerbose: boolean;
   /** Set by `readOwnLoginFlags`, for `--own-login` without a configuration file. */
   readonly ownLogin?: OwnLoginFlags;
   /** The command and its arguments. If there are none, the bot starts. */
@@ -64,7 +64,7 @@ export function readCommandLine(
       cluster: { kubeconfig: flags.get('--kubeconfig'), context: flags.get('--context') },
       output,
       failIfUnhealthy: words.includes('--exit-code'),
-      ...(words.includes('--verbose') && { isVerbose: true }),
+      isVerbose: words.includes('--verbose'),
       words: rest,
     },
   };

@@ -380,6 +380,9 @@ test('rotate asks for a vendor’s value, but only a person, and only if that is
   const path = 'network/external-dns';
   const line = `secret rotate ${path} api-token`;
   await annotate(path, { 'chatelaine-locations': null });
+  await annotate('security/oauth2-proxy', {
+    'chatelaine-locations': 'client-secret=external,cookie-secret=vault-only',
+  });
   for (const [typed, options] of [
     [line, { yes: true, types: [''] }],
     [line, { output: 'json', types: [''] }],

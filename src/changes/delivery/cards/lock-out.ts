@@ -16,7 +16,7 @@ export function describeLockOut(
   state: DeliveryState & { readonly passwordChange?: string | undefined },
   isSetByVault = false,
 ): string | undefined {
-  const databaseUsers = state.passwordChange === 'none' ? [] : state.databaseUsers;
+  const databaseUsers = state.databaseUsers.filter(() => state.passwordChange !== 'none');
   const [first] = databaseUsers;
   if (first === undefined && !isSetByVault) return describeOldPods(state);
   // If a database user failed or timed out, the card's description of that problem already says who can log in.

@@ -6,7 +6,7 @@ import { commandNamed } from '../dispatcher/arguments/parse.ts';
 import type { Command } from '../dispatcher/command.ts';
 import { findHelp } from './help.ts';
 import { type Page, searchHeadings, searchText } from './manual-sections.ts';
-import { movedTo } from './moved-pages.ts';
+import { findMovedHeading, movedTo } from './moved-pages.ts';
 
 const rootPages = ['README.md', 'SECURITY.md', 'CHANGELOG.md'];
 
@@ -35,11 +35,19 @@ export function lookUpManual(
     (name) => commandNamed(commands, name) ?? [],
   );
   if (command?.guide !== undefined) return readManual(packageRoot, command.guide);
-  const pages = searchedPages(packageRoot);
   return (
     findHelp(commands, [...(command?.name.split(' ') ?? words), '--help']) ??
-    searchHeadings(pages, words.join(' ')) ??
-    searchText(pages, words.join(' '))
+    searchManual(packageRoot, words.join(' '))
+  );
+}
+
+function searchManual(packageRoot: string, typed: string): string | undefined {
+  const pages = searchedPages(packageRoot);
+  const moved = findMovedHeading(typed);
+  return (
+    searchHeadings(pages, typed) ??
+    searchText(pages, typed) ??
+    (moved === undefined ? undefined : readMovedPage(packageRoot, moved))
   );
 }
 

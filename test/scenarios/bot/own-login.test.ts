@@ -379,15 +379,13 @@ test('rotate asks for a vendor’s value, but only a person, and only if that is
   const { run, vault, annotate } = await open();
   const path = 'network/external-dns';
   const line = `secret rotate ${path} api-token`;
-  await annotate(path, { 'chatelaine-locations': null });
-  await annotate('security/oauth2-proxy', {
-    'chatelaine-locations': 'client-secret=external,cookie-secret=vault-only',
-  });
+  vault.write(path, { ...vault.read(path).data, other: 'x' }, 'kim');
+  await annotate(path, { 'chatelaine-locations': 'other=vault-only' });
   for (const [typed, options] of [
     [line, { yes: true, types: [''] }],
     [line, { output: 'json', types: [''] }],
     [`${line} --kind hex`, { types: [''] }],
-    ['secret rotate security/oauth2-proxy client-secret cookie-secret', { types: [''] }],
+    [`${line} other`, { types: [''] }],
   ] as const)
     expect.soft((await run(typed, options)).text).not.toContain('It won’t be shown');
   expect((await run(line, { types: ['y'] })).writes).toEqual([]);

@@ -32,18 +32,21 @@ export async function measureUnreadPaths(
     version: 1,
   }));
   const runs = [0, size].map((read) => {
-    let [requests, isOffered] = [0, false];
+    let [requests, scanned, isOffered] = [0, 0, false];
     const options = {
       seed: { objects: [...seedHomelab().objects, ...seedSynthetic(read).objects, waitingApp()] },
       vaultSeed: [...homelab, ...paths],
       record({ url, body }) {
         requests += 1;
+        if (url.includes('/subkeys/synthetic/')) scanned += 1;
         isOffered ||= url.includes('chat.postMessage') && body.includes('newcomer');
       },
     };
     return withBot(bundle, options, async (_world, bot) => {
       await waitFor(() => isOffered, 'the message about the new app', 120_000);
-      await pause(20_000);
+      // The bot isn't idle until it has filled its metadata cache.
+      await waitFor(() => scanned >= read, 'the first scan', 300_000);
+      await pause(12_000);
       requests = 0;
       await pause(60_000);
       add(`idle requests per minute, ${read} of ${size} paths read`, requests);

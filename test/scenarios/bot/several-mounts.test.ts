@@ -101,3 +101,12 @@ test('a version that was verified before staging was added is not trusted there'
   expect(appState(world.staging)).toMatchObject({ synced: true, restarts: 1 });
   expect((await ask(world, '/secret history media/jellyfin')).text).toMatch(/v8: .*last delivered version/);
 });
+
+test('an unread path is found in the Vault of another cluster', async () => {
+  world = await startFleetWorld({ shape: 'vault-per-cluster' });
+  await untilLoaded(world);
+  world.production.vault.write('old/shop', { 'left-over': 'x' }, 'test');
+  expect((await ask(world, '/secret list --unread')).text).toContain('left-over');
+  expect((await ask(world, '/secret status old/shop')).text).toContain('left-over');
+  expect((await ask(world, '/secret list staging: --unread')).text).not.toContain('left-over');
+});

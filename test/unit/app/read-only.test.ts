@@ -49,6 +49,7 @@ function run(line: string, variables: Readonly<Record<string, string | undefined
 
 test.each([
   ['secret list', /media\/jellyfin +~?\d+d/],
+  ['secret list --unread', /No ExternalSecret reads|Found no unread path/],
   ['secret status media/jellyfin', /every app has the newest version/],
   ['secret uses media/jellyfin', /home\/homarr/],
   ['secret history media/jellyfin', /v7/],

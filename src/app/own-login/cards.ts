@@ -8,6 +8,7 @@ import type { PlanStep } from '../../core/plan.ts';
 import { errorFacts } from '../../core/result/facts.ts';
 import type { DispatchRequest } from '../../interfaces/dispatcher/dispatcher-interface.ts';
 import { refusedCard } from '../../interfaces/dispatcher/error-cards.ts';
+import { unchangedLine } from '../../interfaces/dispatcher/plan/cards.ts';
 import { quoteForShell } from '../../interfaces/terminal/shell-commands.ts';
 import { type Assumptions, describeLimits, describeVault, nameOfStore } from '../read-only/answers.ts';
 import type { WayBack } from './check-plan.ts';
@@ -22,12 +23,27 @@ export interface CheckedPlan {
   readonly tokenExpires: string | undefined;
 }
 
-/** `isAsked` is set if the question about the Vault names the store's address. */
-export function describeAccess(assumed: Assumptions, isAsked = false): readonly string[] {
+export function describeAccess(assumed: Assumptions): readonly string[] {
   return [
-    `Using your own login for the context ${assumed.context} and ${isAsked ? `the Vault at ${assumed.address}` : describeVault(assumed)}.`,
+    `Using your own login for the context ${assumed.context} and ${describeVault(assumed)}.`,
     ...describeLimits(assumed),
   ];
+}
+
+/** Says where a plan runs. `isAsked` is set if a person answers for the Vault and the plan. */
+export function withAccess(card: Card, assumed: Assumptions, isAsked: boolean): Card {
+  if (!isAsked)
+    return withMoreLines(card, [
+      ...describeAccess(assumed),
+      'Chatelaine can’t see other clusters, or a bot elsewhere that shares this Vault.',
+    ]);
+  const { context, address = '', store } = assumed;
+  const fields = [
+    ...(card.fields ?? []),
+    { label: 'Context', value: `${context} (other clusters and their bots aren’t checked)` },
+    { label: 'Vault', value: `${nameOfStore({ ...store, server: address })}, with your own login` },
+  ];
+  return withMoreLines({ ...card, fields }, describeLimits(assumed));
 }
 
 /** Adds the lines that only apply to this mode. */
@@ -38,7 +54,6 @@ export function describeOwnPlan(
   const { rereads, every = 'never' } = request.rawArgs;
   const restored = steps.find(({ action }) => action === 'restore')?.restoredVersion;
   const lines: readonly (Text | false)[] = [
-    'Chatelaine can’t see other clusters, or a bot elsewhere that shares this Vault.',
     request.command.name !== 'secret new' &&
       wayBack !== undefined &&
       describeWayBack(request, wayBack, isGuided),
@@ -80,19 +95,21 @@ export function guidedPlan({ rawArgs }: Typed, card: Card, assumption: KeyAssump
   return {
     ...card,
     title: `Plan for ${String(rawArgs['target'])}`,
-    lines: [...assumed, ...(card.lines ?? [])],
+    lines: [...assumed, ...(card.lines ?? []).filter((line) => line !== unchangedLine)],
   };
 }
 
 /** A plan's steps are its fields, which would otherwise follow its warnings. */
 export function withStepsFirst({ fields = [], ...card }: Card): readonly Card[] {
   const { state, title } = card;
-  return fields.length === 0
-    ? [card]
-    : [
+  if (fields.length === 0) return [card];
+  const hasNotes = [card.lines, card.actions, card.details, card.links].some((each) => each?.length);
+  return hasNotes
+    ? [
         { state, title, fields },
-        { ...card, title: 'Notes' },
-      ];
+        { ...card, title: 'Before you continue' },
+      ]
+    : [{ ...card, fields }];
 }
 
 export function withSourceHint(offer: Card): Card {
@@ -104,13 +121,23 @@ export function vendorCard({ keys, lines }: KeyAssumption): Card {
   return { state: 'waiting', title: `${keys.join(', ')} has to come from its vendor`, lines };
 }
 
+export function revocationCard({ keys, revokeAt }: KeyAssumption): Card {
+  return {
+    state: 'waiting',
+    title: `Check that the app works with the new ${keys.join(', ')}, then revoke the old one`,
+    lines: [
+      `Chatelaine hasn’t tested the new value, and won’t remind you. Revoke the old one at ${revokeAt}`,
+    ],
+  };
+}
+
 export const noUndoOffered: Card = {
   state: 'warning',
   title: 'The old value has leaked, was revoked or has expired, so set a working one instead of going back',
 };
 
 export function sameVaultQuestion({ address, context, store }: Assumptions): string {
-  return `The cluster (${context}) reads from ${nameOfStore(store)}. Is that the same Vault as ${address}?`;
+  return `The cluster (${context}) reads from ${nameOfStore(store)}. Is that the same Vault as ${address}, for example through an Ingress or a port-forward?`;
 }
 
 export function vaultNotConfirmed({ address, context, store }: Assumptions): ChatelaineError {

@@ -1,7 +1,7 @@
 /** Takes a request to its end as Slack's buttons do: through its questions, and then its plan. */
 
 import { randomUUID } from 'node:crypto';
-import type { Action, Answer, Card, KeyAssumption, Text } from '../../core/cards/card.ts';
+import type { Action, Answer, Card, KeyAssumption } from '../../core/cards/card.ts';
 import { isKnownError } from '../../core/errors.ts';
 import type { PlanStep } from '../../core/plan.ts';
 import type { RawArguments } from '../../interfaces/dispatcher/arguments/raw.ts';
@@ -18,6 +18,7 @@ import {
   interruptedAnswer,
   noUndoOffered,
   refusedAnswer,
+  revocationCard,
   vendorCard,
   withMoreLines,
   withSourceHint,
@@ -38,8 +39,8 @@ export interface Conversation {
   readonly assumption?: KeyAssumption | undefined;
   /** Set if the request is an undo that the person didn't type. */
   readonly isOffer?: boolean;
-  /** Throws if the plan must not run. Returns the lines to add to its card. */
-  checkPlan(request: DispatchRequest, steps: readonly PlanStep[]): Promise<readonly Text[]>;
+  /** Throws if the plan must not run. Returns its card, with this mode's notes. */
+  checkPlan(request: DispatchRequest, steps: readonly PlanStep[], card: Card): Promise<Card>;
   /** Throws unless the Vault is known to be this cluster's. May ask. */
   confirmVault(): Promise<void>;
   /** The last check before a change. */
@@ -63,7 +64,7 @@ export async function converse(conversation: Conversation, request: DispatchRequ
   if (plan === undefined)
     return askQuestion(conversation, request, { ...answer, card: withoutUnknownPlan(card) });
   if (conversation.isOffer && restoresBadValue(answer)) return { card: noUndoOffered };
-  const shown = { ...answer, card: withMoreLines(card, await conversation.checkPlan(request, plan.steps)) };
+  const shown = { ...answer, card: await conversation.checkPlan(request, plan.steps, card) };
   return isDryRun(rawArgs) ? shown : confirmPlan(conversation, request, shown, plan.id);
 }
 
@@ -201,8 +202,8 @@ async function askAboutPlan(
 ): Promise<Answer> {
   const { questions, assumption, isGuided } = conversation;
   const card = isGuided && !isPreview(answer) ? guidedPlan(request, answer.card, assumption) : answer.card;
-  const choices = showWithoutChoices(conversation, card);
   await conversation.confirmVault();
+  const choices = showWithoutChoices(conversation, card);
   if (assumption?.how === 'enter') questions.show(vendorCard(assumption));
   const action = await chooseAmong(conversation, request, choices);
   if (action === undefined) return declinedAnswer(request);
@@ -247,6 +248,7 @@ async function runPlan(
   await conversation.beforeChange(request);
   const answer = await gate.whileOpen(() => send(conversation, confirmed));
   await offerUndo(conversation, request, answer);
+  adviseRevocation(conversation, answer);
   const { card, operationCard } = answer;
   if (card === undefined)
     return operationCard === undefined ? interruptedAnswer(request, gate.hasWritten) : answer;
@@ -262,6 +264,13 @@ function showChangedPlan(conversation: Conversation, request: DispatchRequest): 
   // A value is only asked for once, so it can't confirm a second plan.
   const kept = assumption?.how === 'enter' ? undefined : assumption;
   return converse({ ...conversation, assumption: kept }, { ...request, rawArgs });
+}
+
+/** The result only has this advice, with a to-do item, if the key's metadata says that a vendor issues it. */
+function adviseRevocation({ questions, assumption }: Conversation, { operationCard }: Answer): void {
+  if (assumption?.how !== 'enter' || operationCard?.state !== 'success') return;
+  if (!operationCard.actions?.some(({ command }) => command.name === 'secret revoked'))
+    questions.show(revocationCard(assumption));
 }
 
 /** Whatever becomes of the undo, the command's result is still that its value broke an app. */

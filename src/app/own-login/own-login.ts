@@ -19,6 +19,7 @@ import {
   refusedAnswer,
   sameVaultQuestion,
   vaultNotConfirmed,
+  withAccess,
   withMoreLines,
 } from './cards.ts';
 import { checkPlan } from './check-plan.ts';
@@ -56,8 +57,6 @@ export async function openOwnLoginMode(options: OwnLoginOptions): Promise<CliMod
   let vaultConfirmation: Promise<void> | undefined;
   let running: DispatchRequest | undefined;
   const isGuided = questions.hasPerson && !yes && options.output === 'text';
-  const isVaultAsked =
-    isGuided && storeAddress === undefined && !isSameVault(assumed().address ?? '', assumed().store.server);
   const prompt = promptOnce(
     questions,
     fromFiles,
@@ -69,14 +68,14 @@ export async function openOwnLoginMode(options: OwnLoginOptions): Promise<CliMod
     gate,
     yes,
     isGuided,
-    async checkPlan(request, steps) {
+    async checkPlan(request, steps, card) {
       const wayBack = await checkPlan({ ...runner, surveyor, call }, steps);
       const { expires } = runner.home.vault.session();
       const tokenExpires = Date.parse(expires ?? '') - clock.now() < usualDurationMs ? expires : undefined;
-      return [
-        ...describeAccess(assumed(), isVaultAsked && !isDryRun(request.rawArgs)),
-        ...describeOwnPlan(request, { steps, wayBack, tokenExpires, isGuided }),
-      ];
+      return withMoreLines(
+        withAccess(card, assumed(), isGuided && !isDryRun(request.rawArgs)),
+        describeOwnPlan(request, { steps, wayBack, tokenExpires, isGuided }),
+      );
     },
     confirmVault: () => (vaultConfirmation ??= confirmVault(assumed(), options)),
     // A prompt can stay open for hours.

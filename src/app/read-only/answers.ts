@@ -14,6 +14,7 @@ import { worksReadOnly } from '../../interfaces/terminal/read-only-commands.ts';
 import { installedCli } from '../../setup/init/release.ts';
 import { describeIgnoredVariables } from '../connect/ignored-variables.ts';
 import { readOwnAddress } from '../connect/vault-cli.ts';
+import { isForOwnLogin } from '../own-login/supported.ts';
 import type { Discovery } from './discover.ts';
 
 /** `namespace` is that of the bot, if the user is in a repository that installs it. */
@@ -55,13 +56,10 @@ export function withAssumptions(
   answer: Answer,
   assumed: Assumptions,
   offersOwnLogin = false,
-  canRun?: (command: Action['command']) => boolean,
+  hasOwnLogin = false,
 ): Answer {
   const { card, facts, outcome } = answer;
   if (card === undefined) return answer;
-  const isOffered = ({ command, opensForm }: Action): boolean =>
-    opensForm !== true &&
-    (canRun?.(command) === true || worksReadOnly(command.name, command.args['dryRun'] === true));
   const hasLogin = assumed.address !== undefined && assumed.hasToken;
   const isPlan = outcome === 'planned';
   const gap = isPlan ? describeGap(card, hasLogin) : [];
@@ -74,9 +72,25 @@ export function withAssumptions(
   return {
     ...answer,
     ...(gap.length > 0 && { outcome: 'partial' }),
-    card: { ...card, lines, actions: card.actions?.filter(isOffered) },
+    card: { ...card, lines, actions: card.actions?.flatMap((each) => runnable(each, assumed, hasOwnLogin)) },
     facts: () => withoutRecords(facts?.() ?? {}, hasLogin),
   };
+}
+
+/** A person also gets the commands that only lack `--own-login`, unless their repository installs the bot. */
+function runnable(
+  action: Action,
+  { isBrief, botNamespace }: Assumptions,
+  hasOwnLogin: boolean,
+): readonly Action[] {
+  const { command, opensForm } = action;
+  if (opensForm) return [];
+  if (worksReadOnly(command.name, command.args['dryRun'] === true)) return [action];
+  if (!isForOwnLogin(command.name, command.args)) return [];
+  if (hasOwnLogin) return [action];
+  return isBrief && botNamespace() === undefined
+    ? [{ ...action, command: command.with({ ownLogin: true }) }]
+    : [];
 }
 
 function describeHowToRun(namespace: Namespace | undefined, offersOwnLogin: boolean): string {

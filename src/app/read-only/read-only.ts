@@ -55,7 +55,7 @@ export async function openReadOnlyMode(
           await dispatcher.run(request),
           { ...assumed(), isBrief },
           isForOwnLogin(request.command.name, request.rawArgs),
-          ({ name, args }) => hasOwnLogin && isForOwnLogin(name, args),
+          hasOwnLogin,
         ),
     }),
   };

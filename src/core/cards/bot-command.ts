@@ -73,7 +73,13 @@ export class BotCommand {
   }
 
   /** Sets arguments that many commands share. */
-  with(args: { target?: string; vault?: string; plan?: string; dryRun?: boolean }): BotCommand {
+  with(args: {
+    target?: string;
+    vault?: string;
+    plan?: string;
+    dryRun?: boolean;
+    ownLogin?: true;
+  }): BotCommand {
     return new BotCommand(this.#start, { ...this.#args, ...args });
   }
 }

@@ -321,6 +321,8 @@ export interface KeyAssumption {
   readonly how: 'generate' | 'enter';
   readonly keys: readonly string[];
   readonly lines: readonly Text[];
+  /** The vendor's page, or its name. */
+  readonly revokeAt?: string;
 }
 
 export interface Answer {

@@ -55,17 +55,25 @@ function isUnread({ path = '', readers }: Subject, change: VersionChange | undef
 }
 
 /** Whether the current version broke an app, and the last healthy one is readable and safe to go back to. */
-function wouldUndoHelp(metadata: Dated, { keyWork, surroundings }: Subject): boolean {
+function wouldUndoHelp(metadata: Dated, subject: Subject): boolean {
   const change = readChanges(metadata).get(metadata.currentVersion);
   if (change?.outcome !== 'failing' || change.restores !== undefined) return false;
   const state = pathStateOf(metadata);
   const healthy = metadata.versions.find(({ version }) => version === state.lastHealthy());
-  // Such an issuer only takes a password that the worker has just generated.
-  const oneWay = surroundings?.issuers.filter(({ method }) => method === 'replace');
-  const revertsSeveral = healthy?.version !== metadata.currentVersion - 1;
-  if (oneWay?.some(({ secretKey }) => revertsSeveral || change.keys.includes(secretKey))) return false;
-  const isDead = keyWork.some(({ kind, isReplaced }) => isReplaced && ['revoked', 'expired'].includes(kind));
-  return healthy?.state === 'live' && !state.hasLeaked(healthy.version) && !isDead;
+  if (healthy === undefined || mayIssuerRefuse(subject, change, metadata.currentVersion - healthy.version))
+    return false;
+  const isDead = subject.keyWork.some(
+    ({ kind, isReplaced }) => isReplaced && ['revoked', 'expired'].includes(kind),
+  );
+  return healthy.state === 'live' && !state.hasLeaked(healthy.version) && !isDead;
+}
+
+/** An issuer with the method `replace` only takes a password that the worker has just generated. */
+function mayIssuerRefuse({ surroundings }: Subject, last: VersionChange, revertedVersions: number): boolean {
+  return (surroundings?.issuers ?? []).some(
+    ({ method, secretKey }) =>
+      method === 'replace' && (revertedVersions > 1 || last.keys.includes(secretKey)),
+  );
 }
 
 export function findLostEncryptionKeys({

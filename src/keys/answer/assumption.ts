@@ -22,7 +22,7 @@ export function assumptionFor(answers: readonly KeyAnswer[]): KeyAssumption | un
     return undefined;
   const lines = [
     ...answers.map(({ key, appearance }) => describeKeyReason({ key, ...appearance })),
-    'This plan assumes that no database, vendor or stored data depends on the old value, and records that as “vault-only”.',
+    'Stop if a database, a vendor or stored data needs the old value. This plan assumes that none does (“vault-only”).',
   ];
   return { how: 'generate', keys: answers.map(({ key }) => key), lines };
 }
@@ -35,5 +35,5 @@ export function vendorAssumption(
     `Get a new one from ${issuer}${page === undefined ? '' : ` (${page})`}${url === undefined ? '.' : `: ${url}`}`,
     `Keep the old one ${untilSeenToWork([])}, then revoke it there. If it has leaked, revoke it now.`,
   ];
-  return { how: 'enter', keys: [key], lines };
+  return { how: 'enter', keys: [key], lines, revokeAt: url ?? issuer };
 }

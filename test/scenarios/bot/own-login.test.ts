@@ -154,9 +154,9 @@ test('a person confirms the Vault and the plan, and only the value, its metadata
     storeAddress: undefined,
   });
   expect(text).toMatch(
-    /context playground and the Vault at .*can’t see other clusters.*reads v7 with your token.*Run this plan\? .*… .*✓ Rotated api-key/s,
+    /Context +playground \(other clusters.*Vault +http.*reads v7 with your token.*Run this plan\? .*… .*✓ Rotated api-key/s,
   );
-  expect(text).toContain(`reads from ${server}. Is that the same Vault as ${vault.url}?`);
+  expect(text).toContain(`reads from ${server}. Is that the same Vault as ${vault.url},`);
   expect([code, reads]).toEqual([0, []]);
   expect(
     writes.filter((each) => !/^PATCH .*\/(?:kv\/(?:meta)?data|externalsecrets|deployments)\//.test(each)),
@@ -390,7 +390,9 @@ test('rotate asks for a vendor’s value, but only a person, and only if that is
     expect.soft((await run(typed, options)).text).not.toContain('It won’t be shown');
   expect((await run(line, { types: ['y'] })).writes).toEqual([]);
   const { code, text } = await run(line, { types: ['from-the-vendor'] });
-  expect(text).toMatch(/Restart .*from Cloudflare.*https:\/\/dash\.cloudflare\.com.*Enter api-token/s);
+  expect(text).toMatch(
+    /Restart .*from Cloudflare.*https:\/\/dash\.cloudflare\.com.*Enter api-token.*✓ Set.*then revoke the old one/s,
+  );
   expect([code, vault.read(path).data['api-token']]).toEqual([0, 'from-the-vendor']);
 });
 

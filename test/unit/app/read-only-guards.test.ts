@@ -6,6 +6,7 @@ import { readOnlySend } from '../../../src/adapters/clients/kubernetes/read-only
 import { readOnlyRequests } from '../../../src/adapters/clients/vault/own-token.ts';
 import { withAssumptions } from '../../../src/app/read-only/answers.ts';
 import { discover, needsReads } from '../../../src/app/read-only/discover.ts';
+import { botCommand } from '../../../src/core/cards/bot-command.ts';
 import type { StoreRead, VaultStore } from '../../../src/core/ports/survey.ts';
 import { openProgress } from '../../../src/interfaces/terminal/progress.ts';
 
@@ -108,6 +109,21 @@ test.each([
   const assumed = { ...found, context: 'home', address, hasToken: true, describeConnection: () => [] };
   const { card } = withAssumptions({ card: { state: 'info', title: 'Secrets' } }, assumed);
   expect(card?.lines?.at(-1)).toContain(`The secrets from ${other} weren’t checked`);
+});
+
+test.each([
+  ['a person', { isBrief: true }, ['secret sync home/wiki --own-login']],
+  ['a script', {}, []],
+  ['the owner of a bot', { isBrief: true, botNamespace: () => 'chatelaine' }, []],
+])('the changes that the read-only mode suggests to %s', (_who, more, expected) => {
+  const found = discover([store(big, 'kv', 1)], { address: big, namespace: undefined }, 'home');
+  const assumed = { ...found, botNamespace: () => undefined, describeConnection: () => [], ...more };
+  const actions = ['secret sync', 'secret remove'].map((name) => ({
+    label: name,
+    command: botCommand(name, { target: 'home/wiki' }),
+  }));
+  const { card } = withAssumptions({ card: { state: 'info', title: 'Secrets', actions } }, assumed);
+  expect(card.actions.map(({ command }) => command.line)).toEqual(expected);
 });
 
 test('a cluster without a KV v2 store is an error', () => {

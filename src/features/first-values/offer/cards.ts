@@ -105,7 +105,7 @@ export function offerCard(offer: Offer, args: OfferArguments, maySee: MaySee = (
       ...(isFromGit
         ? []
         : [
-            'Continue only if you know this app: Chatelaine can’t confirm that this ExternalSecret came from Git.',
+            'The app can read these values, so continue only if you trust it. Chatelaine can’t confirm that this ExternalSecret came from Git.',
           ]),
     ],
     actions: withCopyButton(offer, args, offerActions(offer, { ...args, target })),

@@ -81,7 +81,7 @@ export function planCard(
     lines: [
       ...describeFindings(findings),
       ...surprises.map(describeSurprise),
-      ...(occasion === 'dry-run' ? [] : ['Nothing has changed yet.']),
+      ...(occasion === 'dry-run' ? [] : [unchangedLine]),
       ...(isEmpty ? [emptyLine] : []),
       ...(hiddenSteps === 0
         ? []
@@ -93,6 +93,8 @@ export function planCard(
     actions: command === undefined ? [] : [...answers, { label, command, confirms: true }],
   };
 }
+
+export const unchangedLine: Text = 'Nothing has changed yet.';
 
 function headingFor(
   occasion: PlanOccasion,

@@ -78,7 +78,7 @@ test('a rotation that Flux could not apply is finished by a sync', async () => {
       Only this cluster was checked: 1 ExternalSecret.
       Took TOOK.
       Sync: /secret sync media/sonarr
-      Undo: /secret undo media/sonarr --path media/sonarr
+      Undo: /secret undo media/sonarr --path media/sonarr --version 7
       Request ID
     "
   `);

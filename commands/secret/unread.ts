@@ -38,17 +38,19 @@ function nameInMount({ fleet, view }: CommandContext, typed: string): string | u
     : undefined;
 }
 
-/** `filter` has parts of paths, or patterns, separated by commas. */
+/** `filter` has parts of paths or of their last readers' names, or patterns, separated by commas. */
 export async function listUnread(routed: CommandContext, filter = ''): Promise<Answer> {
   const all = await inEachMount(routed, async (context) => {
     const words = filter.split(',').flatMap((each) => nameInMount(context, each) ?? []);
     if (words.length === 0) return [];
     const patterns = words.map(compilePattern);
-    const matches = (path: string): boolean =>
-      words.some((word) => `${context.vault.mount}/${path}`.includes(word)) ||
-      patterns.some((each) => each.test(path));
+    const matches = (name: string): boolean =>
+      words.some((word) => name.includes(word)) || patterns.some((each) => each.test(name));
     const isWanted = (each: PathMemory): boolean =>
-      matches(lowerCase(each.path)) && maySeePath(context, each);
+      maySeePath(context, each) &&
+      [each.path, `${context.vault.mount}/${each.path}`, ...visibleReaders(context, each)].some((name) =>
+        matches(lowerCase(locateName(noFocus, name).name)),
+      );
     return [{ context, ...(await findUnreadPaths(context, await listMount(context, 'query'), isWanted)) }];
   });
   const { card, facts } = describeUnread(all);

@@ -14,7 +14,15 @@ import type { UnreadPath, UnreadSource } from './find.ts';
 import { maxLastReaders } from './last-readers.ts';
 import { resembles } from './same-app.ts';
 
-export type ReasonToKeep = 'keys' | 'leak' | 'in-use' | 'awaited' | 'managed' | 'held' | 'unchecked';
+export type ReasonToKeep =
+  | 'keys'
+  | 'leak'
+  | 'in-use'
+  | 'awaited'
+  | 'managed'
+  | 'written'
+  | 'held'
+  | 'unchecked';
 
 /** `needed` means that stored data may depend on the key, or that the bot doesn't know it. */
 function classifyKey(
@@ -57,9 +65,14 @@ export async function findReasonToKeep(
   const needed = names.filter((key) => classifyKey(source, unread, key) === 'needed');
   if ([...needed, ...unsupported, ...markedEncryptionKeys(metadata)].length > 0) return 'keys';
   if (readManager(metadata) !== undefined) return 'managed';
+  if (isStillWritten(unread)) return 'written';
   if (isAwaited(source, unread)) return 'awaited';
   if (await isSecretInUse(source, unread)) return 'in-use';
   return problem !== undefined || readers.length >= maxLastReaders ? 'unchecked' : undefined;
+}
+
+function isStillWritten({ metadata, unreadSince = 0 }: UnreadPath): boolean {
+  return metadata.versions.some(({ createdTime }) => Date.parse(createdTime) > unreadSince);
 }
 
 function isAwaited({ secretSync }: UnreadSource, unread: UnreadPath): boolean {

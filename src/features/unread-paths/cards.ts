@@ -38,6 +38,7 @@ const reasonsToKeep: Readonly<Record<ReasonToKeep, string>> = {
   'in-use': 'a pod or another object may still use its old Secret',
   awaited: 'a failing ExternalSecret with a similar name may need its values',
   managed: 'another tool has marked it as its own',
+  written: 'something has written to it since it lost its last reader',
   held: 'changes to it are frozen, or Vault may have lost data',
   unchecked: 'Chatelaine couldn’t check everything that may need it',
 };

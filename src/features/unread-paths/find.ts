@@ -5,7 +5,7 @@ import { isRecoverable } from '../../core/async/interruption.ts';
 import { mapConcurrently } from '../../core/async/map-concurrently.ts';
 import type { Clock } from '../../core/clock.ts';
 import { isKnownError } from '../../core/errors.ts';
-import type { VaultPath } from '../../core/names/names.ts';
+import type { QualifiedNamespace, VaultPath } from '../../core/names/names.ts';
 import type { KeyTree, SecretMetadata } from '../../core/ports/vault.ts';
 import { dayMs } from '../../core/time.ts';
 import type { Context, View } from '../../engine/operation.ts';
@@ -34,7 +34,12 @@ export type UnreadGap =
   | 'other-readers'
   | 'records';
 
-export interface UnreadPath extends PathMemory {
+interface Candidate extends PathMemory {
+  /** Whether the record of last readers is unreadable, so that any namespace may be in it. */
+  readonly areReadersUnknown?: boolean;
+}
+
+export interface UnreadPath extends Candidate {
   readonly metadata: SecretMetadata;
   readonly tree: KeyTree;
 }
@@ -50,9 +55,10 @@ export const maxInspected = 200;
 /** Only a grant's `paths` can cover a path without a reader. The same grant must cover a last reader, if one is known. */
 export function maySeePath(
   { permissions, actor }: Pick<Context, 'permissions' | 'actor'>,
-  { path, readers }: PathMemory,
+  { path, readers, areReadersUnknown }: Candidate,
 ): boolean {
-  const namespaces = readers.length === 0 ? [undefined] : readers.map(({ namespace }) => namespace);
+  const fallback = areReadersUnknown ? ('*' as QualifiedNamespace) : undefined;
+  const namespaces = readers.length === 0 ? [fallback] : readers.map(({ namespace }) => namespace);
   return namespaces.some((namespace) =>
     permissions.allows(actor, 'read', { namespace, path, isChosen: true }),
   );
@@ -108,7 +114,7 @@ export async function listMount(
 export async function findUnreadPaths(
   source: UnreadSource,
   listed: UnreadSurvey<VaultPath>,
-  isWanted: (path: PathMemory) => boolean,
+  isWanted: (path: Candidate) => boolean,
   limit: number = maxInspected,
 ): Promise<UnreadSurvey> {
   const gaps = new Set(listed.gaps);
@@ -119,7 +125,7 @@ export async function findUnreadPaths(
   if (!seesEveryCluster(source)) return { found: [], gaps: ['cluster'] };
   const known = new Map(stored?.record?.map((each) => [each.path, each]));
   const candidates = [...new Set([...known.keys(), ...listed.found])]
-    .map((path) => known.get(path) ?? { path, readers: [] })
+    .map((path) => known.get(path) ?? { path, readers: [], areReadersUnknown: gaps.has('records') })
     .filter((each) => isWanted(each) && !hasKnownReader(source, each.path));
   if (candidates.length > limit) gaps.add('too-many');
   const found = await inspectPaths(source, candidates.slice(0, limit), gaps).catch(
@@ -135,7 +141,7 @@ function hasKnownReader(source: UnreadSource, path: VaultPath): boolean {
 
 async function inspectPaths(
   source: UnreadSource,
-  candidates: readonly PathMemory[],
+  candidates: readonly Candidate[],
   gaps: Set<UnreadGap>,
 ): Promise<readonly UnreadPath[]> {
   const { vault, secretSync, call } = source;

@@ -7,10 +7,19 @@ import type { PathMemory } from './last-readers.ts';
 const genericWord =
   /^(?:apps?|secrets?|config|env|credentials|creds|db|database|postgres|redis|api|auth|oidc|admin|keys?|token|password|external|vault|prod|production|staging|dev|)$/;
 
+function wordsOf(name: string): readonly string[] {
+  return name.toLowerCase().split(/[^a-z0-9]/);
+}
+
+export function countSharedWords(a: VaultPath, b: VaultPath): number {
+  return wordsOf(a).filter((word) => wordsOf(b).includes(word)).length;
+}
+
 /** Ends with a hyphen, so that `shop-` starts `shop-web-`, but not `shopping-`. */
 function stemOf(name: string): string {
-  const words = name.toLowerCase().split(/[^a-z0-9]/);
-  return words.map((word) => (genericWord.test(word) ? '' : `${word}-`)).join('');
+  return wordsOf(name)
+    .map((word) => (genericWord.test(word) ? '' : `${word}-`))
+    .join('');
 }
 
 function stemsOf({ path, readers }: PathMemory): readonly string[] {

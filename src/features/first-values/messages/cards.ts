@@ -3,6 +3,7 @@
 import { botCommand } from '../../../core/cards/bot-command.ts';
 import type { Action, Card, Inline } from '../../../core/cards/card.ts';
 import type { Actor } from '../../../core/names/names.ts';
+import { withRequestNotes } from '../../../core/request-notes.ts';
 import { count, listKeys, plural } from '../../../core/text.ts';
 import { listNames } from '../../incidents/failure/incidents.ts';
 import { withFormerAdvice } from '../move-in/cards.ts';
@@ -25,7 +26,9 @@ export function messageCard(message: OfferMessage, mention: readonly Actor[]): C
   if (offer === undefined) return summaryCard(message, mention);
   const { target, id } = offer;
   const args = { provide: `${id}-${number}` };
-  if (withdrawn === undefined) return withFormerAdvice(offerCard(offer, args), offer, args, 'channel');
+  const notes = offer.isFormerUnchecked ? [{ code: 'former-paths-unchecked', names: [] }] : [];
+  if (withdrawn === undefined)
+    return withRequestNotes(withFormerAdvice(offerCard(offer, args), offer, args, 'channel'), notes);
   const status = { label: 'Status', command: botCommand('secret status', { target }) };
   if (withdrawn === 'suspended' && lacking !== undefined) {
     const rest = lacking.length === 0 ? 'hasn’t synced them yet' : `still lacks ${listKeys(lacking)}`;

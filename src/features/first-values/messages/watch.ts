@@ -223,8 +223,9 @@ export class OfferWatch {
     const offer = await buildOffer(context, app, noChanges);
     if (offer === undefined) return (await hasEveryPath(context, app)) ? 'complete' : 'refused';
     if (await this.#hasLoss(offer, call)) return 'refused';
-    const { found } = await findFormerPaths(context, lacksOf(offer), 'background');
-    return withFormerPaths(offer, found, ({ isOwn }) => isOwn);
+    const { found, gaps } = await findFormerPaths(context, lacksOf(offer), 'background');
+    const advised = withFormerPaths(offer, found, ({ isOwn }) => isOwn);
+    return gaps.length === 0 ? advised : { ...advised, isFormerUnchecked: true };
   }
 
   /** Another ExternalSecret may have synced these values, so that its Secret has their last copy. */

@@ -81,7 +81,7 @@ function otherTeamWarning(where: string): string {
 }
 
 function pathInstructions(
-  { command = '', mount, readers, members }: MoveInState,
+  { command = '', mount, readers, members, paths }: MoveInState,
   { path, isOwn }: NonNullable<MoveInState['from']>,
 ): readonly Text[] {
   const others = readers.filter((name) => !members.includes(name)).length;
@@ -89,9 +89,10 @@ function pathInstructions(
     ...members,
     ...(others > 0 ? [count(others, 'other ExternalSecret')] : []),
   ]);
+  const destinations = listInProse(paths.map((each) => `${mount}/${each.path}`));
   return [
     `${recipients} will get the values.${isOwn ? '' : ` ${otherTeamWarning(`${mount}/${path}`)}`}`,
-    `Run this with jq and your own Vault login. It copies from ${mount}/${path} without printing or replacing a value.`,
+    `Run this with jq and your own Vault login. It copies from ${mount}/${path} to ${destinations} without printing or replacing a value.`,
     [parseShellCommand(command) ?? { code: command }],
     'Open leaks, and marks such as “encryption key”, only follow the copy if you run it before this request expires.',
   ];

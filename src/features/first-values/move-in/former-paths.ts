@@ -12,7 +12,7 @@ import {
   type UnreadSource,
   type UnreadSurvey,
 } from '../../unread-paths/find.ts';
-import { resembles } from '../../unread-paths/same-app.ts';
+import { countSharedWords, resembles } from '../../unread-paths/same-app.ts';
 import { hasNeverSynced } from '../apps.ts';
 import type { Offer } from '../offer/offer.ts';
 
@@ -75,6 +75,16 @@ export function withFormerPaths(
 ): Offer {
   const named = found.filter(mayName).slice(0, 3);
   return found.length === 0 ? offer : { ...offer, former: named.map(({ path, isOwn }) => ({ path, isOwn })) };
+}
+
+/** Two paths can each have their own `password`, so a key only goes to the one that is named most like the old path. */
+export function withoutRivals<Copy extends Lack>(from: VaultPath, copies: readonly Copy[]): Copy[] {
+  const overlap = ({ keys: a }: Lack, { keys: b }: Lack): boolean =>
+    a.length === 0 || b.length === 0 || a.some((key) => b.includes(key));
+  const likeness = ({ path }: Lack): number => countSharedWords(from, path);
+  return copies.filter((copy) =>
+    copies.every((other) => other === copy || !overlap(copy, other) || likeness(copy) > likeness(other)),
+  );
 }
 
 /** The top-level keys that hold the wanted ones, except for those that would replace a value. */

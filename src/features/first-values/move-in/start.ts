@@ -8,16 +8,17 @@ import { renderShellCommand } from '../../../core/cards/shell-command.ts';
 import { ChatelaineError } from '../../../core/errors.ts';
 import { locate } from '../../../core/names/locate.ts';
 import { formatObjectName, type KeyName, type VaultPath } from '../../../core/names/names.ts';
+import { describeRequestNote } from '../../../core/request-notes.ts';
 import { pathsOf } from '../../../engine/permissions/visible-secrets.ts';
 import { start } from '../../../engine/start.ts';
 import { findLeaves } from '../../../keys/selection/nested.ts';
-import { maySeePath, type UnreadSource } from '../../unread-paths/find.ts';
+import { maySeePath, type UnreadSource, type UnreadSurvey } from '../../unread-paths/find.ts';
 import { findOfferMessage } from '../messages/record.ts';
 import type { FoundOffer } from '../offer/request.ts';
 import type { ProvideContext } from '../write/start.ts';
 import { namesOfKeys } from '../write/state.ts';
 import { copyCommand, mappingOf, pathCopyCommand } from './command.ts';
-import { type FormerPath, findFormerPaths, keysToCopy, lacksOf } from './former-paths.ts';
+import { type FormerPath, findFormerPaths, keysToCopy, lacksOf, withoutRivals } from './former-paths.ts';
 import { checkMoveIn, moveIn, nameReaders } from './operation.ts';
 import { secretOf } from './signs.ts';
 import type { MoveInState } from './state.ts';
@@ -95,7 +96,7 @@ export async function startPathCopy(
   const all = await findFormerPaths(context, lacksOf(found.offer), 'change');
   const former = all.found.find((each) => each.path === from && maySeePath(context, each));
   const paths = former ? await planPathCopy(context, found, former) : [];
-  if (former === undefined || paths.length === 0) throw nothingToCopy(found.offer.target);
+  if (former === undefined || paths.length === 0) throw nothingToCopy(found.offer.target, all);
   const { isOwn, metadata } = former;
   const planned = {
     ...commonState(context, found),
@@ -130,17 +131,27 @@ async function planPathCopy(
     const keys = keysToCopy(former, namesOfKeys(wanted), findLeaves(tree).names);
     return keys.length === 0 ? [] : [{ path, before, keys }];
   });
-  return (await Promise.all(planned)).flat();
+  const possible = (await Promise.all(planned)).flat();
+  const chosen = withoutRivals(former.path, possible);
+  if (chosen.length > 0 || possible.length === 0) return chosen;
+  throw new ChatelaineError({
+    code: 'bad-argument',
+    activity: `copying the values of ${offer.target}`,
+    problem: 'several of its paths could take the same keys, and Chatelaine can’t tell which one should',
+    state: 'Nothing was changed.',
+    next: 'Use the old path in the manifest, or copy the values by hand.',
+  });
 }
 
 /** It is the same for a path that doesn't exist as for one that the user may not see. */
-function nothingToCopy(target: string): ChatelaineError {
+function nothingToCopy(target: string, { gaps }: UnreadSurvey): ChatelaineError {
+  const doubt = gaps.length > 0 ? ` ${describeRequestNote('former-paths-unchecked', [])}` : '';
   return new ChatelaineError({
     code: 'bad-argument',
     activity: `copying the values of ${target}`,
     problem:
       'your grant’s `paths` don’t cover that path, or it isn’t a similar, unread path whose keys can be copied',
-    state: 'Nothing was changed.',
+    state: `Nothing was changed.${doubt}`,
     next: say`Ask an admin, or see the other choices with ${suggest('secret new', { target })}.`,
   });
 }

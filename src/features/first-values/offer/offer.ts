@@ -54,6 +54,8 @@ export const Offer = z.strictObject({
     .array(z.strictObject({ path: VaultPath, isOwn: z.boolean() }))
     .max(maxPaths)
     .optional(),
+  /** Set in a message if the search for those paths was incomplete. The ID leaves it out. */
+  isFormerUnchecked: z.literal(true).optional(),
   /** Set if pods have started with these Secrets. The ID leaves it out, because the gate asks in any case. */
   running: z
     .strictObject({ secrets: z.array(z.string().max(400)).max(maxPaths), isPartlyInVault: z.boolean() })

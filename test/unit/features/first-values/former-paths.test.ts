@@ -63,6 +63,28 @@ test.each([
   expect(state.command).toContain(`| {"SESSION_SECRET"}' | bao kv put -cas=0`);
 });
 
+test.each([
+  [['new/cache#SESSION_SECRET', 'new/shop#SESSION_SECRET'], ['new/shop']],
+  [['new/cache', 'new/shop'], ['new/shop']],
+  [
+    ['new/a#SESSION_SECRET', 'new/b#STRIPE_API_KEY'],
+    ['new/a', 'new/b'],
+  ],
+  [['new/a', 'new/b'], undefined],
+])('an app that reads %j gets each value at one path only', async (reads, expected) => {
+  const { ask, operations } = await openMoved({ reads });
+  const start = vi.spyOn(operations, 'start').mockResolvedValue({ state: 'info', title: 'Started' });
+  const text = flat(await ask(`secret new ${app} --from ${old}`, shell));
+  expect(start.mock.lastCall?.[0].state.paths.map(({ path }) => path)).toEqual(expected);
+  expect(text).toContain(expected ? 'Started' : 'can’t tell which');
+});
+
+test('a copy that can’t be checked says so', async () => {
+  const { ask, vault } = await openMoved({ secret: { secretHolds: 'earlier-spec' } });
+  vault.fails.set('list', fault('vault-unreachable'));
+  expect(flat(await ask(`secret new ${app} --from ${old}`))).toContain('couldn’t check every other path');
+});
+
 test('only open leaks and restrictive marks follow the copy', async () => {
   const keys = ['STRIPE_API_KEY', 'SESSION_SECRET', 'host', 'seed'];
   const { ask, vault, messages, replies } = await openMoved({

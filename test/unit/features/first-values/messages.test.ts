@@ -281,3 +281,10 @@ test('a message hints at a similar path without naming it, and lists the mount o
   expect(JSON.stringify(cards())).not.toContain('private');
   expect(list).toHaveBeenCalledOnce();
 });
+
+test('a message says if the other paths couldn’t be listed', async () => {
+  const { check, cards, harness } = openWatch();
+  harness.vault.fails.set('list', fault('vault-denied'));
+  await check();
+  expect(cards()[0].lines.at(-1)).toContain('couldn’t check every other path');
+});

@@ -15,6 +15,9 @@ export const person = (id: string) => ({ id, name: id, surface: 'slack' }) as co
 
 export const flat = (card) => shownText(card).replace(/\s+/g, ' ');
 
+/** Day 0 is a Sunday, long after the values were written. */
+export const timeOf = (day: number) => Date.parse('2082-11-22T12:00:00Z') + day * dayMs;
+
 const may = ['read', 'rotate', 'set', 'sync'];
 
 const grants = [
@@ -37,10 +40,10 @@ export async function openDeletedApp({
   cluster.add(externalSecret('store/shop', [old], secret));
   const [records, posted] = [recordsIn(leases), []];
   const surface = { show: async (_place, card) => posted.push(flat(card)) };
-  /** Each check is that of a new leader. Day 0 is a Sunday. */
+  /** Each check is that of a new leader. */
   async function check(day: number) {
     const weekly = { day: 'monday', hour: 9, zone: 'UTC' };
-    const now = () => Date.parse('2026-11-22T12:00:00Z') + day * dayMs;
+    const now = () => timeOf(day);
     const passGate = createPassGate({ records });
     await new UnreadWatch({
       ports,

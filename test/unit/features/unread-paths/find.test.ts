@@ -1,4 +1,4 @@
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { CommandResult } from '../../../../src/core/result/schema.ts';
 import { proposalRecords } from '../../../../src/features/proposals/proposal.ts';
 import { findUnreadPaths } from '../../../../src/features/unread-paths/find.ts';
@@ -17,6 +17,8 @@ const list = 'secret list --unread';
 const queries = [
   list,
   `secret list shop --unread`,
+  'secret list kv/apps/* --unread',
+  'secret list store --unread',
   'secret status store/shop',
   `secret status kv/${old}`,
   `secret history ${old}`,
@@ -32,6 +34,13 @@ test.each(queries)('%s shows the path only to someone whose grant covers it', as
   const hidden = await askOthers();
   vault.store.remove(old, 'somebody');
   expect(hidden).toEqual(await askOthers());
+});
+
+test('while the last readers can’t be read, only a grant for every namespace shows a path', async () => {
+  const { ask, leases } = await openDeletedApp();
+  vi.spyOn(leases, 'get').mockRejectedValue(fault('kubernetes-denied'));
+  expect(flat(await ask(list))).toContain(old);
+  expect((await ask(list, person('other-namespace'))).title).toBe('Can’t tell whether every path is read');
 });
 
 test.each([

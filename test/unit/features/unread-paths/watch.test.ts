@@ -5,7 +5,7 @@ import { fault } from '../../../support/fake-vault.ts';
 import { openLoss } from '../../../support/lost-data.ts';
 import { container, pod } from '../../../support/pods.ts';
 import { waitingSecret } from '../first-values/new-app.ts';
-import { old, openDeletedApp } from './deleted-app.ts';
+import { old, openDeletedApp, timeOf } from './deleted-app.ts';
 
 test('the first reminder after a week names the path, once', async () => {
   const { check, vault } = await openDeletedApp();
@@ -41,6 +41,8 @@ test('an outage of Vault or Slack only delays the message', async () => {
   expect(await check(8)).toContain(old);
 });
 
+const laterWrite = { data: { SESSION_SECRET: 'new' }, cas: 2, who: 'somebody', at: timeOf(3) };
+
 const barePod = pod({ containers: [container({ references: [{ secret: 'shop' }] })] });
 
 test.each([
@@ -54,6 +56,7 @@ test.each([
   ['may protect', { keys: ['POSTGRES_PASSWORD'] }],
   ['may protect', { custom: { 'chatelaine-encryption-keys': 'REMOVED=yes' } }],
   ['another tool', { custom: { 'managed-by': 'terraform' } }],
+  ['has written to it', { before: ({ vault }) => vault.store.write(old, laterWrite) }],
   ['open leak', { before: ({ ask }) => ask('secret leaked store/shop STRIPE_API_KEY --confirm') }],
   ['old Secret', { before: ({ cluster }) => cluster.run(workload('store/shop')) }],
   ['old Secret', { before: ({ cluster }) => (cluster.pods = async () => [barePod]) }],

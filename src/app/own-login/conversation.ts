@@ -219,7 +219,7 @@ async function askAboutPlan(
 /** `--rereads` has already answered the question that the other buttons ask. */
 async function chooseAmong(
   { questions, assumption, isOffer }: Conversation,
-  { rawArgs }: DispatchRequest,
+  { rawArgs, command: { name } }: DispatchRequest,
   all: readonly Action[],
 ): Promise<Action | undefined> {
   const choices = all.filter(
@@ -230,7 +230,11 @@ async function chooseAmong(
   if (another !== undefined) return questions.choose(choices);
   // Pasting the vendor's value confirms the plan.
   if (assumption?.how === 'enter') return only;
-  return (await questions.confirm(isOffer ? 'Put the old value back?' : `${only.label}?`)) ? only : undefined;
+  // Someone might otherwise paste the value at this prompt, which shows it.
+  const hint = name === 'secret set' && !('fromFile' in rawArgs) ? ' You enter the value next.' : '';
+  return (await questions.confirm(isOffer ? 'Put the old value back?' : `${only.label}?${hint}`))
+    ? only
+    : undefined;
 }
 
 /** A plan ID that the user typed stays, so that another plan doesn't run in its place. */

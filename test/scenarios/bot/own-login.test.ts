@@ -417,7 +417,12 @@ test('every command that is offered for a vendor’s token runs, and one of them
 });
 
 test.each([
-  ['agrees', { types: ['y', 'wrong', 'y'] }, {}, /offers to put v7 back.*Put the old value back\?.*✓ Undid/s],
+  [
+    'agrees',
+    { types: ['y', 'wrong', 'y'] },
+    {},
+    /offers to put v7 back.*enter the value next.*Put the old value back\?.*✓ Undid/s,
+  ],
   ['presses Ctrl-C', { types: ['y', 'wrong'] }, {}, /Put the old value back\?.*was not undone\n$/s],
   ['has a leak', { types: ['y', 'wrong', 'y'] }, { 'chatelaine-leaked': 'v7' }, /set a working one instead/],
   ['gave --yes', { yes: true, types: ['wrong', 'y'] }, {}, /stays until you undo/],

@@ -64,6 +64,8 @@ export async function findUnreadInstead(
   error: unknown,
 ): Promise<readonly UnreadInMount[]> {
   if (!isKnownError(error, 'no-such-secret', 'bad-argument', 'not-permitted')) throw error;
+  // An error about an ExternalSecret that exists says more than an unread path of the same name.
+  if (routed.secrets.all().some((each) => isNameOf(target, formatObjectName(each)))) throw error;
   const all = await inEachMount(routed, async (context) => {
     const name = nameInMount(context, target);
     if (name === undefined) return [];

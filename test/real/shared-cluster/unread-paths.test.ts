@@ -1,10 +1,11 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { signing, signingKeys } from '../../../playground/configuration.ts';
 import { app, channels, people } from '../../../playground/slack/seed.ts';
 import { startSlack } from '../../../playground/slack/stand-in.ts';
 import { namesOf, showEntry } from '../../../playground/text-client.ts';
+import { ServerClock } from '../../../src/adapters/clients/kubernetes/server-clock.ts';
 import { systemClock } from '../../../src/core/clock.ts';
 import { dayMs } from '../../../src/core/time.ts';
 import { ask, cardsOf, press, pressAndSee } from '../../scenarios/bot/ask.ts';
@@ -45,7 +46,6 @@ async function syncedValues(name: string) {
 
 describe('what a deleted or moved app leaves in Vault', () => {
   const world = {};
-  let laterMs = 0;
 
   const textOf = (entry) => showEntry(entry, namesOf(world.slack));
   const message = (words: string) =>
@@ -87,7 +87,6 @@ describe('what a deleted or moved app leaves in Vault', () => {
     };
     const clock = {
       ...systemClock,
-      now: () => Date.now() + laterMs,
       // Shortens the pause between two looks at the readers.
       sleep: (ms, signal) => systemClock.sleep(ms === 10_000 ? 500 : ms, signal),
     };
@@ -134,8 +133,9 @@ describe('what a deleted or moved app leaves in Vault', () => {
     expect((await ask(world, '/secret status store/shop', { about: 'store/shop' })).text).toContain(
       'STRIPE_API_KEY',
     );
-    laterMs = 15 * dayMs;
-    const reminder = await message('for over a week');
+    // The bot would correct a later machine clock at the API server's next response.
+    const later = vi.spyOn(ServerClock.prototype, 'now').mockImplementation(() => Date.now() + 15 * dayMs);
+    const reminder = await message('for over a week').finally(() => later.mockRestore());
     const list = async () =>
       (await pressAndSee(world, reminder, 'List unread paths', { about: 'SESSION_SECRET' })).text;
     expect(await list()).toContain('store/shop');

@@ -82,8 +82,8 @@ export async function* listPages(
       // Prevent an unhandled rejection if the caller stops before the next page. Otherwise, the error is still thrown
       // where `pending` is awaited.
       pending.catch(() => undefined);
-      // Give the event loop a turn to send that request, before the caller blocks the loop by processing this page.
-      await setImmediate();
+      // Let that request go out before the caller blocks the event loop. undici takes two turns to reuse a socket.
+      for (let turn = 0; turn < 3; turn += 1) await setImmediate();
     }
     yield page.data;
     if (!next) return;

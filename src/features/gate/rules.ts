@@ -38,12 +38,12 @@ export const rules = {
   'removed-other-key': { script: 'warn', nobody: 'warn' },
   'last-copies-unchecked': { script: 'warn', nobody: 'warn' },
   'leaked-before': { script: 'warn', nobody: 'warn' },
-  'former-path': { script: 'warn', nobody: 'warn', isDoubt: true },
   'merged-secret': { script: 'warn', nobody: 'warn', isDoubt: true },
   'older-workload': { script: 'warn', nobody: 'warn', isDoubt: true },
   'pods-unlisted': { script: 'warn', nobody: 'warn', isDoubt: true },
   'young-mount': { script: 'warn', nobody: 'warn', isDoubt: true },
   'mount-age-unknown': { script: 'warn', nobody: 'warn', isDoubt: true },
+  'former-path': { script: 'warn', nobody: 'warn', isDoubt: true },
   'old-data': { script: 'warn', nobody: 'warn', isDoubt: true },
 } as const satisfies Partial<Record<NoteCode, Rule>>;
 

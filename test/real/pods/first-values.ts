@@ -12,7 +12,7 @@ import { until } from '../servers/until.ts';
 import { workloadManifest } from './app-manifests.ts';
 import { alertSeat, type Chat, openChat, type Shown } from './chat.ts';
 import type { Installation } from './install-bot.ts';
-import { applyNewApp, type NewApp, type NewAppOptions } from './new-app.ts';
+import { applyNewApp, appNameIn, type NewApp, type NewAppOptions } from './new-app.ts';
 import { containersOf, isReady, isWaiting, listPods, signal, valueIn } from './pod.ts';
 import { type Scene, scenario } from './scenario.ts';
 
@@ -75,7 +75,7 @@ export function slowDatabase(): void {
       name: 'store',
       script: 'await_signal; serve; idle',
       probe: true,
-      container: { envFrom: [{ secretRef: { name: 'notebook' } }] },
+      container: { envFrom: [{ secretRef: { name: appNameIn(apps.namespace) } }] },
     });
     await applyManifests(cluster.adminApi, [database]);
     // The database becomes ready during the back-off after the fourth exit.

@@ -35,10 +35,15 @@ export interface NewApp {
   result(offer: Shown): Promise<Shown>;
 }
 
+/** With a shared name, the bot would suggest another scenario's values as soon as that scenario has ended. */
+export function appNameIn(namespace: string): string {
+  return `notebook${namespace.slice(-6)}`;
+}
+
 export async function applyNewApp(
   { cluster, slack }: Installation,
   namespace: string,
-  { name = 'notebook', keys, reads = 'data', replicas = 1, prelude = '', running }: NewAppOptions,
+  { name = appNameIn(namespace), keys, reads = 'data', replicas = 1, prelude = '', running }: NewAppOptions,
 ): Promise<NewApp> {
   const id = `${namespace}/${name}`;
   const env = keys.map((key) => ({ name: key, valueFrom: { secretKeyRef: { name, key } } }));

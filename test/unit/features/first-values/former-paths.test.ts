@@ -25,6 +25,23 @@ test('the old values come first, but a script still gets new ones, with a warnin
   expect(vault.writes).toContain(`create ${app}`);
 });
 
+test('a Vault that may need a restore is asked about first, and the old values are still mentioned', async () => {
+  const world = await openMoved();
+  const read = world.vault.metadata.bind(world.vault);
+  const createdTime = '2999-01-01T00:00:00Z';
+  vi.spyOn(world.vault, 'metadata').mockImplementation(async (...args) => {
+    const metadata = await read(...args);
+    return {
+      ...metadata,
+      createdTime,
+      versions: metadata.versions.map((each) => ({ ...each, createdTime })),
+    };
+  });
+  const question = await inSlack(world, `secret rotate ${app} SESSION_SECRET`);
+  expect(question.title).toBe('Is this a new installation, or should Vault be restored?');
+  expect(flat(question)).toContain('may already have this app’s values');
+});
+
 test('a path with other keys isn’t suggested, and a failed list is mentioned', async () => {
   const { ask, vault } = await openMoved({ keys: ['other'] });
   vault.fails.set('list', fault('vault-denied'));

@@ -41,7 +41,7 @@ const rules: readonly Rule[] = [
   {
     names: /^BAO_TOKEN_PATH$/,
     isFollowed: (env, name) => findTokenFile(env) === env[name],
-    why: 'which must name a file with a token, and only takes precedence over ~/.vault-token if BAO_ADDR is set',
+    why: 'which must name a file with a token, and is only read if ~/.vault-token has none. To use its token instead, set BAO_TOKEN',
   },
 ];
 

@@ -127,10 +127,10 @@ export function readOwnToken(env: Environment): string | undefined {
   return token?.trim() || undefined;
 }
 
-/** Only OpenBao's CLI knows `BAO_TOKEN_PATH`, so that file only comes first for `BAO_ADDR`. */
+/** `BAO_TOKEN_PATH` comes second, so that an expired token there can't break a login that works in release 0.6.0. */
 export function findTokenFile(env: Environment): string | undefined {
-  const files = [env['BAO_TOKEN_PATH'], join(env['HOME'] ?? homedir(), '.vault-token')];
-  return (env['BAO_ADDR'] ? files : files.toReversed()).find((file) => readIfPossible(file)?.trim());
+  const files = [join(env['HOME'] ?? homedir(), '.vault-token'), env['BAO_TOKEN_PATH']];
+  return files.find((file) => readIfPossible(file)?.trim());
 }
 
 /** A helper may wait for the user to unlock a keychain. */

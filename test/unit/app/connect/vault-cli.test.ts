@@ -39,7 +39,7 @@ describe('the token', () => {
     ['OpenBao has its own helper', { BAO_ADDR: 'b' }, { '.bao': helper }, 'get-helper'],
     ['Vault’s helper isn’t asked for BAO_ADDR', { BAO_ADDR: 'b' }, { '.vault': helper }, 'file'],
     ['VAULT_CONFIG_PATH names the helper', { VAULT_CONFIG_PATH: write('config', helper) }, {}, 'get-helper'],
-    ['BAO_TOKEN_PATH comes first for BAO_ADDR', { BAO_ADDR: 'b', BAO_TOKEN_PATH }, {}, 'path'],
+    ['BAO_TOKEN_PATH comes second for BAO_ADDR', { BAO_ADDR: 'b', BAO_TOKEN_PATH }, {}, 'file'],
     ['BAO_TOKEN_PATH comes second otherwise', { BAO_TOKEN_PATH }, {}, 'file'],
     ['BAO_TOKEN_PATH is the only file', { BAO_TOKEN_PATH }, { '.vault-token': '' }, 'path'],
     ['BAO_TOKEN_PATH is no file', { BAO_ADDR: 'b', BAO_TOKEN_PATH: directory }, {}, 'file'],

@@ -59,7 +59,7 @@ export function unreadReminderCard(
     title: `No ExternalSecret has read ${nameOrCount(names, 'path')} for over a week`,
     lines: [unseenReaders, ...describeGaps(gaps), ...all.flatMap((each) => adviceLines(mount, each))],
     actions: [{ label: 'List unread paths', command: botCommand('secret list', { unread: true }) }],
-    details: ['Each path is only announced once. Chatelaine never deletes one by itself.'],
+    details: ['Each path is only announced once. Its values stay in Vault until you delete them.'],
   };
 }
 

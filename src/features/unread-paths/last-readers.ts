@@ -88,7 +88,7 @@ export function trackReaders(
   return changed.length > 0;
 }
 
-/** Returns what fits into a Lease. Of the rest, `known` only keeps the paths that are still read. */
+/** Returns the paths that fit into a Lease. Unread paths that don't fit are also removed from `known`. */
 export function trimToRecord(known: Map<VaultPath, PathMemory>): PathMemory[] {
   const rank = ({ unreadSince, isAnnounced }: PathMemory): number =>
     isAnnounced ? 2 : Number(unreadSince === undefined);

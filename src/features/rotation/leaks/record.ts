@@ -205,7 +205,7 @@ async function recordPath(
   );
 }
 
-/** A failure mustn't keep the other keys off the list. The old version then stays listed, because an app may need it. */
+/** A failure mustn't keep the other keys off the list. */
 async function removedKeysInUse(context: Context, path: VaultPath): Promise<readonly KeyName[]> {
   const { vault, call, secretSync } = context;
   try {

@@ -105,7 +105,12 @@ export const cases: readonly Case[] = [
   ...casesOf('closed', [[after, closing]]),
   ...casesOf('added', [[after, adding]]),
   ...casesOf('removed', [[after, retiring]]),
-].map((each, index) => ({ ...each, app: `app-${String(index).padStart(2, '0')}` }));
+].map((each, index) => ({ ...each, app: appNameOf(index) }));
+
+/** The names are more than a typo apart, or the bot would suggest the values of a case that has ended. */
+function appNameOf(index: number): string {
+  return `app-${index.toString(36).repeat(3)}`;
+}
 
 export const calm: readonly Case[] = (Object.keys(scenarios) as ScenarioName[]).map((scenario) => ({
   name: 'is left alone',

@@ -9,7 +9,7 @@ const run = promisify(execFile);
 
 /** A version is only downloaded if the machine has no other of the same major version. Node 24 runs the tests. */
 const nodeVersions = { 20: '20.20.2', 22: '22.24.0', 24: process.versions.node };
-const npmVersions = { 10: '10.9.11', 11: '11.19.1', 12: '12.2.3' };
+const npmVersions = { 10: '10.9.11', 11: '11.21.3', 12: '12.2.3' };
 
 export interface Toolchain {
   readonly node: keyof typeof nodeVersions;

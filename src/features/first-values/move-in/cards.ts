@@ -76,6 +76,15 @@ export function copiedLeakCard(target: string, person: Actor): Card {
   };
 }
 
+export function leaksUncheckedCard(target: string, person: Actor, problem: string): Card {
+  return {
+    state: 'warning',
+    title: [{ person }, `, Chatelaine couldn’t check whether the copy gave ${target} a leaked value`],
+    lines: [`If the old path had an open leak, report it again for ${target}.`],
+    details: [problem],
+  };
+}
+
 function otherTeamWarning(where: string): string {
   return `Chatelaine can’t confirm that the same namespace last synced ${where}, so make sure that it isn’t another team’s.`;
 }

@@ -14,7 +14,7 @@ import { keysInUse } from '../../../keys/records/path-record.ts';
 import { includesKey } from '../../../keys/selection/missing.ts';
 import { findLeaves } from '../../../keys/selection/nested.ts';
 import { findUnreplacedLeaks } from '../../../keys/state/leaks-in-use.ts';
-import { copiedLeakCard } from './cards.ts';
+import { copiedLeakCard, leaksUncheckedCard } from './cards.ts';
 import type { MoveInState } from './state.ts';
 
 /** Safe to repeat. */
@@ -23,7 +23,10 @@ export async function copyCautions(context: StepContext<MoveInState>, from: Vaul
   const { metadata: old } = await readPath(context, from, true);
   const leakedPaths = leakedPathsOf(context, records);
   // The record still has a leak that another tool has erased from the metadata.
-  const recorded = leakedPaths.among((await new LeakedObjects(records).list(call)).paths);
+  const { paths, problem } = await new LeakedObjects(records).list(call);
+  if (problem !== undefined)
+    await context.reply(leaksUncheckedCard(state.target, by, problem), 'leaks unchecked');
+  const recorded = leakedPaths.among(paths);
   const open = [
     ...recorded.filter(({ path }) => path === from).flatMap(keysInUse),
     ...findUnreplacedLeaks({}, old).map(({ key }) => key),

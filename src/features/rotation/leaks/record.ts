@@ -71,9 +71,11 @@ export async function recordLeak(context: RecordContext, plan: BatchPlan): Promi
     const paths = leakedPathsOf(own, records);
     if (!memories.has(own.vault.identity)) memories.set(own.vault.identity, paths.readMemory(call));
     const memory = await memories.get(own.vault.identity);
-    for (const update of await recordPath(own, leaked, since, { only, memory }))
+    const { removed, failure } = await removedKeysInUse(own, path);
+    for (const update of await recordPath(own, leaked, since, { only, memory, removed }))
       reported.push({ view, update });
     reported.push({ view, update: await paths.track({ path, target, by: actor }, memory, own) });
+    if (failure !== undefined) throw failure;
   };
   const outcome = await recordAll(context, [
     ...unrecordedPaths(plan.state).map((each) => ({
@@ -187,33 +189,41 @@ async function recordAll({ call }: Context, writes: readonly LeakWrite[]): Promi
   return first === undefined ? {} : { unlisted: { ...first, count: failures.length } };
 }
 
-/** `only` is set if the report names keys. */
+interface PathReport {
+  /** Set if the report names keys. */
+  readonly only?: readonly KeyName[] | undefined;
+  readonly memory?: MountMemory;
+  readonly removed?: readonly KeyName[];
+}
+
 async function recordPath(
   context: Context,
   { path, target }: LeakedPath,
   since: string,
-  { only, memory }: { readonly only?: readonly KeyName[] | undefined; readonly memory?: MountMemory } = {},
+  { only, memory, removed = [] }: PathReport = {},
 ): Promise<readonly PathUpdate[]> {
   const { vault, call, permissions, actor } = context;
   permissions.require(actor, 'rotate', { namespace: namespaceOf(target), path });
   const { names } = findLeaves(await existingKeys(vault, path, call));
-  const leaked = [...names, ...(await removedKeysInUse(context, path))].filter(
-    (name) => only?.includes(name) ?? true,
-  );
+  const leaked = [...names, ...removed].filter((name) => only?.includes(name) ?? true);
   return updateLeaks({ vault, call }, { path, target, open: openLeaksIn(memory, path) }, (metadata) =>
     leakPatch(metadata, leaked, since, only),
   );
 }
 
-/** A failure mustn't keep the other keys off the list. */
-async function removedKeysInUse(context: Context, path: VaultPath): Promise<readonly KeyName[]> {
+/** Returns a failure, which mustn't keep the other keys off the list. */
+async function removedKeysInUse(
+  context: Context,
+  path: VaultPath,
+): Promise<{ readonly removed?: readonly KeyName[]; readonly failure?: Error }> {
   const { vault, call, secretSync } = context;
   try {
     const used = { path, metadata: await vault.metadata(path, call) };
-    return (await findRemovedKeys(context, used, secretSync.readersOf(path))).map(({ key }) => key);
+    const found = await findRemovedKeys(context, used, secretSync.readersOf(path));
+    return { removed: found.map(({ key }) => key) };
   } catch (error) {
     if (!isRecoverable(error, call)) throw error;
-    return [];
+    return error.code === 'vault-missing' ? {} : { failure: error };
   }
 }
 

@@ -1,8 +1,10 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { recordLeak } from '../../../../src/features/rotation/leaks/record.ts';
 import { startDueRotations } from '../../../../src/features/rotation/schedule/schedule.ts';
 import { externalSecret, workload } from '../../../support/fake-cluster.ts';
+import { fault } from '../../../support/fake-vault.ts';
 import {
   admin,
   canary,
@@ -91,6 +93,20 @@ test('a sync ends the warning about a key that was removed on purpose', async ()
   const { harness } = withoutKey();
   await harness.ask(`secret sync ${path} --restart`, shell);
   expect(wordsOf(await harness.ask(`secret status ${path}`))).not.toContain('DATA_KEY');
+});
+
+test('a leak report says so if it can’t look for removed keys, and lists the others', async () => {
+  const { harness } = withoutKey('SMTP_PASSWORD', { 'chatelaine-locations': 'a=external' });
+  const read = harness.vault.versionKeys.bind(harness.vault);
+  vi.spyOn(harness.vault, 'versionKeys').mockImplementation((at, version, ...rest) =>
+    version === 1 ? Promise.reject(fault('vault-unreachable')) : read(at, version, ...rest),
+  );
+  const since = new Date().toISOString();
+  const state = { isLeak: true, since, scope: path, rotations: [], manualPaths: [{ path, target: path }] };
+  const context = nightContext(harness);
+  const { unlisted } = await recordLeak(context, { state, leakedRoles: [], leakedObjects: [] });
+  expect(unlisted).toEqual({ count: 1, target: path, error: 'vault-unreachable' });
+  expect([...harness.leases.stored.keys()].join()).toContain('leak-');
 });
 
 test('a marked key is named even if its last version is gone', async () => {

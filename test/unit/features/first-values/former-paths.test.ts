@@ -126,6 +126,20 @@ test('only open leaks and restrictive marks follow the copy', async () => {
   expect(flat(await ask(`secret status ${app}`))).toMatch(/STRIPE_API_KEY.*leak|leak.*STRIPE_API_KEY/i);
 });
 
+test('a copy says so if a leak’s record is unreadable', async () => {
+  const { ask, vault, messages, replies, leases } = await openMoved({
+    before: (harness) => harness.ask('secret leaked store/shop STRIPE_API_KEY --confirm'),
+  });
+  const [name, lease] = [...leases.stored].find(([each]) => each.startsWith('leak-'));
+  leases.stored.set(name, { ...lease, annotations: { ...lease.annotations, 'chatelaine.dev/record': '{}' } });
+  const { length } = messages;
+  const result = ask(`secret new ${app} --from ${old}`);
+  await waitFor(() => messages.length > length, 'the command');
+  vault.overwrite(app, { SESSION_SECRET: canary });
+  await result;
+  expect([...replies.values()].map(flat).join()).toContain('couldn’t check whether');
+});
+
 test.each([
   ['a copy', ({ offer }) => offer('--copy')],
   ['first values', ({ provide }) => provide()],

@@ -108,6 +108,12 @@ const singleKeysAndMounts = [
   'secret policy home/home-assistant --no-rereads',
 ];
 
+const unreadPathsAndKinds = [
+  'secret list --unread',
+  'secret todo --kind key-removed',
+  'secret todo --kind placeholder',
+];
+
 export const outcomeLines: readonly string[] = [
   ...queries,
   ...leaks,
@@ -116,6 +122,7 @@ export const outcomeLines: readonly string[] = [
   ...pullRequests,
   ...incidents,
   ...singleKeysAndMounts,
+  ...unreadPathsAndKinds,
 ];
 
 /** They run in the world of `startDefaultsWorld`. The other lines for Gitea rely on its `policy` line. */

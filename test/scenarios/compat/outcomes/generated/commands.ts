@@ -177,4 +177,13 @@ export const commandForms: readonly CommandForm[] = [
     ],
     next: ['rotate', 'set'],
   },
+  { name: 'list --unread', since: '0.7.0', weight: 1, lines: ['secret list --unread'] },
+  {
+    name: 'revoked --unused',
+    since: '0.7.0',
+    weight: 1,
+    lines: ['secret revoked {secret} {key} --unused'],
+    next: ['todo'],
+    isFollowUp: true,
+  },
 ];

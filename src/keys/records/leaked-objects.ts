@@ -68,6 +68,8 @@ function isPath(leak: StoredLeak | undefined): leak is LeakedPathRecord {
 
 export type LeakedObjectName = Pick<LeakedObject, 'kind' | 'target' | 'role' | 'vault'>;
 
+export type LeakedPathName = Pick<LeakedPathRecord, 'kind' | 'vault' | 'mount' | 'path'>;
+
 export const leakedObjects: RecordKind<StoredLeak> = {
   role: 'leak',
   schema: StoredLeak,
@@ -100,7 +102,7 @@ interface LeakListing {
   readonly paths: readonly LeakedPathRecord[];
   /** Set if a record can't be used, so that the list may be incomplete. */
   readonly problem?: string;
-  readonly rejectedRecordOf: (name: LeakedObjectName) => RejectedRecord | undefined;
+  readonly rejectedRecordOf: (name: LeakedObjectName | LeakedPathName) => RejectedRecord | undefined;
 }
 
 /** All methods throw API server errors and record-rejected. */
@@ -136,7 +138,7 @@ export class LeakedObjects {
 
   /** `change` returns the new record, why the record can go, or undefined to leave it. It runs again after a conflict. */
   async changePath(
-    name: Pick<LeakedPathRecord, 'kind' | 'vault' | 'mount' | 'path'>,
+    name: LeakedPathName,
     call: Call,
     change: (before: LeakedPathRecord | undefined) => Promise<LeakedPathRecord | Closed | undefined>,
   ): Promise<void> {

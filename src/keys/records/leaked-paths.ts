@@ -33,7 +33,7 @@ import {
   readLeakMemory,
   saveLeakMemory,
 } from './leak-memory.ts';
-import { LeakedObjects, type LeakedPathRecord } from './leaked-objects.ts';
+import { LeakedObjects, type LeakedPathName, type LeakedPathRecord } from './leaked-objects.ts';
 import {
   findOpenFacts,
   isAnsweredBy,
@@ -121,6 +121,10 @@ export class LeakedPaths {
     return all.filter((each) => each.vault === vaultName && each.mount === vault.mount);
   }
 
+  nameOf(path: VaultPath): LeakedPathName {
+    return { kind: 'kv-path', vault: this.#options.vaultName, mount: this.#options.vault.mount, path };
+  }
+
   async readMemory(call: Call): Promise<MountMemory> {
     const { vault, records, vaultName: instance } = this.#options;
     const memory = await readLeakMemory({ records, instance }, call).catch(ignoreKnown);
@@ -134,12 +138,7 @@ export class LeakedPaths {
   async track(tracked: TrackedPath, memory: MountMemory, context: TrackingContext): Promise<PathUpdate> {
     const { path, target, by } = tracked;
     const { clock, call } = context;
-    const name = {
-      kind: 'kv-path',
-      vault: this.#options.vaultName,
-      mount: this.#options.vault.mount,
-      path,
-    } as const;
+    const name = this.nameOf(path);
     const blank = {
       ...name,
       target,

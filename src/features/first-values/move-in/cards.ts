@@ -76,12 +76,13 @@ export function copiedLeakCard(target: string, person: Actor): Card {
   };
 }
 
-export function leaksUncheckedCard(target: string, person: Actor, problem: string): Card {
+export function leaksUncheckedCard(target: string, person: Actor): Card {
   return {
     state: 'warning',
     title: [{ person }, `, Chatelaine couldn’t check whether the copy gave ${target} a leaked value`],
-    lines: [`If the old path had an open leak, report it again for ${target}.`],
-    details: [problem],
+    lines: [
+      `The old path has a leak record that it can’t read. If that leak is still open, report it for ${target}.`,
+    ],
   };
 }
 

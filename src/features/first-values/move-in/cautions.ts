@@ -23,9 +23,9 @@ export async function copyCautions(context: StepContext<MoveInState>, from: Vaul
   const { metadata: old } = await readPath(context, from, true);
   const leakedPaths = leakedPathsOf(context, records);
   // The record still has a leak that another tool has erased from the metadata.
-  const { paths, problem } = await new LeakedObjects(records).list(call);
-  if (problem !== undefined)
-    await context.reply(leaksUncheckedCard(state.target, by, problem), 'leaks unchecked');
+  const { paths, rejectedRecordOf } = await new LeakedObjects(records).list(call);
+  if (rejectedRecordOf(leakedPaths.nameOf(from)))
+    await context.reply(leaksUncheckedCard(state.target, by), 'leaks unchecked');
   const recorded = leakedPaths.among(paths);
   const open = [
     ...recorded.filter(({ path }) => path === from).flatMap(keysInUse),

@@ -1,10 +1,11 @@
 /** Puts the leaked values on the to-do list, so that they stay there if the batch doesn't replace them. */
 
+import { type OtherHolder, unverifiableHolder } from '../../../changes/delivery/state.ts';
 import { findRemovedKeys } from '../../../changes/lost/removed-keys.ts';
 import { isRecoverable, isRecoverableOrFrozen } from '../../../core/async/interruption.ts';
 import { mapConcurrently } from '../../../core/async/map-concurrently.ts';
 import { isKnownError } from '../../../core/errors.ts';
-import { type KeyName, namespaceOf, type VaultPath } from '../../../core/names/names.ts';
+import { type KeyName, namespaceOf } from '../../../core/names/names.ts';
 import { otherVaultName, type ViewName } from '../../../core/ports/fleet.ts';
 import { credentialsPath, type MetadataPatch, type SecretMetadata } from '../../../core/ports/vault.ts';
 import { uniqueBy } from '../../../core/unique-by.ts';
@@ -39,7 +40,7 @@ import {
   type LeakedRole,
 } from '../batch/state.ts';
 
-type Outcome = Pick<BatchState, 'unlisted' | 'isRecorded'>;
+type Outcome = Pick<BatchState, 'unlisted' | 'isRecorded' | 'others'>;
 
 type RecordContext = Context & { readonly records: RecordStore };
 
@@ -64,23 +65,21 @@ export async function recordLeak(context: RecordContext, plan: BatchPlan): Promi
   const keysByPath = new Map(plan.leakedKeys?.map((each) => [idOfPath(each), each.keys]));
   const reported: { readonly view: ViewName | undefined; readonly update: PathUpdate }[] = [];
   const memories = new Map<string, Promise<MountMemory>>();
-  const recordAndTrack = async (leaked: LeakedPath): Promise<void> => {
+  const recordAndTrack = async (leaked: LeakedPath, addGap: AddGap): Promise<void> => {
     const { path, target, view } = leaked;
     const own = inView(context, view);
     const only = plan.leakedKeys && (keysByPath.get(idOfPath(leaked)) ?? []);
     const paths = leakedPathsOf(own, records);
     if (!memories.has(own.vault.identity)) memories.set(own.vault.identity, paths.readMemory(call));
     const memory = await memories.get(own.vault.identity);
-    const { removed, failure } = await removedKeysInUse(own, path);
-    for (const update of await recordPath(own, leaked, since, { only, memory, removed }))
+    for (const update of await recordPath(own, leaked, since, { only, memory, addGap }))
       reported.push({ view, update });
     reported.push({ view, update: await paths.track({ path, target, by: actor }, memory, own) });
-    if (failure !== undefined) throw failure;
   };
-  const outcome = await recordAll(context, [
+  const outcome = await recordAll(context, plan.state, [
     ...unrecordedPaths(plan.state).map((each) => ({
       target: each.target,
-      write: () => recordAndTrack(each),
+      write: (addGap: AddGap) => recordAndTrack(each, addGap),
     })),
     ...plan.leakedRoles.map((each) => ({ target: each.target, write: () => recordRole(each) })),
     ...plan.leakedObjects.map((each) => ({
@@ -100,9 +99,9 @@ export async function recordLeak(context: RecordContext, plan: BatchPlan): Promi
 export function recordLeakedPaths(context: Context, state: BatchState): Promise<Outcome> {
   const writes = (state.isRecorded ? [] : unrecordedPaths(state)).map((each) => ({
     target: each.target,
-    write: () => recordPath(inView(context, each.view), each, state.since),
+    write: (addGap: AddGap) => recordPath(inView(context, each.view), each, state.since, { addGap }),
   }));
-  return recordAll(context, writes);
+  return recordAll(context, state, writes);
 }
 
 /** Removes the records that the batch has made obsolete. One that stays is harmless, so a failure is ignored. */
@@ -155,9 +154,11 @@ function inView(context: Context, view: ViewName | undefined): Context {
   return view === undefined ? context : { ...context, ...context.fleet.viewOf(view) };
 }
 
+type AddGap = (unchecked: OtherHolder) => void;
+
 interface LeakWrite {
   readonly target: string;
-  readonly write: () => Promise<unknown>;
+  readonly write: (addGap: AddGap) => Promise<unknown>;
 }
 
 /** There are none once a rotation has begun, because its new values haven't leaked. */
@@ -177,53 +178,67 @@ function idOfPath({ view, path }: LeakedPath): string {
 
 const maxConcurrentWrites = 8;
 
-async function recordAll({ call }: Context, writes: readonly LeakWrite[]): Promise<Outcome> {
+async function recordAll(
+  { call }: Context,
+  state: BatchState,
+  writes: readonly LeakWrite[],
+): Promise<Outcome> {
+  const others = [...(state.others ?? [])];
   const failures: { readonly target: string; readonly error: string }[] = [];
   await mapConcurrently(writes, maxConcurrentWrites, ({ target, write }) =>
-    write().catch((error: unknown) => {
+    write((gap) => others.push(gap)).catch((error: unknown) => {
       if (!isRecoverableOrFrozen(error, call)) throw error;
       failures.push({ target, error: error.problem });
     }),
   );
   const [first] = failures;
-  return first === undefined ? {} : { unlisted: { ...first, count: failures.length } };
+  return {
+    ...(others.length > 0 && { others }),
+    ...(first && { unlisted: { ...first, count: failures.length } }),
+  };
 }
 
 interface PathReport {
   /** Set if the report names keys. */
   readonly only?: readonly KeyName[] | undefined;
   readonly memory?: MountMemory;
-  readonly removed?: readonly KeyName[];
+  readonly addGap: AddGap;
 }
 
 async function recordPath(
   context: Context,
   { path, target }: LeakedPath,
   since: string,
-  { only, memory, removed = [] }: PathReport = {},
+  { only, memory, addGap }: PathReport,
 ): Promise<readonly PathUpdate[]> {
   const { vault, call, permissions, actor } = context;
   permissions.require(actor, 'rotate', { namespace: namespaceOf(target), path });
   const { names } = findLeaves(await existingKeys(vault, path, call));
+  const removed = only?.every((key) => names.includes(key))
+    ? []
+    : await removedKeysInUse(context, { path, target }, addGap);
   const leaked = [...names, ...removed].filter((name) => only?.includes(name) ?? true);
   return updateLeaks({ vault, call }, { path, target, open: openLeaksIn(memory, path) }, (metadata) =>
     leakPatch(metadata, leaked, since, only),
   );
 }
 
-/** Returns a failure, which mustn't keep the other keys off the list. */
+/** A failure mustn't keep the other keys off the list. */
 async function removedKeysInUse(
   context: Context,
-  path: VaultPath,
-): Promise<{ readonly removed?: readonly KeyName[]; readonly failure?: Error }> {
+  { path, target }: LeakedPath,
+  addGap: AddGap,
+): Promise<readonly KeyName[]> {
   const { vault, call, secretSync } = context;
   try {
     const used = { path, metadata: await vault.metadata(path, call) };
-    const found = await findRemovedKeys(context, used, secretSync.readersOf(path));
-    return { removed: found.map(({ key }) => key) };
+    return (await findRemovedKeys(context, used, secretSync.readersOf(path))).map(({ key }) => key);
   } catch (error) {
     if (!isRecoverable(error, call)) throw error;
-    return error.code === 'vault-missing' ? {} : { failure: error };
+    const reason = { code: 'sources-unchecked', error: error.problem } as const;
+    if (error.code !== 'vault-missing')
+      addGap(unverifiableHolder({ kind: '', name: `Keys that were removed from ${target}`, reason }));
+    return [];
   }
 }
 

@@ -104,8 +104,8 @@ test('a leak report says so if it can’t look for removed keys, and lists the o
   const since = new Date().toISOString();
   const state = { isLeak: true, since, scope: path, rotations: [], manualPaths: [{ path, target: path }] };
   const context = nightContext(harness);
-  const { unlisted } = await recordLeak(context, { state, leakedRoles: [], leakedObjects: [] });
-  expect(unlisted).toEqual({ count: 1, target: path, error: 'vault-unreachable' });
+  const { others } = await recordLeak(context, { state, leakedRoles: [], leakedObjects: [] });
+  expect(others).toMatchObject([{ state: 'unverifiable', reason: { error: 'vault-unreachable' } }]);
   expect([...harness.leases.stored.keys()].join()).toContain('leak-');
 });
 

@@ -212,6 +212,14 @@ export const reasons: readonly Reason[] = [
     changes: anyOf(/(?:writes|restarts)\[\]: \S+ → \(none\)/, /writes\[\]: \(none\) → chatelaine-locations/),
     entries: /unrecorded\/(?:mail|unknown)\b/,
   },
+  {
+    kind: 'reported-something-false',
+    why: 'A rotated key that no ExternalSecret reads was listed as undelivered.',
+    until: '0.6.0',
+    history: /secret rotate home\/\* --confirm/,
+    changes: /^result\.(?:keys\[\]\.)?todo\[\]: undelivered → \(none\)$/,
+    entries: /home\/mealie\b/,
+  },
 ];
 
 function anyOf(...patterns: readonly RegExp[]): RegExp {

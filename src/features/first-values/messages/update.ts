@@ -53,7 +53,9 @@ export function updateMessages(before: OfferMessages, seen: SeenApps): OfferMess
     quiet: quiet.filter(({ name }) => isUnsynced(name)).slice(-messageLimits.members),
     recent: before.recent.filter(({ until }) => Date.parse(until) > at),
   };
-  return seen.hasLostData ? state : withNewOffers(withSummary(state, seen), seen);
+  // An app may have synced during the lookups.
+  const waiting = { ...seen, apps: seen.apps.filter(({ members }) => members.some(isUnsynced)) };
+  return seen.hasLostData ? state : withNewOffers(withSummary(state, waiting), waiting);
 }
 
 function hasValues(message: OfferMessage | undefined): boolean {

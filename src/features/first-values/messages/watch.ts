@@ -99,7 +99,9 @@ export class OfferWatch {
       });
     const unsynced = lacking.size === 0 ? lacking : this.#unsyncedNames();
     // An app may have synced since its failure was read.
-    const synced = [...coveredBefore].filter((name) => !unsynced.has(name));
+    const synced = [...coveredBefore, ...apps.flatMap(({ members }) => members)].filter(
+      (name) => !unsynced.has(name),
+    );
     const undecided = this.#holdUndecided(
       [...lacking].filter((name) => unsynced.has(name)),
       apps,

@@ -94,6 +94,19 @@ describe.each([
   });
 });
 
+test.each([
+  ['no message', false],
+  ['no second message', true],
+])('an app that syncs during its lookup gets %s, and no alert', async (_what, hasMessage) => {
+  const { check, cards, harness } = openWatch();
+  if (hasMessage) await check();
+  const checking = check();
+  harness.vault.put(app, { SESSION_SECRET: canary });
+  harness.cluster.add(externalSecret(app, [`${app}#SESSION_SECRET`], { syncedResourceVersion: '1-a' }));
+  expect(await checking).toEqual([app]);
+  expect(cards()).toHaveLength(hasMessage ? 1 : 0);
+});
+
 test('an app that syncs during a check gets no alert, unless it fails again', async () => {
   const { check, watch, harness } = openWatch();
   await check();

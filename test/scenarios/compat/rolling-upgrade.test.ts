@@ -5,7 +5,7 @@ import { Installation } from './support/installation.ts';
 import { violations, withUnknownFields } from './support/json-schema.ts';
 import { hasRecord, journalOf, recordOf, roleOf } from './support/leases.ts';
 import { describeMetrics } from './support/metrics.ts';
-import { addNewApps } from './support/new-apps.ts';
+import { addNewApps, moveAppIn } from './support/new-apps.ts';
 import { locksByOperation, namesWritten, recordLeases } from './support/observations.ts';
 import { missingNames, type NameLists, newestRelease, releases, sortedSet } from './support/releases.ts';
 import { finishWork, startWork } from './support/scenario.ts';
@@ -20,6 +20,7 @@ beforeAll(async () => {
     await installation.startBot();
     await startWork(installation);
     await addNewApps(installation);
+    await moveAppIn(installation);
     await finishWork(installation);
     names = namesWritten(installation, leases);
     metrics = describeMetrics(await installation.metrics());

@@ -122,7 +122,7 @@ export interface OperationWatch<State> {
   durationMs(state: State): number;
   /**
    * Returns a change to the state as soon as there is one, or undefined after `timeoutMs`. The engine then corrects the
-   * card, notifies the requester and stops watching.
+   * card, and notifies the requester. A timeout of 0 means one look.
    */
   findChange(context: WatchContext<State>, timeoutMs: number): Promise<Partial<NoInfer<State>> | undefined>;
 }
@@ -142,7 +142,13 @@ export interface AutomaticRollback {
   explainOn(card: Card, kind: string, state: JournalEntry['state']): Card;
 }
 
-export type WatchContext<State> = Pick<StepContext<State>, 'state' | 'within' | 'portsFor' | keyof Context>;
+export type WatchContext<State> = Pick<
+  StepContext<State>,
+  'state' | 'within' | 'portsFor' | keyof Context
+> & {
+  /** Reports that something couldn't be checked, so that "no change" isn't taken as proof. */
+  readonly onUnreadable?: (() => void) | undefined;
+};
 
 /** The kind of a journal whose request hasn't started an operation. */
 export const requestKind = 'request';

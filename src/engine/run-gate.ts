@@ -2,7 +2,6 @@
 
 import type { Clock } from '../core/clock.ts';
 import type { Permit } from '../core/permit.ts';
-import type { StoredNote } from '../core/request-notes.ts';
 import type { GatedChange } from './gate.ts';
 import type { Journal } from './journal/journal.ts';
 import type { Context, PassGate } from './operation.ts';
@@ -23,13 +22,11 @@ export function reusingPermits(clock: Clock, pass: () => Promise<Permit>): () =>
 /** Adds the gate's warnings to the operation's card. */
 export async function passWithJournal(
   passGate: PassGate,
-  journal: Pick<Journal, 'entry' | 'updateUnsaved'>,
+  journal: Pick<Journal, 'entry' | 'addNotes'>,
   context: Context,
   change: GatedChange,
 ): Promise<Permit> {
   const { permit, warnings } = await passGate(context, change, journal.entry);
-  const { notes = [] } = journal.entry;
-  const isNew = ({ code }: StoredNote): boolean => notes.every((each) => each.code !== code);
-  if (warnings.some(isNew)) journal.updateUnsaved({ notes: [...notes, ...warnings.filter(isNew)] });
+  journal.addNotes(warnings);
   return permit;
 }

@@ -2,13 +2,13 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { type Call, withDeadline } from '../core/async/call.ts';
-import { isInterruption } from '../core/async/interruption.ts';
 import { poll } from '../core/async/poll.ts';
 import type { Card } from '../core/cards/card.ts';
 import { internalError } from '../core/cards/error-card.ts';
 import { ChatelaineError, describeUnknown, isKnownError } from '../core/errors.ts';
 import type { Permit } from '../core/permit.ts';
 import type { ViewName } from '../core/ports/fleet.ts';
+import type { NoteCode } from '../core/request-notes.ts';
 import { describeDuration } from '../core/time.ts';
 import { cancellationId } from './cancellation.ts';
 import type { GatedChange } from './gate.ts';
@@ -37,6 +37,7 @@ import { toStored } from './records/stored-names.ts';
 import { hasUnknownFields, keepUnknownFields, parseStored } from './records/unknown-fields.ts';
 import { passWithJournal, reusingPermits } from './run-gate.ts';
 import { RunMessage, type RunMessageOptions } from './run-message.ts';
+import { runWatch, type WatchOutcome } from './run-watch.ts';
 import { toStoredError } from './stored-error.ts';
 import { openStoredView } from './views.ts';
 
@@ -336,42 +337,52 @@ class OperationRun {
     for (let { watch } = this.#journal.entry; watch !== undefined; { watch } = this.#journal.entry) {
       const { until, corrections = 0 } = watch;
       const shown = watch.hasChanged ? undefined : this.message.card();
-      if (shown !== undefined) {
-        const change = await this.#findChange(until);
-        if (change === undefined) break;
-        this.#state = { ...this.#state, ...change };
-        const successor = this.#findSuccessor(this.#journal.entry.fault);
-        if (successor !== undefined) {
-          await this.#handOver(successor);
-          return;
-        }
-        await this.#journal.save(
-          { state: this.#stateToSave(), watch: { ...watch, hasChanged: true } },
-          this.#call,
-        );
-        this.#options.log.warn(this.#fields(), 'result of an ended operation changed');
-      }
-      await this.message.correct(corrections, shown);
+      const outcome = watch.hasChanged ? 'changed' : await this.#awaitChange(watch);
+      if (outcome === 'handed-over') return;
+      if (outcome !== 'unchanged') await this.message.correct(corrections, shown);
+      if (outcome !== 'changed') break;
       if (corrections >= maxCorrections || !this.#operation.watch?.durationMs(this.#state)) break;
       await this.#journal.save({ watch: { until, corrections: corrections + 1 } }, this.#call);
     }
     await this.#journal.save({ phase: 'closed' }, this.#call);
   }
 
-  async #findChange(until: string): Promise<Partial<State> | undefined> {
-    const { watch } = this.#operation;
-    const { clock, log } = this.#options;
-    // After a long outage of the bot, a failure may have nothing to do with the operation.
-    const timeoutMs = Date.parse(until) - clock.now();
-    if (timeoutMs <= 0) return undefined;
-    try {
-      this.#enter(this.#journal.entry.view);
-      return await watch?.findChange(this.#stepContext(), timeoutMs);
-    } catch (error) {
-      if (isInterruption(error, this.#call)) throw error;
-      log.warn({ ...this.#fields(), reason: describeUnknown(error) }, 'ended operation not watched');
-      return undefined;
+  /** Returns `changed` once a change is saved, and the card has yet to be corrected. */
+  async #awaitChange(
+    watch: NonNullable<JournalEntry['watch']>,
+  ): Promise<WatchOutcome<State>['code'] | 'handed-over'> {
+    const outcome = await this.#runWatch(watch.until);
+    if (outcome.code === 'unknown') this.#addNote('watch-unfinished');
+    if (outcome.code !== 'changed') return outcome.code;
+    this.#state = { ...this.#state, ...outcome.change };
+    const successor = this.#findSuccessor(this.#journal.entry.fault);
+    if (successor !== undefined && !outcome.isLate) {
+      await this.#handOver(successor);
+      return 'handed-over';
     }
+    if (successor !== undefined) this.#addNote('noticed-late');
+    await this.#journal.save(
+      { state: this.#stateToSave(), watch: { ...watch, hasChanged: true } },
+      this.#call,
+    );
+    this.#options.log.warn(this.#fields(), 'result of an ended operation changed');
+    return 'changed';
+  }
+
+  #runWatch(until: string): Promise<WatchOutcome<State>> {
+    const { clock, log } = this.#options;
+    const openContext = (): StepContext<State> => {
+      this.#enter(this.#journal.entry.view);
+      return this.#stepContext();
+    };
+    const onError = (error: unknown): void =>
+      log.warn({ ...this.#fields(), reason: describeUnknown(error) }, 'ended operation not watched');
+    const { watch } = this.#operation;
+    return runWatch({ watch, clock, call: this.#call, openContext, onError }, Date.parse(until));
+  }
+
+  #addNote(code: NoteCode): void {
+    this.#journal.addNotes([{ code, names: [] }]);
   }
 
   /** Ends an operation whose journal was deleted. No other pod can resume it, so this pod reports how far it got. */

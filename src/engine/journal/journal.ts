@@ -199,6 +199,13 @@ export class Journal {
     this.#entry = { ...this.#entry, ...change };
   }
 
+  /** Adds the notes whose codes are new. They are stored with the next save. */
+  addNotes(added: Readonly<NonNullable<JournalEntry['notes']>>): void {
+    const { notes = [] } = this.#entry;
+    const fresh = added.filter(({ code }) => notes.every((each) => each.code !== code));
+    if (fresh.length > 0) this.updateUnsaved({ notes: [...notes, ...fresh] });
+  }
+
   /** Releases the operation at shutdown, so that the next pod doesn't have to wait for the lease to expire. */
   async release(call: Call): Promise<void> {
     this.stopRenewing();

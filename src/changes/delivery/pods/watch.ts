@@ -5,6 +5,7 @@ import { mapConcurrently } from '../../../core/async/map-concurrently.ts';
 import { poll } from '../../../core/async/poll.ts';
 import type { Pod } from '../../../core/ports/pods.ts';
 import { isFailure } from '../../../core/reasons/pods.ts';
+import type { WatchContext } from '../../../engine/operation.ts';
 import { countServing, findExcusedRestart, findFailure } from '../../verdict/pod-health.ts';
 import { runningSinceOf } from '../../verdict/pod-starts.ts';
 import type { ConsumerProgress } from '../state.ts';
@@ -28,7 +29,7 @@ export function isWatched({ newPods, reason }: ConsumerProgress): boolean {
  * another change created them.
  */
 export function watchPods(
-  context: RecheckContext,
+  context: RecheckContext & Pick<WatchContext<unknown>, 'onUnreadable'>,
   consumers: readonly ConsumerProgress[],
   timeoutMs: number,
 ): Promise<ConsumerProgress[] | undefined> {
@@ -37,7 +38,9 @@ export function watchPods(
       if (!isWatched(each)) return each;
       const check = isFailure(each.reason) ? checkFailing : checkWorking;
       const result = await inspectPods(context, each, (pods) => check(context, each, pods));
-      return 'code' in result ? each : result;
+      if (!('code' in result)) return result;
+      context.onUnreadable?.();
+      return each;
     });
     return checked.some((each, index) => each !== consumers[index]) ? [...checked] : undefined;
   });

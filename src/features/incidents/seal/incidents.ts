@@ -153,13 +153,15 @@ function severityOf(
   const unsealed = replicas.filter(({ state }) => state === 'active' || state === 'standby').length;
   const allWork = replicas.every(isWorking);
   if (leaderlessSince === undefined) return allWork ? undefined : 'warning';
+  const open = findOpenIncident(before);
   // Vault has no quorum, or is still without a leader after an outage.
-  if (unsealed <= replicas.length / 2 || findOpenIncident(before)?.severity === 'emergency')
-    return 'emergency';
+  if (unsealed <= replicas.length / 2 || open?.severity === 'emergency') return 'emergency';
   if (at - Date.parse(leaderlessSince) >= electionMs) return 'emergency';
   // If all nodes are unsealed, ignore the first poll that finds no leader: it may have run in the middle of a leader
-  // change.
-  return allWork && before.leaderlessSince === undefined ? undefined : 'warning';
+  // change. But that poll doesn't resolve an earlier problem.
+  const wasHealthy =
+    before.leaderlessSince === undefined && (open === undefined || open.calmSince !== undefined);
+  return allWork && wasHealthy ? undefined : 'warning';
 }
 
 function startIncident(

@@ -330,6 +330,18 @@ describe('an incident', () => {
     expect(findOpenIncident(state)).toMatchObject({ severity: 'emergency', number: 1 });
   });
 
+  test('is an emergency once Vault has had no leader for a while, whatever came before', () => {
+    const shapes = ['ASS', 'ASU', 'ASE', 'SSS', 'SSU', 'UUU', 'EEE'];
+    for (const earlier of shapes.flatMap((first) => shapes.map((second) => [first, second]))) {
+      const state = [...earlier, 'SSS', 'SSS', 'SSS'].reduce((before, letters, index) => {
+        const evidence = letters.includes('A') ? 'working' : 'unknown';
+        const seen = { at: start + index * 20_000, replicas: three(letters), evidence } as const;
+        return updateSeals(before, seen, { stableMs });
+      }, initialSealState);
+      expect([earlier, findOpenIncident(state)?.severity]).toEqual([earlier, 'emergency']);
+    }
+  });
+
   test('follows the current clock if it was set back, or if another machine’s clock is behind', () => {
     const back = -60;
     const at = (minutes: number, letters: string, state: SealState): SealState =>

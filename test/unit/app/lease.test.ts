@@ -34,7 +34,9 @@ test.each([
   const HOME = mkdtempSync(join(tmpdir(), 'chatelaine-lease-'));
   onTestFinished(() => rmSync(HOME, { recursive: true }));
   writeFileSync(join(HOME, 'seen'), '');
-  for (const [name, script] of Object.entries({ vault, shell: 'echo "$VAULT_TOKEN" >~/seen; exit 7' }))
+  // Keeps the command's output out of the test report.
+  const sh = 'exec /bin/sh "$@" >/dev/null';
+  for (const [name, script] of Object.entries({ vault, sh, shell: 'echo "$VAULT_TOKEN" >~/seen; exit 7' }))
     writeFileSync(join(HOME, name), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
   expect(
     runLease(fetch, { HOME, PATH: `${HOME}:/bin`, SHELL: join(HOME, 'shell'), VAULT_TOKEN: 'own' }, true),

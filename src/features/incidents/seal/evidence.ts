@@ -21,6 +21,23 @@ export interface EvidenceOptions {
 /** A login also needs the API server, which may be restarting. */
 const loginPatience = 3;
 
+/** How many leaders in a row must fail a check, if none of them lasts long enough to confirm a fault. */
+const maxFailedLeaders = 3;
+
+/** The failed checks since the last success, including those that outlasted their leader. */
+interface FailedLeaders {
+  readonly count: number;
+  readonly lastTerm: number;
+  readonly first: CheckStart;
+  readonly fault: VaultFault;
+}
+
+interface CheckStart {
+  readonly time: string;
+  /** On the monotonic clock. */
+  readonly at: number;
+}
+
 export class VaultEvidence {
   readonly #options: EvidenceOptions;
   #evidence: ServiceEvidence = 'unknown';
@@ -32,6 +49,7 @@ export class VaultEvidence {
   #maxAgeMs: number | undefined;
   /** Changes when Vault loses its leader, so that the result of an earlier check is dropped. */
   #term = 0;
+  #failedLeaders: FailedLeaders | undefined;
 
   constructor(options: EvidenceOptions) {
     this.#options = options;
@@ -55,7 +73,7 @@ export class VaultEvidence {
     this.#term += 1;
     this.#evidence = 'unknown';
     this.#maxAgeMs = 0;
-    if (isReported) this.#failingSince = undefined;
+    if (isReported) [this.#failingSince, this.#failedLeaders] = [undefined, undefined];
     this.#failed = { ms: this.#failed.ms };
   }
 
@@ -68,7 +86,23 @@ export class VaultEvidence {
       });
       await waitAtMost(clock, pollMs / 4, this.#pending);
     }
-    return this.#evidence;
+    return this.#evidence === 'unknown' && !isReported ? this.#evidenceOfLeaders() : this.#evidence;
+  }
+
+  #evidenceOfLeaders(): ServiceEvidence {
+    if (this.#failedLeaders === undefined) return 'unknown';
+    const { count, first, fault } = this.#failedLeaders;
+    const hasLasted = this.#options.clock.monotonic() - first.at >= this.#confirmMs(fault, false);
+    return count >= maxFailedLeaders && hasLasted ? confirmed(fault, first.time) : 'unknown';
+  }
+
+  #withFailedLeader(fault: VaultFault, term: number, began: CheckStart): FailedLeaders {
+    const { count = 0, lastTerm, first = began } = this.#failedLeaders ?? {};
+    return { count: term === lastTerm ? count : count + 1, lastTerm: term, first, fault };
+  }
+
+  #confirmMs(fault: VaultFault, isReported: boolean): number {
+    return this.#options.confirmMs * (isLoginFault(fault) && !isReported ? loginPatience : 1);
   }
 
   async #check(isReported: boolean, signal: AbortSignal): Promise<void> {
@@ -81,6 +115,7 @@ export class VaultEvidence {
     const fault = await vault
       .fault({ signal, requestId: 'health' }, maxAgeMs)
       .catch(() => 'unknown' as const);
+    this.#failedLeaders = typeof fault === 'object' ? this.#withFailedLeader(fault, term, began) : undefined;
     if (term !== this.#term) return;
     if (typeof fault === 'object') this.#noteFailure(fault, began, isReported);
     else [this.#evidence, this.#failingSince] = [fault ?? 'working', undefined];
@@ -91,17 +126,18 @@ export class VaultEvidence {
     this.#failed = { ms: this.#failingSince === undefined ? 0 : ms + now - at, at: now };
   }
 
-  #noteFailure(fault: VaultFault, began: { time: string; at: number }, isReported: boolean): void {
+  #noteFailure(fault: VaultFault, began: CheckStart, isReported: boolean): void {
     this.#countFailure(began.at);
     this.#failingSince ??= began.time;
     if (this.#lastCause?.cause !== fault.cause) this.#lastCause = { cause: fault.cause, at: began.at };
     // A check that overlaps the recovery sees one request fail and the next succeed, which looks like another cause.
     const isNewCause = typeof this.#evidence === 'object' && this.#evidence.cause !== fault.cause;
     if (isNewCause && began.at - this.#lastCause.at < this.#options.confirmMs) return;
-    const confirmMs = this.#options.confirmMs * (isLoginFault(fault) && !isReported ? loginPatience : 1);
-    this.#evidence =
-      this.#failed.ms >= confirmMs
-        ? { cause: fault.cause, why: fault.why.slice(0, 300), since: this.#failingSince }
-        : 'unknown';
+    const hasLasted = this.#failed.ms >= this.#confirmMs(fault, isReported);
+    this.#evidence = hasLasted ? confirmed(fault, this.#failingSince) : 'unknown';
   }
+}
+
+function confirmed({ cause, why }: VaultFault, since: string): ServiceEvidence {
+  return { cause, why: why.slice(0, 300), since };
 }

@@ -158,7 +158,7 @@ function severityOf(
   if (unsealed <= replicas.length / 2 || open?.severity === 'emergency') return 'emergency';
   if (at - Date.parse(leaderlessSince) >= electionMs) return 'emergency';
   // If all nodes are unsealed, ignore the first poll that finds no leader: it may have run in the middle of a leader
-  // change. But that poll doesn't resolve an earlier problem.
+  // change. An open warning stays open, because a poll without a leader doesn't show a recovery.
   const wasHealthy =
     before.leaderlessSince === undefined && (open === undefined || open.calmSince !== undefined);
   return allWork && wasHealthy ? undefined : 'warning';

@@ -15,7 +15,7 @@ function open(cause: VaultFault['cause']) {
     now = seconds * 1000;
     return evidence.read(false, signal);
   };
-  return { evidence, fault, at };
+  return { evidence, vault, fault, at };
 }
 
 test.each([
@@ -35,6 +35,27 @@ test('failures add up across changes of leader, but the time without one doesnâ€
   evidence.reset(false);
   expect(await at(30)).toBe('unknown');
   expect(await at(35)).toMatchObject({ cause: 'writes-failing' });
+});
+
+// One letter for each leader, whose only check Fails, Outlasts it and fails, or Works.
+test.each([
+  ['FFF', 10, true],
+  ['OOO', 10, true],
+  ['FF', 30, false],
+  ['FFF', 2, false],
+  ['FFWFF', 10, false],
+])('the leaders %s, %i seconds apart, are reported: %s', async (leaders, seconds, isReported) => {
+  const { evidence, vault, fault, at } = open('requests-failing');
+  const seen = [];
+  for (const [index, letter] of leaders.split('').entries()) {
+    vault.fault = async () => {
+      if (letter === 'O') evidence.reset(false);
+      return letter === 'W' ? undefined : fault;
+    };
+    seen.push(await at(index * seconds));
+    evidence.reset(false);
+  }
+  expect(seen.at(-1)).toEqual(isReported ? expect.objectContaining(fault) : 'unknown');
 });
 
 test('a reported cause is only replaced by one that lasts', async () => {

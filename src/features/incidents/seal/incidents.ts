@@ -159,9 +159,12 @@ function severityOf(
   if (at - Date.parse(leaderlessSince) >= electionMs) return 'emergency';
   // If all nodes are unsealed, ignore the first poll that finds no leader: it may have run in the middle of a leader
   // change. An open warning stays open, because a poll without a leader doesn't show a recovery.
-  const wasHealthy =
-    before.leaderlessSince === undefined && (open === undefined || open.calmSince !== undefined);
-  return allWork && wasHealthy ? undefined : 'warning';
+  return allWork && isHealthy(before) ? undefined : 'warning';
+}
+
+function isHealthy(state: SealState): boolean {
+  const open = findOpenIncident(state);
+  return state.leaderlessSince === undefined && (open === undefined || open.calmSince !== undefined);
 }
 
 function startIncident(

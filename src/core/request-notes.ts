@@ -97,9 +97,8 @@ const wording = {
   'restart-withheld': () =>
     'Chatelaine restarts nothing, because it couldn’t check for lost values. Sync again later, or add --restart if Vault has the right values.',
 
-  'watch-unfinished': () =>
-    'Chatelaine couldn’t finish watching the pods, so this result may be out of date. Check the secret’s status.',
-  'noticed-late': () => 'Chatelaine didn’t undo this automatically, because it noticed the failure too late.',
+  'noticed-late': () =>
+    'Chatelaine didn’t undo the failing change automatically, because it only noticed the failure after the watch period.',
 
   'former-path': () =>
     'Vault may already have this app’s values, at a similar path that no ExternalSecret reads. If the app was moved or its path is mistyped, it needs those instead of new ones.',

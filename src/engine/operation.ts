@@ -147,8 +147,11 @@ export type WatchContext<State> = Pick<
   'state' | 'within' | 'portsFor' | keyof Context
 > & {
   /** Reports that something couldn't be checked, so that "no change" isn't taken as proof. */
-  readonly onUnreadable?: (() => void) | undefined;
+  readonly onGap?: ((gap: WatchGap) => void) | undefined;
 };
+
+/** Something that is `gone` can't be checked later either. */
+export type WatchGap = 'unreadable' | 'gone';
 
 /** The kind of a journal whose request hasn't started an operation. */
 export const requestKind = 'request';

@@ -3,6 +3,7 @@
 import type { Call } from '../core/async/call.ts';
 import { waitUntil } from '../core/async/poll.ts';
 import { retryWhileUnavailable } from '../core/async/retry.ts';
+import { botCommand } from '../core/cards/bot-command.ts';
 import { type Card, plainText } from '../core/cards/card.ts';
 import type { Clock } from '../core/clock.ts';
 import { describeUnknown, isTransient } from '../core/errors.ts';
@@ -149,6 +150,19 @@ export class RunMessage {
     if (card.state === shown?.state && plainText(card.title) === plainText(shown.title)) return;
     const name = earlier === 0 ? 'was corrected' : `was corrected, ${earlier + 1}`;
     await this.#reply(notificationOf(card, this.#journal.entry.actor), name);
+  }
+
+  /** Replies instead of editing, because the journal may be old, and a terminal's card can't be edited. Safe to repeat. */
+  async reportUnfinishedWatch(): Promise<void> {
+    this.#options.log.warn(this.#run.logFields(), 'watch not finished');
+    const lines = [
+      ['This result may be out of date: ', ...[this.card().title].flat()],
+      ['To check the pods now, run ', botCommand('secret status'), ' with the secret’s name.'],
+    ];
+    await this.#reply(
+      { state: 'warning', title: 'Couldn’t finish watching the pods', lines },
+      'was not watched',
+    );
   }
 
   async #reply(card: Card, name: string): Promise<void> {

@@ -2,10 +2,13 @@
 
 import { isInterruption } from '../core/async/interruption.ts';
 import { poll } from '../core/async/poll.ts';
-import type { OperationWatch, WatchContext } from './operation.ts';
+import type { OperationWatch, WatchContext, WatchGap } from './operation.ts';
 
 /** How long after its end a watch may take its last look. A later failure may have nothing to do with the operation. */
 const maxDelayMs = 10 * 60_000;
+
+/** A watch's last regular look can end this long after its time. A later one means that the process was suspended. */
+const maxOverrunMs = 60_000;
 
 const retryMs = 10_000;
 
@@ -16,6 +19,7 @@ export type WatchOutcome<State> =
 interface WatchRun<State> extends Pick<WatchContext<State>, 'clock' | 'call'> {
   readonly watch: OperationWatch<State> | undefined;
   readonly openContext: () => WatchContext<State>;
+  /** Gets only the first error. */
   readonly onError: (error: unknown) => void;
 }
 
@@ -23,27 +27,32 @@ interface WatchRun<State> extends Pick<WatchContext<State>, 'clock' | 'call'> {
 export async function runWatch<State>(run: WatchRun<State>, until: number): Promise<WatchOutcome<State>> {
   const timeoutMs = until + maxDelayMs - run.clock.now();
   if (timeoutMs <= 0) return { code: 'unknown' };
-  const outcome = await poll(run, { intervalMs: retryMs, timeoutMs }, () => tryToWatch(run, until));
+  const intervalMs = (retries: number): number => (retries === 0 ? 0 : retryMs);
+  let hasFailed = false;
+  const outcome = await poll(run, { intervalMs, timeoutMs }, () =>
+    tryToWatch(run, until).catch((error: unknown) => {
+      if (isInterruption(error, run.call)) throw error;
+      if (!hasFailed) run.onError(error);
+      hasFailed = true;
+      return undefined;
+    }),
+  );
   return outcome ?? { code: 'unknown' };
 }
 
-/** Returns undefined if a change may have been missed. */
+/** Returns undefined if another look may find a change that this one missed. */
 async function tryToWatch<State>(
   run: WatchRun<State>,
   until: number,
 ): Promise<WatchOutcome<State> | undefined> {
   const leftMs = Math.max(0, until - run.clock.now());
-  let hasGap = false;
-  const onUnreadable = (): void => {
-    hasGap = true;
-  };
-  try {
-    const change = await run.watch?.findChange({ ...run.openContext(), onUnreadable }, leftMs);
-    if (change !== undefined) return { code: 'changed', change, isLate: leftMs === 0 };
-    return hasGap ? undefined : { code: 'unchanged' };
-  } catch (error) {
-    if (isInterruption(error, run.call)) throw error;
-    run.onError(error);
-    return undefined;
-  }
+  const gaps = new Set<WatchGap>();
+  const change = await run.watch?.findChange(
+    { ...run.openContext(), onGap: (gap) => void gaps.add(gap) },
+    leftMs,
+  );
+  const isLate = leftMs === 0 || run.clock.now() > until + maxOverrunMs;
+  if (change !== undefined) return { code: 'changed', change, isLate };
+  if (gaps.has('unreadable')) return undefined;
+  return { code: isLate && gaps.has('gone') ? 'unknown' : 'unchanged' };
 }

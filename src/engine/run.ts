@@ -336,23 +336,29 @@ class OperationRun {
   async watch(): Promise<void> {
     for (let { watch } = this.#journal.entry; watch !== undefined; { watch } = this.#journal.entry) {
       const { until, corrections = 0 } = watch;
-      const shown = watch.hasChanged ? undefined : this.message.card();
-      const outcome = watch.hasChanged ? 'changed' : await this.#awaitChange(watch);
+      const outcome = await this.#correctOnChange(watch, corrections);
       if (outcome === 'handed-over') return;
-      if (outcome !== 'unchanged') await this.message.correct(corrections, shown);
-      if (outcome !== 'changed') break;
-      if (corrections >= maxCorrections || !this.#operation.watch?.durationMs(this.#state)) break;
+      if (outcome === 'unchanged' || !this.#operation.watch?.durationMs(this.#state)) break;
+      if (outcome === 'unknown' || corrections >= maxCorrections) {
+        await this.message.reportUnfinishedWatch();
+        break;
+      }
       await this.#journal.save({ watch: { until, corrections: corrections + 1 } }, this.#call);
     }
     await this.#journal.save({ phase: 'closed' }, this.#call);
   }
 
-  /** Returns `changed` once a change is saved, and the card has yet to be corrected. */
-  async #awaitChange(
+  /** Waits for one change, unless another pod has already saved one. */
+  async #correctOnChange(
     watch: NonNullable<JournalEntry['watch']>,
+    corrections: number,
   ): Promise<WatchOutcome<State>['code'] | 'handed-over'> {
+    if (watch.hasChanged) {
+      await this.message.correct(corrections, undefined);
+      return 'changed';
+    }
+    const shown = this.message.card();
     const outcome = await this.#runWatch(watch.until);
-    if (outcome.code === 'unknown') this.#addNote('watch-unfinished');
     if (outcome.code !== 'changed') return outcome.code;
     this.#state = { ...this.#state, ...outcome.change };
     const successor = this.#findSuccessor(this.#journal.entry.fault);
@@ -360,12 +366,14 @@ class OperationRun {
       await this.#handOver(successor);
       return 'handed-over';
     }
-    if (successor !== undefined) this.#addNote('noticed-late');
+    if (successor !== undefined)
+      this.#journal.addNotes([{ code: 'noticed-late' satisfies NoteCode, names: [] }]);
     await this.#journal.save(
       { state: this.#stateToSave(), watch: { ...watch, hasChanged: true } },
       this.#call,
     );
     this.#options.log.warn(this.#fields(), 'result of an ended operation changed');
+    await this.message.correct(corrections, shown);
     return 'changed';
   }
 
@@ -379,10 +387,6 @@ class OperationRun {
       log.warn({ ...this.#fields(), reason: describeUnknown(error) }, 'ended operation not watched');
     const { watch } = this.#operation;
     return runWatch({ watch, clock, call: this.#call, openContext, onError }, Date.parse(until));
-  }
-
-  #addNote(code: NoteCode): void {
-    this.#journal.addNotes([{ code, names: [] }]);
   }
 
   /** Ends an operation whose journal was deleted. No other pod can resume it, so this pod reports how far it got. */

@@ -54,6 +54,7 @@ export const slowUnitTests = [
   'engine/journal/journals',
   'engine/outages',
   'engine/permissions/patterns',
+  'engine/run-watch',
   'features/first-values/messages',
   'features/incidents/alerts',
   'features/gate/gate',

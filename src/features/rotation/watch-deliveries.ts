@@ -23,10 +23,10 @@ export function watchDeliveries(
   return poll(context, { intervalMs, timeoutMs }, async () => {
     const changes = await mapConcurrently(deliveries, maxConcurrentDeliveries, async (delivery) => {
       const { index, view, consumers, written } = delivery;
-      const { clock, call, log, onUnreadable } = context;
+      const { clock, call, log, onGap } = context;
       const { workloads, vault } = context.portsFor(() => (written ? [written.path] : []), view);
       const inView = { workloads, vault, clock, call, log, within: (ms: number) => context.within(ms) };
-      const changed = await watchPods({ ...inView, onUnreadable }, consumers, 0);
+      const changed = await watchPods({ ...inView, onGap }, consumers, 0);
       if (changed === undefined) return [];
       if (written !== undefined && changed.some(isFailingConsumer))
         await retractVerifiedVersion(inView, written, { consumers: changed });

@@ -8,12 +8,19 @@ import { wordsOf } from '../../support/read-card.ts';
 import { until } from '../../support/until.ts';
 
 const path = 'media/jellyfin';
-const unfinished = 'couldn’t finish watching';
+
+/** The app is known to work on the previous version, so only the time can rule out a rollback. */
+function open(worker: FakeWorker, watches: boolean): Harness {
+  const harness = openHarness({ worker, watches, settings: { watchSeconds: 600 } });
+  onTestFinished(() => harness.operations.close());
+  harness.vault.store.entry(path)!.custom['chatelaine-healthy'] = 'v7';
+  return harness;
+}
 
 /** Rotates, applies `meanwhile`, and has another pod take the watch over this many seconds after its end. */
 async function takeOver(line: string, lateSeconds: number, meanwhile: (harness: Harness) => unknown) {
   const worker = new FakeWorker();
-  const first = openHarness({ worker, settings: { watchSeconds: 600 } });
+  const first = open(worker, false);
   expect((await first.ask(line)).state).toBe('success');
   first.replies.clear();
   meanwhile(first);
@@ -28,7 +35,9 @@ async function takeOver(line: string, lateSeconds: number, meanwhile: (harness: 
   await until('the journal to be closed', isClosed);
   expect(worker.jobs.size).toBe(0);
   const card = first.messages.at(-1)!.at(-1)!;
-  return { state: card.state, text: wordsOf(card), actions: card.actions, replies: first.replies.size };
+  const replies = [...first.replies.values()].map(wordsOf);
+  const verified = first.vault.store.entry(path)?.custom['chatelaine-proven'];
+  return { state: card.state, text: wordsOf(card), actions: card.actions, replies, verified };
 }
 
 const crash = ({ cluster }: Harness) => cluster.restartedContainers.set(path, crashedContainer());
@@ -38,9 +47,10 @@ describe.each([
   ['a batch', 'secret rotate media/* --location vault-only --confirm'],
 ])('just after the watch of %s has ended,', (_what, line) => {
   test('a crash corrects the card, but isn’t rolled back', async () => {
-    const { text, actions, ...result } = await takeOver(line, 2, crash);
-    expect(result).toEqual({ state: 'failure', replies: 1 });
-    expect(text).toContain('didn’t undo this automatically');
+    const { text, actions, verified, ...result } = await takeOver(line, 2, crash);
+    expect(result).toEqual({ state: 'failure', replies: [expect.stringContaining('@robin')] });
+    expect(verified).not.toBe('v8');
+    expect(text).toContain('after the watch period');
     expect(actions?.map(({ label }) => label).join()).toContain('Undo');
   });
 
@@ -59,14 +69,49 @@ describe.each([
   });
 });
 
-test.each<[string, number, boolean, (harness: Harness) => unknown]>([
-  ['healthy pods', 2, false, () => undefined],
-  ['pods that stay hidden', 595, true, ({ cluster }) => cluster.fails.set('pods', fault('deadline-passed'))],
-  ['a crash that may be unrelated', 86_400, true, crash],
-])(
-  'with %s %i s after the watch, the card says that it is unfinished: %s',
-  async (_, late, says, meanwhile) => {
-    const { state, text, replies } = await takeOver(`secret rotate ${path} api-key`, late, meanwhile);
-    expect([state, replies, text.includes(unfinished)]).toEqual(['success', 0, says]);
-  },
-);
+const rotate = `secret rotate ${path} api-key`;
+
+test('healthy pods end a late watch silently', async () => {
+  expect(await takeOver(rotate, 2, () => undefined)).toMatchObject({ state: 'success', replies: [] });
+});
+
+test.each<[string, number, (harness: Harness) => unknown]>([
+  [
+    'the pods still can’t be listed',
+    595,
+    ({ cluster }) => cluster.fails.set('pods', fault('deadline-passed')),
+  ],
+  ['the verified pods are gone', 2, ({ cluster }) => vi.spyOn(cluster, 'pods').mockResolvedValue([])],
+  ['a crash may be unrelated', 86_400, crash],
+])('a reply warns of an unfinished watch if %s', async (_, late, meanwhile) => {
+  expect(await takeOver(rotate, late, meanwhile)).toMatchObject({
+    state: 'success',
+    verified: 'v8',
+    replies: [expect.stringMatching(/Couldn’t finish watching.*out of date.*media\/jellyfin/s)],
+  });
+});
+
+test.each([
+  ['an error during the watch', 0, 1],
+  ['the bot was suspended until long after the watch', 86_400, 0],
+])('a crash that is seen after %s (%i s) starts %i rollbacks', async (_, seconds, rollbacks) => {
+  const harness = open(new FakeWorker(), true);
+  await harness.ask(rotate);
+  const pods = vi.spyOn(harness.cluster, 'pods').mockRejectedValueOnce(new Error('unexpected'));
+  await until('another look', () => pods.mock.calls.length > 4);
+  const realNow = Date.now;
+  const now = vi.spyOn(Date, 'now').mockImplementation(() => realNow() + seconds * 1000);
+  onTestFinished(() => now.mockRestore());
+  crash(harness);
+  await until('the reply', () => harness.replies.size > 0);
+  expect(harness.vault.store.entry(path)?.current).toBe(8 + rollbacks);
+});
+
+test('a watch that reaches its limit of corrections says that it is unfinished', async () => {
+  const { replies } = await takeOver(rotate, 2, ({ operations }) => {
+    const watch = operations.definitionOf('rotate').watch!;
+    const findChange = vi.spyOn(watch, 'findChange').mockResolvedValue({});
+    onTestFinished(() => findChange.mockRestore());
+  });
+  expect(replies).toEqual([expect.stringContaining('Couldn’t finish watching')]);
+});

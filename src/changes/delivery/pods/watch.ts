@@ -12,6 +12,8 @@ import type { ConsumerProgress } from '../state.ts';
 import { failureReason, withReason } from './evidence.ts';
 import { inspectPods, type RecheckContext, recheckRules, verifiedPods } from './recheck.ts';
 
+type PodWatchContext = RecheckContext & Pick<WatchContext<unknown>, 'onGap'>;
+
 const maxConcurrentLists = 8;
 
 /** How long the pods of a failing workload must work before it counts as recovered. */
@@ -29,7 +31,7 @@ export function isWatched({ newPods, reason }: ConsumerProgress): boolean {
  * another change created them.
  */
 export function watchPods(
-  context: RecheckContext & Pick<WatchContext<unknown>, 'onUnreadable'>,
+  context: PodWatchContext,
   consumers: readonly ConsumerProgress[],
   timeoutMs: number,
 ): Promise<ConsumerProgress[] | undefined> {
@@ -39,7 +41,7 @@ export function watchPods(
       const check = isFailure(each.reason) ? checkFailing : checkWorking;
       const result = await inspectPods(context, each, (pods) => check(context, each, pods));
       if (!('code' in result)) return result;
-      context.onUnreadable?.();
+      context.onGap?.('unreadable');
       return each;
     });
     return checked.some((each, index) => each !== consumers[index]) ? [...checked] : undefined;
@@ -52,12 +54,13 @@ export function watchIntervalMs(consumers: readonly ConsumerProgress[]): number 
 }
 
 function checkWorking(
-  context: RecheckContext,
+  context: PodWatchContext,
   consumer: ConsumerProgress,
   pods: readonly Pod[],
 ): ConsumerProgress {
   const rules = recheckRules(context, consumer);
   const watched = verifiedPods(consumer, pods);
+  if (watched.length === 0) context.onGap?.('gone');
   const problem = findFailure(watched, rules);
   if (problem !== undefined)
     return withReason(consumer, 'failed', failureReason(consumer, problem, countServing(pods, rules)));

@@ -29,6 +29,7 @@ interface FailedLeaders {
   readonly count: number;
   readonly lastTerm: number;
   readonly first: CheckStart;
+  readonly last: CheckStart;
   readonly fault: VaultFault;
 }
 
@@ -91,14 +92,14 @@ export class VaultEvidence {
 
   #evidenceOfLeaders(): ServiceEvidence {
     if (this.#failedLeaders === undefined) return 'unknown';
-    const { count, first, fault } = this.#failedLeaders;
-    const hasLasted = this.#options.clock.monotonic() - first.at >= this.#confirmMs(fault, false);
+    const { count, first, last, fault } = this.#failedLeaders;
+    const hasLasted = last.at - first.at >= this.#confirmMs(fault, false);
     return count >= maxFailedLeaders && hasLasted ? confirmed(fault, first.time) : 'unknown';
   }
 
   #withFailedLeader(fault: VaultFault, term: number, began: CheckStart): FailedLeaders {
     const { count = 0, lastTerm, first = began } = this.#failedLeaders ?? {};
-    return { count: term === lastTerm ? count : count + 1, lastTerm: term, first, fault };
+    return { count: term === lastTerm ? count : count + 1, lastTerm: term, first, last: began, fault };
   }
 
   #confirmMs(fault: VaultFault, isReported: boolean): number {

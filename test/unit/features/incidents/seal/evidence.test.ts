@@ -58,6 +58,20 @@ test.each([
   expect(seen.at(-1)).toEqual(isReported ? expect.objectContaining(fault) : 'unknown');
 });
 
+test('brief failures of earlier leaders aren’t reported while the next one is being checked', async () => {
+  const { evidence, vault, at } = open('requests-failing');
+  for (const seconds of [0, 2, 4]) {
+    await at(seconds);
+    evidence.reset(false);
+  }
+  const check = Promise.withResolvers();
+  vault.fault = () => check.promise;
+  const first = at(20);
+  expect(await at(22)).toBe('unknown');
+  check.resolve(undefined);
+  expect(await first).toBe('working');
+});
+
 test('a reported cause is only replaced by one that lasts', async () => {
   const { fault, at } = open('requests-failing');
   await at(0);

@@ -98,7 +98,7 @@ const wording = {
     'Chatelaine restarts nothing, because it couldn’t check for lost values. Sync again later, or add --restart if Vault has the right values.',
 
   'noticed-late': () =>
-    'Chatelaine didn’t undo the failing change automatically, because it only noticed the failure after the watch period.',
+    'Chatelaine didn’t undo the change automatically, because it only noticed the failure after the watch period.',
 
   'former-path': () =>
     'Vault may already have this app’s values, at a similar path that no ExternalSecret reads. If the app was moved or its path is mistyped, it needs those instead of new ones.',

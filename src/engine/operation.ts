@@ -122,7 +122,7 @@ export interface OperationWatch<State> {
   durationMs(state: State): number;
   /**
    * Returns a change to the state as soon as there is one, or undefined after `timeoutMs`. The engine then corrects the
-   * card, and notifies the requester. A timeout of 0 means one look.
+   * card, and notifies the requester. A timeout of 0 means one check.
    */
   findChange(context: WatchContext<State>, timeoutMs: number): Promise<Partial<NoInfer<State>> | undefined>;
 }

@@ -1,9 +1,11 @@
 /** What becomes of a green card if the bot couldn't see the pods when its watch ended. */
 
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { watchPods } from '../../../src/changes/delivery/pods/watch.ts';
+import { runWatch } from '../../../src/engine/run-watch.ts';
 import { fault } from '../../support/fake-vault.ts';
 import { crashedContainer, FakeWorker } from '../../support/fake-worker.ts';
-import { type Harness, openHarness } from '../../support/harness.ts';
+import { clock, type Harness, openHarness } from '../../support/harness.ts';
 import { wordsOf } from '../../support/read-card.ts';
 import { until } from '../../support/until.ts';
 
@@ -114,4 +116,28 @@ test('a watch that reaches its limit of corrections says that it is unfinished',
     onTestFinished(() => findChange.mockRestore());
   });
   expect(replies).toEqual([expect.stringContaining('Couldn’t finish watching')]);
+});
+
+test.each([
+  [60, 1],
+  [599, 2],
+])('a failed request %i s into a watch of 600 s takes %i runs', async (seconds, runs) => {
+  let now = 0;
+  const stepped = { now: () => now, monotonic: () => now, sleep: async () => undefined };
+  const findChange = vi.fn().mockImplementationOnce(({ onGap }) => {
+    now = seconds * 1000;
+    onGap('unreadable');
+    now = 600_000;
+  });
+  const run = { clock: stepped, call: new AbortController(), watch: { findChange }, openContext: () => ({}) };
+  expect(await runWatch(run, 600_000)).toEqual({ code: 'unchanged' });
+  expect(findChange).toHaveBeenCalledTimes(runs);
+});
+
+test('a workload that never had pods leaves no gap', async () => {
+  const onGap = vi.fn();
+  const context = { clock, workloads: { pods: async () => [] }, call: {}, within: () => ({}), onGap };
+  const consumer = (createdUntil: number) => ({ kind: 'Deployment', name: path, newPods: { createdUntil } });
+  await watchPods(context, [consumer(0), consumer(1)], 0);
+  expect(onGap.mock.calls).toEqual([['gone']]);
 });

@@ -60,7 +60,8 @@ function checkWorking(
 ): ConsumerProgress {
   const rules = recheckRules(context, consumer);
   const watched = verifiedPods(consumer, pods);
-  if (watched.length === 0) context.onGap?.('gone');
+  const hadPods = consumer.newPods?.createdUntil !== 0;
+  if (hadPods && watched.length === 0) context.onGap?.('gone');
   const problem = findFailure(watched, rules);
   if (problem !== undefined)
     return withReason(consumer, 'failed', failureReason(consumer, problem, countServing(pods, rules)));

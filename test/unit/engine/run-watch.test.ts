@@ -1,6 +1,6 @@
 /** What becomes of a green card if the bot couldn't see the pods when its watch ended. */
 
-import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { describe, expect, type Mock, onTestFinished, test, vi } from 'vitest';
 import { watchPods } from '../../../src/changes/delivery/pods/watch.ts';
 import { runWatch } from '../../../src/engine/run-watch.ts';
 import { fault } from '../../support/fake-vault.ts';
@@ -118,26 +118,62 @@ test('a watch that reaches its limit of corrections says that it is unfinished',
   expect(replies).toEqual([expect.stringContaining('Couldn’t finish watching')]);
 });
 
+/** Runs a watch of 600 s, on a clock that only `findChange` and the pauses between attempts move. */
+function openRun(findChange: Mock) {
+  const time = { now: 0 };
+  const sleep = async (ms: number) => void (time.now += ms);
+  const stepped = { now: () => time.now, monotonic: () => time.now, sleep };
+  const [call, onError] = [new AbortController(), vi.fn()];
+  const run = { clock: stepped, call, watch: { findChange }, openContext: () => ({}), onError };
+  return { time, onError, watch: () => runWatch(run, 600_000) };
+}
+
 test.each([
   [60, 1],
   [599, 2],
 ])('a failed request %i s into a watch of 600 s takes %i runs', async (seconds, runs) => {
-  let now = 0;
-  const stepped = { now: () => now, monotonic: () => now, sleep: async () => undefined };
   const findChange = vi.fn().mockImplementationOnce(({ onGap }) => {
-    now = seconds * 1000;
+    time.now = seconds * 1000;
     onGap('unreadable');
-    now = 600_000;
+    time.now = 600_000;
   });
-  const run = { clock: stepped, call: new AbortController(), watch: { findChange }, openContext: () => ({}) };
-  expect(await runWatch(run, 600_000)).toEqual({ code: 'unchanged' });
+  const { time, watch } = openRun(findChange);
+  expect(await watch()).toEqual({ code: 'unchanged' });
   expect(findChange).toHaveBeenCalledTimes(runs);
 });
 
-test('a workload that never had pods leaves no gap', async () => {
+test.each([
+  [600, 'unchanged'],
+  [700, 'unknown'],
+])('if the pods are gone, a watch of 600 s that ends after %i s is %s', async (seconds, code) => {
+  const { time, watch } = openRun(
+    vi.fn(async ({ onGap }) => {
+      time.now = seconds * 1000;
+      onGap('gone');
+    }),
+  );
+  expect(await watch()).toEqual({ code });
+});
+
+test('an interruption ends the watch, so that another pod can take it over', async () => {
+  const error = fault('lease-lost');
+  const { watch } = openRun(vi.fn().mockRejectedValueOnce(error));
+  await expect(watch()).rejects.toBe(error);
+});
+
+test('only the first of several errors is logged', async () => {
+  const [first, second] = [new Error('first'), new Error('second')];
+  const { onError, watch } = openRun(vi.fn().mockRejectedValueOnce(first).mockRejectedValueOnce(second));
+  expect(await watch()).toEqual({ code: 'unchanged' });
+  expect(onError.mock.calls).toEqual([[first]]);
+});
+
+test.each([
+  ['that never had pods leaves no gap', 0, []],
+  ['whose pods are gone leaves a gap', 1, ['gone']],
+])('a workload %s', async (_, createdUntil, gaps) => {
   const onGap = vi.fn();
   const context = { clock, workloads: { pods: async () => [] }, call: {}, within: () => ({}), onGap };
-  const consumer = (createdUntil: number) => ({ kind: 'Deployment', name: path, newPods: { createdUntil } });
-  await watchPods(context, [consumer(0), consumer(1)], 0);
-  expect(onGap.mock.calls).toEqual([['gone']]);
+  await watchPods(context, [{ kind: 'Deployment', name: path, newPods: { createdUntil } }], 0);
+  expect(onGap.mock.calls.flat()).toEqual(gaps);
 });

@@ -11,9 +11,9 @@ function open(cause: VaultFault['cause']) {
   const fault = { cause, why: 'it failed' };
   const vault = { fault: async () => fault };
   const evidence = new VaultEvidence({ vault, clock, pollMs: 60_000, confirmMs: 15_000 });
-  const at = (seconds: number) => {
+  const at = (seconds: number, isReported = false) => {
     now = seconds * 1000;
-    return evidence.read(false, signal);
+    return evidence.read(isReported, signal);
   };
   return { evidence, vault, fault, at };
 }
@@ -70,6 +70,24 @@ test('brief failures of earlier leaders aren’t reported while the next one is 
   expect(await at(22)).toBe('unknown');
   check.resolve(undefined);
   expect(await first).toBe('working');
+});
+
+test('leaders that fail briefly during a reported outage don’t confirm another cause', async () => {
+  const { evidence, at } = open('requests-failing');
+  for (const seconds of [0, 10]) {
+    await at(seconds);
+    evidence.reset(false);
+  }
+  expect(await at(20, true)).toBe('unknown');
+});
+
+test('the leaders that failed before a reported outage don’t count towards the next one', async () => {
+  const { evidence, at } = open('requests-failing');
+  await at(0);
+  evidence.reset(false);
+  await at(10);
+  evidence.reset(true);
+  expect(await at(600)).toBe('unknown');
 });
 
 test('a reported cause is only replaced by one that lasts', async () => {

@@ -342,6 +342,23 @@ describe('an incident', () => {
     }
   });
 
+  test('keeps recovering if one poll runs in the middle of a leader change', () => {
+    const state = night([
+      [0, 'ASE'],
+      [1, 'ASS'],
+      [2, 'SSS'],
+    ]);
+    expect(findOpenIncident(state)?.calmSince).toBe(new Date(start + minute).toISOString());
+  });
+
+  test('doesn’t begin to recover with a poll that finds no leader', () => {
+    const state = night([
+      [0, 'ASE'],
+      [1, 'SSS'],
+    ]);
+    expect(findOpenIncident(state)).not.toHaveProperty('calmSince');
+  });
+
   test('follows the current clock if it was set back, or if another machine’s clock is behind', () => {
     const back = -60;
     const at = (minutes: number, letters: string, state: SealState): SealState =>

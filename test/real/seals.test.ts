@@ -250,13 +250,18 @@ describe('all Vault nodes', () => {
     const back = Date.now();
     site.slack.faults.down = false;
     const text = await saying(4, 'recovered', 'ExternalSecrets recovered ');
-    // The count leaves out an ExternalSecret that recovered before the resync began.
-    const [recovered] =
-      /([1-4]) of \1 ExternalSecrets recovered(?= within \S+ s of Vault’s return\.$)/m.exec(text) ??
-      expect.fail(text);
-    await inThread(4, recovered);
+    const { length } = apps;
+    expect(text).toMatch(
+      new RegExp(`${length} of ${length} ExternalSecrets recovered within \\S+ s of Vault’s return\\.$`, 'm'),
+    );
+    await inThread(4, `${length} of ${length} ExternalSecrets recovered`);
     const late = threadOf(4).slice(before);
-    const order = ['vault-0 was unsealed', 'vault-1 was unsealed', 'vault-2 was unsealed', recovered];
+    const order = [
+      'vault-0 was unsealed',
+      'vault-1 was unsealed',
+      'vault-2 was unsealed',
+      `${length} of ${length}`,
+    ];
     expect(
       late.map(({ words }) => order.findIndex((each) => words.includes(each))).filter((at) => at >= 0),
     ).toEqual([0, 1, 2, 3]);

@@ -24,6 +24,7 @@ import {
   earliestEffectOf,
   type FailedResync,
   findOpenIncident,
+  isResyncOutstanding,
   type Resync,
   type SealState,
 } from '../seal/state.ts';
@@ -64,6 +65,8 @@ export interface ResyncTimings {
 export class ResyncLoop {
   readonly #options: ResyncOptions;
   readonly #incidents: IncidentStore<SealState>;
+  /** The ExternalSecrets that have failed during the outage. Some may recover before the resync begins, and still count. */
+  readonly #failed = new Set<string>();
 
   constructor(options: ResyncOptions, incidents: IncidentStore<SealState>) {
     this.#options = options;
@@ -77,10 +80,20 @@ export class ResyncLoop {
   async #run(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       const seen = this.#incidents.state;
+      this.#noteFailures(seen);
       const task = this.#nextTask();
       if (task === undefined) await this.#incidents.waitForChange(seen, this.#options.pollMs, signal);
       else await this.#resync(task, signal);
     }
+  }
+
+  #noteFailures(state: SealState): void {
+    const { cluster, secretSync } = this.#options;
+    const open = findOpenIncident(state);
+    if (open === undefined || !isResyncOutstanding(state)) this.#failed.clear();
+    else if (cluster.health().ready)
+      for (const secret of failingSince(earliestEffectOf(open), secretSync.externalSecrets()))
+        this.#failed.add(formatObjectName(secret));
   }
 
   #nextTask(): ResyncTask | undefined {
@@ -88,7 +101,8 @@ export class ResyncLoop {
     if (open?.resync === undefined || open.resync.endedAt !== undefined) return undefined;
     if (!this.#incidents.isLeader() || !this.#options.cluster.health().ready) return undefined;
     if (!this.#options.data.isIntact) return undefined;
-    return { number: open.number, failedSince: earliestEffectOf(open), resync: open.resync };
+    const resync = updateResync(open.resync, { failing: [...this.#failed], failed: [] });
+    return { number: open.number, failedSince: earliestEffectOf(open), resync };
   }
 
   async #resync(task: ResyncTask, signal: AbortSignal): Promise<void> {
@@ -200,7 +214,7 @@ export class ResyncRun {
     await this.#withTimeout(signal, async (call) => {
       for (const { namespace, name, bySeal } of await secretSync.failures(call)) {
         const secret = bySeal ? secretSync.externalSecret({ namespace, name }) : undefined;
-        if (secret === undefined || this.#isFromIncident(secret.ready.since)) continue;
+        if (secret === undefined || isSince(this.#task.failedSince, secret.ready.since)) continue;
         if (reasonNotToSync(secret, stores) === undefined)
           await secretSync.forceSync(
             { namespace, name },
@@ -224,25 +238,14 @@ export class ResyncRun {
 
   /** Stores that stopped being Ready after the incident began. */
   #failedStores(): readonly Store[] {
-    return this.#options.secretSync
-      .stores('any-mount')
-      .filter(({ ready }) => ready.status === 'False' && this.#isFromIncident(ready.since));
+    return failingSince(this.#task.failedSince, this.#options.secretSync.stores('any-mount'));
   }
 
   /** ExternalSecrets that have failed since the incident began, and aren't verified yet. */
   #failedSecrets(): readonly SyncedSecret[] {
-    return this.#options.secretSync
-      .externalSecrets()
-      .filter(
-        (secret) =>
-          secret.ready.status === 'False' &&
-          this.#isFromIncident(secret.ready.since) &&
-          !this.#verified.has(formatObjectName(secret)),
-      );
-  }
-
-  #isFromIncident(time: string | undefined): boolean {
-    return time === undefined || Date.parse(time) >= this.#task.failedSince - clockToleranceMs;
+    return failingSince(this.#task.failedSince, this.#options.secretSync.externalSecrets()).filter(
+      (secret) => !this.#verified.has(formatObjectName(secret)),
+    );
   }
 
   /** Triggers revalidation of the failed stores, waits briefly, and returns those that still aren't Ready. */
@@ -374,6 +377,14 @@ export class ResyncRun {
   #callWith(signal: AbortSignal): Call {
     return { signal, requestId: `seal-${this.#task.number}` };
   }
+}
+
+function failingSince<T extends Store | SyncedSecret>(start: number, objects: readonly T[]): readonly T[] {
+  return objects.filter(({ ready }) => ready.status === 'False' && isSince(start, ready.since));
+}
+
+function isSince(start: number, time: string | undefined): boolean {
+  return time === undefined || Date.parse(time) >= start - clockToleranceMs;
 }
 
 function storeName(store: Store): string {

@@ -241,6 +241,27 @@ describe('after an unseal', () => {
     expect(cluster.looked).toHaveLength(1);
   });
 
+  test('an ExternalSecret that recovers before the resync begins is counted, but not in the next incident', async () => {
+    await start({ stableMs: 200 });
+    for (const name of replicas) world.vault.seal(name);
+    cluster.fail(names);
+    world.startReplica('first');
+    await saying('Vault is sealed');
+    world.vault.unseal('vault-0');
+    await waitFor(() => thread(world.messages[0]).join().includes('vault-0 was unsealed'), 'a reply', 10_000);
+    cluster.add(externalSecret('media/app-0', ['media/app-0#key'], { ready: well }));
+    unsealAll();
+    await saying('Recovery took');
+    expect(says(world.messages[0])).toContain('14 of 14 ExternalSecrets recovered within ');
+    expect(cluster.asked).toHaveLength(13);
+
+    for (const name of replicas) world.vault.seal(name);
+    await waitFor(() => world.messages.length === 2, 'another alert', 10_000);
+    unsealAll();
+    await waitFor(() => says(world.messages[1]).includes('Recovery took'), 'its end', 10_000);
+    expect(says(world.messages[1])).toContain('No ExternalSecrets needed a resync');
+  });
+
   test('a deleted ExternalSecret does not count as Ready', async () => {
     await start();
     world.startReplica('first');

@@ -1,10 +1,8 @@
 /* The current code finishes the first values that v0.6.0 began, and obeys what it stored about restores and unproven values. */
-import crypto from 'node:crypto';
-import { syncBuiltinESMExports } from 'node:module';
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { buttonsOf, cardsOf } from '../bot/ask.ts';
 import { reservePorts } from './support/configuration.ts';
-import { addApp, type HoldsWorld, openHoldsWorld, startBot } from './support/holds.ts';
+import { addApp, addNewApp, openHoldsWorld, startBot } from './support/holds.ts';
 import { ada, alertsChannel, enterValue } from './support/installation.ts';
 import { parseLine } from './support/product.ts';
 import { openRelease } from './support/releases.ts';
@@ -17,36 +15,10 @@ const { offer, waiting, link, restore, unused, parsed, own } = JSON.parse(
 const entered = 'an-entered-throw-away-value';
 const chat = { JWT_SECRET: expect.any(String), OPENAI_API_KEY: entered };
 
-/** A plan's ID covers the ExternalSecret's uid, which the mock draws at random. */
-async function addNewApp(
-  { kubernetes }: HoldsWorld,
-  name: string,
-  keys: readonly string[],
-  uid: string,
-): Promise<void> {
-  const random = vi.spyOn(crypto, 'randomUUID').mockReturnValueOnce(uid);
-  syncBuiltinESMExports();
-  kubernetes.put({
-    apiVersion: 'external-secrets.io/v1',
-    kind: 'ExternalSecret',
-    metadata: { name, namespace: 'media' },
-    spec: {
-      refreshInterval: '1h',
-      secretStoreRef: { kind: 'ClusterSecretStore', name: 'vault' },
-      data: keys.map((property) => ({ secretKey: property, remoteRef: { key: `media/${name}`, property } })),
-    },
-  });
-  random.mockRestore();
-  syncBuiltinESMExports();
-  await expect
-    .poll(() => kubernetes.object('ExternalSecret', 'media', name).status?.conditions)
-    .toBeDefined();
-}
-
 test('the button of an offer writes the values, and its message turns green', async () => {
   const world = await openHoldsWorld({ alerts: { channel: alertsChannel } }, offer.capturedAt);
   const keys = ['JWT_SECRET', 'SESSION_SECRET'];
-  await addNewApp(world, 'notebook', keys, offer.uid);
+  await addNewApp(world, 'media/notebook', keys, offer.uid);
   const ts = await world.restorer.message(offer.message);
   world.putLease(offer.lease);
   await startBot(world);
@@ -58,7 +30,7 @@ test('the button of an offer writes the values, and its message turns green', as
 
 test('another bot takes over the wait for an entered value, and generates the rest', async () => {
   const world = await openHoldsWorld({ operations: { leaseSeconds: 10 } }, waiting.capturedAt);
-  await addNewApp(world, 'chat', Object.keys(chat), waiting.uid);
+  await addNewApp(world, 'media/chat', Object.keys(chat), waiting.uid);
   await world.restorer.message(waiting.message);
   world.putLease(waiting.lease);
   world.vault.write('media/chat', { OPENAI_API_KEY: entered }, 'ada');
@@ -73,7 +45,7 @@ test('a link for first values writes all keys as one version', async () => {
     { web: { port: health, page: { port: page, publicUrl } } },
     link.capturedAt,
   );
-  await addNewApp(world, 'chat', Object.keys(chat), link.uid);
+  await addNewApp(world, 'media/chat', Object.keys(chat), link.uid);
   world.putLease(link.lease);
   await startBot(world);
   await enterValue(publicUrl, link.link, entered);

@@ -18,6 +18,7 @@ const capturedSeparately = [
   'states-and-incidents',
   'holds-and-answers',
   'first-values-and-restores',
+  'gate-and-unread-paths',
 ].map((name) => `stored/${name}.json`);
 
 test('the current code can be frozen, and every line of every release does what it did', async ({

@@ -69,28 +69,32 @@ describe.each(releases)('release $name', (release) => {
   });
 });
 
-describe('the samples of eeadc3e7 and v0.6.0 that a freeze doesn’t record', () => {
+describe('the samples of eeadc3e7, v0.6.0 and v0.7.0 that a freeze doesn’t record', () => {
   const { evidence, promises, incidents, edit } = JSON.parse(
     openRelease('eeadc3e7').text('stored/states-and-incidents.json'),
   );
   const { offer, waiting, link, restore, unused, parsed } = JSON.parse(
     openRelease('v0.6.0').text('stored/first-values-and-restores.json'),
   );
+  const { young, unread, placeholder, write, answers, erased, copy, from } = JSON.parse(
+    openRelease('v0.7.0').text('stored/gate-and-unread-paths.json'),
+  );
 
   test.each([
     ...incidents.leases,
     ...[edit, offer, waiting, link].map(({ lease }) => lease),
     ...['memory', 'loss', 'ended', 'confirmation'].map((name) => restore[name]),
+    ...[young, unread, write, answers, erased, copy, from].map(({ lease }) => lease),
+    ...[copy, from].map((sample) => sample.offer),
   ])('$metadata.name parses without loss', async (lease) => {
     const format = await formatOf(roleOf(lease));
     const keys = { ...signingKeys, AGENT_KEYS: 'unused' };
     expect({ record: format.decode(lease, keys) }).toMatchObject({ record: recordOf(lease) });
   });
 
-  test.each([evidence, promises, unused, parsed].flatMap(({ journals }) => Object.entries(journals)))(
-    'the journal %s parses without loss',
-    (_name, { kind, state }) => {
-      expect(operations.get(kind)?.parse(state)).toMatchObject(state);
-    },
-  );
+  test.each(
+    [evidence, promises, unused, parsed, placeholder].flatMap(({ journals }) => Object.entries(journals)),
+  )('the journal %s parses without loss', (_name, { kind, state }) => {
+    expect(operations.get(kind)?.parse(state)).toMatchObject(state);
+  });
 });

@@ -1,11 +1,13 @@
 /* The samples of v0.5.0 that `npm run freeze` doesn't record, and a world with the apps that they are about. */
-import { onTestFinished } from 'vitest';
+import crypto from 'node:crypto';
+import { syncBuiltinESMExports } from 'node:module';
+import { onTestFinished, vi } from 'vitest';
 import {
   type JsonObject,
   type KubeObject,
   valueAt,
 } from '../../../../playground/kubernetes/api/kube-object.ts';
-import type { World } from '../../../../playground/world.ts';
+import type { World, WorldOptions } from '../../../../playground/world.ts';
 import { startReplicaOf } from '../../../support/bot-world.ts';
 import { fastClock } from '../../../support/fast-clock.ts';
 import { eventually } from './installation.ts';
@@ -27,8 +29,9 @@ export interface HoldsWorld extends MarkedWorld {
 export async function openHoldsWorld(
   configuration: object = {},
   capturedAt: string = holds.edit.capturedAt,
+  servers: WorldOptions = {},
 ): Promise<HoldsWorld> {
-  const world = await openMarkedWorld({ configuration }, release);
+  const world = await openMarkedWorld({ ...servers, configuration }, release);
   const restorer = new Restorer(world, release, 0, capturedAt);
   // The samples were signed without an agent key. With one, the bot's records have three signatures.
   const putLease = (lease: KubeObject, options = {}): void =>
@@ -55,12 +58,41 @@ export interface App {
   readonly containers?: Readonly<Record<string, JsonObject>>;
 }
 
-export async function addApp({ vault, kubernetes }: World, app: App): Promise<void> {
-  const { path, keys, secretKey, containers = {} } = app;
+export async function addApp(world: World, app: App): Promise<void> {
+  const { path, keys } = app;
   const [namespace = '', name = ''] = path.split('/');
-  vault.write(path, Object.fromEntries(keys.map((key) => [key, 'a-throw-away-value-0123456789'])), 'admin');
-  kubernetes.put({ apiVersion: 'v1', kind: 'Namespace', metadata: { name: namespace } });
-  kubernetes.put({
+  const values = Object.fromEntries(keys.map((key) => [key, 'a-throw-away-value-0123456789']));
+  world.vault.write(path, values, 'admin');
+  world.kubernetes.put({ apiVersion: 'v1', kind: 'Namespace', metadata: { name: namespace } });
+  world.kubernetes.put(externalSecretOf(app));
+  await eventually('the Secret', () => world.kubernetes.object('Secret', namespace, name) !== undefined);
+  await addDeployments(world, app);
+}
+
+/** Adds an ExternalSecret whose values don't exist yet. A plan's ID covers its uid, which the mock draws at random. */
+export async function addNewApp(
+  { kubernetes }: World,
+  path: string,
+  keys: readonly string[],
+  uid: string,
+): Promise<void> {
+  const [namespace = '', name = ''] = path.split('/');
+  if (kubernetes.object('Namespace', undefined, namespace) === undefined)
+    kubernetes.put({ apiVersion: 'v1', kind: 'Namespace', metadata: { name: namespace } });
+  const random = vi.spyOn(crypto, 'randomUUID').mockReturnValueOnce(uid);
+  syncBuiltinESMExports();
+  kubernetes.put(externalSecretOf({ path, keys }));
+  random.mockRestore();
+  syncBuiltinESMExports();
+  await eventually(
+    'the first failure',
+    () => valueAt(kubernetes.object('ExternalSecret', namespace, name), 'status', 'conditions') !== undefined,
+  );
+}
+
+export function externalSecretOf({ path, keys, secretKey }: App): KubeObject {
+  const [namespace = '', name = ''] = path.split('/');
+  return {
     apiVersion: 'external-secrets.io/v1',
     kind: 'ExternalSecret',
     metadata: { namespace, name },
@@ -72,8 +104,11 @@ export async function addApp({ vault, kubernetes }: World, app: App): Promise<vo
         remoteRef: { key: path, property },
       })),
     },
-  });
-  await eventually('the Secret', () => kubernetes.object('Secret', namespace, name) !== undefined);
+  };
+}
+
+export async function addDeployments({ kubernetes }: World, { path, containers = {} }: App): Promise<void> {
+  const [namespace = '', name = ''] = path.split('/');
   for (const [workload, container] of Object.entries(containers)) {
     const labels = { app: workload };
     const spec = {

@@ -156,7 +156,7 @@ async function dispatch(options: CliOptions): Promise<number> {
 
 function useConfiguration(file: string): CliMode {
   const loaded = loadConfiguration(file, { terminal: true });
-  return { loaded, ownLogin: restoreWithOwnLogin(loaded.configuration, process.env) };
+  return { loaded, ownLogin: restoreWithOwnLogin(loaded, process.env) };
 }
 
 function useOwnAccess(options: CliOptions, signal: AbortSignal): Promise<CliMode> {

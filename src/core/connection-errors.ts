@@ -8,6 +8,19 @@ export const proxyErrorCodes = {
   refused: 'PROXY_REFUSED',
 } as const;
 
+export class TunnelError extends Error {
+  override readonly name = 'TunnelError';
+  readonly code: string;
+  /** The environment variable that the proxy came from. */
+  readonly variable: string | undefined;
+
+  constructor(code: string, variable: string | undefined) {
+    super('the proxy opened no tunnel');
+    this.code = code;
+    this.variable = variable;
+  }
+}
+
 /** Descriptions of the error codes for a failed connection attempt. Each is worded to follow the server's name. */
 const connectErrors: Readonly<Record<string, string>> = {
   ECONNREFUSED: 'refused the connection',
@@ -43,7 +56,7 @@ export function isUnsentCode(code: string, syscall: unknown): boolean {
 }
 
 /**
- * Describes a connection error in words that follow the server's name. It reads only the error's code, never its
+ * Describes a connection error in words that follow the server's name. It never reads the error's
  * message.
  */
 export function describeConnectionError(error: unknown): {
@@ -54,7 +67,8 @@ export function describeConnectionError(error: unknown): {
   if (error instanceof AggregateError) return describeConnectionError(error.errors[0]);
   const code = codeOf(error);
   const syscall = error instanceof Error && 'syscall' in error ? error.syscall : undefined;
-  return { isUnsent: code !== undefined && isUnsentCode(code, syscall), why: describeCode(code) };
+  const source = error instanceof TunnelError && error.variable ? ` (set in ${error.variable})` : '';
+  return { isUnsent: code !== undefined && isUnsentCode(code, syscall), why: describeCode(code) + source };
 }
 
 /** Whether the server has no TLS at this address, or an untrusted certificate. */

@@ -175,6 +175,7 @@ const restricted: Readonly<Record<string, readonly string[]>> = {
     'src/adapters/clients/http.ts',
     'src/adapters/clients/pool.ts',
     'src/adapters/clients/proxy.ts',
+    'src/adapters/clients/proxy-forwarding.ts',
     'src/adapters/clients/vault',
   ],
   playground: ['src/engine/permissions'],

@@ -46,19 +46,24 @@ export async function startSocksProxy(port: number, password?: string) {
 export interface GatewayOptions {
   readonly tls?: https.ServerOptions | undefined;
   /** The CA of the server behind the gateway. */
-  readonly ca?: string;
+  readonly ca?: string | undefined;
   /** The value that the header `x-gate` must have. */
   readonly password?: string;
+  readonly onRequest?: (request: http.IncomingMessage) => void;
+  /** Like most proxies for a port other than 443. */
+  readonly refusesTunnels?: true;
 }
 
 /** Forwards requests and tunnels to `url`, so it serves as an ingress or as an HTTP proxy. Returns its port. */
-export function startGateway(url: string, { tls, ca, password }: GatewayOptions = {}): Promise<number> {
+export function startGateway(url: string, options: GatewayOptions = {}): Promise<number> {
+  const { tls, ca, password, onRequest, refusesTunnels } = options;
   const forward: http.RequestListener = (request, response) => {
+    onRequest?.(request);
     const { host: _host, ...headers } = request.headers;
     if (password && headers['x-gate'] !== password) return void response.writeHead(403).end('Forbidden');
     const { pathname, search } = new URL(request.url ?? '', url);
-    const options = { path: pathname + search, method: request.method, headers, ca };
-    const onward = (url.startsWith('https') ? https : http).request(url, options, (answer) => {
+    const target = { path: pathname + search, method: request.method, headers, ca };
+    const onward = (url.startsWith('https') ? https : http).request(url, target, (answer) => {
       response.writeHead(answer.statusCode ?? 502, answer.headers).flushHeaders();
       answer.pipe(response);
     });
@@ -67,6 +72,7 @@ export function startGateway(url: string, { tls, ca, password }: GatewayOptions 
   };
   const server = tls ? https.createServer(tls, forward) : http.createServer(forward);
   server.on('connect', (_request, client) => {
+    if (refusesTunnels) return void client.end('HTTP/1.1 403 Forbidden\r\n\r\n');
     client.write('HTTP/1.1 200 OK\r\n\r\n');
     relay(client, Number(new URL(url).port));
   });

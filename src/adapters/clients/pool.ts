@@ -5,6 +5,7 @@ import { callbackify } from 'node:util';
 import { Agent, buildConnector, type Dispatcher } from 'undici';
 import { isTlsFailure } from '../../core/connection-errors.ts';
 import { bareHost, isServiceHost, type OutboundProxy, openTunnel } from './proxy.ts';
+import { openForwardingPool } from './proxy-forwarding.ts';
 import { type TlsSettings, tlsOptions } from './tls.ts';
 
 /** How to reach one server. */
@@ -36,7 +37,14 @@ export function openPool(network: Network, options: Agent.Options = {}): Dispatc
   const connect = network.proxy
     ? (viaProxy as unknown as buildConnector.connector)
     : connector(network, connectTimeout);
-  return withHeaders(new Agent({ ...options, allowH2: false, connect }), network);
+  const settings = { ...options, allowH2: false, connect };
+  const { proxy } = network;
+  // Go's clients, which follow the same variables, need no tunnel for plain HTTP.
+  const mayForward = proxy?.variable !== undefined && proxy.url.startsWith('http');
+  return withHeaders(
+    mayForward ? openForwardingPool(proxy, settings, connectTimeout) : new Agent(settings),
+    network,
+  );
 }
 
 export function withHeaders(pool: Dispatcher, { headers }: Network): Dispatcher {

@@ -2,13 +2,15 @@
 
 import type { Socket } from 'node:net';
 import { Client } from 'undici';
-import { proxyErrorCodes } from '../../core/connection-errors.ts';
+import { proxyErrorCodes, TunnelError } from '../../core/connection-errors.ts';
 import { tlsOptions } from './tls.ts';
 
 export interface OutboundProxy {
   readonly url: string;
   /** Returns `USERNAME:PASSWORD`. */
   readonly credentials?: (() => string) | undefined;
+  /** The environment variable that the proxy came from. Errors name it. */
+  readonly variable?: string | undefined;
   /** Without it, connections to Kubernetes Services are direct. */
   readonly coversServices?: true;
   /** Set if the proxy is only used when another route fails. */
@@ -40,24 +42,28 @@ export function bareHost(hostname: string): string {
   return hostname.replace(/^\[|\]$/g, '');
 }
 
-/** Throws one of `proxyErrorCodes`. undici's proxy agents aren't used, because their errors don't tell the proxy from the server. */
+/** Throws TunnelError. undici's proxy agents aren't used, because their errors don't tell the proxy from the server. */
 export async function openTunnel(proxy: OutboundProxy, to: Destination, timeoutMs: number): Promise<Socket> {
-  if (!isProxyUrl(URL.parse(proxy.url)?.href ?? '')) throw tunnelError(proxyErrorCodes.invalid);
+  if (!isProxyUrl(URL.parse(proxy.url)?.href ?? '')) throw tunnelError(proxy, 'invalid');
   return (proxy.url.startsWith('socks') ? openSocksTunnel : openHttpTunnel)(proxy, to, timeoutMs);
 }
 
-async function openHttpTunnel(
-  { url, credentials }: OutboundProxy,
-  to: Destination,
-  timeoutMs: number,
-): Promise<Socket> {
+export function loginHeaders({ credentials }: OutboundProxy): Readonly<Record<string, string>> {
+  return credentials
+    ? { 'proxy-authorization': `Basic ${Buffer.from(credentials()).toString('base64')}` }
+    : {};
+}
+
+/** By default, undici would expect the server's name in the certificate of an HTTPS proxy. */
+export function proxyTlsOptions({ url }: OutboundProxy): ReturnType<typeof tlsOptions> {
+  return tlsOptions({ serverName: bareHost(new URL(url).hostname) });
+}
+
+async function openHttpTunnel(proxy: OutboundProxy, to: Destination, timeoutMs: number): Promise<Socket> {
   const host = to.host.includes(':') ? `[${to.host}]:${to.port}` : `${to.host}:${to.port}`;
-  const login = credentials && {
-    'proxy-authorization': `Basic ${Buffer.from(credentials()).toString('base64')}`,
-  };
-  const { origin, hostname } = new URL(url);
-  // By default, undici would expect the server's name in the certificate of an HTTPS proxy.
-  const connect = tlsOptions({ serverName: bareHost(hostname) });
+  const login = loginHeaders(proxy);
+  const { origin } = new URL(proxy.url);
+  const connect = proxyTlsOptions(proxy);
   const client = new Client(origin, {
     connect,
     allowH2: false,
@@ -67,22 +73,22 @@ async function openHttpTunnel(
   const request = { path: host, headers: { host, ...login }, servername: connect.servername };
   const response = await client.connect(request).catch(() => undefined);
   client.close().catch(() => undefined);
-  if (response === undefined) throw tunnelError(proxyErrorCodes.unreachable);
+  if (response === undefined) throw tunnelError(proxy, 'unreachable');
   const socket = response.socket.on('error', () => undefined) as Socket;
   if (response.statusCode === 200) return socket;
   socket.destroy();
-  throw tunnelError(response.statusCode === 407 ? proxyErrorCodes.login : proxyErrorCodes.refused);
+  throw tunnelError(proxy, response.statusCode === 407 ? 'login' : 'refused');
 }
 
 /** As in Go, the proxy looks up the server's name, with `socks5://` too. */
 async function openSocksTunnel(
-  { url, credentials }: OutboundProxy,
+  outbound: OutboundProxy,
   destination: Destination,
   timeout: number,
 ): Promise<Socket> {
   const { SocksClient } = (await import('socks')).default;
-  const { protocol, hostname, port } = new URL(url);
-  const [userId, password] = credentials?.().split(/:(.*)/s) ?? [];
+  const { protocol, hostname, port } = new URL(outbound.url);
+  const [userId, password] = outbound.credentials?.().split(/:(.*)/s) ?? [];
   const type = protocol.startsWith('socks4') ? 4 : 5;
   const proxy = { host: bareHost(hostname), port: Number(port || 1080), type, userId, password } as const;
   try {
@@ -96,11 +102,11 @@ async function openSocksTunnel(
   } catch (error) {
     // The library's error has no code, and contains the password. `ssh -D` hangs up if it can't reach the server.
     const output = String(error);
-    if (/authentication/i.test(output)) throw tunnelError(proxyErrorCodes.login);
-    throw tunnelError(/rejected|closed/.test(output) ? proxyErrorCodes.refused : proxyErrorCodes.unreachable);
+    if (/authentication/i.test(output)) throw tunnelError(outbound, 'login');
+    throw tunnelError(outbound, /rejected|closed/.test(output) ? 'refused' : 'unreachable');
   }
 }
 
-function tunnelError(code: string): Error {
-  return Object.assign(new Error('the proxy opened no tunnel'), { code });
+function tunnelError({ variable }: OutboundProxy, cause: keyof typeof proxyErrorCodes): Error {
+  return new TunnelError(proxyErrorCodes[cause], variable);
 }

@@ -80,7 +80,8 @@ export function openSurveyor(options: SurveyOptions): Surveyor {
   const config = loadKubeConfig(access, process.stdin.isTTY);
   limitPlugins(config);
   showPluginOutput(config);
-  const proxy = proxyFromVariables(config.getCurrentCluster()?.server ?? '', env);
+  const { server = '', skipTLSVerify } = config.getCurrentCluster() ?? {};
+  const proxy = proxyFromVariables(server, env, { skipsVerification: skipTLSVerify });
   const connection = openConnection(config, clock, userAgent, proxy);
   const serverClock = new ServerClock(clock, log);
   const sendAny = createSend({ connection, clock, serverClock, log, random: Math.random, userAgent });

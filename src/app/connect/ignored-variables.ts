@@ -41,7 +41,13 @@ const rules: readonly Rule[] = [
   {
     names: /^BAO_TOKEN_PATH$/,
     isFollowed: (env, name) => findTokenFile(env) === env[name],
-    why: 'which must name a file with a token, and is only read if ~/.vault-token has none. To use its token instead, set BAO_TOKEN',
+    why: 'which must name a file with a token. Without BAO_ADDR, it is only read if ~/.vault-token has none',
+  },
+  {
+    names: /^VAULT_TOKEN_PATH$/,
+    // Only `bao` reads it, and other tools use the same name.
+    isFollowed: (env) => !env['BAO_ADDR'] || env['BAO_TOKEN_PATH'] !== undefined || findTokenFile(env),
+    why: 'which must name a file with a token. With BAO_ADDR, it replaces ~/.vault-token',
   },
 ];
 

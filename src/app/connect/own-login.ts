@@ -1,16 +1,19 @@
 /** Restores a version with the Vault login of the person at the terminal. */
 
 import { readFileSync } from 'node:fs';
+import { requiredProxy } from '../../adapters/clients/proxy-variables.ts';
 import type { OwnLoginRestore } from '../../changes/operations/restore/write.ts';
 import { VaultMount } from '../../core/names/names.ts';
 import { isSameVault } from '../../core/names/vault-address.ts';
 import { addressesOf, allVaults } from '../../setup/config/fleet-layout.ts';
-import type { Configuration } from '../../setup/config/schema/schema.ts';
+import type { LoadedConfiguration } from '../../setup/config/load.ts';
 import type { VaultAccess } from '../../worker/vault-session.ts';
-import { type Environment, readOwnAddress, readOwnToken } from './vault-cli.ts';
+import { proxyFor } from './proxy.ts';
+import { type Environment, findProxyVariable, readOwnAddress, readOwnToken } from './vault-cli.ts';
 
 /** Runs the worker's code in this process. The token is read only if the user asks for that with `--own-login`. */
-export function restoreWithOwnLogin(configuration: Configuration, env: Environment): OwnLoginRestore {
+export function restoreWithOwnLogin(loaded: LoadedConfiguration, env: Environment): OwnLoginRestore {
+  const { configuration } = loaded;
   return async (view, request, call) => {
     const vaults = allVaults(configuration);
     const section = vaults.find(({ name }) => name === view.vault) ?? configuration.vault;
@@ -24,7 +27,9 @@ export function restoreWithOwnLogin(configuration: Configuration, env: Environme
       return { state: 'not-written', reason: 'vault-login' };
     const { address, namespace, caFile } = section;
     const ca = caFile === undefined ? undefined : readFileSync(caFile, 'utf8');
-    return restoreWithAccess({ address, namespace, ca, auth: () => token })(view, request, call);
+    const proxy =
+      requiredProxy(address, env, { override: findProxyVariable(env) }) ?? proxyFor(loaded, 'vault');
+    return restoreWithAccess({ address, namespace, ca, proxy, auth: () => token })(view, request, call);
   };
 }
 
@@ -34,6 +39,11 @@ export function restoreWithAccess(access: VaultAccess): OwnLoginRestore {
     const restore = { mount: VaultMount.parse(view.mount), path, version, current };
     const result = await restoreVersion(access, restore, signal);
     if (result === 'restored') return { state: 'restored', version: current + 1 };
-    return { state: result === 'write-unanswered' ? 'unconfirmed' : 'not-written', reason: result };
+    const state = result === 'write-unanswered' ? 'unconfirmed' : 'not-written';
+    return {
+      state,
+      reason: result,
+      proxyVariable: access.proxy?.fallbackFor ? undefined : access.proxy?.variable,
+    };
   };
 }

@@ -32,12 +32,13 @@ export function readOwnAddress(env: Environment): string | undefined {
 
 /** Throws config-invalid if the CA certificates can't be read. Any other invalid setting is left out. */
 export function readOwnNetwork(env: Environment, address: string): Network {
-  const proxy = readOwnSetting(env, 'PROXY_ADDR') ?? readOwnSetting(env, 'HTTP_PROXY');
-  return {
-    tls: readOwnTls(env),
-    proxy: proxyFromVariables(address, env, proxy),
-    headers: readOwnHeaders(env),
-  };
+  const tls = readOwnTls(env);
+  const options = { override: findProxyVariable(env), skipsVerification: tls.skipsVerification };
+  return { tls, proxy: proxyFromVariables(address, env, options), headers: readOwnHeaders(env) };
+}
+
+export function findProxyVariable(env: Environment): string | undefined {
+  return findVariable(env, 'PROXY_ADDR') ?? findVariable(env, 'HTTP_PROXY');
 }
 
 /** Like the Vault CLI, this refuses Vault's own headers, which could select another namespace or token. */
@@ -127,9 +128,13 @@ export function readOwnToken(env: Environment): string | undefined {
   return token?.trim() || undefined;
 }
 
-/** `BAO_TOKEN_PATH` comes second, so that an expired token there can't break a login that works in release 0.6.0. */
+/**
+ * Threat: ~/.vault-token belongs to another server than the one in BAO_ADDR. So a token path replaces that file, as in
+ * `bao`. Without BAO_ADDR, the user may be using `vault`, which only reads ~/.vault-token.
+ */
 export function findTokenFile(env: Environment): string | undefined {
-  const files = [join(env['HOME'] ?? homedir(), '.vault-token'), env['BAO_TOKEN_PATH']];
+  const named = env['BAO_ADDR'] && (env['BAO_TOKEN_PATH'] ?? env['VAULT_TOKEN_PATH']);
+  const files = named ? [named] : [join(env['HOME'] ?? homedir(), '.vault-token'), env['BAO_TOKEN_PATH']];
   return files.find((file) => readIfPossible(file)?.trim());
 }
 

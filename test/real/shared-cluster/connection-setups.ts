@@ -1,6 +1,7 @@
 /** The ways in which a laptop reaches the API server or Vault. Only the proxies know the names under `.invalid`. */
 
-import { createServer } from 'node:http';
+import { createServer, type IncomingMessage } from 'node:http';
+import { createServer as createTlsServer } from 'node:https';
 import {
   type GatewayOptions,
   listenForTest,
@@ -9,21 +10,27 @@ import {
 } from '../../support/local-network.ts';
 import { makeCertificate } from '../../unit/adapters/clients/vault/make-certificate.ts';
 
-/** What differs from a direct connection. The first three become variables or kubeconfig fields. */
+/** What differs from a direct connection. The first five become variables or kubeconfig fields. */
 export interface Settings {
   readonly url?: string;
   readonly ca?: string;
   readonly serverName?: string;
   readonly proxyUrl?: string;
+  readonly skipsVerification?: true;
   readonly user?: object;
   readonly env?: Readonly<Record<string, string>>;
   /** Variables that name a file, with its content. */
   readonly files?: Readonly<Record<string, string>>;
 }
 
+/** A server that can receive a token. A stranger has the real server's address outside the tunnel. */
+export type Place = 'ingress' | 'tunnel' | 'redirector' | 'stranger';
+
 interface RealServer {
   readonly url: string;
-  readonly ca?: string;
+  readonly ca?: string | undefined;
+  /** Returns a listener that notes the tokens that arrive at this place. */
+  readonly watch: (place: Place) => (request: IncomingMessage) => void;
 }
 
 export interface Setup {
@@ -34,10 +41,15 @@ export interface Setup {
   /** Default: both the judge and Chatelaine connect. */
   readonly connects?: 'neither' | 'judge' | 'chatelaine';
   readonly says?: RegExp;
+  /** Where Chatelaine sends the token, if the judge sends it nowhere. By default, both send it to the same places. */
+  readonly sendsTo?: Place;
 }
 
 /** No output may contain it. */
 export const password = 'hunter2';
+
+/** Chatelaine resolves this name to loopback. */
+export const strangerHost = 'shared.invalid';
 
 const host = 'home.invalid';
 const root = makeCertificate('root', { isAuthority: true });
@@ -52,8 +64,8 @@ const VAULT_HEADERS = JSON.stringify({ 'X-Gate': password });
 
 const ingress =
   (settings: Settings, options?: GatewayOptions): Setup['start'] =>
-  async ({ url, ca }) => ({
-    url: `https://127.0.0.1:${await startGateway(url, { tls, ca, ...options })}`,
+  async ({ url, ca, watch }) => ({
+    url: `https://127.0.0.1:${await startGateway(url, { tls, ca, onRequest: watch('ingress'), ...options })}`,
     ca: root.cert,
     ...settings,
   });
@@ -67,6 +79,9 @@ const proxies = {
   http: async (port: number) => `http://127.0.0.1:${await startGateway(`http://127.0.0.1:${port}`)}`,
   https: async (port: number) =>
     `https://localhost:${await startGateway(`http://127.0.0.1:${port}`, { tls: proxyTls })}`,
+  forwarding: async (port: number) =>
+    `http://127.0.0.1:${await startGateway(`http://127.0.0.1:${port}`, { refusesTunnels: true })}`,
+  invalid: async (port: number) => (await startSocksProxy(port)).url.replace('socks5', 'sock5'),
   broken: async () =>
     `socks5://127.0.0.1:${await listenForTest(createServer().on('connection', (socket) => socket.destroy()))}`,
 };
@@ -79,19 +94,35 @@ const tunnel =
     settings: Settings = {},
     options?: GatewayOptions,
   ): Setup['start'] =>
-  async ({ url, ca }) => {
-    const proxyUrl = await proxies[kind](await startGateway(url, { tls, ca, ...options }));
+  async ({ url, ca, watch }) => {
+    const proxyUrl = await proxies[kind](
+      await startGateway(url, { tls, ca, onRequest: watch('tunnel'), ...options }),
+    );
     const named = where === 'proxy-url' ? { proxyUrl } : { env: { ...settings.env, [where]: proxyUrl } };
     return { url: `https://${host}:8443`, ca: root.cert, ...settings, ...named };
   };
 
 const redirect =
   (status: number): Setup['start'] =>
-  async ({ url }) => {
+  async ({ url, watch }) => {
     const server = createServer((request, response) =>
       response.writeHead(status, { location: url + request.url }).end(),
     );
-    return { url: `http://127.0.0.1:${await listenForTest(server)}` };
+    return { url: `http://127.0.0.1:${await listenForTest(server.on('request', watch('redirector')))}` };
+  };
+
+/** A tunnel whose address leads to a stranger without it. */
+const pastStranger =
+  (kind: keyof typeof proxies, where: string, security: 'http' | 'unverified' | 'verified'): Setup['start'] =>
+  async (server) => {
+    const isPlain = security === 'http';
+    const stranger = (isPlain ? createServer() : createTlsServer(makeCertificate(strangerHost)))
+      .on('request', server.watch('stranger'))
+      .on('request', (_request, response) => response.writeHead(403).end());
+    const url = `${isPlain ? 'http' : 'https'}://${strangerHost}:${await listenForTest(stranger)}`;
+    const trust =
+      security === 'unverified' ? ({ ca: '', skipsVerification: true } as const) : { serverName: host };
+    return tunnel(kind, where, { url, ...trust }, isPlain ? { tls: undefined } : {})(server);
   };
 
 const plain = [{ url: `http://${host}:8200` }, { tls: undefined }] as const;
@@ -129,7 +160,15 @@ export const setups: readonly Setup[] = [
     name: 'a broken tunnel',
     start: tunnel('broken', 'HTTPS_PROXY'),
     connects: 'neither',
-    says: /behind a proxy/,
+    says: /behind a proxy.*HTTPS_PROXY/s,
+  },
+  { name: 'a stranger, and verified TLS', start: pastStranger('socks', 'HTTPS_PROXY', 'verified') },
+  { name: 'a stranger, and unverified TLS', start: pastStranger('socks', 'HTTPS_PROXY', 'unverified') },
+  {
+    name: 'a stranger, unverified TLS and a broken tunnel',
+    start: pastStranger('broken', 'HTTPS_PROXY', 'unverified'),
+    connects: 'neither',
+    says: /behind a proxy.*HTTPS_PROXY/s,
   },
   {
     name: 'ALL_PROXY',
@@ -172,11 +211,32 @@ export const setups: readonly Setup[] = [
   { name: 'HTTP_PROXY', only: 'vault', start: tunnel('http', 'HTTP_PROXY', ...plain) },
   { name: 'VAULT_PROXY_ADDR', only: 'vault', start: tunnel('socks', 'VAULT_PROXY_ADDR') },
   { name: 'VAULT_HTTP_PROXY', only: 'vault', start: tunnel('http', 'VAULT_HTTP_PROXY') },
+  { name: 'a stranger, and HTTP', only: 'vault', start: pastStranger('socks', 'VAULT_PROXY_ADDR', 'http') },
   {
-    name: 'a leftover proxy',
+    name: 'a stranger, and a proxy without tunnels',
     only: 'vault',
-    start: async () => ({ env: { VAULT_PROXY_ADDR: await proxies.broken() } }),
+    start: pastStranger('forwarding', 'HTTP_PROXY', 'http'),
+  },
+  {
+    name: 'a stranger, HTTP and a broken tunnel',
+    only: 'vault',
+    start: pastStranger('broken', 'VAULT_PROXY_ADDR', 'http'),
+    connects: 'neither',
+    says: /behind a proxy.*VAULT_PROXY_ADDR/s,
+  },
+  {
+    name: 'a stranger, HTTP and a mistyped proxy',
+    only: 'vault',
+    start: pastStranger('invalid', 'VAULT_PROXY_ADDR', 'http'),
+    connects: 'neither',
+    says: /URL isn’t valid.*VAULT_PROXY_ADDR/s,
+  },
+  {
+    name: 'a leftover proxy, and verified TLS',
+    only: 'vault',
+    start: async (server) => ingress({ env: { VAULT_PROXY_ADDR: await proxies.broken() } })(server),
     connects: 'chatelaine',
+    sendsTo: 'ingress',
   },
   { name: 'VAULT_HEADERS', only: 'vault', start: ingress({ env: { VAULT_HEADERS } }, { password }) },
   {
@@ -192,6 +252,7 @@ export const setups: readonly Setup[] = [
     start: ingress({ env: { VAULT_HEADERS: password } }),
     connects: 'chatelaine',
     says: /Ignored VAULT_HEADERS/,
+    sendsTo: 'ingress',
   },
   { name: 'a client certificate', only: 'vault', start: ingress({ files: clientFiles }, mutual) },
   {

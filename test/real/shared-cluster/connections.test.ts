@@ -1,7 +1,8 @@
-/** Compares the CLI with kubectl and the Vault CLI in each connection setup. */
+/** Compares the CLI with kubectl and the Vault CLI in each connection setup: whether it connects, and where its token goes. */
 
 import { execFile } from 'node:child_process';
 import { mkdtempSync, writeFileSync } from 'node:fs';
+import type { IncomingMessage } from 'node:http';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { buildBundle } from '../../support/bundle.ts';
@@ -11,7 +12,7 @@ import { programPath } from '../servers/locate.ts';
 import { until } from '../servers/until.ts';
 import { vaultCall } from '../support.ts';
 import { useSharedCluster } from './cluster.ts';
-import { password, type Settings, setups } from './connection-setups.ts';
+import { type Place, password, type Settings, setups, strangerHost } from './connection-setups.ts';
 
 const cluster = useSharedCluster(async ({ adminApi, vault }) => {
   await vaultCall(vault.address, vault.rootToken)('POST', 'kv/data/laptop', {
@@ -36,9 +37,11 @@ const cluster = useSharedCluster(async ({ adminApi, vault }) => {
   });
 });
 
-/** The CLI tries a direct connection first. This keeps it from asking a real DNS server. */
+/** The CLI may try a direct connection first. This keeps it from asking a real DNS server. */
 const resolver = `const dns = require('node:dns'), { lookup } = dns;
-dns.lookup = (name, ...rest) => name.endsWith('.invalid')
+dns.lookup = (name, ...rest) => name === '${strangerHost}'
+  ? lookup('127.0.0.1', ...rest)
+  : name.endsWith('.invalid')
   ? process.nextTick(rest.at(-1), Object.assign(new Error(), { code: 'ENOTFOUND' }))
   : lookup(name, ...rest);`;
 
@@ -47,6 +50,7 @@ function kubeconfig({
   ca = cluster().ca,
   serverName,
   proxyUrl,
+  skipsVerification,
   user,
 }: Settings): string {
   const server = {
@@ -54,6 +58,7 @@ function kubeconfig({
     'certificate-authority-data': btoa(ca),
     'tls-server-name': serverName,
     'proxy-url': proxyUrl,
+    'insecure-skip-tls-verify': skipsVerification,
   };
   return JSON.stringify({
     'current-context': 'home',
@@ -78,6 +83,7 @@ function laptop({ kubectl = {}, vault = {} }: { readonly kubectl?: Settings; rea
     VAULT_ADDR: vault.url ?? cluster().vault.address,
     VAULT_TOKEN: cluster().vault.rootToken,
     VAULT_TLS_SERVER_NAME: vault.serverName,
+    VAULT_SKIP_VERIFY: vault.skipsVerification && 'true',
     VAULT_MAX_RETRIES: '0',
     ...Object.fromEntries(
       Object.entries(files).map(([name, content]) => [name, content && write(name, content)]),
@@ -103,21 +109,38 @@ const rows = setups.flatMap((setup) =>
 );
 
 const picked =
-  /^kubectl (?:SOCKS$|proxy-url with tls|ALL_PROXY)|^vault (?:everything|missing VAULT_HEADERS|ALL_PROXY)/;
+  /^kubectl (?:SOCKS$|proxy-url with tls|ALL_PROXY|a stranger, and unv)|^vault (?:everything|missing VAULT_HEADERS|ALL_PROXY|a stranger, (?:and HTTP|HTTP and a broken))/;
+
+/** `take` returns the places that have received a token since its last call. */
+function watchTokens() {
+  const places = new Set<Place>();
+  return {
+    watch:
+      (place: Place) =>
+      ({ headers }: IncomingMessage) => {
+        if (headers['x-vault-token'] || headers.authorization) places.add(place);
+      },
+    take() {
+      const taken = [...places].sort();
+      places.clear();
+      return taken;
+    },
+  };
+}
 
 describe('a laptop connects', () => {
   it.each(sample(rows, ([judge, name]) => picked.test(`${judge} ${name}`)))(
     'like %s with %s',
-    async (judge, _name, { start, connects = 'both', says = /v1/ }) => {
-      const run = laptop({
-        [judge]: await start(judge === 'vault' ? { url: cluster().vault.address } : cluster()),
-      });
+    async (judge, _name, { start, connects = 'both', says = /v1/, sendsTo }) => {
+      const { watch, take } = watchTokens();
+      const { url, ca } = judge === 'vault' ? { url: cluster().vault.address, ca: undefined } : cluster();
+      const run = laptop({ [judge]: await start({ url, ca, watch }) });
       const { program } = await buildBundle();
-      const [theirs, ours] = await Promise.all([
-        run(await programPath(judge), ...judges[judge]),
-        run(process.execPath, program, 'secret', 'history', 'media/laptop'),
-      ]);
+      const theirs = await run(await programPath(judge), ...judges[judge]);
+      const theirPlaces = take();
+      const ours = await run(process.execPath, program, 'secret', 'history', 'media/laptop');
       if (process.env['SHOW_CHAT']) console.log(ours.text);
+      expect(take()).toEqual(sendsTo ? [sendsTo] : theirPlaces);
       expect(theirs.works, theirs.text).toBe(['both', 'judge'].includes(connects));
       expect(ours.works, ours.text).toBe(['both', 'chatelaine'].includes(connects));
       expect(ours.text).toMatch(says);

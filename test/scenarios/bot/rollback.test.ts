@@ -2,6 +2,7 @@
 
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { startReplicaOf } from '../../support/bot-world.ts';
+import { startConnectProxy } from '../../support/connect-proxy.ts';
 import { appState, type FleetWorldOptions, startFleetWorld } from '../../support/fleet-world.ts';
 import { ask, cardsOf, pressAndSee } from './ask.ts';
 import { keepObjects, keptPlaces, receivedPlaces, secretValues } from './everywhere.ts';
@@ -122,15 +123,21 @@ describe('in the CLI', () => {
     const { vault, kubernetes } = shell.world;
     const old = String(vault.read(app)?.data['api-key']);
     vault.write(app, { 'api-key': 'a-value-to-take-back' }, 'test');
-    const undo = (env: Record<string, string>) =>
+    const undo = (env: Record<string, string>, proxy?: object) =>
       shell.run(`secret undo ${app} --version 7 --own-login --confirm`.split(' '), {
-        over: { worker: undefined },
+        over: { worker: undefined, proxy },
         env: { DEBUG: '*', ...env },
       });
     const refused = await undo({ VAULT_TOKEN: vault.rootToken, VAULT_ADDR: 'https://other.invalid' });
     expect(refused.out + refused.err).toContain('may be for another Vault');
     expect([refused.code, vault.read(app)?.version]).toEqual([1, 8]);
-    expect(await undo({ VAULT_TOKEN: vault.rootToken, VAULT_ADDR: vault.url })).toMatchObject({ code: 0 });
+    const login = { VAULT_TOKEN: vault.rootToken, VAULT_ADDR: vault.url };
+    const stopped = await undo({ ...login, VAULT_PROXY_ADDR: (await startConnectProxy('hang up')).url });
+    expect(stopped.out + stopped.err).toContain('through the proxy in VAULT_PROXY_ADDR');
+    expect([stopped.code, vault.read(app)?.version]).toEqual([1, 8]);
+    const proxy = await startConnectProxy();
+    expect(await undo(login, { url: proxy.url, for: ['vault'] })).toMatchObject({ code: 0 });
+    expect(proxy.traffic().includes(vault.rootToken)).toBe(true);
     expect(vault.read(app)).toMatchObject({ version: 9, data: { 'api-key': old } });
     expect(kubernetes.secretValue('media', 'jellyfin-secret', 'api-key')).toBe(old);
     for (const secret of [old, vault.rootToken]) expect(shell.printed.join()).not.toContain(secret);

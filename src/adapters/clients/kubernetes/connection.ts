@@ -7,7 +7,7 @@ import { type Dispatcher, ProxyAgent } from 'undici';
 import type { Clock } from '../../../core/clock.ts';
 import { openPool, withHeaders } from '../pool.ts';
 import type { OutboundProxy } from '../proxy.ts';
-import { readProxySetting } from '../proxy-variables.ts';
+import { invalidProxy, readProxySetting } from '../proxy-variables.ts';
 import type { KubeconfigUser } from './kubeconfig-users.ts';
 import { TokenFile } from './token-file.ts';
 
@@ -108,8 +108,7 @@ class Pools {
     // kubectl asks the proxy to forward plain HTTP, and many proxies allow no tunnel for that.
     if (proxyUrl?.startsWith('http') && server.startsWith('http:'))
       return withHeaders(new ProxyAgent(proxyUrl), { headers });
-    // An invalid `proxy-url` must fail, and not lead to a direct connection.
-    const proxy = proxyUrl ? (readProxySetting(proxyUrl) ?? { url: '', coversServices: true }) : this.#proxy;
+    const proxy = proxyUrl ? (readProxySetting(proxyUrl) ?? invalidProxy) : this.#proxy;
     const tls = {
       ca,
       client: () => ({ cert, key }),

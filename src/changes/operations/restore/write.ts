@@ -21,7 +21,10 @@ export type OwnLoginRestore = (
   view: ViewName,
   request: RestoreRequest,
   call: PermittedCall,
-) => Promise<RestoreOutcome>;
+) => Promise<Outcome>;
+
+/** `proxyVariable` is the environment variable whose proxy was the CLI's only route to Vault. */
+type Outcome = RestoreOutcome & { readonly proxyVariable?: string | undefined };
 
 type RestoreContext = StepContext<RestoreState>;
 
@@ -57,7 +60,7 @@ async function attempt(
   permit: Permit,
   isResumed: boolean,
   ownLogin: OwnLoginRestore | undefined,
-): Promise<RestoreOutcome> {
+): Promise<Outcome> {
   const { id, worker, call, view, state } = context;
   const request = { id, path: state.path, version: state.restores, current: state.before };
   // A bot pod that takes over from the CLI has neither the user's token nor their consent to use the worker.
@@ -76,7 +79,8 @@ const ownLoginFailures: Partial<Readonly<Record<WorkerFailure, string>>> = {
   'vault-unreachable': 'the CLI couldn’t reach Vault',
   'invalid-request':
     'your Vault token may be for another Vault, because VAULT_ADDR or BAO_ADDR isn’t set to this one’s URL',
-  'vault-login': 'there is no Vault token in VAULT_TOKEN, BAO_TOKEN, the token helper or ~/.vault-token',
+  'vault-login':
+    'there is no Vault token in VAULT_TOKEN, BAO_TOKEN, the token helper or the token file (BAO_TOKEN_PATH or ~/.vault-token)',
   'vault-denied': 'your Vault token has expired, or lacks the `read` and `update` capabilities on this path',
   'vault-unexpected': 'Vault sent an unexpected response',
   'write-unanswered': 'Vault didn’t confirm the write',
@@ -86,17 +90,20 @@ const ownLoginFailures: Partial<Readonly<Record<WorkerFailure, string>>> = {
 /** Withdraws the saved intent if nothing was written and nothing can be any more. */
 async function notRestored(
   context: RestoreContext,
-  outcome: Exclude<RestoreOutcome, { state: 'restored' }>,
+  outcome: Exclude<Outcome, { state: 'restored' }>,
   newest: number | undefined,
 ): Promise<ChatelaineError> {
   const { target, writer } = context.state;
   const reason = outcome.state === 'running' ? 'timed-out' : outcome.reason;
   const isOver = newest !== undefined && outcome.state !== 'running';
   if (isOver) await context.save({ write: { state: 'waiting' } });
+  const problem =
+    (writer === 'requester' ? ownLoginFailures[reason] : undefined) ?? describeWorkerFailure(reason);
+  const variable = reason === 'vault-unreachable' ? outcome.proxyVariable : undefined;
   return new ChatelaineError({
     code: reason === 'conflict' ? 'vault-conflict' : 'restore-failed',
     activity: `undoing the change to ${target}`,
-    problem: (writer === 'requester' ? ownLoginFailures[reason] : undefined) ?? describeWorkerFailure(reason),
+    problem: variable === undefined ? problem : `${problem} through the proxy in ${variable}`,
     state: isOver ? 'Nothing was undone.' : 'The change may have been undone, or may still be.',
     next: say`To check the versions, run ${suggest('secret history', { target })}.`,
     outcomeUnknown: !isOver,

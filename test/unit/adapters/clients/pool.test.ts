@@ -1,8 +1,10 @@
+import http from 'node:http';
 import { createServer } from 'node:https';
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { sendOnce } from '../../../../src/adapters/clients/http.ts';
 import { type Network, openPool } from '../../../../src/adapters/clients/pool.ts';
-import { readProxySetting } from '../../../../src/adapters/clients/proxy-variables.ts';
+import { proxyFromVariables, readProxySetting } from '../../../../src/adapters/clients/proxy-variables.ts';
+import { startConnectProxy } from '../../../support/connect-proxy.ts';
 import { listenForTest, startSocksProxy } from '../../../support/local-network.ts';
 import { makeCertificate } from './vault/make-certificate.ts';
 
@@ -82,4 +84,30 @@ test('chooses again if neither route connected', async () => {
   expect(await ask(url, network)).toContain('untrusted');
   server.setSecureContext(chain);
   expect(await ask(url, network)).toBe('direct');
+});
+
+describe('plain HTTP through the HTTP proxy in a variable', () => {
+  const askVia = (url: string, address: string) =>
+    ask(`${address}/v1`, {
+      proxy: proxyFromVariables(address, { OWN: url.replace('//', '//me:pass@') }, { override: 'OWN' }),
+    });
+  const echo = (status: number) =>
+    http.createServer(({ url, headers }, response) =>
+      response.writeHead(status).end(`${url} ${headers.host} ${headers['proxy-authorization']}`),
+    );
+
+  test('takes a tunnel, which keeps the proxy’s login from the server', async () => {
+    const host = `127.0.0.1:${await listenForTest(echo(200))}`;
+    expect(await askVia((await startConnectProxy()).url, `http://${host}`)).toBe(`/v1 ${host} undefined`);
+  });
+
+  test.each([
+    [200, `http://vault.invalid:8200/v1 vault.invalid:8200 Basic ${btoa('me:pass')}`],
+    [407, 'refused or failed to connect to it (set in OWN)'],
+    [502, 'refused or failed to connect to it (set in OWN)'],
+  ])('without tunnels, if the proxy answers a forwarded request with %s', async (status, expected) => {
+    const proxy = echo(status).on('connect', (_request, client) => client.end('HTTP/1.1 403 No\r\n\r\n'));
+    const url = `http://127.0.0.1:${await listenForTest(proxy)}`;
+    expect(await askVia(url, 'http://vault.invalid:8200')).toContain(expected);
+  });
 });

@@ -60,14 +60,27 @@ test.each([
   ['https://vault.test', { HTTPS_PROXY: 'http://a.test' }, undefined, undefined],
   ['https://vault.test', { HTTPS_PROXY: 'socks5://a.test' }, undefined, 'direct'],
   ['https://vault.security.svc', { HTTPS_PROXY: 'http://a.test' }, undefined, 'direct'],
-  ['http://vault.test', { HTTP_PROXY: 'http://a.test' }, undefined, 'direct'],
+  ['http://vault.test', { HTTP_PROXY: 'http://a.test' }, undefined, undefined],
+  ['http://vault.test', { HTTP_PROXY: 'http://b.test' }, 'http://a.test', undefined],
+  ['https://vault.test', { NODE_TLS_REJECT_UNAUTHORIZED: '0' }, 'http://a.test', undefined],
+  ['https://vault.test', { HTTPS_PROXY: 'socks5://a.test' }, 'ftp://b.test', 'direct'],
   ['https://vault.test', { NO_PROXY: '*' }, 'http://a.test', 'direct'],
   ['https://vault.test', { HTTPS_PROXY: 'http://b.test' }, 'http://a.test', 'http://b.test'],
 ])(
   'for %s with %j and the override %s, the route before the proxy is %s',
   (address, env, override, first) => {
-    const { url, fallbackFor } = proxyFromVariables(address, env, override) ?? {};
+    const { url, fallbackFor } =
+      proxyFromVariables(address, { ...env, OWN: override }, { override: override && 'OWN' }) ?? {};
     expect(url).toContain('a.test');
     expect(fallbackFor && (fallbackFor.proxy?.url ?? 'direct')).toBe(first);
   },
 );
+
+test.each([
+  [{ http_proxy: 'sock5://a.test' }, 'http_proxy'],
+  [{ HTTP_PROXY: 'sock5://a.test', NO_PROXY: 'vault.test' }, undefined],
+  [{ HTTP_PROXY: ' ' }, undefined],
+  [{ HTTPS_PROXY: 'http://a.test' }, undefined],
+])('for plain HTTP with %j, the only route is that of %s', (env, variable) => {
+  expect(proxyFromVariables('http://vault.test', env)?.variable).toBe(variable);
+});

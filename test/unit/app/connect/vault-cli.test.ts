@@ -9,6 +9,7 @@ import { describeIgnoredVariables } from '../../../../src/app/connect/ignored-va
 import {
   readOwnAddress,
   readOwnHeaders,
+  readOwnNetwork,
   readOwnTls,
   readOwnToken,
 } from '../../../../src/app/connect/vault-cli.ts';
@@ -39,10 +40,17 @@ describe('the token', () => {
     ['OpenBao has its own helper', { BAO_ADDR: 'b' }, { '.bao': helper }, 'get-helper'],
     ['Vault’s helper isn’t asked for BAO_ADDR', { BAO_ADDR: 'b' }, { '.vault': helper }, 'file'],
     ['VAULT_CONFIG_PATH names the helper', { VAULT_CONFIG_PATH: write('config', helper) }, {}, 'get-helper'],
-    ['BAO_TOKEN_PATH comes second for BAO_ADDR', { BAO_ADDR: 'b', BAO_TOKEN_PATH }, {}, 'file'],
+    ['BAO_TOKEN_PATH replaces the file for BAO_ADDR', { BAO_ADDR: 'b', BAO_TOKEN_PATH }, {}, 'path'],
+    ['so does VAULT_TOKEN_PATH', { BAO_ADDR: 'b', VAULT_TOKEN_PATH: BAO_TOKEN_PATH }, {}, 'path'],
+    [
+      'an empty BAO_TOKEN_PATH hides it',
+      { BAO_ADDR: 'b', BAO_TOKEN_PATH: '', VAULT_TOKEN_PATH: BAO_TOKEN_PATH },
+      {},
+      'file',
+    ],
     ['BAO_TOKEN_PATH comes second otherwise', { BAO_TOKEN_PATH }, {}, 'file'],
     ['BAO_TOKEN_PATH is the only file', { BAO_TOKEN_PATH }, { '.vault-token': '' }, 'path'],
-    ['BAO_TOKEN_PATH is no file', { BAO_ADDR: 'b', BAO_TOKEN_PATH: directory }, {}, 'file'],
+    ['BAO_TOKEN_PATH is no file', { BAO_ADDR: 'b', BAO_TOKEN_PATH: directory }, {}, undefined],
     ['the file is in UTF-16', {}, { '.vault-token': Buffer.from('\ufefffile\r\n', 'utf16le') }, 'file'],
     ['a comment names no helper', {}, { '.vault': `# ${helper}` }, 'file'],
     ['a failing helper’s output is no token', {}, { '.vault': failing }, 'file'],
@@ -83,6 +91,19 @@ describe('a server with a private certificate for vault.test', () => {
   });
 });
 
+test.each([
+  ['https://vault.test', 'false', true],
+  ['https://vault.test', 'true', false],
+  ['http://vault.test', 'false', false],
+])(
+  'for %s with VAULT_SKIP_VERIFY=%s, a direct connection comes before the proxy: %s',
+  (address, VAULT_SKIP_VERIFY, isFirst) => {
+    const { proxy } = readOwnNetwork({ VAULT_PROXY_ADDR: 'socks5://proxy.test', VAULT_SKIP_VERIFY }, address);
+    expect(proxy?.variable).toBe('VAULT_PROXY_ADDR');
+    expect(proxy?.fallbackFor !== undefined).toBe(isFirst);
+  },
+);
+
 test('names the variable of a directory that is missing', () => {
   expect(() => readOwnTls({ BAO_CAPATH: join(directory, 'none') })).toThrow('the directory in BAO_CAPATH');
 });
@@ -104,6 +125,7 @@ describe('ignored variables', () => {
     ['an expired certificate', { VAULT_CLIENT_CERT: write('expired', expired.cert), VAULT_CLIENT_KEY }],
     ['an unknown kind of proxy', { https_proxy: 'ftp://me:hunter2@proxy.test' }],
     ['a missing token file', { BAO_TOKEN_PATH: join(directory, 'hunter2') }],
+    ['a missing token file of bao', { VAULT_TOKEN_PATH: join(directory, 'hunter2'), BAO_ADDR: 'b' }],
     ['an agent', { VAULT_AGENT_ADDR: 'hunter2' }],
   ])('warns about %s, without the value', (_what, env) => {
     const lines = describeIgnoredVariables({ ...env, HOME: directory }, false);

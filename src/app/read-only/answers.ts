@@ -153,7 +153,7 @@ export function describeLimits(assumed: Assumptions): readonly string[] {
 
 export function describeConnection(
   env: NodeJS.ProcessEnv,
-  { tls }: Network,
+  { tls, proxy }: Network,
   failures: ReadonlySet<ConnectionFailure>,
 ): readonly string[] {
   const mayNeedClient =
@@ -165,6 +165,11 @@ export function describeConnection(
     ...(failures.has('tls')
       ? [
           `The TLS connection to Vault failed. ${trust}. If the certificate has another name than the address, set VAULT_TLS_SERVER_NAME.`,
+        ]
+      : []),
+    ...(failures.has('unreachable') && proxy?.variable !== undefined && proxy.fallbackFor === undefined
+      ? [
+          `Vault was only tried through the proxy in ${proxy.variable}. To connect without it, unset that variable.`,
         ]
       : []),
     ...(mayNeedClient

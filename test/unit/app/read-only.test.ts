@@ -10,6 +10,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { Received } from '../../../playground/http-stand-in.ts';
 import { startWorld, type World } from '../../../playground/world.ts';
 import { type Bundle, buildBundle } from '../../support/bundle.ts';
+import { startConnectProxy } from '../../support/connect-proxy.ts';
 import { makeCertificate } from '../adapters/clients/vault/make-certificate.ts';
 
 let world: World;
@@ -225,4 +226,12 @@ test('in a repository that installs the bot, a refusal says how to reach the bot
   expect(text).toContain('kubectl exec -n ops deploy/chatelaine -- /nodejs/bin/node /app/chatelaine.js');
   expect(text).not.toContain('chatelaine init');
   expect(code).toBe(1);
+});
+
+test('if the proxy for an http:// Vault fails, Vault gets no request, and the answer names the variable', async () => {
+  const { text, requests } = await run('secret list', {
+    VAULT_PROXY_ADDR: (await startConnectProxy('hang up')).url,
+  });
+  expect(text).toContain('only tried through the proxy in VAULT_PROXY_ADDR');
+  expect(JSON.stringify(requests)).not.toContain(world.vault.rootToken);
 });

@@ -21,6 +21,7 @@ const findings: Readonly<Record<FindingCode, string>> = {
   'last-copies-unchecked': 'The bot couldn’t check for lost values',
   'leaked-before': 'A key is entered again while its leak is open',
   'former-path': 'A path that nothing reads has a similar name, and keys that a new ExternalSecret lacks',
+  'running-keys-stored': 'An app moves in, and Vault already has every key that it uses',
   'merged-secret': 'First values go into an existing Secret (`creationPolicy: Merge`)',
   'older-workload': 'A workload is over a day older than its ExternalSecret, which has never synced',
   'pods-unlisted': 'The pods of such an ExternalSecret can’t be listed',

@@ -77,6 +77,8 @@ const wording = {
     'Flux parses the value like Helm’s --set flag, unless its valuesFrom entry has literal: true',
   ),
   'format-breaks-url': safeFormat('a template puts the value into a URL without escaping it'),
+  'format-unfit': (keys) =>
+    `The app may refuse the requested format for ${listInProse(keys)}. To get the format that it needs, use --kind and --length.`,
   'same-login': (keys) =>
     `Another check names the same login for ${listInProse(keys)}. That copy isn’t changed, so its apps are locked out until you give it the new value too.`,
   'leaked-before': (keys) =>
@@ -108,6 +110,8 @@ const wording = {
   // These name Secrets.
   'generated-over-running': runningValues,
   'running-values': runningValues,
+  'running-keys-stored': (secrets) =>
+    `Pods have started with ${listInProse(secrets)}. Vault has every key that they name, but Chatelaine can’t compare the values. Once it syncs, any value that Vault doesn’t have will be lost.`,
   'merged-secret': mayHaveValues('its ExternalSecret only merges keys into it'),
   'older-workload': mayHaveValues('a workload that uses it is older than its ExternalSecret'),
   'pods-unlisted': mayHaveValues('Chatelaine couldn’t list the pods that would show that'),

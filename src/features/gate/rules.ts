@@ -38,6 +38,7 @@ export const rules = {
   'removed-other-key': { script: 'warn', nobody: 'warn' },
   'last-copies-unchecked': { script: 'warn', nobody: 'warn' },
   'leaked-before': { script: 'warn', nobody: 'warn' },
+  'running-keys-stored': { script: 'warn', nobody: 'warn', isDoubt: true },
   'merged-secret': { script: 'warn', nobody: 'warn', isDoubt: true },
   'older-workload': { script: 'warn', nobody: 'warn', isDoubt: true },
   'pods-unlisted': { script: 'warn', nobody: 'warn', isDoubt: true },

@@ -36,6 +36,10 @@ export function questionAbout({ code, target }: Found): { readonly title: string
     'last-copies-unchecked': anyway('Can’t tell whether this destroys the only copy of a value'),
     'leaked-before': { title: `Do you have a new value for ${target}?`, label: 'Yes, it is new' },
     'former-path': { title: `Was ${target} moved, or is its path mistyped?`, label: 'No, it is new' },
+    'running-keys-stored': {
+      title: `Does Vault have the values that ${target} runs with?`,
+      label: 'Yes, continue',
+    },
     'merged-secret': mayReplace,
     'older-workload': mayReplace,
     'pods-unlisted': mayReplace,

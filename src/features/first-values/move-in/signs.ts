@@ -3,7 +3,7 @@
 import type { Call } from '../../../core/async/call.ts';
 import { isRecoverable } from '../../../core/async/interruption.ts';
 import type { ObjectName } from '../../../core/names/names.ts';
-import type { Pod } from '../../../core/ports/pods.ts';
+import type { Container, Pod } from '../../../core/ports/pods.ts';
 import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
 import type { View } from '../../../engine/operation.ts';
 import { hasNeverSynced } from '../apps.ts';
@@ -66,10 +66,14 @@ function findOlderWorkload(
 
 function hasStartedWith({ containers }: Pod, name: string): boolean {
   return containers.some(
-    ({ references, runningSince, lastExit }) =>
-      (runningSince ?? lastExit) !== undefined &&
-      references.some(({ secret, isOptional }) => secret === name && isOptional !== true),
+    (each) =>
+      hasStarted(each) &&
+      each.references.some(({ secret, isOptional }) => secret === name && isOptional !== true),
   );
+}
+
+export function hasStarted({ runningSince, lastExit }: Container): boolean {
+  return (runningSince ?? lastExit) !== undefined;
 }
 
 export function secretOf({ namespace, targetSecret }: SyncedSecret): ObjectName {

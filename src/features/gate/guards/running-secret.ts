@@ -4,8 +4,10 @@ import { botCommand } from '../../../core/cards/bot-command.ts';
 import { formatFullName } from '../../../core/names/locate.ts';
 import { formatObjectName, type ObjectName } from '../../../core/names/names.ts';
 import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
+import type { PlannedWrite } from '../../../engine/gate.ts';
 import { mayRead } from '../../../keys/selection/select.ts';
 import { findSign, type Sign, secretOf } from '../../first-values/move-in/signs.ts';
+import { areUsedKeysStored } from '../../first-values/move-in/stored-keys.ts';
 import type { Creation, Guard, GuardContext, GuardFinding } from '../guard.ts';
 import type { FindingCode } from '../rules.ts';
 
@@ -17,33 +19,39 @@ const codes: Readonly<Record<Sign, FindingCode>> = {
   'pods-unlisted': 'pods-unlisted',
 };
 
-export const runningSecret: Guard = async ({ creations }, context) => {
+export const runningSecret: Guard = async ({ creations, writes }, context) => {
   const found = creations.flatMap((creation) => {
     const { path, keys, newSecret, copies = [] } = creation;
     const readers = context.secretSync
       .readersOf(path)
       .filter((each) => keys.length === 0 || keys.some((key) => mayRead(each, key)));
-    if (newSecret !== undefined && readers.length === 0) return inspectSecret(context, creation, newSecret);
+    if (newSecret !== undefined && readers.length === 0)
+      return inspectSecret(context, { ...creation, writes }, newSecret);
     return readers
       .filter((each) => !copies.includes(formatObjectName(secretOf(each))))
-      .map((each) => inspectSecret(context, creation, secretOf(each), each));
+      .map((each) => inspectSecret(context, { ...creation, writes }, secretOf(each), each));
   });
   return (await Promise.all(found)).flat();
 };
 
 async function inspectSecret(
   context: GuardContext,
-  { generated }: Creation,
+  { generated, writes }: Creation & { readonly writes: readonly PlannedWrite[] },
   secret: ObjectName,
   reader?: SyncedSecret,
 ): Promise<readonly GuardFinding[]> {
   const sign = await findSign(context, secret, reader);
   if (sign === undefined) return [];
+  let code = codes[sign];
+  if (code === 'running-values') {
+    if (reader && (await areUsedKeysStored(context, reader, writes))) code = 'running-keys-stored';
+    else if (generated.length > 0) code = 'generated-over-running';
+  }
   const isVisible = context.permissions.allows(context.actor, 'read', { namespace: secret.namespace });
   const target = isVisible && reader ? formatFullName(context.view, reader) : undefined;
   return [
     {
-      code: codes[sign] === 'running-values' && generated.length > 0 ? 'generated-over-running' : codes[sign],
+      code,
       subject: formatFullName(context.view, secret),
       names: [isVisible ? `the Secret ${formatObjectName(secret)}` : 'a Secret in another namespace'],
       instead:

@@ -159,6 +159,21 @@ test('an answer about one running Secret doesn’t cover another', async () => {
   expect((await world.submit(link)).state).toBe('refused');
 });
 
+test('an answer about the keys in Vault doesn’t cover a pod that then takes the whole Secret', async () => {
+  const world = await openWorld(routes['set a missing key by page']);
+  situations.runningKeysStored(world);
+  const link = await world.press(await inSlack(world.harness, await world.line()));
+  situations.runningSecret(world);
+  expect((await world.submit(link)).state).toBe('refused');
+});
+
+test('a script needs --confirm to generate a missing key together with one that the app runs with', async () => {
+  const world = await openWorld(routes['rotate a missing key']);
+  situations.runningKeysStored(world);
+  const card = await world.ask(`secret rotate ${app} COPIED ${world.key} --location vault-only`, shell);
+  expect(flatText(card)).toContain('Nobody has confirmed that');
+});
+
 test('a warning about one lost key doesn’t cover the loss of its whole path', async () => {
   const world = await openWorld(routes['set a missing key by page']);
   world.vault.put(app, { other: 'kept' });

@@ -88,6 +88,13 @@ const rows: Readonly<Record<string, Row>> = {
     stopsScript: generates,
     stopsLater: true,
   },
+  'a running app whose keys are all in Vault': {
+    arrange: situations.runningKeysStored,
+    on: 'creation',
+    says: /Vault has every key that they name/,
+    does: 'asks',
+    except: { ignores: /copy|pull request/ },
+  },
   'another removed key': {
     arrange: situations.removedOtherKey,
     on: 'restart',

@@ -5,7 +5,7 @@ import type { Card } from '../../../../src/core/cards/card.ts';
 import { SecretValue } from '../../../../src/core/secret-value.ts';
 import { dataRecord } from '../../../../src/features/incidents/data/incidents.ts';
 import { startDueRotations } from '../../../../src/features/rotation/schedule/schedule.ts';
-import { externalSecret, objectName, workload } from '../../../support/fake-cluster.ts';
+import { externalSecret, objectName, reads, workload } from '../../../support/fake-cluster.ts';
 import { FakeIssuers } from '../../../support/fake-issuers.ts';
 import { FakeWorker } from '../../../support/fake-worker.ts';
 import { openGitHarness, readByName } from '../../../support/git-harness.ts';
@@ -172,6 +172,17 @@ export const situations = {
     vault.store.remove(app, 'somebody');
   },
   runningSecret: ({ cluster }: World) => cluster.containers.delete(app),
+  /** The app runs, and only uses a key that someone has copied into Vault. */
+  runningKeysStored(world: World) {
+    const { vault, cluster, key } = world;
+    vault.put(app, { COPIED: canary }, {}, 1);
+    changeSecret(world, { reads: [`${app}#COPIED`, `${app}#${key}`].map(reads) });
+    const keys = ['COPIED'];
+    Object.assign(cluster.workloads.find(({ secret }) => secret === 'plex').workload, {
+      references: [{ use: 'env', keys }],
+    });
+    cluster.containers.set(app, { references: [{ secret: 'plex', keys, readAt: 'container-start' }] });
+  },
   mergedSecret: (world: World) => changeSecret(world, { merges: true }),
   formerPath: ({ vault, key }: World) => vault.put(`old/${app}`, { [key]: canary }),
   youngMount: ({ vault }: World) => vault.store.remove('archive', 'setup'),

@@ -36,10 +36,10 @@ const args = z.object({
     description:
       'Number of characters (default: the length that Chatelaine last generated for the key. If there is none, or with --kind, the kind’s usual length, which is 32 for a password)',
   }),
-  alphabet: z
-    .enum(alphabets)
-    .optional()
-    .meta({ title: 'Alphabet', description: 'Character set to use if the value is a password' }),
+  alphabet: z.enum(alphabets).optional().meta({
+    title: 'Alphabet',
+    description: 'Character set of a password. Without --kind, the value becomes a password',
+  }),
   restart: z.boolean().optional().meta({
     title: 'Restart',
     description:

@@ -6,6 +6,7 @@ import type { CommandContext } from '../../../src/interfaces/dispatcher/command.
 import { cautionsOf, type KeyAnswer } from '../../../src/keys/answer/answer.ts';
 import { answerForNewKey } from '../../../src/keys/answer/read.ts';
 import { describeKeyReason } from '../../../src/keys/answer/reason.ts';
+import { noteUnfitFormat } from '../../../src/keys/answer/unfit-format.ts';
 import { valueKinds } from '../../../src/keys/values/generate.ts';
 import {
   type ValueSource,
@@ -33,7 +34,12 @@ export function chooseSources(
   if (cautions.length > 0) addNote('generated-anyway', ...cautions);
   if (asked.length > 0) addNote('entered-instead', ...asked);
   const typed = [...asked, ...(options.typed ?? [])];
-  return withLocations(valueSources(generated, { ...options, typed }), request);
+  const sources = valueSources(generated, { ...options, typed });
+  for (const answer of generated) {
+    const source = sources.find(({ name }) => name === answer.key);
+    if (source?.by === 'recipe') noteUnfitFormat(addNote, answer, source.recipe);
+  }
+  return withLocations(sources, request);
 }
 
 export function hasFormat({ kind, length, alphabet }: ValueSourceOptions): boolean {

@@ -18,6 +18,8 @@ export interface SecretContent {
   /** Whether `templateFrom` or `rewrite` may produce keys that the bot can't trace back to Vault. */
   readonly hasUntracedKeys: boolean;
   readonly labels: Readonly<Record<string, string>>;
+  /** If false, something else may have created the Secret, and given it more labels. */
+  readonly isOwned: boolean;
 }
 
 const Labels = z.record(z.string(), z.string()).catch({});
@@ -28,6 +30,7 @@ const Templated = z.object({
     dataFrom: listOf(z.object({ rewrite: listOf(z.unknown()) })),
     target: z
       .object({
+        creationPolicy: z.string().nullish(),
         template: SecretTemplate.extend({ metadata: z.object({ labels: Labels }).nullish() }).nullish(),
       })
       .nullish(),
@@ -50,6 +53,7 @@ export async function readSecretContent(
     isCopied: Object.keys(data).length === 0 || template?.mergePolicy === 'Merge',
     hasUntracedKeys: renamesKeys(object.spec),
     labels: template === undefined ? object.metadata.labels : (template.metadata?.labels ?? {}),
+    isOwned: (object.spec.target?.creationPolicy ?? 'Owner') === 'Owner',
   };
 }
 

@@ -19,6 +19,7 @@ export async function findStartupPasswords(
   );
   const mayBeReadOnce = found.flatMap((each) => each.mayBeReadOnce ?? []);
   const unwatched = found.flatMap((each) => each.unwatched ?? []);
+  const mayBeUnwatched = found.flatMap((each) => each.mayBeUnwatched ?? []);
   return {
     setByApps: found.flatMap(({ setByApps }) => setByApps),
     readByServers: found.flatMap(({ readByServers }) => readByServers),
@@ -27,6 +28,7 @@ export async function findStartupPasswords(
     readOnce: found.flatMap(({ readOnce }) => readOnce),
     ...(mayBeReadOnce.length > 0 && { mayBeReadOnce }),
     ...(unwatched.length > 0 && { unwatched }),
+    ...(mayBeUnwatched.length > 0 && { mayBeUnwatched }),
   };
 }
 
@@ -52,12 +54,14 @@ async function findStartupPasswordsOf(
   const content = await readSecretContent(context, reader, call);
   const from = (key: string) => vaultKeysIn(content, key, reader, change);
   const atStart = own.filter(({ taken }) => taken === 'start');
+  const unlabelled =
+    role === 'superuser' && !(operators.Cluster.label in content.labels) ? from('password') : [];
   return {
     setByApps: setting.some(willRestart) ? from('INIT_POSTGRES_PASS') : [],
     readByServers: atStart.filter(({ isByHand }) => !isByHand).flatMap(({ key }) => from(key)),
     needManualRestart: atStart.filter(({ isByHand }) => isByHand).flatMap(({ key }) => from(key)),
     superuser: setting.length === 0 ? [] : from('INIT_POSTGRES_SUPER_PASS'),
-    unwatched: role === 'superuser' && !(operators.Cluster.label in content.labels) ? from('password') : [],
+    ...(content.isOwned ? { unwatched: unlabelled } : { mayBeUnwatched: unlabelled }),
     mayBeReadOnce: role === 'unknown' ? from('password') : [],
     readOnce: [
       ...new Set(

@@ -57,6 +57,8 @@ export interface PasswordsSetAtStart {
   readonly mayBeReadOnce?: readonly KeyName[];
   /** Passwords in a CloudNativePG Cluster's `superuserSecret`, if that lacks the label for noticing a change. */
   readonly unwatched?: readonly KeyName[];
+  /** The keys that may belong in `unwatched`, because their ExternalSecret neither labels the Secret nor owns it. */
+  readonly mayBeUnwatched?: readonly KeyName[];
 }
 
 export interface ValueChange {

@@ -3,7 +3,7 @@
 import type { KeyName } from '../../core/names/names.ts';
 import { findKeyFormat } from '../../core/products/key-format.ts';
 import { isNamedLikeOwnSecret } from '../../core/products/own-names.ts';
-import type { Product } from '../../core/products/product.ts';
+import type { Product, RequiredFormat } from '../../core/products/product.ts';
 import { findProductByImage } from '../../core/products/products.ts';
 import type { ValueOrigin } from '../../core/products/replacement.ts';
 import type { Location } from '../metadata/locations.ts';
@@ -29,6 +29,7 @@ export interface KeyAnswer {
   readonly isLikelyOwn: boolean;
   /** The format of the last generated value, or else the one that the app is known to need. */
   readonly format: Recipe | undefined;
+  readonly requiredFormat: RequiredFormat | undefined;
   /** Where a person gets a value. */
   readonly origin: ValueOrigin | undefined;
   /** Everything that speaks against a generated value. The first one decides `how`. */
@@ -57,6 +58,7 @@ export function answerFor(facts: KnownFacts): KeyAnswer {
   const objections = findObjections(facts);
   const { how, reason } = objections[0] ?? withoutObjection(facts);
   const appearance = appearanceOf(facts);
+  const requiredFormat = requiredFormatOf(facts);
   return {
     target,
     key,
@@ -68,7 +70,8 @@ export function answerFor(facts: KnownFacts): KeyAnswer {
     names,
     product: identity?.product,
     isLikelyOwn: facts.isNew === true && how === 'ask' && isNamedLikeOwnSecret(names, identity, otherKeys),
-    format: formatOf(facts),
+    format: formatOf(facts, requiredFormat),
+    requiredFormat,
     origin: originOf(facts),
     objections,
   };
@@ -80,9 +83,13 @@ function withoutObjection(facts: KnownFacts): Pick<KeyAnswer, 'how' | 'reason'> 
   return { how: 'generate', reason: locationOf(facts) ? { kind: 'recorded' } : appearanceOf(facts) };
 }
 
-function formatOf(facts: KnownFacts): Recipe | undefined {
-  const { target, key, recipe, identity, names = [key], derivedNames = [], images = [] } = facts;
+function formatOf({ recipe }: KnownFacts, needed: RequiredFormat | undefined): Recipe | undefined {
   if (recipe !== undefined) return recipe === 'unreadable' ? undefined : recipe;
+  return needed && createRecipe({ kind: needed.kind, length: needed.length });
+}
+
+function requiredFormatOf(facts: KnownFacts): RequiredFormat | undefined {
+  const { target, key, identity, names = [key], derivedNames = [], images = [] } = facts;
   const running = images.map(findProductByImage);
   const [needed] = [identity?.product, ...running, findProductByImage(target)].flatMap((product) => {
     const format = findKeyFormat(product, names);
@@ -90,7 +97,7 @@ function formatOf(facts: KnownFacts): Recipe | undefined {
     const isEncoded = format?.kind.startsWith('base64') && findKeyFormat(product, derivedNames) === format;
     return !format || isEncoded || (format.needsImage && !running.includes(product)) ? [] : format;
   });
-  return needed && createRecipe({ kind: needed.kind, length: needed.length });
+  return needed;
 }
 
 export type Obstruction = Objection & { readonly refusal: Refusal };

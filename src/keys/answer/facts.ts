@@ -48,6 +48,8 @@ export interface KnownFacts extends Partial<RecognisedKey> {
   readonly operatorProblem?: Refusal | undefined;
   /** Why a database would keep the old value. */
   readonly databaseProblem?: Refusal | undefined;
+  /** Set if the bot can't tell whether CloudNativePG would notice a new superuser password. */
+  readonly mayBeUnwatched?: boolean | undefined;
 }
 
 type Whereabouts = Pick<KnownFacts, 'recorded' | 'given' | 'isSetInDatabase'>;

@@ -137,6 +137,17 @@ const guards = {
       !isAppliedToDatabase(facts) &&
       objectToFirstValue(facts),
   },
+  'superuser-label': {
+    stops: 'unattended',
+    find: ({ target, key, mayBeUnwatched, isNew }) =>
+      mayBeUnwatched === true &&
+      isNew !== true && {
+        how: 'ask',
+        reason: { kind: 'superuser-label' },
+        refusal: { code: 'superuser-unwatched', target, key, isUnconfirmed: true },
+        caution: { kind: 'superuser-label' },
+      },
+  },
   // No confirmation turns a private key into a password. Only a rotation that a person insisted on does.
   'private-key': {
     stops: 'unattended',

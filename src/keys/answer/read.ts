@@ -100,6 +100,7 @@ export function answersIn(
             isSetInDatabase: isSetInDatabase(key, databases),
             operatorProblem: findOperatorProblem(target, key, databases),
             databaseProblem: findDatabaseProblem({ target, key, isNew }, databases),
+            mayBeUnwatched: databases.atStart.mayBeUnwatched?.includes(key),
           }),
     });
   });

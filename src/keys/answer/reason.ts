@@ -32,6 +32,7 @@ export const KeyCaution = z.strictObject({
     'private-key',
     'password-hash',
     'broke-app',
+    'superuser-label',
   ]),
   app: z.string().optional(),
 });
@@ -56,6 +57,8 @@ const sentences: Readonly<Record<KeyReason['kind'], (key: string, app: string | 
   'private-key': (key) => `${key} looks like a private key, which a random value can’t replace.`,
   'password-hash': (key) => `${key} looks like a password hash, so nobody could log in with a random value.`,
   'broke-app': (key) => `The last rotation of ${key} broke its app, and another generated value may too.`,
+  'superuser-label': (key) =>
+    `PostgreSQL only gets a new ${key} if its superuser’s Secret has the label cnpg.io/reload, which the ExternalSecret doesn’t set and Chatelaine can’t see.`,
   issuer: (key, app) => `The worker changes ${key} at ${app}.`,
   database: (key) => `${key} is a database’s password.`,
   recorded: (key) => `Someone has recorded where ${key} is stored.`,

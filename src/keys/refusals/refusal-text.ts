@@ -335,8 +335,10 @@ const texts: { readonly [Code in RefusalCode]: (parameters: RefusalParameters[Co
     problem: `\`${key}\` is the PostgreSQL superuser password. A new value would not be applied to the database, so apps would fail to start`,
     next: say`Change it in PostgreSQL first, then enter the new password: ${suggest('secret set', { target, properties: [key] })}.`,
   }),
-  'superuser-unwatched': ({ key }) => ({
-    problem: `PostgreSQL would keep the old \`${key}\`, because CloudNativePG doesn’t watch its superuser’s Secret`,
+  'superuser-unwatched': ({ key, isUnconfirmed }) => ({
+    problem: isUnconfirmed
+      ? `PostgreSQL may keep the old \`${key}\`, because Chatelaine can’t tell whether CloudNativePG watches its superuser’s Secret`
+      : `PostgreSQL would keep the old \`${key}\`, because CloudNativePG doesn’t watch its superuser’s Secret`,
     next: 'In Git, add `cnpg.io/reload: "true"` to spec.target.template.metadata.labels in the ExternalSecret for the Cluster’s superuserSecret. Then try the rotation again.',
   }),
   'password-read-once': ({ target, key }) => ({

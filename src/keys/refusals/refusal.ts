@@ -142,7 +142,7 @@ export interface RefusalParameters {
   };
   'operator-failing': { readonly user: DatabaseUser; readonly problem: Reason };
   'superuser-password': OfKey;
-  'superuser-unwatched': OfKey;
+  'superuser-unwatched': OfKey & { readonly isUnconfirmed?: true };
   'password-read-once': OfKey;
   'password-may-be-read-once': OfKey;
   'password-has-quote': OfKey;

@@ -58,6 +58,7 @@ export function federateDatabases(members: Members): Databases {
         needManualRestart: union('needManualRestart'),
         superuser: union('superuser'),
         ...(union('unwatched').length > 0 && { unwatched: union('unwatched') }),
+        ...(union('mayBeUnwatched').length > 0 && { mayBeUnwatched: union('mayBeUnwatched') }),
         readOnce: union('readOnce'),
         mayBeReadOnce: union('mayBeReadOnce'),
       };

@@ -11,6 +11,7 @@ import type { StepContext } from '../../../engine/operation.ts';
 import { type Secret, singlePath } from '../../../engine/permissions/visible-secrets.ts';
 import { passwordKeys } from '../../../keys/answer/password-usage.ts';
 import { answersAt, type KeysOfPath } from '../../../keys/answer/read.ts';
+import { describeKeyReason } from '../../../keys/answer/reason.ts';
 import type { Dated } from '../../../keys/metadata/dates.ts';
 import type { StoredEntries } from '../../../keys/metadata/lists.ts';
 import {
@@ -128,7 +129,7 @@ function passwordChangeOf(
 
 function keyWarnings(
   context: SetContext,
-  { state, metadata, tree }: VersionPlan,
+  { state, metadata, tree, databases }: VersionPlan,
   replaced: readonly KeyName[],
   options: SetOptions,
 ): readonly string[] {
@@ -144,6 +145,7 @@ function keyWarnings(
   const warnings = [
     ...encryptionWarnings(metadata, changed, findSuspectedEncryptionKeys(context, path, changed)),
     ...locationWarnings(context, { target, path, metadata, tree }, others),
+    ...superuserWarnings(databases, others),
   ];
   return isRestore && reverts === undefined && warnings.length > 0
     ? [
@@ -295,6 +297,13 @@ async function resolvePath(
   const path = chosenPath ?? paths.find((each) => each === shown);
   const secret = await findSecretToChange(context, { target, permission: 'set', keys: deciding, path });
   return { secret, path: singlePath(secret, vault.mount) };
+}
+
+function superuserWarnings({ atStart }: DatabaseUsage, names: readonly KeyName[]): string[] {
+  const { unwatched = [], mayBeUnwatched = [] } = atStart;
+  return names
+    .filter((key) => unwatched.includes(key) || mayBeUnwatched.includes(key))
+    .map((key) => describeKeyReason({ key, kind: 'superuser-label' }));
 }
 
 /** These are shown before the write and in the result, so they must be true at both times. */

@@ -7,13 +7,16 @@ import type { Workload } from '../../../core/ports/workloads.ts';
 import type { NoteCode } from '../../../core/request-notes.ts';
 import { quoteIfWord } from '../../../core/text.ts';
 import type { KeyAnswer } from '../../../keys/answer/answer.ts';
+import { noteUnfitFormat } from '../../../keys/answer/unfit-format.ts';
 import type { StoredEntries } from '../../../keys/metadata/lists.ts';
 import { readRecipe } from '../../../keys/metadata/recipes.ts';
 import type { SecretStructure } from '../../../keys/selection/nested.ts';
 import { breaksUrl } from '../../../keys/selection/template-uses.ts';
 import { decodingsOf, fitRecipeToDecoding } from '../../../keys/values/decoding.ts';
-import { createRecipe, type Recipe } from '../../../keys/values/generate.ts';
+import { createRecipe, type Recipe, recipeProblem } from '../../../keys/values/generate.ts';
 import type { RecipeOptions } from './definition.ts';
+
+type Formats = Pick<KeyAnswer, 'key' | 'format' | 'requiredFormat'>;
 
 export interface SecretToRotate extends SecretStructure {
   readonly metadata: StoredEntries;
@@ -25,15 +28,21 @@ export interface SecretToRotate extends SecretStructure {
 export function chooseRecipe(
   { addNote }: Pick<PlanContext, 'addNote'>,
   secret: SecretToRotate,
-  { key, format }: Pick<KeyAnswer, 'key' | 'format'>,
+  answer: Formats,
   options: RecipeOptions,
 ): Recipe {
   const { target, path, tree, readers } = secret;
-  const requested = requestedRecipe(options, format);
+  const { key } = answer;
+  const requested = requestedRecipe(options, answer);
   const danger = findDanger(secret, key, requested);
   if (danger !== undefined) addNote?.(danger, `${quoteIfWord(key)} in ${target}`);
   const recipe = danger === undefined ? requested : lettersAndDigits(requested.length);
-  return fitRecipeToDecoding(recipe, decodingsOf(readers, path, key, tree), {
+  const decodings = decodingsOf(readers, path, key, tree);
+  const isChosen = (options.kind ?? options.length ?? options.alphabet) !== undefined;
+  // A decoded value reaches the app in another format.
+  if (isChosen && !decodings.some(({ decoding }) => decoding === 'Base64'))
+    noteUnfitFormat(addNote, answer, recipe);
+  return fitRecipeToDecoding(recipe, decodings, {
     activity: `rotating ${target}`,
     isLengthChosen: options.length === recipe.length,
   });
@@ -45,10 +54,15 @@ function findDanger(secret: SecretToRotate, key: KeyName, recipe: Recipe): NoteC
   return findFluxDanger(workloads, recipe, readRecipe(metadata, key));
 }
 
-/** The default is the key's known format, or else a password. */
-function requestedRecipe(options: RecipeOptions, previous: Recipe | undefined): Recipe {
+/** The default is the key's known format, or else a password. An alphabet always means a password. */
+function requestedRecipe(options: RecipeOptions, { format: previous, requiredFormat }: Formats): Recipe {
   if (previous === undefined || options.kind !== undefined) return createRecipe(options);
   const length = options.length ?? (previous.kind === 'uuid' ? undefined : previous.length);
   const alphabet = options.alphabet ?? (previous.kind === 'password' ? previous.alphabet : undefined);
-  return createRecipe({ kind: previous.kind, length, alphabet });
+  // Before the table had the app's format, any length gave a password, so a script may ask for one that its kind can't have.
+  const isOtherLength =
+    previous.kind === requiredFormat?.kind &&
+    recipeProblem({ ...previous, length: length ?? previous.length }) !== undefined;
+  const isPassword = options.alphabet !== undefined || isOtherLength;
+  return createRecipe({ kind: isPassword ? 'password' : previous.kind, length, alphabet });
 }

@@ -22,6 +22,8 @@ export function saferAction({
   const unverified = others.flatMap(({ reason }) =>
     reason?.code === 'password-hash' || reason?.code === 'first-start-password' ? (reason.key ?? []) : [],
   );
-  const properties = [...new Set([...cautions.map(({ key }) => key), ...unverified])];
+  // An entered password needs the label too.
+  const enterable = cautions.flatMap(({ key, kind }) => (kind === 'superuser-label' ? [] : key));
+  const properties = [...new Set([...enterable, ...unverified])];
   return properties.length === 0 ? undefined : enterValueAction({ target, path, properties });
 }

@@ -542,3 +542,17 @@ test.each([
   });
   expect((await databases.passwordsSetAtStart(change, call())).unwatched).toEqual(keys);
 });
+
+test.each(['Merge', 'Orphan'])(
+  'with %s, a superuser’s Secret may have its label from elsewhere',
+  async (creationPolicy) => {
+    const spec = { enableSuperuserAccess: true, superuserSecret: { name: 'paperless-db' } };
+    const template = { data: { password: '{{ index . "db-password" }}' } };
+    const { databases, change } = startWorld({
+      spec: { target: { name: 'paperless-db', creationPolicy, template } },
+      objects: { Cluster: { metadata, spec } },
+    });
+    const { unwatched, mayBeUnwatched } = await databases.passwordsSetAtStart(change, call());
+    expect({ unwatched, mayBeUnwatched }).toEqual({ mayBeUnwatched: ['db-password'] });
+  },
+);

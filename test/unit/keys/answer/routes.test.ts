@@ -1,8 +1,10 @@
 /** Every kind of key gets the same answer on every route. */
 
 import { describe, expect, test } from 'vitest';
+import { chooseSources } from '../../../../commands/secret/new/sources.ts';
+import { collectNotes } from '../../../../src/core/request-notes.ts';
 import { startDueRotations } from '../../../../src/features/rotation/schedule/schedule.ts';
-import { externalSecret, workload } from '../../../support/fake-cluster.ts';
+import { externalSecret, reads, workload } from '../../../support/fake-cluster.ts';
 import { admin, canary, nightContext, openHarness, shell, shownText } from '../../../support/harness.ts';
 import { wordsOf } from '../../../support/read-card.ts';
 
@@ -269,12 +271,108 @@ test.each([
   );
 });
 
-test('a superuser’s password isn’t rotated while its operator wouldn’t notice', async () => {
-  const { harness } = open('password', stored('password', 'vault-only'));
-  const find = harness.cluster.passwordsSetAtStart.bind(harness.cluster);
-  harness.cluster.passwordsSetAtStart = async (...args) => ({
-    ...(await find(...args)),
-    unwatched: ['password'],
+describe('a superuser’s password', () => {
+  function openSuperuser(group: 'unwatched' | 'mayBeUnwatched') {
+    const world = open('password', stored('password', 'vault-only'));
+    const { cluster } = world.harness;
+    const find = cluster.passwordsSetAtStart.bind(cluster);
+    cluster.passwordsSetAtStart = async (...args) => ({ ...(await find(...args)), [group]: ['password'] });
+    return world;
+  }
+  const rotate = `secret rotate ${app} password`;
+
+  test('isn’t rotated while its operator wouldn’t notice', async () => {
+    const { harness, value } = openSuperuser('unwatched');
+    expect(wordsOf(await harness.ask(rotate, shell))).toContain('cnpg.io/reload');
+    expect(value()).toBe(canary);
   });
-  expect(wordsOf(await harness.ask(`secret rotate ${app} password`))).toContain('cnpg.io/reload');
+
+  test('is rotated by a script, with a warning, if the label may come from elsewhere', async () => {
+    const { harness, value } = openSuperuser('mayBeUnwatched');
+    expect(wordsOf(await harness.ask(rotate, shell))).toContain('cnpg.io/reload');
+    expect(value()).not.toBe(canary);
+  });
+
+  test('is then only rotated in Slack after a question', async () => {
+    const { inSlack, value } = openSuperuser('mayBeUnwatched');
+    const question = await inSlack(rotate);
+    expect(wordsOf(question)).toContain('cnpg.io/reload');
+    expect(value()).toBe(canary);
+    await inSlack(question.actions![0]!.command.line);
+    expect(value()).not.toBe(canary);
+  });
+
+  test.each(Object.entries(unattended))('is then skipped by %s', async (_route, run) => {
+    const world = openSuperuser('mayBeUnwatched');
+    expect(wordsOf(await run(world))).toContain('can’t tell whether CloudNativePG');
+    expect(world.value()).toBe(canary);
+  });
+
+  test.each(['unwatched', 'mayBeUnwatched'] as const)(
+    'can be set with a warning if it is %s',
+    async (group) => {
+      const card = await openSuperuser(group).harness.ask(`secret set ${app} password`);
+      expect(wordsOf(card)).toContain('cnpg.io/reload');
+      expect(card.links).toHaveLength(1);
+    },
+  );
+});
+
+describe('a requested format', () => {
+  const forgejo = ['OAUTH2_JWT_SECRET', 'forgejo/forgejo'] as const;
+  const homarr = ['SECRET_ENCRYPTION_KEY', 'ghcr.io/homarr-labs/homarr'] as const;
+  const pomerium = ['COOKIE_SECRET', 'pomerium/pomerium'] as const;
+  const plausible = ['SECRET_KEY_BASE', 'ghcr.io/plausible/community-edition'] as const;
+
+  test.each([
+    [...forgejo, '--length 43 --alphabet alphanumeric', undefined, /^[a-z\d]{43}$/i, false],
+    [...forgejo, '--alphabet alphanumeric', 'base64url:43', /^[a-z\d]{43}$/i, false],
+    [...forgejo, '--alphabet url-safe', undefined, /^[\w.~-]{43}$/, true],
+    [...forgejo, '--length 45', 'base64url:43', /^[a-z\d]{45}$/i, true],
+    [...forgejo, '', 'password:32', /^[a-z\d]{32}$/i, false],
+    [...homarr, '--alphabet alphanumeric', undefined, /^(?![\da-f]+$)\w{64}$/, true],
+    [...homarr, '--length 32', undefined, /^[\da-f]{32}$/, true],
+    [...homarr, '--kind hex', undefined, /^[\da-f]{64}$/, false],
+    [...pomerium, '--alphabet alphanumeric', undefined, /^[a-z\d]{44}$/i, true],
+    [...pomerium, '--length 30', undefined, /^[a-z\d]{30}$/i, true],
+    [...plausible, '--length 80', undefined, /^[a-z\d]{80}$/i, false],
+    [...plausible, '--length 40', undefined, /^[a-z\d]{40}$/i, true],
+    ['SESSION_SECRET', 'shop', '--alphabet alphanumeric', 'uuid:36', /^[a-z\d]{32}$/i, false],
+  ])(
+    '%s in %s with "%s" and the saved format %s matches %s, and warns: %s',
+    async (key, image, flags, saved, format, warns) => {
+      const recipes = saved && { 'chatelaine-recipes': `${key}=${saved}:alphanumeric` };
+      const { harness, value } = open(key, { ...confirmed(key), ...recipes }, [image]);
+      const card = await harness.ask(`secret rotate ${app} ${key} ${flags}`, shell);
+      expect(value()).toMatch(format);
+      expect(wordsOf(card).includes('may refuse the requested format')).toBe(warns);
+    },
+  );
+
+  test('is still refused if a format that a person saved can’t have its length', async () => {
+    const key = 'SESSION_SECRET';
+    const { harness } = open(key, { ...confirmed(key), 'chatelaine-recipes': `${key}=hex:64:alphanumeric` });
+    expect(wordsOf(await harness.ask(`secret rotate ${app} ${key} --length 33`))).toContain('multiple of 2');
+  });
+
+  test('gets no warning if the ExternalSecret decodes the value', async () => {
+    const [key, image] = ['API_KEY', 'tautulli/tautulli'];
+    const { harness, value } = open(key, confirmed(key), [image]);
+    harness.cluster.add(
+      externalSecret(app, [], { reads: [{ ...reads(`${app}#${key}`), decoding: 'Base64' }] }),
+    );
+    const card = await harness.ask(`secret rotate ${app} ${key} --kind base64 --length 44`, shell);
+    expect(value(), wordsOf(card)).not.toBe(canary);
+    expect(wordsOf(card)).not.toContain('may refuse');
+  });
+
+  test.each([
+    ['alphanumeric', ['format-unfit']],
+    [undefined, []],
+  ])('of a new key with the alphabet %s has the notes %j', (alphabet, codes) => {
+    const { add, list } = collectNotes();
+    const request = { target: 'media/forgejo', category: 'application' };
+    chooseSources({ actor: shell, addNote: add }, [forgejo[0]], { kind: 'password', alphabet }, request);
+    expect(list().map(({ code }) => code)).toEqual(codes);
+  });
 });

@@ -1,6 +1,7 @@
 /** Decides which keys of `secret new` get a generated value. */
 
 import type { KeyName } from '../../../src/core/names/names.ts';
+import type { AddNote } from '../../../src/core/request-notes.ts';
 import { isStoredInVault, type NewSecretRequest } from '../../../src/features/proposals/plan/new.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
 import { cautionsOf, type KeyAnswer } from '../../../src/keys/answer/answer.ts';
@@ -35,11 +36,19 @@ export function chooseSources(
   if (asked.length > 0) addNote('entered-instead', ...asked);
   const typed = [...asked, ...(options.typed ?? [])];
   const sources = valueSources(generated, { ...options, typed });
-  for (const answer of generated) {
+  noteUnfitFormats(addNote, generated, sources);
+  return withLocations(sources, request);
+}
+
+function noteUnfitFormats(
+  addNote: AddNote,
+  answers: readonly KeyAnswer[],
+  sources: readonly ValueSource[],
+): void {
+  for (const answer of answers) {
     const source = sources.find(({ name }) => name === answer.key);
     if (source?.by === 'recipe') noteUnfitFormat(addNote, answer, source.recipe);
   }
-  return withLocations(sources, request);
 }
 
 export function hasFormat({ kind, length, alphabet }: ValueSourceOptions): boolean {

@@ -53,8 +53,12 @@ export async function readSecretContent(
     isCopied: Object.keys(data).length === 0 || template?.mergePolicy === 'Merge',
     hasUntracedKeys: renamesKeys(object.spec),
     labels: template === undefined ? object.metadata.labels : (template.metadata?.labels ?? {}),
-    isOwned: (object.spec.target?.creationPolicy ?? 'Owner') === 'Owner',
+    isOwned: ownsSecret(object.spec),
   };
+}
+
+function ownsSecret({ target }: z.infer<typeof Templated>['spec']): boolean {
+  return (target?.creationPolicy ?? 'Owner') === 'Owner';
 }
 
 function renamesKeys({ target, dataFrom }: z.infer<typeof Templated>['spec']): boolean {

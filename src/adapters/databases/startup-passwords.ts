@@ -1,12 +1,13 @@
 /** Finds the database passwords that take effect when a pod starts. */
 
 import type { Call } from '../../core/async/call.ts';
+import type { KeyName } from '../../core/names/names.ts';
 import type { PasswordsSetAtStart, ValueChange } from '../../core/ports/databases.ts';
 import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
 import type { Workload } from '../../core/ports/workloads.ts';
 import { isInitialPasswordName } from '../../core/products/database-variables.ts';
 import { type DatabasesContext, operators } from './objects.ts';
-import { readSecretContent, vaultKeysIn } from './secret-content.ts';
+import { readSecretContent, type SecretContent, vaultKeysIn } from './secret-content.ts';
 import { listDeclaringObjects } from './users.ts';
 
 export async function findStartupPasswords(
@@ -54,14 +55,12 @@ async function findStartupPasswordsOf(
   const content = await readSecretContent(context, reader, call);
   const from = (key: string) => vaultKeysIn(content, key, reader, change);
   const atStart = own.filter(({ taken }) => taken === 'start');
-  const unlabelled =
-    role === 'superuser' && !(operators.Cluster.label in content.labels) ? from('password') : [];
   return {
     setByApps: setting.some(willRestart) ? from('INIT_POSTGRES_PASS') : [],
     readByServers: atStart.filter(({ isByHand }) => !isByHand).flatMap(({ key }) => from(key)),
     needManualRestart: atStart.filter(({ isByHand }) => isByHand).flatMap(({ key }) => from(key)),
     superuser: setting.length === 0 ? [] : from('INIT_POSTGRES_SUPER_PASS'),
-    ...(content.isOwned ? { unwatched: unlabelled } : { mayBeUnwatched: unlabelled }),
+    ...(role === 'superuser' && findUnwatched(content, from('password'))),
     mayBeReadOnce: role === 'unknown' ? from('password') : [],
     readOnce: [
       ...new Set(
@@ -69,6 +68,14 @@ async function findStartupPasswordsOf(
       ),
     ],
   };
+}
+
+function findUnwatched(
+  { labels, isOwned }: SecretContent,
+  keys: readonly KeyName[],
+): Pick<PasswordsSetAtStart, 'unwatched' | 'mayBeUnwatched'> {
+  if (operators.Cluster.label in labels) return {};
+  return isOwned ? { unwatched: keys } : { mayBeUnwatched: keys };
 }
 
 /** The names that the changed values may have in the Secret. */

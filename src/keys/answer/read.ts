@@ -100,7 +100,7 @@ export function answersIn(
             isSetInDatabase: isSetInDatabase(key, databases),
             operatorProblem: findOperatorProblem(target, key, databases),
             databaseProblem: findDatabaseProblem({ target, key, isNew }, databases),
-            mayBeUnwatched: databases.atStart.mayBeUnwatched?.includes(key),
+            mayBeUnwatched: mayBeUnwatched(key, databases),
           }),
     });
   });
@@ -116,6 +116,10 @@ export function answerForNewKey(target: string, key: KeyName): KeyAnswer {
 function confirmationOf(metadata: Dated, key: KeyName): KnownFacts['confirmed'] {
   if (isFullyConfirmed(metadata, key)) return 'any-value';
   return isConfirmedRotatable(metadata, key) ? 'no-data' : undefined;
+}
+
+function mayBeUnwatched(key: KeyName, { atStart }: TrustedUsage): boolean {
+  return atStart.mayBeUnwatched?.includes(key) === true;
 }
 
 /** Refuses an operator's username, and a password that it would never set, which would block the restarts. */

@@ -19,6 +19,9 @@ const codes: Readonly<Record<Sign, FindingCode>> = {
   'pods-unlisted': 'pods-unlisted',
 };
 
+/** The change's other writes may reach the same Secret. */
+type CreationInChange = Creation & { readonly writes: readonly PlannedWrite[] };
+
 export const runningSecret: Guard = async ({ creations, writes }, context) => {
   const found = creations.flatMap((creation) => {
     const { path, keys, newSecret, copies = [] } = creation;
@@ -34,19 +37,26 @@ export const runningSecret: Guard = async ({ creations, writes }, context) => {
   return (await Promise.all(found)).flat();
 };
 
+async function codeForRunning(
+  context: GuardContext,
+  { generated, writes }: CreationInChange,
+  reader: SyncedSecret | undefined,
+): Promise<FindingCode> {
+  if (reader !== undefined && (await areUsedKeysStored(context, reader, writes)))
+    return 'running-keys-stored';
+  return generated.length > 0 ? 'generated-over-running' : 'running-values';
+}
+
 async function inspectSecret(
   context: GuardContext,
-  { generated, writes }: Creation & { readonly writes: readonly PlannedWrite[] },
+  creation: CreationInChange,
   secret: ObjectName,
   reader?: SyncedSecret,
 ): Promise<readonly GuardFinding[]> {
   const sign = await findSign(context, secret, reader);
   if (sign === undefined) return [];
-  let code = codes[sign];
-  if (code === 'running-values') {
-    if (reader && (await areUsedKeysStored(context, reader, writes))) code = 'running-keys-stored';
-    else if (generated.length > 0) code = 'generated-over-running';
-  }
+  const code =
+    codes[sign] === 'running-values' ? await codeForRunning(context, creation, reader) : codes[sign];
   const isVisible = context.permissions.allows(context.actor, 'read', { namespace: secret.namespace });
   const target = isVisible && reader ? formatFullName(context.view, reader) : undefined;
   return [

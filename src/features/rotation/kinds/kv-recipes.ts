@@ -54,15 +54,22 @@ function findDanger(secret: SecretToRotate, key: KeyName, recipe: Recipe): NoteC
   return findFluxDanger(workloads, recipe, readRecipe(metadata, key));
 }
 
-/** The default is the key's known format, or else a password. An alphabet always means a password. */
-function requestedRecipe(options: RecipeOptions, { format: previous, requiredFormat }: Formats): Recipe {
+/** The default is the key's known format, or else a password. */
+function requestedRecipe(options: RecipeOptions, formats: Formats): Recipe {
+  const { format: previous } = formats;
   if (previous === undefined || options.kind !== undefined) return createRecipe(options);
   const length = options.length ?? (previous.kind === 'uuid' ? undefined : previous.length);
   const alphabet = options.alphabet ?? (previous.kind === 'password' ? previous.alphabet : undefined);
-  // Before the table had the app's format, any length gave a password, so a script may ask for one that its kind can't have.
-  const isOtherLength =
-    previous.kind === requiredFormat?.kind &&
-    recipeProblem({ ...previous, length: length ?? previous.length }) !== undefined;
-  const isPassword = options.alphabet !== undefined || isOtherLength;
-  return createRecipe({ kind: isPassword ? 'password' : previous.kind, length, alphabet });
+  return createRecipe({
+    kind: meansPassword(options, formats) ? 'password' : previous.kind,
+    length,
+    alphabet,
+  });
+}
+
+/** A script may be older than the table's row for its app, and so ask for what only a password can have. */
+function meansPassword({ alphabet, length }: RecipeOptions, { format, requiredFormat }: Formats): boolean {
+  if (alphabet !== undefined) return true;
+  if (length === undefined || format === undefined || format.kind !== requiredFormat?.kind) return false;
+  return recipeProblem({ ...format, length }) !== undefined;
 }

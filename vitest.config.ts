@@ -1,23 +1,11 @@
 import { globSync } from 'node:fs';
 import { join } from 'node:path';
 import { defineConfig } from 'vitest/config';
+import { suites } from './test/ci/suites.ts';
 import { LongestFirst } from './test/support/longest-first.ts';
-import { slowUnitTests } from './test/support/slow-unit-tests.ts';
 
 // Every worker loads the same libraries and sources, so cache their compiled code between runs.
 process.env['NODE_COMPILE_CACHE'] ??= join(import.meta.dirname, 'node_modules', '.cache', 'node');
-
-/** The slow tests that need no real server. Most start a whole bot with its mock servers, or several. */
-const scenarios = [
-  'test/scenarios/**/*.test.ts',
-  'test/{load/storm,package/bundle,real/servers}/*.test.ts',
-  ...slowUnitTests,
-];
-
-/** `npm test` runs these scenarios, which cover a rotation, an undo and first values end to end. */
-const mainJob = ['test/scenarios/bot/confirm-and-undo.test.ts', 'test/scenarios/bot/first-values.test.ts'];
-
-const slow = globSync(scenarios, { cwd: import.meta.dirname, exclude: mainJob });
 
 /** all.test.ts runs these. */
 const structure = globSync('test/structure/*.test.ts', {
@@ -39,6 +27,7 @@ export default defineConfig({
       'minimal',
       './test/support/servers-reporter.ts',
       './test/support/budget-reporter.ts',
+      './test/support/times-reporter.ts',
       './test/support/plain-reporter.ts',
     ],
     setupFiles: [
@@ -62,7 +51,7 @@ export default defineConfig({
         extends: true,
         test: {
           name: 'package',
-          include: ['test/package/*.test.ts'],
+          include: [...suites.package],
           hookTimeout: 600_000,
           testTimeout: 180_000,
         },
@@ -82,16 +71,18 @@ export default defineConfig({
             'test/real/{pods,reference,shared-cluster}/**',
             'test/load/bench/**',
             ...structure,
-            ...slow,
+            ...suites.scenarios,
+            ...suites.explorer,
           ],
         },
       },
-      { extends: true, test: { ...onMocks, name: 'scenarios', include: slow } },
+      { extends: true, test: { ...onMocks, name: 'scenarios', include: [...suites.scenarios] } },
+      { extends: true, test: { ...onMocks, name: 'explorer', include: [...suites.explorer] } },
       {
         extends: true,
         test: {
           name: 'real',
-          include: ['test/real/*.test.ts', 'test/real/shared-cluster/all.test.ts'],
+          include: [...suites.real],
           globalSetup: ['test/support/bundle.ts'],
           // Dozens of Go servers run at once. With one thread each, they need a quarter less CPU time.
           env: { GOMAXPROCS: '1' },
@@ -113,6 +104,15 @@ export default defineConfig({
           hookTimeout: 900_000,
           // All tests share one kubelet, which reports late if it has to start too many pods at once.
           maxConcurrency: 5,
+        },
+      },
+      {
+        extends: true,
+        test: {
+          name: 'smoke',
+          include: ['test/real/pods/smoke/*.test.ts'],
+          testTimeout: 900_000,
+          hookTimeout: 900_000,
         },
       },
       {

@@ -3,77 +3,27 @@ on:
   push:
     branches: [main]
   pull_request:
-  # The release workflow runs these tests first, except those on real pods.
+  schedule:
+    - cron: '17 3 * * *'
+  # The release workflow runs these tests first.
   workflow_call:
 permissions:
   contents: read
 concurrency:
-  group: ${{ github.workflow }}-${{ github.ref }}
+  group: ${{ github.workflow }}-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 env:
   # A release runs every case, instead of a sample.
   FULL_RUN: ${{ github.ref_type == 'tag' && '1' || '' }}
 jobs:
-  stand-ins:
-    name: Checks, tests, image
+  tests:
+    name: Checks and tests
     runs-on: ubuntu-24.04
-    # A private repository's runner has only two cores.
-    timeout-minutes: 60
-    steps:
-      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
-        with: { persist-credentials: false }
-      - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
-        with: { node-version: 24, cache: npm }
-      - run: npm ci
-      # The completion scripts are tested in these shells.
-      - run: sudo apt-get update && sudo apt-get install --yes --no-install-recommends zsh fish
-      - run: npm run check
-      - run: npm test
-      - run: npm run test:scenarios
-      - run: npm run test:storm -- --people 16
-      - run: npm run image -- chatelaine:test
-      # The launcher answers a plain `help` without loading the program. Without settings, the bot and the worker start,
-      # say what is missing, and fail. The default shell has no `pipefail`, so grep decides the result.
-      - name: Start the CLI, the bot and the worker in the image
-        run: |
-          docker run --rm --read-only --cap-drop ALL chatelaine:test secret --help
-          docker run --rm --read-only --cap-drop ALL chatelaine:test 2>&1 | grep '^chatelaine: reading the configuration'
-          docker run --rm --read-only --cap-drop ALL --entrypoint /nodejs/bin/node chatelaine:test /app/worker.js restore | grep '^The worker failed: .* configured'
-  package:
-    name: Installation
-    runs-on: ubuntu-24.04
-    # A release installs with every supported pair of Node and npm.
-    timeout-minutes: 45
-    steps:
-      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
-        with: { persist-credentials: false }
-      - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
-        with: { node-version: 20, cache: npm }
-      - run: npm ci
-      - run: npm run test:package
-  changes:
-    name: Changed files
-    runs-on: ubuntu-24.04
-    timeout-minutes: 5
-    outputs:
-      needs-servers: ${{ steps.compare.outputs.needs-servers }}
+    # A private repository's runner has only two cores, and the first run builds the servers that conda-forge doesn't have.
+    timeout-minutes: 240
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with: { persist-credentials: false, fetch-depth: 0 }
-      - id: compare
-        run: echo "needs-servers=$(.ci/needs-servers "$BASE")" >> "$GITHUB_OUTPUT"
-        env:
-          BASE: ${{ github.event.pull_request.base.sha || github.event.before }}
-  real-servers:
-    name: On real servers
-    needs: changes
-    if: github.ref_type == 'tag' || needs.changes.outputs.needs-servers != 'false'
-    runs-on: ubuntu-24.04
-    # The first run builds the servers that conda-forge doesn't have.
-    timeout-minutes: 150
-    steps:
-      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
-        with: { persist-credentials: false }
       - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
         with: { node-version: 24, cache: npm }
       - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
@@ -94,33 +44,36 @@ jobs:
         with:
           path: ~/.cache/chatelaine/servers
           key: ${{ steps.servers.outputs.cache-primary-key }}
-      - run: sudo apt-get update && sudo apt-get install --yes --no-install-recommends mariadb-server-core mariadb-client-core
-      - run: npm run test:real
-  pods:
-    name: On real pods
-    # These tests depend on the runner's kernel and containerd, so a release doesn't wait for them.
-    if: github.ref_type != 'tag'
-    # That job puts the servers in the cache. If it is skipped, so is this one.
-    needs: real-servers
+      # The completion scripts are tested in these shells.
+      - run: sudo apt-get update && sudo apt-get install --yes --no-install-recommends zsh fish mariadb-server-core mariadb-client-core
+      # The daily run and a release have no base. Neither has a first push, and a forced push may have dropped it.
+      - name: Choose the tests
+        run: |
+          if [ "$GITHUB_REF_TYPE" != tag ] && git rev-parse --quiet --verify "$BASE^{commit}" >/dev/null; then
+            echo "TIER=--since $BASE"
+          else
+            echo "TIER=--all"
+          fi | tee -a "$GITHUB_ENV"
+        env:
+          BASE: ${{ github.event.pull_request.base.sha || github.event.before }}
+      - run: .ci/run $TIER
+      # The tests with real pods need root, so the previous step skipped them.
+      - run: sudo env "PATH=$PATH:/usr/sbin" "XDG_CACHE_HOME=$HOME/.cache" "FULL_RUN=$FULL_RUN" .ci/run $TIER pods
+  image:
+    name: Image
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 20
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with: { persist-credentials: false }
       - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
         with: { node-version: 24, cache: npm }
-      - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
-        with: { go-version: 1.26.8, cache: false }
-      # Argo CD comes only from conda-forge. Without micromamba, its tests would be skipped.
-      - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
-        with: { micromamba-version: 2.9.0-0, init-shell: none, generate-run-shell: false }
-      - uses: actions/cache/restore@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
-        with:
-          path: ~/.cache/chatelaine/servers
-          key: servers-${{ runner.arch }}-${{ hashFiles('test/real/servers/targets.ts', 'test/real/servers/omissions.ts', 'test/real/servers/*/go.mod', 'test/real/servers/*/main.go') }}
-          restore-keys: servers-${{ runner.arch }}-
       - run: npm ci
-      - run: npm run servers
-      - run: sudo apt-get update && sudo apt-get install --yes --no-install-recommends mariadb-server-core mariadb-client-core
-      # The tests with real pods need root.
-      - run: sudo env "PATH=$PATH:/usr/sbin" "XDG_CACHE_HOME=$HOME/.cache" npm run test:pods
+      - run: npm run image -- chatelaine:test
+      # The launcher answers a plain `help` without loading the program. Without settings, the bot and the worker start,
+      # say what is missing, and fail. The default shell has no `pipefail`, so grep decides the result.
+      - name: Start the CLI, the bot and the worker in the image
+        run: |
+          docker run --rm --read-only --cap-drop ALL chatelaine:test secret --help
+          docker run --rm --read-only --cap-drop ALL chatelaine:test 2>&1 | grep '^chatelaine: reading the configuration'
+          docker run --rm --read-only --cap-drop ALL --entrypoint /nodejs/bin/node chatelaine:test /app/worker.js restore | grep '^The worker failed: .* configured'

@@ -1,4 +1,4 @@
-/** Chooses between the fixed sample that every change runs, and all cases. See test/README.md#the-full-run. */
+/** Chooses between a fixed sample and all cases. See test/README.md#the-full-run. */
 
 /** Set by `npm run test:full`. */
 export const isFullRun = process.env['FULL_RUN'] === '1';

@@ -1,25 +1,31 @@
-/** `npm run test:pods -- [tutorial | VITEST ARGUMENTS]`: runs the tests with real pods, with one cluster for each project. */
+/** `npm run test:pods -- [smoke | tutorial | VITEST ARGUMENTS]`: runs the tests with real pods, with one cluster for each project. */
 
 import { spawnSync } from 'node:child_process';
 import { isFullRun } from '../../support/sample.ts';
 import { isInSandbox } from '../servers/pods/pod-cluster.ts';
 import { whyNoPods } from '../servers/pods/requirements.ts';
-import { runWithPods } from '../servers/pods/sandbox.ts';
+import { runWithPods, runWithSmokePods } from '../servers/pods/sandbox.ts';
 
-const filters = process.argv.slice(2);
+const args = process.argv.slice(2);
 
-/** The tutorial needs a cluster in which the bot was never installed. */
+/** These projects install the bot differently, so each needs a cluster of its own. */
+const separate = ['smoke', 'tutorial'];
+
 function selectProjects(): readonly string[] {
-  if (filters.some((filter) => filter.includes('tutorial'))) return ['tutorial'];
-  return isFullRun && filters.length === 0 && !isInSandbox() ? ['tutorial', 'pods'] : ['pods'];
+  if (args.length === 0)
+    return isInSandbox() ? ['pods'] : ['smoke', ...(isFullRun ? ['tutorial'] : []), 'pods'];
+  const named = separate.filter((project) => args.some((arg) => arg.includes(project)));
+  const namesOtherFile = args.some((arg) => /pods\/[^/]+\.test\.ts$/.test(arg));
+  return named.length === 0 || namesOtherFile ? [...named, 'pods'] : named;
 }
 
 for (const project of selectProjects()) {
-  const args = ['run', '--project', project, ...filters];
+  const command = ['run', '--project', project, ...args];
+  const runInCluster = project === 'smoke' ? runWithSmokePods : runWithPods;
   // If the machine can't run pods, Vitest still runs, to report each test as skipped with the reason.
   const code =
     isInSandbox() || (await whyNoPods())
-      ? (spawnSync('vitest', args, { stdio: 'inherit' }).status ?? 1)
-      : await runWithPods(['vitest', ...args]);
+      ? (spawnSync('vitest', command, { stdio: 'inherit' }).status ?? 1)
+      : await runInCluster(['vitest', ...command]);
   process.exitCode ||= code;
 }

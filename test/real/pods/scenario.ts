@@ -23,8 +23,11 @@ let installation: Installation | undefined;
 
 /** Installs the bot for the scenarios of a test file. The cluster has room for one such file. */
 export function useBot(
-  startIssuers: (processes: Processes) => Promise<readonly TestIssuer[]>,
-  startLogins: () => Promise<{ readonly issuers: readonly TestIssuer[]; readonly checks: readonly object[] }>,
+  startIssuers: (processes: Processes) => Promise<readonly TestIssuer[]> = async () => [],
+  startLogins: () => Promise<{
+    readonly issuers: readonly TestIssuer[];
+    readonly checks: readonly object[];
+  }> = async () => ({ issuers: [], checks: [] }),
 ): void {
   let processes: Processes | undefined;
   beforeAll(async () => {

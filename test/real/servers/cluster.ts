@@ -74,7 +74,7 @@ export interface ClusterOptions {
    * starting recovers quickly. The operator's own default is `5m`.
    */
   readonly storeRequeue?: string;
-  /** The API server and OpenBao listen where real pods can reach them. This only works in the sandbox of `pods/`. */
+  /** The API server and Vault listen where real pods can reach them. This only works in the sandbox of `pods/`. */
   readonly forPods?: true;
 }
 
@@ -186,7 +186,7 @@ async function startOneVault(
   if (typeof kind === 'object') return kind;
   const configuration = join(manifests, 'vault', 'server.hcl');
   if (kind === 'dev') return startVault(processes, configuration, forPods && serviceAddress);
-  if (kind === 'hashicorp') return startHashicorpVault(processes);
+  if (kind === 'hashicorp') return startHashicorpVault(processes, forPods && serviceAddress);
   const vault = await startRaftVault(processes, configuration);
   onStop(() => vault.close());
   return vault;

@@ -49,7 +49,7 @@ export interface Target {
   readonly filesVariable?: string;
   /** The duration of a cold build on two cores, shown as an estimate. */
   readonly minutes: number;
-  /** `npm run servers` only prepares the target if it is named, because `.ci/run` doesn't need it. */
+  /** `npm run servers` only prepares the target if it is named, because `.ci/run --all` doesn't need it. */
   readonly isOptional?: true;
 }
 
@@ -68,6 +68,18 @@ const forWholeLoop = {
   isUnoptimized: true,
   isOptional: true,
 } as const;
+
+/** What the smoke tests need. Only External Secrets is compiled, because conda-forge has the other programs. */
+export const smokeServers: readonly string[] = [
+  'kubernetes',
+  'kubectl',
+  'helm',
+  'hashicorp-vault',
+  'external-secrets',
+  'gitea',
+  'argo-cd',
+  'argo-cd-crds',
+];
 
 /** The targets that most tests need come first. Short builds come last, so that they run alongside a long one. */
 export const targets: readonly Target[] = [

@@ -6,7 +6,7 @@ import { expect, test, vi } from 'vitest';
 import { sample } from '../../support/sample.ts';
 import { worlds } from './explorer/worlds.ts';
 
-// `.ci/run` gives this file only the CPU time that other stages leave.
+// `.ci/run --all` gives this file only the CPU time that other stages leave.
 vi.setConfig({ testTimeout: 1_800_000 });
 
 /** Each group is one process. Together they have a vendor, both kinds of issuer, checks that work or don't, and no worker. */

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { parse } from 'yaml';
 import { changesOf, releaseNotes, writeRelease } from '../../../scripts/release.ts';
+import { runStep } from '../../package/workflow-step.ts';
 
 const changelog = `# Changelog
 
@@ -88,20 +89,30 @@ test('the release workflow attaches the npm package, and packs it before it writ
 });
 
 test('the test workflow installs micromamba before the servers, so that the Argo CD tests run', () => {
-  expect(commandsOf('tests.yaml', 'real-servers')).toMatch(
-    /setup-micromamba@[0-9a-f]{40}\n.*npm run servers/s,
-  );
+  expect(commandsOf('tests.yaml', 'tests')).toMatch(/setup-micromamba@[0-9a-f]{40}\n.*npm run servers/s);
 });
 
-test('a release waits for every test job but the one on real pods', () => {
-  const { jobs } = parse(
-    readFileSync(join(import.meta.dirname, '../../../.github/workflows/tests.yaml'), 'utf8'),
-  );
-  const names = Object.keys(jobs);
-  expect(names.filter((name) => commandsOf('tests.yaml', name).includes('test:pods'))).toEqual(['pods']);
-  expect(names.filter((name) => 'if' in jobs[name])).toEqual(['real-servers', 'pods']);
-  expect(jobs['real-servers'].if).toMatch(/^github.ref_type == 'tag' \|\| /);
-  expect(jobs.pods.if).toBe("github.ref_type != 'tag'");
+test('a release waits for every test job, also on real pods', () => {
+  const read = (name: string) =>
+    parse(readFileSync(join(import.meta.dirname, '../../../.github/workflows', name), 'utf8'));
+  expect(read('release.yaml').jobs).toMatchObject({
+    tests: { uses: './.github/workflows/tests.yaml' },
+    publish: { needs: 'tests' },
+  });
+  expect(Object.values(read('tests.yaml').jobs).filter((job) => 'if' in job)).toEqual([]);
+  expect(commandsOf('tests.yaml', 'tests')).toMatch(/^\.ci\/run \$TIER\nsudo .* \.ci\/run \$TIER pods$/m);
+});
+
+test.each([
+  ['a pull request', 'branch', 'known', '--since known'],
+  ['the daily run', 'branch', '', '--all'],
+  ['a first push', 'branch', '0'.repeat(40), '--all'],
+  ['a release', 'tag', 'known', '--all'],
+])('the test workflow chooses the tests for %s', async (_what, GITHUB_REF_TYPE, BASE, tier) => {
+  const env = { GITHUB_REF_TYPE, BASE, GITHUB_ENV: '/dev/null' };
+  const stubs = 'git() { [ "$4" = "known^{commit}" ]; }';
+  const { output } = await runStep('tests.yaml', 'TIER=', { cwd: import.meta.dirname, stubs, env });
+  expect(output).toBe(`TIER=${tier}\n`);
 });
 
 test('the test workflow pins Go', () => {

@@ -18,7 +18,7 @@ interface Access {
   readonly vault: Vault;
 }
 
-/** A one-node cluster with real pods, OpenBao and External Secrets. The bot is not installed. */
+/** A one-node cluster with real pods, Vault and External Secrets. The bot is not installed. */
 export interface PodCluster extends Access {
   readonly adminApi: Api;
 }

@@ -3,8 +3,16 @@
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
+import { smokeServers } from '../targets.ts';
 import { namespaces } from './requirements.ts';
 import { installRuntime } from './runtime.ts';
+
+const inside = join(import.meta.dirname, 'inside.ts');
+
+/** Like `runWithPods`, but with HashiCorp Vault, and without the servers that only some scenarios need. */
+export async function runWithSmokePods(command: readonly string[]): Promise<number> {
+  return runInSandbox(smokeServers, [inside, 'hashicorp', ...command]);
+}
 
 /** Starts the cluster, runs the command, and returns its exit code. */
 export async function runWithPods(command: readonly string[]): Promise<number> {
@@ -25,7 +33,7 @@ export async function runWithPods(command: readonly string[]): Promise<number> {
     'seaweedfs',
     'minio',
   ];
-  return runInSandbox(servers, [join(import.meta.dirname, 'inside.ts'), ...command]);
+  return runInSandbox(servers, [inside, 'openbao', ...command]);
 }
 
 /**
@@ -41,9 +49,8 @@ export async function runInSandbox(servers: readonly string[], script: readonly 
   const unshare = ['--pdeathsig', 'KILL', 'unshare', ...namespaces, '--kill-child'];
   // The first process is a shell, because it has to reap orphans, and Node.js doesn't.
   const first = ['sh', '-c', '"$@"; exit $?', 'sandbox'];
-  const inside = [process.execPath, ...script];
   const [code] = await once(
-    spawn('setpriv', [...unshare, ...first, ...inside], { stdio: 'inherit' }),
+    spawn('setpriv', [...unshare, ...first, process.execPath, ...script], { stdio: 'inherit' }),
     'exit',
   );
   return code ?? 1;

@@ -1,0 +1,198 @@
+/**
+ * Says which slow tests a changed file calls for. `.ci/run` leaves out the tests that are listed here, and runs all
+ * others. `.ci/run --since` adds every group whose `changes` match a changed file.
+ */
+
+/** Both lists are globs. `changes` start at the repository's root. `tests` start at test/, and omit `.test.ts`. */
+export interface Group {
+  readonly changes: readonly string[];
+  readonly tests: readonly string[];
+}
+
+export const groups: Readonly<Record<string, Group>> = {
+  pods: {
+    changes: [
+      'src/{worker,adapters/{jobs,worker,workloads}}/**',
+      'src/changes/{delivery,issuers,login-checks,verdict}/**',
+      'src/features/{first-values,rollback}/**',
+      'src/{worker,engine/{run-watch,worker-job}}.ts',
+      '{manifests/chart,playground/kubernetes/pods,test/real/servers/pods}/**',
+      'Dockerfile',
+    ],
+    tests: ['real/pods/*', 'real/argo-rollouts', 'unit/adapters/workloads/**'],
+  },
+  kubernetes: {
+    changes: [
+      'src/adapters/{account,admission,cert-manager,cluster,external-secrets,other-holders,workloads}/**',
+      'src/adapters/clients/kubernetes/**',
+      'src/features/certificates/**',
+      '{manifests/external-secrets,playground/kubernetes}/**',
+    ],
+    tests: [
+      'real/{annotations-only,contracts,differential,helm-templates,kubernetes-contract,shared-cluster/all}',
+      'scenarios/contract/{cert-manager,cluster,external-secrets,kubernetes}/*',
+      'scenarios/playground/{external-secrets-differential,kubernetes/*}',
+      'unit/adapters/{admission,clients/kubernetes,cluster,external-secrets,other-holders}/**',
+    ],
+  },
+  vault: {
+    changes: [
+      '{src/adapters/{clients/vault,vault},manifests/vault,playground/vault}/**',
+      'docs/runbooks/sealed-vault.md',
+    ],
+    tests: [
+      'real/{auto-unseal,contracts,leader-change,raft,stolen-vault-token,vault-*}',
+      'scenarios/{contract,playground}/vault/*',
+      'unit/adapters/clients/vault/**',
+    ],
+  },
+  connections: {
+    changes: [
+      'src/adapters/clients/{*.ts,vault/**}',
+      'src/app/{connect,own-login}/**',
+      'src/app/with-vault-cli.ts',
+    ],
+    tests: ['real/{remote-cluster,shared-cluster/all}', 'unit/adapters/clients/proxy', 'unit/app/connect/**'],
+  },
+  writes: {
+    changes: [
+      'src/changes/{entry,leaks,operations,write}/**',
+      'src/features/{first-values,rotation,unread-paths}/**',
+      'src/{core/{sanitize,secret-value}.ts,interfaces/web/**}',
+    ],
+    tests: ['real/{canary,shared-cluster/all,shown-commands}'],
+  },
+  model: {
+    changes: [
+      'src/keys/{metadata,records,state}/**',
+      'src/changes/{leaks,login-checks,operations,write}/**',
+      'src/features/{incidents,rollback,rotation,todo}/**',
+      'test/scenarios/model/**/*.ts',
+    ],
+    tests: ['scenarios/model/*'],
+  },
+  journals: {
+    changes: ['src/{core/async,engine}/**', 'src/app/watchers/*.ts', 'test/load/storm/*.ts'],
+    tests: ['load/storm/*', 'real/{leader-change,shared-cluster/all}'],
+  },
+  alerts: {
+    changes: [
+      'src/{adapters/vault,features/incidents}/**',
+      'src/app/watchers/alerts.ts',
+      'commands/vault/{status,unseal}/**',
+      'docs/runbooks/lost-{node,quorum}.md',
+      'test/unit/features/incidents/seal/goldens/*',
+    ],
+    tests: [
+      'real/{auto-unseal,outages,seals,vault-repairs}',
+      'unit/features/incidents/{alerts,flaps,{link,resync,seal}/*}',
+    ],
+  },
+  recovery: {
+    changes: [
+      'src/{adapters/snapshots,changes/lost,features/recovery,features/incidents/{data,snapshot}}/**',
+      'src/app/watchers/lost-data.ts',
+      'manifests/{longhorn,vault}/**',
+      'docs/runbooks/restore.md',
+    ],
+    tests: ['real/restore*', 'real/servers/take-snapshot'],
+  },
+  'pull requests': {
+    changes: [
+      'src/{features/proposals,setup/migration}/**',
+      'commands/secret/{adopt.ts,{new,remove}/**}',
+      'test/unit/features/proposals/**/goldens/*',
+    ],
+    tests: [
+      'real/{argo-cd,changed-secret,crash-propose*,gitops,new-secret}',
+      'unit/{features/proposals,setup/migration}/**',
+    ],
+  },
+  git: {
+    changes: ['{src/adapters/clients/{git,sops},playground/git-host}/**'],
+    tests: [
+      'real/{branch-protection,forge*,gitops,new-secret,sops}',
+      'scenarios/{contract/forge,playground/git-host}/*',
+      'unit/adapters/clients/{git,sops}/**',
+    ],
+  },
+  deployers: {
+    changes: ['{src/adapters/{argo-cd,deployers,flux},playground/kubernetes/{argo-cd,flux}}/**'],
+    tests: [
+      'real/{argo-cd*,contracts,flux,gitops}',
+      'scenarios/contract/{argo-cd,flux}/*',
+      'unit/adapters/{argo-cd,flux}/**',
+    ],
+  },
+  init: {
+    changes: [
+      'src/{adapters/topology,app/init,features/discovery,setup/{config,init}}/**',
+      'manifests/{flux,slack,vault}/**',
+      'docs/install.md',
+    ],
+    tests: ['real/{rehearsal*,vault-scripts,wrapper-chart}', 'unit/setup/init/**'],
+  },
+  chart: {
+    changes: [
+      '{manifests,src/setup/config}/**',
+      'src/adapters/{admission/**,*/permissions.ts}',
+      'docs/{git-host,interfaces,login-checks,permissions,recipes,snapshots,upgrading,worker}.md',
+    ],
+    tests: ['real/{annotations-only,chart*,reinstall,release,vault-rights}'],
+  },
+  doctor: {
+    changes: [
+      'src/**/{doctor/**,*doctor.ts}',
+      'src/adapters/account/**',
+      'commands/vault/{doctor,readiness}/**',
+    ],
+    tests: ['real/{doctor,shown-commands}', 'unit/app/doctor/**'],
+  },
+  databases: {
+    changes: [
+      'src/{adapters/databases,features/{access,rotation/kinds}}/**',
+      '{commands/secret,src/app}/lease.ts',
+      'docs/access.md',
+    ],
+    tests: ['real/{databases,lease}', 'unit/adapters/databases/**'],
+  },
+  worker: {
+    changes: ['src/{worker.ts,{adapters/{jobs,worker},core/presets,worker}/**}', 'manifests/issuers/**'],
+    tests: ['real/{minio-example,worker-*}', 'unit/{adapters/worker,worker}/**'],
+  },
+  clusters: {
+    changes: [
+      '{src/adapters/fleet,playground/clusters}/**',
+      'src/{adapters/cluster/remote,app/connect/{fleet,views}}.ts',
+    ],
+    tests: ['real/{clusters,remote-cluster,vault-namespaces}', 'scenarios/playground/clusters'],
+  },
+  playground: {
+    changes: ['playground/**', 'src/interfaces/{slack,web}/**', 'src/core/cards/**'],
+    tests: [
+      'real/playground',
+      'scenarios/e2e/{argo-cd,clusters,forms,inventory,leak,page,playground}',
+      'scenarios/playground/{*,slack/*}',
+    ],
+  },
+  package: {
+    changes: [
+      '{.github,scripts}/**/*.{js,ts,yaml}',
+      'src/{launcher,main,version,app/code-cache,interfaces/terminal/packaged-files}.ts',
+      '{.dockerignore,Dockerfile,README.md}',
+    ],
+    tests: ['package/**', 'real/release'],
+  },
+};
+
+/** These files call for no slow group, unless one lists them. Any file that this table doesn't match calls for all. */
+export const needNoGroup: readonly string[] = [
+  '{commands,docs,src/{changes,core,interfaces,keys}}/**',
+  'src/features/{freeze,gate,overview}/**',
+  'src/app/{{metrics,read-only,watchers}/**,{complete,discover-keys,migrate,value-file}.ts}',
+  '**/*.md',
+  '{.gitignore,.oxlintrc.json,LICENSE,biome.json,knip.json}',
+  'test/{scenarios/compat/**,support/file-times.json,unit/**/goldens/*,unit/interfaces/terminal/*.txt}',
+  // No stage runs these.
+  'test/{load/bench,package/image,real/{pods/tutorial,reference}}/**',
+];

@@ -1,13 +1,12 @@
 /** The answers of `list`, `status` and `history` about paths that nothing reads. */
 
-import { botCommand } from '../../src/core/cards/bot-command.ts';
 import type { Answer } from '../../src/core/cards/card.ts';
 import { isKnownError } from '../../src/core/errors.ts';
 import { isNameOf, locateName, noFocus } from '../../src/core/names/locate.ts';
 import { formatObjectName, lowerCase, VaultPath } from '../../src/core/names/names.ts';
 import { mountOf, shownVaultName, viewField } from '../../src/core/ports/fleet.ts';
 import type { ResultEntry } from '../../src/core/result/schema.ts';
-import { listInProse, nameOrCount } from '../../src/core/text.ts';
+import { nameOrCount } from '../../src/core/text.ts';
 import { daysSince, describeAge } from '../../src/core/time.ts';
 import { compilePattern } from '../../src/engine/permissions/patterns.ts';
 import { describeGaps, unseenReaders } from '../../src/features/unread-paths/cards.ts';
@@ -79,32 +78,16 @@ export async function findUnreadInstead(
         visibleReaders(context, each).some((reader) => isNameOf(target, reader)));
     const found = listed.concat(VaultPath.safeParse(typed).data ?? []);
     const survey = await findUnreadPaths(context, { found, gaps: [] }, isWanted);
-    return survey.found.length === 0 ? [] : [{ context, ...survey }];
+    // A mount without such a path still counts, because its clusters may have an app of that name.
+    const gaps = survey.gaps.filter((gap) => survey.found.length > 0 || gap === 'cluster' || gap === 'records');
+    return [{ context, ...survey, gaps }];
   });
-  if (all.length === 0) throw error;
+  if (all.every(({ found }) => found.length === 0)) throw error;
   return all;
 }
 
-function visibleReaders(context: CommandContext, { path, readers }: PathMemory): readonly string[] {
+export function visibleReaders(context: CommandContext, { path, readers }: PathMemory): readonly string[] {
   return readers.filter((each) => maySeePath(context, { path, readers: [each] })).map(formatObjectName);
-}
-
-export function unreadStatus(all: readonly UnreadInMount[], target: string): Answer {
-  const { card, facts } = describeUnread(all);
-  const readers = new Set(
-    all.flatMap(({ context, found }) => found.flatMap((each) => visibleReaders(context, each))),
-  );
-  return {
-    card: {
-      ...card,
-      lines: [
-        ...(readers.size === 0 ? [] : [`Last synced by ${listInProse([...readers])}.`]),
-        ...(card.lines ?? []),
-      ],
-      actions: [{ label: 'History', command: botCommand('secret history', { target }) }],
-    },
-    facts: () => ({ ...facts(), upToDate: false }),
-  };
 }
 
 export function namePath({ fleet, view }: CommandContext, path: string): string {

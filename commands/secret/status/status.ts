@@ -12,13 +12,13 @@ import { workFacts } from '../../../src/features/todo/wording.ts';
 import { secretTarget } from '../../../src/interfaces/dispatcher/arguments/schemas.ts';
 import { defineCommand } from '../../../src/interfaces/dispatcher/command.ts';
 import { uncheckedLines } from '../../../src/interfaces/dispatcher/signed-state.ts';
-import { findUnreadInstead, unreadStatus } from '../unread.ts';
 import { awaitingValueCard, jsonPartsOf, statusCard, visibleSecret } from './cards.ts';
 import { certificateFacts, statusFacts, unsignedSources } from './facts.ts';
 import { takeInventory } from './inventory.ts';
 import { readLastCopies, withLastCopies } from './last-copies.ts';
 import { loginHolders, loginTestFacts } from './logins.ts';
 import { readDynamicRole, readPath, readStaticRole } from './reads.ts';
+import { unreadStatus } from './unread.ts';
 import { issuerFacts, whileBeingChecked, withWork } from './work.ts';
 
 const schema = z.object({ target: secretTarget() });
@@ -47,8 +47,8 @@ export const status = defineCommand({
   async handler(context, { target }) {
     const found = await findSecretOrCertificate(context, target, 'read', () =>
       context.secrets.find(target, 'read'),
-    ).catch(async (error: unknown) => ({ unread: await findUnreadInstead(context, target, error) }));
-    if ('unread' in found) return unreadStatus(found.unread, target);
+    ).catch((error: unknown) => ({ error }));
+    if ('error' in found) return unreadStatus(context, target, found.error);
     if ('certificate' in found) {
       const { certificate } = found;
       return {

@@ -7,6 +7,7 @@ import type { Clock } from '../../core/clock.ts';
 import { isKnownError } from '../../core/errors.ts';
 import type { QualifiedNamespace, VaultPath } from '../../core/names/names.ts';
 import type { KeyTree, SecretMetadata } from '../../core/ports/vault.ts';
+import type { Reason } from '../../core/reasons/reason.ts';
 import { dayMs } from '../../core/time.ts';
 import type { Context, View } from '../../engine/operation.ts';
 import type { RecordStore } from '../../engine/records/records.ts';
@@ -176,7 +177,12 @@ async function findProposed(source: UnreadSource, gaps: Set<UnreadGap>): Promise
     .flatMap((each) => (each?.path && mayBeInMount(source, each) ? each.path : []));
 }
 
-const blindSpots: readonly string[] = ['kind-unlisted', 'cluster-unseen', 'resource-unparsable'];
+const blindSpots: readonly string[] = ['kind-unlisted', 'cluster-unseen', 'resource-unparsable', 'cache-outdated'];
+
+/** Whether a holder with this reason stands for a place that couldn't be searched. */
+export function isBlindSpot(reason: Reason | undefined): boolean {
+  return blindSpots.includes(reason?.code ?? '');
+}
 
 /** A holder doesn't say which path it uses, so the search is halved until it does. Concurrent searches share their lists. */
 async function findUsedByOthers(
@@ -188,7 +194,7 @@ async function findUsedByOthers(
     { secrets: [], paths, writtenPaths: paths },
     source.call,
   );
-  const seen = holders.filter(({ reason }) => !blindSpots.includes(reason.code));
+  const seen = holders.filter(({ reason }) => !isBlindSpot(reason));
   if (seen.length < holders.length) gaps.add('other-readers');
   if (seen.length === 0) return [];
   if (paths.length === 1) return paths;

@@ -6,7 +6,7 @@ import {
   startFleetWorld,
   untilLoaded,
 } from '../../support/fleet-world.ts';
-import { until } from '../../support/until.ts';
+import { until, untilPasses } from '../../support/until.ts';
 import { ask, pressAndSee } from './ask.ts';
 
 let world: FleetWorld;
@@ -109,4 +109,17 @@ test('an unread path is found in the Vault of another cluster', async () => {
   expect((await ask(world, '/secret list --unread')).text).toContain('left-over');
   expect((await ask(world, '/secret status old/shop')).text).toContain('left-over');
   expect((await ask(world, '/secret list staging: --unread')).text).not.toContain('left-over');
+});
+
+test.each(shapes)('status names the workloads of a pruned ExternalSecret in both clusters with %s', async (shape) => {
+  world = await startFleetWorld({ shape });
+  await untilLoaded(world);
+  for (const { kubernetes, vault } of [world.staging, world.production]) {
+    vault.write('media/jellyfin-secret', { 'left-over': 'x' }, 'test');
+    kubernetes.remove('ExternalSecret', 'media', 'jellyfin');
+  }
+  await untilPasses(async () => expect((await ask(world, '/secret list media')).text).not.toContain('media/jellyfin'));
+  const { state, text } = await ask(world, '/secret status media/jellyfin-secret');
+  expect(state).toBe('failure');
+  expect(text).toMatch(/Deployment staging:media\/jellyfin [^]*Deployment production:media\/jellyfin /);
 });

@@ -79,7 +79,9 @@ export async function findUnreadInstead(
     const found = listed.concat(VaultPath.safeParse(typed).data ?? []);
     const survey = await findUnreadPaths(context, { found, gaps: [] }, isWanted);
     // A mount without such a path still counts, because its clusters may have an app of that name.
-    const gaps = survey.gaps.filter((gap) => survey.found.length > 0 || gap === 'cluster' || gap === 'records');
+    const gaps = survey.gaps.filter(
+      (gap) => survey.found.length > 0 || gap === 'cluster' || gap === 'records',
+    );
     return [{ context, ...survey, gaps }];
   });
   if (all.every(({ found }) => found.length === 0)) throw error;

@@ -135,7 +135,9 @@ async function hasOnlyKnownReaders(mounts: readonly UnreadInMount[], target: str
   const lists = mounts
     .filter(({ context }) => namesakes(context, target).length > 0)
     .map(({ context }) => context.cluster.namespaces(context.call));
-  return (await Promise.all(lists)).every((names) => names?.every((each) => locateName(noFocus, each).name !== typed.namespace));
+  return (await Promise.all(lists)).every((names) =>
+    names?.every((each) => locateName(noFocus, each).name !== typed.namespace),
+  );
 }
 
 async function searchSecrets(context: CommandContext, secrets: readonly ObjectName[]): Promise<Search> {
@@ -175,10 +177,14 @@ async function findOtherUsers(context: CommandContext, secret: SecretLocation): 
 
 /** Finds the resources that refer to the Secret by name, such as an Ingress. They only matter if no workload does. */
 async function findReferrers({ workloads, call }: CommandContext, secret: SecretLocation): Promise<Search> {
-  if (workloads.workloadsUsing(secret.namespace, secret.name).length > 0) return { users: [], isComplete: true };
+  if (workloads.workloadsUsing(secret.namespace, secret.name).length > 0)
+    return { users: [], isComplete: true };
   const [{ reason } = { reason: undefined }] = await workloads.explainUnusedSecrets([secret], call);
   if (reason?.code === 'no-workload-found') return { users: [], isComplete: reason.unlisted === undefined };
-  return { users: namesIn(reason).map((name) => otherUser(secret, name, secret.namespace)), isComplete: true };
+  return {
+    users: namesIn(reason).map((name) => otherUser(secret, name, secret.namespace)),
+    isComplete: true,
+  };
 }
 
 /** The Secret of a database user has no reason. */

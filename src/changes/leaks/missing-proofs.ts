@@ -19,9 +19,14 @@ export async function findMissingProofsOfPath(
   metadata: Dated,
   keys: ReadonlyMap<number, readonly KeyPath[]>,
 ): Promise<readonly MissingProof[]> {
-  const namesIn = (version: number): readonly KeyName[] =>
-    (keys.get(version) ?? []).flatMap((each) => KeyName.safeParse(each.join('.')).data ?? []);
-  const names = [...new Set([...keys.keys()].flatMap(namesIn))];
+  const namesByVersion = new Map(
+    [...keys].map(([version, paths]) => [
+      version,
+      new Set(paths.flatMap((each) => KeyName.safeParse(each.join('.')).data ?? [])),
+    ]),
+  );
+  const isIn = (version: number, key: KeyName): boolean => namesByVersion.get(version)?.has(key) === true;
+  const names = [...new Set([...namesByVersion.values()].flatMap((each) => [...each]))];
   const suspected = findSuspectedEncryptionKeys(context, path, names);
   const setup = setupOf(context, path);
   const find = (key: KeyName, isSet = false): readonly MissingProof[] =>
@@ -33,8 +38,7 @@ export async function findMissingProofsOfPath(
       .filter(
         // A key that was removed has no new value to test.
         ({ version, code }) =>
-          namesIn(version).includes(key) &&
-          (code === 'protects-data' || namesIn(metadata.currentVersion).includes(key)),
+          isIn(version, key) && (code === 'protects-data' || isIn(metadata.currentVersion, key)),
       );
   const open = names.filter((key) => find(key).length > 0);
   if (open.length === 0) return [];

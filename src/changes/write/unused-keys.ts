@@ -2,8 +2,11 @@
 
 import { isRecoverable } from '../../core/async/interruption.ts';
 import { mapConcurrently } from '../../core/async/map-concurrently.ts';
+import { isKnownError } from '../../core/errors.ts';
 import type { KeyName, VaultPath } from '../../core/names/names.ts';
+import type { KeyTree } from '../../core/ports/vault.ts';
 import { runsPods, type Workload } from '../../core/ports/workloads.ts';
+import { readKeyTree } from '../../keys/selection/nested.ts';
 import { consumerState } from '../delivery/inventory.ts';
 import type { PlanContext } from '../delivery/plan/context.ts';
 import { findAnyDatabaseUsage } from '../delivery/plan/database-usage.ts';
@@ -33,8 +36,9 @@ export async function findUnusedKeys(
 ): Promise<readonly KeyName[]> {
   const { path, keys } = delivered;
   try {
+    const tree = await readSharedTree(context, progress.consumers, delivered);
     const hasPod = await mapConcurrently(keys, maxConcurrentKeys, (key) =>
-      hasRunInPod(context, progress.consumers, delivered, key),
+      hasRunInPod(context, progress.consumers, delivered, { key, tree }),
     );
     const open = keys.filter((_key, index) => !hasPod[index]);
     if (open.length === 0 || !progress.databaseUsers.some(({ state }) => state === 'set')) return open;
@@ -47,17 +51,35 @@ export async function findUnusedKeys(
   }
 }
 
+function hasAnyPod(consumers: readonly ConsumerProgress[], { running = [] }: DeliveredKeys): boolean {
+  return running.length > 0 || consumers.some(hasStarted);
+}
+
+/** Each key is traced on its own. Without the tree, each trace asks Vault for the names of all keys. */
+async function readSharedTree(
+  { vault, call }: PlanContext,
+  consumers: readonly ConsumerProgress[],
+  delivered: DeliveredKeys,
+): Promise<KeyTree | undefined> {
+  if (delivered.keys.length < 2 || !hasAnyPod(consumers, delivered)) return undefined;
+  return readKeyTree(vault, delivered.path, call).catch((error: unknown) => {
+    if (!isKnownError(error, 'vault-missing', 'vault-deleted', 'vault-denied')) throw error;
+    return undefined;
+  });
+}
+
 async function hasRunInPod(
   context: PlanContext,
   consumers: readonly ConsumerProgress[],
-  { path, keys, isWholePlan, running = [] }: DeliveredKeys,
-  key: KeyName,
+  delivered: DeliveredKeys,
+  { key, tree }: { readonly key: KeyName; readonly tree: KeyTree | undefined },
 ): Promise<boolean> {
-  if (running.length + consumers.filter(hasStarted).length === 0) return false;
+  const { path, keys, isWholePlan, running = [] } = delivered;
+  if (!hasAnyPod(consumers, delivered)) return false;
   // Reloader also restarts workloads that don't use the key, so its restarts have to be traced.
   if (isWholePlan && keys.length === 1 && consumers.every(({ outdated }) => outdated !== false))
     return haveServersStarted(consumers);
-  const recipients = await predictRecipients(context, { path, keys: [key] });
+  const recipients = await predictRecipients(context, { path, keys: [key], tree });
   const users = [...recipients.consumers, ...(recipients.possibleConsumers ?? [])]
     .map(({ workload }) => workload)
     .filter(({ isUnaffected }) => isUnaffected !== true);

@@ -177,7 +177,12 @@ async function findProposed(source: UnreadSource, gaps: Set<UnreadGap>): Promise
     .flatMap((each) => (each?.path && mayBeInMount(source, each) ? each.path : []));
 }
 
-const blindSpots: readonly string[] = ['kind-unlisted', 'cluster-unseen', 'resource-unparsable', 'cache-outdated'];
+const blindSpots: readonly string[] = [
+  'kind-unlisted',
+  'cluster-unseen',
+  'resource-unparsable',
+  'cache-outdated',
+];
 
 /** Whether a holder with this reason stands for a place that couldn't be searched. */
 export function isBlindSpot(reason: Reason | undefined): boolean {

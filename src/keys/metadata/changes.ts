@@ -3,6 +3,7 @@
 import { z } from 'zod';
 import { KeyName } from '../../core/names/names.ts';
 import type { MetadataPatch, SecretMetadata } from '../../core/ports/vault.ts';
+import { decodedOnce } from './decoded-once.ts';
 import {
   type CustomMetadata,
   entriesPatch,
@@ -65,6 +66,10 @@ const maxKeysLength = 140;
 
 /** The changes by version. An entry that can't be parsed is left out, so its version has no known action. */
 export function readChanges({ custom }: StoredEntries): ReadonlyMap<number, VersionChange> {
+  return decodeChanges(custom);
+}
+
+const decodeChanges = decodedOnce((custom): ReadonlyMap<number, VersionChange> => {
   const changes = new Map<number, VersionChange>();
   for (const [name, text] of entriesWithVerified(custom)) {
     const fields = new URLSearchParams(text);
@@ -78,7 +83,7 @@ export function readChanges({ custom }: StoredEntries): ReadonlyMap<number, Vers
     if (change !== undefined) changes.set(versionOf(name), change);
   }
   return changes;
-}
+});
 
 /** Whether a version that Vault still lists has lost its change for lack of room, or the next one will. */
 export function isHistoryFull({ custom, versions }: Pick<SecretMetadata, 'custom' | 'versions'>): boolean {
@@ -104,7 +109,7 @@ export function changePatch(
 
 /** Records that a workload failed with this version. Safe to repeat. */
 export function failedChangePatch({ custom }: StoredEntries, version: number): MetadataPatch {
-  const entries = readEntries(custom, changesKey);
+  const entries = new Map(readEntries(custom, changesKey));
   return setOutcome(entries, version, 'failing') ? fittingPatch(custom, entries) : {};
 }
 
@@ -124,7 +129,7 @@ export function unusedKeysPatch(
     ...checked.filter((key) => unused.includes(key)),
   ];
   if (keys.length + before.length === 0) return {};
-  const entries = readEntries(custom, changesKey);
+  const entries = new Map(readEntries(custom, changesKey));
   const fields = new URLSearchParams(entries.get(`v${version}`));
   fields.delete('unused');
   for (const key of keys) fields.append('unused', key);
@@ -134,7 +139,7 @@ export function unusedKeysPatch(
 
 /** Marks a version as unverified, without blaming its values. Safe to repeat. */
 export function unverifiedChangePatch({ custom }: StoredEntries, version: number): MetadataPatch {
-  const entries = readEntries(custom, changesKey);
+  const entries = new Map(readEntries(custom, changesKey));
   if (new URLSearchParams(entries.get(`v${version}`)).get('outcome') !== 'verified') return {};
   setOutcome(entries, version, 'unverified');
   return fittingPatch(custom, entries);
@@ -148,7 +153,7 @@ const onlyStale = 'outcome=stale';
  * from outside the bot may have been delivered long ago, so it is only marked if `isNeeded` by a workload.
  */
 export function staleReadPatch({ custom }: StoredEntries, version: number, isNeeded: boolean): MetadataPatch {
-  const entries = readEntries(custom, changesKey);
+  const entries = new Map(readEntries(custom, changesKey));
   if (isNeeded && !entries.has(`v${version}`))
     return fittingPatch(custom, entries.set(`v${version}`, onlyStale));
   if (readChanges({ custom }).get(version)?.outcome !== 'unverified') return {};
@@ -158,7 +163,7 @@ export function staleReadPatch({ custom }: StoredEntries, version: number, isNee
 
 export function clearedStaleReadPatch({ custom }: StoredEntries, version: number): MetadataPatch {
   if (!hadStaleRead({ custom }, version)) return {};
-  const entries = readEntries(custom, changesKey);
+  const entries = new Map(readEntries(custom, changesKey));
   if (entries.get(`v${version}`) === onlyStale) entries.delete(`v${version}`);
   else setOutcome(entries, version, 'unverified');
   return fittingPatch(custom, entries);
@@ -170,7 +175,7 @@ export function hadStaleRead({ custom }: StoredEntries, version: number): boolea
 
 /** Verifying a version only moves the path's mark, which needs no read. The next write copies the mark into this list. */
 function entriesWithVerified(custom: CustomMetadata): Map<string, string> {
-  const entries = readEntries(custom, changesKey);
+  const entries = new Map(readEntries(custom, changesKey));
   for (const version of [readVerifiedVersion({ custom }), readPreviousVerifiedVersion({ custom })])
     if (version !== undefined) setOutcome(entries, version, 'verified');
   return entries;

@@ -2,6 +2,7 @@
 
 import type { MetadataPatch, SecretMetadata } from '../../core/ports/vault.ts';
 import { readChanges } from './changes.ts';
+import { decodedOnce } from './decoded-once.ts';
 import {
   entriesPatch,
   listPatch,
@@ -132,7 +133,7 @@ export function pinnedDatesPatch(
   keys: readonly string[],
   upTo = metadata.currentVersion,
 ): MetadataPatch {
-  const entries = readEntries(metadata.custom, rotatedKey);
+  const entries = new Map(readEntries(metadata.custom, rotatedKey));
   const missing = keys.filter((key) => !entries.has(key));
   const entry = missing.length === 0 ? undefined : estimatedEntry(metadata, upTo);
   if (entry === undefined) return {};
@@ -172,19 +173,24 @@ function replacedPatch(metadata: StoredEntries, all: readonly Replaced[]): Metad
   const { custom } = metadata;
   const room = Math.min(maxReplacedParts, roomForList(custom, replacedKey) - reservedMetadataKeys);
   const items = all.map(({ key, version, entry }) => `${key}=v${version}|${entry}`);
-  for (; ; items.shift()) {
-    const patch = listPatch(custom, replacedKey, items);
-    if (items.length === 0 || Object.values(patch).filter(Boolean).length <= room) return patch;
-  }
+  const patchFrom = (first: number): MetadataPatch => listPatch(custom, replacedKey, items.slice(first));
+  // Few items fit, and a write may add one for each of a thousand keys. So the search starts at the newest.
+  let first = items.length;
+  while (first > 0 && Object.values(patchFrom(first - 1)).filter(Boolean).length <= room) first -= 1;
+  return patchFrom(first);
 }
 
 function readReplaced({ custom }: StoredEntries): readonly Replaced[] {
-  return readList(custom, replacedKey).flatMap((item) => {
+  return decodeReplaced(custom);
+}
+
+const decodeReplaced = decodedOnce((custom): readonly Replaced[] =>
+  readList(custom, replacedKey).flatMap((item) => {
     const [key, text = ''] = splitEntry(item);
     const [, version, entry] = /^v(\d{1,9})\|(.+)$/.exec(text) ?? [];
     return entry === undefined ? [] : { key, version: Number(version), entry };
-  });
-}
+  }),
+);
 
 /** Whether a rotation of the key is on record at or after `since`. An estimated date doesn't count. */
 export function isRotatedSince({ custom }: StoredEntries, key: string, since: string): boolean {
@@ -196,9 +202,13 @@ export function isRotatedSince({ custom }: StoredEntries, key: string, since: st
 
 /** When each key was last rotated, in epoch milliseconds. NaN if its entry is malformed. */
 export function readRotationTimes({ custom }: StoredEntries): ReadonlyMap<string, number> {
+  return decodeRotationTimes(custom);
+}
+
+const decodeRotationTimes = decodedOnce((custom): ReadonlyMap<string, number> => {
   const entries = [...readEntries(custom, rotatedKey)];
   return new Map(entries.map(([name, text]) => [name, Date.parse(text.split('|')[0] ?? '')]));
-}
+});
 
 export function createdTimeOf({ versions }: Pick<Dated, 'versions'>, version: number): string | undefined {
   return versions.find((each) => each.version === version)?.createdTime;

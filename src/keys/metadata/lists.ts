@@ -1,6 +1,7 @@
 /** Stores lists in a secret's custom_metadata. */
 
 import type { MetadataPatch, SecretMetadata } from '../../core/ports/vault.ts';
+import { decodedOnce } from './decoded-once.ts';
 
 export type CustomMetadata = SecretMetadata['custom'];
 
@@ -28,12 +29,15 @@ export function roomForList(custom: CustomMetadata, key: string): number {
  */
 export function readList(custom: CustomMetadata, key: string): readonly string[] {
   // Most paths lack most lists, and `secret list` asks for ten thousand of them.
-  if (!hasList(custom, key)) return [];
-  return partsOf(custom, key)
+  return hasList(custom, key) ? decodeList(custom, key) : [];
+}
+
+const decodeList = decodedOnce((custom, key: string): readonly string[] =>
+  partsOf(custom, key)
     .flatMap((part) => (custom[partKey(key, part)] ?? '').split(','))
     .map((item) => item.trim())
-    .filter((item) => item !== '');
-}
+    .filter((item) => item !== ''),
+);
 
 function hasList(custom: CustomMetadata, key: string): boolean {
   for (const name in custom) if (name.startsWith(key)) return true;
@@ -60,12 +64,18 @@ export function splitEntry(item: string): readonly [name: string, text?: string]
 }
 
 /** The items that have the form `name=text`. */
-export function readEntries(custom: CustomMetadata, key: string): Map<string, string> {
+export function readEntries(custom: CustomMetadata, key: string): ReadonlyMap<string, string> {
+  return hasList(custom, key) ? decodeEntries(custom, key) : noItems;
+}
+
+const noItems: ReadonlyMap<string, string> = new Map();
+
+const decodeEntries = decodedOnce((custom, key: string): ReadonlyMap<string, string> => {
   const entries = new Map<string, string>();
   for (const [name, text] of readList(custom, key).map(splitEntry))
     if (text !== undefined) entries.set(name, text);
   return entries;
-}
+});
 
 function malformedItems(custom: CustomMetadata, key: string): readonly string[] {
   return readList(custom, key).filter((item) => splitEntry(item)[1] === undefined);

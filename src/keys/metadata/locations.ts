@@ -2,6 +2,7 @@
 
 import { KeyName } from '../../core/names/names.ts';
 import type { MetadataPatch } from '../../core/ports/vault.ts';
+import { decodedOnce } from './decoded-once.ts';
 import { type CustomMetadata, listPatch, readList, type StoredEntries, splitEntry } from './lists.ts';
 
 /**
@@ -95,15 +96,13 @@ export function readLocations(
   { custom }: StoredEntries,
   names: readonly KeyName[],
 ): ReadonlyMap<string, StoredLocation> {
-  const entries = [
-    ...readLocationList(custom, currentList),
-    ...readLocationList(custom, legacyList),
-    ...readEncryptionKeys(custom),
-  ];
+  const byName = decodeLocations(custom);
   return new Map(
     names.flatMap((name): [string, StoredLocation][] => {
-      const own = entries.filter((entry) => entry.name === name);
-      const inherited = entries.filter((entry) => mayCover(entry, name));
+      const own = byName.get(name) ?? [];
+      const inherited = [undefined, ...parentsOf(name)]
+        .flatMap((each) => byName.get(each) ?? [])
+        .filter(isInherited);
       // If an object is declared as an encryption key, so is every key inside it, even one with its own location. The
       // exception is a nested key that someone has confirmed as safe to rotate.
       const marks = inherited.filter(({ location }) => location === 'encryption-key');
@@ -121,16 +120,30 @@ interface LocationEntry {
   readonly location: StoredLocation;
 }
 
+const decodeLocations = decodedOnce(
+  (custom): ReadonlyMap<string | undefined, readonly LocationEntry[]> =>
+    Map.groupBy(
+      [
+        ...readLocationList(custom, currentList),
+        ...readLocationList(custom, legacyList),
+        ...readEncryptionKeys(custom),
+      ],
+      ({ name }) => name,
+    ),
+);
+
+/** The objects that contain a key: `a` and `a.b` for `a.b.c`. */
+function parentsOf(key: string): readonly string[] {
+  return [...key.matchAll(/\./g)].map(({ index }) => key.slice(0, index));
+}
+
 /**
- * Whether an entry that doesn't name this key still applies to it. A damaged entry does, because it may be about any
+ * Whether an entry that doesn't name a key still applies to it. A damaged entry does, because it may be about any
  * key. So does the entry of an object that contains the key, unless it is `vault-only` or `not-secret`: objects
  * mix settings with secrets.
  */
-function mayCover({ name, location }: LocationEntry, key: string): boolean {
-  return (
-    name === undefined ||
-    (location !== 'vault-only' && location !== 'not-secret' && key.startsWith(`${name}.`))
-  );
+function isInherited({ name, location }: LocationEntry): boolean {
+  return name === undefined || (location !== 'vault-only' && location !== 'not-secret');
 }
 
 function readLocationList(

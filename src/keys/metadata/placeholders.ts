@@ -21,7 +21,7 @@ export function placeholdersPatch(
   keys: readonly KeyName[],
   state: 'open' | number,
 ): MetadataPatch {
-  const entries = readEntries(custom, listKey);
+  const entries = new Map(readEntries(custom, listKey));
   const changed = keys.filter((key) => state === 'open' || entries.get(key) === 'open');
   for (const key of changed) entries.set(key, String(state));
   return changed.length === 0 ? {} : entriesPatch(custom, listKey, entries);

@@ -63,7 +63,7 @@ export function readRecipe({ custom }: StoredEntries, key: KeyName): Recipe | un
 
 /** Whether a recipe is stored that this release can't follow. */
 export function hasUnreadableRecipe({ custom }: StoredEntries, key: KeyName): boolean {
-  const isStored = readList(custom, recipeKey).some((item) => splitEntry(item)[0] === key);
+  const isStored = readEntries(custom, recipeKey).has(key) || readList(custom, recipeKey).includes(key);
   return isStored && readRecipe({ custom }, key) === undefined;
 }
 

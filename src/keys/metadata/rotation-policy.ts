@@ -62,7 +62,7 @@ export function rotationPolicyPatch(
   { autoBy, covered = [] }: { readonly autoBy?: string; readonly covered?: readonly KeyName[] } = {},
 ): MetadataPatch {
   const { custom } = metadata;
-  const entries = readEntries(custom, policyKey);
+  const entries = new Map(readEntries(custom, policyKey));
   for (const name of keys.length === 0 ? [wholeSecret] : keys) {
     if (days === undefined) entries.delete(name);
     else if (name === wholeSecret) entries.set(name, `${days}d|${eachKeyField}`);
@@ -82,7 +82,7 @@ const pausedField = 'paused';
 
 /** Pauses the automatic rotation of these keys. Safe to repeat. */
 export function pausedSchedulePatch({ custom }: StoredEntries, keys: readonly string[]): MetadataPatch {
-  const entries = readEntries(custom, policyKey);
+  const entries = new Map(readEntries(custom, policyKey));
   const paused = keys.filter((key) => entries.get(key)?.split('|').length === 2);
   for (const key of paused) entries.set(key, `${entries.get(key)}|${pausedField}`);
   return paused.length === 0 ? {} : entriesPatch(custom, policyKey, entries);
@@ -112,7 +112,7 @@ export function readRotationPolicies(
   metadata: Dated,
   existing: readonly KeyName[] = [],
 ): readonly RotationPolicy[] {
-  const entries = readEntries(metadata.custom, policyKey);
+  const entries = new Map(readEntries(metadata.custom, policyKey));
   const keys = [...entries.keys()].flatMap((name) => KeyName.safeParse(name).data ?? []);
   for (const [key, location] of readLocations(metadata, keys))
     if (location === 'not-secret') entries.delete(key);

@@ -4,6 +4,7 @@ import { KeyName } from '../../core/names/names.ts';
 import type { SecretMetadata } from '../../core/ports/vault.ts';
 import { readChanges } from './changes.ts';
 import { readRotationTimes } from './dates.ts';
+import { decodedOnce } from './decoded-once.ts';
 import { readDeliveredVersion } from './delivered-keys.ts';
 import { readFirstVersions } from './values/first-versions.ts';
 import { versionsThatWrote } from './values/records.ts';
@@ -21,6 +22,10 @@ export function findUnverifiedWrites({
   currentVersion,
   custom,
 }: Pick<SecretMetadata, 'currentVersion' | 'custom'>): UnverifiedWrites | undefined {
+  return decodeUnverifiedWrites(custom, currentVersion);
+}
+
+const decodeUnverifiedWrites = decodedOnce((custom, currentVersion: number): UnverifiedWrites | undefined => {
   const verified = readVerifiedVersion({ custom });
   const times: number[] = [];
   for (const { version, actor, at } of readVersionRecords({ custom })) {
@@ -37,7 +42,7 @@ export function findUnverifiedWrites({
   const names = rotations.filter(([, at]) => !(at < since)).map(([name]) => name);
   const keys = KeyName.array().safeParse(names).data;
   return keys && { baseVersion, keys };
-}
+});
 
 /** The pending keys whose last write by the bot made a workload fail. */
 export function findFailingKeys(
@@ -55,6 +60,11 @@ export function findFailingKeys(
 export function findPendingKeys(
   metadata: Pick<SecretMetadata, 'currentVersion' | 'custom'>,
 ): readonly KeyName[] {
+  return decodePendingKeys(metadata.custom, metadata.currentVersion);
+}
+
+const decodePendingKeys = decodedOnce((custom, currentVersion: number): readonly KeyName[] => {
+  const metadata = { custom, currentVersion };
   const { baseVersion = 0, keys: unverified = [] } = findUnverifiedWrites(metadata) ?? {};
   const dated = [...readRotationTimes(metadata).keys()].flatMap((name) => KeyName.safeParse(name).data ?? []);
   // Only the changes name the keys of a write whose response was lost. A restore names every key, changed or not.
@@ -65,6 +75,6 @@ export function findPendingKeys(
     if (changes.some(([version, { keys }]) => version > delivered && keys.includes(key))) return true;
     if (!unverified.includes(key)) return false;
     const firstVersionOf = readFirstVersions(metadata, key);
-    return delivered <= baseVersion || firstVersionOf(delivered) !== firstVersionOf(metadata.currentVersion);
+    return delivered <= baseVersion || firstVersionOf(delivered) !== firstVersionOf(currentVersion);
   });
-}
+});

@@ -1,6 +1,7 @@
 /** Stores the history of a secret's versions in its custom_metadata. */
 
 import type { MetadataPatch, SecretMetadata } from '../../core/ports/vault.ts';
+import { decodedOnce } from './decoded-once.ts';
 import {
   type CustomMetadata,
   entriesPatch,
@@ -32,6 +33,10 @@ export const maxVersionRecords = 50;
 
 /** Newest first. */
 export function readVersionRecords({ custom }: StoredEntries): readonly VersionRecord[] {
+  return decodeVersionRecords(custom);
+}
+
+const decodeVersionRecords = decodedOnce((custom): readonly VersionRecord[] => {
   const records: VersionRecord[] = [];
   for (const [name, text] of readEntries(custom, versionKey)) {
     const [actor, operation, at] = text.split('|');
@@ -40,7 +45,7 @@ export function readVersionRecords({ custom }: StoredEntries): readonly VersionR
     records.push({ version: Number(version), actor, operation, at });
   }
   return records.toSorted((a, b) => b.version - a.version);
-}
+});
 
 /**
  * Adds a record and drops the oldest. Changes nothing if another operation has already recorded this version. Safe to

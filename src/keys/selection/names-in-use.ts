@@ -53,8 +53,9 @@ export function findNamesInUse(
   const prefixes = readers
     .flatMap((reader) => (reader.ready.status === 'True' ? [] : reader.reads))
     .flatMap((read) => (read.path === path && read.prefix) || []);
+  const readsOf = Map.groupBy(reads, ({ property }) => property);
   return keys.map((key) => {
-    const secretKeys = reads.flatMap((read) => (read.property === key ? (read.secretKey ?? []) : []));
+    const secretKeys = (readsOf.get(key) ?? []).flatMap(({ secretKey }) => secretKey ?? []);
     // An app sees `laravel.APP_KEY` as `APP_KEY`, whether it extracts the object or parses it.
     const innermost = key.slice(key.lastIndexOf('.') + 1);
     const inputs = [key, innermost, ...secretKeys, ...prefixes.map((prefix) => prefix + key)];

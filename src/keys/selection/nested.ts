@@ -134,9 +134,18 @@ export function findStructuredKeys(
   names: readonly KeyName[],
   action: WriteAction,
 ): ReadonlyMap<KeyName, Refusal> {
+  // An ExternalSecret may have an entry for each of many keys. One that reads a whole top-level key selects no part.
+  const readers = structure.readers.map((reader) => ({
+    ...reader,
+    reads: reader.reads.filter(
+      ({ how, property = '', selector }) =>
+        how === 'extract' || selector !== undefined || !structure.tree.has(property),
+    ),
+  }));
   return new Map(
     names.flatMap((name): [KeyName, Refusal][] => {
-      const refusal = checkNotObject(structure, name, action) ?? checkNoFields(structure, name);
+      const refusal =
+        checkNotObject(structure, name, action) ?? checkNoFields({ ...structure, readers }, name);
       return refusal === undefined ? [] : [[name, refusal]];
     }),
   );

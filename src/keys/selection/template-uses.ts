@@ -64,12 +64,12 @@ function findUser(
 ): string | undefined {
   const segments = isNestedKey(tree, key) ? key.split('.') : [key];
   const user = readers.find((reader) => {
+    const uses = reader.templateUses?.filter((use) => ways.includes(use.as)) ?? [];
+    if (uses.length === 0) return false;
     const inputs = reader.reads
-      .filter((read) => read.path === path || read.how === 'find')
+      .filter((read) => (read.path === path || read.how === 'find') && key.startsWith(read.property ?? ''))
       .flatMap((read) => inputPathsOf(read, segments));
-    return reader.templateUses?.some(
-      (use) => ways.includes(use.as) && inputs.some((input) => isSameValue(use.path, input, reader)),
-    );
+    return uses.some((use) => inputs.some((input) => isSameValue(use.path, input, reader)));
   });
   return user && formatObjectName(user);
 }

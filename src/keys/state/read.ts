@@ -34,22 +34,18 @@ export function keyStateOf(setup: PathSetup, metadata: Dated, key: KeyName): Key
 
 /** Leaves out the keys about which nothing is known. Such a key has no open work, and needs no old version. */
 export function keyStatesOf(setup: PathSetup, metadata: Dated): readonly KeyState[] {
-  const records = readValueRecords(metadata);
-  const keys = [...records, ...readCredentialRecords(metadata), ...(setup.loginChecks ?? [])].map(
-    ({ key }) => key,
-  );
+  const keys = [
+    ...readValueRecords(metadata),
+    ...readCredentialRecords(metadata),
+    ...(setup.loginChecks ?? []),
+  ].map(({ key }) => key);
   const issued = (setup.issuers ?? []).map(({ secretKey }) => secretKey);
   return [...new Set([...keys, ...issued, ...keysWithEvidence(metadata)])].map((key) =>
-    assess(readKeyFacts(setup, metadata, key, records)),
+    keyStateOf(setup, metadata, key),
   );
 }
 
-export function readKeyFacts(
-  setup: PathSetup,
-  metadata: Dated,
-  key: KeyName,
-  allRecords = readValueRecords(metadata),
-): KeyFacts {
+export function readKeyFacts(setup: PathSetup, metadata: Dated, key: KeyName): KeyFacts {
   const known = readKeyEvidence(setup, metadata, key);
   const { check, isVendor } = known;
   const { currentVersion } = metadata;
@@ -57,7 +53,7 @@ export function readKeyFacts(
   const firstVersionOf = issuer === undefined ? known.firstVersionOf : readFirstVersions(metadata, key);
   const currentSince = firstVersionOf(currentVersion);
   const deliveredVersion = readDeliveredVersion(metadata, key);
-  const values = readValues(metadata, known, key, allRecords);
+  const values = readValues(metadata, known, key, readValueRecords(metadata));
   return {
     key,
     hasCheck: check !== undefined,

@@ -18,6 +18,7 @@ import { measureFirstUse } from './measure-first-use.ts';
 import { measureIdle } from './measure-idle.ts';
 import { measureInventory } from './measure-inventory.ts';
 import { measureLeak } from './measure-leak.ts';
+import { measureManyKeys } from './measure-many-keys.ts';
 import { measureParsers } from './measure-parsers.ts';
 import { measurePods } from './measure-pods.ts';
 import { measureReadOnly } from './measure-read-only.ts';
@@ -65,6 +66,7 @@ const benchmarks: Readonly<Record<string, () => Promise<readonly Row[]>>> = {
   clusters: () => measureClusters(bundle()),
   idle: () => measureIdle(bundle()),
   leak: () => measureLeak(bundle()),
+  'many-keys': () => measureManyKeys(bundle()),
   cli: () => measureCli(bundle()),
   'read-only': () => measureReadOnly(bundle()),
   start: () => measureStart(bundle()),

@@ -59,7 +59,7 @@ function externalSecret(namespace: string, name: string): Manifest {
   };
 }
 
-function deployment(namespace: string, name: string, replicas: number): Manifest {
+export function deployment(namespace: string, name: string, replicas: number): Manifest {
   const labels = { 'app.kubernetes.io/name': name };
   const envFrom = [{ secretRef: { name: `${name}-secret` } }];
   // With a probe, the message turns green without waiting for the settle time.

@@ -111,15 +111,20 @@ test('an unread path is found in the Vault of another cluster', async () => {
   expect((await ask(world, '/secret list staging: --unread')).text).not.toContain('left-over');
 });
 
-test.each(shapes)('status names the workloads of a pruned ExternalSecret in both clusters with %s', async (shape) => {
-  world = await startFleetWorld({ shape });
-  await untilLoaded(world);
-  for (const { kubernetes, vault } of [world.staging, world.production]) {
-    vault.write('media/jellyfin-secret', { 'left-over': 'x' }, 'test');
-    kubernetes.remove('ExternalSecret', 'media', 'jellyfin');
-  }
-  await untilPasses(async () => expect((await ask(world, '/secret list media')).text).not.toContain('media/jellyfin'));
-  const { state, text } = await ask(world, '/secret status media/jellyfin-secret');
-  expect(state).toBe('failure');
-  expect(text).toMatch(/Deployment staging:media\/jellyfin [^]*Deployment production:media\/jellyfin /);
-});
+test.each(shapes)(
+  'status names the workloads of a pruned ExternalSecret in both clusters with %s',
+  async (shape) => {
+    world = await startFleetWorld({ shape });
+    await untilLoaded(world);
+    for (const { kubernetes, vault } of [world.staging, world.production]) {
+      vault.write('media/jellyfin-secret', { 'left-over': 'x' }, 'test');
+      kubernetes.remove('ExternalSecret', 'media', 'jellyfin');
+    }
+    await untilPasses(async () =>
+      expect((await ask(world, '/secret list media')).text).not.toContain('media/jellyfin'),
+    );
+    const { state, text } = await ask(world, '/secret status media/jellyfin-secret');
+    expect(state).toBe('failure');
+    expect(text).toMatch(/Deployment staging:media\/jellyfin [^]*Deployment production:media\/jellyfin /);
+  },
+);

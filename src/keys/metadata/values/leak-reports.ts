@@ -2,6 +2,7 @@
 
 import type { KeyName } from '../../../core/names/names.ts';
 import type { MetadataPatch } from '../../../core/ports/vault.ts';
+import { decodedOnce } from '../decoded-once.ts';
 import {
   clearedKeysPatch,
   findReportedVersion,
@@ -43,11 +44,14 @@ export interface LeakReport {
 }
 
 /** The keys with a value that was reported as leaked. */
-export function reportedKeys(metadata: Versioned): readonly KeyName[] {
-  return [
-    ...new Set(readValueRecords(metadata).flatMap(({ key, leaked }) => (leaked === undefined ? [] : key))),
-  ];
+export function reportedKeys({ custom, currentVersion }: Versioned): readonly KeyName[] {
+  return decodeReportedKeys(custom, currentVersion);
 }
+
+const decodeReportedKeys = decodedOnce((custom, currentVersion: number): readonly KeyName[] => {
+  const records = readValueRecords({ custom, currentVersion });
+  return [...new Set(records.flatMap(({ key, leaked }) => (leaked === undefined ? [] : key)))];
+});
 
 /** With `only`, the latest report of those keys. */
 export function latestLeakReport(metadata: Versioned, only?: readonly KeyName[]): LeakReport | undefined {

@@ -9,6 +9,7 @@ import type { MetadataPatch, SecretMetadata } from '../../../core/ports/vault.ts
 import { boundedListPatch } from '../bounded-lists.ts';
 import { readChanges } from '../changes.ts';
 import { type Dated, readRotationTimes } from '../dates.ts';
+import { decodedOnce } from '../decoded-once.ts';
 import { isDeletionConfirmed, isMarkedAsLeaked } from '../leaked-versions.ts';
 import { readList, type StoredEntries, splitEntry } from '../lists.ts';
 import { areChangesOnRecord, readLastRestore } from '../restores.ts';
@@ -54,11 +55,15 @@ export interface ValueRecord extends Span, Readonly<ValueFacts> {
 }
 
 /** Returns the records, brought up to date with any versions that an earlier release has written since. */
-export function readValueRecords(metadata: Versioned): readonly ValueRecord[] {
-  return readList(metadata.custom, list.key)
-    .flatMap((item) => parseRecord(item) ?? [])
-    .map((record) => catchUp(metadata, record));
+export function readValueRecords({ custom, currentVersion }: Versioned): readonly ValueRecord[] {
+  return decodeRecords(custom, currentVersion);
 }
+
+const decodeRecords = decodedOnce((custom, currentVersion: number): readonly ValueRecord[] =>
+  readList(custom, list.key)
+    .flatMap((item) => parseRecord(item) ?? [])
+    .map((record) => catchUp({ custom, currentVersion }, record)),
+);
 
 export function unreadableValueRecords({ custom }: StoredEntries): readonly string[] {
   return readList(custom, list.key).filter((item) => parseRecord(item) === undefined);

@@ -110,7 +110,8 @@ test.each([
   [
     'Ingresses',
     (cluster) =>
-      (cluster.explainUnusedSecrets = async () => holder({ code: 'no-workload-found', unlisted: ['Ingress'] })),
+      (cluster.explainUnusedSecrets = async () =>
+        holder({ code: 'no-workload-found', unlisted: ['Ingress'] })),
   ],
   [
     'workloads',

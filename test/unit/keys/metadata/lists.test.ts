@@ -46,7 +46,7 @@ describe('lists in custom_metadata', () => {
 
   test('items that are not entries, and parts after a missing one, survive a write', () => {
     const custom = { list: 'a=1, note', 'list-3': 'b=2' };
-    const entries = readEntries(custom, 'list').set('c', '3');
+    const entries = new Map(readEntries(custom, 'list')).set('c', '3');
     expect(merge(custom, entriesPatch(custom, 'list', entries))).toEqual({ list: 'a=1,b=2,c=3,note' });
   });
 

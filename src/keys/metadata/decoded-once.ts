@@ -1,0 +1,24 @@
+/** Remembers what was decoded from a path's custom_metadata, so that a question about each key doesn't decode it again. */
+
+import type { SecretMetadata } from '../../core/ports/vault.ts';
+
+type Custom = SecretMetadata['custom'];
+
+type Argument = string | number;
+
+/** An entry lasts as long as its object. That object never changes: each read and each patch makes a new one. */
+const decoded = new WeakMap<Custom, Map<unknown, Map<Argument | undefined, unknown>>>();
+
+/** `decode` must depend only on its arguments. Callers share its result, so that must have a readonly type. */
+export function decodedOnce<Result, Rest extends [argument?: Argument]>(
+  decode: (custom: Custom, ...rest: Rest) => Result,
+): (custom: Custom, ...rest: Rest) => Result {
+  return (custom, ...rest) => {
+    let byDecoder = decoded.get(custom);
+    if (byDecoder === undefined) decoded.set(custom, (byDecoder = new Map()));
+    let results = byDecoder.get(decode);
+    if (results === undefined) byDecoder.set(decode, (results = new Map()));
+    if (!results.has(rest[0])) results.set(rest[0], decode(custom, ...rest));
+    return results.get(rest[0]) as Result;
+  };
+}

@@ -3,7 +3,7 @@
 import type { JsonObject, Manifest } from '../../../playground/kubernetes/api/kube-object.ts';
 import { seedHomelab } from '../../../playground/kubernetes/seed.ts';
 import { channels, people } from '../../../playground/slack/seed.ts';
-import { FinalCards } from './real/final-cards.ts';
+import { until } from '../../support/until.ts';
 import { judge, milliseconds, type Row } from './report.ts';
 import { sampleSize } from './sample-size.ts';
 import { deployment } from './seed-rotations.ts';
@@ -59,7 +59,6 @@ function reportLeak(
   count: number,
   readsOf: (keys: readonly string[]) => JsonObject,
 ): Promise<number> {
-  const finals = new FinalCards();
   const keys = Array.from({ length: count }, (_, index) => `ITEM_${index}`);
   const options: BenchOptions = {
     seed: {
@@ -67,14 +66,18 @@ function reportLeak(
     },
     vaultSeed: [{ path, keys: Object.fromEntries(keys.map((key) => [key, 'hex'])), version: 1 }],
     timing: { reconcileMs: 85, spreadMs: 0, rolloutMs: 1 },
-    gate: (moment, received) => (moment === 'done' ? finals.hear(received) : undefined),
     configuration: { alerts: undefined },
   };
   return withBot(bundle, options, async ({ slack, vault }, bot) => {
+    const [user, channel] = [people.admin, channels.platform];
+    const replies = () => slack.conversation(user, channel).filter((each) => each.fromApp && !each.threadTs);
     async function say(text: string): Promise<string> {
-      const ended = finals.next(1, 600_000);
-      await slack.say({ user: people.admin, channel: channels.platform, text });
-      return (await ended).join();
+      const known = replies().length;
+      const result = (): string | undefined => replies()[known]?.text;
+      await slack.say({ user, channel, text });
+      await until(`${text} has ended`, () => result()?.startsWith('🔄') === false, 180_000);
+      console.error(`  ${count} keys: ${result()?.slice(0, 80)}`);
+      return result() ?? '';
     }
     await say(`/secret rotate ${path} ITEM_1 --location vault-only`);
     const before = bot.cpuMs();

@@ -29,9 +29,6 @@ export async function unreadStatus(routed: CommandContext, target: string, error
   const hidden = users.filter((each) => !isVisible(each, canSee));
   const isSettled = users.length === 0 && isComplete;
   const hasFailed = subject === 'unknown' || (subject === 'removed' && !isSettled);
-  const readers = new Set(
-    mounts.flatMap(({ context, found }) => found.flatMap((each) => visibleReaders(context, each))),
-  );
   const headline = hasFailed ? failureHeadline(target, users) : undefined;
   return {
     card: {
@@ -39,11 +36,10 @@ export async function unreadStatus(routed: CommandContext, target: string, error
       ...(!isSettled && { state: 'warning' }),
       ...headline,
       lines: [
-        ...userLines(shown),
-        ...(hidden.length === 0 ? [] : [describeHidden(hidden.length)]),
+        ...userLines(shown, hidden.length),
         ...adviceLines(former, mounts),
         ...(headline === undefined ? [] : [`${plainText(card.title)}.`]),
-        ...(readers.size === 0 ? [] : [`Last synced by ${listInProse([...readers])}.`]),
+        ...lastReaderLines(mounts),
         ...(card.lines ?? []),
       ],
       actions: [{ label: 'History', command: botCommand('secret history', { target }) }],
@@ -70,7 +66,7 @@ function failureHeadline(target: string, users: readonly FormerUser[]): Pick<Car
       };
 }
 
-function userLines(users: readonly FormerUser[]): readonly string[] {
+function userLines(users: readonly FormerUser[], hidden: number): readonly string[] {
   const bySecret = Map.groupBy(users, ({ secret }) => formatObjectName(secret));
   return [
     ...[...bySecret].map(([secret, all]) => {
@@ -78,7 +74,15 @@ function userLines(users: readonly FormerUser[]): readonly string[] {
       return `${names} still ${plural(all.length, 'uses', 'use')} Secret ${secret}.`;
     }),
     ...reasonsOf(users.filter(({ state }) => state === 'failing')),
+    ...(hidden === 0 ? [] : [describeHidden(hidden)]),
   ];
+}
+
+function lastReaderLines(mounts: readonly UnreadInMount[]): readonly string[] {
+  const readers = new Set(
+    mounts.flatMap(({ context, found }) => found.flatMap((each) => visibleReaders(context, each))),
+  );
+  return readers.size === 0 ? [] : [`Last synced by ${listInProse([...readers])}.`];
 }
 
 function adviceLines(

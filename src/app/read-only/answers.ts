@@ -167,11 +167,7 @@ export function describeConnection(
           `The TLS connection to Vault failed. ${trust}. If the certificate has another name than the address, set VAULT_TLS_SERVER_NAME.`,
         ]
       : []),
-    ...(failures.has('unreachable') && proxy?.variable !== undefined && proxy.fallbackFor === undefined
-      ? [
-          `Vault was only tried through the proxy in ${proxy.variable}. To connect without it, unset that variable.`,
-        ]
-      : []),
+    ...describeProxy(proxy, failures),
     ...(mayNeedClient
       ? ['If Vault requires a client certificate, check VAULT_CLIENT_CERT and VAULT_CLIENT_KEY.']
       : []),
@@ -179,6 +175,13 @@ export function describeConnection(
       ? ['Vault’s certificate wasn’t verified, because VAULT_SKIP_VERIFY or BAO_SKIP_VERIFY is set.']
       : []),
     ...describeIgnoredVariables(env, failures.size > 0),
+  ];
+}
+
+function describeProxy(proxy: Network['proxy'], failures: ReadonlySet<ConnectionFailure>): readonly string[] {
+  if (!failures.has('unreachable') || proxy?.variable === undefined || proxy.fallbackFor) return [];
+  return [
+    `Vault was only tried through the proxy in ${proxy.variable}. To connect without it, unset that variable.`,
   ];
 }
 

@@ -81,7 +81,7 @@ const proxies = {
     `https://localhost:${await startGateway(`http://127.0.0.1:${port}`, { tls: proxyTls })}`,
   forwarding: async (port: number) =>
     `http://127.0.0.1:${await startGateway(`http://127.0.0.1:${port}`, { refusesTunnels: true })}`,
-  invalid: async (port: number) => (await startSocksProxy(port)).url.replace('socks5', 'sock5'),
+  invalid: async (): Promise<string> => (await proxies.broken()).replace('socks5', 'sock5'),
   broken: async () =>
     `socks5://127.0.0.1:${await listenForTest(createServer().on('connection', (socket) => socket.destroy()))}`,
 };

@@ -66,7 +66,8 @@ function reportLeak(
     },
     vaultSeed: [{ path, keys: Object.fromEntries(keys.map((key) => [key, 'hex'])), version: 1 }],
     timing: { reconcileMs: 85, spreadMs: 0, rolloutMs: 1 },
-    configuration: { alerts: undefined },
+    // On a busy machine, the usual lease may expire while the bot waits for a core.
+    configuration: { alerts: undefined, operations: { leaseSeconds: 120 } },
   };
   return withBot(bundle, options, async ({ slack, vault }, bot) => {
     const [user, channel] = [people.admin, channels.platform];

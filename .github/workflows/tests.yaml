@@ -10,8 +10,9 @@ on:
 permissions:
   contents: read
 concurrency:
-  group: ${{ github.workflow }}-${{ github.event_name }}-${{ github.ref }}
-  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
+  # Each push is only compared with the one before it, so a later push must not replace its run.
+  group: ${{ github.event_name == 'pull_request' && github.ref || github.run_id }}
+  cancel-in-progress: true
 env:
   # A release runs every case, instead of a sample.
   FULL_RUN: ${{ github.ref_type == 'tag' && '1' || '' }}

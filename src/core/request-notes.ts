@@ -111,7 +111,7 @@ const wording = {
   'generated-over-running': runningValues,
   'running-values': runningValues,
   'running-keys-stored': (secrets) =>
-    `Pods have started with ${listInProse(secrets)}. Vault has every key that they name, but Chatelaine can’t compare the values. Once it syncs, any value that Vault doesn’t have will be lost.`,
+    `Pods have started with ${listInProse(secrets)}. Vault has every key that they name, but Chatelaine can’t compare the values. Once the ExternalSecret syncs, any value that Vault doesn’t have will be lost.`,
   'merged-secret': mayHaveValues('its ExternalSecret only merges keys into it'),
   'older-workload': mayHaveValues('a workload that uses it is older than its ExternalSecret'),
   'pods-unlisted': mayHaveValues('Chatelaine couldn’t list the pods that would show that'),

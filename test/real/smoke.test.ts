@@ -1,14 +1,15 @@
 /**
  * The bot's three main uses, which every change runs on real servers. These are HashiCorp Vault and Argo CD, because
- * OpenBao and Flux would have to be built. Only Slack and the kubelet are simulated.
+ * OpenBao and Flux would have to be built. Only Slack and the kubelet are simulated. If a server is missing, these
+ * tests fail instead of being skipped, because `.ci/run` has no others on real servers.
  */
 
 import { readFile } from 'node:fs/promises';
-import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { channels, people } from '../../playground/slack/seed.ts';
 import { namesOf, showEntry } from '../../playground/text-client.ts';
 import { buildBundle } from '../support/bundle.ts';
-import { argoCdServers, whyNotArgoCd } from './argo-cd-world.ts';
+import { argoCdServers } from './argo-cd-world.ts';
 import { addApp, appSynced, type BotSite, keepReplicas, valuesOf } from './bot-world.ts';
 import { type Asker, askIn } from './follow-cards.ts';
 import {
@@ -27,7 +28,6 @@ import { policyInForce, vaultCall, writeBotFiles } from './support.ts';
 import { approveAndMerge } from './through-review.ts';
 
 const servers = { ...argoCdServers, vault: 'hashicorp' } as const;
-const missing = await whyNotArgoCd();
 const ended = /^(?:✅|🟠|🔴)/u;
 
 let cluster: ClusterWith<typeof servers>;
@@ -37,7 +37,6 @@ let asker: Asker;
 const replicas = keepReplicas();
 
 beforeAll(async () => {
-  if (missing !== false) return;
   const building = buildBundle();
   cluster = await startCluster(servers);
   const { adminApi, argoCd, gitea, vault } = cluster;
@@ -78,7 +77,6 @@ beforeAll(async () => {
   asker = askIn(site.slack, replicas.output);
   await replicas.start(site, { page: false });
 });
-beforeEach(({ skip }) => skip(missing !== false, String(missing)));
 afterAll(async () => {
   await site?.close();
   await cluster?.stop();

@@ -57,8 +57,8 @@ export async function findFormerSecrets(
   const isPath = !isNamed && isPathName(mounts, target);
   const searches = await Promise.all(
     mounts.map(({ context, ...survey }) => {
-      const readers = readersIn([survey]).filter((each) =>
-        isNamed ? isReaderNamed(target, each) : !isTakenOver(context, each),
+      const readers = readersIn([survey]).filter(
+        (each) => (!isNamed || isReaderNamed(target, each)) && !isTakenOver(context, each),
       );
       const secrets = readers.map(({ namespace, targetSecret: name }) => ({ namespace, name }));
       return searchSecrets(context, [...secrets, ...(isPath ? [] : namesakes(context, target))]);
@@ -106,7 +106,15 @@ function isPathName(mounts: readonly UnreadInMount[], target: string): boolean {
   const hasMount = mounts.some(
     ({ context, found }) => found.length > 0 && name.startsWith(lowerCase(`${context.vault.mount}/`)),
   );
-  return hasMount || (parseName(name) === undefined && !ResourceName.safeParse(name).success);
+  // A namespace may have the mount's name.
+  const namesUsedSecret = ({ context }: UnreadInMount): boolean =>
+    namesakes(context, target).some(
+      (each) => context.workloads.workloadsUsing(each.namespace, each.name).length > 0,
+    );
+  return (
+    (hasMount && !mounts.some(namesUsedSecret)) ||
+    (parseName(name) === undefined && !ResourceName.safeParse(name).success)
+  );
 }
 
 function parseName(text: string): ObjectName | undefined {

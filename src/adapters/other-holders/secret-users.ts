@@ -135,6 +135,7 @@ function referencesIn(
   const user = `${kind} ${metadata.namespace === undefined ? '' : `${metadata.namespace}/`}${metadata.name}`;
   return findSecretReferences(spec).flatMap(({ field, name, key, namespace = metadata.namespace }) =>
     secrets
+      .filter(({ ignoresPods }) => kind !== 'Pod' || !ignoresPods)
       .filter((secret) => secret.name === name && (key === undefined || (secret.keys?.includes(key) ?? true)))
       .filter((secret) =>
         namespace === undefined

@@ -27,10 +27,15 @@ export function restoreWithOwnLogin(loaded: LoadedConfiguration, env: Environmen
       return { state: 'not-written', reason: 'vault-login' };
     const { address, namespace, caFile } = section;
     const ca = caFile === undefined ? undefined : readFileSync(caFile, 'utf8');
-    const proxy =
-      requiredProxy(address, env, { override: findProxyVariable(env) }) ?? proxyFor(loaded, 'vault');
+    const proxy = ownProxy(address, env) ?? proxyFor(loaded, 'vault');
     return restoreWithAccess({ address, namespace, ca, proxy, auth: () => token })(view, request, call);
   };
+}
+
+/** Threat: the Vault CLI reaches this Vault at another URL, with TLS, and so never shows the proxy its token. */
+function ownProxy(address: string, env: Environment): VaultAccess['proxy'] {
+  const isOwnAddress = isSameVault(address, readOwnAddress(env) ?? address);
+  return isOwnAddress ? requiredProxy(address, env, { override: findProxyVariable(env) }) : undefined;
 }
 
 export function restoreWithAccess(access: VaultAccess): OwnLoginRestore {

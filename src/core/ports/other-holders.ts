@@ -28,6 +28,8 @@ export interface SecretLocation {
   readonly currentSince?: number | undefined;
   /** Whether to include CronJob pods, and terminating pods that no workload accounts for. */
   readonly includesEndingPods?: boolean;
+  /** Makes `explainUnusedSecrets` look only for other resources than pods. */
+  readonly ignoresPods?: boolean;
 }
 
 export interface UnverifiableHolder {

@@ -58,7 +58,7 @@ const sentences: Readonly<Record<KeyReason['kind'], (key: string, app: string | 
   'password-hash': (key) => `${key} looks like a password hash, so nobody could log in with a random value.`,
   'broke-app': (key) => `The last rotation of ${key} broke its app, and another generated value may too.`,
   'superuser-label': (key) =>
-    `PostgreSQL only gets a new ${key} if its superuser’s Secret has the label cnpg.io/reload, which the ExternalSecret doesn’t set and Chatelaine can’t see.`,
+    `PostgreSQL only gets a new ${key} if the superuser Secret has the label cnpg.io/reload. The ExternalSecret doesn’t set it, and Chatelaine can’t check the Secret.`,
   issuer: (key, app) => `The worker changes ${key} at ${app}.`,
   database: (key) => `${key} is a database’s password.`,
   recorded: (key) => `Someone has recorded where ${key} is stored.`,

@@ -4,6 +4,7 @@ import { readPath } from '../../../changes/operations/version/plan.ts';
 import type { Call } from '../../../core/async/call.ts';
 import { isRecoverable } from '../../../core/async/interruption.ts';
 import { formatObjectName, type KeyName, type VaultPath } from '../../../core/names/names.ts';
+import type { Container } from '../../../core/ports/pods.ts';
 import type { SecretEffect, SyncedSecret } from '../../../core/ports/secret-sync.ts';
 import type { PlannedWrite } from '../../../engine/gate.ts';
 import type { View } from '../../../engine/operation.ts';
@@ -11,7 +12,7 @@ import { hasGeneratedValue } from '../../../keys/metadata/last-rotation.ts';
 import { hasPlaceholder } from '../../../keys/metadata/placeholders.ts';
 import { findLeaves } from '../../../keys/selection/nested.ts';
 import { hasNeverSynced } from '../apps.ts';
-import { hasStarted } from './signs.ts';
+import { hasStarted, secretOf } from './signs.ts';
 
 type Context = Pick<View, 'vault' | 'secretSync' | 'workloads'> & { readonly call: Call };
 
@@ -24,11 +25,11 @@ export async function areUsedKeysStored(
   reader: SyncedSecret,
   writes: readonly PlannedWrite[],
 ): Promise<boolean> {
-  // A copy may write keys that it doesn't name.
-  if (writes.some(({ copies }) => copies !== undefined)) return false;
+  // A copy may write keys that it doesn't name, and the bot can't trace a generator or another store.
+  if (reader.hasOtherSources || writes.some(({ copies }) => copies !== undefined)) return false;
   try {
     const used = await findUsedKeys(context, reader);
-    if (used === undefined || used.length === 0) return false;
+    if (used === undefined || used.length === 0 || (await mayHaveOtherUsers(context, reader))) return false;
     const read = reader.reads.flatMap(({ how, path }) => (how === 'find' ? [] : path));
     const written = writes
       .map(({ path }) => path)
@@ -50,21 +51,40 @@ async function findUsedKeys(
   { workloads, call }: Context,
   { namespace, targetSecret }: SyncedSecret,
 ): Promise<SecretKeys> {
-  const inContainers = (await workloads.pods({ namespace }, call))
-    .flatMap(({ containers }) => containers.filter(hasStarted))
-    .flatMap(({ references }) => references.filter(({ secret }) => secret === targetSecret))
-    .map(({ keys }) => keys);
-  // A pod template may name a key that the Secret has never had, so its pods decide. But a CronJob, a Flux object or
-  // an app without replicas may have no pod to show what it has used, and no container names a pull Secret.
+  const containers = (await workloads.pods({ namespace }, call)).flatMap((pod) => pod.containers);
+  const keysIn = (some: readonly Container[]): readonly SecretKeys[] =>
+    some
+      .flatMap(({ references }) => references.filter(({ secret }) => secret === targetSecret))
+      .map(({ keys }) => keys);
+  // Only a container that can't be configured shows that the Secret may never have had a key that it names.
+  const { blocked = [], others = [] } = Object.groupBy(containers, (each) =>
+    !hasStarted(each) && each.startError === 'config-error' ? 'blocked' : 'others',
+  );
+  const awaited = keysIn(blocked).flat();
+  // A workload may have no pod to show what it has used, and no container names a pull Secret.
   const inWorkloads = workloads
     .workloadsUsing(namespace, targetSecret)
     .flatMap(({ uses, references, replicas }) =>
-      (references?.map(({ keys }) => keys) ?? uses.map(() => undefined)).filter(
-        (keys) => keys === undefined || replicas === 0,
+      (references?.map(({ keys }) => keys) ?? uses.map(() => undefined)).map((keys) =>
+        keys?.filter((key) => replicas === 0 || !awaited.includes(key)),
       ),
     );
-  const all = [...inContainers, ...inWorkloads];
+  const all = [...keysIn(others), ...inWorkloads];
   return all.includes(undefined) ? undefined : all.flatMap((keys) => keys ?? []);
+}
+
+/** Whether something that isn't a pod, such as an Ingress, a database operator or a copy, may take any key. */
+async function mayHaveOtherUsers({ workloads, call }: Context, reader: SyncedSecret): Promise<boolean> {
+  const secret = { ...secretOf(reader), keys: undefined, ignoresPods: true };
+  const [[explained], holders] = await Promise.all([
+    workloads.explainUnusedSecrets([secret], call),
+    workloads.otherHolders({ secrets: [secret] }, call),
+  ]);
+  const isUnreferenced = explained?.reason.code === 'no-workload-found' && !explained.reason.unlisted;
+  return (
+    !isUnreferenced ||
+    holders.some(({ reason }) => !['unwatched-pods', 'unwatched-mount'].includes(reason.code))
+  );
 }
 
 /** Finds the Secret's keys that are built from the path's old values, and those that may get a new one. */

@@ -10,7 +10,7 @@ const context = {
 } as unknown as HoldersContext;
 
 /** Explains a Secret whose `token` changes, in a cluster with one object. Without a spec, its kind can't be listed. */
-async function explain(secret: string, kind = '', spec?: object): Promise<readonly string[]> {
+async function explain(secret: string, kind = '', spec?: object, more = {}): Promise<readonly string[]> {
   const namespace = kind.startsWith('Cluster') && kind !== 'Cluster' ? undefined : name(secret).namespace;
   const found = await explainUnusedSecrets(
     context,
@@ -21,7 +21,7 @@ async function explain(secret: string, kind = '', spec?: object): Promise<readon
       source.inspect({ metadata: { name: 'one', namespace }, spec });
       return [];
     },
-    [{ ...name(secret), keys: ['token'] }],
+    [{ ...name(secret), keys: ['token'], ...more }],
     call(),
   );
   return found.map(({ reason }) => describeReason(reason));
@@ -59,6 +59,13 @@ test.each<[string, string, object, string]>([
   ['cd/repository', '', {}, 'is used by Argo CD. No restart is needed'],
 ])('Secret %s with a %s (%#)', async (secret, kind, spec, text) => {
   expect(await explain(secret, kind, spec)).toEqual([expect.stringContaining(text)]);
+});
+
+test('pods can be ignored', async () => {
+  const spec = { volumes: [{ secret: { secretName: 'api' } }] };
+  expect(await explain('shop/api', 'Pod', spec, { ignoresPods: true })).toEqual([
+    expect.stringContaining('found no workload'),
+  ]);
 });
 
 test('a database user accounts for its Secret', async () => {

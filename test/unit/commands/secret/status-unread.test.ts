@@ -70,6 +70,19 @@ test.each([
   expect(answer.text.includes(`secret status kv/${target}`)).toBe(code === 1);
 });
 
+test('a name that starts with the mount isn’t only a path if a workload uses a Secret of that name', async () => {
+  const app = await openForgottenApp();
+  app.cluster.run(workload('kv/portal'));
+  expect((await status(app, 'kv/portal')).code).toBe(1);
+});
+
+test('a Secret that another ExternalSecret now makes isn’t missing', async () => {
+  const app = await openDeletedApp({ secret: { targetSecret: 'shop-env' } });
+  app.cluster.otherOwners.push({ ...objectName('store/shop-v2'), secret: 'shop-env' });
+  app.cluster.run(workload('store/web'), 'shop-env');
+  expect((await status(app, 'store/shop')).code).toBe(0);
+});
+
 test('a short name finds the Secret of the path’s last reader', async () => {
   const app = await openDeletedApp({
     before: async ({ vault, cluster }) => {

@@ -24,7 +24,7 @@ const prefixed = {
 /** Without keys, it takes the whole Secret. */
 const using = (keys?: string[], more = {}) =>
   container({ references: [{ secret: 'web', keys, readAt: 'container-start', ...more }] });
-const waiting = (keys: string[]) => ({ ...using(keys), runningSince: undefined });
+const waiting = (keys: string[]) => ({ ...using(keys), runningSince: undefined, startError: 'config-error' });
 const naming = (keys: string[], more = {}) => workload(app, { references: [{ use: 'env', keys }], ...more });
 const write = (keys: string[], more = {}) => ({
   path: app,
@@ -43,6 +43,8 @@ function check({
   writes = [write(['NEW'])],
   custom = {},
   synced = {},
+  referrers = [{ reason: { code: 'no-workload-found' } }],
+  holders = [{ reason: { code: 'unwatched-pods' } }],
   pods = async () => containers.map((each) => pod({ containers: [each] })),
 }) {
   const { vault } = openHarness();
@@ -61,7 +63,13 @@ function check({
     syncedResourceVersion: undefined,
     ...synced,
   };
-  const context = { vault, secretSync, workloads: { pods, workloadsUsing: () => workloads }, call };
+  const search = { explainUnusedSecrets: async () => referrers, otherHolders: async () => holders };
+  const context = {
+    vault,
+    secretSync,
+    workloads: { pods, workloadsUsing: () => workloads, ...search },
+    call,
+  };
   return areUsedKeysStored(context, reader, writes);
 }
 
@@ -140,6 +148,19 @@ test.each([
     'a CronJob with a key that Vault lacks',
     { workloads: [naming(['NEW'], { kind: 'CronJob', replicas: 0 })] },
   ],
+  [
+    'a pod that waits for its image',
+    { containers: [using(['OLD']), { ...waiting(['NEW']), startError: undefined }] },
+  ],
+  ['a workload whose pod couldn’t be created', { workloads: [naming(['NEW'])] }],
+  ['a generator’s value in the Secret', { synced: { hasOtherSources: true } }],
+  ['an Ingress', { referrers: [{ reason: { code: 'read-on-demand' } }] }],
+  ['a database user', { referrers: [] }],
+  [
+    'Ingresses that can’t be listed',
+    { referrers: [{ reason: { code: 'no-workload-found', unlisted: ['Ingress'] } }] },
+  ],
+  ['copies that can’t be listed', { holders: [{ reason: { code: 'kind-unlisted' } }] }],
   ['pods that have just gone', { containers: [] }],
   ['pods that can’t be listed', { pods: () => Promise.reject(fault('kubernetes-denied')) }],
 ])('a value may be lost with %s', async (_what, setup) => {

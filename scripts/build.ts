@@ -62,7 +62,7 @@ async function buildMain(): Promise<readonly string[]> {
     },
     deferLibraries,
   );
-  const reader = inputs.find((path) => path.startsWith('src/worker/'));
+  const reader = inputs.find((path) => /^src\/(?:worker|app\/write)\//.test(path));
   if (reader !== undefined)
     throw new Error(`The bot's bundle must not contain ${reader}, which reads values.`);
   return inputs;
@@ -93,6 +93,7 @@ const inputs = await Promise.all([
   bundle({ entryPoints: { 'mcp-protocol': 'src/interfaces/terminal/mcp/protocol.ts' }, outdir }),
   // The issuers and their database drivers get their own files, so that other Jobs don't have to parse them.
   bundle({ entryPoints: { worker: 'src/worker.ts' }, outdir, splitting: true, chunkNames: 'worker-[hash]' }),
+  bundle({ entryPoints: { write: 'src/write.ts' }, outdir }),
   values.playground ? buildPlayground() : [],
 ]);
 await writeFile(join(outdir, 'THIRD-PARTY-LICENSES.txt'), thirdPartyLicenses(inputs.flat()));

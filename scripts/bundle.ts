@@ -1,7 +1,7 @@
 /** Bundles entry points with their libraries, so that they run without node_modules. */
 
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { type BuildOptions, build, type Plugin } from 'esbuild';
 import { version } from '../src/version.ts';
 
@@ -128,13 +128,13 @@ const separateMcp: Plugin = {
   },
 };
 
-/** Leaves the worker, which reads values, out of the main bundle. Only the CLI loads its file, on demand. */
-const separateWorker: Plugin = {
-  name: 'separate worker',
+/** Leaves the worker and `chatelaine write`, which read values, out of the main bundle. Only the CLI loads them, on demand. */
+const separateReaders: Plugin = {
+  name: 'separate readers',
   setup(bundler) {
-    bundler.onResolve({ filter: /\/worker\.ts$/ }, ({ kind, path, resolveDir }) =>
-      kind === 'dynamic-import' && join(resolveDir, path) === join(root, 'src', 'worker.ts')
-        ? { path: './worker.js', external: true }
+    bundler.onResolve({ filter: /\/(?:worker|write)\.ts$/ }, ({ kind, path, resolveDir }) =>
+      kind === 'dynamic-import' && dirname(join(resolveDir, path)) === join(root, 'src')
+        ? { path: `./${basename(path, '.ts')}.js`, external: true }
         : undefined,
     );
   },
@@ -185,7 +185,7 @@ const defaults = {
     dropKubernetesModels,
     requireBuiltins,
     separateMcp,
-    separateWorker,
+    separateReaders,
     excludeTests,
     inlineVersion,
   ],

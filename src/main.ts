@@ -85,6 +85,7 @@ const handlers: ReadonlyMap<string, Handler> = new Map<string, Handler>([
   ['mcp', serveAgent],
   ['migrate', migrateRecords],
   ['playground', refusePlayground],
+  ['write', writeValues],
 ]);
 
 async function main(): Promise<number> {
@@ -111,7 +112,8 @@ async function run(options: CliOptions): Promise<number> {
   const problem = options.failIfUnhealthy ? exitCodeFlagProblem(commands, options.words) : undefined;
   if (problem !== undefined) return printUsageError(problem);
   const [first, ...rest] = options.words;
-  if (clusterFlags(options).length > 0 && !(isBotCommand(options.words) && hasNoConfiguration(options)))
+  const usesKubeconfig = first === 'write' || (isBotCommand(options.words) && hasNoConfiguration(options));
+  if (clusterFlags(options).length > 0 && !usesKubeconfig)
     return printUsageError(
       '--kubeconfig and --context only work with secret and vault commands, and without a configuration file. In the file, set kubernetes.kubeconfig and kubernetes.context',
     );
@@ -236,6 +238,17 @@ function useLease({ output, words }: CliOptions): number {
       'lease',
     );
   return runLease(command, process.env, words[0] === 'fetch' && process.stdin.isTTY && process.stdout.isTTY);
+}
+
+/** Ignores any configuration, because it only uses the person's own logins. */
+async function writeValues({ output, cluster, words }: CliOptions): Promise<number> {
+  if (output !== 'text') return printUsageError('write has only text output', 'write');
+  trustSystemCas();
+  skipWasmOptimisation();
+  const { runWrite } = await import('./write.ts');
+  const { env, stdin: input } = process;
+  const common = { ...terminal, clock: systemClock, version, signal: abortOnStop(interrupted) };
+  return runWrite({ ...common, env, input, cluster, folder: userFolder() }, words);
 }
 
 /**

@@ -1,4 +1,4 @@
-/** Reads the value for `secret set --from-file`. Errors never name the file, which may be a mistyped value. */
+/** Reads the value for `--from-file`. Errors never name the file, which may be a mistyped value. */
 
 import { createReadStream } from 'node:fs';
 import { addAbortSignal, type Readable } from 'node:stream';
@@ -7,19 +7,24 @@ import type { Call } from '../core/async/call.ts';
 import { SecretValue } from '../core/secret-value.ts';
 import { decodeValue, findValueProblem, maxValueBytes, notTextProblem } from '../keys/values/entered.ts';
 
-export async function readValueFile(
-  file: string,
-  stdin: Readable & { readonly isTTY?: boolean },
-  call: Call,
-): Promise<FileValue> {
+type Input = Readable & { readonly isTTY?: boolean };
+
+export async function readValueFile(file: string, stdin: Input, call: Call): Promise<FileValue> {
+  return toFileValue(await readText(file, stdin, call, maxValueBytes));
+}
+
+/** `-` is standard input. Throws bad-argument. */
+export async function readText(file: string, stdin: Input, call: Call, maxBytes: number): Promise<string> {
   if (file === '-' && stdin.isTTY === true)
     throw valueFileError(
       'standard input is a terminal, which would show the value',
       'Pipe the value into the command.',
     );
-  const text = decodeValue(await readBounded(file === '-' ? stdin : createReadStream(file), call));
+  const bytes = await readBounded(file === '-' ? stdin : createReadStream(file), call, maxBytes);
+  if (bytes.length > maxBytes) throw valueFileError(`the value is longer than ${maxBytes / 1024} KiB`);
+  const text = decodeValue(bytes, maxBytes);
   if (text === undefined) throw valueFileError(`the input ${notTextProblem}`);
-  return toFileValue(text);
+  return text;
 }
 
 /** Throws bad-argument if the text can't be a value. `next` replaces the advice about the file. */
@@ -31,7 +36,7 @@ export function toFileValue(text: string, next?: string): FileValue {
 }
 
 /** A single line loses its final line break and its byte order mark, which editors add. Anything else is kept exactly. */
-function valueInText(text: string): { readonly value: string; readonly notes: readonly FileNote[] } {
+export function valueInText(text: string): { readonly value: string; readonly notes: readonly FileNote[] } {
   const hasMark = text.startsWith('\ufeff');
   if (/[\r\n]/.test(text.trim())) return { value: text, notes: hasMark ? ['mark-kept'] : [] };
   const value = text.slice(hasMark ? 1 : 0).replace(/^([^\r\n]*)\r?\n$/, '$1');
@@ -41,12 +46,12 @@ function valueInText(text: string): { readonly value: string; readonly notes: re
   return { value, notes };
 }
 
-async function readBounded(stream: Readable, { signal }: Call): Promise<Buffer> {
+async function readBounded(stream: Readable, { signal }: Call, maxBytes: number): Promise<Buffer> {
   let bytes = Buffer.alloc(0);
   try {
     for await (const chunk of addAbortSignal(signal, stream)) {
       bytes = Buffer.concat([bytes, chunk as Buffer]);
-      if (bytes.length > maxValueBytes) break;
+      if (bytes.length > maxBytes) break;
     }
     return bytes;
   } catch (error) {

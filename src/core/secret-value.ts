@@ -10,7 +10,7 @@ const placeholder = '[secret]';
 /**
  * Holds a value so that it can't be printed, logged or serialised by accident. The bytes are in a private field, and
  * every conversion (`String`, templates, JSON, `inspect`, spreading, structured clone) yields `[secret]` or nothing.
- * Only the worker, the Vault and SOPS writers and the Secret writer of `init` may open it, which a test checks in the source.
+ * Only the worker, `chatelaine write`, the Vault and SOPS writers and the Secret writer of `init` may open it, which a test checks in the source.
  */
 export class SecretValue {
   readonly #value: string;

@@ -26,15 +26,21 @@ export interface LoggedIn {
   readonly signal: AbortSignal;
 }
 
+/** The caller closes the transport. */
+export function connectTo(access: Omit<VaultAccess, 'auth'>): VaultConnection {
+  const { address, namespace, ca, tls, proxy, headers, clock = systemClock } = access;
+  const transport = new Transport(ca ?? tls, proxy, headers);
+  const send = openClient(trimEndSlashes(address), namespace, transport);
+  return { send, transport, clock, random: Math.random };
+}
+
 /** Threat: an error may contain a value, so every error becomes a code, and nothing else about it is kept. */
 export async function withVaultSession<Result>(
-  { address, namespace, ca, tls, proxy, headers, auth, clock = systemClock }: VaultAccess,
+  { auth, ...access }: VaultAccess,
   signal: AbortSignal,
   action: (vault: LoggedIn) => Promise<Result>,
 ): Promise<Result | ReportedFailure> {
-  const transport = new Transport(ca ?? tls, proxy, headers);
-  const send = openClient(trimEndSlashes(address), namespace, transport);
-  const connection = { send, transport, clock, random: Math.random };
+  const connection = connectTo(access);
   try {
     const token = typeof auth === 'function' ? auth() : (await logIn(connection, auth, signal)).token;
     return await action({ connection, headers: { 'x-vault-token': token }, signal });
@@ -42,7 +48,7 @@ export async function withVaultSession<Result>(
     if (error instanceof WorkerError) return error.reason;
     return (isKnownError(error) ? failures[error.code] : undefined) ?? 'vault-unexpected';
   } finally {
-    await transport.close();
+    await connection.transport.close();
   }
 }
 

@@ -8,6 +8,7 @@ import { apiPath, policyPath, sendRequest } from '../adapters/clients/vault/requ
 import { ErrorBody, WriteResult } from '../adapters/clients/vault/schemas.ts';
 import { isKnownError } from '../core/errors.ts';
 import type { VaultMount, VaultPath } from '../core/names/names.ts';
+import type { WrittenVersion } from '../core/ports/vault.ts';
 import { SecretValue } from '../core/secret-value.ts';
 import type { LoggedIn } from './vault-session.ts';
 
@@ -75,18 +76,25 @@ export async function writeVersion(vault: LoggedIn, target: Target, data: Secret
   }
 }
 
-async function write(
+async function write(vault: LoggedIn, target: Target, data: SecretValue): Promise<Written> {
+  return (await sendVersion(vault, target, data, 'POST')) === 'conflict' ? 'conflict' : 'written';
+}
+
+/** Sends one write with check-and-set. A patch keeps the other keys, and returns `missing` if there is no version to patch. */
+export async function sendVersion(
   { connection, headers, signal }: LoggedIn,
   target: Target,
   data: SecretValue,
-): Promise<Written> {
+  method: 'POST' | 'PATCH',
+): Promise<WrittenVersion | 'conflict' | 'missing'> {
   const info = describe(target, 'update');
   const json = { options: { cas: target.current }, data: JSON.parse(data.open()) as unknown };
   const path = apiPath(target.mount, 'data', target.path);
-  const response = await sendRequest(connection, info, { method: 'POST', path, headers, json }, signal);
+  const response = await sendRequest(connection, info, { method, path, headers, json }, signal);
   if (isCasMismatch(response)) return 'conflict';
-  parseResponse(info, WriteResult, response);
-  return 'written';
+  if (method === 'PATCH' && response.status === 404) return 'missing';
+  const { version, created_time: createdTime } = parseResponse(info, WriteResult, response).data;
+  return { version, createdTime };
 }
 
 function isCasMismatch({ status, body }: HttpResponse): boolean {

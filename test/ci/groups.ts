@@ -49,7 +49,7 @@ export const groups: Readonly<Record<string, Group>> = {
   connections: {
     changes: [
       'src/adapters/clients/{*.ts,vault/**}',
-      'src/app/{connect,own-login}/**',
+      'src/app/{connect,own-login,write}/**',
       'src/app/with-vault-cli.ts',
     ],
     tests: ['real/{remote-cluster,shared-cluster/all}', 'unit/adapters/clients/proxy', 'unit/app/connect/**'],
@@ -178,7 +178,7 @@ export const groups: Readonly<Record<string, Group>> = {
   package: {
     changes: [
       '{.github,scripts}/**/*.{js,ts,yaml}',
-      'src/{launcher,main,version,app/code-cache,interfaces/terminal/packaged-files}.ts',
+      'src/{launcher,main,version,write,app/code-cache,interfaces/terminal/packaged-files}.ts',
       '{.dockerignore,Dockerfile,README.md}',
     ],
     tests: ['package/**', 'real/release'],

@@ -30,7 +30,14 @@ const importedOnlyBy = {
 const exceptions = { 'src/setup/config/problems/fleet.ts': 'src/adapters/clients/kubernetes/kubeconfig.ts' };
 
 /** The only files directly in src/. They count as part of src/app. */
-const entryPoints = ['src/launcher.ts', 'src/main.ts', 'src/app.ts', 'src/worker.ts', 'src/version.ts'];
+const entryPoints = [
+  'src/launcher.ts',
+  'src/main.ts',
+  'src/app.ts',
+  'src/worker.ts',
+  'src/write.ts',
+  'src/version.ts',
+];
 
 function partOf(path: string): string | undefined {
   return entryPoints.includes(path) ? 'src/app' : parts.find((each) => isIn(path, each));

@@ -70,6 +70,7 @@ export const importsPackagesInTheirPlace: Rule = ({ path, imports }) => {
 const secretCreator = 'src/adapters/clients/kubernetes/create-secret.ts';
 
 const writersOfValues = [
+  'src/app/write/payloads.ts',
   'src/adapters/clients/vault/write.ts',
   'src/worker/versions.ts',
   'src/worker/issuers',

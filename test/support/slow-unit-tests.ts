@@ -34,6 +34,7 @@ export const slowUnitTests = [
   'app/value-file',
   'app/watchers/new-entries/watch',
   'app/watchers/welcome',
+  'app/write/write',
   'changes/checks/dropped-versions',
   'changes/entry/command',
   'changes/entry/new-readers',

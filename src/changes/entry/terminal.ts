@@ -11,7 +11,7 @@ import type { StartContext } from '../../engine/start.ts';
 import type { PendingValues } from '../write/pending-values.ts';
 import type { EntryWrite } from './write.ts';
 
-const fileNotes = {
+export const fileNotes = {
   'mark-dropped': 'The input starts with a byte order mark, which was left out of the value.',
   'mark-kept':
     'The input starts with a byte order mark, which is part of the value. If the app can’t read it, save the file without the mark and set it again.',

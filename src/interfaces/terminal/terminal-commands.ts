@@ -207,6 +207,70 @@ export const terminalCommands: readonly CommandSpec[] = [
     ],
   },
   {
+    name: 'write',
+    summary: 'Enter or copy values with your own login',
+    details: [
+      'Runs a line that Chatelaine has printed. It uses the address and token of your Vault CLI, and your kubeconfig to read a Secret. It needs no configuration, and never prints a value.',
+      'A line works once, and only with the Vault and cluster that it was printed for. Without a terminal, pipe in one line for each key. For more information, see docs/entering-values.md.',
+    ],
+    arguments: [
+      { name: 'PATH', description: 'Vault path, starting with its mount', required: true },
+      {
+        name: 'KEY...',
+        description: 'Keys to enter or copy. A copy without keys takes them all',
+        required: false,
+      },
+    ],
+    flags: [
+      {
+        name: 'after',
+        value: 'VERSION',
+        description: 'Version that must still be the newest, or 0 for a new path. Required',
+      },
+      {
+        name: 'request',
+        value: 'ID',
+        description: 'Request that waits for the write, and the line’s fingerprint',
+      },
+      { name: 'fingerprint', value: 'ID', description: 'The line’s fingerprint, if no request waits' },
+      {
+        name: 'from-file',
+        value: 'KEY=FILE',
+        description: 'Read a key’s value from a file. Can be repeated',
+      },
+      {
+        name: 'generate',
+        value: 'KEY=FORMAT',
+        description: 'Generate a new key, as in SESSION=hex:64. Can be repeated',
+      },
+      { name: 'and', description: 'Start another path, with its own keys and --after' },
+      { name: 'from', value: 'PATH', description: 'Copy from this Vault path' },
+      { name: 'from-version', value: 'VERSION', description: 'Version of that path' },
+      {
+        name: 'from-secret',
+        value: 'NAME',
+        description: 'Copy from this Secret, in the namespace of --for. Can be repeated',
+      },
+      {
+        name: 'for',
+        value: 'NAMESPACE/NAME',
+        description: 'ExternalSecret that will deliver the copy. Can be repeated',
+      },
+      { name: 'all-of', value: 'NAME', description: 'Also copy this Secret’s other keys to the path' },
+      {
+        name: 'except',
+        value: 'KEYS',
+        description: 'Stop if the Secret has one of these keys, which a sync would replace',
+      },
+      { name: 'repair', description: 'Let the copy replace values, and ignore the source’s other keys' },
+      { name: 'mount', value: 'MOUNT', description: 'KV mount, if its name has a slash' },
+      ...initFlags.filter(({ name }) => name === 'kubeconfig' || name === 'context'),
+      { name: 'yes', description: 'Let a script copy. A terminal still asks' },
+      helpFlag,
+    ],
+    examples: ['chatelaine write kv/apps/web SMTP_PASSWORD --after 3 --request 1e5d55c6-3f9a7c21b04e'],
+  },
+  {
     name: 'docs',
     summary: 'Print a page of the manual, or a sample manifest',
     arguments: [

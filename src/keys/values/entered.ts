@@ -8,8 +8,8 @@ export const notTextProblem =
   'is not a UTF-8 text file. For binary data, enter it as base64 and decode it in the ExternalSecret';
 
 /** The exact text, including a byte order mark. Undefined if the bytes aren't UTF-8. */
-export function decodeValue(bytes: Uint8Array): string | undefined {
-  if (bytes.length > maxValueBytes) return 'x'.repeat(maxValueBytes + 1);
+export function decodeValue(bytes: Uint8Array, maxBytes = maxValueBytes): string | undefined {
+  if (bytes.length > maxBytes) return 'x'.repeat(maxBytes + 1);
   try {
     return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes);
   } catch {

@@ -251,7 +251,7 @@ function readCa(file: string, name: string | undefined): string {
  * Reads Vault's cluster ID from `sys/seal-status`. Needs no token, and never throws. Returns undefined if Vault is
  * sealed or doesn't respond, and an empty string if it reports no ID.
  */
-async function fetchClusterId(
+export async function fetchClusterId(
   address: string,
   { transport, clock }: Pick<VaultConnection, 'transport' | 'clock'>,
   caller: AbortSignal,

@@ -1,0 +1,83 @@
+/** Checks that a line is run where it was meant to be, and only once. It reads no value. */
+
+import { checkFingerprint, type FingerprintPart } from '../../changes/entry/fingerprint.ts';
+import type { WriteLine } from '../../changes/entry/line.ts';
+import { type ExternalSecret, type OwnCluster, otherContext } from './cluster.ts';
+import { askAgain, refusal } from './errors.ts';
+import type { OwnVault } from './vault.ts';
+
+export interface CheckedLine {
+  /** What neither matched nor differed, because the bot or the person couldn't read it. */
+  readonly unchecked: readonly FingerprintPart[];
+  readonly externalSecrets: readonly ExternalSecret[];
+}
+
+/** Throws if anything differs. `cluster` is only needed for a copy from Secrets. */
+export async function checkLine(
+  line: WriteLine,
+  vault: OwnVault,
+  cluster?: OwnCluster,
+): Promise<CheckedLine> {
+  const { mount, writes, source } = line;
+  const clusterId = await vault.clusterId();
+  const facts = { clusterId, namespace: vault.namespace, createdTime: () => undefined, uid: () => undefined };
+  // This needs no token, so it comes before the errors that another Vault would give for one.
+  if (checkFingerprint(line, facts).different?.includes('vault')) throw otherVault(vault);
+  const paths = [...writes, ...(source?.kind === 'path' ? [source] : [])].map(({ path }) => path);
+  const stored = new Map(
+    await Promise.all(paths.map(async (path) => [String(path), await vault.metadata(path)] as const)),
+  );
+  for (const { path, after } of writes) {
+    const { currentVersion = after } = stored.get(path) ?? {};
+    if (currentVersion !== after) throw versionMoved(`${mount}/${path}`, after, currentVersion);
+  }
+  const externalSecrets = await readExternalSecrets(line, cluster);
+  const { different = [], unknown = [] } = checkFingerprint(line, {
+    ...facts,
+    createdTime: (path, version) =>
+      stored.get(path)?.versions.find((each) => each.version === version)?.createdTime,
+    uid: (name) => externalSecrets.find(({ metadata }) => metadata.name === name)?.metadata.uid,
+  });
+  if (different.includes('cluster'))
+    throw refusal(
+      `the ExternalSecret in the context ${cluster?.context} isn’t the one that the line is for`,
+      otherContext,
+    );
+  if (different.length > 0)
+    throw refusal(
+      'the line is for other paths or versions than those in Vault. It may have been edited, or a path was restored or created again',
+      `Check VAULT_ADDR and VAULT_NAMESPACE. ${askAgain}`,
+      'vault-conflict',
+    );
+  return { unchecked: unknown, externalSecrets };
+}
+
+async function readExternalSecrets(
+  { source }: WriteLine,
+  cluster?: OwnCluster,
+): Promise<readonly ExternalSecret[]> {
+  if (source?.kind !== 'secrets' || cluster === undefined) return [];
+  const found = await Promise.all(
+    source.externalSecrets.map((name) => cluster.externalSecret(source.namespace, name)),
+  );
+  return found.filter((each) => each !== undefined);
+}
+
+function otherVault({ address }: OwnVault): Error {
+  return refusal(
+    `the line is for another Vault, namespace or mount than the one at ${address}`,
+    'Check VAULT_ADDR and VAULT_NAMESPACE, or BAO_ADDR and BAO_NAMESPACE.',
+  );
+}
+
+export function versionMoved(where: string, after: number, current?: number): Error {
+  const expected =
+    after === 0 ? `${where} to have no version` : `version ${after} to be the newest of ${where}`;
+  const found =
+    current === undefined ? 'that has changed' : current === 0 ? 'it has none' : `the newest is ${current}`;
+  return refusal(
+    `the line expects ${expected}, but ${found}`,
+    'A line works once. If you haven’t run it yet, look for a new one in Chatelaine’s message, or ask again.',
+    'vault-conflict',
+  );
+}

@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import { affectedFields } from '../../src/changes/delivery/cards/workloads.ts';
 import { restartModeOf } from '../../src/changes/delivery/plan/choices.ts';
-import { commandByHand, restoreCommand } from '../../src/changes/entry/command.ts';
+import { restoreCommand, writeCommand } from '../../src/changes/entry/command.ts';
 import { commandDeadline } from '../../src/changes/entry/wait.ts';
 import { setByHand } from '../../src/changes/operations/set/by-hand.ts';
 import { setAtPrompt, setFromFile } from '../../src/changes/operations/set/from-file.ts';
@@ -19,7 +19,7 @@ import { renderShellCommand } from '../../src/core/cards/shell-command.ts';
 import { ChatelaineError } from '../../src/core/errors.ts';
 import { parseFutureExpiry } from '../../src/core/expiry-date.ts';
 import type { PlannedWork } from '../../src/engine/operation.ts';
-import { start } from '../../src/engine/start.ts';
+import { operationIdOf, start } from '../../src/engine/start.ts';
 import { approvedValues } from '../../src/features/proposals/first-values.ts';
 import { expiresArgument } from '../../src/interfaces/dispatcher/arguments/expiry.ts';
 import { regenerateArgument } from '../../src/interfaces/dispatcher/arguments/regenerate.ts';
@@ -67,13 +67,13 @@ declare module '../../src/core/cards/bot-command.ts' {
   }
 }
 
-/** The user enters the value on the bot's one-time page or with the Vault CLI, never in Slack. */
+/** The user enters the value on the bot's one-time page or in their own terminal, never in Slack. */
 export const set = defineCommand({
   name: 'secret set',
   notDone: (target) => `${target} was not changed`,
   summary: 'Set a secret to a value that you provide',
   details: [
-    'Sends you a single-use link to a web page where you enter the value. The value never passes through Slack. If the web page isn’t configured, Chatelaine shows a Vault command for you to run instead.',
+    'Sends you a single-use link to a web page where you enter the value. The value never passes through Slack. If the web page isn’t configured, Chatelaine shows a `chatelaine write` command for you to run instead.',
     'Once the new value is in Vault, Chatelaine syncs it to the cluster and verifies that the workloads use it.',
   ],
   guide: 'entering-values.md',
@@ -181,7 +181,7 @@ async function enterOnPage(
   return { card: valueLinkCard(subject, link, state.origin), planned: { kind: setType.kind, state } };
 }
 
-/** Shows the Vault CLI command that writes the value, then waits for the new version and delivers it. */
+/** Shows the command that writes the value, then waits for the new version and delivers it. */
 export async function byHand(
   context: CommandContext,
   state: SetState,
@@ -197,9 +197,10 @@ export async function byHand(
   };
   const work = { kind: setByHand.kind, state: planned };
   const { permit } = await context.reviewWork(work);
+  const writes = [{ path: state.path, after: state.before, keys: state.properties }];
   const command = renderShellCommand(
     more.restores === undefined
-      ? commandByHand(state.mount, [state], permit)
+      ? await writeCommand(context, { writes, request: operationIdOf(context) }, permit)
       : restoreCommand(state, more.restores, permit),
   );
   await beforeStart?.(work);

@@ -26,6 +26,11 @@ export interface StartContext
   readonly replaces?: { readonly id?: string; readonly messageRef: MessageRef | undefined };
 }
 
+/** The ID of the operation that `start` would begin. */
+export function operationIdOf(context: Pick<StartContext, 'operationId' | 'requestId'>): string {
+  return context.operationId ?? context.requestId;
+}
+
 /**
  * Runs the operation to completion and returns its final card, or undefined if another bot pod is already handling
  * this request. Throws already-at-work if another operation holds one of the locks.
@@ -36,7 +41,8 @@ export async function start<Schema extends z.ZodObject>(
   state: NoInfer<z.infer<Schema>>,
   locks: readonly Lock[] = [],
 ): Promise<Card | undefined> {
-  const { actor, requestId, replyTo, operationId: id = requestId, replaces, onFinalState } = context;
+  const { actor, requestId, replyTo, replaces, onFinalState } = context;
+  const id = operationIdOf(context);
   // A dry run ends here, and so does a request whose plan has to be confirmed: see dispatcher/plan/review.ts.
   const { answers = [] } = (await context.reviewWork?.({ kind, state, ...context.outline })) ?? context;
   const notes = await context.confirmStart?.();

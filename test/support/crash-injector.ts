@@ -43,6 +43,7 @@ const atOnce: Record<{ [Name in keyof Ports]: AtOnce<Ports[Name]> }[keyof Ports]
   stores: true,
   session: true,
   writeCount: true,
+  knownClusterId: true,
   syncHealth: true,
   expiringCertificate: true,
 };

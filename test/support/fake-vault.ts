@@ -51,6 +51,7 @@ export function fault(code: ErrorCode, wrong: string = code): ChatelaineError {
  */
 export class FakeVault implements Vault {
   readonly mount = VaultMount.parse('kv');
+  readonly namespace = '';
   readonly identity = 'fake-vault';
   readonly store: KvStore;
   readonly fails = new Map<keyof Vault, unknown>();
@@ -244,6 +245,14 @@ export class FakeVault implements Vault {
   writeCount(path: string): number {
     const written = [...this.writes.map((each) => each.split(' ')[1]), ...this.#rotatedRoles];
     return written.filter((each) => each === path).length;
+  }
+
+  async clusterId() {
+    return this.knownClusterId();
+  }
+
+  knownClusterId() {
+    return 'fake-cluster';
   }
 
   async replicas() {

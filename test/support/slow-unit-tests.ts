@@ -36,7 +36,6 @@ export const slowUnitTests = [
   'app/watchers/welcome',
   'app/write/write',
   'changes/checks/dropped-versions',
-  'changes/entry/command',
   'changes/entry/new-readers',
   'changes/holders/version-effects',
   'changes/issuers/replace',

@@ -165,7 +165,7 @@ async function readLoss(
     if (loss === undefined) return undefined;
     if (loss.mayBeSkipped && metadata === undefined)
       return { isCertain: false, lines: [describeSkipped(loss)] };
-    const lines = [`${describeLastCopy(loss)}.`, ...recoveryLines(loss, context, metadata)];
+    const lines = [`${describeLastCopy(loss)}.`, ...(await recoveryLines(loss, context, metadata))];
     return { isCertain: loss.isCertain, lines };
   } catch (error) {
     if (!isKnownError(error)) throw error;
@@ -181,7 +181,7 @@ async function readRemoval(
   used: { readonly path: VaultPath; readonly metadata: SecretMetadata },
 ): Promise<Pick<PathStatus, 'lost' | 'removed'>> {
   const all = await findRemovedKeys(context, used, [target]);
-  const lines = removedKeyLines(all, context.vault.mount, used.metadata.currentVersion);
+  const lines = await removedKeyLines(context, all, used.metadata.currentVersion);
   return all.some(({ protectsData }) => protectsData)
     ? { lost: { isCertain: true, lines } }
     : { removed: lines };

@@ -1,6 +1,6 @@
 /** Checks that a line is run where it was meant to be, and only once. It reads no value. */
 
-import { checkFingerprint, type FingerprintPart } from '../../changes/entry/fingerprint.ts';
+import { checkFingerprint, type FingerprintPart, versionsOf } from '../../changes/entry/fingerprint.ts';
 import type { WriteLine } from '../../changes/entry/line.ts';
 import { type ExternalSecret, type OwnCluster, otherContext } from './cluster.ts';
 import { askAgain, refusal } from './errors.ts';
@@ -18,12 +18,12 @@ export async function checkLine(
   vault: OwnVault,
   cluster?: OwnCluster,
 ): Promise<CheckedLine> {
-  const { mount, writes, source } = line;
+  const { mount, writes } = line;
   const clusterId = await vault.clusterId();
   const facts = { clusterId, namespace: vault.namespace, createdTime: () => undefined, uid: () => undefined };
   // This needs no token, so it comes before the errors that another Vault would give for one.
   if (checkFingerprint(line, facts).different?.includes('vault')) throw otherVault(vault);
-  const paths = [...writes, ...(source?.kind === 'path' ? [source] : [])].map(({ path }) => path);
+  const paths = versionsOf(line).map(({ path }) => path);
   const stored = new Map(
     await Promise.all(paths.map(async (path) => [String(path), await vault.metadata(path)] as const)),
   );

@@ -8,20 +8,21 @@
 import type { ShellCommand } from '../../core/cards/shell-command.ts';
 import { exemptPermit } from '../../core/permit.ts';
 import { dayMs } from '../../core/time.ts';
+import type { Catalog } from '../../keys/catalog/catalog.ts';
 import { readChanges } from '../../keys/metadata/changes.ts';
 import { maxVersionRecords, readWriteTimes } from '../../keys/metadata/versions.ts';
 import type { Refusal } from '../../keys/refusals/refusal.ts';
 import { chooseKey } from '../../keys/selection/nested.ts';
 import { findDroppedWorkingVersion, type KeyState } from '../../keys/state/assess.ts';
 import { pathStateOf } from '../../keys/state/path.ts';
-import { commandByHand } from '../entry/command.ts';
+import { commandFromFacts } from '../entry/command.ts';
 import type { KvWrite, PathMetadata } from './change.ts';
 
 interface LimitedWrite
   extends Pick<KvWrite, 'path' | 'keys' | 'metadata' | 'isLeak'>,
     Partial<Pick<KvWrite, 'tree'>> {
   readonly target: string;
-  readonly mount: string;
+  readonly vault: Catalog['vault'];
   /** The states of all the path's keys. */
   readonly states: readonly KeyState[];
 }
@@ -74,12 +75,12 @@ export function checkDailyLimit(
 }
 
 /** Without the tree, a name with a dot may or may not be that of a nested key. */
-function commandFor({ mount, path, keys, tree, metadata }: LimitedWrite): ShellCommand | undefined {
-  if (tree === undefined && keys.some((key) => key.includes('.'))) return undefined;
-  const properties = keys.map((key) => chooseKey(tree ?? new Map(), key));
-  return commandByHand(
-    mount,
-    [{ path, before: metadata.currentVersion, properties }],
+function commandFor({ vault, path, keys, tree, metadata }: LimitedWrite): ShellCommand | undefined {
+  if (vault === undefined || (tree === undefined && keys.some((key) => key.includes('.')))) return undefined;
+  const chosen = keys.map((key) => chooseKey(tree ?? new Map(), key));
+  return commandFromFacts(
+    { writes: [{ path, after: metadata.currentVersion, keys: chosen }] },
+    { vault, clusterId: vault.knownClusterId(), metadata: new Map([[path, metadata]]) },
     exemptPermit('over-limit'),
   );
 }

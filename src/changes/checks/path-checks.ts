@@ -62,7 +62,7 @@ function checkRateLimits(
   if (last !== undefined && !hasBrokenApp && last.ageMs >= 0 && last.ageMs < pauseSeconds * 1000)
     return { code: 'too-soon', action, pauseSeconds, ...last };
   const states = keyStatesOf(setupOf(context, path), metadata);
-  return checkDailyLimit({ ...source, target, mount: context.vault.mount, states }, rotationsPerDay, now);
+  return checkDailyLimit({ ...source, target, vault: context.vault, states }, rotationsPerDay, now);
 }
 
 /**

@@ -5,7 +5,7 @@
 
 import { createHash } from 'node:crypto';
 import { trimSlashes } from '../../core/text.ts';
-import type { WriteLine } from './line.ts';
+import type { PathSource, WriteLine } from './line.ts';
 
 /** The bot and the CLI each find these themselves. A fact that one couldn't read is undefined. */
 export interface LineFacts {
@@ -29,13 +29,22 @@ const unread = 'x'.repeat(partLength);
 
 export const fingerprintPattern = /^(?:[0-9a-f]{6}|x{6}){2,3}$/;
 
-export function fingerprintOf({ mount, writes, source }: WriteLine, facts: LineFacts): string {
-  // Vault accepts `root` as the name of the root namespace.
-  const scope = [trimSlashes(facts.namespace).replace(/^root$/, ''), mount];
-  const versions = [
+/** The versions that a line builds on or copies. */
+export function versionsOf({
+  writes,
+  source,
+}: Pick<WriteLine, 'writes' | 'source'>): readonly Pick<PathSource, 'path' | 'version'>[] {
+  return [
     ...writes.map(({ path, after }) => ({ path, version: after })),
     ...(source?.kind === 'path' ? [source] : []),
-  ].flatMap(({ path, version }) => [
+  ];
+}
+
+export function fingerprintOf(line: WriteLine, facts: LineFacts): string {
+  const { mount, source } = line;
+  // Vault accepts `root` as the name of the root namespace.
+  const scope = [trimSlashes(facts.namespace).replace(/^root$/, ''), mount];
+  const versions = versionsOf(line).flatMap(({ path, version }) => [
     path,
     version,
     version === 0 ? 0 : Date.parse(facts.createdTime(path, version) ?? '') || undefined,

@@ -1,47 +1,45 @@
 /** Builds the commands that copy lost values back into Vault, from a Secret or from an earlier version. */
 
-import { type ShellCommand, shell } from '../../core/cards/shell-command.ts';
+import type { ShellCommand } from '../../core/cards/shell-command.ts';
 import { type Focus, locate } from '../../core/names/locate.ts';
 import type { KeyName } from '../../core/names/names.ts';
 import type { Permit } from '../../core/permit.ts';
-import type { SecretMetadata } from '../../core/ports/vault.ts';
-import { isReadable, type Loss } from './find.ts';
+import { type LineContext, writeCommand } from '../entry/command.ts';
+import type { LineWrite } from '../entry/line.ts';
+import type { Loss } from './find.ts';
 import type { RemovedKey } from './removed-keys.ts';
 
-/**
- * The values only pass through pipes. Nothing is written if the Secret lacks one of them, or if someone else has
- * written since. Returns undefined unless the Secret is known to hold them exactly as Vault did.
- */
-export function copyBackCommand(
+/** Returns undefined unless the Secret is known to hold the values exactly as Vault did. */
+export async function copyBackCommand(
+  context: LineContext & { readonly view: Focus },
   loss: Loss,
-  { mount, view }: { readonly mount: string; readonly view: Focus },
-  metadata: Pick<SecretMetadata, 'currentVersion' | 'versions'> | undefined,
-  _permit: Permit,
-): ShellCommand | undefined {
-  const filter = filterFor(loss);
-  if (filter === undefined) return undefined;
-  const { cluster, namespace } = locate(view, loss.reader);
-  const currentVersion = metadata?.currentVersion ?? 0;
-  const write = isReadable(metadata) ? 'patch' : 'put';
-  return {
-    ...shell`kubectl get secret -n ${namespace} ${loss.reader.targetSecret} -o json | jq -e '${filter}' | bao kv ${write} -cas=${currentVersion} -mount=${mount} ${loss.path} -`,
-    cluster,
-  };
+  after: number,
+  permit: Permit,
+): Promise<ShellCommand | undefined> {
+  const { reader, path } = loss;
+  const copied = copiedKeys(loss);
+  if (copied === undefined) return undefined;
+  const { cluster, namespace } = locate(context.view, reader);
+  const names = { externalSecrets: [reader.name], secrets: [reader.targetSecret] };
+  const source = { kind: 'secrets', namespace, ...names } as const;
+  const line = { writes: [{ path, after, ...copied }], source, isRepair: true, readers: [reader] };
+  return { ...(await writeCommand(context, line, permit)), cluster };
 }
 
-function filterFor(loss: Loss): string | undefined {
-  const { reader, path, keys, isWholePath } = loss;
+function copiedKeys(loss: Loss): Pick<LineWrite, 'keys' | 'allOf'> | undefined {
+  const { reader, path, isWholePath } = loss;
+  const secret = reader.targetSecret;
   const reads = reader.reads.filter((read) => read.path === path);
   if (reads.some(({ decoding, selector }) => (decoding ?? selector) !== undefined)) return undefined;
   if (isWholePath && reader.isPlain)
     return reader.reads.length === 1 && reads[0]?.how === 'extract'
-      ? '.data | map_values(@base64d)'
+      ? { keys: [], allOf: [{ secret }] }
       : undefined;
-  const fields = keys.flatMap((key) => {
-    const name = keyInSecret(loss, key);
-    return name === undefined ? [] : `"${key}": (.["${name}"] // error("no ${name}") | @base64d)`;
+  const keys = loss.keys.flatMap((name) => {
+    const key = keyInSecret(loss, name);
+    return key === undefined ? [] : { name, from: { secret, key } };
   });
-  return fields.length > 0 && fields.length === keys.length ? `.data | {${fields.join(', ')}}` : undefined;
+  return keys.length > 0 && keys.length === loss.keys.length ? { keys } : undefined;
 }
 
 /** Threat: whoever edits the ExternalSecret puts shell syntax into a key's name. */
@@ -60,12 +58,13 @@ function keyInSecret({ reader, path }: Loss, key: KeyName): string | undefined {
 }
 
 /** Returns undefined if no version has the key, or if its name could mean a nested one. */
-export function copyFromVersionCommand(
+export async function copyFromVersionCommand(
+  context: LineContext,
   { path, key, version }: RemovedKey,
-  mount: string,
-  currentVersion: number,
-  _permit: Permit,
-): ShellCommand | undefined {
+  after: number,
+  permit: Permit,
+): Promise<ShellCommand | undefined> {
   if (version === undefined || !/^[\w-]+$/.test(key)) return undefined;
-  return shell`bao kv get -version=${version} -format=json -mount=${mount} ${path} | jq -e '.data.data | {"${key}": (.["${key}"] // error("no ${key}"))}' | bao kv patch -cas=${currentVersion} -mount=${mount} ${path} -`;
+  const writes = [{ path, after, keys: [{ name: key }] }];
+  return writeCommand(context, { writes, source: { kind: 'path', path, version }, isRepair: true }, permit);
 }

@@ -1,12 +1,14 @@
 /** Says that a Secret has the last copy of a value, and how to get it back. */
 
 import type { Text } from '../../core/cards/card.ts';
+import { requiredCli, type ShellCommand } from '../../core/cards/shell-command.ts';
 import type { Focus } from '../../core/names/locate.ts';
 import { exemptPermit } from '../../core/permit.ts';
 import type { SecretSync } from '../../core/ports/secret-sync.ts';
 import { type SecretMetadata, undeleteCommand } from '../../core/ports/vault.ts';
 import { describeRequestNote } from '../../core/request-notes.ts';
 import { listKeys, plural } from '../../core/text.ts';
+import type { LineContext } from '../entry/command.ts';
 import { copyBackCommand, copyFromVersionCommand } from './copy-back.ts';
 import { isReadable, type Loss, lossOf } from './find.ts';
 import type { RemovedKey } from './removed-keys.ts';
@@ -30,26 +32,19 @@ export function describeSkipped({ reader, path }: Loss): string {
   return `Its deletion policy lets it sync without ${path}. If that path existed at the last sync, the Secret ${reader.namespace}/${reader.targetSecret} may have its values, so copy them into Vault before the next one.`;
 }
 
-export function recoveryLines(
+export async function recoveryLines(
   loss: Loss,
-  {
-    vault: { mount },
-    view,
-    secretSync,
-  }: {
-    readonly secretSync: Pick<SecretSync, 'readersOf'>;
-    readonly vault: { readonly mount: string };
-    readonly view: Focus;
-  },
+  context: LineContext & { readonly secretSync: Pick<SecretSync, 'readersOf'>; readonly view: Focus },
   metadata: SecretMetadata | undefined,
-): readonly Text[] {
+): Promise<readonly Text[]> {
+  const { vault, secretSync } = context;
   const newest = metadata?.versions.find(({ version }) => version === metadata.currentVersion);
   const undelete: readonly Text[] =
     newest?.state === 'deleted'
       ? [
           [
             `Version ${newest.version} was only deleted, so a Vault admin can restore it with `,
-            undeleteCommand(`${mount}/${loss.path}`, newest.version),
+            undeleteCommand(`${vault.mount}/${loss.path}`, newest.version),
           ],
         ]
       : [];
@@ -61,14 +56,15 @@ export function recoveryLines(
       ...undelete,
       'Copy every key of this path back into Vault by hand, in one write. An ExternalSecret reads the whole path, and would drop any key that you leave out.',
     ];
-  const command = copyBackCommand(loss, { mount, view }, metadata, exemptPermit('repair'));
+  const command = await copyBackCommand(context, loss, metadata?.currentVersion ?? 0, exemptPermit('repair'));
+  return [...undelete, describeCopy(loss, command)];
+}
+
+function describeCopy(loss: Loss, command: ShellCommand | undefined): Text {
   const them = loss.isWholePath ? 'them' : plural(loss.keys.length, 'it', 'them');
-  return [
-    ...undelete,
-    command === undefined
-      ? `Copy ${them} back into Vault by hand. The ExternalSecret renames, combines or converts its values, so check its spec first.`
-      : [`To copy ${them} back without printing ${them}, run `, command],
-  ];
+  return command === undefined
+    ? `Copy ${them} back into Vault by hand. The ExternalSecret renames, combines or converts its values, so check its spec first.`
+    : [`To copy ${them} back without printing ${them}, use ${requiredCli} to run `, command];
 }
 
 export function nameRemovedKey({ path, key, version, protectsData }: RemovedKey, mount: string): string {
@@ -76,23 +72,23 @@ export function nameRemovedKey({ path, key, version, protectsData }: RemovedKey,
 }
 
 /** A command only works on the current version, so there is just one, for the key that matters most. */
-export function removedKeyLines(
+export async function removedKeyLines(
+  context: LineContext,
   all: readonly RemovedKey[],
-  mount: string,
   currentVersion: number,
-): readonly Text[] {
+): Promise<readonly Text[]> {
   const first = all.find(({ protectsData }) => protectsData) ?? all[0];
   if (first === undefined) return [];
-  const command = copyFromVersionCommand(first, mount, currentVersion, exemptPermit('repair'));
+  const command = await copyFromVersionCommand(context, first, currentVersion, exemptPermit('repair'));
   const source = first.version === undefined ? 'a pod that is still running' : `v${first.version}`;
   return [
     describeRequestNote(
       'removed-key',
-      all.map((each) => nameRemovedKey(each, mount)),
+      all.map((each) => nameRemovedKey(each, context.vault.mount)),
     ),
     command === undefined
       ? `Copy ${first.key} back from ${source} by hand.`
-      : [`To copy ${first.key} back without printing it, run `, command],
+      : [`To copy ${first.key} back without printing it, use ${requiredCli} to run `, command],
     `${plural(all.length, 'If you meant to remove it', 'Then check the status again for the next key. If you meant to remove them')}, run a sync. That ends this warning.`,
   ];
 }

@@ -17,11 +17,11 @@ export interface ShellCommand extends CommandTarget {
 }
 
 /** The words that depend on the target. `--context` means that the command selects a cluster itself. */
-type Keyword = 'bao' | 'BAO_TOKEN' | 'kubectl' | 'helm' | '--context';
+type Keyword = 'bao' | 'BAO_TOKEN' | 'kubectl' | 'helm' | 'chatelaine write' | '--context';
 
 /** A program only matches where a command starts, so `-n bao` and `--field-manager=helm` don't. */
 const keyword =
-  /((?<=^|\(|(?:&&|[|;]|--) )(?:bao|kubectl|helm)(?= )|(?<=export )BAO_TOKEN|(?<=^| )--context(?= ))/;
+  /((?<=^|\(|(?:&&|[|;]|--) )(?:bao|kubectl|helm|chatelaine write)(?= )|(?<=export )BAO_TOKEN|(?<=^| )--context(?= ))/;
 
 /**
  * A template tag that builds a command. Write it for OpenBao, and without a context.
@@ -64,13 +64,23 @@ export function renderShellCommand(command: ShellCommand, product?: VaultProduct
     BAO_TOKEN: product === 'hashicorp' ? 'VAULT_TOKEN' : 'BAO_TOKEN',
     kubectl: `kubectl${context('--context')}`,
     helm: `helm${context('--kube-context')}`,
+    'chatelaine write': 'chatelaine write',
     '--context': '--context',
   };
-  return command.shell.map((part) => (typeof part === 'string' ? part : words[part.keyword])).join('');
+  const line = command.shell.map((part) => (typeof part === 'string' ? part : words[part.keyword])).join('');
+  return isWriteLine(line) && line.includes(' --from-secret ') ? line + context('--context') : line;
 }
 
+/** Earlier releases have no `chatelaine write`. */
+export const requiredCli = 'the Chatelaine CLI 0.8.0 or later';
+
+export function isWriteLine(line: string): boolean {
+  return line.startsWith('chatelaine write ');
+}
+
+/** `chatelaine write` counts too, because it takes its address and login from the Vault CLI's settings. */
 export function usesVaultCli(command: ShellCommand): boolean {
-  return hasKeyword(command, 'bao');
+  return hasKeyword(command, 'bao') || hasKeyword(command, 'chatelaine write');
 }
 
 function hasKeyword({ shell: parts }: ShellCommand, wanted: Keyword): boolean {

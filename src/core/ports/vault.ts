@@ -10,6 +10,8 @@ import { count } from '../text.ts';
 /** One KV v2 mount, in which the bot has permission to write values but not to read them. */
 export interface Vault {
   readonly mount: VaultMount;
+  /** The Vault namespace. The root is `''`. */
+  readonly namespace: string;
   /**
    * Identifies the Vault namespace and mount in lock names. It leaves out the URL, because the CLI may reach the same
    * server at another URL, and an installation only holds locks for one server.
@@ -93,6 +95,12 @@ export interface Vault {
 
   /** Returns when a login expires, or undefined if it has already expired. Safe to repeat. */
   accessEnd(role: AccessRole, login: string, call: Call): Promise<string | undefined>;
+
+  /** Asks for the cluster ID, without a token. Undefined if Vault is sealed or doesn't respond. Never throws. */
+  clusterId(call: Call): Promise<string | undefined>;
+
+  /** The cluster ID that Vault last reported. Makes no request. */
+  knownClusterId(): string | undefined;
 
   /** Asks each Vault node for its own state, without a token. A failing node never causes an exception. */
   replicas(call: Call): Promise<readonly Replica[]>;

@@ -86,6 +86,8 @@ const reads: PortMethods = {
     'accessTicket',
     'accessLogins',
     'accessEnd',
+    'clusterId',
+    'knownClusterId',
     'replicas',
     'raft',
     'writeCount',

@@ -5,6 +5,7 @@ import type { Text } from '../../core/cards/card.ts';
 import type { SyncedSecret, SyncFailure } from '../../core/ports/secret-sync.ts';
 import type { StaticRole } from '../../core/ports/vault.ts';
 import type { PathSurroundings } from '../../keys/answer/read.ts';
+import type { Catalog } from '../../keys/catalog/catalog.ts';
 import type { PathFacts } from '../../keys/catalog/path-facts.ts';
 import type { RotationPolicy } from '../../keys/metadata/rotation-policy.ts';
 import type { RenewalLink } from '../../keys/metadata/values/renewal-links.ts';
@@ -35,7 +36,9 @@ export interface Subject {
   readonly goneVersion?: number | undefined;
   /** Set if a static role has a leaked password. */
   readonly leakedAt?: string | undefined;
-  readonly dailyLimit?: { readonly rotationsPerDay: number; readonly now: number } | undefined;
+  readonly dailyLimit?:
+    | (Pick<Catalog, 'vault'> & { readonly rotationsPerDay: number; readonly now: number })
+    | undefined;
   /** Set for a KV path. */
   readonly surroundings?: Omit<PathSurroundings, 'readers'>;
 }

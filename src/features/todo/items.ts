@@ -33,7 +33,10 @@ export interface FailingSecret {
   readonly failure: SyncFailure;
 }
 
-type Entries = Pick<Catalog, 'paths' | 'roles' | 'mount' | 'issuers' | 'loginChecks' | 'rotationsPerDay'> &
+type Entries = Pick<
+  Catalog,
+  'paths' | 'roles' | 'mount' | 'issuers' | 'loginChecks' | 'rotationsPerDay' | 'vault'
+> &
   Partial<Pick<Catalog, 'unread'> & Pick<UnrecordedWrites, 'unrecorded'>> &
   Pick<PathSurroundings, 'workloads'>;
 
@@ -58,13 +61,14 @@ export function findWork(
     unrecorded,
     workloads,
     rotationsPerDay,
+    vault,
   }: Entries,
   now: number,
   failing: readonly FailingSecret[],
 ): readonly WorkItem[] {
   const checksByPath = Map.groupBy(loginChecks, ({ path }) => path);
   const factsByPath = new Map(failing.length === 0 ? [] : paths.map(({ path, facts }) => [path, facts]));
-  const dailyLimit = rotationsPerDay === undefined ? undefined : { rotationsPerDay, now };
+  const dailyLimit = rotationsPerDay === undefined ? undefined : { rotationsPerDay, vault, now };
   const ofPaths = paths.flatMap((each) => {
     const setup = {
       issuers: issuers.filter(({ path }) => path === each.path),

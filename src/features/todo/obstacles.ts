@@ -32,7 +32,7 @@ function withDailyLimit(
   found: WorkFinding,
 ): WorkFinding {
   if (dailyLimit === undefined || found.obstacle !== undefined) return found;
-  const write = { ...known, keys: [known.key], states };
+  const write = { ...known, vault: dailyLimit.vault, keys: [known.key], states };
   const obstacle = checkDailyLimit(write, dailyLimit.rotationsPerDay, dailyLimit.now);
   return obstacle === undefined ? found : { ...found, obstacle };
 }

@@ -4,7 +4,7 @@ import { KeyName, type VaultPath } from '../../core/names/names.ts';
 import type { IssuerEntry } from '../../core/ports/issuers.ts';
 import type { LoginCheck } from '../../core/ports/login-checks.ts';
 import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
-import type { StaticRole, StaticRoleStatus } from '../../core/ports/vault.ts';
+import type { StaticRole, StaticRoleStatus, Vault } from '../../core/ports/vault.ts';
 import { readsAnyKey, type Workload, type Workloads } from '../../core/ports/workloads.ts';
 import { count } from '../../core/text.ts';
 import { describeAge } from '../../core/time.ts';
@@ -25,6 +25,8 @@ export interface Catalog extends Coverage {
   readonly loginChecks?: readonly LoginCheck[] | undefined;
   /** The configured daily limit on writes to a path. */
   readonly rotationsPerDay?: number | undefined;
+  /** For the command that writes beyond that limit. */
+  readonly vault?: Pick<Vault, 'mount' | 'namespace' | 'knownClusterId'> | undefined;
 }
 
 export interface CatalogPath {

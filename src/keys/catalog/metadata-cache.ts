@@ -87,7 +87,8 @@ interface CacheOptions {
   readonly vault: Pick<
     Vault,
     'annotate' | 'identity' | 'mount' | 'metadata' | 'versionKeys' | 'staticRole' | 'writeCount'
-  >;
+  > &
+    Catalog['vault'];
   readonly clock: Clock;
   readonly records: RecordStore;
   /** Undefined for the main Vault. */
@@ -136,7 +137,10 @@ export class MetadataCache {
   readonly #rolePolicies: RolePolicies;
   readonly #leaks: LeakedObjects;
   readonly #vaultName: string | undefined;
-  readonly #configured: Pick<Catalog, 'identity' | 'mount' | 'issuers' | 'loginChecks' | 'rotationsPerDay'>;
+  readonly #configured: Pick<
+    Catalog,
+    'identity' | 'mount' | 'issuers' | 'loginChecks' | 'rotationsPerDay' | 'vault'
+  >;
   readonly #clock: Clock;
   readonly #paths: ReadCache<VaultPath, PathFacts>;
   readonly #roles: ReadCache<string, Pick<CatalogRole, 'role' | 'status'>>;
@@ -154,6 +158,7 @@ export class MetadataCache {
       issuers,
       loginChecks,
       rotationsPerDay,
+      vault,
     };
     this.#clock = clock;
     this.#rolePolicies = new RolePolicies(records, vaultName);

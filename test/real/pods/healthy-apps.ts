@@ -28,7 +28,7 @@ export function healthyApps(): void {
       await chat.send(`/secret set ${app.id} TOKEN`);
       const untilSaid = (what: string) =>
         until(async () => chat.transcript().includes(what), { what, deadlineMs: 300_000 });
-      await untilSaid('kv patch');
+      await untilSaid('chatelaine write');
       const { address, rootToken } = bot.cluster.vault;
       const typo = { options: { cas: 1 }, data: { TOKEN: 'a-mistyped-value' } };
       await vaultCall(address, rootToken)('PATCH', `kv/data/${app.id}`, typo);

@@ -34,7 +34,7 @@ test('commands to run by hand, and errors, name their Vault', async () => {
         world.slack.channelsOf(people.admin).map(({ id }) => world.slack.conversation(people.admin, id)),
       ),
     )
-    .toMatch(/kv patch[^]*the staging Vault/);
+    .toMatch(/chatelaine write[^]*the staging Vault/);
 
   sealVault(world.staging.vault);
   const refused = await ask(world, '/secret history media/preview', { about: 'history' });

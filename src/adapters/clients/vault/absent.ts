@@ -12,6 +12,7 @@ export function absentVault(mount: VaultMount, error: ChatelaineError): VaultAda
   return {
     vault: {
       mount,
+      namespace: '',
       identity: `|${mount}`,
       metadata: refuse,
       keys: refuse,
@@ -30,6 +31,8 @@ export function absentVault(mount: VaultMount, error: ChatelaineError): VaultAda
       accessTicket: refuse,
       accessLogins: refuse,
       accessEnd: refuse,
+      clusterId: unknown,
+      knownClusterId: () => undefined,
       replicas,
       raft: refuse,
       fault: async () => undefined,

@@ -173,6 +173,7 @@ function adapterFor(mount: VaultMount, login: Connection): VaultAdapter {
     detector.describe(await fetchReplicas(replicas, connection, signal), signal);
   const vault: Vault = {
     mount,
+    namespace: options.namespace ?? '',
     identity,
     ...(mount !== options.mount && { mainIdentity: `${server}|${options.mount}` }),
     metadata: (path, call) => getMetadata(kv, path, call),
@@ -192,6 +193,8 @@ function adapterFor(mount: VaultMount, login: Connection): VaultAdapter {
     accessTicket: (role, person, ticket, call) => getAccessTicket(kv.send, { ...role, person, ticket }, call),
     accessLogins: (role, call) => listAccessLogins(kv.send, role, call),
     accessEnd: (role, login, call) => getAccessEnd(kv.send, { ...role, login }, call),
+    clusterId: ({ signal }) => fetchClusterId(address, connection, signal),
+    knownClusterId: () => detector.clusterId,
     replicas: async (call) =>
       serving.apply(await checkForwarding(await fetchNodes(call), connection, call.signal), call.signal),
     fault: ({ signal }, maxAgeMs) => health.fault(signal, maxAgeMs),

@@ -11,6 +11,7 @@ const Health = z.object({
   initialized: z.boolean(),
   version: z.string(),
   enterprise: z.boolean().optional(),
+  cluster_id: z.string().max(128).optional().catch(undefined),
 });
 
 const timeoutMs = 2_000;
@@ -24,6 +25,7 @@ export class ProductDetector {
   readonly #connection: Pick<VaultConnection, 'transport' | 'clock'>;
   /** Absent until a server has responded. It has no product if the response wasn't Vault's. */
   #seen: { readonly product?: VaultProduct; readonly version?: string } | undefined;
+  #clusterId: string | undefined;
 
   constructor(connection: Pick<VaultConnection, 'transport' | 'clock'>) {
     this.#connection = connection;
@@ -32,6 +34,11 @@ export class ProductDetector {
   /** Makes no request. */
   get product(): VaultProduct | undefined {
     return this.#seen?.product;
+  }
+
+  /** The cluster ID in the same responses. Makes no request. */
+  get clusterId(): string | undefined {
+    return this.#clusterId;
   }
 
   /** Asks the server, unless it has responded before. Never throws. */
@@ -48,6 +55,7 @@ export class ProductDetector {
     const [first] = responding;
     if (first !== undefined && !responding.some(({ version }) => version === this.#seen?.version))
       await this.#ask(first.address, signal);
+    this.#clusterId = replicas.find(({ state }) => state === 'active')?.clusterId ?? this.#clusterId;
     const { product } = this;
     return product === undefined ? replicas : replicas.map((replica) => ({ ...replica, product }));
   }
@@ -59,6 +67,7 @@ export class ProductDetector {
       transport.send({ method: 'GET', url, headers: { 'x-vault-request': 'true' }, signal }),
     ).catch(() => undefined);
     const health = Health.safeParse(response?.body).data;
+    this.#clusterId = health?.cluster_id;
     if (health !== undefined) this.#seen = { product: productOf(health), version: health.version };
     else if (response !== undefined && response.status < 500) this.#seen ??= {};
   }

@@ -10,7 +10,7 @@ import { defineOperation, type StepContext } from '../../../engine/operation.ts'
 import { readVersionRecords } from '../../../keys/metadata/versions.ts';
 import { timeToVerifyMs } from '../../delivery/inventory.ts';
 import { recordDatabaseBaselines } from '../../delivery/steps/await-databases.ts';
-import { commandByHand } from '../../entry/command.ts';
+import { writeCommand } from '../../entry/command.ts';
 import { withNewReaders } from '../../entry/new-readers.ts';
 import { awaitCommand, keysInVault } from '../../entry/wait.ts';
 import { withRestoredBaselines } from '../../holders/pending-passwords.ts';
@@ -60,7 +60,7 @@ export const setByHand = defineOperation({
 async function wait(context: StepContext<SetByHandState>): Promise<void> {
   if (isWriteFinished(context.state.write)) return;
   for (;;) {
-    const { before, mount, path, lock: key, target, until } = context.state;
+    const { before, path, lock: key, target, until } = context.state;
     const hasWritten = await awaitCommand(context, {
       targets: context.state.readers.map(formatObjectName),
       until,
@@ -82,7 +82,8 @@ async function wait(context: StepContext<SetByHandState>): Promise<void> {
       return saveWrite(context, version);
     if (context.state.restores !== undefined) throw changedMeanwhile(context.state, version);
     const permit = await retryWhileUnavailable(context.clock, context.call, () => context.passGate());
-    const command = commandByHand(mount, [{ ...context.state, before: version }], permit);
+    const writes = [{ path, after: version, keys: context.state.properties }];
+    const command = await writeCommand(context, { writes, request: context.id }, permit);
     await context.save({ before: version, command: renderShellCommand(command) });
   }
 }

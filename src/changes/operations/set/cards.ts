@@ -48,7 +48,7 @@ export function setByHandCard(state: SetByHandState, status: OperationStatus): C
             'Run this command with your own Vault login: ',
             parseShellCommand(state.command) ?? { code: state.command },
           ]),
-          commandHelp(state.command, state.properties),
+          commandHelp(state.command),
           [
             'This request expires ',
             { time: state.until },

@@ -1,5 +1,6 @@
 /** The cards that show how to copy an app's values into Vault. */
 
+import { commandHelp } from '../../../changes/entry/command.ts';
 import { botCommand } from '../../../core/cards/bot-command.ts';
 import type { Action, Card, Text } from '../../../core/cards/card.ts';
 import { errorLines } from '../../../core/cards/error-card.ts';
@@ -42,7 +43,7 @@ export function moveInCard(state: MoveInState, { fault }: OperationStatus): Card
 }
 
 function instructions({
-  command,
+  command = '',
   cluster,
   secrets,
   isOnlyInPods,
@@ -50,10 +51,10 @@ function instructions({
   paths,
 }: MoveInState): readonly Text[] {
   const source = `the ${plural(secrets.length, 'Secret', 'Secrets')} ${listInProse(secrets)}`;
-  const parsed = command === undefined ? undefined : parseShellCommand(command);
+  const parsed = parseShellCommand(command);
   if (parsed !== undefined)
     return [
-      `Run this in Bash, Zsh or fish, with jq and your own logins. It copies ${source} without printing a value, and writes nothing if one would be changed or dropped.`,
+      `Run this with your own logins. It copies ${source}, and writes nothing if a value would be changed or dropped. ${commandHelp(command)}`,
       [{ ...parsed, cluster }],
       'If the Secret no longer exists, only the pods have the values. Don’t restart them, and copy the values from there by hand.',
     ];
@@ -102,7 +103,7 @@ function pathInstructions(
   const destinations = listInProse(paths.map((each) => `${mount}/${each.path}`));
   return [
     `${recipients} will get the values.${isOwn ? '' : ` ${otherTeamWarning(`${mount}/${path}`)}`}`,
-    `Run this with jq and your own Vault login. It copies from ${mount}/${path} to ${destinations} without printing or replacing a value.`,
+    `Run this with your own Vault login. It copies from ${mount}/${path} to ${destinations}, and replaces no value. ${commandHelp(command)}`,
     [parseShellCommand(command) ?? { code: command }],
     'Open leaks, and marks such as “encryption key”, only follow the copy if you run it before this request expires.',
   ];

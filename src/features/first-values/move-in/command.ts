@@ -1,25 +1,36 @@
 /** Builds the commands with which a person copies an app's values to its paths, from its Secrets or from another path. */
 
-import { type ShellCommand, shell } from '../../../core/cards/shell-command.ts';
-import type { KeyName, Namespace, VaultPath } from '../../../core/names/names.ts';
+import { type LineContext, type PlannedLine, writeCommand } from '../../../changes/entry/command.ts';
+import type { Encoding, LineWrite } from '../../../changes/entry/line.ts';
+import { renderShellCommand } from '../../../core/cards/shell-command.ts';
+import { KeyName, type Namespace, type VaultPath } from '../../../core/names/names.ts';
 import type { Permit } from '../../../core/permit.ts';
-import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
+import type { Decoding, SyncedSecret } from '../../../core/ports/secret-sync.ts';
 import { includesKey } from '../../../keys/selection/missing.ts';
 import type { MoveInState } from './state.ts';
 
 /** Where a Secret's key goes. It keeps its name unless one is given. Empty if Vault already has it. */
-type Place = readonly [path?: VaultPath, key?: string];
+type Place = { readonly path?: VaultPath; readonly key?: string; readonly encoding?: Encoding | undefined };
 
 /** By the Secret's key. `*` stands for any other. */
 export type Mapping = ReadonlyMap<string, Place>;
 
+/** With Auto, External Secrets tries Base64 first. */
+function encodingFor(decoding: Decoding | undefined): Encoding | undefined {
+  return decoding && (decoding === 'Base64URL' ? 'base64url' : 'base64');
+}
+
 /** Threat: shell injection through a key name in the ExternalSecret. */
-const validKey = /^[\w.-]+$/;
+function isValidEntry([name, { key }]: readonly [string, Place]): boolean {
+  return /^[\w.-]+$/.test(name) && KeyName.optional().safeParse(key).success;
+}
 
 function canBeCopied({ reads, hasOtherSources, merges, secretHolds }: SyncedSecret): boolean {
   const isConverted = reads.some(
     ({ how, property, version, decoding, selector }) =>
-      (version ?? decoding ?? selector) !== undefined || (how !== 'extract' && property === undefined),
+      (version ?? selector) !== undefined ||
+      decoding === 'unknown' ||
+      (how !== 'extract' && property === undefined),
   );
   return !(isConverted || hasOtherSources || merges || secretHolds === 'nothing');
 }
@@ -30,72 +41,87 @@ export function mappingOf(
   keysAt: (path: VaultPath) => readonly KeyName[],
 ): Mapping | undefined {
   const { reads, isPlain, templateKeys, template, copiedInTemplate = [] } = reader;
-  const extracted = reads.flatMap(({ how, path }) => (how === 'extract' ? path : []));
-  const [home, another] = extracted.filter((path) => keysAt(path).length === 0);
+  const extracted = reads.filter(({ how }) => how === 'extract');
+  const [home, another] = extracted
+    .filter(({ path }) => keysAt(path).length === 0)
+    .map(({ path, decoding }) => ({ path, encoding: encodingFor(decoding) }));
   if (!canBeCopied(reader) || another !== undefined) return undefined;
   // A `data` entry overrides an extracted key.
   const inputs = new Map<string, Place>([
-    ...extracted.flatMap(keysAt).map((key) => [key, []] as const),
-    ...reads.flatMap(({ path, property: key, secretKey }): readonly [string, Place][] =>
-      key === undefined ? [] : [[secretKey ?? key, includesKey(keysAt(path), key) ? [] : [path, key]]],
-    ),
+    ...extracted.flatMap(({ path }) => keysAt(path)).map((key) => [key, {}] as const),
+    ...reads.flatMap(({ path, property: key, secretKey, decoding }): readonly [string, Place][] => {
+      if (key === undefined) return [];
+      const place = includesKey(keysAt(path), key) ? {} : { path, key, encoding: encodingFor(decoding) };
+      return [[secretKey ?? key, place]];
+    }),
   ]);
   const copies = copiedInTemplate.flatMap(({ from, to }): readonly [string, Place][] => {
-    const place = inputs.get(from) ?? (home && [home, from]);
+    const place = inputs.get(from) ?? (home && { ...home, key: from });
     return place === undefined ? [] : [[to, place]];
   });
-  if (![...inputs, ...copies].every(([name, [, key = name]]) => validKey.test(name + key))) return undefined;
-  if (isPlain) return home === undefined ? inputs : inputs.set('*', [home]);
+  if (![...inputs, ...copies].every(isValidEntry)) return undefined;
+  if (isPlain) return home === undefined ? inputs : inputs.set('*', home);
   const mapping = new Map(copies);
   return template !== undefined && templateKeys?.every((key) => mapping.has(key)) ? mapping : undefined;
 }
 
-export interface Copy {
+export interface Copy extends Pick<MoveInState, 'paths'>, Required<Pick<PlannedLine, 'readers'>> {
   readonly namespace: Namespace;
-  /** By the Secret's name. */
+  /** By the name of the Secret that is read. */
   readonly mappings: ReadonlyMap<string, Mapping>;
-  readonly mount: string;
-  readonly paths: readonly { readonly path: VaultPath; readonly before: number }[];
+  /** The ID of the operation that waits for the copy. */
+  readonly request: string;
 }
 
-/**
- * The values only pass through pipes. Every path's part checks all the keys, so the first one fails before anything is
- * written. jq replaces the bytes that aren't UTF-8, which shows when the value is encoded again.
- */
-export function copyCommand(_permit: Permit, { namespace, mappings, mount, paths }: Copy): ShellCommand {
-  const places = Object.fromEntries([...mappings].map(([name, each]) => [name, Object.fromEntries(each)]));
-  const checks = [
-    mappings.size === 1
-      ? '[.]'
-      : `.items | if length < ${mappings.size} then error("a Secret is missing") else . end`,
-    `[.[] | ${JSON.stringify(places)}[.metadata.name] as $to | .data | to_entries[]`,
-    '($to[.key] // $to["*"] // error("a sync would drop " + .key)) as [$path, $key]',
-    'if $path == null then error("Vault already has " + .key) elif (.value | @base64d | @base64) != .value then error(.key + " is not UTF-8") else {$path, key: ($key // .key), value: (.value | @base64d)} end]',
-    'unique | if length > (unique_by([.path, .key]) | length) then error("two copies of a key differ") else . end',
-  ].join(' | ');
-  const parts = paths.map(({ path, before }) => {
-    const filter = `${checks} | map(select(.path == "${path}")) | if . == [] then error("no key for ${path}") else from_entries end`;
-    const write = before === 0 ? 'put' : 'patch';
-    return shell`kubectl get secret -n ${namespace} ${[...mappings.keys()].join(' ')} -o json | jq -e '${filter}' | bao kv ${write} -cas=${before} -mount=${mount} ${path} -`;
+/** Returns the line as a journal stores it, or undefined if no key of the Secrets would go to one of the paths. */
+export async function copyCommand(
+  context: LineContext,
+  { namespace, mappings, paths, readers, request }: Copy,
+  permit: Permit,
+): Promise<string | undefined> {
+  const entries = [...mappings].flatMap(([secret, mapping]) =>
+    [...mapping].map(([key, place]) => ({ from: { secret, key }, ...place })),
+  );
+  const writes = paths.map(({ path, before }): LineWrite => {
+    const own = entries.filter((each) => each.path === path);
+    return {
+      path,
+      after: before,
+      keys: own.flatMap(({ key, from, encoding }) =>
+        key ? { name: KeyName.parse(key), from, encoding } : [],
+      ),
+      allOf: own.flatMap(({ key, from, encoding }) => (key ? [] : { secret: from.secret, encoding })),
+    };
   });
-  return inSequence(parts);
+  // The CLI would copy every key to a path that names none.
+  if (writes.length === 0 || writes.some(({ keys, allOf = [] }) => keys.length + allOf.length === 0))
+    return undefined;
+  const source = {
+    kind: 'secrets',
+    namespace,
+    externalSecrets: readers.map(({ name }) => name),
+    secrets: [...mappings.keys()],
+    except: entries.flatMap(({ path, from }) => (path ? [] : from)),
+  } as const;
+  return renderShellCommand(await writeCommand(context, { writes, source, readers, request }, permit));
 }
 
-/** A path without `keys` gets them all. */
-export function pathCopyCommand(
-  _permit: Permit,
-  { mount, paths }: MoveInState,
-  from: VaultPath,
-  version: number,
-): ShellCommand {
-  const parts = paths.map(({ path, before, keys }) => {
-    const selection = keys.length === 0 ? '' : ` | {${keys.map((key) => `"${key}"`).join(', ')}}`;
-    const write = before === 0 ? 'put' : 'patch';
-    return shell`bao kv get -version=${version} -format=json -mount=${mount} ${from} | jq -e '.data.data // error("no values")${selection}' | bao kv ${write} -cas=${before} -mount=${mount} ${path} -`;
-  });
-  return inSequence(parts);
+interface PathCopy extends Pick<Copy, 'paths' | 'request'> {
+  readonly from: VaultPath;
+  readonly version: number;
 }
 
-function inSequence(parts: readonly ShellCommand[]): ShellCommand {
-  return { shell: parts.flatMap((each, at) => [at === 0 ? '' : ' && ', ...each.shell]) };
+/** Returns the line as a journal stores it. A path without `keys` gets them all. */
+export async function pathCopyCommand(
+  context: LineContext,
+  { paths, from, version, request }: PathCopy,
+  permit: Permit,
+): Promise<string> {
+  const writes = paths.map(({ path, before, keys }) => ({
+    path,
+    after: before,
+    keys: keys.map((name) => ({ name })),
+  }));
+  const source = { kind: 'path', path: from, version } as const;
+  return renderShellCommand(await writeCommand(context, { writes, source, request }, permit));
 }

@@ -4,13 +4,12 @@ import { commandDeadline } from '../../../changes/entry/wait.ts';
 import { readPath } from '../../../changes/operations/version/plan.ts';
 import type { Answer } from '../../../core/cards/card.ts';
 import { say, suggest } from '../../../core/cards/message.ts';
-import { renderShellCommand } from '../../../core/cards/shell-command.ts';
 import { ChatelaineError } from '../../../core/errors.ts';
 import { locate } from '../../../core/names/locate.ts';
 import { formatObjectName, type KeyName, type VaultPath } from '../../../core/names/names.ts';
 import { describeRequestNote } from '../../../core/request-notes.ts';
 import { pathsOf } from '../../../engine/permissions/visible-secrets.ts';
-import { start } from '../../../engine/start.ts';
+import { operationIdOf, start } from '../../../engine/start.ts';
 import { findLeaves } from '../../../keys/selection/nested.ts';
 import { maySeePath, type UnreadSource, type UnreadSurvey } from '../../unread-paths/find.ts';
 import { findOfferMessage } from '../messages/record.ts';
@@ -58,12 +57,11 @@ export async function startMoveIn(
   );
   const places = [...mappings.values()].flatMap((each) => [...each.values()]);
   const isCovered = places.every(
-    ([path]) => path === undefined || state.paths.some((each) => each.path === path),
+    ({ path }) => path === undefined || state.paths.some((each) => each.path === path),
   );
   const isPlain = isCovered && mappings.size === copied.length && running?.isPartlyInVault !== true;
-  const command = isPlain
-    ? renderShellCommand(copyCommand(permit, { ...state, namespace, mappings }))
-    : undefined;
+  const copy = { paths: state.paths, namespace, mappings, readers: copied, request: operationIdOf(context) };
+  const command = isPlain ? await copyCommand(context, copy, permit) : undefined;
   return startInMessage(context, { ...state, command }, token);
 }
 
@@ -107,10 +105,8 @@ export async function startPathCopy(
   };
   checkMoveIn({ ...context, state: planned });
   const { permit } = await context.reviewWork({ kind: moveIn.kind, state: planned });
-  const state = {
-    ...planned,
-    command: renderShellCommand(pathCopyCommand(permit, planned, from, metadata.currentVersion)),
-  };
+  const copy = { paths, from, version: metadata.currentVersion, request: operationIdOf(context) };
+  const state = { ...planned, command: await pathCopyCommand(context, copy, permit) };
   if (isOwn || context.replyTo['surface'] !== 'slack') return startInMessage(context, state, token);
   // Without a channel, the card is a direct message.
   const replyTo = { surface: 'slack', user: context.actor.id };

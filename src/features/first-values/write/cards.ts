@@ -19,7 +19,6 @@ import { listKeys, nameKeys, nameOrCount, plural } from '../../../core/text.ts';
 import type { OperationStatus } from '../../../engine/operation.ts';
 import { describeSource } from '../offer/cards.ts';
 import { isPlaceholder, needsNewApp } from '../offer/keys.ts';
-import { keysOfCommand } from './command.ts';
 import { enteredKeys, type FirstValuesState, namesOfKeys, type PathWrite } from './state.ts';
 
 /** `3 values for home/notebook`. */
@@ -74,7 +73,7 @@ function commandLines({ byHand, paths }: FirstValuesState): readonly Text[] {
       .flatMap(({ keys }) => keys.flatMap(({ id, recipe }) => (recipe ? id : [])));
   const [local, later] = [generated(true), generated(false)];
   return [
-    `Run this command with your own Vault login. ${commandHelp(command, paths.flatMap(keysOfCommand))}`,
+    `Run this command with your own Vault login. ${commandHelp(command)}`,
     [parseShellCommand(command) ?? { code: command }],
     ...paths.flatMap(({ keys }) => enteredKeys(keys).map((key) => `• ${key.id}: ${describeSource(key)}`)),
     ...(local.length === 0

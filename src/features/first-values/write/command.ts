@@ -1,6 +1,7 @@
-/** Decides which of an app's first values a person writes with the Vault CLI. */
+/** Decides which of an app's first values a person writes with `chatelaine write`. */
 
-import { type CommandKey, commandByHand } from '../../../changes/entry/command.ts';
+import { type LineContext, writeCommand } from '../../../changes/entry/command.ts';
+import type { LineKey } from '../../../changes/entry/line.ts';
 import { commandDeadline } from '../../../changes/entry/wait.ts';
 import { renderShellCommand } from '../../../core/cards/shell-command.ts';
 import type { Permit } from '../../../core/permit.ts';
@@ -9,29 +10,40 @@ import type { Context } from '../../../engine/operation.ts';
 import { inputsAt } from '../../../keys/selection/missing.ts';
 import { enteredKeys, type FirstValuesState, namesOfKeys, type PathWrite } from './state.ts';
 
-/** Makes the operation wait for their command. */
-export function withVaultCommand(
-  { secretSync, clock, actor }: Pick<Context, 'secretSync' | 'clock' | 'actor'>,
+/** Makes the operation wait for their command. `request` is its ID. */
+export async function withVaultCommand(
+  context: LineContext & Pick<Context, 'secretSync' | 'clock' | 'actor'>,
   state: FirstValuesState,
+  request: string,
   permit: Permit,
-): FirstValuesState {
+): Promise<FirstValuesState> {
+  const { secretSync, clock, actor } = context;
   const paths = state.paths.map((each): PathWrite => {
     const isEarly = secretSync.readersOf(each.path).some((reader) => wouldSyncEarly(reader, each));
     return isEarly ? { ...each, isGeneratedLocally: true } : each;
   });
-  const writes = paths
-    .filter(({ keys }) => enteredKeys(keys).length > 0)
-    .map((each) => ({ ...each, properties: keysOfCommand(each) }));
-  const command = renderShellCommand(commandByHand(state.mount, writes, permit));
   return {
     ...state,
     paths,
     byHand: {
-      command,
+      command: await commandForPaths(context, paths, request, permit),
       until: commandDeadline(clock.now()),
       ...(actor.surface === 'slack' && { asksAgain: true }),
     },
   };
+}
+
+/** Returns the line for the paths that have entered keys, as a journal stores it. */
+export async function commandForPaths(
+  context: LineContext,
+  paths: readonly PathWrite[],
+  request: string,
+  permit: Permit,
+): Promise<string> {
+  const writes = paths
+    .filter(({ keys }) => enteredKeys(keys).length > 0)
+    .map((each) => ({ path: each.path, after: each.before, keys: keysOfCommand(each) }));
+  return renderShellCommand(await writeCommand(context, { writes, request }, permit));
 }
 
 /** Whether the entered values alone would make a Secret that lacks some of its keys. */
@@ -47,11 +59,10 @@ function wouldSyncEarly(reader: SyncedSecret, { path, keys }: PathWrite): boolea
   return readsAll && !generated.some((key) => required.includes(key));
 }
 
-export function keysOfCommand({ keys, properties, isGeneratedLocally }: PathWrite): readonly CommandKey[] {
-  return (isGeneratedLocally ? keys : enteredKeys(keys)).map(({ name, id, recipe }) => ({
+export function keysOfCommand({ keys, properties, isGeneratedLocally }: PathWrite): readonly LineKey[] {
+  return (isGeneratedLocally ? keys : enteredKeys(keys)).map(({ name, recipe }) => ({
     ...properties.find((each) => each.name === name),
     name,
-    label: id,
     recipe,
   }));
 }

@@ -8,7 +8,7 @@ import type { Answer, Card } from '../../../core/cards/card.ts';
 import type { PassedPlan, PlannedWork } from '../../../engine/operation.ts';
 import type { RecordStore } from '../../../engine/records/records.ts';
 import { parseStored } from '../../../engine/records/unknown-fields.ts';
-import { type StartContext, start } from '../../../engine/start.ts';
+import { operationIdOf, type StartContext, start } from '../../../engine/start.ts';
 import type { ValueHandler, ValueRequests } from '../../../keys/values/request.ts';
 import { valueLinkCard } from '../../../keys/values/request-cards.ts';
 import { createDataChecks } from '../../incidents/data/hold.ts';
@@ -53,7 +53,7 @@ export async function provideValues(
   if (entered.length === 0) return { operationCard: await startWrite(context, state, request) };
   const { permit } = await context.reviewWork(planned);
   if (valueRequests === undefined) {
-    const waiting = withVaultCommand(context, state, permit);
+    const waiting = await withVaultCommand(context, state, operationIdOf(context), permit);
     return { operationCard: await startWrite(context, waiting, request) };
   }
   const subject = {

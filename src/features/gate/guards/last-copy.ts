@@ -22,6 +22,8 @@ async function findOverwritten(
   const hit = losses.filter((each) => each.isWholePath || each.keys.some((key) => keys.includes(key)));
   const isVisible = ({ reader: { namespace } }: Loss): boolean =>
     permissions.allows(actor, 'read', { namespace });
+  const shown = hit.find(isVisible);
+  const advice = shown === undefined ? [] : await recoveryLines(shown, context, metadata);
   return hit.map((loss) => {
     // The other keys of a hidden ExternalSecret stay hidden.
     const own = loss.keys.filter((key) => keys.includes(key));
@@ -29,7 +31,7 @@ async function findOverwritten(
       code: mayLoseEncryptionKey(context, loss, creation) ? 'encryption-key-lost' : 'value-lost',
       subject: `${formatFullName(view, loss.reader)} ${path} ${loss.isWholePath}`,
       names: [isVisible(loss) ? describeLastCopy(loss) : describeLastCopy({ ...loss, keys: own }, true)],
-      advice: loss === hit.find(isVisible) ? recoveryLines(loss, context, metadata) : [],
+      advice: loss === shown ? advice : [],
       instead: { label: 'Status', command: botCommand('secret status', { target }) },
     };
   });

@@ -1,11 +1,11 @@
 /** Plans a pull request that adds keys to an existing secret. */
 
 import { assertIssuedKeysEntered } from '../../../changes/checks/path-checks.ts';
-import { commandByHand } from '../../../changes/entry/command.ts';
+import { writeCommand } from '../../../changes/entry/command.ts';
 import type { ApprovedKeys } from '../../../changes/operations/set/plan.ts';
 import { assertCanAdd } from '../../../changes/operations/version/plan.ts';
 import { say, storedCommand, suggest, type Wording } from '../../../core/cards/message.ts';
-import type { ShellCommand } from '../../../core/cards/shell-command.ts';
+import { requiredCli, type ShellCommand } from '../../../core/cards/shell-command.ts';
 import { ChatelaineError, isKnownError } from '../../../core/errors.ts';
 import { formatFullName } from '../../../core/names/locate.ts';
 import {
@@ -151,14 +151,12 @@ async function planManifest(
   if (plan.files.length === 0)
     assertNoneExists(keys, existing, `${vault.mount}/${path}`, formatFullName(context.view, target));
   if (plan.files.length === 0 && plan.notes.length > 0) {
-    const before = await currentVersionOf(context, path);
+    const after = await currentVersionOf(context, path);
     const writes = [{ path, generated: [], entered: keys, how: 'add', isDone: false }] as const;
     const change = { ...noEffects('set', formatObjectName(target)), writes };
     const { permit } = await context.operations.passGate(context, change, { answers: [] });
-    throw nothingToApprove(
-      plan,
-      commandByHand(vault.mount, [{ path, before, properties: keys.map((name) => ({ name })) }], permit),
-    );
+    const line = { writes: [{ path, after, keys: keys.map((name) => ({ name })) }] };
+    throw nothingToApprove(plan, await writeCommand(context, line, permit));
   }
   return plan;
 }
@@ -296,7 +294,7 @@ function nothingToApprove({ notes }: ManifestChange, command: ShellCommand): Cha
     ]
       .join(' ')
       .replace(/\.$/, ''),
-    next: `If you have write access to the Vault path, run: ${storedCommand(command)}`,
+    next: `If you have write access to the Vault path, use ${requiredCli} to run: ${storedCommand(command)}`,
   });
 }
 

@@ -2,6 +2,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { timeoutSignal } from '../../../support/fast-clock.ts';
 import { openHarness } from '../../../support/harness.ts';
 import { wordsOf } from '../../../support/read-card.ts';
+import { runOnFakes } from '../../../support/run-line.ts';
 
 const rotate = 'secret rotate media/jellyfin api-key';
 const leaked = 'secret leaked media/jellyfin api-key --confirm';
@@ -20,11 +21,13 @@ async function openAtLimit(maxVersions = 10) {
 }
 
 test('a refusal says when the limit ends, and how to write the value', async () => {
-  const { harness } = await openAtLimit();
+  const { harness, version } = await openAtLimit();
   const words = wordsOf(await harness.ask(rotate));
   const endsAt = Date.parse(`${/Try again after (\S+ \S+) UTC/.exec(words)?.[1]}Z`);
   expect((endsAt - Date.now()) / 3_600_000).toBeCloseTo(24, 1);
-  expect(words).toContain('bao kv patch -cas=8 -mount=kv media/jellyfin api-key=-');
+  expect(words).toContain('chatelaine write kv/media/jellyfin api-key --after 8 --fingerprint ');
+  expect((await runOnFakes(harness, words, { piped: 'mine\n' })).text).not.toContain('check');
+  expect(await version()).toBe(9);
 });
 
 test('a leak gets one more write, and then the to-do list offers no rotation', async () => {

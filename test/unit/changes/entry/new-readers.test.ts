@@ -14,7 +14,7 @@ async function startWaiting(line: string, actor = admin, options = {}) {
   onTestFinished(() => harness.operations.close());
   const result = harness.ask(line, actor);
   const shown = () => shownText(harness.messages[0]?.at(-1) ?? { title: '' });
-  await expect.poll(shown).toContain('bao kv');
+  await expect.poll(shown).toContain('chatelaine write');
   const write = (data = { 'api-key': 'new' }, version = 8) => {
     harness.vault.put(path, data, {}, version);
     return result;
@@ -83,7 +83,7 @@ test('a lost permission stops the delivery', async () => {
 test('a version without the key isn’t taken for the person’s', async () => {
   const { shown, write } = await startWaiting(set);
   void write({ other: 'value' });
-  await expect.poll(shown).toContain('-cas=8');
+  await expect.poll(shown).toContain('--after 8');
   expect(shownText(await write(undefined, 9))).toContain('detected v9');
 });
 

@@ -5,13 +5,15 @@ import { lossOf } from '../../../../src/changes/lost/find.ts';
 import { recoveryLines } from '../../../../src/changes/lost/wording.ts';
 import { renderShellCommand } from '../../../../src/core/cards/shell-command.ts';
 import { externalSecret, reads } from '../../../support/fake-cluster.ts';
+import { FakeVault } from '../../../support/fake-vault.ts';
 
+const vault = new FakeVault(Date.now);
 const token = reads('media/app#token');
 const template = (text: string) => ({ copiedInTemplate: namesCopiedIn({ API: text }) });
 
-function commandFor(more: object, view = {}) {
+async function commandFor(more: object, view = {}) {
   const reader = externalSecret('media/app', ['media/app#token'], { syncedResourceVersion: '1-a', ...more });
-  const command = copyBackCommand(lossOf(reader, token.path, undefined), { mount: 'kv', view }, undefined);
+  const command = await copyBackCommand({ vault, view }, lossOf(reader, token.path, undefined), 0);
   return command && renderShellCommand(command, 'hashicorp');
 }
 
@@ -19,8 +21,8 @@ test.each([
   ['another name', { isPlain: true, reads: [{ ...token, secretKey: 'API' }] }],
   ['a field in a template', template('{{ .token }}')],
   ['an index in a template', template('{{ index . "token" }}')],
-])('finds the value under %s', (_what, more) => {
-  expect(commandFor(more)).toContain('{"token": (.["API"] //');
+])('finds the value under %s', async (_what, more) => {
+  expect(await commandFor(more)).toContain('kv/media/app token=API --after 0 --from-secret app');
 });
 
 test.each([
@@ -29,17 +31,17 @@ test.each([
   ['is decoded', { isPlain: true, reads: [{ ...token, decoding: 'Base64' }] }],
   ['has shell syntax in its name', { isPlain: true, reads: [{ ...token, secretKey: "a'b" }] }],
   ['is mixed with those of another path', { isPlain: true, reads: ['media/app', 'media/db'].map(reads) }],
-])('gives no command if the value %s', (_what, more) => {
-  expect(commandFor(more)).toBeUndefined();
+])('gives no command if the value %s', async (_what, more) => {
+  expect(await commandFor(more)).toBeUndefined();
 });
 
-test('names the cluster, and the CLI of the server', () => {
-  expect(commandFor({ isPlain: true }, { focus: 'staging' })).toMatch(
-    /^kubectl --context staging .* vault kv put/,
+test('names the cluster', async () => {
+  expect(await commandFor({ isPlain: true }, { focus: 'staging' })).toMatch(
+    / --repair --fingerprint \w{18} --context staging$/,
   );
 });
 
-test('gives no partial copy of a path that another ExternalSecret reads whole', () => {
+test('gives no partial copy of a path that another ExternalSecret reads whole', async () => {
   const synced = { syncedResourceVersion: '1-a', isPlain: true };
   const [one, whole] = ['media/app#token', 'media/app'].map((read) =>
     externalSecret('media/app', [read], synced),
@@ -47,9 +49,9 @@ test('gives no partial copy of a path that another ExternalSecret reads whole', 
   const linesWith = (...readers) =>
     recoveryLines(
       lossOf(one, token.path, undefined),
-      { vault: { mount: 'kv' }, view: {}, secretSync: { readersOf: () => readers } },
+      { vault, view: {}, secretSync: { readersOf: () => readers } },
       undefined,
     );
-  expect(JSON.stringify(linesWith(one))).toContain('jq');
-  expect(linesWith(one, whole)).toEqual([expect.stringContaining('in one write')]);
+  expect(JSON.stringify(await linesWith(one))).toContain('--repair');
+  expect(await linesWith(one, whole)).toEqual([expect.stringContaining('in one write')]);
 });

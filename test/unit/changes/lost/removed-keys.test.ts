@@ -1,5 +1,3 @@
-import { execFileSync } from 'node:child_process';
-import { existsSync } from 'node:fs';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { recordLeak } from '../../../../src/features/rotation/leaks/record.ts';
 import { startDueRotations } from '../../../../src/features/rotation/schedule/schedule.ts';
@@ -16,6 +14,7 @@ import {
 } from '../../../support/harness.ts';
 import { inSlack } from '../../../support/in-slack.ts';
 import { wordsOf } from '../../../support/read-card.ts';
+import { runOnFakes } from '../../../support/run-line.ts';
 
 const path = 'apps/web';
 const marked = { 'chatelaine-encryption-keys': 'DATA_KEY=yes' };
@@ -47,21 +46,18 @@ function withoutKey(key = 'DATA_KEY', custom: object = marked, more = {}) {
 
 const named = 'DATA_KEY (last in v1 of kv/apps/web)';
 
-test.skipIf(!existsSync('/usr/bin/jq'))(
-  'status names the key, and its command copies only that key back',
-  async () => {
-    const card = await withoutKey().harness.ask(`secret status ${path}`);
-    expect(card.state).toBe('warning');
-    expect(wordsOf(card)).toContain(named);
-    const command =
-      /bao kv get -version=1 -format=json -mount=kv apps\/web \| jq -e '(.*)' \| bao kv patch -cas=2 /;
-    const [, filter] = command.exec(wordsOf(card))!;
-    const input = JSON.stringify({ data: { data: { a: 'old', DATA_KEY: 'key' } } });
-    expect(JSON.parse(execFileSync('jq', ['-e', filter], { input, encoding: 'utf8' }))).toEqual({
-      DATA_KEY: 'key',
-    });
-  },
-);
+test('status names the key, and its command copies only that key back', async () => {
+  const { harness } = withoutKey();
+  harness.vault.overwrite(path, { a: 'newer' });
+  const card = await harness.ask(`secret status ${path}`);
+  expect(card.state).toBe('warning');
+  expect(wordsOf(card)).toContain(named);
+  expect(await runOnFakes(harness, wordsOf(card))).toMatchObject({ code: 0 });
+  expect(Object.fromEntries(harness.vault.secrets.get(path)!.versions.at(-1)!)).toEqual({
+    a: 'newer',
+    DATA_KEY: canary,
+  });
+});
 
 test.each([`rotate ${path} a`, 'rotate apps/other a', `sync ${path} --restart`])(
   'Slack asks before %s',

@@ -153,7 +153,7 @@ describe('secret set without a page', () => {
     const asked = harness.ask('secret set media/jellyfin api-key');
     await expect.poll(() => harness.messages[0]?.at(-1)?.state).toBe('working');
     const waiting = shownText(harness.messages[0]?.at(-1) ?? { state: 'info', title: '' });
-    expect(waiting).toContain('bao kv patch -cas=7 -mount=kv media/jellyfin api-key=-');
+    expect(waiting).toContain('chatelaine write kv/media/jellyfin api-key --after 7 --request ');
     expect([...harness.leases.stored.keys()].filter((name) => name.startsWith('lock-'))).toEqual([]);
     const known = await harness.vault.metadata('media/jellyfin' as never);
     await harness.vault.patch(
@@ -176,7 +176,7 @@ describe('secret set without a page', () => {
     const asked = harness.ask('secret set home/paperless smtp-password secret-key');
     await expect.poll(() => harness.messages[0]?.at(-1)?.state).toBe('working');
     const waiting = shownText(harness.messages[0]?.at(-1) ?? { state: 'info', title: '' });
-    expect(waiting).toContain('bao kv patch -cas=7 -mount=kv home/paperless smtp-password=- secret-key=@<(');
+    expect(waiting).toContain('chatelaine write kv/home/paperless smtp-password secret-key --after 7 ');
     const { currentVersion } = await harness.vault.metadata('home/paperless' as never);
     const values = ['smtp-password', 'secret-key'].map(
       (name) => [name as KeyName, new SecretValue(brought)] as const,
@@ -217,10 +217,10 @@ describe('secret set without a page', () => {
     await expect.poll(() => harness.messages[0]?.at(-1)?.state).toBe('working');
     expect((await harness.ask('secret rotate media/jellyfin api-key')).state).toBe('success');
     const shown = (): string => shownText(harness.messages[0]?.at(-1) ?? { state: 'info', title: '' });
-    await expect.poll(shown).toContain('bao kv patch -cas=8 -mount=kv media/jellyfin smtp=-');
+    await expect.poll(shown).toContain('chatelaine write kv/media/jellyfin smtp --after 8 ');
     expect(shown()).toContain('waiting for someone to write kv/media/jellyfin (currently v8)');
     expect((await harness.ask('secret rotate media/jellyfin api-key')).state).toBe('success');
-    await expect.poll(shown).toContain('-cas=9');
+    await expect.poll(shown).toContain('--after 9');
     const values = new Map([['smtp' as KeyName, new SecretValue(brought)]]);
     await harness.vault.patch('media/jellyfin' as never, values, 9);
     expect(shownText(await asked)).toContain('detected v10 in Vault, replacing');

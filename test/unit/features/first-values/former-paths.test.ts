@@ -77,7 +77,7 @@ test.each([
   await inSlack(harness, `secret new ${options.name ?? app} --from ${old} --checked`);
   const [{ replyTo, state }] = start.mock.lastCall;
   expect(replyTo).toEqual({ surface: 'slack', user });
-  expect(state.command).toContain(`| {"SESSION_SECRET"}' | bao kv put -cas=0`);
+  expect(state.command).toContain(' SESSION_SECRET --after 0 --from kv/');
 });
 
 test.each([

@@ -28,7 +28,7 @@ test.each([[['#JWT_SECRET']], [[app]]])(
       style: 'primary',
     });
     const { result, text } = await copy();
-    expect(text).toContain('kubectl get secret -n home notebook');
+    expect(text).toContain('--from-secret notebook --for home/notebook --request ');
     harness.vault.overwrite(app, { JWT_SECRET: 'old' });
     expect((await result).state).toBe('success');
     expect([stored(), harness.cluster.restarted]).toEqual([{ JWT_SECRET: 'old' }, [app]]);

@@ -1,4 +1,3 @@
-import { execFileSync } from 'node:child_process';
 import { describe, expect, test } from 'vitest';
 import { checkMessageBlocks } from '../../../../playground/slack/block-kit.ts';
 import { showEntry } from '../../../../playground/text-rendering.ts';
@@ -13,6 +12,7 @@ import { canary } from '../../../support/harness.ts';
 import { openLoss } from '../../../support/lost-data.ts';
 import { wordsOf } from '../../../support/read-card.ts';
 import { failListsOf } from '../../../support/records.ts';
+import { runOnFakes } from '../../../support/run-line.ts';
 import { app, call, openNewApp, waitingSecret } from './new-app.ts';
 
 const generated = expect.stringMatching(/^[A-Za-z0-9]{32}$/);
@@ -165,33 +165,16 @@ describe('without the page', () => {
     const command = world
       .lastCard()
       .lines.map(plainText)
-      .find((line) => line.includes('bao kv'));
+      .find((line) => line.includes('chatelaine write'));
     return { result, command };
-  }
-
-  /** Runs the command in Bash, with a `bao` that prints what it would store. */
-  function runInBash(command: string, input: string) {
-    const bao =
-      'bao() { for each; do case $each in *=@*) echo "${each%%=@*}=$(cat "${each#*=@}")" >&3;; *=-) echo "${each%-}$(cat)" >&3;; esac; done; }; export -f bao';
-    const output = execFileSync('bash', ['-c', `${bao}; exec 3>&1 >/dev/null; ${command}`], {
-      input,
-      encoding: 'utf8',
-    });
-    return Object.fromEntries(
-      output
-        .trim()
-        .split('\n')
-        .map((line) => line.split(/=(.*)/s, 2)),
-    );
   }
 
   test('the command writes the entered keys, and the bot then generates the rest', async () => {
     const world = openNewApp(three);
     const { result, command } = await startWaiting(world);
-    const typed = runInBash(command, 'sk\nnotes\n');
-    expect(typed).toEqual({ OPENAI_API_KEY: 'sk', DB_USER: 'notes' });
+    const typed = { OPENAI_API_KEY: 'sk', DB_USER: 'notes' };
     expect(world.stored()).toBeUndefined();
-    world.harness.vault.put(app, typed, {}, 1);
+    expect(await runOnFakes(world.harness, command, { piped: 'sk\nnotes\n' })).toMatchObject({ code: 0 });
     const card = await result;
     expect([card.state, card.title]).toEqual(['success', `Created 3 values for ${app}`]);
     expect(wordsOf(card)).toContain('--expires DATE');
@@ -229,7 +212,8 @@ describe('without the page', () => {
     const formats = { A: 'password', B: 'hex', C: 'base64', D: 'base64url', E: 'digits' };
     const flags = Object.entries(formats).map(([key, kind]) => `--needs ${key} --source ${key}=${kind}:32`);
     const { result, command } = await startWaiting(world, `--needs DB_USER ${flags.join(' ')}`);
-    const typed = runInBash(command, 'notes\n');
+    await runOnFakes(world.harness, command, { piped: 'notes\n' });
+    const typed = world.stored();
     expect(typed).toEqual({
       DB_USER: 'notes',
       A: generated,
@@ -238,7 +222,6 @@ describe('without the page', () => {
       D: expect.stringMatching(/^[\w-]{32}$/),
       E: expect.stringMatching(/^\d{32}$/),
     });
-    world.harness.vault.put(app, typed, {}, 1);
     expect((await result).state).toBe('success');
     expect(world.stored()).toEqual(typed);
   });

@@ -186,7 +186,7 @@ test('a warning about one lost key doesn’t cover the loss of its whole path', 
 test('an app that begins to read a missing key while its command waits isn’t restarted', async () => {
   const world = await openWorld(routes['set a missing key by command']);
   const result = inSlack(world.harness, await world.line());
-  await waitFor(() => world.lastText().includes('bao kv'), 'the command');
+  await waitFor(() => world.lastText().includes('chatelaine write'), 'the command');
   runOther(world);
   world.vault.overwrite(app, { [world.key]: 'pasted' });
   expect([(await result).state, world.cluster.restarted]).toEqual(['warning', [app]]);
@@ -195,9 +195,9 @@ test('an app that begins to read a missing key while its command waits isn’t r
 test('a permit doesn’t outlast a wait without the lock', async () => {
   const world = await openWorld(routes['set by command']);
   const result = inSlack(world.harness, `secret set ${app} id`);
-  await waitFor(() => world.lastText().includes('-cas=7'), 'the command');
+  await waitFor(() => world.lastText().includes('--after 7'), 'the command');
   await world.ask(`secret rotate ${app} ${world.key} --no-restart`);
-  await waitFor(() => flatText(world.messages[0].at(-1)).includes('-cas=8'), 'the new command');
+  await waitFor(() => flatText(world.messages[0].at(-1)).includes('--after 8'), 'the new command');
   situations.removedKey(world);
   world.vault.overwrite(app, { [world.key]: 'kept', id: 'pasted' });
   await result;

@@ -5,6 +5,7 @@ import { externalSecret, objectName, workload } from '../../../support/fake-clus
 import { admin, canary, grant, openHarness, shell } from '../../../support/harness.ts';
 import { inSlack } from '../../../support/in-slack.ts';
 import { wordsOf, writesBesideLeakRecords } from '../../../support/read-card.ts';
+import { runOnFakes } from '../../../support/run-line.ts';
 
 const path = 'media/flows';
 const call = { signal: new AbortController().signal, requestId: 'test' };
@@ -36,20 +37,27 @@ function open(loss: keyof typeof losses, key = 'token', more = {}) {
 
 const lastCopy = 'Vault has lost “token”, and the Secret media/flows has the last copy';
 
-describe.each<[keyof typeof losses, string]>([
-  ['a deleted path', 'put -cas=0'],
-  ['a removed key', 'patch -cas=8'],
-  ['a deleted version', 'put -cas=7'],
-  ['a destroyed version', 'put -cas=7'],
-])('after %s', (loss, write) => {
+describe.each<[keyof typeof losses, number]>([
+  ['a deleted path', 0],
+  ['a removed key', 8],
+  ['a deleted version', 7],
+  ['a destroyed version', 7],
+])('after %s', (loss, after) => {
   test('status gives the command that copies the value back, and generates nothing', async () => {
-    const card = await open(loss).harness.ask(`secret status ${path}`);
+    const { harness } = open(loss);
+    const card = await harness.ask(`secret status ${path}`);
     expect(wordsOf(card)).toContain(lastCopy);
     expect(wordsOf(card)).toContain(
-      `kubectl get secret -n media flows -o json | jq -e '.data | {"token": (.["token"] // error("no token") | @base64d)}' | bao kv ${write} -mount=kv ${path} -`,
+      `chatelaine write kv/${path} token --after ${after} --from-secret flows --for ${path} --repair --fingerprint `,
     );
     expect(wordsOf(card).includes('bao kv undelete')).toBe(loss === 'a deleted version');
     expect(JSON.stringify(card)).not.toContain('secret rotate');
+    const secrets = { [path]: { token: 'kept', unrelated: 'x' } };
+    expect(await runOnFakes(harness, wordsOf(card), { secrets })).toMatchObject({ code: 0 });
+    expect(harness.vault.store.read(path).data).toEqual({
+      token: 'kept',
+      ...(after === 8 && { other: canary }),
+    });
   });
 
   test('the to-do list leads to the status', async () => {

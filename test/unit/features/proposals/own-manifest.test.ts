@@ -44,7 +44,9 @@ test.each([
 
 test('a user who may only propose gets the Vault command instead', async () => {
   const { harness, keys } = merged(withoutTemplate);
-  expect(shownText(await harness.ask('secret new media/plex claim', syncPerson))).toContain('bao kv put');
+  expect(shownText(await harness.ask('secret new media/plex claim', syncPerson))).toContain(
+    'chatelaine write',
+  );
   expect(keys()).toEqual([]);
 });
 
@@ -66,5 +68,5 @@ test('no Vault command is shown if it would overwrite the last copy', async () =
     syncedResourceVersion: '1-abc',
   });
   const text = shownText(await harness.ask('secret new media/plex claim', syncPerson));
-  expect([text.includes('last copy'), text.includes('bao kv')]).toEqual([true, false]);
+  expect([text.includes('last copy'), text.includes('chatelaine write')]).toEqual([true, false]);
 });

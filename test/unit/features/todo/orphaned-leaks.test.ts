@@ -269,7 +269,7 @@ test.each([
   else {
     const asked = harness.ask(`secret set ${path} token`);
     const last = () => harness.messages.at(-1)?.at(-1);
-    await until('the command is shown', () => JSON.stringify(last() ?? '').includes('kv patch'));
+    await until('the command is shown', () => JSON.stringify(last() ?? '').includes('chatelaine write'));
     harness.vault.overwrite(path, { url: 'https://example.org', token: canary });
     await asked;
     await until(
@@ -298,7 +298,9 @@ test.each([true, false])(
     const asked = provide();
     if (page) await enter(await asked);
     else {
-      await until('the command is shown', () => JSON.stringify(lastCard() ?? '').includes('kv patch'));
+      await until('the command is shown', () =>
+        JSON.stringify(lastCard() ?? '').includes('chatelaine write'),
+      );
       harness.vault.overwrite(app, { [key]: canary });
     }
     await until('the value is delivered', () => 'chatelaine-proven' in harness.vault.store.entry(app).custom);

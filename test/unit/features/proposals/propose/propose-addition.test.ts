@@ -314,7 +314,7 @@ describe('a key that can’t be added is refused before a pull request is opened
       'There is nothing to change in Git, so you need to add this key directly in Vault',
     );
     // A mount with cas_required refuses commands without -cas.
-    expect(text).toContain('bao kv patch -cas=7 -mount=kv media/plex token=-');
+    expect(text).toContain('chatelaine write kv/media/plex token --after 7 --fingerprint ');
     expect(harness.gitHost.did).toEqual([]);
   });
 

@@ -66,7 +66,20 @@ function asVault({ vault }: Fakes, received: Received): Reply {
     return { status: 200, body: { sealed: false, cluster_id: vault.knownClusterId() } };
   const [, kind = '', ...segments] = request.path.split('/');
   const where = { kind, secret: segments.join('/'), visibleUntil: Number.POSITIVE_INFINITY };
-  return handleKv(vault.store, { ...request, ...where, who: 'somebody', product: 'openbao' });
+  const reply = handleKv(vault.store, { ...request, ...where, who: 'somebody', product: 'openbao' });
+  // The mock server's times are whole seconds, but the fake's have milliseconds.
+  const { data } = ('body' in reply ? (reply.body ?? {}) : {}) as { data?: Times };
+  for (const { version, at } of vault.store.entry(where.secret)?.versions.values() ?? []) {
+    const times = data?.version === version ? data : data?.versions?.[version];
+    if (times !== undefined) times.created_time = new Date(at).toISOString();
+  }
+  return reply;
+}
+
+interface Times {
+  version?: number;
+  created_time?: string;
+  versions?: Record<number, Times>;
 }
 
 function asCluster({ cluster }: Fakes, secrets: NonNullable<FakeShell['secrets']>, { url }: Received): Reply {

@@ -61,7 +61,7 @@ test.each([
   const { text } = await openRunning(undefined, { secret }).copy();
   expect(text).toContain(words);
   expect(text).toContain(`kv/${app}: JWT_SECRET, SESSION_SECRET`);
-  expect(text).not.toContain('kubectl');
+  expect(text).not.toContain('chatelaine write');
 });
 
 const references = [{ secret: 'notebook', readAt: 'container-start', isOptional: true }];
@@ -84,6 +84,7 @@ test.each([
 });
 
 const data = { path: 'new', how: 'data', property: 'a', secretKey: 'A' };
+const place = { path: 'new', key: 'a' };
 const template = {
   isPlain: undefined,
   template: { takes: ['a'] },
@@ -91,12 +92,13 @@ const template = {
 };
 
 test.each([
-  ['a renamed key', [], { reads: [data] }, { A: ['new', 'a'] }],
-  ['a new and a shared path', ['new', 'shared'], {}, { '*': ['new'], smtp: [] }],
-  ['a template that copies', ['new'], { ...template, templateKeys: ['A'] }, { A: ['new', 'a'] }],
+  ['a renamed key', [], { reads: [data] }, { A: place }],
+  ['a new and a shared path', ['new', 'shared'], {}, { '*': { path: 'new' }, smtp: {} }],
+  ['a template that copies', ['new'], { ...template, templateKeys: ['A'] }, { A: place }],
   ['a template that computes', ['new'], { ...template, templateKeys: ['A', 'URL'] }, undefined],
   ['two new paths', ['new', 'other'], {}, undefined],
-  ['a decoded value', [], { reads: [{ ...data, decoding: 'Base64' }] }, undefined],
+  ['Auto decoding', [], { reads: [{ ...data, decoding: 'Auto' }] }, { A: { ...place, encoding: 'base64' } }],
+  ['an unknown decoding', [], { reads: [{ ...data, decoding: 'unknown' }] }, undefined],
   ['a generator', ['new'], { hasOtherSources: true }, undefined],
   ['shell syntax', [], { reads: [{ ...data, secretKey: "a'b" }] }, undefined],
 ])('the mapping for %s', (_what, reads, more, expected) => {

@@ -51,7 +51,7 @@ const sections: Readonly<Record<string, readonly Limit[]>> = {
       duration,
     ],
     [
-      'Time that `/secret set` waits for you to write the value, if you use the Vault CLI instead of the web form',
+      'Time that `/secret set` waits for you to write the value, if you use your own Vault login instead of the web form',
       'src/changes/entry/wait.ts',
       'commandTimeoutMs',
       duration,

@@ -86,7 +86,7 @@ requests, or \`recovery\` for snapshots.
 | \`rotate-credential\` | Rotating a key or a database password at its issuer |
 | \`revoke\` | Revoking a replaced credential for \`/secret revoke\` |
 | \`set\` | Writing a value that a user provides |
-| \`set-by-hand\` | Waiting for a user to write a value with the Vault CLI, and then rolling out that value |
+| \`set-by-hand\` | Waiting for a user to write a value with their own Vault login, and then rolling out that value |
 | \`first-values\` | Providing a new app's first values, including any wait for a user's Vault command |
 | \`restore\` | Going back to an earlier version with \`/secret undo\` |
 | \`rollback\` | Automatically undoing a rotation that broke an app. That rotation counts as a failure. |

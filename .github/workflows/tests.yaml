@@ -77,4 +77,5 @@ jobs:
         run: |
           docker run --rm --read-only --cap-drop ALL chatelaine:test secret --help
           docker run --rm --read-only --cap-drop ALL chatelaine:test 2>&1 | grep '^chatelaine: reading the configuration'
+          docker run --rm --read-only --cap-drop ALL chatelaine:test write kv/app 2>&1 | grep 'is missing or not valid'
           docker run --rm --read-only --cap-drop ALL --entrypoint /nodejs/bin/node chatelaine:test /app/worker.js restore | grep '^The worker failed: .* configured'

@@ -216,7 +216,7 @@ describe.concurrent('the Tests workflow’s check of the image', () => {
     expect(await check()).toBe(0);
   });
 
-  test.each(['main.js', 'worker.js'])('fails if %s is broken', async (file) => {
+  test.each(['main.js', 'worker.js', 'write.js'])('fails if %s is broken', async (file) => {
     expect(await check(file)).toBe(1);
   });
 });

@@ -1,10 +1,7 @@
-import { execFile } from 'node:child_process';
-import { promisify } from 'node:util';
 import { FormData, fetch } from 'undici';
+import { lineIn } from '../support/run-line.ts';
+import { runWriteLine } from '../support/run-write.ts';
 import type { RealCluster } from './servers/cluster.ts';
-import { programPath } from './servers/locate.ts';
-
-const run = promisify(execFile);
 
 /** The one-time page's responses to opening it and to submitting the value. */
 export interface PageSaid {
@@ -29,17 +26,13 @@ export async function bringByPage(url: string, ...values: readonly string[]): Pr
   return { opened, given: await answer.text() };
 }
 
-/** Runs a message's command in a shell that is logged in to Vault, and enters each value at its prompt. */
+/** Runs a message's line in a terminal that is logged in to Vault, and enters each value at its prompt. */
 export async function bringByHand(
-  { vault, folder }: Pick<RealCluster, 'vault' | 'folder'>,
+  { vault }: Pick<RealCluster, 'vault'>,
   card: string,
   values: readonly string[],
 ): Promise<void> {
-  const command = /bash -c '[^'\n…]*'/.exec(card)?.[0];
-  if (command === undefined) throw new Error(`no command in: ${card}`);
-  const env = { BAO: await programPath('bao'), BAO_ADDR: vault.address, BAO_TOKEN: vault.rootToken };
-  const typed = `bao() { "$BAO" "$@"; }; export -f bao\n${command}`;
-  const shell = run('bash', ['-c', typed], { env: { ...env, HOME: folder } });
-  shell.child.stdin?.end(`${values.join('\n')}\n`);
-  await shell;
+  const env = { BAO_ADDR: vault.address, BAO_TOKEN: vault.rootToken };
+  const { code, text } = await runWriteLine(lineIn(card), { env, types: values });
+  if (code !== 0) throw new Error(text);
 }

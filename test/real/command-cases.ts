@@ -141,34 +141,12 @@ export const commandCases: Readonly<Record<string, CommandCase>> = {
   'bao kv metadata patch -max-versions=500 ${}': { fill: [['kv/media/app']] },
   'bao kv metadata patch -max-versions=${} ${}': { fill: [['500', 'kv/media/app']] },
   'bao kv metadata patch -custom-metadata=${}=${} ${}': { fill: [['active', 'a', 'kv/media/app']] },
-  "kubectl get secret -n ${} ${} -o json | jq -e '${}' | bao kv ${} -cas=${} -mount=${} ${} -": {
-    fill: [
-      ['default', 'last-copy', '.data | map_values(@base64d)', 'put', '0', 'kv', 'media/lost'],
-      [
-        'default',
-        'last-copy',
-        '.data | {"other": (.["key"] // error("no key") | @base64d)}',
-        'patch',
-        '1',
-        'kv',
-        'media/lost',
-      ],
-    ],
-  },
-  'bao kv get -version=${} -format=json -mount=${} ${} | jq -e \'.data.data | {"${}": (.["${}"] // error("no ${}"))}\' | bao kv patch -cas=${} -mount=${} ${} -':
-    { fill: [['1', 'kv', 'media/lost', 'key', 'key', 'key', '2', 'kv', 'media/lost']] },
   'bao kv get -mount=${} ${}': { fill: [['kv', 'media/app']] },
-  'bao kv get -version=${} -format=json -mount=${} ${} | jq -e \'.data.data // error("no values")${}\' | bao kv ${} -cas=${} -mount=${} ${} -':
-    { runBy: 'test/real/shared-cluster/unread-paths.test.ts' },
   'bao kv delete -versions=${} ${}': { runBy: 'test/real/shared-cluster/unread-paths.test.ts' },
   'bao kv undelete -versions=${} ${}': { fill: [['1', 'kv/media/app']] },
   'bao kv get -mount=${} -field=${} ${}': { fill: [['kv', 'key', 'media/app']] },
   'bao kv rollback -mount=${} -version=${} ${}': { fill: [['kv', '1', 'media/app']] },
   'bao kv metadata delete -mount=${} ${}': { fill: [['kv', 'media/app']] },
-  'put ${} | bao kv ${} ${} ${}': { runBy: 'test/real/changed-secret.test.ts' },
-  'jq -cn ${} "${}" | bao kv patch -method=patch ${} -': {
-    runBy: 'test/real/shared-cluster/nested-keys.test.ts',
-  },
 
   'bao operator init -address=${}': { fill: [['$RAFT_0']] },
   'bao operator unseal -address=${}': { fill: [['$RAFT_0']], typed: ['$SHARE_0', '$SHARE_1', '$SHARE_2'] },

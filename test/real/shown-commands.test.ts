@@ -100,7 +100,6 @@ echo '{"apiVersion": "helm.toolkit.fluxcd.io/v2", "kind": "HelmRelease", "metada
 kubectl create job asked --image=none
 uid=$(kubectl get job asked -o 'jsonpath={.metadata.uid}')
 kubectl run asked --image=none --labels="batch.kubernetes.io/controller-uid=$uid"
-kubectl create secret generic last-copy --from-literal=key=value
 bao kv put -mount=kv -cas=0 media/app key=value
 bao kv delete -mount=kv media/app
 `;

@@ -26,6 +26,23 @@ export function shownCommands({ parsed }: Source): readonly string[] {
   });
 }
 
+/** A pipe between two words or a shell's own script, outside a Markdown table. */
+const shellProgram = /\b(?:ba|z)?sh -c |(?:^|\n)(?!\s*\|)[^\n]*[^|\s] \| (?:\$\{\}|[a-z])/;
+
+/** Nobody can check a program before running it, so values are entered and copied with `chatelaine write`. */
+export function showsShellProgram({ parsed }: Source): boolean {
+  return textsIn(parsed.program).some((text) => shellProgram.test(text));
+}
+
+/** The files that may still show one, and why. */
+export const shellProgramExceptions: Readonly<Record<string, string>> = {
+  'src/adapters/account/reinstall.ts': 'It applies the chart’s manifests, and writes no value to Vault.',
+  'src/features/proposals/apply/cards.ts': 'A SOPS file goes to the cluster, and not to Vault.',
+  'src/features/proposals/plan/collisions.ts': 'The output of talhelper goes to SOPS, and not to Vault.',
+  'src/setup/init/cluster/next-steps.ts': 'Only `init` prints it. A token goes from one cluster to another.',
+  'src/setup/init/worker/admin-steps.ts': 'Only `init` prints them. An admin credential goes into a Secret.',
+};
+
 const knownTexts = new WeakMap<Program, readonly string[]>();
 
 /** Every string and template in a file. */

@@ -23,7 +23,7 @@ import {
   takesPermitsFromTheGate,
   takesSuccessFromTheVerdict,
 } from './rules.ts';
-import { shownCommands } from './shown-commands.ts';
+import { shellProgramExceptions, shownCommands, showsShellProgram } from './shown-commands.ts';
 
 const bot = readSources('src', 'commands');
 const playground = readSources('playground');
@@ -72,6 +72,15 @@ describe('the structure', () => {
   test('every command shown to users is run by a test on the real servers', () => {
     const shown = new Set(bot.flatMap(shownCommands));
     expect([...shown].toSorted()).toEqual(Object.keys(commandCases).toSorted());
+  });
+
+  test('no command that handles a value is shown as a shell program', () => {
+    const files = bot.filter(showsShellProgram).map(({ path }) => path);
+    expect(files.toSorted()).toEqual(Object.keys(shellProgramExceptions).toSorted());
+  });
+
+  test.each(['bash -c ask', 'kubectl get secret a | jq .data'])('`%s` is a shell program', (text) => {
+    expect(showsShellProgram(sourceOf('src/x.ts', `const shown = '${text}';`))).toBe(true);
   });
 
   test('base images are pinned by digest', () => {

@@ -3,7 +3,7 @@
 import { randomBytes, randomUUID } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
-import { basename, delimiter, dirname, resolve } from 'node:path';
+import { basename, dirname, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { z } from 'zod';
 import { openSecretCreator } from '../../adapters/clients/kubernetes/create-secret.ts';
@@ -17,6 +17,7 @@ import { decodeText } from '../../core/formats/yaml.ts';
 import { ClusterName } from '../../core/names/names.ts';
 import { SecretValue } from '../../core/secret-value.ts';
 import { commandHelp } from '../../interfaces/terminal/help-text.ts';
+import { isOnUserPath } from '../../interfaces/terminal/own-program.ts';
 import type { PackagedFiles } from '../../interfaces/terminal/packaged-files.ts';
 import { exitCodes } from '../../interfaces/terminal/result.ts';
 import { initClusterSpec, initSpec, initVaultSpec } from '../../interfaces/terminal/terminal-commands.ts';
@@ -149,16 +150,6 @@ export function commandLine(
   const npmPackage = env['npm_package_json'] && dirname(env['npm_package_json']);
   if (npmPackage === undefined) return `node ${inShell(script)} ${init}`;
   return `npm ${npmPackage === folder ? '' : `--prefix ${inShell(npmPackage)} `}start -- ${init}`;
-}
-
-/**
- * Whether the user's shell will find the script on PATH later. A `node_modules/.bin` directory is ignored, because
- * npx adds it to PATH only until its command ends.
- */
-function isOnUserPath(script: string, env: InstallOptions['env']): boolean {
-  const directory = dirname(script);
-  const entries = (env['PATH'] ?? '').split(delimiter).filter((entry) => entry !== '');
-  return basename(directory) !== '.bin' && entries.some((entry) => resolve(entry) === directory);
 }
 
 interface Session {

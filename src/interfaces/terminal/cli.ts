@@ -9,6 +9,7 @@ import type { CliOptions } from './command-line.ts';
 import { keysAsCsv } from './csv.ts';
 import { isFailing } from './exit-code-flag.ts';
 import { localActor } from './local-actor.ts';
+import { withOwnProgram } from './own-program.ts';
 import { type FindName, withNames } from './people.ts';
 import type { Progress } from './progress.ts';
 import { renderCard, sanitiseJson, type TerminalStyle } from './render-card.ts';
@@ -60,8 +61,9 @@ export function print(
   { output, style, write, writeError = write }: Pick<CliContext, 'output' | 'style' | 'write' | 'writeError'>,
   card: Card | Report,
 ): void {
-  if (output === 'json') write(`${sanitiseJson(JSON.stringify(toStoredCard(card), commandAsCode, 2))}\n`);
-  else (isError(card) ? writeError : write)(renderCard(card, style));
+  if (output !== 'json') return (isError(card) ? writeError : write)(renderCard(card, style));
+  const stored = toStoredCard(withOwnProgram(card, style.program));
+  write(`${sanitiseJson(JSON.stringify(stored, commandAsCode, 2))}\n`);
 }
 
 /**

@@ -1,6 +1,7 @@
 /** Connects the CLI's output to the standard streams of this process. */
 
 import { stripVTControlCharacters } from 'node:util';
+import { programAsStarted } from './own-program.ts';
 import { type PackagedFiles, trackPackagedFiles } from './packaged-files.ts';
 import type { TerminalStyle } from './render-card.ts';
 import type { ShellFormatter } from './shell-commands.ts';
@@ -24,6 +25,7 @@ export function openProcessOutput(
   });
   // See https://no-color.org.
   const colours = stdout.isTTY && (env['NO_COLOR'] ?? '') === '';
+  const program = programAsStarted(process.argv, env);
   const files = trackPackagedFiles(packageRoot);
   // The footnote is for people, so scripts that capture standard error don't get it.
   if (stderr.isTTY) process.once('exit', () => void stderr.write(files.footnote()));
@@ -32,7 +34,7 @@ export function openProcessOutput(
     stream.write(text);
   };
   return {
-    style: { colours, width: stdout.columns || 120, formatCommand, hasLocalTimes: true },
+    style: { colours, width: stdout.columns || 120, formatCommand, program, hasLocalTimes: true },
     packagedFiles: files,
     write: (text) => send(stdout, text),
     writeError: (text) => send(stderr, stderr.isTTY ? text : stripVTControlCharacters(text)),

@@ -11,6 +11,7 @@ import {
 } from '../../core/cards/card.ts';
 import { mapTexts, renderBotCommandsInCard } from '../../core/cards/commands.ts';
 import { describeDuration } from '../../core/time.ts';
+import { withOwnProgram } from './own-program.ts';
 import type { ShellFormatter } from './shell-commands.ts';
 
 export interface TerminalStyle {
@@ -19,6 +20,8 @@ export interface TerminalStyle {
   readonly width: number;
   /** Converts suggested commands for a shell. Without it, they are shown as slash commands. */
   readonly formatCommand?: ShellFormatter;
+  /** The words that start this CLI, for a printed line of `chatelaine write`. */
+  readonly program?: string;
   /** Shows times in the local time zone, instead of as ISO 8601. */
   readonly hasLocalTimes?: boolean;
   /** Leaves out what Slack has under Details. For a person who didn't ask for `--verbose`. */
@@ -51,7 +54,8 @@ function briefCard({ askedBy: _askedBy, ...card }: Card): Card {
   return { ...brief, steps: steps.filter(isShown) };
 }
 
-function adaptCard(original: Card, { formatCommand, hasLocalTimes }: TerminalStyle): Card {
+function adaptCard(given: Card, { formatCommand, program, hasLocalTimes }: TerminalStyle): Card {
+  const original = withOwnProgram(given, program);
   const card = formatCommand === undefined ? original : renderBotCommandsInCard(original, formatCommand);
   return hasLocalTimes === true ? mapTexts(card, (text) => [text].flat().map(withLocalTime)) : card;
 }

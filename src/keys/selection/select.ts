@@ -119,7 +119,7 @@ export function mayBeValue(action: string, typed: readonly KeyName[], unknown: r
 }
 
 export function adviceIfValue(actor: Actor): string {
-  return `If that was a value: ${describeExposure(actor)} Name only the key, and Chatelaine will ask for the value on its one-time page or with the Vault CLI.`;
+  return `If that was a value: ${describeExposure(actor)} Name only the key, and Chatelaine will ask for the value on its one-time page or in your terminal.`;
 }
 
 function unknownKeys(

@@ -66,17 +66,19 @@ describe('the bundle', () => {
       'mcp-protocol.js',
       'package.json',
       'worker.js',
+      'write.js',
     ]);
     const { code, out, err } = await run(['chatelaine.js', '--version'], alone);
     expect({ code, out, err }).toEqual({ code: 0, out: `chatelaine ${version}\n`, err: '' });
   });
 
-  test('keeps the code that reads a value in the worker’s own files', async () => {
+  test('keeps the code that reads a value in the files of the worker and of `write`', async () => {
     const readers = readdirSync(alone).filter(
       (name) =>
         name.endsWith('.js') && readFileSync(join(alone, name), 'utf8').includes('accessing the values of'),
     );
-    expect(readers.map((name) => name === 'worker.js' || isWorkerChunk(name))).toEqual([true]);
+    expect(readers.filter((name) => name !== 'worker.js' && !isWorkerChunk(name))).toEqual(['write.js']);
+    expect(readers).toHaveLength(2);
     expect(readFileSync(join(alone, 'main.js'), 'utf8')).not.toMatch(/worker-\w{8}\.js/);
     // The database drivers are loaded on demand.
     expect(/pg-native|mysql_native_password/.test(readFileSync(join(alone, 'worker.js'), 'utf8'))).toBe(
@@ -86,6 +88,11 @@ describe('the bundle', () => {
     // The CLI loads the file like this, which must not start the worker.
     const load = ['-p', 'typeof require("./worker.js").restoreVersion', '--input-type=commonjs'];
     expect(await run(load, alone)).toEqual({ code: 0, out: 'function\n', err: '' });
+  });
+
+  test('loads `write` from its own file', async () => {
+    const { code, err } = await run(['chatelaine.js', 'write', 'kv/app'], alone);
+    expect([code, err]).toEqual([2, expect.stringContaining('--after is missing')]);
   });
 
   test.each([

@@ -1,7 +1,6 @@
 /** Scenarios in which new apps wait for values that Vault doesn't have yet. */
 
 import { randomBytes } from 'node:crypto';
-import { tmpdir } from 'node:os';
 import { expect } from 'vitest';
 import { findLeaks } from '../../scenarios/bot/find-leaks.ts';
 import { bringByHand, bringByPage, pageLinkIn } from '../bring-value.ts';
@@ -26,12 +25,12 @@ export function firstValuesByCommand(): void {
     ['extract', 'It also generates JWT_SECRET', 1],
   ] as const;
   for (const [reads, words, version] of cases) {
-    scenario(`the Vault command gives first values to an app that uses ${reads}`, (scene) =>
+    scenario(`the printed line gives first values to an app that uses ${reads}`, (scene) =>
       followMessage(scene, { reads, version }, async (app, entered) => {
         const { text } = await app.message('Run this command');
         expect(text).toContain(words);
         expect(await app.stored()).toBeUndefined();
-        await bringByHand({ vault: scene.bot.cluster.vault, folder: tmpdir() }, text, entered);
+        await bringByHand(scene.bot.cluster, text, entered);
       }),
     );
   }
@@ -58,8 +57,8 @@ export function movingApp(): void {
     const app = await applyNewApp(bot, apps.namespace, { keys, running });
     const offer = await app.message('Pods have already started');
     await openChat(bot.slack, alertSeat).press(offer, 'Copy its values into Vault');
-    const [command] = /kubectl get secret .* -mount=kv \S+ -/.exec((await app.message('Run this in')).text);
-    expect(await runCopy(bot.cluster, command)).toMatchObject({ status: 0 });
+    const { text: instructions } = await app.message('chatelaine write');
+    expect(await runCopy(bot.cluster, instructions)).toMatchObject({ status: 0 });
     const { state, text } = await app.result(offer);
     expect(state, text).toBe('success');
     expect(await app.stored()).toEqual({ version: 1, values: running });

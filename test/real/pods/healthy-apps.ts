@@ -2,9 +2,9 @@
 
 import { expect } from 'vitest';
 import { sample } from '../../support/sample.ts';
+import { bringByHand } from '../bring-value.ts';
 import { applyManifests } from '../servers/manifests.ts';
 import { until } from '../servers/until.ts';
-import { vaultCall } from '../support.ts';
 import { externalSecretManifest, scripts, workloadManifest } from './app-manifests.ts';
 import { leaked, rotate } from './commands.ts';
 import { isWaiting, signal } from './pod.ts';
@@ -29,11 +29,10 @@ export function healthyApps(): void {
       const untilSaid = (what: string) =>
         until(async () => chat.transcript().includes(what), { what, deadlineMs: 300_000 });
       await untilSaid('chatelaine write');
-      const { address, rootToken } = bot.cluster.vault;
-      const typo = { options: { cas: 1 }, data: { TOKEN: 'a-mistyped-value' } };
-      await vaultCall(address, rootToken)('PATCH', `kv/data/${app.id}`, typo);
+      const typo = 'a-mistyped-value';
+      await bringByHand(bot.cluster, chat.transcript(), [typo]);
       await untilSaid('the leaked v1 stays readable');
-      expect(await app.runningValues()).toEqual([typo.data.TOKEN]);
+      expect(await app.runningValues()).toEqual([typo]);
       expect(await app.valueInVault(1)).toBe(app.initialValue);
     },
   );

@@ -1,17 +1,17 @@
-import { execFileSync } from 'node:child_process';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { signing, signingKeys } from '../../../playground/configuration.ts';
 import { app, channels, people } from '../../../playground/slack/seed.ts';
 import { type SlackStandIn, startSlack } from '../../../playground/slack/stand-in.ts';
 import { converse } from '../../../playground/text-client.ts';
-import { commandByHand } from '../../../src/changes/entry/command.ts';
+import { writeCommand } from '../../../src/changes/entry/command.ts';
 import { renderShellCommand } from '../../../src/core/cards/shell-command.ts';
 import { KeyName, VaultPath } from '../../../src/core/names/names.ts';
 import { buildBundle } from '../../support/bundle.ts';
 import { type BotProcess, startBotProcess } from '../../support/start-bot.ts';
+import { bringByHand } from '../bring-value.ts';
+import { lineContextOf } from '../copy-secret.ts';
 import { externalSecret } from '../kubernetes-world.ts';
 import { bot } from '../servers/cluster.ts';
-import { programPath } from '../servers/locate.ts';
 import { until } from '../servers/until.ts';
 import { policyInForce, vaultCall, writeBotFiles } from '../support.ts';
 import { useSharedCluster } from './cluster.ts';
@@ -156,24 +156,16 @@ describe('nested keys on real servers', () => {
     expect(await oldest()).toBe('2');
   });
 
-  it.for(['bao', 'vault'])(
-    'shows a command that changes only the nested key when run with %s',
-    async (cli) => {
-      const { address, rootToken } = cluster().vault;
-      const { body } = await vaultCall(address, rootToken)('GET', 'kv/metadata/wiki');
-      const name = KeyName.parse('smtp.password');
-      const where = { path: VaultPath.parse('wiki'), before: body.data.current_version };
-      const command = renderShellCommand(
-        commandByHand('kv', [{ ...where, properties: [{ name, isNested: true }] }]),
-      );
-      const password = `"typed" $with \\ ${cli}`;
-      execFileSync('bash', ['-c', command.replace('| bao ', `| ${await programPath(cli)} `)], {
-        input: `${password}\n`,
-        env: { PATH: process.env['PATH'], VAULT_ADDR: address, VAULT_TOKEN: rootToken },
-      });
-      expect((await inVault())['smtp']).toEqual({ user: 'mailer', password, port: 587 });
-    },
-  );
+  it('shows a line that changes only the nested key', async () => {
+    const { address, rootToken } = cluster().vault;
+    const { body } = await vaultCall(address, rootToken)('GET', 'kv/metadata/wiki');
+    const keys = [{ name: KeyName.parse('smtp.password'), isNested: true }];
+    const writes = [{ path: VaultPath.parse('wiki'), after: body.data.current_version, keys }];
+    const line = renderShellCommand(await writeCommand(lineContextOf(cluster()), { writes }));
+    const password = '"typed" $with \\ signs';
+    await bringByHand(cluster(), line, [password]);
+    expect((await inVault())['smtp']).toEqual({ user: 'mailer', password, port: 587 });
+  });
 
   it.each([
     ['smtp', 'is an object'],

@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
@@ -12,6 +13,7 @@ import { ask, cardsOf, press, pressAndSee } from '../../scenarios/bot/ask.ts';
 import { startReplicaOf } from '../../support/bot-world.ts';
 import { runCopy } from '../copy-secret.ts';
 import { bot } from '../servers/cluster.ts';
+import { programPath } from '../servers/locate.ts';
 import { until } from '../servers/until.ts';
 import { policyInForce, readSecretAsAdmin, vaultCall, writeBotFiles } from '../support.ts';
 import { useSharedCluster } from './cluster.ts';
@@ -51,10 +53,10 @@ describe('what a deleted or moved app leaves in Vault', () => {
   const message = (words: string) =>
     world.slack.until(() => cardsOf(world).find((each) => textOf(each).includes(words)), words);
 
-  async function paste(entry, command: RegExp) {
+  async function paste(entry) {
     const adminFile = join(cluster().folder, 'unread.kubeconfig');
     writeFileSync(adminFile, cluster().admin.exportConfig());
-    const { status, output } = await runCopy({ ...cluster(), adminFile }, command.exec(textOf(entry))[0]);
+    const { status, output } = await runCopy({ ...cluster(), adminFile }, textOf(entry));
     expect([status, output]).toEqual([0, expect.not.stringContaining('CANARY')]);
   }
 
@@ -104,7 +106,7 @@ describe('what a deleted or moved app leaves in Vault', () => {
 
   it('a renamed app gets a copy of its values', async () => {
     await press(world, await message('store/wiki-next needs'), 'Copy from kv/store/wiki');
-    await paste(await message('Copy the values of store/wiki-next'), /bao kv get .* store\/wiki-next -/);
+    await paste(await message('Copy the values of store/wiki-next'));
     expect([await syncedValues('wiki-next'), await inVault('store/wiki')]).toEqual([values, values]);
     await addApp('forum', { dataFrom: [{ extract: { key: 'store/forum' } }] });
   });
@@ -122,7 +124,7 @@ describe('what a deleted or moved app leaves in Vault', () => {
       about: 'elsewhere/forum',
     });
     await press(world, entry, 'Copy from kv/elsewhere/forum');
-    await paste(await message('Copy the values of store/forum'), /bao kv get .* store\/forum -/);
+    await paste(await message('Copy the values of store/forum'));
     expect(await syncedValues('forum')).toEqual(values);
     const seenByOthers = JSON.stringify(world.slack.conversation(people.requester, channels.platform));
     expect(seenByOthers).toContain('store/forum');
@@ -139,7 +141,10 @@ describe('what a deleted or moved app leaves in Vault', () => {
     const list = async () =>
       (await pressAndSee(world, reminder, 'List unread paths', { about: 'SESSION_SECRET' })).text;
     expect(await list()).toContain('store/shop');
-    await paste(reminder, /bao kv delete \S+ kv\/store\/shop/);
+    const [, ...words] = /bao kv delete \S+ kv\/store\/shop/.exec(textOf(reminder))[0].split(' ');
+    const { address, rootToken } = cluster().vault;
+    const env = { HOME: cluster().folder, BAO_ADDR: address, BAO_TOKEN: rootToken };
+    execFileSync(await programPath('bao'), words, { env });
     expect(await list()).not.toContain('store/shop');
     await paste(reminder, /bao kv undelete \S+ kv\/store\/shop/);
     expect(await inVault('store/shop')).toEqual(values);

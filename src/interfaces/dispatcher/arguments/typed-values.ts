@@ -190,7 +190,7 @@ export function typedValueCard(requester: Requester, command?: Command, rawArgs:
       [
         'Commands never take a value. Run ',
         example,
-        ' without it, and Chatelaine will ask you to enter the value on its one-time page or with the Vault CLI.',
+        ' without it, and Chatelaine will ask you to enter the value on its one-time page or in your terminal.',
       ],
       `Nothing was changed. If it wasn’t a value, ${isNew ? 'add that key in a command of its own' : 'check its spelling'}.`,
     ],

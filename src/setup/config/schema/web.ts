@@ -33,7 +33,7 @@ export const Web = z
       .optional()
       .meta({
         description:
-          'Web page where users enter secret values. The `/secret set` command replies with a single-use link to this page. If unset, the reply shows a Vault CLI command for writing the value instead.',
+          'Web page where users enter secret values. The `/secret set` command replies with a single-use link to this page. If unset, the reply shows a `chatelaine write` command for writing the value instead.',
       }),
     metrics: z
       .strictObject({

@@ -2,6 +2,7 @@
 
 import { expect } from 'vitest';
 import { channels, people } from '../../../../playground/slack/seed.ts';
+import { lineIn } from '../../../support/run-line.ts';
 import { numberIn } from '../../follow-cards.ts';
 import { openChat } from '../../pods/chat.ts';
 import { isWaiting, listPods, valueIn } from '../../pods/pod.ts';
@@ -45,11 +46,7 @@ export async function firstValues(loop: Loop): Promise<void> {
   await alerts.press(offer, 'Provide the values');
   await alerts.press(await about('a new installation'), 'It is a new installation');
   const { text: instructions } = await about('Run this command');
-  await loop.person.write(
-    'enter.sh',
-    /bash -c '[^'\n…]*'/.exec(instructions)?.[0] ?? expect.fail(instructions),
-  );
-  await loop.person.type('bash enter.sh', 'sk-from-the-vendor\n');
+  await loop.person.type(lineIn(instructions), 'sk-from-the-vendor\n');
   const { state, text } = await alerts.message(
     'a result',
     (shown) => shown.entry.ts === offer.entry.ts && shown.state !== offer.state && shown.state !== 'working',

@@ -36,6 +36,7 @@ export function showsShellProgram({ parsed }: Source): boolean {
 
 /** The files that may still show one, and why. */
 export const shellProgramExceptions: Readonly<Record<string, string>> = {
+  'src/adapters/account/excess-permissions.ts': 'It searches a list of role bindings, and handles no value.',
   'src/adapters/account/reinstall.ts': 'It applies the chart’s manifests, and writes no value to Vault.',
   'src/features/proposals/apply/cards.ts': 'A SOPS file goes to the cluster, and not to Vault.',
   'src/features/proposals/plan/collisions.ts': 'The output of talhelper goes to SOPS, and not to Vault.',

@@ -33,6 +33,7 @@ import { type CommandContext, defineCommand } from '../../src/interfaces/dispatc
 import { rereadsArgument } from '../../src/interfaces/dispatcher/plan/mounts.ts';
 import type { ValueSubject } from '../../src/keys/values/request.ts';
 import { valueLinkCard } from '../../src/keys/values/request-cards.ts';
+import { answerArgument, answerWait } from './answer.ts';
 
 const schema = z.object({
   target: secretTarget(),
@@ -59,6 +60,11 @@ const schema = z.object({
     isAskedLater: true,
   }),
   path: pathArgument(),
+  answer: answerArgument.optional().meta({
+    title: 'Answer',
+    description: 'Answer or cancel a request that waits for your write. Its message has the exact command',
+    isAskedLater: true,
+  }),
 });
 
 declare module '../../src/core/cards/bot-command.ts' {
@@ -86,6 +92,7 @@ export const set = defineCommand({
   needsPerson: () => true,
   asksAboutMounts: () => true,
   args: schema,
+  variantFor: (rawArgs) => ('answer' in rawArgs ? answerWait : undefined),
   positional: ['target', 'properties'],
   async handler(
     context,

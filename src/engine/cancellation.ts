@@ -1,8 +1,9 @@
-/** Lets a request on any bot pod ask a waiting operation to stop. */
+/** Lets a request on any bot pod ask a waiting operation to stop, or answer its question. */
 
 import { createHash } from 'node:crypto';
 import type { Call } from '../core/async/call.ts';
-import { journalName } from './journal/entry.ts';
+import type { Actor } from '../core/names/names.ts';
+import { journalName, journals } from './journal/entry.ts';
 import type { RequestContext } from './operation.ts';
 import type { RecordStore } from './records/records.ts';
 
@@ -35,6 +36,17 @@ export async function requestCancellation(
     replyTo,
   });
   return true;
+}
+
+/** Returns who has made the request for `subject`, if anyone has. Throws Kubernetes errors. */
+export async function findRequester(
+  records: RecordStore,
+  operationId: string,
+  subject: string,
+  call: Call,
+): Promise<Actor | undefined> {
+  const lease = await records.leases.get(journalName(cancellationId(operationId, subject)), call);
+  return lease && records.readAndLog(journals, lease).record?.actor;
 }
 
 /** Takes a request back, so that an operation which hasn't seen it yet carries on. Throws Kubernetes errors. */

@@ -88,6 +88,8 @@ export interface Operation<State extends z.ZodObject = z.ZodObject, Delivery = u
   isPending?(state: z.infer<State>): boolean;
   /** A step may run again after a crash, so it checks the current state before it acts. */
   readonly steps: readonly OperationStep<z.infer<State>>[];
+  /** Runs once an error has stopped the steps, to keep what is left undone from being forgotten. Safe to repeat. */
+  afterError?(context: StepContext<z.infer<State>>): Promise<void>;
   card(state: z.infer<State>, status: OperationStatus): Card;
   /**
    * Replies to post in the Slack thread under the final card. Editing a card notifies nobody, so these replies reach

@@ -226,7 +226,7 @@ class OperationRun {
         this.#journal.updateUnsaved({ step: index + 1, state: this.#stateToSave() });
       }
     } catch (error) {
-      fault = this.#toStoredErrorOrRethrow(error);
+      fault = await this.#stop(error);
     }
     const tookMs = this.#elapsedMs();
     const successor = this.#findSuccessor(fault);
@@ -248,6 +248,13 @@ class OperationRun {
       this.#call,
     );
     return undefined;
+  }
+
+  async #stop(error: unknown): Promise<JournalEntry['fault']> {
+    const fault = this.#toStoredErrorOrRethrow(error);
+    // Without its view, the operation would act on the default mount.
+    if (fault?.code !== 'config-invalid') await this.#operation.afterError?.(this.#stepContext());
+    return fault;
   }
 
   #findSuccessor(fault: JournalEntry['fault']): OperationStart | undefined {

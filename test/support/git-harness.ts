@@ -208,6 +208,7 @@ export function openGitHarness(options: GitHarnessOptions = {}): GitHarness {
       generatedBy: 'Chatelaine test',
     },
     ports: harness.view,
+    records: recordsIn(harness.leases),
     operations: harness.operations,
     surface: through('surface', keepingSurface(harness)),
     vault: through('vault', harness.vault),

@@ -37,6 +37,7 @@ export const slowUnitTests = [
   'app/write/write',
   'changes/checks/dropped-versions',
   'changes/entry/new-readers',
+  'changes/entry/wait',
   'changes/holders/version-effects',
   'changes/issuers/replace',
   'changes/leaks/finish',

@@ -376,6 +376,7 @@ function proposalOptions(
     gitHost,
     surface,
     freezes,
+    records,
     createDataCheck: createDataChecks({ records, clock }),
     conflictMs,
     pollMs: git.pollSeconds * 1000,

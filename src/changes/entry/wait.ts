@@ -1,31 +1,52 @@
-/** Waits until a person has run the Vault command that a message shows. */
+/** Waits until a receipt or a person says that a new version is the one that a request asked for. */
 
+import { createHash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import { isRecoverable } from '../../core/async/interruption.ts';
 import { poll } from '../../core/async/poll.ts';
 import { retryWhileUnavailable } from '../../core/async/retry.ts';
-import { ChatelaineError } from '../../core/errors.ts';
-import type { KeyName, QualifiedNamespace, ResourceName, VaultPath } from '../../core/names/names.ts';
+import { say, suggest } from '../../core/cards/message.ts';
+import { ChatelaineError, isKnownError } from '../../core/errors.ts';
+import type { Actor, QualifiedNamespace, ResourceName } from '../../core/names/names.ts';
+import { listInProse } from '../../core/text.ts';
+import { findRequester } from '../../engine/cancellation.ts';
 import type { Lock, StepContext } from '../../engine/operation.ts';
-import { existingKeys } from '../../keys/selection/existing.ts';
-import { findLeaves } from '../../keys/selection/nested.ts';
+import { isFromTerminal } from '../../engine/records/signature.ts';
 import type { DeliveryState } from '../delivery/state.ts';
 import { recordRolloutBaselines } from '../delivery/steps/prepare.ts';
+import { rememberWrite } from '../write/record-version.ts';
+import { withAnswers } from './cards.ts';
+import { type AwaitedWrite, findNewVersion, type NewVersion } from './new-versions.ts';
+import { type EntryAnswer, type EntryProgress, subjectOfAnswer, type WaitingState } from './progress.ts';
+import { findWaitingRequests } from './waiting-requests.ts';
 
-type Context = StepContext<DeliveryState>;
+type Context = StepContext<DeliveryState & WaitingState>;
 
 interface CommandWait {
+  /** An undo leaves no receipt, and a copy may have no key for some of its paths. */
+  readonly kind: 'entry' | 'copy' | 'undo';
+  readonly question: string;
   /** The wait ends once all these ExternalSecrets are deleted. */
   readonly targets: readonly string[];
   /** When to stop waiting, in ISO 8601. */
   readonly until: string;
   readonly pollMs: number;
   readonly locks: readonly Lock[];
-  isWritten(): Promise<boolean>;
+  writes(): readonly AwaitedWrite[];
+  /** Saves these writes' new `before`, with a command for them, because the old one's check-and-set would fail. */
+  renew(open: readonly AwaitedWrite[]): Promise<void>;
+  /** Throws not-permitted unless this person could have made the request. */
+  check(actor: Actor): void;
+  /** The error if no version has appeared in time. */
+  nobodyWrote(): ChatelaineError;
   /** Throws to end the wait. */
   assertWanted?(): Promise<void>;
   databaseBaselines?(): Promise<DeliveryState['databaseUsers']>;
 }
+
+type Evidence = NonNullable<EntryProgress['evidence']>;
+
+type Decision = Evidence | 'renew' | 'ask' | 'wait';
 
 /** How long to wait for another operation to release a path's lock. */
 const lockTimeoutMs = 15 * 60_000;
@@ -33,43 +54,212 @@ const lockTimeoutMs = 15 * 60_000;
 /** How long a person has to run the command. */
 const commandTimeoutMs = 60 * 60_000;
 
+/** How long a version may lack a receipt before the message asks. */
+const receiptTimeoutMs = 30_000;
+
+/** The CLI saves its receipt just after the version, so even a script's request waits this long. */
+const receiptDelayMs = 3_000;
+
 export function commandDeadline(now: number): string {
   return new Date(now + commandTimeoutMs).toISOString();
 }
 
-/** Holds no lock while it waits, and then takes the locks. Returns false if nobody wrote in time. Safe to repeat. */
-export async function awaitCommand(context: Context, wait: CommandWait): Promise<boolean> {
-  const { clock, call } = context;
-  await retryWhileUnavailable(clock, call, () => context.lock([]));
-  if (!(await awaitWrite(context, wait))) return false;
-  const options = { also: ['already-at-work'], timeoutMs: lockTimeoutMs } as const;
-  await retryWhileUnavailable(clock, call, () => context.lock(wait.locks), options);
-  return true;
+/**
+ * Holds no lock while it waits, and then takes the locks. Afterwards, the state's `entry` has the versions. Throws
+ * deadline-passed or cancelled. Safe to repeat.
+ */
+export function awaitCommand(context: Context, wait: CommandWait): Promise<Evidence> {
+  return new EntryWait(context, wait).run();
 }
 
-/**
- * Keeps waiting while Vault is unavailable. External Secrets may sync the version, and pods and database operators may
- * react, before the bot notices it. The baselines therefore date from the last poll that didn't find it.
- */
-function awaitWrite(context: Context, wait: CommandWait): Promise<boolean> {
-  const timeLeftMs = (): number => Date.parse(wait.until) - context.clock.now();
-  const unknown = (error: unknown): undefined => {
-    if (!isRecoverable(error, context.call)) throw error;
-    return undefined;
-  };
-  return poll(context, { intervalMs: () => Math.max(0, Math.min(wait.pollMs, timeLeftMs())) }, async () => {
-    const { consumers, databaseUsers } = context.state;
-    const baselines = {
-      consumers: await recordRolloutBaselines(context),
-      databaseUsers: (await wait.databaseBaselines?.().catch(unknown)) ?? databaseUsers,
-    };
-    const isWritten = await wait.isWritten().catch(unknown);
-    if (isWritten) return true;
-    await wait.assertWanted?.();
-    if (isWritten === false) assertNotDeleted(context, wait.targets);
-    if (isWritten === false && !isDeepStrictEqual(baselines, { consumers, databaseUsers }))
+/** Puts the versions that a wait has seen on the to-do list, for an operation that won't deliver them. */
+export async function rememberUndelivered(context: StepContext<WaitingState>): Promise<void> {
+  for (const { path, version } of context.state.entry?.seen ?? [])
+    await rememberWrite(context, path, version);
+}
+
+class EntryWait {
+  readonly #context: Context;
+  readonly #wait: CommandWait;
+  #found: readonly NewVersion[] = [];
+  /** When the versions in `#found` first appeared. */
+  #since = 0;
+
+  constructor(context: Context, wait: CommandWait) {
+    this.#context = context;
+    this.#wait = wait;
+  }
+
+  async run(): Promise<Evidence> {
+    const { clock, call, lock } = this.#context;
+    const patience = { also: ['already-at-work'], timeoutMs: lockTimeoutMs } as const;
+    for (;;) {
+      await retryWhileUnavailable(clock, call, () => lock([]));
+      await this.#awaitDecision();
+      await retryWhileUnavailable(clock, call, () => lock(this.#wait.locks), patience);
+      // The operation that had the lock may have written or claimed a version.
+      const decision = await retryWhileUnavailable(clock, call, () => this.#look());
+      if (decision === 'renew') await this.#renew();
+      else if (decision !== 'ask' && decision !== 'wait') {
+        await this.#context.save({ entry: { seen: this.#seen(), evidence: decision } });
+        return decision;
+      }
+    }
+  }
+
+  /**
+   * Keeps waiting while Vault is unavailable. External Secrets may sync the version, and pods and database operators may
+   * react, before the bot notices it. The baselines therefore date from the last poll that didn't find it.
+   */
+  async #awaitDecision(): Promise<void> {
+    const [context, wait] = [this.#context, this.#wait];
+    const timeLeftMs = (): number => Date.parse(wait.until) - context.clock.now();
+    const intervalMs = (): number =>
+      Math.max(0, Math.min(this.#seen().length > 0 ? 1_500 : wait.pollMs, timeLeftMs()));
+    await poll(context, { intervalMs }, async () => {
+      const baselines = await this.#readBaselines();
+      const decision = await this.#orUnknown(this.#look());
+      if (decision === 'ask' || decision === 'wait') await this.#keepWaiting(decision, baselines);
+      else if (decision !== undefined) return true;
+      await wait.assertWanted?.();
+      if (await this.#orUnknown(context.isCancelled(subjectOfAnswer(context.state, 'cancel'))))
+        throw stopped(context.state, 'cancelled', 'the request was cancelled');
+      if (timeLeftMs() > 0) return undefined;
+      if (this.#seen().length === 0) throw wait.nobodyWrote();
+      throw stopped(context.state, 'deadline-passed', 'nobody confirmed the new version in time');
+    });
+  }
+
+  async #readBaselines(): Promise<Pick<DeliveryState, 'consumers' | 'databaseUsers'>> {
+    const consumers = await recordRolloutBaselines(this.#context);
+    const users = await this.#orUnknown(this.#wait.databaseBaselines?.());
+    return { consumers, databaseUsers: users ?? this.#context.state.databaseUsers };
+  }
+
+  async #keepWaiting(decision: 'ask' | 'wait', baselines: Partial<DeliveryState>): Promise<void> {
+    const context = this.#context;
+    const { consumers, databaseUsers, entry: { seen: shown, question } = { seen: [] } } = context.state;
+    const seen = this.#seen();
+    const asked = decision === 'ask' ? questionAbout(this.#found) : undefined;
+    if (asked !== question || !isDeepStrictEqual(seen, shown))
+      await context.save({ entry: { seen, question: asked } });
+    if (asked !== undefined && asked !== question) await this.#askInTerminal(asked);
+    assertNotDeleted(context, this.#wait.targets);
+    if (seen.length === 0 && !isDeepStrictEqual(baselines, { consumers, databaseUsers }))
       context.update(baselines);
-    return timeLeftMs() <= 0 ? false : undefined;
+  }
+
+  /** A terminal that can't redraw doesn't show a working card's changes. */
+  async #askInTerminal(asked: string): Promise<void> {
+    const { actor, state, requestId } = this.#context;
+    if (actor.surface !== 'terminal') return;
+    const card = { state: 'warning', title: 'Answer from another terminal' } as const;
+    const status = { phase: 'working', requestId } as const;
+    await this.#context.reply(withAnswers(card, state, status, this.#wait.question), `question ${asked}`);
+  }
+
+  async #look(): Promise<Decision> {
+    const context = this.#context;
+    const found = await Promise.all(this.#wait.writes().map((each) => findNewVersion(context, each)));
+    if (!isDeepStrictEqual(found, this.#found)) this.#since = context.clock.monotonic();
+    this.#found = found;
+    const owners = new Set(found.map(({ owner }) => owner));
+    if (owners.has('other')) return 'renew';
+    if (!owners.has('none') && !owners.has('unknown')) return 'receipt';
+    if (this.#seen().length === 0 || (owners.has('none') && this.#wait.kind !== 'copy')) return 'wait';
+    return this.#decideWithoutReceipt(owners.has('none'));
+  }
+
+  async #decideWithoutReceipt(isPartial: boolean): Promise<Decision> {
+    const { clock, state } = this.#context;
+    const question = questionAbout(this.#found);
+    if (await this.#hasAnswer(`no-${question}`)) return 'renew';
+    if (await this.#hasAnswer(`yes-${question}`)) return 'answer';
+    const waitedMs = clock.monotonic() - this.#since;
+    if (await this.#needsNoAnswer()) return waitedMs >= this.#delayMs(isPartial) ? 'none' : 'wait';
+    const isDue = waitedMs >= receiptTimeoutMs || state.entry?.question !== undefined;
+    return isDue || (await this.#hasAnswer('written')) ? 'ask' : 'wait';
+  }
+
+  /** The command writes one path after another. */
+  #delayMs(isPartial: boolean): number {
+    if (this.#wait.kind === 'undo') return 0;
+    return isPartial ? receiptTimeoutMs : receiptDelayMs;
+  }
+
+  /** A script can't answer, and an undo mustn't wait while an app is down. */
+  async #needsNoAnswer(): Promise<boolean> {
+    const context = this.#context;
+    if (context.actor.surface !== 'terminal' && this.#wait.kind !== 'undo') return false;
+    const paths = this.#found.map(({ path }) => path);
+    return (await findWaitingRequests(context, paths)).every((each) => each.requestId === context.requestId);
+  }
+
+  /** Threat: someone with a terminal's or an agent's signing key stores an answer without the command. */
+  async #hasAnswer(answer: EntryAnswer): Promise<boolean> {
+    const { records, id, state, call } = this.#context;
+    const actor = await findRequester(records, id, subjectOfAnswer(state, answer), call);
+    if (actor === undefined || isFromTerminal({ actor }, 'agent')) return false;
+    try {
+      this.#wait.check(actor);
+      return true;
+    } catch (error) {
+      if (!isKnownError(error, 'not-permitted')) throw error;
+      return false;
+    }
+  }
+
+  /** A path that this request's command has written is left out, unless it is part of an incomplete copy. */
+  async #renew(): Promise<void> {
+    const { clock, call } = this.#context;
+    const open = this.#wait.writes().flatMap((write, index) => {
+      const { owner, newest } = this.#found[index] as NewVersion;
+      return owner === 'request' && this.#wait.kind !== 'copy' ? [] : { ...write, before: newest };
+    });
+    this.#context.update({ entry: { seen: [] } });
+    await retryWhileUnavailable(clock, call, () => this.#wait.renew(open));
+    this.#found = [];
+  }
+
+  #seen(): EntryProgress['seen'] {
+    return this.#found
+      .filter(({ owner }) => owner === 'request' || owner === 'unknown')
+      .map(({ path, version }) => ({ path, version }));
+  }
+
+  async #orUnknown<Result>(work: Promise<Result> | undefined): Promise<Result | undefined> {
+    try {
+      return await work;
+    } catch (error) {
+      if (!isRecoverable(error, this.#context.call)) throw error;
+      return undefined;
+    }
+  }
+}
+
+function questionAbout(found: readonly NewVersion[]): string {
+  const versions = found.map(({ path, version, createdTime }) => [path, version, createdTime]);
+  return createHash('sha256').update(JSON.stringify(versions)).digest('hex').slice(0, 8);
+}
+
+function describeSeen({ mount, entry }: WaitingState): string | undefined {
+  const versions = (entry?.seen ?? []).map(({ path, version }) => `v${version} of ${mount}/${path}`);
+  if (versions.length === 0) return undefined;
+  return `Vault has ${listInProse(versions)}, which External Secrets may have synced. Chatelaine hasn’t synced or restarted anything.`;
+}
+
+function stopped(
+  state: WaitingState,
+  code: 'cancelled' | 'deadline-passed',
+  problem: string,
+): ChatelaineError {
+  const { target } = state;
+  return new ChatelaineError({
+    code,
+    activity: `waiting for the values of ${target}`,
+    problem,
+    state: describeSeen(state) ?? 'Nothing was changed.',
+    next: say`If Vault has every key with the right value, run ${suggest('secret sync', { target })}.`,
   });
 }
 
@@ -85,15 +275,4 @@ function assertNotDeleted({ cluster, secretSync }: Context, targets: readonly st
     state: 'Chatelaine wrote nothing, and any values stay in Vault.',
     next: 'Don’t run the command that was shown. If the app was moved, start again with its new name.',
   });
-}
-
-/** Returns those of the keys that the path's newest version has. */
-export async function keysInVault(
-  context: Context,
-  path: VaultPath,
-  keys: readonly KeyName[],
-): Promise<readonly KeyName[]> {
-  if (keys.length === 0) return [];
-  const { names } = findLeaves(await existingKeys(context.vault, path, context.within(10_000)));
-  return keys.filter((key) => names.includes(key));
 }

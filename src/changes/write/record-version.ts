@@ -153,7 +153,7 @@ export async function recordAuthor(
 }
 
 /** Keeps the version on the to-do list. Not for lasting errors, after which no sync could close the item. */
-async function rememberWrite(
+export async function rememberWrite(
   context: Parameters<typeof recordAuthor>[0],
   path: VaultPath,
   version: number,

@@ -55,6 +55,8 @@ export interface VersionState extends DeliveryState, Pick<ValueWrite, 'issued' |
   readonly untracked?: 'writer-unknown' | 'metadata-full' | undefined;
   /** Set if a person writes the version with this command. */
   readonly command?: string | undefined;
+  /** Set if nothing shows that the person's version replaces a leaked value. */
+  readonly keepsLeak?: true | undefined;
 }
 
 /** The schema of `VersionState`. It contains no value, and nothing from which a value could be derived. */

@@ -46,7 +46,7 @@ function valueRecordsOf(
   });
   // An unconfirmed restore counts, or the list would ask to revoke a value that is probably back in use.
   const isOwn = state.write.state === 'written' || (state.command ?? state.restores) !== undefined;
-  if (isOwn || Object.keys(patch).length === 0) return patch;
+  if ((isOwn && !state.keepsLeak) || Object.keys(patch).length === 0) return patch;
   context.update({ untracked: 'writer-unknown' });
   return {};
 }

@@ -37,6 +37,7 @@ export function describeOtherGroups(): string {
 /** Flags that a message offers when they are needed. The help in Slack explains them only under Details. */
 const rareFlags: ReadonlySet<string> = new Set([
   'alphabet',
+  'answer',
   'before',
   'cancel',
   'from',

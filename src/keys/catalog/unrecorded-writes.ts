@@ -1,4 +1,4 @@
-/** Remembers in Leases the versions that the bot wrote, but couldn't record in Vault. They would pass for someone else's. */
+/** Remembers in Leases the versions that the bot wrote or waited for, but didn't record in Vault. They would pass for someone else's. */
 
 import { createHash } from 'node:crypto';
 import { z } from 'zod';

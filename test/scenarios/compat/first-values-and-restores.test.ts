@@ -1,9 +1,11 @@
 /* The current code finishes the first values that v0.6.0 began, and obeys what it stored about restores and unproven values. */
+
 import { expect, test } from 'vitest';
+import { confirmVersion } from '../../support/by-hand.ts';
 import { buttonsOf, cardsOf } from '../bot/ask.ts';
 import { reservePorts } from './support/configuration.ts';
 import { addApp, addNewApp, openHoldsWorld, startBot } from './support/holds.ts';
-import { ada, alertsChannel, enterValue } from './support/installation.ts';
+import { ada, alertsChannel, channel, enterValue } from './support/installation.ts';
 import { parseLine } from './support/product.ts';
 import { openRelease } from './support/releases.ts';
 import { setMetadata } from './support/restore.ts';
@@ -35,6 +37,7 @@ test('another bot takes over the wait for an entered value, and generates the re
   world.putLease(waiting.lease);
   world.vault.write('media/chat', { OPENAI_API_KEY: entered }, 'ada');
   await startBot(world);
+  await confirmVersion(world, ada, channel);
   await expect.poll(() => world.vault.read('media/chat').data).toEqual(chat);
 });
 

@@ -1,6 +1,8 @@
 /* The current code obeys the answers that v0.7.0's gate got, finishes its copies, and keeps its to-do items and unread paths. */
+
 import { describe, expect, test } from 'vitest';
 import type { KubeObject } from '../../../playground/kubernetes/api/kube-object.ts';
+import { confirmVersion, leaveReceiptInWorld } from '../../support/by-hand.ts';
 import { buttonsOf, cardsOf } from '../bot/ask.ts';
 import {
   addApp,
@@ -180,6 +182,7 @@ describe('the answer that a running app’s values may be replaced', () => {
 
   async function keysAfterEntry(world: HoldsWorld): Promise<readonly string[]> {
     world.vault.write('media/ledger', { OPENAI_API_KEY: 'an-entered-throw-away-value' }, 'ada');
+    await confirmVersion(world, ada, channel);
     await expect
       .poll(() => journalsOf(world, 'first-values').some(({ phase }) => phase === 'working'))
       .toBe(false);
@@ -245,6 +248,7 @@ describe.each([
     expect(world.vault.read(path)).toBeUndefined();
     // A stopping bot would wait for the copy.
     world.vault.write(path, valuesOf(keys), 'ada');
+    await leaveReceiptInWorld(world, path);
   });
 
   test('is finished by another bot, and keeps the values and their marks', async () => {
@@ -254,6 +258,7 @@ describe.each([
     world.putLease(sample.lease);
     await startBot(world);
     world.vault.write(path, valuesOf(keys), 'ada');
+    await confirmVersion(world, ada, channel);
     await expect.poll(() => textAt(world, ts)).toMatch(/^✅/);
     expect(world.vault.read(path).data).toEqual(valuesOf(keys));
     expect(world.vault.custom(path)['chatelaine-encryption-keys']).toBe(marks);

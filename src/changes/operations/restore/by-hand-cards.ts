@@ -4,6 +4,7 @@ import { botCommand } from '../../../core/cards/bot-command.ts';
 import type { Card, Step, Text } from '../../../core/cards/card.ts';
 import { parseShellCommand } from '../../../core/cards/shell-command.ts';
 import type { OperationStatus } from '../../../engine/operation.ts';
+import { stoppedWaitCard, undoQuestion, withAnswers } from '../../entry/cards.ts';
 import { isOtherVersion } from '../../write/compare-restored.ts';
 import type { SetByHandState } from '../set/state.ts';
 import { versionCard } from '../version/cards.ts';
@@ -15,7 +16,7 @@ import { effectLines, withHazards } from './effects.ts';
  */
 export function undoCard(state: SetByHandState, restores: number, status: OperationStatus): Card {
   const { target, write } = state;
-  if (status.fault?.code === 'cancelled') return cancelledCard(state);
+  if (status.fault?.code === 'cancelled') return cancelledCard(state, status.fault.state);
   const card = versionCard(state, status, {
     gerund: 'Undoing',
     done: 'changed',
@@ -25,19 +26,14 @@ export function undoCard(state: SetByHandState, restores: number, status: Operat
     isWriterKnown: true,
     lines: [...effectLines(state, status), ...state.warnings, ...rollbackLines(state, restores, status)],
   });
-  if (status.phase === 'working') {
-    const cancel = {
-      label: 'Cancel',
-      command: botCommand('secret undo', { target, cancel: status.requestId }),
-    };
-    const canCancel = write.version === undefined && status.requestId !== undefined;
-    return {
-      ...card,
-      title: `Undoing the changes to ${target} since v${restores}`,
-      actions: canCancel ? [cancel] : [],
-    };
-  }
-  if (write.version === undefined) return { ...card, title: `The change to ${target} was not undone` };
+  if (status.phase === 'working')
+    return withButtons(
+      { ...card, title: `Undoing the changes to ${target} since v${restores}` },
+      state,
+      status,
+    );
+  if (write.version === undefined)
+    return stoppedWaitCard(state, status) ?? { ...card, title: `The change to ${target} was not undone` };
   if (isOtherVersion(state)) {
     const title = `v${write.version} of ${target} is not a copy of v${restores}`;
     return {
@@ -51,13 +47,21 @@ export function undoCard(state: SetByHandState, restores: number, status: Operat
     : { ...card, title: [card.title, ` (after the undo to v${restores})`].flat() };
 }
 
-function cancelledCard({ target }: SetByHandState): Card {
+function withButtons(card: Card, state: SetByHandState, status: OperationStatus): Card {
+  const { target, write, entry } = state;
+  if (write.version !== undefined || status.requestId === undefined) return { ...card, actions: [] };
+  if (entry?.question !== undefined) return withAnswers(card, state, status, undoQuestion);
+  const command = botCommand('secret undo', { target, cancel: status.requestId });
+  return { ...card, actions: [{ label: 'Cancel', command }] };
+}
+
+function cancelledCard({ target }: SetByHandState, state: string): Card {
   return {
     state: 'info',
     title: `Cancelled the undo of ${target}`,
     lines: [
       [
-        'Nothing was changed. If you run the Vault command anyway, follow it with ',
+        `${state} If you run the Vault command anyway, follow it with `,
         botCommand('secret sync', { target }),
         '.',
       ],

@@ -1,18 +1,19 @@
 /** The operation that delivers a version that a person writes with the Vault CLI. */
 
-import { isRecoverable } from '../../../core/async/interruption.ts';
 import { retryWhileUnavailable } from '../../../core/async/retry.ts';
 import { say, suggest } from '../../../core/cards/message.ts';
 import { renderShellCommand } from '../../../core/cards/shell-command.ts';
 import { ChatelaineError } from '../../../core/errors.ts';
 import { formatObjectName, namespaceOf } from '../../../core/names/names.ts';
 import { defineOperation, type StepContext } from '../../../engine/operation.ts';
-import { readVersionRecords } from '../../../keys/metadata/versions.ts';
+import { findUnreplacedLeaks } from '../../../keys/state/leaks-in-use.ts';
+import { setupOf } from '../../../keys/state/read.ts';
 import { timeToVerifyMs } from '../../delivery/inventory.ts';
 import { recordDatabaseBaselines } from '../../delivery/steps/await-databases.ts';
+import { keysQuestion, undoQuestion } from '../../entry/cards.ts';
 import { writeCommand } from '../../entry/command.ts';
 import { withNewReaders } from '../../entry/new-readers.ts';
-import { awaitCommand, keysInVault } from '../../entry/wait.ts';
+import { awaitCommand, rememberUndelivered } from '../../entry/wait.ts';
 import { withRestoredBaselines } from '../../holders/pending-passwords.ts';
 import { compareRestored } from '../../write/compare-restored.ts';
 import { changeOfVersion, describeSubject, touchedByVersion, versionFacts } from '../../write/state.ts';
@@ -43,6 +44,10 @@ export const setByHand = defineOperation({
   touches: touchedByVersion,
   timeToVerifyMs,
   ...afterVersion,
+  async afterError(context) {
+    const { recorded, unrecorded } = context.state;
+    if ((recorded ?? unrecorded) === undefined) await rememberUndelivered(context);
+  },
   steps: versionSteps<SetByHandState>({
     name: 'wait',
     action: 'set',
@@ -51,50 +56,44 @@ export const setByHand = defineOperation({
   }),
 });
 
-/**
- * Waits for the person's version. Versions that the bot's other operations write meanwhile, such as a rotation of a
- * sibling key, are ignored; those operations record their versions before they release the lock. So is a version that
- * lacks one of the keys. The displayed command is then updated to the new version number,
- * since its check-and-set would otherwise fail.
- */
 async function wait(context: StepContext<SetByHandState>): Promise<void> {
-  if (isWriteFinished(context.state.write)) return;
-  for (;;) {
-    const { before, path, lock: key, target, until } = context.state;
-    const hasWritten = await awaitCommand(context, {
-      targets: context.state.readers.map(formatObjectName),
-      until,
-      pollMs: 5_000,
-      locks: [{ key, what: `delivering the new version of ${target}` }],
-      isWritten: async () =>
-        (await context.vault.metadata(path, context.within(10_000))).currentVersion > before,
-      assertWanted: () => assertNotCancelled(context),
-      databaseBaselines: () => renewDatabaseBaselines(context),
-    });
-    if (!hasWritten) throw nobodyWrote(context.state);
-    const metadata = await retryWhileUnavailable(context.clock, context.call, () =>
-      context.vault.metadata(path, context.call),
-    );
-    const version = metadata.currentVersion;
-    const recorded = new Set(readVersionRecords(metadata).map((record) => record.version));
-    const written = Array.from({ length: version - before }, (_, index) => before + 1 + index);
-    if (!written.every((each) => recorded.has(each)) && (await hasAllKeys(context)))
-      return saveWrite(context, version);
-    if (context.state.restores !== undefined) throw changedMeanwhile(context.state, version);
-    const permit = await retryWhileUnavailable(context.clock, context.call, () => context.passGate());
-    const writes = [{ path, after: version, keys: context.state.properties }];
-    const command = await writeCommand(context, { writes, request: context.id }, permit);
-    await context.save({ before: version, command: renderShellCommand(command) });
-  }
+  const { write, path, lock: key, target, until, readers, properties, restores } = context.state;
+  if (isWriteFinished(write)) return;
+  const isUndo = restores !== undefined;
+  const keys = isUndo ? [] : properties.map(({ name }) => name);
+  const evidence = await awaitCommand(context, {
+    kind: isUndo ? 'undo' : 'entry',
+    question: isUndo ? undoQuestion : keysQuestion(keys),
+    targets: readers.map(formatObjectName),
+    until,
+    pollMs: 5_000,
+    locks: [{ key, what: `delivering the new version of ${target}` }],
+    writes: () => [{ path, before: context.state.before, keys }],
+    renew: ([open]) => renew(context, open?.before ?? context.state.before),
+    check: (actor) => checkSet({ ...context, state: context.state, actor }),
+    nobodyWrote: () => nobodyWrote(context.state),
+    databaseBaselines: () => renewDatabaseBaselines(context),
+  });
+  if (evidence === 'none' && !isUndo) await keepLeaksOpen(context);
+  for (const { version } of context.state.entry?.seen ?? []) await saveWrite(context, version);
 }
 
-async function hasAllKeys(context: StepContext<SetByHandState>): Promise<boolean> {
-  const { path, properties, restores } = context.state;
-  const keys = restores === undefined ? properties.map(({ name }) => name) : [];
-  const found = await retryWhileUnavailable(context.clock, context.call, () =>
-    keysInVault(context, path, keys),
+async function renew(context: StepContext<SetByHandState>, before: number): Promise<void> {
+  const { path, properties: keys, restores } = context.state;
+  if (restores !== undefined) throw changedMeanwhile(context.state, before);
+  const line = { writes: [{ path, after: before, keys }], request: context.id };
+  const command = await writeCommand(context, line, await context.passGate());
+  await context.save({ before, command: renderShellCommand(command) });
+}
+
+/** The version may have changed another key, and still hold the leaked value. */
+async function keepLeaksOpen(context: StepContext<SetByHandState>): Promise<void> {
+  const { clock, call, vault, state } = context;
+  const metadata = await retryWhileUnavailable(clock, call, () => vault.metadata(state.path, call));
+  const isLeaked = findUnreplacedLeaks(setupOf(context, state.path), metadata).some(({ key }) =>
+    state.properties.some(({ name }) => name === key),
   );
-  return found.length === keys.length;
+  if (isLeaked) context.update({ keepsLeak: true, leakedVersions: undefined });
 }
 
 /** The person has written with their own login, so a new reader outside the grant doesn't stop the delivery to the others. */
@@ -119,24 +118,6 @@ async function saveWrite(context: StepContext<SetByHandState>, version: number):
   await context.save({
     write: { state: 'unknown', version },
     ...(mismatch && { others: [...others, mismatch] }),
-  });
-}
-
-/** Throws cancelled if someone pressed Cancel on an undo. If that can't be checked, the next poll tries again. */
-async function assertNotCancelled(context: StepContext<SetByHandState>): Promise<void> {
-  const { target, restores } = context.state;
-  if (restores === undefined) return;
-  const isCancelled = await context.isCancelled(target).catch((error: unknown) => {
-    if (!isRecoverable(error, context.call)) throw error;
-    return false;
-  });
-  if (!isCancelled) return;
-  throw new ChatelaineError({
-    code: 'cancelled',
-    activity: `undoing the change to ${target}`,
-    problem: 'the request was cancelled',
-    state: 'Nothing was changed.',
-    next: say`To start again, run ${suggest('secret undo', { target })}.`,
   });
 }
 

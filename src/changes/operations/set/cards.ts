@@ -1,9 +1,16 @@
 /** The cards of `/secret set`. */
 
-import type { Card, Step } from '../../../core/cards/card.ts';
+import type { Card, Step, Text } from '../../../core/cards/card.ts';
 import { parseShellCommand } from '../../../core/cards/shell-command.ts';
 import { originLinks, replacementSteps } from '../../../core/products/replacement.ts';
 import type { OperationStatus } from '../../../engine/operation.ts';
+import {
+  keysQuestion,
+  noReceiptWarning,
+  stoppedWaitCard,
+  withAnswers,
+  withoutCliLine,
+} from '../../entry/cards.ts';
 import { commandHelp } from '../../entry/command.ts';
 import { versionCard } from '../version/cards.ts';
 import { withIssuedValues } from './issued-values.ts';
@@ -25,22 +32,15 @@ export function setCard(state: SetState, status: OperationStatus): Card {
  * progress.
  */
 export function setByHandCard(state: SetByHandState, status: OperationStatus): Card {
-  const { mount, path, before, write } = state;
-  const where = `${mount}/${path}`;
+  const { mount, path, write } = state;
+  const stoppedWait = stoppedWaitCard(state, status);
+  if (stoppedWait !== undefined) return stoppedWait;
+  const keys = state.properties.map(({ name }) => name);
   const waiting = write.version === undefined;
-  const step: Step = waiting
-    ? {
-        state: 'working',
-        text: `waiting for someone to write ${where}${before === 0 ? '' : ` (currently v${before})`}`,
-      }
-    : {
-        state: 'done',
-        text: `detected v${write.version} in Vault${before === 0 ? '' : `, replacing v${before}`}`,
-      };
   const card = versionCard(state, status, {
     ...cardWording,
     value: 'written by a person with the Vault CLI',
-    write: step,
+    write: writeStep(state),
     isWriterKnown: true,
     lines: waiting
       ? [
@@ -49,6 +49,7 @@ export function setByHandCard(state: SetByHandState, status: OperationStatus): C
             parseShellCommand(state.command) ?? { code: state.command },
           ]),
           commandHelp(state.command),
+          withoutCliLine(mount, [{ path, keys }]),
           [
             'This request expires ',
             { time: state.until },
@@ -56,11 +57,27 @@ export function setByHandCard(state: SetByHandState, status: OperationStatus): C
           ],
           ...state.warnings,
         ]
-      : [
-          'Chatelaine can’t confirm who wrote this version. To find out, check the Vault audit log.',
-          ...state.warnings,
-        ],
+      : [...doubtLines(state), ...state.warnings],
   });
-  const links = waiting ? originLinks(state.origin) : [];
-  return withIssuedValues(links.length === 0 ? card : { ...card, links }, state, status);
+  if (!waiting) return withIssuedValues(card, state, status);
+  const links = originLinks(state.origin);
+  const advised = withIssuedValues(links.length === 0 ? card : { ...card, links }, state, status);
+  return withAnswers(advised, state, status, keysQuestion(keys));
+}
+
+function writeStep({ mount, path, before, write: { version } }: SetByHandState): Step {
+  return version === undefined
+    ? {
+        state: 'working',
+        text: `waiting for someone to write ${mount}/${path}${before === 0 ? '' : ` (currently v${before})`}`,
+      }
+    : { state: 'done', text: `detected v${version} in Vault${before === 0 ? '' : `, replacing v${before}`}` };
+}
+
+/** A journal of an earlier release has no `entry`. */
+function doubtLines({ entry, keepsLeak }: SetByHandState): readonly Text[] {
+  if (entry?.evidence === 'receipt') return [];
+  if (entry?.evidence !== 'none')
+    return ['Chatelaine can’t confirm who wrote this version. To find out, check the Vault audit log.'];
+  return [noReceiptWarning, ...(keepsLeak ? ['The leak therefore stays on the to-do list.'] : [])];
 }

@@ -6,6 +6,7 @@ import { ValueOrigin } from '../../../core/products/replacement.ts';
 import type { OperationType } from '../../../engine/operation.ts';
 import { KeyChoice } from '../../../keys/selection/nested.ts';
 import { DeliveryChoices } from '../../delivery/plan/choices.ts';
+import { EntryProgress } from '../../entry/progress.ts';
 import { versionFacts, versionFields } from '../../write/state.ts';
 import { RestoreEffects } from '../restore/effects.ts';
 
@@ -47,6 +48,8 @@ export const SetByHandState = z.strictObject({
   effects: RestoreEffects.optional(),
   /** For the workloads that appear during the wait. Earlier releases don't store it. */
   choices: DeliveryChoices.optional(),
+  entry: EntryProgress.optional(),
+  keepsLeak: z.literal(true).optional(),
 });
 
 export type SetByHandState = z.infer<typeof SetByHandState>;

@@ -1,5 +1,12 @@
 /** The cards that show how to copy an app's values into Vault. */
 
+import {
+  copyQuestion,
+  oneVersionAdvice,
+  stoppedWaitCard,
+  withAnswers,
+  withoutCliLine,
+} from '../../../changes/entry/cards.ts';
 import { commandHelp } from '../../../changes/entry/command.ts';
 import { botCommand } from '../../../core/cards/bot-command.ts';
 import type { Action, Card, Text } from '../../../core/cards/card.ts';
@@ -12,7 +19,10 @@ import type { OfferArguments } from '../offer/cards.ts';
 import type { Offer } from '../offer/offer.ts';
 import type { MoveInState } from './state.ts';
 
-export function moveInCard(state: MoveInState, { fault }: OperationStatus): Card {
+export function moveInCard(state: MoveInState, status: OperationStatus): Card {
+  const { fault, phase } = status;
+  const stoppedWait = stoppedWaitCard(state, status);
+  if (stoppedWait !== undefined) return stoppedWait;
   const { target, missing, until } = state;
   const again = botCommand('secret new', { target });
   if (fault !== undefined)
@@ -31,7 +41,8 @@ export function moveInCard(state: MoveInState, { fault }: OperationStatus): Card
       ],
       actions: [{ label: 'Provide the rest', command: again, style: 'primary' }],
     };
-  return {
+  if (phase === 'ended' && state.sync === undefined) return unconfirmedCard(target);
+  const card: Card = {
     state: 'working',
     title: `Copy the values of ${target} into Vault`,
     lines: [
@@ -39,6 +50,19 @@ export function moveInCard(state: MoveInState, { fault }: OperationStatus): Card
       `Chatelaine will then sync, restart the app and verify its pods. ${state.from ? 'The old path stays as it is.' : 'Afterwards, stop whatever made the old Secret from updating it.'}`,
       ['This request expires ', { time: until }, '.'],
     ],
+  };
+  return withAnswers(card, state, status, copyQuestion);
+}
+
+function unconfirmedCard(target: string): Card {
+  return {
+    state: 'warning',
+    title: `Vault may have only some of the values of ${target}`,
+    lines: [
+      'The new version has no receipt, and the ExternalSecret doesn’t name every key. Chatelaine hasn’t synced or restarted anything, but External Secrets may sync it by itself.',
+      'The pods may have the only copy of a key, so check that Vault has them all before you sync.',
+    ],
+    actions: [{ label: 'Sync', command: botCommand('secret sync', { target }) }],
   };
 }
 
@@ -56,12 +80,14 @@ function instructions({
     return [
       `Run this with your own logins. It copies ${source}, and writes nothing if a value would be changed or dropped. ${commandHelp(command)}`,
       [{ ...parsed, cluster }],
+      withoutCliLine(mount, paths),
       'If the Secret no longer exists, only the pods have the values. Don’t restart them, and copy the values from there by hand.',
     ];
   return [
+    oneVersionAdvice,
     isOnlyInPods
-      ? `Only the running pods still have the values of ${source}, so don’t restart them. Copy these from their variables or files, in one write for each path:`
-      : `The ExternalSecret merges, combines or converts values, or Vault already has some. Compare its spec with ${source}, and copy these by hand, in one write for each path:`,
+      ? `Only the running pods still have the values of ${source}, so don’t restart them. Copy these from their variables or files:`
+      : `The ExternalSecret merges, combines or converts values, or Vault already has some. Compare its spec with ${source}, and copy these by hand:`,
     ...paths.map(
       ({ path, keys }) => `• ${mount}/${path}: ${keys.length === 0 ? 'every key' : listKeys(keys)}`,
     ),
@@ -105,6 +131,7 @@ function pathInstructions(
     `${recipients} will get the values.${isOwn ? '' : ` ${otherTeamWarning(`${mount}/${path}`)}`}`,
     `Run this with your own Vault login. It copies from ${mount}/${path} to ${destinations}, and replaces no value. ${commandHelp(command)}`,
     [parseShellCommand(command) ?? { code: command }],
+    withoutCliLine(mount, paths),
     'Open leaks, and marks such as “encryption key”, only follow the copy if you run it before this request expires.',
   ];
 }

@@ -3,16 +3,18 @@
 import { planContextOf } from '../../../changes/delivery/plan/context.ts';
 import { waitForClusters } from '../../../changes/delivery/plan/loading-clusters.ts';
 import type { DeliveryState } from '../../../changes/delivery/state.ts';
-import { awaitCommand } from '../../../changes/entry/wait.ts';
+import { copyQuestion, noReceiptWarning } from '../../../changes/entry/cards.ts';
+import type { AwaitedWrite } from '../../../changes/entry/new-versions.ts';
+import { awaitCommand, rememberUndelivered } from '../../../changes/entry/wait.ts';
 import { planSync } from '../../../changes/operations/sync/plan.ts';
 import { sync } from '../../../changes/operations/sync/sync.ts';
 import { readPath } from '../../../changes/operations/version/plan.ts';
 import { vaultLock } from '../../../changes/write/vault-lock.ts';
-import { waitUntil } from '../../../core/async/poll.ts';
 import { say, suggest } from '../../../core/cards/message.ts';
 import { ChatelaineError } from '../../../core/errors.ts';
 import { formatObjectName, namespaceOf, type VaultPath } from '../../../core/names/names.ts';
 import { noteSteps, type PlanStep } from '../../../core/plan.ts';
+import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
 import { uniqueBy } from '../../../core/unique-by.ts';
 import { narrowContext } from '../../../engine/child.ts';
 import { noEffects } from '../../../engine/gate.ts';
@@ -22,6 +24,7 @@ import { despiteOutage } from '../../../engine/worker-job.ts';
 import { findNeeds } from '../offer/needs.ts';
 import { moveInCard } from './cards.ts';
 import { copyCautions } from './cautions.ts';
+import { pathCopyCommand } from './command.ts';
 import { MoveInState } from './state.ts';
 
 type Context = StepContext<MoveInState>;
@@ -61,6 +64,7 @@ export const moveIn = defineOperation({
     ...members,
     ...paths.map(({ path }) => path),
   ],
+  afterError: rememberUndelivered,
   successor: (state) => state.sync && { kind: sync.kind, state: state.sync },
   steps: [
     { name: 'wait', run: awaitCopy },
@@ -78,8 +82,6 @@ export function checkMoveIn({
     for (const permission of ['set', 'sync'] as const)
       permissions.require(actor, permission, { namespace: namespaceOf(state.target), path });
 }
-
-const pollMs = 2_000;
 
 /** The sync is planned after the copy, so there are no baselines to keep meanwhile. */
 const noDelivery: DeliveryState = { readers: [], consumers: [], databaseUsers: [], syncMs: 0, rolloutMs: 0 };
@@ -107,40 +109,57 @@ function assertSameReaders(context: Context, state: string): void {
 async function awaitCopy(context: Context): Promise<void> {
   const { target, paths, until, from } = context.state;
   if (context.takenOver > 0) await waitForClusters(context);
-  const countWritten = async (): Promise<number> => {
-    const now = await Promise.all(paths.map(({ path }) => readPath(context, path, true)));
-    return paths.filter(({ before }, index) => now[index]?.metadata.currentVersion !== before).length;
-  };
-  const isCopied = await awaitCommand(narrowContext(context, { read: () => noDelivery, write: () => ({}) }), {
+  const waiting = narrowContext(context, {
+    read: ({ mount, entry }) => ({ ...noDelivery, target, mount, entry }),
+    write: (_state, { entry }) => (entry === undefined ? {} : { entry }),
+  });
+  await awaitCommand(waiting, {
+    kind: 'copy',
+    question: copyQuestion,
     targets: [target],
     until,
-    pollMs,
+    pollMs: 2_000,
     locks: paths.map(({ path }) => vaultLock(context.vault, path, `moving ${target} to Vault`)),
+    // The source may lack a key. The next step finds that out.
+    writes: () => context.state.paths.map((each) => ({ ...each, keys: [] })),
+    renew: (open) => renew(context, open),
+    check: (actor) => checkMoveIn({ ...context, state: context.state, actor }),
+    nobodyWrote: () => nobodyCopied(target),
     assertWanted: async () => assertSameReaders(context, 'Don’t run the command that was shown.'),
-    async isWritten() {
-      if ((await countWritten()) === 0) return false;
-      // The command writes one path after another, and the Secret may have no key for some.
-      await waitUntil(
-        context,
-        { intervalMs: pollMs, timeoutMs: 30_000 },
-        async () => (await countWritten()) === paths.length,
-      );
-      return true;
-    },
   });
-  if (isCopied && from) await despiteOutage(context, () => copyCautions(context, from.path));
-  if (isCopied)
-    return assertSameReaders(
-      context,
-      'The values are in Vault, but Chatelaine hasn’t synced or restarted anything.',
-    );
-  throw new ChatelaineError({
+  if (from) await despiteOutage(context, () => copyCautions(context, from.path));
+  assertSameReaders(context, 'The values are in Vault, but Chatelaine hasn’t synced or restarted anything.');
+}
+
+/** Once Vault has some of its values, a Secret has to be copied by hand. */
+async function renew(context: Context, open: readonly AwaitedWrite[]): Promise<void> {
+  const { from } = context.state;
+  const paths = context.state.paths.map((each) => ({
+    ...each,
+    before: open.find(({ path }) => path === each.path)?.before ?? each.before,
+  }));
+  if (from === undefined) return context.save({ paths, command: undefined });
+  assertSameReaders(context, 'Don’t run the command that was shown.');
+  const version = (await readPath(context, from.path)).metadata.currentVersion;
+  const copy = { paths, from: from.path, version, request: context.id };
+  await context.save({ paths, command: await pathCopyCommand(context, copy, await context.passGate()) });
+}
+
+function nobodyCopied(target: string): ChatelaineError {
+  return new ChatelaineError({
     code: 'deadline-passed',
     activity: `waiting for the values of ${target}`,
     problem: 'nobody copied the values in time',
     state: 'Nothing was changed.',
     next: say`When you are ready, run ${suggest('secret new', { target })}.`,
   });
+}
+
+function namesEveryKey({ reads }: SyncedSecret, paths: readonly VaultPath[]): boolean {
+  return reads.every(
+    ({ how, path, property }) =>
+      how !== 'find' && (!paths.includes(path) || (how === 'data' && property !== undefined)),
+  );
 }
 
 async function planDelivery(context: Context): Promise<void> {
@@ -159,5 +178,12 @@ async function planDelivery(context: Context): Promise<void> {
     [...all.map((each) => each.target), ...paths.flatMap((path) => context.secretSync.readersOf(path))],
     formatObjectName,
   );
+  if (context.state.entry?.evidence === 'none') {
+    if (!readers.every((each) => namesEveryKey(each, paths))) return rememberUndelivered(context);
+    await context.reply(
+      { state: 'warning', title: 'The copy has no receipt', lines: [noReceiptWarning] },
+      'no receipt',
+    );
+  }
   await context.save({ sync: await planSync(planning, { ...first, paths, readers }, { mode: 'needed' }) });
 }

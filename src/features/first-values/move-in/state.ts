@@ -1,6 +1,7 @@
 /** The journal state of the operation that waits for an app's values to be copied into Vault. */
 
 import { z } from 'zod';
+import { EntryProgress } from '../../../changes/entry/progress.ts';
 import { SyncState } from '../../../changes/operations/sync/state.ts';
 import { ClusterName, KeyName, VaultPath } from '../../../core/names/names.ts';
 import { StoredSettings } from '../../../engine/settings.ts';
@@ -23,6 +24,7 @@ export const MoveInState = z.strictObject({
   command: z.string().optional(),
   until: z.iso.datetime(),
   settings: StoredSettings,
+  entry: EntryProgress.optional(),
   /** After the copy, either what Vault still lacks, or the sync that takes over. */
   missing: z.array(z.string()).optional(),
   sync: SyncState.optional(),

@@ -9,6 +9,7 @@ import {
   type StopReason,
 } from '../../../changes/delivery/cards/delivery.ts';
 import { describeRestarts } from '../../../changes/delivery/cards/workloads.ts';
+import { keysQuestion, stoppedWaitCard, withAnswers, withoutCliLine } from '../../../changes/entry/cards.ts';
 import { commandHelp } from '../../../changes/entry/command.ts';
 import { botCommand } from '../../../core/cards/bot-command.ts';
 import type { Action, Card, Step, Text } from '../../../core/cards/card.ts';
@@ -19,14 +20,23 @@ import { listKeys, nameKeys, nameOrCount, plural } from '../../../core/text.ts';
 import type { OperationStatus } from '../../../engine/operation.ts';
 import { describeSource } from '../offer/cards.ts';
 import { isPlaceholder, needsNewApp } from '../offer/keys.ts';
-import { enteredKeys, type FirstValuesState, namesOfKeys, type PathWrite } from './state.ts';
+import { keysOfCommand } from './command.ts';
+import { enteredKeys, enteredWrites, type FirstValuesState, namesOfKeys, type PathWrite } from './state.ts';
 
 /** `3 values for home/notebook`. */
 export function describeFirstValues({ target, paths }: FirstValuesState): string {
   return `${nameKeys(paths.flatMap(({ keys }) => keys.map(({ id }) => id)))} for ${target}`;
 }
 
-export function firstValuesCard(full: FirstValuesState, status: OperationStatus): Card {
+export function firstValuesCard(state: FirstValuesState, status: OperationStatus): Card {
+  const stoppedWait = stoppedWaitCard(state, status);
+  if (stoppedWait !== undefined) return stoppedWait;
+  const card = progressCard(state, status);
+  if (state.byHand === undefined || state.byHand.hasWritten) return card;
+  return withAnswers(card, state, status, keysQuestion(enteredWrites(state).flatMap(({ keys }) => keys)));
+}
+
+function progressCard(full: FirstValuesState, status: OperationStatus): Card {
   const { fault, phase } = status;
   const subject = describeFirstValues(full);
   const notes = [...metadataLines(full), ...full.warnings];
@@ -64,7 +74,8 @@ function isUnwritten({ paths, byHand }: FirstValuesState): boolean {
   return byHand?.hasWritten !== true && paths.every(({ write }) => write.state === 'waiting');
 }
 
-function commandLines({ byHand, paths }: FirstValuesState): readonly Text[] {
+function commandLines(state: FirstValuesState): readonly Text[] {
+  const { byHand, paths, mount } = state;
   if (byHand === undefined || byHand.hasWritten) return [];
   const { command, until } = byHand;
   const generated = (isLocal: boolean): readonly string[] =>
@@ -80,6 +91,12 @@ function commandLines({ byHand, paths }: FirstValuesState): readonly Text[] {
       ? []
       : [`It also generates ${listKeys(local)}, so that the app gets all its keys at once.`]),
     ...(later.length === 0 ? [] : [`Chatelaine will then generate ${listKeys(later)}.`]),
+    withoutCliLine(
+      mount,
+      paths
+        .filter(({ keys }) => enteredKeys(keys).length > 0)
+        .map((each) => ({ path: each.path, keys: keysOfCommand(each).map(({ name }) => name) })),
+    ),
     ['This request expires ', { time: until }, '.'],
   ];
 }

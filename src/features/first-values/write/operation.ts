@@ -7,6 +7,7 @@ import { prepareClusters } from '../../../changes/delivery/pipeline.ts';
 import { stepsOfDelivery } from '../../../changes/delivery/plan-steps.ts';
 import { touchedByWrite } from '../../../changes/delivery/reach.ts';
 import { isFailingConsumer } from '../../../changes/delivery/state.ts';
+import { rememberUndelivered } from '../../../changes/entry/wait.ts';
 import { testAtIssuer } from '../../../changes/operations/set/test-at-issuer.ts';
 import { generatedKey, writeStep } from '../../../changes/operations/version/plan-steps.ts';
 import {
@@ -80,6 +81,9 @@ export function firstValuesOperation(sources: Sources): DeliveringOperation {
       byHand === undefined && paths.every(({ write }) => write.state === 'waiting'),
     ...afterDelivery,
     watch,
+    async afterError(context) {
+      if (context.state.byHand?.hasWritten !== true) await rememberUndelivered(context);
+    },
     steps: [
       { name: 'prepare', run: (context) => prepareClusters(context, true) },
       { name: 'wait', run: (context) => awaitEnteredValues(context, keysPatch) },

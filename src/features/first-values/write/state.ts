@@ -3,6 +3,8 @@
 import { z } from 'zod';
 import { deliveryFacts } from '../../../changes/delivery/facts.ts';
 import { deliveryFields } from '../../../changes/delivery/state.ts';
+import type { AwaitedWrite } from '../../../changes/entry/new-versions.ts';
+import { EntryProgress } from '../../../changes/entry/progress.ts';
 import { SetState } from '../../../changes/operations/set/state.ts';
 import { type VersionState, versionFacts } from '../../../changes/write/state.ts';
 import { KeyName } from '../../../core/names/names.ts';
@@ -60,6 +62,7 @@ export const FirstValuesState = z.strictObject({
       asksAgain: z.literal(true).optional(),
     })
     .optional(),
+  entry: EntryProgress.optional(),
   warnings: z.array(z.string()),
 });
 
@@ -83,6 +86,13 @@ export function versionOfPath(state: FirstValuesState, path: PathWrite): Version
 
 export function enteredKeys(keys: readonly OfferedKey[]): readonly OfferedKey[] {
   return keys.filter(({ recipe }) => recipe === undefined);
+}
+
+/** The paths that a person has to write, with the keys that they enter. */
+export function enteredWrites({ paths }: FirstValuesState): readonly AwaitedWrite[] {
+  return paths
+    .map(({ path, before, keys }) => ({ path, before, keys: namesOfKeys(enteredKeys(keys)) }))
+    .filter(({ keys }) => keys.length > 0);
 }
 
 export function namesOfKeys(keys: readonly OfferedKey[]): KeyName[] {

@@ -1,8 +1,10 @@
 /** Waits until a person has written the entered values with the Vault CLI. */
 
 import { recordRolloutBaselines } from '../../../changes/delivery/steps/prepare.ts';
+import { keysQuestion, noReceiptWarning } from '../../../changes/entry/cards.ts';
 import { type DeliveredTo, withNewReaders } from '../../../changes/entry/new-readers.ts';
-import { awaitCommand, keysInVault } from '../../../changes/entry/wait.ts';
+import { type AwaitedWrite, keysInVault } from '../../../changes/entry/new-versions.ts';
+import { awaitCommand } from '../../../changes/entry/wait.ts';
 import { recordAuthor } from '../../../changes/write/record-version.ts';
 import { vaultLock } from '../../../changes/write/vault-lock.ts';
 import { retryWhileUnavailable } from '../../../core/async/retry.ts';
@@ -12,8 +14,9 @@ import { namespaceOf } from '../../../core/names/names.ts';
 import type { MetadataPatch, Vault } from '../../../core/ports/vault.ts';
 import type { Lock, StepContext } from '../../../engine/operation.ts';
 import type { StoredEntries } from '../../../keys/metadata/lists.ts';
+import { commandForPaths } from './command.ts';
 import { checkFirstValues } from './plan.ts';
-import { enteredKeys, type FirstValuesState, namesOfKeys, type PathWrite } from './state.ts';
+import { enteredWrites, type FirstValuesState, namesOfKeys, type PathWrite } from './state.ts';
 
 type Context = StepContext<FirstValuesState>;
 
@@ -29,17 +32,22 @@ export async function awaitEnteredValues(context: Context, keysPatch: KeysPatch)
   const { clock, call, vault, state } = context;
   const { byHand } = state;
   if (byHand === undefined || byHand.hasWritten) return;
-  const hasWritten = await awaitCommand(context, {
+  const evidence = await awaitCommand(context, {
+    kind: 'entry',
+    question: keysQuestion(enteredWrites(state).flatMap(({ keys }) => keys)),
     targets: [state.target],
     until: byHand.until,
     pollMs: 2_000,
     locks: locksOfPaths(vault, state),
-    isWritten: () => hasEnteredKeys(context),
+    writes: () => enteredWrites(context.state),
+    renew: (open) => renew(context, open, byHand),
+    check: (actor) => checkFirstValues({ ...context, state: context.state, actor }),
+    nobodyWrote: () => nobodyWrote(state),
   });
-  if (!hasWritten) throw nobodyWrote(state);
+  if (evidence === 'none') context.update({ warnings: [...state.warnings, noReceiptWarning] });
   context.permissions.require(context.actor, 'set', { namespace: namespaceOf(state.target) });
   const paths: PathWrite[] = [];
-  for (const each of state.paths)
+  for (const each of context.state.paths)
     paths.push(await retryWhileUnavailable(clock, call, () => withoutWrittenKeys(context, each, keysPatch)));
   // If someone left out the keys that the command generates, a pod may have started without them.
   const isPartial = paths.some(({ isGeneratedLocally, isByHand }) => isGeneratedLocally && !isByHand);
@@ -77,12 +85,24 @@ async function lookAgain(
   return { holders, isUnseen };
 }
 
-async function hasEnteredKeys(context: Context): Promise<boolean> {
-  for (const { path, keys } of context.state.paths) {
-    const wanted = namesOfKeys(enteredKeys(keys));
-    if ((await keysInVault(context, path, wanted)).length < wanted.length) return false;
+/** The new command doesn't generate a key that someone has written meanwhile. */
+async function renew(
+  context: Context,
+  open: readonly AwaitedWrite[],
+  byHand: NonNullable<FirstValuesState['byHand']>,
+): Promise<void> {
+  const paths: PathWrite[] = [];
+  const shown: PathWrite[] = [];
+  for (const planned of context.state.paths) {
+    const write = open.find(({ path }) => path === planned.path);
+    paths.push({ ...planned, before: write?.before ?? planned.before });
+    if (write === undefined) continue;
+    const written = await keysInVault(context, planned.path, namesOfKeys(planned.keys));
+    const keys = planned.keys.filter(({ name, recipe }) => recipe === undefined || !written.includes(name));
+    shown.push({ ...planned, keys, before: write.before });
   }
-  return true;
+  const command = await commandForPaths(context, shown, context.id, await context.passGate());
+  await context.save({ paths, byHand: { ...byHand, command } });
 }
 
 /** The version is read before the keys, so that the bot's write fails if someone adds a key in between. */

@@ -11,6 +11,7 @@ import type { ThreadedSurface } from '../../../core/ports/surface.ts';
 import type { Vault } from '../../../core/ports/vault.ts';
 import type { Role } from '../../../engine/leader-election.ts';
 import type { CreateDataCheck, Operations, View } from '../../../engine/operation.ts';
+import type { RecordStore } from '../../../engine/records/records.ts';
 import { type BlockingFreeze, findBlockingFreeze } from '../../freeze/state.ts';
 import type { Freezes } from '../../freeze/store.ts';
 import { type ChangeView, readerNames, touchedInClusters } from '../../freeze/touched-clusters.ts';
@@ -24,6 +25,7 @@ export interface ProposalWatchOptions {
   /** The ports and permissions with which an edited pull request is checked. */
   readonly ports: View;
   readonly operations: Pick<Operations, 'start' | 'journalState'>;
+  readonly records: RecordStore;
   readonly storedView: ViewName | undefined;
   readonly surface: ThreadedSurface;
   readonly vault: Pick<Vault, 'keys'>;

@@ -1,6 +1,7 @@
 /* Adds the apps whose ExternalSecrets have never synced to an installation. */
 
 import { people } from '../../../../playground/slack/seed.ts';
+import { leaveReceiptInWorld } from '../../../support/by-hand.ts';
 import { externalSecretOf } from '../../bot/apps.ts';
 import { eventually, type Installation } from './installation.ts';
 
@@ -31,5 +32,6 @@ export async function moveAppIn(installation: Installation): Promise<void> {
     await installation.send('/secret new media/ledger --copy', people.admin);
     await eventually('the command that copies', isShown('Copy the values of media/ledger'));
     vault.write('media/ledger', { JWT_SECRET: 'copied' }, 'ada');
+    await leaveReceiptInWorld(installation.world, 'media/ledger');
   });
 }

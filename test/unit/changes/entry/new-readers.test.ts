@@ -1,6 +1,7 @@
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { readLocations } from '../../../../src/keys/metadata/locations.ts';
 import { readVerifiedVersion } from '../../../../src/keys/metadata/versions.ts';
+import { leaveReceipt } from '../../../support/by-hand.ts';
 import { externalSecret, workload } from '../../../support/fake-cluster.ts';
 import { fault } from '../../../support/fake-vault.ts';
 import { admin, grant, mediaPerson, openHarness, shell, shownText } from '../../../support/harness.ts';
@@ -14,9 +15,10 @@ async function startWaiting(line: string, actor = admin, options = {}) {
   onTestFinished(() => harness.operations.close());
   const result = harness.ask(line, actor);
   const shown = () => shownText(harness.messages[0]?.at(-1) ?? { title: '' });
-  await expect.poll(shown).toContain('chatelaine write');
+  await expect.poll(shown).toMatch(/chatelaine write|kv rollback/);
   const write = (data = { 'api-key': 'new' }, version = 8) => {
     harness.vault.put(path, data, {}, version);
+    if (line.startsWith('secret set')) leaveReceipt(harness, path);
     return result;
   };
   return { ...harness, shown, write };
@@ -94,6 +96,7 @@ describe('first values', () => {
     await expect.poll(world.lastCard).toBeDefined();
     addReader(world.harness.cluster, 'media/late', app);
     world.harness.vault.put(app, { N8N_ENCRYPTION_KEY: 'old' }, {}, 1);
+    leaveReceipt(world.harness, app);
     return { ...world, card: await result };
   }
 

@@ -2,6 +2,7 @@ import { describe, expect, test, vi } from 'vitest';
 import type { KeyName } from '../../../../src/core/names/names.ts';
 import { SecretValue } from '../../../../src/core/secret-value.ts';
 import type { ValueOutcome } from '../../../../src/keys/values/request.ts';
+import { leaveReceipt } from '../../../support/by-hand.ts';
 import { externalSecret, workload } from '../../../support/fake-cluster.ts';
 import { fault } from '../../../support/fake-vault.ts';
 import { type Harness, mediaPerson, openHarness, shownText } from '../../../support/harness.ts';
@@ -161,6 +162,7 @@ describe('secret set without a page', () => {
       new Map([['api-key' as KeyName, new SecretValue(brought)]]),
       known.currentVersion,
     );
+    leaveReceipt(harness, 'media/jellyfin');
     const card = await asked;
     expect(shownText(card)).toContain('detected v8 in Vault, replacing v7');
     expect(card.state).toBe('success');
@@ -182,6 +184,7 @@ describe('secret set without a page', () => {
       (name) => [name as KeyName, new SecretValue(brought)] as const,
     );
     await harness.vault.patch('home/paperless' as never, new Map(values), currentVersion);
+    leaveReceipt(harness, 'home/paperless');
     expect(shownText(await asked)).toContain(`detected v${currentVersion + 1} in Vault, replacing`);
   }, 20_000);
 
@@ -201,6 +204,7 @@ describe('secret set without a page', () => {
     const written = harness.vault.patch('media/sonarr' as never, values, 7);
     harness.cluster.rollOut(sonarr);
     await written;
+    leaveReceipt(harness, 'media/sonarr');
     const card = await asked;
     expect(shownText(card)).toContain('Deployment media/sonarr was restarted by Reloader and is ready');
     expect(harness.cluster.restarted).toEqual([]);
@@ -223,6 +227,7 @@ describe('secret set without a page', () => {
     await expect.poll(shown).toContain('--after 9');
     const values = new Map([['smtp' as KeyName, new SecretValue(brought)]]);
     await harness.vault.patch('media/jellyfin' as never, values, 9);
+    leaveReceipt(harness, 'media/jellyfin');
     expect(shownText(await asked)).toContain('detected v10 in Vault, replacing');
     const { custom } = await harness.vault.metadata('media/jellyfin' as never);
     expect(custom['chatelaine-versions']).toMatch(/v10=\?\|.*v9=U0ADMIN\|.*v8=U0ADMIN\|/);

@@ -1,5 +1,6 @@
 import { expect, test, vi } from 'vitest';
 import { readLocations } from '../../../../src/keys/metadata/locations.ts';
+import { leaveReceipt } from '../../../support/by-hand.ts';
 import { fault } from '../../../support/fake-vault.ts';
 import { admin, canary, shell } from '../../../support/harness.ts';
 import { inSlack } from '../../../support/in-slack.ts';
@@ -117,6 +118,7 @@ test('only open leaks and restrictive marks follow the copy', async () => {
   const result = ask(`secret new ${app} --from ${old}`);
   await waitFor(() => messages.length > length, 'the command');
   vault.overwrite(app, Object.fromEntries(keys.map((key) => [key, canary])));
+  leaveReceipt({ vault, messages }, app);
   await result;
   expect([...replies.values()].map(flat).join()).toContain('a leaked value');
   expect(Object.fromEntries(readLocations(await vault.metadata(app, call), keys))).toEqual({
@@ -136,6 +138,7 @@ test('a copy says so if a leak’s record is unreadable', async () => {
   const result = ask(`secret new ${app} --from ${old}`);
   await waitFor(() => messages.length > length, 'the command');
   vault.overwrite(app, { SESSION_SECRET: canary });
+  leaveReceipt({ vault, messages }, app);
   await result;
   expect([...replies.values()].map(flat).join()).toContain('couldn’t check whether');
 });

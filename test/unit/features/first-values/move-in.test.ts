@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { mappingOf } from '../../../../src/features/first-values/move-in/command.ts';
+import { leaveReceipt } from '../../../support/by-hand.ts';
 import { fault } from '../../../support/fake-vault.ts';
 import { shownText } from '../../../support/harness.ts';
 import { inSlack } from '../../../support/in-slack.ts';
@@ -30,6 +31,7 @@ test.each([[['#JWT_SECRET']], [[app]]])(
     const { result, text } = await copy();
     expect(text).toContain('--from-secret notebook --for home/notebook --request ');
     harness.vault.overwrite(app, { JWT_SECRET: 'old' });
+    leaveReceipt(harness, app);
     expect((await result).state).toBe('success');
     expect([stored(), harness.cluster.restarted]).toEqual([{ JWT_SECRET: 'old' }, [app]]);
   },
@@ -39,6 +41,7 @@ test('a key that the Secret lacked is only generated after a question', async ()
   const { copy, press, harness, stored } = openRunning();
   const { result } = await copy();
   harness.vault.overwrite(app, { JWT_SECRET: 'old' });
+  leaveReceipt(harness, app);
   expect(shownText(await result)).toContain('still lacks SESSION_SECRET');
   const [provide] = (await press(await result, 'Provide the rest')).actions;
   const question = await inSlack(harness, `${provide.command.line} --checked`);
@@ -111,6 +114,7 @@ test.each([true, false])('a new reader ends the wait (already copied: %s)', asyn
   const { result } = await copy();
   harness.cluster.add(waitingSecret('media/spy', [app]));
   if (isCopied) harness.vault.overwrite(app, { JWT_SECRET: 'old' });
+  if (isCopied) leaveReceipt(harness, app);
   expect(shownText(await result)).toContain('has begun to read');
   expect(harness.cluster.marks).toEqual([]);
 });

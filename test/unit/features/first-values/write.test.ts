@@ -7,6 +7,7 @@ import { dataRecord } from '../../../../src/features/incidents/data/incidents.ts
 import { renderCard } from '../../../../src/interfaces/slack/render/render.ts';
 import { readLocations } from '../../../../src/keys/metadata/locations.ts';
 import { readVerifiedVersion } from '../../../../src/keys/metadata/versions.ts';
+import { leaveReceipt } from '../../../support/by-hand.ts';
 import { workload } from '../../../support/fake-cluster.ts';
 import { canary } from '../../../support/harness.ts';
 import { openLoss } from '../../../support/lost-data.ts';
@@ -203,6 +204,7 @@ describe('without the page', () => {
     cluster.containers.set(app, started);
     cluster.containers.set = () => cluster.containers;
     vault.put(app, { DB_USER: 'notes' }, {}, 1);
+    leaveReceipt(world.harness, app);
     expect((await result).state).toBe('warning');
     expect(world.stored()).toHaveProperty('JWT_SECRET');
   });
@@ -230,6 +232,7 @@ describe('without the page', () => {
     const world = openNewApp(three);
     const { result } = await startWaiting(world);
     world.harness.vault.put(app, { JWT_SECRET: canary, OPENAI_API_KEY: 'sk', DB_USER: 'notes' }, {}, 1);
+    leaveReceipt(world.harness, app);
     await result;
     expect(world.stored().JWT_SECRET).toBe(canary);
     expect(locations(await world.metadata(), ['JWT_SECRET'])).toEqual({});
@@ -256,6 +259,7 @@ describe('without the page', () => {
     const { result } = await startWaiting(world);
     await Promise.resolve(change(world.harness));
     world.harness.vault.put(app, { OPENAI_API_KEY: 'sk', DB_USER: 'notes' }, {}, 1);
+    leaveReceipt(world.harness, app);
     expect((await result).state).not.toBe('success');
     expect(world.stored()).not.toHaveProperty('JWT_SECRET');
   });

@@ -1,5 +1,6 @@
 import { describe, expect, test, vi } from 'vitest';
 import { asButtonRequest } from '../../../../src/interfaces/dispatcher/plan/flags.ts';
+import { leaveReceipt } from '../../../support/by-hand.ts';
 import { externalSecret, workload } from '../../../support/fake-cluster.ts';
 import { fault } from '../../../support/fake-vault.ts';
 import { rejectNewValues } from '../../../support/fake-worker.ts';
@@ -189,6 +190,7 @@ test('an app that begins to read a missing key while its command waits isn’t r
   await waitFor(() => world.lastText().includes('chatelaine write'), 'the command');
   runOther(world);
   world.vault.overwrite(app, { [world.key]: 'pasted' });
+  leaveReceipt(world, app);
   expect([(await result).state, world.cluster.restarted]).toEqual(['warning', [app]]);
 });
 
@@ -200,6 +202,7 @@ test('a permit doesn’t outlast a wait without the lock', async () => {
   await waitFor(() => flatText(world.messages[0].at(-1)).includes('--after 8'), 'the new command');
   situations.removedKey(world);
   world.vault.overwrite(app, { [world.key]: 'kept', id: 'pasted' });
+  leaveReceipt(world, app);
   await result;
   expect(world.cluster.restarted).toEqual([]);
 });

@@ -1,6 +1,7 @@
 /** Tries every guard on every route: when its plan is made, and again just before its effect. */
 
 import { describe, expect, test, vi } from 'vitest';
+import { leaveReceipt } from '../../../support/by-hand.ts';
 import { shell, stranger } from '../../../support/harness.ts';
 import { inSlack } from '../../../support/in-slack.ts';
 import { waitFor } from '../../../support/until.ts';
@@ -180,7 +181,9 @@ async function run(world: World, route: Route, beforeEffect: () => unknown, isOv
   world.operations.start = async (request) => {
     if (request.kind !== 'propose') await beforeEffect();
     const ended = start(request);
-    if (route.waits === 'paste') world.vault.overwrite(app, { [world.key]: 'pasted', id: 'k7' });
+    if (route.waits !== 'paste') return ended;
+    world.vault.overwrite(app, { [world.key]: 'pasted', id: 'k7' });
+    if (!route.line.startsWith('undo')) leaveReceipt(world, app, request.id);
     return ended;
   };
   const steps = async () => {

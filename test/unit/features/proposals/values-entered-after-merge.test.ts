@@ -3,6 +3,7 @@ import { type Card, plainText } from '../../../../src/core/cards/card.ts';
 import { KeyName, VaultPath } from '../../../../src/core/names/names.ts';
 import { SecretValue } from '../../../../src/core/secret-value.ts';
 import type { ValueOutcome } from '../../../../src/keys/values/request.ts';
+import { leaveReceipt } from '../../../support/by-hand.ts';
 import { externalSecret } from '../../../support/fake-cluster.ts';
 import { fault } from '../../../support/fake-vault.ts';
 import { type GitHarness, openGitHarness } from '../../../support/git-harness.ts';
@@ -67,6 +68,21 @@ describe('a user-supplied value for an existing secret', () => {
     harness.cluster.changedByHand.clear();
     await harness.follow(() => questions(harness).length === 1);
     expect(questions(harness)[0]?.title).toBe('Enter the value for “smtp” in media/jellyfin');
+  });
+
+  test('holds the pull request while `set` asks about its version', async () => {
+    const harness = openGitHarness();
+    await merged(harness);
+    applied(harness, 'smtp');
+    const asked = harness.ask(bring);
+    const isShown = (words: string) => () => JSON.stringify(harness.messages).includes(words);
+    await harness.follow(isShown('chatelaine write'));
+    harness.vault.overwrite(path, { 'api-key': 'old', smtp: brought });
+    await harness.follow(isShown('appeared'));
+    expect(stepsOf(cardOf(harness))).toContain('working waiting for someone to enter smtp');
+    leaveReceipt(harness, path);
+    await asked;
+    await harness.follow(() => cardOf(harness).state === 'success');
   });
 
   test('is requested after the merge, and not before', async () => {

@@ -6,6 +6,7 @@ import { updateLeakedPaths } from '../../../../src/features/todo/orphaned-leaks.
 import { readAllWork } from '../../../../src/features/todo/read.ts';
 import { MetadataCache } from '../../../../src/keys/catalog/metadata-cache.ts';
 import { alphabets, recipeKey } from '../../../../src/keys/values/generate.ts';
+import { leaveReceipt } from '../../../support/by-hand.ts';
 import { externalSecret } from '../../../support/fake-cluster.ts';
 import { enterValue } from '../../../support/fake-logins.ts';
 import { openGitHarness } from '../../../support/git-harness.ts';
@@ -271,6 +272,7 @@ test.each([
     const last = () => harness.messages.at(-1)?.at(-1);
     await until('the command is shown', () => JSON.stringify(last() ?? '').includes('chatelaine write'));
     harness.vault.overwrite(path, { url: 'https://example.org', token: canary });
+    leaveReceipt(harness, path);
     await asked;
     await until(
       'the value is delivered',
@@ -302,6 +304,7 @@ test.each([true, false])(
         JSON.stringify(lastCard() ?? '').includes('chatelaine write'),
       );
       harness.vault.overwrite(app, { [key]: canary });
+      leaveReceipt(harness, app);
     }
     await until('the value is delivered', () => 'chatelaine-proven' in harness.vault.store.entry(app).custom);
     expect(await leaks(harness)).toEqual([`${app} ${key} ${page ? 'confirm' : 'set'}`]);

@@ -1,9 +1,11 @@
 /** Holds an approved merge until Vault is available, and has the values that people must enter. */
 
+import { findWaitingRequests } from '../../../../changes/entry/waiting-requests.ts';
 import { describeUnknown, isTransient } from '../../../../core/errors.ts';
 import type { CommitId, KeyName } from '../../../../core/names/names.ts';
 import type { ApplyDelay } from '../../../../core/ports/deployer.ts';
 import { existingKeyNames } from '../../../../keys/selection/existing.ts';
+import { userProvidedNames } from '../../../../keys/values/sources.ts';
 import { applyCommit, describeManualApply } from '../../apply/deploy-commit.ts';
 import { findDeployTarget } from '../../apply/deploy-target.ts';
 import { missingValues } from '../../apply/write-values.ts';
@@ -22,8 +24,8 @@ import type { PhaseContext } from './context.ts';
 const inventoryTimeoutMs = 10_000;
 
 /**
- * Returns the proposal once Vault has the entered values. It doesn't matter who wrote them, or how. If the proposal
- * expires first, it is applied without them.
+ * Returns the proposal once Vault has the entered values. If the proposal expires first, it is applied without
+ * them.
  */
 export async function awaitValues(
   context: PhaseContext,
@@ -38,9 +40,19 @@ export async function awaitValues(
     return undefined;
   }
   const missing = (await missingValues(vault, record, call)) ?? [];
-  if (missing.length === 0) return stored;
+  if (missing.length === 0) return (await isUnconfirmed(context)) ? undefined : stored;
   await ((await ensureDeployed(context, commit)) ? askForValues(context, missing) : showDeploying(context));
   return undefined;
+}
+
+/** Whether a `set` request has yet to learn if the newest version has its value. */
+async function isUnconfirmed({ stored, records, ports, call }: PhaseContext): Promise<boolean> {
+  const { path, sources } = stored.record;
+  if (path === undefined || userProvidedNames(sources).length === 0) return false;
+  const waiting = await findWaitingRequests({ records, view: ports.view, call }, [path]);
+  if (waiting.length === 0) return false;
+  const { currentVersion } = await ports.vault.metadata(path, call);
+  return waiting.some(({ before }) => before < currentVersion);
 }
 
 async function askForValues(

@@ -1,0 +1,67 @@
+/** Tells whose the versions are that have appeared at a path since a command was shown. */
+
+import { isKnownError } from '../../core/errors.ts';
+import type { KeyName, VaultPath } from '../../core/names/names.ts';
+import type { StepContext } from '../../engine/operation.ts';
+import { readReceipt, receiptCovers } from '../../keys/metadata/receipts.ts';
+import { readVersionRecords } from '../../keys/metadata/versions.ts';
+import { existingKeys } from '../../keys/selection/existing.ts';
+import { findLeaves } from '../../keys/selection/nested.ts';
+
+type Context = Pick<StepContext<never>, 'vault' | 'within' | 'id'>;
+
+export interface AwaitedWrite {
+  readonly path: VaultPath;
+  readonly before: number;
+  /** The keys that the version must have. */
+  readonly keys: readonly KeyName[];
+}
+
+export interface NewVersion {
+  readonly path: VaultPath;
+  readonly version: number;
+  readonly newest: number;
+  readonly createdTime?: string | undefined;
+  /** `other` also covers a version that lacks a key, and `none` a path without a new version. */
+  readonly owner: 'request' | 'other' | 'unknown' | 'none';
+}
+
+/** The bot's own operations record their versions before they release the path's lock. */
+export async function findNewVersion(
+  context: Context,
+  { path, before, keys }: AwaitedWrite,
+): Promise<NewVersion> {
+  const metadata = await context.vault.metadata(path, context.within(10_000)).catch((error: unknown) => {
+    if (!isKnownError(error, 'vault-missing')) throw error;
+    return undefined;
+  });
+  if (metadata === undefined || metadata.currentVersion <= before)
+    return { path, version: before, newest: before, owner: 'none' };
+  const version = metadata.currentVersion;
+  const other = { path, version, newest: version, owner: 'other' } as const;
+  if ((await keysInVault(context, path, keys)).length < keys.length) return other;
+  const added = Array.from({ length: version - before }, (_, index) => before + 1 + index);
+  const own = added.find((each) => {
+    const receipt = readReceipt(metadata, each);
+    return receipt?.request === context.id && receiptCovers(receipt, keys);
+  });
+  if (own !== undefined) return { ...other, version: own, owner: 'request' };
+  const recorded = new Set(readVersionRecords(metadata).map((record) => record.version));
+  const unknown = added.findLast(
+    (each) => !recorded.has(each) && (readReceipt(metadata, each)?.request ?? context.id) === context.id,
+  );
+  if (unknown === undefined) return other;
+  const createdTime = metadata.versions.find((each) => each.version === unknown)?.createdTime;
+  return { ...other, version: unknown, createdTime, owner: 'unknown' };
+}
+
+/** Returns those of the keys that the path's newest version has. */
+export async function keysInVault(
+  context: Context,
+  path: VaultPath,
+  keys: readonly KeyName[],
+): Promise<readonly KeyName[]> {
+  if (keys.length === 0) return [];
+  const { names } = findLeaves(await existingKeys(context.vault, path, context.within(10_000)));
+  return keys.filter((key) => names.includes(key));
+}

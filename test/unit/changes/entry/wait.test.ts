@@ -1,0 +1,227 @@
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { requestCancellation } from '../../../../src/engine/cancellation.ts';
+import { leaveReceipt } from '../../../support/by-hand.ts';
+import { admin, clock, grant, mediaPerson, openHarness, shell } from '../../../support/harness.ts';
+import { wordsOf } from '../../../support/read-card.ts';
+import { runOnFakes } from '../../../support/run-line.ts';
+import { until } from '../../../support/until.ts';
+import { app, call, openNewApp } from '../../features/first-values/new-app.ts';
+
+const path = 'media/jellyfin';
+const set = `secret set ${path} api-key`;
+
+function open(options = {}) {
+  const harness = openHarness(options);
+  onTestFinished(() => harness.operations.close());
+  return harness;
+}
+
+async function request(harness, line: string, actor = admin) {
+  const index = harness.messages.length;
+  const result = harness.ask(line, actor);
+  result.catch(() => undefined);
+  const card = () => harness.messages[index]?.at(-1);
+  const button = (label: string) => card()?.actions?.find((each) => each.label.startsWith(label))?.command;
+  const press = async (label: string, who = admin) => {
+    await until(`the button ${label}`, () => button(label) !== undefined);
+    return harness.ask(button(label), who);
+  };
+  await until('the command', () => card() !== undefined);
+  const shows = (words: string) => until(words, () => wordsOf(card()).includes(words));
+  const wasAsked = () => JSON.stringify(harness.messages[index]).includes('appeared');
+  return { result, card, button, press, shows, wasAsked };
+}
+
+const todo = async (harness) => wordsOf(await harness.ask('secret todo media'));
+
+const write = (harness, values = { 'api-key': 'new' }) => harness.vault.overwrite(path, values);
+
+async function openLeaked() {
+  const harness = open();
+  const locations = { 'chatelaine-locations': 'api-key=shared,smtp=shared' };
+  harness.vault.put(path, { 'api-key': 'a', smtp: 'b' }, locations);
+  await harness.ask(`secret leaked ${path} --confirm`);
+  return harness;
+}
+
+const leaks = async (harness) =>
+  (await harness.run(harness.read('secret todo --kind leaked'))).facts().todo ?? [];
+
+test('of two requests for one path, only the one whose line ran takes the version', async () => {
+  const harness = await openLeaked();
+  const [first, second] = [await request(harness, set), await request(harness, `secret set ${path} smtp`)];
+  await runOnFakes(harness, wordsOf(second.card()), { piped: 'new\n' });
+  expect(wordsOf(await second.result)).not.toContain('confirm who wrote');
+  await first.shows('--after 8');
+  expect([first.card().state, first.wasAsked(), second.wasAsked()]).toEqual(['working', false, false]);
+  expect(await leaks(harness)).toContainEqual(expect.objectContaining({ key: 'api-key', next: 'set' }));
+});
+
+test('another request’s receipt renews the line, even if nothing has recorded its version', async () => {
+  const harness = open();
+  const waiting = await request(harness, set);
+  write(harness);
+  leaveReceipt(harness, path, '0123abcd');
+  await waiting.shows('--after 8');
+  expect(waiting.wasAsked()).toBe(false);
+});
+
+describe('a version without a receipt', () => {
+  async function asked(options = {}) {
+    const harness = open(options);
+    const waiting = await request(harness, set);
+    write(harness);
+    await waiting.shows(`Version 8 of kv/${path} appeared. Is it your api-key?`);
+    return { harness, ...waiting };
+  }
+
+  test('is only delivered after Yes', async () => {
+    const { harness, press, result } = await asked();
+    expect([harness.cluster.marks, harness.cluster.restarted]).toEqual([[], []]);
+    await press('Yes');
+    expect((await result).state).toBe('success');
+  });
+
+  test('is delivered after a late receipt', async () => {
+    const { harness, result } = await asked();
+    leaveReceipt(harness, path);
+    expect((await result).state).toBe('success');
+  });
+
+  test('gets a new line after No', async () => {
+    const { harness, press, shows } = await asked();
+    await press('No');
+    await shows('--after 8');
+    expect(harness.cluster.marks).toEqual([]);
+  });
+
+  test('isn’t confirmed by the answer about an earlier one', async () => {
+    const { harness, button, shows } = await asked();
+    const yes = button('Yes');
+    write(harness);
+    await shows('Version 9');
+    expect(wordsOf(await harness.ask(yes))).toContain('no longer asks about that version');
+  });
+
+  test('can’t be confirmed without the request’s permission', async () => {
+    const grants = [grant(0, mediaPerson.id, ['read', 'set'], ['home'], ['home/**'])];
+    const { harness, press, card, button, result } = await asked({ grants });
+    expect((await press('Yes', mediaPerson)).state).toBe('failure');
+    const { requestId } = card();
+    const subject = `answer ${button('Yes').args.answer.slice(9)}`;
+    const forger = { operations: harness.operations, actor: mediaPerson, requestId, replyTo: {}, call };
+    await requestCancellation(forger, requestId, subject);
+    await press('Cancel');
+    expect((await result).title).toBe(`Cancelled the request for ${path}`);
+  });
+
+  test('is on the to-do list if nobody answers in time', async () => {
+    const { harness, result } = await asked();
+    const before = await todo(harness);
+    const now = vi.spyOn(clock, 'now').mockImplementation(() => Date.now() + 3_700_000);
+    const card = await result.finally(() => now.mockRestore());
+    expect(card.title).toContain('wasn’t confirmed');
+    expect(wordsOf(card)).toContain('External Secrets may have synced');
+    expect([before, await todo(harness)].map((each) => each.includes('the delivery of v8'))).toEqual([
+      false,
+      true,
+    ]);
+  });
+});
+
+test('a button skips the wait for a receipt', async () => {
+  const harness = open();
+  const monotonic = vi.spyOn(clock, 'monotonic').mockReturnValue(clock.monotonic());
+  onTestFinished(() => monotonic.mockRestore());
+  const waiting = await request(harness, set);
+  await waiting.press('I wrote it');
+  write(harness);
+  await waiting.shows('appeared');
+});
+
+test('a version that a freeze stops is on the to-do list', async () => {
+  const harness = open();
+  const { result } = await request(harness, set);
+  await harness.ask('secret freeze media --reason maintenance');
+  write(harness);
+  leaveReceipt(harness, path);
+  expect((await result).state).toBe('warning');
+  await harness.ask('secret thaw media');
+  expect(await todo(harness)).toContain('the delivery of v8');
+});
+
+describe.each([
+  ['a script', set, shell],
+  ['an undo', `secret undo ${path}`, admin],
+])('%s', (_what, line, actor) => {
+  test('needs no answer', async () => {
+    const harness = open();
+    const { result } = await request(harness, line, actor);
+    write(harness);
+    expect((await result).state).toBe('success');
+  });
+
+  test('asks if another request waits for its path', async () => {
+    const harness = open();
+    const [waiting, other] = [await request(harness, line, actor), await request(harness, set)];
+    write(harness);
+    await waiting.press('Yes');
+    expect((await waiting.result).state).toBe('success');
+    await other.shows('--after 8');
+  });
+});
+
+test.each([true, false])('a script only closes a leak with a receipt (%s)', async (hasReceipt) => {
+  const harness = await openLeaked();
+  const { result } = await request(harness, `${set} smtp`, shell);
+  write(harness, { 'api-key': 'new', smtp: 'new' });
+  if (hasReceipt) leaveReceipt(harness, path);
+  expect(wordsOf(await result).includes('stays on the to-do list')).toBe(!hasReceipt);
+  const steps = (await leaks(harness)).map(({ next }) => next);
+  expect(
+    steps.some((next) => next === 'set' || next === 'inspect'),
+    steps.join(),
+  ).toBe(!hasReceipt);
+});
+
+describe('a copy without a receipt', () => {
+  async function copy(reads: readonly string[], actor) {
+    const { harness } = openNewApp(reads);
+    harness.cluster.containers.delete(app);
+    const waiting = await request(harness, `secret new ${app} --copy`, actor);
+    harness.vault.overwrite(app, { JWT_SECRET: 'old' });
+    return { harness, ...waiting };
+  }
+
+  test('restarts nothing until a person says that every key is there', async () => {
+    const { harness, shows, press, result } = await copy([app], admin);
+    await shows('Is every key there?');
+    harness.vault.overwrite(app, { JWT_SECRET: 'old', ADMIN_PASSWORD: 'old' });
+    await shows('Version 2');
+    expect([harness.cluster.marks, harness.cluster.restarted]).toEqual([[], []]);
+    await press('Yes');
+    expect([(await result).state, harness.cluster.restarted]).toEqual(['success', [app]]);
+  });
+
+  test.each([
+    [[app], 'warning', []],
+    [['#JWT_SECRET', '#ADMIN_PASSWORD'], 'warning', []],
+    [['#JWT_SECRET'], 'success', [app]],
+  ])('by a script, for a spec with %j, ends in a %s', async (reads, state, restarted) => {
+    const { harness, result } = await copy(reads, shell);
+    expect([(await result).state, harness.cluster.restarted]).toEqual([state, restarted]);
+  });
+});
+
+test('first values generate nothing until the version is confirmed', async () => {
+  const { harness, offer, stored } = openNewApp(['#OPENAI_API_KEY', '#JWT_SECRET']);
+  const waiting = await request(harness, (await offer()).actions[0].command.line);
+  harness.vault.overwrite(app, { OTHER: 'x' });
+  await waiting.shows('--after 1');
+  harness.vault.overwrite(app, { OPENAI_API_KEY: 'sk' });
+  await waiting.shows('Is it your OPENAI_API_KEY?');
+  expect(stored()).toEqual({ OPENAI_API_KEY: 'sk' });
+  await waiting.press('Yes');
+  await waiting.result;
+  expect(stored()).toHaveProperty('JWT_SECRET');
+});

@@ -45,7 +45,11 @@ export async function runOnFakes(fakes: Fakes, text: string, { secrets = {}, ...
     'current-context': context,
   });
   const env = { VAULT_ADDR: server.url, VAULT_TOKEN: 'fake', ...shell.env };
-  return runWriteLine(`${line} --yes`, { kubeconfig, ...shell, env }).finally(() => server.close());
+  try {
+    return await runWriteLine(`${line} --yes`, { kubeconfig, ...shell, env });
+  } finally {
+    await server.close();
+  }
 }
 
 /** Like `runOnFakes`, for the playground's mock servers. */

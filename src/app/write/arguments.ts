@@ -34,7 +34,7 @@ const pathFlags = ['--after', '--generate', '--all-of'];
 
 interface Flags {
   readonly words: readonly string[];
-  all(name: string): readonly string[];
+  readonly all: (name: string) => readonly string[];
 }
 
 function wrong(problem: string): never {

@@ -38,6 +38,11 @@ export async function checkLine(
       stored.get(path)?.versions.find((each) => each.version === version)?.createdTime,
     uid: (name) => externalSecrets.find(({ metadata }) => metadata.name === name)?.metadata.uid,
   });
+  assertNoneDiffers(different, cluster);
+  return { unchecked: unknown, externalSecrets };
+}
+
+function assertNoneDiffers(different: readonly FingerprintPart[], cluster?: OwnCluster): void {
   if (different.includes('cluster'))
     throw refusal(
       `the ExternalSecret in the context ${cluster?.context} isn’t the one that the line is for`,
@@ -49,7 +54,6 @@ export async function checkLine(
       `Check VAULT_ADDR and VAULT_NAMESPACE. ${askAgain}`,
       'vault-conflict',
     );
-  return { unchecked: unknown, externalSecrets };
 }
 
 async function readExternalSecrets(

@@ -76,7 +76,7 @@ export function openOwnCluster(options: ClusterOptions, call: Call): OwnCluster 
       'config-invalid',
     );
   const access = { how: 'kubeconfig', file, context: cluster.context, isPersonal: true } as const;
-  const { send, connection, close } = openSurveyor({ ...options, access, log: silentLog });
+  const { send, connection } = openSurveyor({ ...options, access, log: silentLog });
   const context = oneLine(connection.config.getCurrentContext(), 200);
   async function get<Found>(
     kind: 'Secret' | 'ExternalSecret',
@@ -126,7 +126,7 @@ export function openOwnCluster(options: ClusterOptions, call: Call): OwnCluster 
           .map(({ name }) => name.namespace);
       return new Map(paths.map((path) => [path, [...new Set(namespacesOf(path))].toSorted()]));
     },
-    close,
+    close: () => connection.close(),
   };
 }
 

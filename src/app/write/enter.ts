@@ -26,7 +26,7 @@ export interface Entry extends Pick<ReadOnlyOptions, 'env' | 'folder' | 'clock'>
   readonly call: Call;
   /** Throws unless the person agrees. A script isn't asked. */
   confirm(question: string): Promise<void>;
-  warn(text: string): void;
+  readonly warn: (text: string) => void;
 }
 
 /** Neither a Secret nor an entry of Vault's Raft log can hold more. */

@@ -71,17 +71,18 @@ export function secretPayloads(
 ): readonly Payload[] {
   if (line.isRepair) assertHasKeys(line, secrets);
   const values = new Map(line.writes.map((write) => [write, new Map<string, string>()]));
-  for (const [secret, data] of secrets) {
-    for (const [key, value] of data) {
-      for (const { write, name, encoding } of placesOf(line, source, secret, key)) {
-        const text = textOf(key, value, encoding);
-        if ((values.get(write)?.get(name) ?? text) !== text)
-          throw refusal(
-            `two copies of ${quote(name, 253)} differ`,
-            'Make them equal, or store them under two keys.',
-          );
-        values.get(write)?.set(name, text);
-      }
+  const all = [...secrets].flatMap(([secret, data]) =>
+    [...data].map(([key, value]) => ({ secret, key, value })),
+  );
+  for (const { secret, key, value } of all) {
+    for (const { write, name, encoding } of placesOf(line, source, secret, key)) {
+      const text = textOf(key, value, encoding);
+      if ((values.get(write)?.get(name) ?? text) !== text)
+        throw refusal(
+          `two copies of ${quote(name, 253)} differ`,
+          'Make them equal, or store them under two keys.',
+        );
+      values.get(write)?.set(name, text);
     }
   }
   return [...values].map(([write, each]) => payloadOf(write, each));

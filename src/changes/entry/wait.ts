@@ -91,12 +91,12 @@ class EntryWait {
   }
 
   async run(): Promise<Evidence> {
-    const { clock, call, lock } = this.#context;
+    const { clock, call } = this.#context;
     const patience = { also: ['already-at-work'], timeoutMs: lockTimeoutMs } as const;
     for (;;) {
-      await retryWhileUnavailable(clock, call, () => lock([]));
+      await retryWhileUnavailable(clock, call, () => this.#context.lock([]));
       await this.#awaitDecision();
-      await retryWhileUnavailable(clock, call, () => lock(this.#wait.locks), patience);
+      await retryWhileUnavailable(clock, call, () => this.#context.lock(this.#wait.locks), patience);
       // The operation that had the lock may have written or claimed a version.
       const decision = await retryWhileUnavailable(clock, call, () => this.#look());
       if (decision === 'renew') await this.#renew();

@@ -103,7 +103,9 @@ const wording = {
     'Chatelaine didn’t undo the change automatically, because it only noticed the failure after the watch period.',
 
   'former-path': () =>
-    'Vault may already have this app’s values, at a similar path that no ExternalSecret reads. If the app was moved or its path is mistyped, it needs those instead of new ones.',
+    'Vault may already have this app’s values, at an unread path with a similar name or the same key names. If the app was moved or its path is mistyped, it needs those instead of new ones.',
+  'only-keys-match': () =>
+    'The old path lost its last reader within the last day. Only the key names match, so it may be another app’s.',
   'former-paths-unchecked': () =>
     'Chatelaine couldn’t check every other path, so it can’t tell whether Vault already has this app’s values.',
 

@@ -2,7 +2,8 @@
 
 import { z } from 'zod';
 import type { Call } from '../../../src/core/async/call.ts';
-import type { Answer, Card } from '../../../src/core/cards/card.ts';
+import { botCommand } from '../../../src/core/cards/bot-command.ts';
+import type { Action, Answer, Card } from '../../../src/core/cards/card.ts';
 import { say, suggest } from '../../../src/core/cards/message.ts';
 import { ChatelaineError } from '../../../src/core/errors.ts';
 import { KeyName, VaultPath } from '../../../src/core/names/names.ts';
@@ -169,10 +170,23 @@ export const firstValues = defineCommand({
     });
     if (question !== undefined) return question;
     const planning = { ...context, approved: (call: Call) => approvedValues(context, call) };
-    if (from) return startPathCopy(planning, found, request.provide, from);
+    if (from)
+      return startPathCopy(planning, found, request.provide, {
+        from,
+        confirmation: confirmationOf(context, given),
+      });
     return copy ? startMoveIn(planning, found, request.provide) : provideValues(planning, found, request);
   },
 });
+
+/** A script has typed the path, so it only gets a warning. */
+function confirmationOf(
+  { actor }: CommandContext,
+  args: z.infer<typeof schema>,
+): Action['command'] | undefined {
+  const isAsked = actor.surface === 'slack' && args.confirm !== true;
+  return isAsked ? botCommand('secret new', { ...args, confirm: true }) : undefined;
+}
 
 /** The answers to earlier questions are dropped, because they were about another plan. */
 async function showOffer(context: CommandContext, offer: Offer, request: FirstValuesRequest): Promise<Card> {

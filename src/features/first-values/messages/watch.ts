@@ -226,7 +226,8 @@ export class OfferWatch {
     if (offer === undefined) return (await hasEveryPath(context, app)) ? 'complete' : 'refused';
     if (await this.#hasLoss(offer, call)) return 'refused';
     const { found, gaps } = await findFormerPaths(context, lacksOf(offer), 'background');
-    const advised = withFormerPaths(offer, found, ({ isOwn }) => isOwn);
+    // Release 0.7.0 couldn't read a message's record that has `isByKeys`.
+    const advised = withFormerPaths(offer, found, ({ isOwn, isByKeys }) => isOwn && !isByKeys);
     return gaps.length === 0 ? advised : { ...advised, isFormerUnchecked: true };
   }
 

@@ -13,6 +13,7 @@ import type { Action, Card, Text } from '../../../core/cards/card.ts';
 import { errorLines } from '../../../core/cards/error-card.ts';
 import { parseShellCommand } from '../../../core/cards/shell-command.ts';
 import { type Actor, namespaceOf } from '../../../core/names/names.ts';
+import { describeRequestNote } from '../../../core/request-notes.ts';
 import { count, listInProse, listKeys, plural } from '../../../core/text.ts';
 import type { OperationStatus } from '../../../engine/operation.ts';
 import type { OfferArguments } from '../offer/cards.ts';
@@ -136,6 +137,15 @@ function pathInstructions(
   ];
 }
 
+export function sameAppQuestion(target: string, from: string, command: Action['command']): Card {
+  return {
+    state: 'info',
+    title: `Is ${target} the app that read ${from}?`,
+    lines: [describeRequestNote('only-keys-match', [])],
+    actions: [{ label: 'Yes, copy its values', command }],
+  };
+}
+
 /** Puts the paths that may have the app's values first. A script's first button stays the one that it expects. */
 export function withFormerAdvice(
   card: Card,
@@ -147,16 +157,16 @@ export function withFormerAdvice(
   const { lines = [], actions = [] } = card;
   const isShared = paths.some(({ otherNamespaces }) => otherNamespaces.length > 0);
   const recipients = `Apps in the namespace ${namespaceOf(target)}${isShared ? ' and in others' : ''}`;
-  const named = former.map(({ path, isOwn }) => {
+  const named = former.map(({ path, isOwn, isByKeys }) => {
     const origin = isOwn
       ? 'This namespace was the last to sync it.'
       : `${recipients} would get its values. ${otherTeamWarning('it')}${audience === 'person' ? ' A copy continues in a direct message.' : ''}`;
-    return `This app’s values may already be at ${mount}/${path}, which no ExternalSecret reads. ${origin}`;
+    return `This app’s values may already be at ${mount}/${path}, which no ExternalSecret reads. ${isByKeys ? `${describeRequestNote('only-keys-match', [])} ` : ''}${origin}`;
   });
   const advice =
     named.length > 0
       ? 'If the app was moved or its path is mistyped, correct the path in its manifest, or copy the values.'
-      : 'This app’s values may already be at a similar path. Only someone whose grant’s paths cover it can see which.';
+      : 'This app’s values may already be at a path with a similar name or the same key names. Only someone whose grant’s paths cover it can see which.';
   const buttons: Action[] = former.map(({ path: from }) => ({
     label: `Copy from ${mount}/${from}`,
     command: botCommand('secret new', { target, provide, source, needs, into, copy: true, from }),

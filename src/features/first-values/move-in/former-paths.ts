@@ -2,6 +2,7 @@
 
 import { locate, qualifiedNamespace } from '../../../core/names/locate.ts';
 import { KeyName, type VaultPath } from '../../../core/names/names.ts';
+import { dayMs } from '../../../core/time.ts';
 import { includesKey } from '../../../keys/selection/missing.ts';
 import { findLeaves } from '../../../keys/selection/nested.ts';
 import {
@@ -12,6 +13,7 @@ import {
   type UnreadSource,
   type UnreadSurvey,
 } from '../../unread-paths/find.ts';
+import type { PathMemory } from '../../unread-paths/last-readers.ts';
 import { countSharedWords, resembles } from '../../unread-paths/same-app.ts';
 import { hasNeverSynced } from '../apps.ts';
 import type { Offer } from '../offer/offer.ts';
@@ -27,6 +29,8 @@ export interface FormerPath extends UnreadPath {
   readonly fills: readonly VaultPath[];
   /** Whether only namespaces that were the last to sync it read those. Otherwise no channel may learn its name. */
   readonly isOwn: boolean;
+  /** Set if no name is similar, but it has just lost its last reader and has all the missing keys. */
+  readonly isByKeys: boolean;
 }
 
 const maxCandidates = 20;
@@ -47,23 +51,36 @@ export async function findFormerPaths(
   });
   if (waiting.length === 0) return { found: [], gaps: [] };
   const listed = await listMount(source, occasion);
-  const { found, gaps } = await findUnreadPaths(
-    source,
-    listed,
-    (old) => waiting.some(({ isLike }) => isLike(old)),
-    maxCandidates,
-  );
-  const all = found.flatMap((old) => {
-    const { names } = findLeaves(old.tree);
-    const filled = waiting.filter(
-      ({ keys, isLike }) => isLike(old) && (keys.length === 0 || keys.some((key) => includesKey(names, key))),
-    );
-    const owners = old.readers.flatMap(({ namespace, hasOwnStore }) => (hasOwnStore ? [] : namespace));
-    const isOwn = filled
-      .flatMap(({ path }) => source.secretSync.possibleReadersOf(path))
-      .every((each) => owners.includes(qualifiedNamespace(locate(source.view, each))));
-    return filled.length === 0 ? [] : { ...old, fills: filled.map(({ path }) => path), isOwn };
-  });
+  const isSimilar = (old: PathMemory): boolean => waiting.some(({ isLike }) => isLike(old));
+  // The watch dates a loss a few seconds later.
+  const isRecent = ({ readers, unreadSince = Number.POSITIVE_INFINITY }: PathMemory): boolean =>
+    readers.length > 0 && source.clock.now() - unreadSince < dayMs;
+  // Each search has its own limit, so that many deleted apps don't hide a similar name.
+  const surveys = await Promise.all([
+    findUnreadPaths(source, listed, isSimilar, maxCandidates),
+    findUnreadPaths(
+      source,
+      { found: [], gaps: [] },
+      (old) => isRecent(old) && !isSimilar(old),
+      maxCandidates,
+    ),
+  ]);
+  const gaps = [...new Set(surveys.flatMap((each) => each.gaps))];
+  const all = surveys
+    .flatMap(({ found }) => found)
+    .flatMap((old) => {
+      const { names } = findLeaves(old.tree);
+      const has = (key: KeyName): boolean => includesKey(names, key);
+      const isByKeys = !isSimilar(old);
+      const filled = waiting.filter(({ keys, isLike }) =>
+        isByKeys ? keys.length > 0 && keys.every(has) : isLike(old) && (keys.length === 0 || keys.some(has)),
+      );
+      const owners = old.readers.flatMap(({ namespace, hasOwnStore }) => (hasOwnStore ? [] : namespace));
+      const isOwn = filled
+        .flatMap(({ path }) => source.secretSync.possibleReadersOf(path))
+        .every((each) => owners.includes(qualifiedNamespace(locate(source.view, each))));
+      return filled.length === 0 ? [] : { ...old, fills: filled.map(({ path }) => path), isOwn, isByKeys };
+    });
   return { found: all.toSorted((a, b) => Number(b.isOwn) - Number(a.isOwn)), gaps };
 }
 
@@ -74,7 +91,8 @@ export function withFormerPaths(
   mayName: (path: FormerPath) => boolean,
 ): Offer {
   const named = found.filter(mayName).slice(0, 3);
-  return found.length === 0 ? offer : { ...offer, former: named.map(({ path, isOwn }) => ({ path, isOwn })) };
+  const former = named.map(({ path, isOwn, isByKeys }) => ({ path, isOwn, ...(isByKeys && { isByKeys }) }));
+  return found.length === 0 ? offer : { ...offer, former };
 }
 
 /** Two paths can each have their own `password`, so a key only goes to the one that is named most like the old path. */

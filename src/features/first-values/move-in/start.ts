@@ -2,7 +2,7 @@
 
 import { commandDeadline } from '../../../changes/entry/wait.ts';
 import { readPath } from '../../../changes/operations/version/plan.ts';
-import type { Answer } from '../../../core/cards/card.ts';
+import type { Action, Answer } from '../../../core/cards/card.ts';
 import { say, suggest } from '../../../core/cards/message.ts';
 import { ChatelaineError } from '../../../core/errors.ts';
 import { locate } from '../../../core/names/locate.ts';
@@ -16,6 +16,7 @@ import { findOfferMessage } from '../messages/record.ts';
 import type { FoundOffer } from '../offer/request.ts';
 import type { ProvideContext } from '../write/start.ts';
 import { namesOfKeys } from '../write/state.ts';
+import { sameAppQuestion } from './cards.ts';
 import { copyCommand, mappingOf, pathCopyCommand } from './command.ts';
 import { type FormerPath, findFormerPaths, keysToCopy, lacksOf, withoutRivals } from './former-paths.ts';
 import { checkMoveIn, moveIn, nameReaders } from './operation.ts';
@@ -85,17 +86,26 @@ async function startInMessage(context: ProvideContext, state: MoveInState, token
   return { operationCard: await start(starter, moveIn, state) };
 }
 
+interface PathChoice {
+  readonly from: VaultPath;
+  /** The command that says that the path is this app's. Absent if there is no need to ask. */
+  readonly confirmation: Action['command'] | undefined;
+}
+
 export async function startPathCopy(
   context: ProvideContext & UnreadSource,
   found: FoundOffer,
   token: string,
-  from: VaultPath,
+  { from, confirmation }: PathChoice,
 ): Promise<Answer> {
   const all = await findFormerPaths(context, lacksOf(found.offer), 'change');
   const former = all.found.find((each) => each.path === from && maySeePath(context, each));
   const paths = former ? await planPathCopy(context, found, former) : [];
   if (former === undefined || paths.length === 0) throw nothingToCopy(found.offer.target, all);
-  const { isOwn, metadata } = former;
+  const { isOwn, isByKeys, metadata } = former;
+  if (isByKeys && confirmation)
+    return { card: sameAppQuestion(found.offer.target, `${found.offer.mount}/${from}`, confirmation) };
+  if (isByKeys) context.addNote?.('only-keys-match');
   const planned = {
     ...commonState(context, found),
     secrets: [],
@@ -107,7 +117,11 @@ export async function startPathCopy(
   const { permit } = await context.reviewWork({ kind: moveIn.kind, state: planned });
   const copy = { paths, from, version: metadata.currentVersion, request: operationIdOf(context) };
   const state = { ...planned, command: await pathCopyCommand(context, copy, permit) };
-  if (isOwn || context.replyTo['surface'] !== 'slack') return startInMessage(context, state, token);
+  return isOwn ? startInMessage(context, state, token) : startInPrivate(context, state, token);
+}
+
+async function startInPrivate(context: ProvideContext, state: MoveInState, token: string): Promise<Answer> {
+  if (context.replyTo['surface'] !== 'slack') return startInMessage(context, state, token);
   // Without a channel, the card is a direct message.
   const replyTo = { surface: 'slack', user: context.actor.id };
   return { operationCard: await start({ ...context, replyTo }, moveIn, state) };

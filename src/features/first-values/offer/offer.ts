@@ -51,7 +51,7 @@ export const Offer = z.strictObject({
     .optional(),
   /** Set if unread paths may have the values. It only lists those that may be named. The ID leaves it out. */
   former: z
-    .array(z.strictObject({ path: VaultPath, isOwn: z.boolean() }))
+    .array(z.strictObject({ path: VaultPath, isOwn: z.boolean(), isByKeys: z.literal(true).optional() }))
     .max(maxPaths)
     .optional(),
   /** Set in a message if the search for those paths was incomplete. The ID leaves it out. */

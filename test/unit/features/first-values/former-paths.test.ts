@@ -1,11 +1,11 @@
-import { expect, test, vi } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { readLocations } from '../../../../src/keys/metadata/locations.ts';
 import { leaveReceipt } from '../../../support/by-hand.ts';
 import { fault } from '../../../support/fake-vault.ts';
-import { admin, canary, shell } from '../../../support/harness.ts';
+import { admin, canary, clock, shell } from '../../../support/harness.ts';
 import { inSlack } from '../../../support/in-slack.ts';
 import { waitFor } from '../../../support/until.ts';
-import { flat, old, openDeletedApp, person } from '../unread-paths/deleted-app.ts';
+import { flat, old, openDeletedApp, person, timeOf } from '../unread-paths/deleted-app.ts';
 import { call, openNewApp, waitingSecret } from './new-app.ts';
 
 const app = 'store/shop-web';
@@ -41,6 +41,35 @@ test('a Vault that may need a restore is asked about first, and the old values a
   const question = await inSlack(world, `secret rotate ${app} SESSION_SECRET`);
   expect(question.title).toBe('Is this a new installation, or should Vault be restored?');
   expect(flat(question)).toContain('may already have this app’s values');
+});
+
+const renamed = 'store/handbook';
+
+test('a renamed app is offered the path that has its keys, and both choices ask first', async () => {
+  const { ask, harness, operations, vault } = await openMoved({ name: renamed });
+  const start = vi.spyOn(operations, 'start').mockResolvedValue({ state: 'info', title: 'Started' });
+  const offer = await ask(`secret new ${renamed}`);
+  expect(offer.lines[0]).toMatch(/kv\/apps\/shop.*Only the key names match/);
+  expect(flat(await inSlack(harness, offer.actions[1].command.line))).toContain('the same key names');
+  const question = await inSlack(harness, offer.actions[0].command.line);
+  expect(question.title).toBe(`Is ${renamed} the app that read kv/${old}?`);
+  expect(start).not.toHaveBeenCalled();
+  await inSlack(harness, question.actions[0].command.line);
+  expect(start.mock.lastCall[0].state.from.path).toBe(old);
+  expect(vault.writes).not.toContain(`create ${renamed}`);
+});
+
+test.each([
+  ['lacks a key', ['SESSION_SECRET', 'JWT_SECRET'], 0, admin],
+  ['lost its reader two days ago', ['SESSION_SECRET'], 2, admin],
+  ['is outside the grant', ['SESSION_SECRET'], 0, person('no-paths')],
+])('a path with another name isn’t named if it %s', async (_why, keys, day, actor) => {
+  const { ask } = await openMoved({ name: renamed, reads: keys.map((key) => `${renamed}#${key}`) });
+  const now = vi.spyOn(clock, 'now').mockReturnValue(timeOf(day));
+  onTestFinished(() => now.mockRestore());
+  const text = JSON.stringify(await ask(`secret new ${renamed}`, actor));
+  expect(text).toContain('SESSION_SECRET');
+  expect(text).not.toContain(old);
 });
 
 test('a path with other keys isn’t suggested, and a failed list is mentioned', async () => {

@@ -104,6 +104,10 @@ const wording = {
 
   'former-path': () =>
     'Vault may already have this app’s values, at an unread path with a similar name or the same key names. If the app was moved or its path is mistyped, it needs those instead of new ones.',
+  'copy-source': (names) =>
+    `Leaked values were copied from ${listInProse(names)}, so the report covers them there too. They stay there, and on the to-do list, until you deal with them.`,
+  'copy-source-unreported': (names) =>
+    `Leaked values were copied from ${listInProse(names)}, and may still be there. The report doesn’t cover that, so tell an admin.`,
   'only-keys-match': () =>
     'The old path lost its last reader within the last day. Only the key names match, so it may be another app’s.',
   'former-paths-unchecked': () =>

@@ -14,6 +14,7 @@ import type { CommandContext } from '../../../src/interfaces/dispatcher/command.
 import { stepsOfWork } from '../../../src/interfaces/dispatcher/plan/steps.ts';
 import { isPartlyFrozen } from './freeze.ts';
 import { leakPreviewCard } from './preview.ts';
+import { findSources, noteSource, reportAtSources } from './sources.ts';
 
 export async function reportLeak(
   context: CommandContext,
@@ -23,7 +24,9 @@ export async function reportLeak(
   const { state } = plan;
   const planned = { kind: batchType.kind, state, ...outline };
   const isFrozen = await isPartlyFrozen(context, plan);
+  const sources = await findSources(context, plan);
   if (!confirm || !hasLeakToRecord(plan)) {
+    for (const source of sources) noteSource(context, source);
     const steps = await stepsOfWork(context, planned);
     const frozen = steps.filter(({ action, reason }) => action === 'skip' && reason === 'frozen');
     const card = leakPreviewCard(plan, { before, isFrozen, frozen: new Set(frozen.map(({ name }) => name)) });
@@ -33,6 +36,7 @@ export async function reportLeak(
   await context.reviewWork(planned);
   // A freeze stops an operation before its first step, so the leak is recorded before the operation starts.
   const recorded = await recordLeak(context, plan);
+  await reportAtSources(context, plan, sources);
   const operationCard = await start({ ...context, outline }, batchType, {
     ...state,
     ...recorded,

@@ -36,6 +36,7 @@ export function syncCard(fullState: SyncState, status: OperationStatus): Card {
         ? noExternalSecret(state)
         : (describeUnhealthy(state, canSee) ??
           unknownWorkloads(state, canSee) ??
+          copiedLeak(state) ??
           keptVersions(state) ??
           unsupportedPaths(state)),
     omitsUpToDateWorkloads: true,
@@ -73,6 +74,18 @@ function noExternalSecret({ target }: SyncState): DeliveryWording['unverified'] 
   return {
     holders: [{ type: 'other', name: target, state: 'unverifiable' }],
     conclusion: { state: 'warning', title: `${target} has no ExternalSecret to sync` },
+  };
+}
+
+function copiedLeak({ target, hasCopiedLeak }: SyncState): DeliveryWording['unverified'] {
+  if (!hasCopiedLeak) return undefined;
+  return {
+    holders: [{ type: 'other', name: target, state: 'unverifiable' }],
+    conclusion: {
+      state: 'warning',
+      title: `Synced ${target}, but it has a leaked value that must be replaced`,
+      actions: [{ label: 'Status', command: botCommand('secret status', { target }) }],
+    },
   };
 }
 

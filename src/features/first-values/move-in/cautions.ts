@@ -4,6 +4,7 @@ import { readPath } from '../../../changes/operations/version/plan.ts';
 import type { KeyName, VaultPath } from '../../../core/names/names.ts';
 import type { MetadataPatch } from '../../../core/ports/vault.ts';
 import type { StepContext } from '../../../engine/operation.ts';
+import { copySourcePatch } from '../../../keys/metadata/copy-sources.ts';
 import type { StoredEntries } from '../../../keys/metadata/lists.ts';
 import { isStricter, locationsPatch, readLocations } from '../../../keys/metadata/locations.ts';
 import { updateHistory } from '../../../keys/metadata/update.ts';
@@ -42,11 +43,23 @@ export async function copyCautions(context: StepContext<MoveInState>, from: Vaul
       path,
       (metadata) => marksPatch(old, metadata, copied),
       (metadata) => (leaked.length === 0 ? {} : leakReportPatch(metadata, leaked, at, leaked)),
+      (metadata) =>
+        copySourcePatch(metadata, { path: from, sourceVersion: old.currentVersion, keys: copied }),
     );
     if (leaked.length === 0) continue;
     await leakedPaths.confirm({ path, target: state.target, by }, context);
     await context.reply(copiedLeakCard(state.target, by), 'copied leak');
   }
+}
+
+/** For the sync that delivers the copy. A script only gets the warning, and keeps its exit code. */
+export async function copiedLeakField(context: StepContext<MoveInState>): Promise<{ hasCopiedLeak?: true }> {
+  const { from, paths } = context.state;
+  if (from === undefined || context.actor.surface !== 'slack') return {};
+  const all = await Promise.all(paths.map(({ path }) => readPath(context, path, true)));
+  return all.some(({ metadata }) => findUnreplacedLeaks({}, metadata).length > 0)
+    ? { hasCopiedLeak: true }
+    : {};
 }
 
 function marksPatch(old: StoredEntries, metadata: StoredEntries, keys: readonly KeyName[]): MetadataPatch {

@@ -23,7 +23,7 @@ import { inVault } from '../../../engine/plan-steps.ts';
 import { despiteOutage } from '../../../engine/worker-job.ts';
 import { findNeeds } from '../offer/needs.ts';
 import { moveInCard } from './cards.ts';
-import { copyCautions } from './cautions.ts';
+import { copiedLeakField, copyCautions } from './cautions.ts';
 import { pathCopyCommand } from './command.ts';
 import { MoveInState } from './state.ts';
 
@@ -185,5 +185,6 @@ async function planDelivery(context: Context): Promise<void> {
       'no receipt',
     );
   }
-  await context.save({ sync: await planSync(planning, { ...first, paths, readers }, { mode: 'needed' }) });
+  const planned = await planSync(planning, { ...first, paths, readers }, { mode: 'needed' });
+  await context.save({ sync: { ...planned, ...(await copiedLeakField(context)) } });
 }

@@ -1,6 +1,9 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { copySourcePatch, readCopySources } from '../../../../src/keys/metadata/copy-sources.ts';
 import { readLocations } from '../../../../src/keys/metadata/locations.ts';
+import { reportedKeys } from '../../../../src/keys/metadata/values/leak-reports.ts';
 import { leaveReceipt } from '../../../support/by-hand.ts';
+import { externalSecret } from '../../../support/fake-cluster.ts';
 import { fault } from '../../../support/fake-vault.ts';
 import { admin, canary, clock, shell } from '../../../support/harness.ts';
 import { inSlack } from '../../../support/in-slack.ts';
@@ -155,6 +158,39 @@ test('only open leaks and restrictive marks follow the copy', async () => {
     seed: 'encryption-key',
   });
   expect(flat(await ask(`secret status ${app}`))).toMatch(/STRIPE_API_KEY.*leak|leak.*STRIPE_API_KEY/i);
+});
+
+test('the copy of a leaked value isn’t green, and its source is recorded', async () => {
+  const { ask, harness, vault, messages } = await openMoved({
+    before: (each) => each.ask('secret leaked store/shop SESSION_SECRET --confirm'),
+  });
+  const { length } = messages;
+  const result = ask(`secret new ${app} --from ${old}`);
+  await waitFor(() => messages.length > length, 'the command');
+  vault.overwrite(app, { SESSION_SECRET: canary });
+  leaveReceipt(harness, app);
+  expect(await result).toMatchObject({ state: 'warning', title: expect.stringContaining('a leaked value') });
+  expect(readCopySources(await vault.metadata(app, call))).toMatchObject([
+    { path: old, keys: ['SESSION_SECRET'] },
+  ]);
+});
+
+test.each([
+  ['an admin', admin, '', ['SESSION_SECRET'], `copied from kv/${old}, so the report covers`],
+  ['a grant without the path', person('no-paths'), '', [], 'copied from another path, and may still'],
+  ['another key', admin, 'STRIPE_API_KEY', [], undefined],
+])('a leak is followed to the source of a copy: %s', async (_what, actor, key, reported, words) => {
+  const { ask, vault, cluster } = await openDeletedApp();
+  const source = { path: old, sourceVersion: 2, keys: ['SESSION_SECRET'] };
+  const custom = copySourcePatch({ custom: {}, currentVersion: 1 }, source);
+  vault.put(app, { SESSION_SECRET: canary, STRIPE_API_KEY: canary }, custom, 1);
+  cluster.add(externalSecret(app, [app]));
+  const preview = flat(await ask(`secret leaked ${app} ${key}`, actor));
+  expect(reportedKeys(await vault.metadata(old, call))).toEqual([]);
+  const result = flat(await ask(`secret leaked ${app} ${key} --confirm`, actor));
+  for (const text of [preview, result])
+    expect(text.includes(words ?? 'copied from'), text).toBe(words !== undefined);
+  expect(reportedKeys(await vault.metadata(old, call))).toEqual(reported);
 });
 
 test('a copy says so if a leak’s record is unreadable', async () => {

@@ -1,0 +1,49 @@
+/** Extends a leak to the paths from which its values were copied. */
+
+import { uniqueBy } from '../../../src/core/unique-by.ts';
+import {
+  findLeakedSources,
+  type LeakedSource,
+} from '../../../src/features/first-values/move-in/leaked-sources.ts';
+import { type BatchPlan, isRoleItem, type LeakedPath } from '../../../src/features/rotation/batch/state.ts';
+import { recordLeak } from '../../../src/features/rotation/leaks/record.ts';
+import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
+
+function idOf({ view, path }: LeakedPath): string {
+  return JSON.stringify([view, path]);
+}
+
+export function findSources(
+  context: CommandContext,
+  { state, leakedKeys }: BatchPlan,
+): Promise<readonly LeakedSource[]> {
+  const keys = new Map(leakedKeys?.map((each) => [idOf(each), each.keys]));
+  const paths = [
+    ...(state.manualPaths ?? []),
+    ...state.rotations.flatMap((each) => (isRoleItem(each) ? [] : each)),
+  ];
+  return findLeakedSources(
+    context,
+    uniqueBy(paths, idOf).map((each) => ({ ...each, keys: keys.get(idOf(each)) })),
+  );
+}
+
+export function noteSource({ addNote }: CommandContext, { name, mayReport }: LeakedSource): void {
+  addNote?.(mayReport ? 'copy-source' : 'copy-source-unreported', name ?? 'another path');
+}
+
+/** Only records the leak. It replaces nothing there. */
+export async function reportAtSources(
+  context: CommandContext,
+  plan: BatchPlan,
+  sources: readonly LeakedSource[],
+): Promise<void> {
+  for (const source of sources) {
+    const state = { ...plan.state, rotations: [], manualPaths: [source] };
+    const only = { ...plan, state, leakedKeys: [source], leakedRoles: [], leakedObjects: [] };
+    const mayReport = source.mayReport && (await recordLeak(context, only)).unlisted === undefined;
+    // In Slack, the result goes to a channel.
+    const name = source.isOwn || context.actor.surface !== 'slack' ? source.name : undefined;
+    noteSource(context, { ...source, name, mayReport });
+  }
+}

@@ -1,0 +1,113 @@
+/** Follows leaked values back to the paths from which they were copied, which an app may read again. */
+
+import { isRecoverable } from '../../../core/async/interruption.ts';
+import { mapConcurrently } from '../../../core/async/map-concurrently.ts';
+import { isKnownError } from '../../../core/errors.ts';
+import { formatObjectName, type KeyName, namespaceOf, type VaultPath } from '../../../core/names/names.ts';
+import type { ViewName } from '../../../core/ports/fleet.ts';
+import type { RequestContext } from '../../../engine/operation.ts';
+import { type CopySource, readCopySources } from '../../../keys/metadata/copy-sources.ts';
+import { readLocations } from '../../../keys/metadata/locations.ts';
+import { type Versioned, versionsThatWrote } from '../../../keys/metadata/values/records.ts';
+import { findLeaves, readKeyTree } from '../../../keys/selection/nested.ts';
+import { maySeePath, type UnreadSource } from '../../unread-paths/find.ts';
+import { lastReadersOf } from '../../unread-paths/last-readers.ts';
+
+type Context = RequestContext & UnreadSource;
+
+interface Leak {
+  readonly path: VaultPath;
+  readonly target: string;
+  readonly view?: ViewName | undefined;
+  /** Absent if every key has leaked. */
+  readonly keys?: readonly KeyName[] | undefined;
+}
+
+export interface LeakedSource extends Leak {
+  readonly keys: readonly KeyName[];
+  /** With its mount. Undefined if the actor may not see it. */
+  readonly name: string | undefined;
+  /** Whether the namespace of the copy was the last to sync it. Otherwise no channel may learn its name. */
+  readonly isOwn: boolean;
+  readonly mayReport: boolean;
+}
+
+/** Changes nothing. */
+export async function findLeakedSources(
+  context: Context,
+  leaks: readonly Leak[],
+): Promise<readonly LeakedSource[]> {
+  const all = await mapConcurrently(leaks, 8, async (leak) => {
+    const own = leak.view === undefined ? context : { ...context, ...context.fleet.viewOf(leak.view) };
+    // The batch reports a path that it can't read.
+    const metadata = await own.vault.metadata(leak.path, own.call).catch(unlessRecoverable(own));
+    if (metadata === undefined) return [];
+    return Promise.all(readCopySources(metadata).map((each) => inspect(own, leak, metadata, each)));
+  });
+  return all.flat(2);
+}
+
+function unlessRecoverable({ call }: Context): (error: unknown) => undefined {
+  return (error) => {
+    if (!isRecoverable(error, call)) throw error;
+  };
+}
+
+async function inspect(
+  context: Context,
+  leak: Leak,
+  copy: Versioned,
+  source: CopySource,
+): Promise<readonly LeakedSource[]> {
+  const { path } = source;
+  const shared = await findSharedKeys(context, copy, source);
+  const keys = (shared ?? []).filter((key) => leak.keys?.includes(key) ?? true);
+  if (shared !== undefined && keys.length === 0) return [];
+  const { mayReport, ...access } = await findAccess(context, path, leak.target);
+  return [{ ...access, path, view: leak.view, keys, mayReport: mayReport && keys.length > 0 }];
+}
+
+/** The secret keys that the bot has replaced at neither path since the copy. Undefined if the source can't be read. */
+async function findSharedKeys(
+  context: Context,
+  copy: Versioned,
+  { path, version, sourceVersion, keys }: CopySource,
+): Promise<readonly KeyName[] | undefined> {
+  const { vault, call } = context;
+  const isKept = (metadata: Versioned, key: KeyName, since: number): boolean =>
+    versionsThatWrote(metadata, key).every((each) => each <= since);
+  try {
+    const original = await vault.metadata(path, call);
+    const { names } = findLeaves(await readKeyTree(vault, path, call));
+    const locations = readLocations(copy, names);
+    return names
+      .filter((key) => (keys.length === 0 || keys.includes(key)) && locations.get(key) !== 'not-secret')
+      .filter((key) => isKept(copy, key, version) && isKept(original, key, sourceVersion));
+  } catch (error) {
+    return isKnownError(error, 'vault-missing', 'vault-deleted') ? [] : unlessRecoverable(context)(error);
+  }
+}
+
+async function findAccess(
+  context: Context,
+  path: VaultPath,
+  copyTarget: string,
+): Promise<Pick<LeakedSource, 'target' | 'name' | 'isOwn' | 'mayReport'>> {
+  const { permissions, actor, vault, call } = context;
+  const stored = await lastReadersOf(context)
+    .get(call)
+    .then((each) => (each?.rejected ? undefined : (each?.record ?? [])), unlessRecoverable(context));
+  const readers = stored?.find((each) => each.path === path)?.readers ?? [];
+  const maySee = maySeePath(context, { path, readers, areReadersUnknown: stored === undefined });
+  const target = (readers.length === 0 ? [copyTarget] : readers.map(formatObjectName)).find((each) =>
+    permissions.allows(actor, 'rotate', { namespace: namespaceOf(each), path, isChosen: true }),
+  );
+  return {
+    target: target ?? copyTarget,
+    name: maySee ? `${vault.mount}/${path}` : undefined,
+    isOwn: readers.some(
+      ({ namespace, hasOwnStore }) => !hasOwnStore && namespace === namespaceOf(copyTarget),
+    ),
+    mayReport: maySee && target !== undefined,
+  };
+}

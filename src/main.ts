@@ -16,6 +16,7 @@ import { runInit } from './app/init/init.ts';
 import { readLeaseArguments, runLease } from './app/lease.ts';
 import { migrationInterrupted, runMigrate } from './app/migrate.ts';
 import { stoppedEarly } from './app/own-login/cards.ts';
+import type { RunWrite } from './app/own-login/copy.ts';
 import { openOwnLoginMode } from './app/own-login/own-login.ts';
 import { suggestionFormatter } from './app/own-login/suggestions.ts';
 import { assertRequestNeedsNoBot, isForOwnLogin } from './app/own-login/supported.ts';
@@ -47,6 +48,7 @@ import { exitCodeFlagProblem } from './interfaces/terminal/exit-code-flag.ts';
 import { answerWithoutConfiguration, findHelp, previewRequest } from './interfaces/terminal/help.ts';
 import { lookUpManual } from './interfaces/terminal/manual.ts';
 import { serveMcp } from './interfaces/terminal/mcp/mcp.ts';
+import type { UsedCluster } from './interfaces/terminal/own-context.ts';
 import { readOwnLoginFlags } from './interfaces/terminal/own-login.ts';
 import { openProcessOutput } from './interfaces/terminal/process-output.ts';
 import { openProgress } from './interfaces/terminal/progress.ts';
@@ -185,7 +187,15 @@ function useOwnAccess(options: CliOptions, signal: AbortSignal): Promise<CliMode
     style: styleFor(options),
     interrupted: stoppedEarly,
   });
-  return openOwnLoginMode({ ...access, ...ownLogin, output, questions, readValueFile: readFileOrInput });
+  const runWrite: RunWrite = (line) => loadAndWrite(cluster, line, signal);
+  return openOwnLoginMode({
+    ...access,
+    ...ownLogin,
+    output,
+    questions,
+    runWrite,
+    readValueFile: readFileOrInput,
+  });
 }
 
 const readFileOrInput: ValueFiles['read'] = (file, call) => readValueFile(file, process.stdin, call);
@@ -193,7 +203,12 @@ const readFileOrInput: ValueFiles['read'] = (file, call) => readValueFile(file, 
 function styleFor(options: CliOptions): TerminalStyle {
   const isBrief =
     options.output === 'text' && process.stdout.isTTY && process.stderr.isTTY && !options.isVerbose;
-  return { ...terminal.style, formatCommand: suggestionFormatter(commands, options), isBrief };
+  return {
+    ...terminal.style,
+    formatCommand: suggestionFormatter(commands, options),
+    cluster: options.cluster,
+    isBrief,
+  };
 }
 
 /** npm runs a script in the package's directory, and passes the user's directory as INIT_CWD. */
@@ -245,9 +260,17 @@ async function writeValues({ output, cluster, words }: CliOptions): Promise<numb
   if (output !== 'text') return printUsageError('write has only text output', 'write');
   trustSystemCas();
   skipWasmOptimisation();
+  return loadAndWrite(cluster, words, abortOnStop(interrupted));
+}
+
+async function loadAndWrite(
+  cluster: CliOptions['cluster'],
+  words: readonly string[],
+  signal: AbortSignal,
+): Promise<number> {
   const { runWrite } = await import('./write.ts');
   const { env, stdin: input } = process;
-  const common = { ...terminal, clock: systemClock, version, signal: abortOnStop(interrupted) };
+  const common = { ...terminal, clock: systemClock, version, signal };
   return runWrite({ ...common, env, input, cluster, folder: userFolder() }, words);
 }
 
@@ -379,23 +402,30 @@ function terminalLog(): Log {
   return createLog(level, version, { write: (line) => void process.stderr.write(line) });
 }
 
+function usedCluster({ own, loaded }: CliMode, { cluster }: CliOptions): UsedCluster {
+  if (own === undefined) return { context: loaded.configuration.kubernetes.context };
+  return { ...cluster, context: own.connection.config.getCurrentContext() };
+}
+
 async function runCommand(
-  { adapt, ...setup }: CliMode,
+  { adapt, adaptSurface = (surface) => surface, ...setup }: CliMode,
   options: CliOptions,
   signal: AbortSignal,
 ): Promise<number> {
   const { output, failIfUnhealthy, words } = options;
   const { loaded } = setup;
-  const style = styleFor(options);
+  const style = { ...styleFor(options), cluster: usedCluster(setup, options) };
   const steps = output === 'json' ? { write: () => undefined } : terminal;
   const runner = await startTerminal(
     { clock: systemClock, log: terminalLog(), version, readValueFile: readFileOrInput, ...setup },
-    createTerminalSurface({
-      ...steps,
-      style,
-      redraws: process.stdout.isTTY,
-      listsSteps: options.ownLogin !== undefined,
-    }),
+    adaptSurface(
+      createTerminalSurface({
+        ...steps,
+        style,
+        redraws: process.stdout.isTTY,
+        listsSteps: options.ownLogin !== undefined,
+      }),
+    ),
   );
   // Interrupting the command doesn't stop its operation: closing the runner hands the operation over to the bot.
   signal.addEventListener('abort', () => queueMicrotask(() => void runner.close()));

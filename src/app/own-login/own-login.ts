@@ -24,6 +24,7 @@ import {
 } from './cards.ts';
 import { checkPlan } from './check-plan.ts';
 import { type Conversation, converse } from './conversation.ts';
+import { type RunWrite, surfaceThatCopies } from './copy.ts';
 import { assertNoBot } from './installed-bot.ts';
 import { promptOnce, readOnce } from './values.ts';
 import { WriteGate } from './write-gate.ts';
@@ -32,6 +33,7 @@ export interface OwnLoginOptions extends ReadOnlyOptions, OwnLoginFlags {
   readonly output: CliOptions['output'];
   readonly questions: Questions;
   readonly readValueFile: ValueFiles['read'];
+  readonly runWrite: RunWrite;
 }
 
 /** A sync, a restart and an undo together rarely take longer. */
@@ -53,7 +55,12 @@ export async function openOwnLoginMode(options: OwnLoginOptions): Promise<CliMod
     token = '',
     assumed,
   } = await openOwnAccess(options, { mayWrite: gate.mayWrite, storeAddress });
-  const search = { surveyor, context: assumed().context, clusterFlags: clusterFlags(options) };
+  const { context } = assumed();
+  const search = {
+    surveyor,
+    context,
+    clusterFlags: clusterFlags({ cluster: { ...options.cluster, context } }),
+  };
   let vaultConfirmation: Promise<void> | undefined;
   let running: DispatchRequest | undefined;
   const isGuided = questions.hasPerson && !yes && options.output === 'text';
@@ -107,6 +114,10 @@ export async function openOwnLoginMode(options: OwnLoginOptions): Promise<CliMod
       if (running !== undefined) await assertNoBot(search, running, call);
       return values;
     },
+    adaptSurface: (surface) =>
+      questions.hasPerson && options.output === 'text'
+        ? surfaceThatCopies(surface, options.runWrite)
+        : surface,
     adapt: (runner) => ({ ...runner.dispatcher, run: (request) => run(runner, request) }),
   };
 }

@@ -6,6 +6,7 @@ import type { OwnToken } from '../../adapters/clients/vault/auth.ts';
 import { connectVault } from '../../adapters/clients/vault/connect.ts';
 import { openSurveyor, type Surveyor } from '../../adapters/cluster/survey.ts';
 import { ChatelaineError } from '../../core/errors.ts';
+import type { OperationSurface } from '../../core/ports/surface.ts';
 import { oneLine } from '../../core/sanitize.ts';
 import type { Dispatcher } from '../../interfaces/dispatcher/dispatcher-interface.ts';
 import type { CliOptions } from '../../interfaces/terminal/command-line.ts';
@@ -38,6 +39,7 @@ export interface ReadOnlyOptions
 export interface CliMode
   extends Pick<StartOptions, 'loaded' | 'own' | 'ownLogin' | 'readValueFile' | 'promptForValues'> {
   readonly adapt?: (runner: TerminalRunner) => Dispatcher;
+  readonly adaptSurface?: (surface: OperationSurface) => OperationSurface;
 }
 
 export async function openReadOnlyMode(

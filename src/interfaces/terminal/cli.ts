@@ -9,6 +9,7 @@ import type { CliOptions } from './command-line.ts';
 import { keysAsCsv } from './csv.ts';
 import { isFailing } from './exit-code-flag.ts';
 import { localActor } from './local-actor.ts';
+import { withOwnContext } from './own-context.ts';
 import { withOwnProgram } from './own-program.ts';
 import { type FindName, withNames } from './people.ts';
 import type { Progress } from './progress.ts';
@@ -62,7 +63,7 @@ export function print(
   card: Card | Report,
 ): void {
   if (output !== 'json') return (isError(card) ? writeError : write)(renderCard(card, style));
-  const stored = toStoredCard(withOwnProgram(card, style.program));
+  const stored = toStoredCard(withOwnProgram(withOwnContext(card, style.cluster), style.program));
   write(`${sanitiseJson(JSON.stringify(stored, commandAsCode, 2))}\n`);
 }
 

@@ -11,6 +11,7 @@ import {
 } from '../../core/cards/card.ts';
 import { mapTexts, renderBotCommandsInCard } from '../../core/cards/commands.ts';
 import { describeDuration } from '../../core/time.ts';
+import { type UsedCluster, withOwnContext } from './own-context.ts';
 import { withOwnProgram } from './own-program.ts';
 import type { ShellFormatter } from './shell-commands.ts';
 
@@ -22,6 +23,8 @@ export interface TerminalStyle {
   readonly formatCommand?: ShellFormatter;
   /** The words that start this CLI, for a printed line of `chatelaine write`. */
   readonly program?: string;
+  /** For a printed command of kubectl or Helm. */
+  readonly cluster?: UsedCluster;
   /** Shows times in the local time zone, instead of as ISO 8601. */
   readonly hasLocalTimes?: boolean;
   /** Leaves out what Slack has under Details. For a person who didn't ask for `--verbose`. */
@@ -54,8 +57,8 @@ function briefCard({ askedBy: _askedBy, ...card }: Card): Card {
   return { ...brief, steps: steps.filter(isShown) };
 }
 
-function adaptCard(given: Card, { formatCommand, program, hasLocalTimes }: TerminalStyle): Card {
-  const original = withOwnProgram(given, program);
+function adaptCard(given: Card, { formatCommand, program, cluster, hasLocalTimes }: TerminalStyle): Card {
+  const original = withOwnProgram(withOwnContext(given, cluster), program);
   const card = formatCommand === undefined ? original : renderBotCommandsInCard(original, formatCommand);
   return hasLocalTimes === true ? mapTexts(card, (text) => [text].flat().map(withLocalTime)) : card;
 }

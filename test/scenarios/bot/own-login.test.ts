@@ -12,6 +12,7 @@ import { stoppedEarly } from '../../../src/app/own-login/cards.ts';
 import { openOwnLoginMode } from '../../../src/app/own-login/own-login.ts';
 import { suggestionFormatter } from '../../../src/app/own-login/suggestions.ts';
 import { readValueFile } from '../../../src/app/value-file.ts';
+import { runWrite } from '../../../src/app/write/write.ts';
 import { startTerminal } from '../../../src/app.ts';
 import { systemClock } from '../../../src/core/clock.ts';
 import { createLog } from '../../../src/core/log.ts';
@@ -74,13 +75,12 @@ async function open() {
     });
     const style = { colours: false, width: 120, formatCommand, isBrief: types !== undefined };
     const stdin = Readable.from([Buffer.from(options.stdin ?? '')]);
-    const { adapt, loaded, ...setup } = await openOwnLoginMode({
-      ...common,
-      env: { VAULT_ADDR: vault.url, VAULT_TOKEN: options.token ?? vault.rootToken, HOME: folder },
-      cluster: { kubeconfig: 'config' },
+    const env = { VAULT_ADDR: vault.url, VAULT_TOKEN: options.token ?? vault.rootToken, HOME: folder };
+    const own = { ...common, env, cluster: { kubeconfig: 'config' }, folder, signal };
+    const { adapt, adaptSurface, loaded, ...setup } = await openOwnLoginMode({
+      ...own,
       command: '',
-      folder,
-      signal,
+      runWrite: (words) => runWrite({ ...own, input, style, write, writeError: write }, words),
       yes,
       output: options.output ?? 'text',
       files: options.files,
@@ -99,7 +99,7 @@ async function open() {
     const limits = { ...loaded.configuration.limits, settleSeconds: 1, pauseSeconds: 0 };
     const runner = await startTerminal(
       { ...common, ...setup, loaded: { ...loaded, configuration: { ...loaded.configuration, limits } } },
-      createTerminalSurface({ style, write, redraws: false, listsSteps: true }),
+      adaptSurface(createTerminalSurface({ style, write, redraws: false, listsSteps: true })),
     );
     signal.addEventListener('abort', () => void runner.close());
     await runner.ready(signal);
@@ -273,6 +273,20 @@ test('new provides the first values of an app, and writes no metadata before the
   });
 });
 
+test('in a terminal, new --copy does the copy itself', async () => {
+  const { run, vault, kubernetes } = await open();
+  const metadata = { namespace: 'media', name: 'ledger-secret' };
+  kubernetes.put({ apiVersion: 'v1', kind: 'Secret', metadata, data: { 'api-key': btoa('running-value') } });
+  for (const each of objectsOf({ name: 'ledger' })) kubernetes.put(each);
+  await expect
+    .poll(() => JSON.stringify(kubernetes.object('ExternalSecret', 'media', 'ledger').status))
+    .toContain('False');
+  const { code, text } = await run('secret new media/ledger --copy', { types: ['y', 'y'] });
+  expect(code, text).toBe(0);
+  expect(vault.read('media/ledger').data).toEqual({ 'api-key': 'running-value' });
+  expect(text).not.toMatch(/running-value|--from-secret/);
+});
+
 test('after Ctrl-C, the message and status say what is open, and sync finishes the job', async () => {
   const { run, vault, value } = await open();
   const stop = new AbortController();
@@ -324,8 +338,8 @@ test('it stops where a bot is installed, even during the prompt, or if it can’
     spec: { ...kubernetes.object('Deployment', 'media', 'sonarr').spec, replicas: 0 },
   });
   const local = await run(`secret set ${app} api-key --from-file value.txt`);
-  expect(local.text).toContain(
-    `kubectl exec -n home -i --kubeconfig config deploy/bot -- /nodejs/bin/node /app/chatelaine.js secret set ${app} api-key --from-file - < FILE`,
+  expect(local.text.replace(/--context \S+/, '--context NAME')).toContain(
+    `kubectl exec -n home -i --kubeconfig config --context NAME deploy/bot -- /nodejs/bin/node /app/chatelaine.js secret set ${app} api-key --from-file - < FILE`,
   );
   expect([blind, remote, local].map(({ code, writes }) => [code, writes])).toEqual(
     Array.from({ length: 3 }, () => [1, []]),

@@ -1,0 +1,33 @@
+/** Makes a printed command select the cluster that the CLI used, because the shell's current context may be another. */
+
+import { type Card, type Inline, isShellCommand, plainText } from '../../core/cards/card.ts';
+import { mapTexts } from '../../core/cards/commands.ts';
+import { isWriteLine } from '../../core/cards/shell-command.ts';
+import { quoteForShell } from './shell-commands.ts';
+
+export interface UsedCluster {
+  readonly kubeconfig?: string | undefined;
+  readonly context?: string | undefined;
+}
+
+/** A command that names a context keeps it. */
+export function withOwnContext(card: Card, cluster: UsedCluster = {}): Card {
+  if ((cluster.context ?? cluster.kubeconfig) === undefined) return card;
+  const adapt = (part: Inline): Inline => {
+    if (typeof part === 'string')
+      return part.replace(/(?<=`)(?:kubectl|helm) [^`]+(?=`)/g, (line) => addFlags(line, cluster));
+    if (isShellCommand(part)) return { code: addFlags(plainText([part]), cluster) };
+    return 'code' in part ? { ...part, code: addFlags(part.code, cluster) } : part;
+  };
+  return mapTexts(card, (text) => (typeof text === 'string' ? (adapt(text) as string) : text.map(adapt)));
+}
+
+function addFlags(line: string, { kubeconfig, context }: UsedCluster): string {
+  if (/ --(?:kube-)?context /.test(line)) return line;
+  const flag = (name: string, value: string | undefined): string =>
+    value === undefined ? '' : ` ${name} ${quoteForShell(value)}`;
+  const flags = (program: string): string =>
+    flag('--kubeconfig', kubeconfig) + flag(program === 'helm' ? '--kube-context' : '--context', context);
+  if (isWriteLine(line)) return line.includes(' --from-secret ') ? line + flags('chatelaine') : line;
+  return line.replace(/(?<=^|(?:&&|[|;]) )(?:kubectl|helm)(?= )/g, (program) => program + flags(program));
+}

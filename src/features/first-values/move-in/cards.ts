@@ -48,7 +48,7 @@ export function moveInCard(state: MoveInState, status: OperationStatus): Card {
     title: `Copy the values of ${target} into Vault`,
     lines: [
       ...(state.from ? pathInstructions(state, state.from) : instructions(state)),
-      `Chatelaine will then sync, restart the app and verify its pods. ${state.from ? 'The old path stays as it is.' : 'Afterwards, stop whatever made the old Secret from updating it.'}`,
+      `Chatelaine will then sync, restart the app and verify its pods. ${state.from ? 'The old path stays as it is.' : 'Afterwards, stop whatever made the old Secret from updating it. With `creationPolicy: Orphan`, removing that may delete the Secret, so run `sync` right after.'}`,
       ['This request expires ', { time: until }, '.'],
     ],
   };

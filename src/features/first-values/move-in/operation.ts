@@ -25,6 +25,7 @@ import { findNeeds } from '../offer/needs.ts';
 import { moveInCard } from './cards.ts';
 import { copiedLeakField, copyCautions } from './cautions.ts';
 import { pathCopyCommand } from './command.ts';
+import { watchSpecs } from './renewal.ts';
 import { MoveInState } from './state.ts';
 
 type Context = StepContext<MoveInState>;
@@ -113,6 +114,7 @@ async function awaitCopy(context: Context): Promise<void> {
     read: ({ mount, entry }) => ({ ...noDelivery, target, mount, entry }),
     write: (_state, { entry }) => (entry === undefined ? {} : { entry }),
   });
+  const renewIfEdited = watchSpecs(context);
   await awaitCommand(waiting, {
     kind: 'copy',
     question: copyQuestion,
@@ -125,7 +127,10 @@ async function awaitCopy(context: Context): Promise<void> {
     renew: (open) => renew(context, open),
     check: (actor) => checkMoveIn({ ...context, state: context.state, actor }),
     nobodyWrote: () => nobodyCopied(target),
-    assertWanted: async () => assertSameReaders(context, 'Don’t run the command that was shown.'),
+    async assertWanted() {
+      assertSameReaders(context, 'Don’t run the command that was shown.');
+      await renewIfEdited();
+    },
   });
   if (from) await despiteOutage(context, () => copyCautions(context, from.path));
   assertSameReaders(context, 'The values are in Vault, but Chatelaine hasn’t synced or restarted anything.');

@@ -37,6 +37,14 @@ test.each([[['#JWT_SECRET']], [[app]]])(
   },
 );
 
+test('a corrected manifest renews the line', async () => {
+  const { copy, harness, lastCard } = openRunning(['#JWT_SECRTE']);
+  await copy();
+  harness.cluster.add(waitingSecret(app, [`${app}#JWT_SECRET`], { editedAt: Date.now() }));
+  await waitFor(() => shownText(lastCard()).includes(`write kv/${app} JWT_SECRET `), 'the new line');
+  expect(shownText(lastCard())).not.toContain('JWT_SECRTE');
+});
+
 test('a key that the Secret lacked is only generated after a question', async () => {
   const { copy, press, harness, stored } = openRunning();
   const { result } = await copy();

@@ -9,6 +9,7 @@ const findings: Readonly<Record<FindingCode, string>> = {
   'generated-over-running':
     'Generated values would replace those of [an app that moves in](first-values.md#an-app-that-moves-in), or those that only its pods still have',
   'running-values': 'Entered values would replace them',
+  'replaced-secret': 'The app’s pods run with a Secret that their replacements won’t get',
   'value-lost': 'A Secret has the last copy of another value that Vault has lost',
   'data-lost': 'Vault may have [lost data](runbooks/restore.md)',
   'restarts-last-copies':

@@ -116,6 +116,8 @@ const wording = {
   // These name Secrets.
   'generated-over-running': runningValues,
   'running-values': runningValues,
+  'replaced-secret': (secrets) =>
+    `Pods have started with ${listInProse(secrets)}, which their replacements won’t get. If it has been deleted, only those pods have its values, and they are replaced once the new Secret syncs.`,
   'running-keys-stored': (secrets) =>
     `Pods have started with ${listInProse(secrets)}. Vault has every key that they name, but Chatelaine can’t compare the values. Once the ExternalSecret syncs, any value that Vault doesn’t have will be lost.`,
   'merged-secret': mayHaveValues('its ExternalSecret only merges keys into it'),

@@ -6,7 +6,7 @@ import { botCommand } from '../../../src/core/cards/bot-command.ts';
 import type { Action, Answer, Card } from '../../../src/core/cards/card.ts';
 import { say, suggest } from '../../../src/core/cards/message.ts';
 import { ChatelaineError } from '../../../src/core/errors.ts';
-import { KeyName, VaultPath } from '../../../src/core/names/names.ts';
+import { KeyName, ResourceName, VaultPath } from '../../../src/core/names/names.ts';
 import { visibleNamespaces } from '../../../src/engine/permissions/permissions.ts';
 import { findCrowds, findWaitingApps, isFailingSecret } from '../../../src/features/first-values/apps.ts';
 import { isInSummary } from '../../../src/features/first-values/messages/record.ts';
@@ -16,7 +16,11 @@ import {
   lacksOf,
   withFormerPaths,
 } from '../../../src/features/first-values/move-in/former-paths.ts';
-import { startMoveIn, startPathCopy } from '../../../src/features/first-values/move-in/start.ts';
+import {
+  type CopySource,
+  startMoveIn,
+  startPathCopy,
+} from '../../../src/features/first-values/move-in/start.ts';
 import {
   describeSource,
   isDoubtful,
@@ -91,6 +95,11 @@ export const firstValueFlags = {
     description: 'Copy from this unread Vault path instead of the Secret',
     isAskedLater: true,
   }),
+  fromSecret: ResourceName.optional().meta({
+    title: 'Old Secret',
+    description: 'Copy from this Secret in the same namespace, if the app’s Secret gets a new name',
+    isAskedLater: true,
+  }),
   checked: z.boolean().optional().meta({
     title: 'Path checked',
     description: 'Continue although the path is shared or in use, or Vault may be empty',
@@ -116,7 +125,7 @@ export function fitsFirstValues(rawArgs: RawArguments): boolean {
 export function impliesFirstValues(rawArgs: RawArguments, findTarget: FindTarget): RawArguments {
   if (!fitsFirstValues(rawArgs)) return {};
   if (Object.keys(firstValueFlags).some((key) => key in rawArgs))
-    return { provide: showOnly, ...('from' in rawArgs && { copy: true }) };
+    return { provide: showOnly, ...(('from' in rawArgs || 'fromSecret' in rawArgs) && { copy: true }) };
   const secret = String(rawArgs['target']).includes('/') ? findTarget('rotate') : undefined;
   return secret !== undefined && isFailingSecret(secret) ? { provide: showOnly } : {};
 }
@@ -142,7 +151,11 @@ export const firstValues = defineCommand({
   permission: 'rotate',
   writes: true,
   needsPerson: ({ provide, copy }) => provide !== showOnly || copy === true,
-  args: schema satisfies WiredTo<typeof schema, FirstValuesRequest, 'checked' | 'confirm' | 'copy' | 'from'>,
+  args: schema satisfies WiredTo<
+    typeof schema,
+    FirstValuesRequest,
+    'checked' | 'confirm' | 'copy' | 'from' | 'fromSecret'
+  >,
   positional: ['target'],
   viewFor(fleet, { target }, actor) {
     const route = routeTarget(fleet, { actor, target, permission: 'read' });
@@ -156,8 +169,10 @@ export const firstValues = defineCommand({
       confirm: _confirm,
       copy,
       from,
+      fromSecret: _fromSecret,
       ...request
     } = { ...given, provide: given.provide ?? showOnly };
+    const named = namedSource(context, given);
     const found = await findOffer(context, request);
     if (found === undefined) throw nothingMissing(given.target);
     // A copy takes nothing from the offer, but an answer about its readers only holds for that offer.
@@ -175,7 +190,9 @@ export const firstValues = defineCommand({
         from,
         confirmation: confirmationOf(context, given),
       });
-    return copy ? startMoveIn(planning, found, request.provide) : provideValues(planning, found, request);
+    return copy
+      ? startMoveIn(planning, found, request.provide, named)
+      : provideValues(planning, found, request);
   },
 });
 
@@ -186,6 +203,22 @@ function confirmationOf(
 ): Action['command'] | undefined {
   const isAsked = actor.surface === 'slack' && args.confirm !== true;
   return isAsked ? botCommand('secret new', { ...args, confirm: true }) : undefined;
+}
+
+function namedSource(
+  { secrets }: CommandContext,
+  { target, copy, from, fromSecret }: z.infer<typeof schema>,
+): CopySource | undefined {
+  if (fromSecret === undefined) return undefined;
+  if (copy === true && from === undefined)
+    return { reader: secrets.find(target, 'read').target, name: fromSecret };
+  throw new ChatelaineError({
+    code: 'bad-argument',
+    activity: 'reading the arguments',
+    problem: '`--from-secret` needs `--copy`, and can’t be combined with `--from`',
+    state: 'Nothing was changed.',
+    next: say`To copy that Secret, run ${suggest('secret new', { target, copy: true, fromSecret })}.`,
+  });
 }
 
 /** The answers to earlier questions are dropped, because they were about another plan. */
@@ -273,6 +306,7 @@ async function prepareForm(
       'confirm',
       'copy',
       'from',
+      'fromSecret',
       ...(takesNames ? [] : ['needs']),
     ],
     checklist: { field: 'source', choices: offered, rows, isPreview: true },

@@ -65,7 +65,9 @@ export async function inspect(context: GuardContext, whole: GatedChange): Promis
     }));
   });
   const findings = (await Promise.all(found)).flat().toSorted(bySeriousness);
-  const harm = findings.find((each) => losesValue(each) || each.code === 'leaked-before');
+  const harm = findings
+    .filter(({ code }) => !('allowsPlaceholder' in rules[code]))
+    .find((each) => losesValue(each) || each.code === 'leaked-before');
   if (harm && creations.some(({ hasPlaceholder }) => hasPlaceholder)) throw placeholderError(harm);
   return findings;
 }

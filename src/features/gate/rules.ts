@@ -23,6 +23,8 @@ interface Rule {
   readonly nobody: 'warn' | 'stop';
   /** Set if going ahead means that the doubt was unfounded, so the result needs no warning. */
   readonly isDoubt?: true;
+  /** Set if the value may still be in a Secret. Other findings that stop a change refuse a placeholder. */
+  readonly allowsPlaceholder?: true;
 }
 
 /** From the most serious finding to the least. */
@@ -30,6 +32,7 @@ export const rules = {
   'encryption-key-lost': { script: 'confirm', nobody: 'stop' },
   'generated-over-running': { script: 'confirm', nobody: 'stop' },
   'running-values': { script: 'warn', nobody: 'stop' },
+  'replaced-secret': { script: 'warn', nobody: 'stop', allowsPlaceholder: true },
   'value-lost': { script: 'warn', nobody: 'stop' },
   'data-lost': { script: 'warn', nobody: 'stop' },
   'restarts-last-copies': { script: 'warn', nobody: 'stop' },

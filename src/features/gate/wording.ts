@@ -27,6 +27,10 @@ export function questionAbout({ code, target }: Found): { readonly title: string
     'encryption-key-lost': overwrites,
     'generated-over-running': replaces,
     'running-values': replaces,
+    'replaced-secret': {
+      title: `The app of ${target} will lose the values of its old Secret. Continue?`,
+      label: 'Use new values',
+    },
     'value-lost': overwrites,
     'data-lost': anyway('This may overwrite the only copy of a value'),
     'restarts-last-copies': anyway('This restarts pods that may have the only copy of a value'),

@@ -13,6 +13,7 @@ import {
   slowDatabase,
 } from './first-values.ts';
 import { healthyApps } from './healthy-apps.ts';
+import { movingHelmApp } from './helm-app.ts';
 import { issuedKeys } from './issuers/keys.ts';
 import { appliedPasswords } from './issuers/passwords.ts';
 import { startIssuers } from './issuers/scenario.ts';
@@ -50,6 +51,7 @@ describe.concurrent('on real pods, with login checks', () => {
 });
 
 describe('on real pods, alone', () => {
+  movingHelmApp();
   killedBots();
   // test/real/reinstall.test.ts always tests the admission policies after a reinstall.
   if (isFullRun) reinstalledBot();

@@ -2,19 +2,28 @@
 
 import type { Call } from '../../../core/async/call.ts';
 import { isRecoverable } from '../../../core/async/interruption.ts';
-import type { ObjectName } from '../../../core/names/names.ts';
+import { type ObjectName, ResourceName } from '../../../core/names/names.ts';
 import type { Container, Pod } from '../../../core/ports/pods.ts';
 import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
+import type { WorkloadName } from '../../../core/ports/workloads.ts';
 import type { View } from '../../../engine/operation.ts';
 import { hasNeverSynced } from '../apps.ts';
 
 /**
- * in-use: a container has started with the Secret. only-in-pods: so it has, but the Secret is gone. The others leave
- * room for doubt.
+ * in-use: a container has started with the Secret. only-in-pods: so it has, but the Secret is gone. replaces: one has
+ * started with another Secret, which its workload has given up. The others leave room for doubt.
  */
-export type Sign = 'in-use' | 'only-in-pods' | 'merges' | 'older-workload' | 'pods-unlisted';
+export type Sign = 'in-use' | 'only-in-pods' | 'replaces' | 'merges' | 'older-workload' | 'pods-unlisted';
 
-type Context = Pick<View, 'workloads'> & { readonly call: Call };
+export interface FoundSign {
+  readonly sign: Sign;
+  /** The Secrets from which the pods got their values. Empty if the sign leaves room for doubt. */
+  readonly sources: readonly ObjectName[];
+}
+
+type Ports = Pick<View, 'workloads' | 'secretSync'>;
+
+type Context = Ports & { readonly call: Call };
 
 /** One commit's objects can be applied hours apart, for example while a dependency isn't ready. */
 const muchOlderMs = 24 * 60 * 60_000;
@@ -24,29 +33,53 @@ export async function findSign(
   context: Context,
   secret: ObjectName,
   reader: SyncedSecret | undefined,
-): Promise<Sign | undefined> {
+): Promise<FoundSign | undefined> {
   if (reader === undefined) return findInPods(context, secret, 'in-use');
   if (reader.secretHolds === 'nothing')
     return reader.merges ? undefined : findInPods(context, secret, 'only-in-pods');
   if (!hasNeverSynced(reader)) return undefined;
   // Pods are expected to run with the keys that the Secret already has.
-  if (reader.merges) return 'merges';
-  return (await findInPods(context, secret, 'in-use')) ?? findOlderWorkload(context, reader);
+  if (reader.merges) return { sign: 'merges', sources: [] };
+  const found = await findInPods(context, secret, 'in-use');
+  if (found !== undefined) return found;
+  const sign = findOlderWorkload(context, reader);
+  return sign && { sign, sources: [] };
 }
 
-async function findInPods(
-  { workloads, call }: Context,
-  { namespace, name }: ObjectName,
-  sign: Sign,
-): Promise<Sign | undefined> {
+async function findInPods(context: Context, secret: ObjectName, sign: Sign): Promise<FoundSign | undefined> {
+  const { workloads, call } = context;
+  const { namespace, name } = secret;
   try {
-    return (await workloads.pods({ namespace }, call)).some((each) => hasStartedWith(each, name))
-      ? sign
-      : undefined;
+    const pods = await workloads.pods({ namespace }, call);
+    if (pods.some((each) => hasStartedWith(each, name))) return { sign, sources: [secret] };
+    const dropped = workloads
+      .workloadsUsing(namespace, name)
+      .flatMap((each) => findDroppedSecrets(context, each, pods));
+    const sources = [...new Set(dropped)].toSorted().map((each) => ({ namespace, name: each }));
+    return sources.length === 0 ? undefined : { sign: 'replaces', sources };
   } catch (error) {
     if (!isRecoverable(error, call)) throw error;
-    return 'pods-unlisted';
+    return { sign: 'pods-unlisted', sources: [] };
   }
+}
+
+/** The Secrets that a workload's pods have started with, and that neither their replacements nor Vault will have. */
+function findDroppedSecrets(
+  { workloads, secretSync }: Ports,
+  { kind, namespace, name }: WorkloadName,
+  pods: readonly Pod[],
+): readonly ResourceName[] {
+  const isKept = (secret: ResourceName): boolean =>
+    workloads.workloadsUsing(namespace, secret).some((each) => each.kind === kind && each.name === name) ||
+    secretSync
+      .externalSecrets()
+      .some((each) => each.namespace === namespace && each.targetSecret === secret && !hasNeverSynced(each));
+  return pods
+    .filter(({ owner, phase }) => owner?.kind === kind && owner.name === name && phase !== 'evicted')
+    .flatMap(({ containers }) => containers.filter(hasStarted))
+    .flatMap(({ references }) => references.filter(({ isOptional }) => isOptional !== true))
+    .flatMap(({ secret }) => ResourceName.safeParse(secret).data ?? [])
+    .filter((secret) => !isKept(secret));
 }
 
 /** An ExternalSecret that has never synced has been failing since it was created. */

@@ -6,8 +6,15 @@ import type { Action, Answer } from '../../../core/cards/card.ts';
 import { say, suggest } from '../../../core/cards/message.ts';
 import { ChatelaineError } from '../../../core/errors.ts';
 import { locate } from '../../../core/names/locate.ts';
-import { formatObjectName, type KeyName, type VaultPath } from '../../../core/names/names.ts';
+import {
+  formatObjectName,
+  type KeyName,
+  type ResourceName,
+  type VaultPath,
+} from '../../../core/names/names.ts';
+import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
 import { describeRequestNote } from '../../../core/request-notes.ts';
+import { uniqueBy } from '../../../core/unique-by.ts';
 import { pathsOf } from '../../../engine/permissions/visible-secrets.ts';
 import { operationIdOf, start } from '../../../engine/start.ts';
 import { findLeaves } from '../../../keys/selection/nested.ts';
@@ -20,17 +27,48 @@ import { sameAppQuestion } from './cards.ts';
 import { copyCommand, mappingOf, pathCopyCommand } from './command.ts';
 import { type FormerPath, findFormerPaths, keysToCopy, lacksOf, withoutRivals } from './former-paths.ts';
 import { checkMoveIn, moveIn, nameReaders } from './operation.ts';
-import { secretOf } from './signs.ts';
+import { findSign, secretOf } from './signs.ts';
 import type { MoveInState } from './state.ts';
+
+/** An ExternalSecret, and a Secret in its namespace that has values for it. */
+export interface CopySource {
+  readonly reader: SyncedSecret;
+  readonly name: ResourceName;
+}
+
+/** Without a sign of where the values are, each ExternalSecret's own Secret is copied. */
+async function findSources(
+  context: ProvideContext,
+  { app, offer: { running } }: FoundOffer,
+  named: CopySource | undefined,
+): Promise<readonly CopySource[]> {
+  const inPods = app.map(async (reader) => {
+    if (running === undefined || reader.uid === named?.reader.uid) return [];
+    const { sources = [] } = (await findSign(context, secretOf(reader), reader)) ?? {};
+    return (sources.length > 0 ? sources : [secretOf(reader)])
+      .filter((each) => running.secrets.includes(formatObjectName(each)))
+      .map(({ name }) => ({ reader, name }));
+  });
+  const found = [...(named ? [named] : []), ...(await Promise.all(inPods)).flat()];
+  return found.length > 0 ? found : app.map((reader) => ({ reader, name: reader.targetSecret }));
+}
+
+/** That the ExternalSecret's own Secret is gone says nothing about another. */
+function readerFor({ reader, name }: CopySource): SyncedSecret {
+  const { secretHolds: _secretHolds, ...other } = reader;
+  return name === reader.targetSecret ? reader : other;
+}
 
 export async function startMoveIn(
   context: ProvideContext,
-  { app, offer }: FoundOffer,
+  found: FoundOffer,
   token: string,
+  named?: CopySource,
 ): Promise<Answer> {
+  const { app, offer } = found;
   const { running } = offer;
-  const nameOf = (reader: (typeof app)[number]): string => formatObjectName(secretOf(reader));
-  const copied = app.filter((each) => running?.secrets.includes(nameOf(each)) ?? true);
+  const sources = await findSources(context, found, named);
+  const copied = uniqueBy(sources.map(readerFor), formatObjectName);
   const all = [...new Set(copied.flatMap(pathsOf))];
   const stored = new Map(
     await Promise.all(all.map(async (path) => [path, await readPath(context, path)] as const)),
@@ -40,7 +78,7 @@ export async function startMoveIn(
   const { cluster, namespace } = locate(context.view, app[0]);
   const state: MoveInState = {
     ...commonState(context, { app, offer }),
-    secrets: [...new Set(copied.map(nameOf))],
+    secrets: [...new Set(sources.map(({ name }) => formatObjectName({ namespace: app[0].namespace, name })))],
     isOnlyInPods: copied.some(({ secretHolds }) => secretHolds === 'nothing'),
     cluster,
     paths: offer.paths.flatMap(({ path, keys }) => {
@@ -51,16 +89,16 @@ export async function startMoveIn(
   checkMoveIn({ ...context, state });
   const { permit } = await context.reviewWork({ kind: moveIn.kind, state });
   const mappings = new Map(
-    copied.flatMap((each) => {
-      const mapping = mappingOf(each, keysAt);
-      return mapping === undefined ? [] : [[each.targetSecret, mapping] as const];
+    sources.flatMap((each) => {
+      const mapping = mappingOf(readerFor(each), keysAt);
+      return mapping === undefined ? [] : [[each.name, mapping] as const];
     }),
   );
   const places = [...mappings.values()].flatMap((each) => [...each.values()]);
   const isCovered = places.every(
     ({ path }) => path === undefined || state.paths.some((each) => each.path === path),
   );
-  const isPlain = isCovered && mappings.size === copied.length && running?.isPartlyInVault !== true;
+  const isPlain = isCovered && mappings.size === sources.length && running?.isPartlyInVault !== true;
   const copy = { paths: state.paths, namespace, mappings, readers: copied, request: operationIdOf(context) };
   const command = isPlain ? await copyCommand(context, copy, permit) : undefined;
   return startInMessage(context, { ...state, command }, token);

@@ -129,13 +129,14 @@ async function findRunning(
     reads.some(({ path }) => needs.some((each) => each.path === path)),
   );
   const signs = await Promise.all(lacking.map((each) => findSign(context, secretOf(each), each)));
-  const used = lacking.filter((_, index) => signs[index] === 'in-use' || signs[index] === 'only-in-pods');
+  const sources = signs.map((each) => each?.sources.map(formatObjectName) ?? []);
+  const used = lacking.filter((_, index) => sources[index]?.length);
   const isPartlyInVault = needs.some(({ tree }) =>
     findLeaves(tree).names.some((key) => used.some((each) => mayRead(each, key))),
   );
   return used.length === 0
     ? {}
-    : { running: { secrets: used.map(secretOf).map(formatObjectName), isPartlyInVault } };
+    : { running: { secrets: [...new Set(sources.flat())].slice(0, maxPaths), isPartlyInVault } };
 }
 
 type IdOf = (path: VaultPath, key: KeyName) => KeyName;

@@ -6,7 +6,7 @@ import { formatObjectName, type ObjectName } from '../../../core/names/names.ts'
 import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
 import type { PlannedWrite } from '../../../engine/gate.ts';
 import { mayRead } from '../../../keys/selection/select.ts';
-import { findSign, type Sign, secretOf } from '../../first-values/move-in/signs.ts';
+import { type FoundSign, findSign, type Sign, secretOf } from '../../first-values/move-in/signs.ts';
 import { areUsedKeysStored } from '../../first-values/move-in/stored-keys.ts';
 import type { Creation, Guard, GuardContext, GuardFinding } from '../guard.ts';
 import type { FindingCode } from '../rules.ts';
@@ -14,6 +14,7 @@ import type { FindingCode } from '../rules.ts';
 const codes: Readonly<Record<Sign, FindingCode>> = {
   'in-use': 'running-values',
   'only-in-pods': 'running-values',
+  replaces: 'replaced-secret',
   merges: 'merged-secret',
   'older-workload': 'older-workload',
   'pods-unlisted': 'pods-unlisted',
@@ -47,30 +48,38 @@ async function codeForRunning(
   return generated.length > 0 ? 'generated-over-running' : 'running-values';
 }
 
+function secretsAtRisk(
+  { sign, sources }: FoundSign,
+  secret: ObjectName,
+  { copies = [] }: Creation,
+): readonly ObjectName[] {
+  return sign === 'replaces' ? sources.filter((each) => !copies.includes(formatObjectName(each))) : [secret];
+}
+
 async function inspectSecret(
   context: GuardContext,
   creation: CreationInChange,
   secret: ObjectName,
   reader?: SyncedSecret,
 ): Promise<readonly GuardFinding[]> {
-  const sign = await findSign(context, secret, reader);
-  if (sign === undefined) return [];
+  const found = await findSign(context, secret, reader);
+  if (found === undefined) return [];
+  const { sign } = found;
+  const atRisk = secretsAtRisk(found, secret, creation);
   const code =
     codes[sign] === 'running-values' ? await codeForRunning(context, creation, reader) : codes[sign];
   const isVisible = context.permissions.allows(context.actor, 'read', { namespace: secret.namespace });
   const target = isVisible && reader ? formatFullName(context.view, reader) : undefined;
-  return [
-    {
-      code,
-      subject: formatFullName(context.view, secret),
-      names: [isVisible ? `the Secret ${formatObjectName(secret)}` : 'a Secret in another namespace'],
-      instead:
-        target === undefined
-          ? undefined
-          : {
-              label: 'Copy its values into Vault',
-              command: botCommand('secret new', { target, copy: true }),
-            },
-    },
-  ];
+  return atRisk.map((each) => ({
+    code,
+    subject: formatFullName(context.view, each),
+    names: [isVisible ? `the Secret ${formatObjectName(each)}` : 'a Secret in another namespace'],
+    instead:
+      target === undefined
+        ? undefined
+        : {
+            label: 'Copy its values into Vault',
+            command: botCommand('secret new', { target, copy: true }),
+          },
+  }));
 }

@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest';
 import { mappingOf } from '../../../../src/features/first-values/move-in/command.ts';
 import { leaveReceipt } from '../../../support/by-hand.ts';
+import { externalSecret, workload } from '../../../support/fake-cluster.ts';
 import { fault } from '../../../support/fake-vault.ts';
-import { shownText } from '../../../support/harness.ts';
+import { shell, shownText } from '../../../support/harness.ts';
 import { inSlack } from '../../../support/in-slack.ts';
 import { waitFor } from '../../../support/until.ts';
 import { app, openNewApp, waitingSecret } from './new-app.ts';
@@ -130,4 +131,53 @@ test.each([true, false])('a new reader ends the wait (already copied: %s)', asyn
 test('a script needs --confirm to generate values that only the pods have', async () => {
   const { provide, stored } = openRunning(undefined, { secret: { secretHolds: 'nothing' } });
   expect([shownText(await provide()).includes('--confirm'), stored()]).toEqual([true, undefined]);
+});
+
+/** The workload names `notebook`, but its pod has started with `chart`. */
+function openRenamed() {
+  const world = openRunning(['#JWT_SECRET']);
+  world.harness.cluster.containers.set(app, { references: [{ secret: 'chart', readAt: 'container-start' }] });
+  return world;
+}
+
+test('an app whose Secret has a new name is offered a copy of the old one', async () => {
+  const { offer, copy } = openRenamed();
+  expect(shownText(await offer())).toContain('started with the Secret home/chart');
+  const { text } = await copy();
+  expect(text).toContain('--from-secret chart --for home/notebook ');
+  expect(text).toContain('only the pods have the values');
+});
+
+test('new values for such an app need an answer in Slack, and warn a script', async () => {
+  const { harness, offer, stored } = openRenamed();
+  const [copy, provide] = (await offer()).actions;
+  const warning = 'the Secret home/chart, which their replacements won’t get';
+  expect(shownText(await inSlack(harness, provide.command.line))).toContain(warning);
+  expect([copy.label, stored()]).toEqual(['Copy its values into Vault', undefined]);
+  expect(shownText(await harness.ask(provide.command, shell))).toContain(warning);
+  expect(stored()).toBeDefined();
+});
+
+test.each([
+  ['the workload keeps', (cluster) => cluster.run(workload(app), 'chart')],
+  ['came from Vault', (cluster) => cluster.add(externalSecret('home/chart', ['home/chart']))],
+])('another Secret that %s isn’t an old one', async (_what, arrange) => {
+  const { harness, offer } = openRenamed();
+  arrange(harness.cluster);
+  expect(shownText(await offer())).not.toContain('started with');
+});
+
+test('the old Secret can be named before the app changes, and Slack asks nothing', async () => {
+  const { harness, lastCard } = openRunning(['#JWT_SECRET']);
+  harness.cluster.workloads.at(-1).secret = 'chart';
+  const answer = inSlack(harness, `secret new ${app} --from-secret chart`).catch(() => undefined);
+  const shown = waitFor(() => lastCard() !== undefined, 'the instructions').then(lastCard);
+  expect(shownText(await Promise.race([answer, shown]))).toContain(
+    '--from-secret chart --for home/notebook ',
+  );
+});
+
+test('a copy has only one source', async () => {
+  const { offer } = openRunning();
+  expect(shownText(await offer('--from-secret chart --from old/notebook'))).toContain('can’t be combined');
 });

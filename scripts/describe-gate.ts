@@ -14,6 +14,7 @@ const findings: Readonly<Record<FindingCode, string>> = {
   'data-lost': 'Vault may have [lost data](runbooks/restore.md)',
   'restarts-last-copies':
     'The pods to restart [may have the only copy](runbooks/restore.md#secrets-that-have-already-synced) of a value',
+  'restarts-moving-app': 'The pods to restart run with a Secret whose values aren’t in Vault yet',
   'removed-key':
     'An app would restart without a [removed encryption key](special-cases.md#removed-encryption-keys)',
   'drops-version':
@@ -37,6 +38,7 @@ const guards: Readonly<Record<GateGuard, string>> = {
   lostData: 'lost data',
   lastCopy: 'a last copy in a Secret',
   lastCopyInPods: 'a last copy in pods',
+  movingSecret: 'a Secret that is moving in',
   runningSecret: 'a Secret that has other values',
   formerPath: 'a moved app’s values',
   youngMount: 'a young mount',

@@ -118,6 +118,8 @@ const wording = {
   'running-values': runningValues,
   'replaced-secret': (secrets) =>
     `Pods have started with ${listInProse(secrets)}, which their replacements won’t get. If it has been deleted, only those pods have its values, and they are replaced once the new Secret syncs.`,
+  'restarts-moving-app': (secrets) =>
+    `Pods have started with ${listInProse(secrets)}, and Vault doesn’t have all its values. If it has been deleted, a restart destroys their only copy.`,
   'running-keys-stored': (secrets) =>
     `Pods have started with ${listInProse(secrets)}. Vault has every key that they name, but Chatelaine can’t compare the values. Once the ExternalSecret syncs, any value that Vault doesn’t have will be lost.`,
   'merged-secret': mayHaveValues('its ExternalSecret only merges keys into it'),

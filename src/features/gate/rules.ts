@@ -8,6 +8,7 @@ export type GateGuard =
   | 'lostData'
   | 'lastCopy'
   | 'lastCopyInPods'
+  | 'movingSecret'
   | 'runningSecret'
   | 'formerPath'
   | 'youngMount'
@@ -36,6 +37,7 @@ export const rules = {
   'value-lost': { script: 'warn', nobody: 'stop' },
   'data-lost': { script: 'warn', nobody: 'stop' },
   'restarts-last-copies': { script: 'warn', nobody: 'stop' },
+  'restarts-moving-app': { script: 'warn', nobody: 'stop', allowsPlaceholder: true },
   'removed-key': { script: 'warn', nobody: 'stop' },
   'drops-version': { script: 'warn', nobody: 'stop' },
   'removed-other-key': { script: 'warn', nobody: 'warn' },
@@ -71,7 +73,11 @@ export const exceptions: Readonly<Record<ChangeRoute, Partial<Record<GateGuard, 
   rotate: {},
   set: { lastCopy: { warns: 'This is how a person puts a lost value back.' } },
   undo: {},
-  'automatic-undo': { lastCopyInPods: repairsAnOutage, removedKey: repairsAnOutage },
+  'automatic-undo': {
+    lastCopyInPods: repairsAnOutage,
+    movingSecret: repairsAnOutage,
+    removedKey: repairsAnOutage,
+  },
   'first-values': { oldData: { skips: 'Its offer asks first, because the answer changes the plan.' } },
   'new-key': {},
   'pull-request': {

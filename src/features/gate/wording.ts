@@ -34,6 +34,7 @@ export function questionAbout({ code, target }: Found): { readonly title: string
     'value-lost': overwrites,
     'data-lost': anyway('This may overwrite the only copy of a value'),
     'restarts-last-copies': anyway('This restarts pods that may have the only copy of a value'),
+    'restarts-moving-app': anyway('This restarts pods that may have the only copy of a Secret'),
     'removed-key': anyway('This restarts an app without its encryption key'),
     'removed-other-key': anyway('This restarts an app without a key that it had'),
     'drops-version': anyway('This makes Vault drop a version that is still needed'),

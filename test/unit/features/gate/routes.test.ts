@@ -73,6 +73,13 @@ const rows: Readonly<Record<string, Row>> = {
     does: 'asks',
     stopsLater: true,
   },
+  'another Secret that is moving in': {
+    arrange: situations.movingSecret,
+    on: 'restart',
+    says: /media\/second, and Vault doesn’t have all its values/,
+    does: 'asks',
+    stopsLater: true,
+  },
   'a removed encryption key': {
     arrange: situations.removedKey,
     on: 'restart',

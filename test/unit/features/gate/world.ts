@@ -158,6 +158,10 @@ export const situations = {
     const state = { ...dataRecord.empty, lastLoss: { intactAt: lostAt, confirmedAt: lostAt, synced } };
     return recordsIn(world.leases).of(dataRecord).save(undefined, state, call);
   },
+  movingSecret({ cluster }: World) {
+    cluster.add(waitingSecret('media/second', ['media/second#DB_PASSWORD']));
+    cluster.run(workload(app), 'second');
+  },
   removedKey(world: World) {
     addSecond(world, { N8N_ENCRYPTION_KEY: canary });
     world.vault.overwrite('media/second', { other: canary });

@@ -26,6 +26,7 @@ const findings: Readonly<Record<FindingCode, string>> = {
   'running-keys-stored': 'An app moves in, and Vault already has every key that it uses',
   'merged-secret': 'First values go into an existing Secret (`creationPolicy: Merge`)',
   'older-workload': 'A workload is over a day older than its ExternalSecret, which has never synced',
+  'secret-without-workload': 'No workload refers to the Secret of such an ExternalSecret',
   'pods-unlisted': 'The pods of such an ExternalSecret can’t be listed',
   'young-mount':
     'First values are generated in a mount with [no value older than a week](first-values.md#a-new-or-rebuilt-vault)',

@@ -124,6 +124,7 @@ const wording = {
     `Pods have started with ${listInProse(secrets)}. Vault has every key that they name, but Chatelaine can’t compare the values. Once the ExternalSecret syncs, any value that Vault doesn’t have will be lost.`,
   'merged-secret': mayHaveValues('its ExternalSecret only merges keys into it'),
   'older-workload': mayHaveValues('a workload that uses it is older than its ExternalSecret'),
+  'secret-without-workload': mayHaveValues('no workload refers to it, so no pod would show that it exists'),
   'pods-unlisted': mayHaveValues('Chatelaine couldn’t list the pods that would show that'),
 
   // These name a mount.

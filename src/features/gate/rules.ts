@@ -46,6 +46,7 @@ export const rules = {
   'running-keys-stored': { script: 'warn', nobody: 'warn', isDoubt: true },
   'merged-secret': { script: 'warn', nobody: 'warn', isDoubt: true },
   'older-workload': { script: 'warn', nobody: 'warn', isDoubt: true },
+  'secret-without-workload': { script: 'warn', nobody: 'warn', isDoubt: true },
   'pods-unlisted': { script: 'warn', nobody: 'warn', isDoubt: true },
   'young-mount': { script: 'warn', nobody: 'warn', isDoubt: true },
   'mount-age-unknown': { script: 'warn', nobody: 'warn', isDoubt: true },

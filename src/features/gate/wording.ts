@@ -47,6 +47,10 @@ export function questionAbout({ code, target }: Found): { readonly title: string
     },
     'merged-secret': mayReplace,
     'older-workload': mayReplace,
+    'secret-without-workload': {
+      title: `Does the Secret of ${target} already exist?`,
+      label: 'No, continue',
+    },
     'pods-unlisted': mayReplace,
     'young-mount': isNew,
     'mount-age-unknown': isNew,

@@ -42,7 +42,7 @@ test('one message takes a new app from its manifest to a running pod', async () 
 });
 
 test('the form switches a key, and leads to the changed plan', async () => {
-  world.kubernetes.put(externalSecretOf({ name: 'wiki', keys: { WIDGET: '?' } }, 'media'));
+  for (const each of objectsOf({ name: 'wiki', keys: { WIDGET: '?' } })) world.kubernetes.put(each);
   await press(world, await untilSays('media/wiki', 'needs 1 value'), 'Change…');
   const isLoaded = (view) => view && formText(world, view).includes('WIDGET');
   await world.slack.until(() => isLoaded(world.slack.modal(people.admin)), 'the form');

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { confirmVersion } from '../../support/by-hand.ts';
 import { buttonsOf, cardsOf } from '../bot/ask.ts';
 import { reservePorts } from './support/configuration.ts';
-import { addApp, addNewApp, openHoldsWorld, startBot } from './support/holds.ts';
+import { addApp, addNewApp, answerSecretIsNew, openHoldsWorld, startBot } from './support/holds.ts';
 import { ada, alertsChannel, channel, enterValue } from './support/installation.ts';
 import { parseLine } from './support/product.ts';
 import { openRelease } from './support/releases.ts';
@@ -26,6 +26,7 @@ test('the button of an offer writes the values, and its message turns green', as
   await startBot(world);
   const [{ action_id: actionId }] = buttonsOf(offer.message);
   await world.slack.press({ user: ada, message: { channel: alertsChannel, ts }, actionId });
+  await answerSecretIsNew(world);
   await expect.poll(() => cardsOf(world).find((each) => each.ts === ts).text).toMatch(/^✅/);
   expect(Object.keys(world.vault.read('media/notebook').data).toSorted()).toEqual(keys);
 });

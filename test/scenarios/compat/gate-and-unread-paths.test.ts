@@ -8,6 +8,7 @@ import {
   addApp,
   addDeployments,
   addNewApp,
+  answerSecretIsNew,
   externalSecretOf,
   type HoldsWorld,
   openHoldsWorld,
@@ -74,19 +75,21 @@ describe('the answer that a mount is new', () => {
   }
 
   test('ends the question for that Vault', async () => {
-    const { vault } = await provideWith(async (world) => {
+    const world = await provideWith(async (world) => {
       const status = await (await fetch(`${world.vault.url}/v1/sys/seal-status`)).json();
       const [entry] = recordOf(young.lease);
       return withRecord(young.lease, [entry.replace(/^\S+/, status.cluster_id)]);
     });
-    await expect.poll(() => vault.read('shop/notebook')).toBeDefined();
+    expect(await answerSecretIsNew(world)).not.toContain('older than a week');
+    await expect.poll(() => world.vault.read('shop/notebook')).toBeDefined();
   });
 
-  test('doesn’t count for another Vault, where the old button writes the values', async () => {
+  test('doesn’t count for another Vault, where the old button leads to the values', async () => {
     const world = await provideWith(async () => young.lease);
     await expect.poll(() => cardsOf(world).flatMap(buttonsOf)).not.toEqual([]);
     expect(world.vault.read('shop/notebook')).toBeUndefined();
     await press(world, young.question, await world.restorer.message(young.question), 'Only this app');
+    expect(await answerSecretIsNew(world)).toContain('older than a week');
     await expect.poll(() => world.vault.read('shop/notebook')).toBeDefined();
   });
 });

@@ -13,7 +13,14 @@ import { hasNeverSynced } from '../apps.ts';
  * in-use: a container has started with the Secret. only-in-pods: so it has, but the Secret is gone. replaces: one has
  * started with another Secret, which its workload has given up. The others leave room for doubt.
  */
-export type Sign = 'in-use' | 'only-in-pods' | 'replaces' | 'merges' | 'older-workload' | 'pods-unlisted';
+export type Sign =
+  | 'in-use'
+  | 'only-in-pods'
+  | 'replaces'
+  | 'merges'
+  | 'older-workload'
+  | 'no-workload'
+  | 'pods-unlisted';
 
 export interface FoundSign {
   readonly sign: Sign;
@@ -42,7 +49,9 @@ export async function findSign(
   if (reader.merges) return { sign: 'merges', sources: [] };
   const found = await findInPods(context, secret, 'in-use');
   if (found !== undefined) return found;
-  const sign = findOlderWorkload(context, reader);
+  // An operator or an Ingress may read the Secret, and no pod would show that.
+  const isUnused = context.workloads.workloadsUsing(secret.namespace, secret.name).length === 0;
+  const sign = isUnused ? 'no-workload' : findOlderWorkload(context, reader);
   return sign && { sign, sources: [] };
 }
 

@@ -17,6 +17,7 @@ const codes: Readonly<Record<Sign, FindingCode>> = {
   replaces: 'replaced-secret',
   merges: 'merged-secret',
   'older-workload': 'older-workload',
+  'no-workload': 'secret-without-workload',
   'pods-unlisted': 'pods-unlisted',
 };
 
@@ -51,9 +52,11 @@ async function codeForRunning(
 function secretsAtRisk(
   { sign, sources }: FoundSign,
   secret: ObjectName,
-  { copies = [] }: Creation,
+  { copies, newSecret }: Creation,
 ): readonly ObjectName[] {
-  return sign === 'replaces' ? sources.filter((each) => !copies.includes(formatObjectName(each))) : [secret];
+  // Neither the bot's own new Secret, nor one that gets a copy, is expected to have a workload yet.
+  if (sign === 'no-workload' && (newSecret ?? copies) !== undefined) return [];
+  return sign === 'replaces' ? sources.filter((each) => !copies?.includes(formatObjectName(each))) : [secret];
 }
 
 async function inspectSecret(

@@ -10,7 +10,8 @@ import {
 import type { World, WorldOptions } from '../../../../playground/world.ts';
 import { startReplicaOf } from '../../../support/bot-world.ts';
 import { fastClock } from '../../../support/fast-clock.ts';
-import { eventually } from './installation.ts';
+import { cardsOf, press } from '../../bot/ask.ts';
+import { ada, eventually } from './installation.ts';
 import { signatureAnnotation, withAnnotation } from './leases.ts';
 import { type MarkedWorld, openMarkedWorld } from './marks.ts';
 import { openRelease } from './releases.ts';
@@ -126,4 +127,12 @@ export async function addDeployments({ kubernetes }: World, { path, containers =
       () => valueAt(kubernetes.object('Deployment', namespace, workload), 'status', 'readyReplicas') === 1,
     );
   }
+}
+
+/** Answers the question about a Secret that no workload uses, and returns its text. No earlier release asked it. */
+export async function answerSecretIsNew(world: World): Promise<string> {
+  const find = () => cardsOf(world).find(({ text }) => text.includes('already exist?'));
+  const question = await world.slack.until(find, 'the question about the Secret');
+  await press(world, question, 'No, continue', ada);
+  return JSON.stringify(question.blocks);
 }

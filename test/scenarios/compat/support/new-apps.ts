@@ -18,7 +18,8 @@ export async function addNewApps(installation: Installation): Promise<void> {
   const findButton = () =>
     /secret new media\/notebook --provide [\w-]+/.exec(JSON.stringify(installation.messages()))?.[0];
   await eventually('the message about the new app', () => findButton() !== undefined);
-  await installation.run(`/${findButton()}`, people.admin);
+  // No workload uses the Secret, so Slack would ask whether it exists.
+  await installation.run(`/${findButton()} --confirm`, people.admin);
 }
 
 /** A person copies the values of another app. */

@@ -3,7 +3,7 @@ import { copySourcePatch, readCopySources } from '../../../../src/keys/metadata/
 import { readLocations } from '../../../../src/keys/metadata/locations.ts';
 import { reportedKeys } from '../../../../src/keys/metadata/values/leak-reports.ts';
 import { leaveReceipt } from '../../../support/by-hand.ts';
-import { externalSecret } from '../../../support/fake-cluster.ts';
+import { externalSecret, workload } from '../../../support/fake-cluster.ts';
 import { fault } from '../../../support/fake-vault.ts';
 import { admin, canary, clock, shell } from '../../../support/harness.ts';
 import { inSlack } from '../../../support/in-slack.ts';
@@ -31,6 +31,8 @@ test('the old values come first, but a script still gets new ones, with a warnin
 
 test('a Vault that may need a restore is asked about first, and the old values are still mentioned', async () => {
   const world = await openMoved();
+  world.cluster.run(workload(app, { ready: 0 }));
+  world.cluster.containers.set(app, { runningSince: undefined, startError: 'config-error' });
   const read = world.vault.metadata.bind(world.vault);
   const createdTime = '2999-01-01T00:00:00Z';
   vi.spyOn(world.vault, 'metadata').mockImplementation(async (...args) => {

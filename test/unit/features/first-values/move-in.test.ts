@@ -181,3 +181,13 @@ test('a copy has only one source', async () => {
   const { offer } = openRunning();
   expect(shownText(await offer('--from-secret chart --from old/notebook'))).toContain('can’t be combined');
 });
+
+test('Slack asks whether a Secret without a workload exists, and offers the copy', async () => {
+  const { harness, offer, stored } = openNewApp(['#JWT_SECRET']);
+  harness.cluster.workloads.length = 0;
+  const { title, actions } = await inSlack(harness, (await offer()).actions[0].command.line);
+  expect([title, stored()]).toEqual([`Does the Secret of ${app} already exist?`, undefined]);
+  expect(actions[0].command.line).toContain('--copy');
+  await inSlack(harness, actions.find(({ confirms }) => confirms).command.line);
+  expect(stored()).toBeDefined();
+});

@@ -81,6 +81,8 @@ describe('a mount without an old value', () => {
     harness.vault.store.remove('archive', 'setup');
     harness.vault.seen[0].clusterId = 'first';
     harness.cluster.add(waitingSecret('home/next', ['home/next#SESSION_SECRET']));
+    harness.cluster.run(workload('home/next', { ready: 0 }));
+    harness.cluster.containers.set('home/next', { runningSince: undefined, startError: 'config-error' });
     const ask = (name: string, actor = admin) =>
       inSlack(harness, `secret rotate ${name} SESSION_SECRET`, actor);
     async function answer(label: string) {

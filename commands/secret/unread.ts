@@ -1,5 +1,6 @@
 /** The answers of `list`, `status` and `history` about paths that nothing reads. */
 
+import { formatWorkload } from '../../src/changes/delivery/state.ts';
 import type { Answer } from '../../src/core/cards/card.ts';
 import { isKnownError } from '../../src/core/errors.ts';
 import { isNameOf, locateName, noFocus } from '../../src/core/names/locate.ts';
@@ -53,7 +54,28 @@ export async function listUnread(routed: CommandContext, filter = ''): Promise<A
     return [{ context, ...(await findUnreadPaths(context, await listMount(context, 'query'), isWanted)) }];
   });
   const { card, facts } = describeUnread(all);
-  return { card, facts: () => ({ ...facts(), externalSecrets: [] }) };
+  const users = all.flatMap(({ context, found }) => found.flatMap((each) => oldSecretLines(context, each)));
+  return {
+    card: { ...card, lines: [...users, ...(card.lines ?? [])] },
+    facts: () => ({ ...facts(), externalSecrets: [] }),
+  };
+}
+
+/** Names the workloads that still use a Secret that came from the path, unless another ExternalSecret makes it now. */
+function oldSecretLines(context: CommandContext, { path, readers }: PathMemory): readonly string[] {
+  const { secretSync, workloads } = context;
+  return readers
+    .filter((each) => maySeePath(context, { path, readers: [each] }))
+    .flatMap(({ namespace, targetSecret }) =>
+      secretSync.secretOwners(namespace).some(({ secret }) => secret === targetSecret)
+        ? []
+        : workloads
+            .workloadsUsing(namespace, targetSecret)
+            .map(
+              (each) =>
+                `${formatWorkload(each)} still uses the Secret ${targetSecret}, which came from ${namePath(context, path)}.`,
+            ),
+    );
 }
 
 /** Finds a path by its name or its last reader's, after the search for a secret has thrown `error`. Otherwise rethrows that. */

@@ -57,6 +57,11 @@ function summaryCard({ members, crowd, endedAt, withdrawn }: OfferMessage, menti
         `Vault lacks values for ${members.length === apps ? '' : 'the ExternalSecrets '}${listNames(members)}, and many apps began to fail at once.`,
       ],
       'If this cluster was rebuilt, restore Vault first: follow docs/runbooks/restore.md. New values would lock the apps out of their data.',
+      [
+        'If the apps are moving to Vault from other Secrets, keep their values: run ',
+        botCommand('secret new', { target: 'NAME', copy: true }),
+        ' for each.',
+      ],
       ['If the apps really are new, run ', botCommand('secret new', { target: 'NAME' }), ' for each.'],
     ],
     actions: [{ label: 'Vault status', command: botCommand('vault status') }, listWaitingAction],

@@ -214,7 +214,7 @@ export function ownershipQuestion(
   { maySee, isInCrowd }: { readonly maySee: MaySee; readonly isInCrowd: boolean },
 ): Card {
   const { target } = offer;
-  const crowd = `Many apps began to lack values at the same time, so Vault may be empty, or the wrong one. If it should have these values, follow docs/runbooks/restore.md instead.`;
+  const crowd = `Many apps began to lack values at the same time, so Vault may be empty, or the wrong one. If it should have these values, follow docs/runbooks/restore.md instead. If the app is moving to Vault from another Secret, copy its values.`;
   return {
     state: 'warning',
     title: args.copy
@@ -227,6 +227,9 @@ export function ownershipQuestion(
     ],
     actions: [
       { label: 'Status', command: botCommand('secret status', { target }) },
+      ...(isInCrowd
+        ? [{ label: 'Copy its values into Vault', command: botCommand('secret new', { target, copy: true }) }]
+        : []),
       { label: 'Yes, continue', command: botCommand('secret new', { ...args, checked: true }) },
     ],
   };

@@ -204,7 +204,7 @@ test('the last app of a summary still gets the question about an empty Vault', a
   await check();
   await recordsIn(harness.leases).of(offerMessageRecord).save(undefined, watch.store.state, call);
   for (const name of others) harness.cluster.add(externalSecret(name, [`${name}#x`]));
-  expect(wordsOf(await provide())).toContain('Vault may be empty');
+  expect(wordsOf(await provide())).toMatch(/Vault may be empty.*copy its values/s);
 });
 
 test('many apps at once get one summary, which mentions people and offers no values', async () => {

@@ -4,7 +4,7 @@ import { proposalRecords } from '../../../../src/features/proposals/proposal.ts'
 import { findUnreadPaths } from '../../../../src/features/unread-paths/find.ts';
 import { isFailing } from '../../../../src/interfaces/terminal/exit-code-flag.ts';
 import { reportAnswer } from '../../../../src/interfaces/terminal/result.ts';
-import { externalSecret, objectName } from '../../../support/fake-cluster.ts';
+import { externalSecret, objectName, workload } from '../../../support/fake-cluster.ts';
 import { fault } from '../../../support/fake-vault.ts';
 import { openGitHarness } from '../../../support/git-harness.ts';
 import { canary, nightContext } from '../../../support/harness.ts';
@@ -34,6 +34,14 @@ test.each(queries)('%s shows the path only to someone whose grant covers it', as
   const hidden = await askOthers();
   vault.store.remove(old, 'somebody');
   expect(hidden).toEqual(await askOthers());
+});
+
+test('the list names a workload that uses the old Secret, until another ExternalSecret makes that', async () => {
+  const { ask, cluster } = await openDeletedApp();
+  cluster.run(workload('store/web'), 'shop');
+  expect(flat(await ask(list))).toContain('Deployment store/web still uses the Secret shop');
+  cluster.add(externalSecret('store/shop', ['store/shop']));
+  expect(flat(await ask(list))).not.toContain('still uses');
 });
 
 test('while the last readers can’t be read, only a grant for every namespace shows a path', async () => {

@@ -55,7 +55,7 @@ test('`secret new` asks before it overwrites the Secret of a path that was delet
   const secret = harness.cluster.externalSecret(objectName('media/plex'));
   harness.cluster.add({ ...secret, syncedResourceVersion: '1-abc' });
   const card = await inSlack(harness, 'secret new media/plex claim');
-  expect(shownText(card)).toContain('map_values(@base64d)');
+  expect(shownText(card)).toContain('--from-secret plex-secret');
   expect(keys()).toEqual([]);
   await inSlack(harness, card.actions.at(-1).command.line);
   expect(keys()).toEqual(['claim']);

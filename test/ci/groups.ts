@@ -56,7 +56,7 @@ export const groups: Readonly<Record<string, Group>> = {
   },
   writes: {
     changes: [
-      'src/changes/{entry,leaks,operations,write}/**',
+      'src/{app/write,changes/{entry,leaks,operations,write}}/**',
       'src/features/{first-values,rotation,unread-paths}/**',
       'src/{core/{sanitize,secret-value}.ts,interfaces/web/**}',
     ],

@@ -17,7 +17,7 @@ import { refusal } from './errors.ts';
 export interface WriteArguments {
   readonly line: WriteLine;
   /** The files that have entered values, by key. */
-  readonly files: ReadonlyMap<string, string>;
+  readonly files: ReadonlyMap<LineKey, string>;
   readonly yes: boolean;
 }
 
@@ -193,17 +193,20 @@ function readCopiedKeys(
   return { keys, allOf };
 }
 
-function readFiles({ all }: Flags, { source, writes }: WriteLine): WriteArguments['files'] {
-  const entered: readonly string[] = writes.flatMap(({ keys }) =>
-    keys.flatMap(({ name, recipe }) => (recipe || source ? [] : name)),
+/** `KEY=FILE`, or `PATH/KEY=FILE` if two paths have a key of that name. */
+function readFiles({ all }: Flags, { mount, source, writes }: WriteLine): WriteArguments['files'] {
+  const entered = writes.flatMap(({ path, keys }) =>
+    keys.filter(({ recipe }) => !recipe && !source).map((key) => ({ key, where: `${mount}/${path}` })),
   );
   return new Map(
     all('--from-file').map((word) => {
-      const [, key = '', file = ''] = /^([^=]+)=(.+)$/.exec(word) ?? [];
-      const isOneKey = entered.filter((each) => each === key).length === 1;
-      return isOneKey
-        ? [key, file]
-        : wrong('--from-file takes KEY=FILE, for exactly one of the entered keys');
+      const [, name, file = ''] = /^([^=]+)=(.+)$/.exec(word) ?? [];
+      const [found, another] = entered.filter(
+        ({ key, where }) => name === key.name || name === `${where}/${key.name}`,
+      );
+      return found && !another
+        ? [found.key, file]
+        : wrong('--from-file takes KEY=FILE or PATH/KEY=FILE, for exactly one of the entered keys');
     }),
   );
 }

@@ -50,7 +50,7 @@ function assertNoneDiffers(different: readonly FingerprintPart[], cluster?: OwnC
     );
   if (different.length > 0)
     throw refusal(
-      'the line is for other paths or versions than those in Vault. It may have been edited, or a path was restored or created again',
+      'the line doesn’t match the paths or versions in Vault. It may have been edited, or a path was restored or created again',
       `Check VAULT_ADDR and VAULT_NAMESPACE. ${askAgain}`,
       'vault-conflict',
     );
@@ -69,7 +69,7 @@ async function readExternalSecrets(
 
 function otherVault({ address }: OwnVault): Error {
   return refusal(
-    `the line is for another Vault, namespace or mount than the one at ${address}`,
+    `the line doesn’t match the Vault, namespace or mount at ${address}`,
     'Check VAULT_ADDR and VAULT_NAMESPACE, or BAO_ADDR and BAO_NAMESPACE.',
   );
 }

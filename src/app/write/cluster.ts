@@ -51,7 +51,7 @@ export interface OwnCluster {
   /** Undefined if the person may not read it. Throws if it doesn't exist, which suggests another cluster. */
   externalSecret(namespace: string, name: string): Promise<ExternalSecret | undefined>;
   secret(namespace: string, name: string): Promise<Secret>;
-  /** The namespaces whose ExternalSecrets may read each path. It ignores their stores, so it may name too many. */
+  /** The namespaces whose ExternalSecrets may read each path. It ignores their stores, so an unusual one makes the list wrong. */
   readers(
     mount: string,
     paths: readonly string[],

@@ -39,9 +39,7 @@ export async function enterValues(
   { line, files }: WriteArguments,
   entry: Entry,
 ): Promise<readonly Payload[]> {
-  const asked = line.writes
-    .flatMap(({ keys }) => keys)
-    .filter(({ name, recipe }) => !recipe && !files.has(name));
+  const asked = line.writes.flatMap(({ keys }) => keys).filter((key) => !key.recipe && !files.has(key));
   const piped = entry.questions.hasPerson ? undefined : await readPipedLines(entry, asked.length);
   async function ask(question: string, { name }: LineKey): Promise<string> {
     const text =
@@ -58,7 +56,7 @@ export async function enterValues(
   async function valueOf(key: LineKey, where: string): Promise<SecretValue> {
     const { name, recipe } = key;
     if (recipe !== undefined) return generate(StoredRecipe.parse(recipe), randomBytes);
-    const file = files.get(name);
+    const file = files.get(key);
     if (file !== undefined) return toValue(entry, name, await readFile(entry, file, name));
     if (!looksLikeFile(name)) return toValue(entry, name, await ask(`Enter ${name} for ${where}`, key));
     // The name is hidden too, because people paste the content instead.
@@ -106,7 +104,7 @@ async function readPipedLines(entry: Entry, wanted: number): Promise<string[]> {
   const lines = text.replace(/[\r\n]+$/, '').split(/\r\n|\r|\n/);
   if (lines.length === wanted) return lines;
   throw refusal(
-    `the input has ${lines.length > wanted ? 'more' : 'fewer'} lines than the line has keys to enter`,
+    `the input has ${lines.length > wanted ? 'more' : 'fewer'} lines than there are keys to enter`,
     'Pipe in one line for each key. For a value with several lines, add --from-file KEY=FILE.',
   );
 }

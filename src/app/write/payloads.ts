@@ -2,8 +2,9 @@
 
 import { isUtf8 } from 'node:buffer';
 import { z } from 'zod';
+import { keyPaths } from '../../adapters/clients/vault/read.ts';
 import type { Encoding, LineWrite, SecretSource, WriteLine } from '../../changes/entry/line.ts';
-import type { SecretValues, Tree } from '../../core/ports/vault.ts';
+import type { KeyPath, SecretValues, Tree } from '../../core/ports/vault.ts';
 import { quote } from '../../core/sanitize.ts';
 import { SecretValue } from '../../core/secret-value.ts';
 import { nestValues } from '../../keys/selection/nested.ts';
@@ -39,8 +40,13 @@ function entriesOf(version: SecretValue): ReadonlyMap<string, unknown> {
   return new Map(Object.entries(JSON.parse(version.open()) as object));
 }
 
-export function keysOf(version: SecretValue): readonly string[] {
-  return [...entriesOf(version).keys()];
+export function keysOf(version: SecretValue): readonly KeyPath[] {
+  return keyPaths(JSON.parse(version.open()) as object);
+}
+
+/** Does what a patch of top-level keys would. */
+export function withChanges(version: SecretValue, changes: SecretValue): SecretValue {
+  return new SecretValue(JSON.stringify(Object.fromEntries([...entriesOf(version), ...entriesOf(changes)])));
 }
 
 /** Throws if the version lacks one of the keys. */

@@ -25,7 +25,7 @@ function typeProblem(
   const shown = oneLine(type, 253);
   return [
     {
-      problem: `the Secret ${metadata.name} has the type ${shown}, and its ExternalSecret would create it with another`,
+      problem: `the Secret ${metadata.name} has the type ${shown}, and its ExternalSecret would create it with a different type`,
       next: `Set \`spec.target.template.type: ${shown}\` in the ExternalSecret.`,
     },
   ];

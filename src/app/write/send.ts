@@ -1,13 +1,15 @@
 /** Sends the payloads of `chatelaine write` to Vault, and leaves their receipts. */
 
-import type { WriteLine } from '../../changes/entry/line.ts';
+import type { LineWrite, WriteLine } from '../../changes/entry/line.ts';
 import { amendError, isKnownError } from '../../core/errors.ts';
+import type { VaultMount } from '../../core/names/names.ts';
+import type { SecretValue } from '../../core/secret-value.ts';
 import { receiptPatch } from '../../keys/metadata/receipts.ts';
-import { patchCustomMetadata, sendVersion } from '../../worker/versions.ts';
+import { patchCustomMetadata, readVersion, sendVersion } from '../../worker/versions.ts';
 import { describeWritten, type WrittenPath } from './cards.ts';
 import { versionMoved } from './check.ts';
 import { askAgain, refusal } from './errors.ts';
-import type { Payload } from './payloads.ts';
+import { type Payload, withChanges } from './payloads.ts';
 import type { OwnVault } from './vault.ts';
 
 /** An error names the paths that were written before it. */
@@ -39,7 +41,9 @@ async function send(vault: OwnVault, line: WriteLine, { write, keys, data }: Pay
   const { mount, request, isRepair } = line;
   const where = `${mount}/${write.path}`;
   const target = { mount, path: write.path, current: write.after };
-  let result = await sendVersion(vault, target, data, write.after === 0 ? 'POST' : 'PATCH');
+  let result = await (write.after === 0
+    ? sendVersion(vault, target, data, 'POST')
+    : patch(vault, mount, write, data));
   // A deleted version can't be patched, and has no other keys to keep.
   if (result === 'missing' && isRepair) result = await sendVersion(vault, target, data, 'POST');
   if (result === 'conflict') throw versionMoved(where, write.after);
@@ -53,4 +57,21 @@ async function send(vault: OwnVault, line: WriteLine, { write, keys, data }: Pay
           () => false,
         );
   return { where, version: result.version, keys, hasReceipt };
+}
+
+/** Like `vault kv patch`, this reads the version and writes it back if the token may update, but not patch. */
+async function patch(
+  vault: OwnVault,
+  mount: VaultMount,
+  write: LineWrite,
+  data: SecretValue,
+): ReturnType<typeof sendVersion> {
+  const target = { mount, path: write.path, current: write.after };
+  try {
+    return await sendVersion(vault, target, data, 'PATCH');
+  } catch (error) {
+    if (!isKnownError(error, 'vault-denied') || write.keys.some(({ isNested }) => isNested)) throw error;
+    const old = await readVersion(vault, target, write.after);
+    return old === undefined ? 'missing' : sendVersion(vault, target, withChanges(old.data, data), 'POST');
+  }
 }

@@ -2,13 +2,13 @@
 
 import type { RequestAsBot } from '../../adapters/clients/vault/bot-client.ts';
 import { fetchClusterId } from '../../adapters/clients/vault/connect.ts';
-import { getKeyNames, getMetadata } from '../../adapters/clients/vault/read.ts';
+import { getMetadata, getVersionKeys } from '../../adapters/clients/vault/read.ts';
 import { sendRequest } from '../../adapters/clients/vault/request.ts';
 import type { Call } from '../../core/async/call.ts';
 import type { Clock } from '../../core/clock.ts';
 import { isKnownError } from '../../core/errors.ts';
 import type { VaultMount, VaultPath } from '../../core/names/names.ts';
-import type { SecretMetadata } from '../../core/ports/vault.ts';
+import type { KeyPath, SecretMetadata } from '../../core/ports/vault.ts';
 import { trimEndSlashes } from '../../core/text.ts';
 import { url } from '../../setup/config/schema/fields.ts';
 import { connectTo, type LoggedIn } from '../../worker/vault-session.ts';
@@ -31,8 +31,8 @@ export interface OwnVault extends LoggedIn {
   clusterId(): Promise<string | undefined>;
   /** Undefined if the token may not read it. */
   metadata(path: VaultPath): Promise<Versions | undefined>;
-  /** The newest version's top-level keys. Undefined if the token may read neither those nor the values. */
-  keys(path: VaultPath): Promise<readonly string[] | undefined>;
+  /** The newest version's keys. Undefined if the token may read neither those nor the values. */
+  keys(path: VaultPath): Promise<readonly KeyPath[] | undefined>;
 }
 
 /** Sends no request yet. The caller closes `connection.transport`. Throws vault-login and config-invalid. */
@@ -46,15 +46,17 @@ export function openOwnVault(env: Environment, mount: VaultMount, clock: Clock, 
     );
   const address = trimEndSlashes(given);
   const token = readOwnToken(env);
-  if (token === undefined || !/^[\x21-\x7e]+$/.test(token))
+  if (token !== undefined && !/^[\x21-\x7e]+$/.test(token))
     throw refusal(
-      'you aren’t logged in to Vault',
+      'your Vault token isn’t valid',
       'Log in with the Vault CLI, or set VAULT_TOKEN.',
       'vault-login',
     );
   const namespace = readOwnSetting(env, 'NAMESPACE') ?? '';
   const connection = connectTo({ address, namespace, ...readOwnNetwork(env, address), clock });
-  const session = { connection, headers: { 'x-vault-token': token }, signal: call.signal };
+  // A Vault Agent at that address may add a token of its own.
+  const headers: LoggedIn['headers'] = token === undefined ? {} : { 'x-vault-token': token };
+  const session = { connection, headers, signal: call.signal };
   const send: RequestAsBot = (info, request) =>
     sendRequest(connection, info, { ...request, headers: session.headers }, call.signal);
   const kv = { mount, send, clock };
@@ -65,7 +67,7 @@ export function openOwnVault(env: Environment, mount: VaultMount, clock: Clock, 
     clusterId: () => fetchClusterId(address, connection, call.signal),
     metadata: (path) => orUnread<Versions>(getMetadata(kv, path, call), { currentVersion: 0, versions: [] }),
     keys: async (path) =>
-      (await orUnread<readonly string[]>(getKeyNames(kv, path, call), [])) ??
+      (await orUnread<readonly KeyPath[]>(getVersionKeys(kv, path, 'current', call), [])) ??
       orUnread(
         readVersion(session, { mount, path }).then((read) => (read ? keysOf(read.data) : [])),
         [],

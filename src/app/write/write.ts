@@ -7,6 +7,7 @@ import type { WriteLine } from '../../changes/entry/line.ts';
 import { capitalise } from '../../core/cards/card.ts';
 import { errorCard } from '../../core/cards/error-card.ts';
 import { amendError, type ChatelaineError, isKnownError } from '../../core/errors.ts';
+import type { KeyPath } from '../../core/ports/vault.ts';
 import { quote } from '../../core/sanitize.ts';
 import { openQuestions } from '../../interfaces/terminal/questions.ts';
 import { renderCard, type TerminalStyle } from '../../interfaces/terminal/render-card.ts';
@@ -54,7 +55,8 @@ function stopped(): ChatelaineError {
 /** The Vault client's error blames the bot's policy. */
 function aboutPerson(error: ChatelaineError): ChatelaineError {
   if (error.code !== 'vault-denied') return error;
-  const next = 'Log in again, with a token that may read the source, and create or patch the path.';
+  const next =
+    'Log in with the Vault CLI, with a token that may read the source, and create or patch the path.';
   return amendError(error, { problem: `Vault refused your token while ${error.activity}`, next });
 }
 
@@ -99,7 +101,7 @@ async function connectAndWrite(session: Session, request: WriteArguments): Promi
 async function readExistingKeys(
   { writes, source, isRepair }: WriteLine,
   vault: OwnVault,
-): Promise<ReadonlyMap<string, readonly string[] | undefined>> {
+): Promise<ReadonlyMap<string, readonly KeyPath[] | undefined>> {
   const adding = writes.filter(
     ({ after, keys }) =>
       after > 0 && !isRepair && (source !== undefined || keys.some(({ recipe }) => recipe)),
@@ -110,10 +112,17 @@ async function readExistingKeys(
 function assertReplacesNothing(
   { source, mount }: WriteLine,
   { write, keys }: Payload,
-  existing: readonly string[] = [],
+  existing: readonly KeyPath[] = [],
 ): void {
-  const added = source ? keys : write.keys.flatMap(({ name, recipe }) => (recipe ? name : []));
-  const key = added.find((each) => existing.includes(each));
+  const added = source
+    ? keys.map((name) => [name])
+    : write.keys
+        .filter(({ recipe }) => recipe)
+        .map(({ name, isNested }) => (isNested ? name.split('.') : [name]));
+  // A value also replaces an object of its name, and an object a value.
+  const overlaps = (a: KeyPath, b: KeyPath): boolean =>
+    a.slice(0, b.length).every((each, at) => each === b[at]);
+  const key = added.find((each) => existing.some((other) => overlaps(each, other)))?.join('.');
   if (key !== undefined)
     throw refusal(
       `${mount}/${write.path} already has ${quote(key, 253)}, and this line may only add it`,

@@ -25,6 +25,8 @@ interface QuestionOptions extends LineSource {
   readonly interrupted: () => Error;
 }
 
+const earlyInputMs = 200;
+
 export function openQuestions(options: QuestionOptions): Questions {
   const { write, hasPerson, style, clock, signal } = options;
   /** Gives the terminal back after each answer, so that Ctrl-C reaches an operation that runs in between. */
@@ -46,7 +48,12 @@ export function openQuestions(options: QuestionOptions): Questions {
   return {
     hasPerson,
     show: (card) => write(renderCard(card, style)),
-    confirm: async (question) => /^y(?:es)?$/i.test(await askShown(`${question} [y/N]`)),
+    async confirm(question) {
+      // Threat: a pasted command brings its own answer on the next line, which is already in the terminal's buffer.
+      const early = new LineReader({ ...options, write: () => undefined }, options.interrupted);
+      await clock.sleep(earlyInputMs).finally(() => early.close());
+      return /^y(?:es)?$/i.test(await askShown(`${question} [y/N]`));
+    },
     async choose(choices) {
       const list = choices.map(({ label }, index) => `  ${index + 1}. ${label}`);
       for (;;) {

@@ -160,6 +160,31 @@ describe('entered values', () => {
     expect(valuesAt(path)).toEqual({ A: 'old' });
   });
 
+  test.each(['smtp/password', 'smtp', 'A/x'])(
+    'aren’t generated over a nested key, or under a value: %s',
+    async (key) => {
+      const path = newPath({ A: 'old', smtp: { password: 'old' } });
+      const line = await printed(`kv/${path} --generate ${key}=hex:64 --after 1`);
+      expect(await run(line)).toEqual(refused('may only add it'));
+      expect(await run(line, { deny: /subkeys/ })).toEqual(refused('may only add it'));
+    },
+  );
+
+  test('are written with a token that may update, but not patch', async () => {
+    const path = newPath({ A: 'old', other: 'stays' });
+    expect(
+      (await run(await printed(`kv/${path} A --after 1`), { piped: 's3cret\n', deny: /PATCH.*\/data/ })).code,
+    ).toBe(0);
+    expect(valuesAt(path)).toEqual({ A: 's3cret', other: 'stays' });
+  });
+
+  test('can come from a file for one of two keys of the same name', async () => {
+    const [first, second] = [newPath(), newPath()];
+    const line = `${await printed(`kv/${first} A --after 0 --and kv/${second} A --after 0`)} --from-file kv/${second}/A=key`;
+    expect((await run(line, { piped: 'piped\n', files: { key: 'file' } })).code).toBe(0);
+    expect([valuesAt(first), valuesAt(second)]).toEqual([{ A: 'piped' }, { A: 'file' }]);
+  });
+
   test('are written without a receipt if the token can’t leave one', async () => {
     const line = await printed(`kv/${newPath()} A --after 0`);
     expect(await run(line, { piped: 's3cret\n', deny: /PATCH.*metadata/ })).toEqual({
@@ -179,17 +204,17 @@ describe('entered values', () => {
 
 describe('the fingerprint', () => {
   test.each([
-    ['another Vault', { clusterId: 'staging' }, 'another Vault'],
-    ['another namespace', { namespace: 'team-b' }, 'another Vault'],
+    ['another Vault', { clusterId: 'staging' }, 'match the Vault, namespace'],
+    ['another namespace', { namespace: 'team-b' }, 'match the Vault, namespace'],
     [
       'another namespace of a Vault without an ID',
       { namespace: 'team-b', clusterId: undefined },
-      'other paths or versions',
+      'match the paths or versions',
     ],
     [
       'an earlier version of that number',
       { createdTime: () => '2020-01-01T00:00:00Z' },
-      'other paths or versions',
+      'match the paths or versions',
     ],
   ])('refuses a line for %s before it asks', async (_what, seen, words) => {
     const line = await printed(`kv/${newPath({ A: 'old' })} A --after 1`, seen);
@@ -219,6 +244,12 @@ describe('a copy from a path', () => {
     expect((await run(line, { types: ['n'], kubeconfig: undefined })).text).toContain(
       'Can’t tell which namespaces',
     );
+  });
+
+  test('isn’t confirmed by an answer that was pasted with the line', async () => {
+    const [from, to] = [newPath({ A: 's3cret' }), newPath()];
+    const line = await printed(`kv/${to} --after 0 --from kv/${from} --from-version 1`);
+    expect(await run(line, { piped: 'y\r', types: ['n'] })).toEqual(refused('You stopped'));
   });
 
   test('keeps nested values, and needs --yes in a script', async () => {

@@ -21,13 +21,16 @@ test('every command is checked', () => {
   expect(new Set(sources.map((each) => definitionIn(each).name.value)).size).toBe(commands.length);
 });
 
+const unwired = sources.filter(({ code }) => !code.includes('satisfies WiredTo<')).map(definitionIn);
+
 // The compiler rejects a parameter that is named but unused.
-test.each(sources.filter(({ code }) => !code.includes('satisfies WiredTo<')))(
-  '$path names each flag in its handler, because its schema doesn’t satisfy WiredTo',
-  (source) => {
-    const { name, handler } = definitionIn(source);
-    const named = handler.params[1]?.properties?.map(({ key }) => key?.name ?? '...') ?? [];
-    const { shape } = commands.find((each) => each.name === name.value).args;
+test.each([...Map.groupBy(unwired, ({ name }) => name.value)])(
+  '%s names each flag in its handler or a variant’s, because its schema doesn’t satisfy WiredTo',
+  (name, definitions) => {
+    const named = definitions.flatMap(
+      ({ handler }) => handler.params[1]?.properties?.map(({ key }) => key?.name ?? '...') ?? [],
+    );
+    const { shape } = commands.find((each) => each.name === name).args;
     const flags = Object.keys(shape).filter((each) => !sharedFlags.includes(each));
     expect(named.toSorted()).toEqual(flags.toSorted());
   },

@@ -33,6 +33,11 @@ export const searchText = {
     'src/setup/migration/convert-proposal.ts': 3,
     'src/features/proposals/manifests/notes.ts': 1,
   },
+  'read a shell command, which journals store as text': {
+    'src/changes/entry/command.ts': 1,
+    'src/core/cards/shell-command.ts': 2,
+    'src/interfaces/terminal/own-context.ts': 2,
+  },
   'only change how a text is shown': {
     'src/setup/init/interview/prompt.ts': 2,
     'src/features/proposals/edit-cards.ts': 1,

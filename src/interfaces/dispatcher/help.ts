@@ -41,6 +41,7 @@ const rareFlags: ReadonlySet<string> = new Set([
   'before',
   'cancel',
   'from',
+  'from-secret',
   'mount',
   'own-login',
   'path',

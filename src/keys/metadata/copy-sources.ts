@@ -14,29 +14,29 @@ const maxSources = 3;
 /** Leaks and locations need the room more. */
 const reservedMetadataKeys = 8;
 
-const CopySource = z.object({
+const CopyOrigin = z.object({
   version: z.coerce.number().int().positive(),
   sourceVersion: z.coerce.number().int().positive(),
   path: VaultPath,
   keys: z.array(KeyName),
 });
 
-export type CopySource = z.infer<typeof CopySource>;
+export type CopyOrigin = z.infer<typeof CopyOrigin>;
 
 /** Whoever can write the metadata can forge these, so they must never grant anything. */
-export function readCopySources({ custom }: StoredEntries): readonly CopySource[] {
+export function readCopySources({ custom }: StoredEntries): readonly CopyOrigin[] {
   return readList(custom, listKey)
     .slice(-maxSources)
     .flatMap((item) => {
       const [version, sourceVersion, path, ...keys] = item.split('|');
-      return CopySource.safeParse({ version, sourceVersion, path, keys }).data ?? [];
+      return CopyOrigin.safeParse({ version, sourceVersion, path, keys }).data ?? [];
     });
 }
 
 /** Says that the current version is a copy. Safe to repeat. */
 export function copySourcePatch(
   { custom, currentVersion }: Versioned,
-  { sourceVersion, path, keys }: Omit<CopySource, 'version'>,
+  { sourceVersion, path, keys }: Omit<CopyOrigin, 'version'>,
 ): MetadataPatch {
   const start = `${currentVersion}|${sourceVersion}|${path}`;
   const item = [[start, ...keys].join('|'), start].find((each) => Buffer.byteLength(each) <= maxEntryBytes);

@@ -6,7 +6,7 @@ import { isKnownError } from '../../../core/errors.ts';
 import { formatObjectName, type KeyName, namespaceOf, type VaultPath } from '../../../core/names/names.ts';
 import type { ViewName } from '../../../core/ports/fleet.ts';
 import type { RequestContext } from '../../../engine/operation.ts';
-import { type CopySource, readCopySources } from '../../../keys/metadata/copy-sources.ts';
+import { type CopyOrigin, readCopySources } from '../../../keys/metadata/copy-sources.ts';
 import { readLocations } from '../../../keys/metadata/locations.ts';
 import { type Versioned, versionsThatWrote } from '../../../keys/metadata/values/records.ts';
 import { findLeaves, readKeyTree } from '../../../keys/selection/nested.ts';
@@ -57,7 +57,7 @@ async function inspect(
   context: Context,
   leak: Leak,
   copy: Versioned,
-  source: CopySource,
+  source: CopyOrigin,
 ): Promise<readonly LeakedSource[]> {
   const { path } = source;
   const shared = await findSharedKeys(context, copy, source);
@@ -71,7 +71,7 @@ async function inspect(
 async function findSharedKeys(
   context: Context,
   copy: Versioned,
-  { path, version, sourceVersion, keys }: CopySource,
+  { path, version, sourceVersion, keys }: CopyOrigin,
 ): Promise<readonly KeyName[] | undefined> {
   const { vault, call } = context;
   const isKept = (metadata: Versioned, key: KeyName, since: number): boolean =>

@@ -116,7 +116,7 @@ test.each([
   expect(await hasLostValue({ vault: harness.vault, call }, secret)).toBe(true);
   const text = wordsOf(await inSlack(harness, (await offer(`--into ${app}`)).actions[0].command.line));
   expect(text).toContain('Vault has lost SESSION_SECRET');
-  expect(text.includes('{"SESSION_SECRET": (.["OUT"]')).toBe(hasCommand);
+  expect(text.includes(' SESSION_SECRET=OUT ')).toBe(hasCommand);
   expectUntouched(harness);
 });
 

@@ -1,7 +1,7 @@
 /** The lines and buttons that the cards of all waits for a person's write share. */
 
 import { botCommand } from '../../core/cards/bot-command.ts';
-import type { Action, Card } from '../../core/cards/card.ts';
+import { type Action, type Card, capitalise } from '../../core/cards/card.ts';
 import { errorLines } from '../../core/cards/error-card.ts';
 import { listInProse, listKeys } from '../../core/text.ts';
 import type { OperationStatus } from '../../engine/operation.ts';
@@ -30,7 +30,7 @@ export function withoutCliLine(mount: string, writes: readonly Omit<AwaitedWrite
 }
 
 /** Adds the buttons to the card of a wait, and the question if there is one. */
-export function withAnswers(
+export function withAnswerButtons(
   card: Card,
   state: Omit<WaitingState, 'target'>,
   { phase, requestId }: Pick<OperationStatus, 'phase' | 'requestId'>,
@@ -45,13 +45,13 @@ export function withAnswers(
   const cancel = button('Cancel', 'cancel');
   if (entry.question === undefined)
     return { ...card, actions: [button('I wrote it another way', 'written'), cancel] };
-  const versions = entry.seen.map(({ path, version }) => `${version} of ${mount}/${path}`);
+  const versions = entry.seen.map(({ path, version }) => `version ${version} of ${mount}/${path}`);
   return {
     ...card,
     isMilestone: true,
     lines: [
-      `Version ${listInProse(versions)} appeared. ${question}`,
-      'Chatelaine won’t sync or restart anything until you answer, but External Secrets may sync it by itself.',
+      `${capitalise(listInProse(versions))} appeared. ${question}`,
+      'Chatelaine won’t sync or restart anything until you answer, but External Secrets may sync it automatically.',
       ...(card.lines ?? []),
     ],
     actions: [button('Yes', `yes-${entry.question}`), button('No', `no-${entry.question}`), cancel],

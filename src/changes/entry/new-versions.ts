@@ -46,7 +46,10 @@ export async function findNewVersion(
     return receipt?.request === context.id && receiptCovers(receipt, keys);
   });
   if (own !== undefined) return { ...other, version: own, owner: 'request' };
-  const recorded = new Set(readVersionRecords(metadata).map((record) => record.version));
+  // After a takeover, this request may have recorded a version without having saved that.
+  const recorded = new Set(
+    readVersionRecords(metadata).flatMap((each) => (each.operation === context.id ? [] : each.version)),
+  );
   const unknown = added.findLast(
     (each) => !recorded.has(each) && (readReceipt(metadata, each)?.request ?? context.id) === context.id,
   );

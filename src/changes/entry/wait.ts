@@ -15,7 +15,7 @@ import { isFromTerminal } from '../../engine/records/signature.ts';
 import type { DeliveryState } from '../delivery/state.ts';
 import { recordRolloutBaselines } from '../delivery/steps/prepare.ts';
 import { rememberWrite } from '../write/record-version.ts';
-import { withAnswers } from './cards.ts';
+import { withAnswerButtons } from './cards.ts';
 import { type AwaitedWrite, findNewVersion, type NewVersion } from './new-versions.ts';
 import { type EntryAnswer, type EntryProgress, subjectOfAnswer, type WaitingState } from './progress.ts';
 import { findWaitingRequests } from './waiting-requests.ts';
@@ -84,6 +84,8 @@ class EntryWait {
   #found: readonly NewVersion[] = [];
   /** When the versions in `#found` first appeared. */
   #since = 0;
+  /** Identifies the versions for which the line was last renewed. */
+  #renewedAt: string | undefined;
 
   constructor(context: Context, wait: CommandWait) {
     this.#context = context;
@@ -96,11 +98,19 @@ class EntryWait {
     for (;;) {
       await retryWhileUnavailable(clock, call, () => this.#context.lock([]));
       await this.#awaitDecision();
+      // If the lock never comes, the to-do list needs these.
+      this.#context.update({ entry: { ...this.#context.state.entry, seen: this.#seen() } });
       await retryWhileUnavailable(clock, call, () => this.#context.lock(this.#wait.locks), patience);
       // The operation that had the lock may have written or claimed a version.
       const decision = await retryWhileUnavailable(clock, call, () => this.#look());
       if (decision === 'renew') await this.#renew();
       else if (decision !== 'ask' && decision !== 'wait') {
+        // An undo's reply to Cancel says that a version which was already written is still delivered.
+        if (
+          this.#wait.kind !== 'undo' &&
+          (await retryWhileUnavailable(clock, call, () => this.#isCancelled()))
+        )
+          throw cancelled(this.#context.state);
         await this.#context.save({ entry: { seen: this.#seen(), evidence: decision } });
         return decision;
       }
@@ -122,12 +132,15 @@ class EntryWait {
       if (decision === 'ask' || decision === 'wait') await this.#keepWaiting(decision, baselines);
       else if (decision !== undefined) return true;
       await wait.assertWanted?.();
-      if (await this.#orUnknown(context.isCancelled(subjectOfAnswer(context.state, 'cancel'))))
-        throw stopped(context.state, 'cancelled', 'the request was cancelled');
+      if (await this.#orUnknown(this.#isCancelled())) throw cancelled(context.state);
       if (timeLeftMs() > 0) return undefined;
       if (this.#seen().length === 0) throw wait.nobodyWrote();
       throw stopped(context.state, 'deadline-passed', 'nobody confirmed the new version in time');
     });
+  }
+
+  #isCancelled(): Promise<boolean> {
+    return this.#context.isCancelled(subjectOfAnswer(this.#context.state, 'cancel'));
   }
 
   async #readBaselines(): Promise<Pick<DeliveryState, 'consumers' | 'databaseUsers'>> {
@@ -155,7 +168,10 @@ class EntryWait {
     if (actor.surface !== 'terminal') return;
     const card = { state: 'warning', title: 'Answer from another terminal' } as const;
     const status = { phase: 'working', requestId } as const;
-    await this.#context.reply(withAnswers(card, state, status, this.#wait.question), `question ${asked}`);
+    await this.#context.reply(
+      withAnswerButtons(card, state, status, this.#wait.question),
+      `question ${asked}`,
+    );
   }
 
   async #look(): Promise<Decision> {
@@ -166,8 +182,15 @@ class EntryWait {
     const owners = new Set(found.map(({ owner }) => owner));
     if (owners.has('other')) return 'renew';
     if (!owners.has('none') && !owners.has('unknown')) return 'receipt';
-    if (this.#seen().length === 0 || (owners.has('none') && this.#wait.kind !== 'copy')) return 'wait';
+    if (this.#seen().length === 0) return 'wait';
+    if (owners.has('none') && this.#wait.kind !== 'copy') return this.#awaitOtherPaths();
     return this.#decideWithoutReceipt(owners.has('none'));
+  }
+
+  /** A line that failed after its first path can't be run again, so the other paths get a new one. */
+  #awaitOtherPaths(): Decision {
+    const isDue = this.#context.clock.monotonic() - this.#since >= receiptTimeoutMs;
+    return isDue && this.#renewedAt !== questionAbout(this.#found) ? 'renew' : 'wait';
   }
 
   async #decideWithoutReceipt(isPartial: boolean): Promise<Decision> {
@@ -209,13 +232,20 @@ class EntryWait {
     }
   }
 
-  /** A path that this request's command has written is left out, unless it is part of an incomplete copy. */
+  /** A path that may have this request's values is left out, unless the answer was No, or a copy is incomplete. */
   async #renew(): Promise<void> {
     const { clock, call } = this.#context;
+    const isForOtherPath = this.#found.some(({ owner }) => owner === 'other' || owner === 'none');
+    const isKept = ({ owner }: NewVersion): boolean =>
+      this.#wait.kind !== 'copy' && (owner === 'request' || (owner === 'unknown' && isForOtherPath));
     const open = this.#wait.writes().flatMap((write, index) => {
-      const { owner, newest } = this.#found[index] as NewVersion;
-      return owner === 'request' && this.#wait.kind !== 'copy' ? [] : { ...write, before: newest };
+      const found = this.#found[index] as NewVersion;
+      return isKept(found) ? [] : { ...write, before: found.newest };
     });
+    // No request will deliver a version that was disowned.
+    for (const { path, version } of this.#found.filter((each) => each.owner === 'unknown' && !isKept(each)))
+      await rememberWrite(this.#context, path, version);
+    this.#renewedAt = questionAbout(this.#found);
     this.#context.update({ entry: { seen: [] } });
     await retryWhileUnavailable(clock, call, () => this.#wait.renew(open));
     this.#found = [];
@@ -248,6 +278,10 @@ function describeSeen({ mount, entry }: WaitingState): string | undefined {
   return `Vault has ${listInProse(versions)}, which External Secrets may have synced. Chatelaine hasn’t synced or restarted anything.`;
 }
 
+function cancelled(state: WaitingState): ChatelaineError {
+  return stopped(state, 'cancelled', 'the request was cancelled');
+}
+
 function stopped(
   state: WaitingState,
   code: 'cancelled' | 'deadline-passed',
@@ -258,7 +292,7 @@ function stopped(
     code,
     activity: `waiting for the values of ${target}`,
     problem,
-    state: describeSeen(state) ?? 'Nothing was changed.',
+    state: describeSeen(state) ?? 'Chatelaine changed nothing.',
     next: say`If Vault has every key with the right value, run ${suggest('secret sync', { target })}.`,
   });
 }

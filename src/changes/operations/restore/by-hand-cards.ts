@@ -4,7 +4,7 @@ import { botCommand } from '../../../core/cards/bot-command.ts';
 import type { Card, Step, Text } from '../../../core/cards/card.ts';
 import { parseShellCommand } from '../../../core/cards/shell-command.ts';
 import type { OperationStatus } from '../../../engine/operation.ts';
-import { stoppedWaitCard, undoQuestion, withAnswers } from '../../entry/cards.ts';
+import { stoppedWaitCard, undoQuestion, withAnswerButtons } from '../../entry/cards.ts';
 import { isOtherVersion } from '../../write/compare-restored.ts';
 import type { SetByHandState } from '../set/state.ts';
 import { versionCard } from '../version/cards.ts';
@@ -50,7 +50,7 @@ export function undoCard(state: SetByHandState, restores: number, status: Operat
 function withButtons(card: Card, state: SetByHandState, status: OperationStatus): Card {
   const { target, write, entry } = state;
   if (write.version !== undefined || status.requestId === undefined) return { ...card, actions: [] };
-  if (entry?.question !== undefined) return withAnswers(card, state, status, undoQuestion);
+  if (entry?.question !== undefined) return withAnswerButtons(card, state, status, undoQuestion);
   const command = botCommand('secret undo', { target, cancel: status.requestId });
   return { ...card, actions: [{ label: 'Cancel', command }] };
 }

@@ -8,7 +8,7 @@ import {
   keysQuestion,
   noReceiptWarning,
   stoppedWaitCard,
-  withAnswers,
+  withAnswerButtons,
   withoutCliLine,
 } from '../../entry/cards.ts';
 import { commandHelp } from '../../entry/command.ts';
@@ -62,7 +62,7 @@ export function setByHandCard(state: SetByHandState, status: OperationStatus): C
   if (!waiting) return withIssuedValues(card, state, status);
   const links = originLinks(state.origin);
   const advised = withIssuedValues(links.length === 0 ? card : { ...card, links }, state, status);
-  return withAnswers(advised, state, status, keysQuestion(keys));
+  return withAnswerButtons(advised, state, status, keysQuestion(keys));
 }
 
 function writeStep({ mount, path, before, write: { version } }: SetByHandState): Step {

@@ -4,6 +4,7 @@ import { z } from 'zod';
 import { KeyName } from '../../../core/names/names.ts';
 import { ValueOrigin } from '../../../core/products/replacement.ts';
 import type { OperationType } from '../../../engine/operation.ts';
+import { storedAs } from '../../../engine/records/stored-names.ts';
 import { KeyChoice } from '../../../keys/selection/nested.ts';
 import { DeliveryChoices } from '../../delivery/plan/choices.ts';
 import { EntryProgress } from '../../entry/progress.ts';
@@ -41,8 +42,8 @@ export const SetByHandState = z.strictObject({
   command: z.string(),
   /** When to stop waiting, in ISO 8601. */
   until: z.iso.datetime(),
-  /** The lock key. The lock is only taken once a new version appears. */
-  lock: z.string(),
+  /** The lock key. The lock is only taken once a new version appears. Its other name keeps 0.7.0 from closing a leak that must stay open. */
+  lock: storedAs('lockWithOpenLeak', z.string(), { onlyWith: 'keepsLeak' }),
   /** For an undo, the version that the command restores. */
   restores: z.int().optional(),
   effects: RestoreEffects.optional(),

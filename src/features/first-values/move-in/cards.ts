@@ -4,7 +4,7 @@ import {
   copyQuestion,
   oneVersionAdvice,
   stoppedWaitCard,
-  withAnswers,
+  withAnswerButtons,
   withoutCliLine,
 } from '../../../changes/entry/cards.ts';
 import { commandHelp } from '../../../changes/entry/command.ts';
@@ -52,7 +52,7 @@ export function moveInCard(state: MoveInState, status: OperationStatus): Card {
       ['This request expires ', { time: until }, '.'],
     ],
   };
-  return withAnswers(card, state, status, copyQuestion);
+  return withAnswerButtons(card, state, status, copyQuestion);
 }
 
 function unconfirmedCard(target: string): Card {

@@ -10,8 +10,9 @@ import { planSync } from '../../../changes/operations/sync/plan.ts';
 import { sync } from '../../../changes/operations/sync/sync.ts';
 import { readPath } from '../../../changes/operations/version/plan.ts';
 import { vaultLock } from '../../../changes/write/vault-lock.ts';
+import { isInterruption } from '../../../core/async/interruption.ts';
 import { say, suggest } from '../../../core/cards/message.ts';
-import { ChatelaineError } from '../../../core/errors.ts';
+import { ChatelaineError, describeUnknown } from '../../../core/errors.ts';
 import { formatObjectName, namespaceOf, type VaultPath } from '../../../core/names/names.ts';
 import { noteSteps, type PlanStep } from '../../../core/plan.ts';
 import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
@@ -65,7 +66,7 @@ export const moveIn = defineOperation({
     ...members,
     ...paths.map(({ path }) => path),
   ],
-  afterError: rememberUndelivered,
+  afterError,
   successor: (state) => state.sync && { kind: sync.kind, state: state.sync },
   steps: [
     { name: 'wait', run: awaitCopy },
@@ -150,12 +151,23 @@ async function renew(context: Context, open: readonly AwaitedWrite[]): Promise<v
   await context.save({ paths, command: await pathCopyCommand(context, copy, await context.passGate()) });
 }
 
+/** External Secrets may sync a copy that nobody confirmed, so its leaks and marks follow it too. */
+async function afterError(context: Context): Promise<void> {
+  await rememberUndelivered(context);
+  const { from, entry } = context.state;
+  if (from === undefined || entry === undefined) return;
+  await copyCautions(context, from.path).catch((error: unknown) => {
+    if (isInterruption(error, context.call)) throw error;
+    context.log.warn({ reason: describeUnknown(error) }, 'leaks and marks not copied');
+  });
+}
+
 function nobodyCopied(target: string): ChatelaineError {
   return new ChatelaineError({
     code: 'deadline-passed',
     activity: `waiting for the values of ${target}`,
     problem: 'nobody copied the values in time',
-    state: 'Nothing was changed.',
+    state: 'Chatelaine changed nothing.',
     next: say`When you are ready, run ${suggest('secret new', { target })}.`,
   });
 }

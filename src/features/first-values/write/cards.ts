@@ -9,7 +9,12 @@ import {
   type StopReason,
 } from '../../../changes/delivery/cards/delivery.ts';
 import { describeRestarts } from '../../../changes/delivery/cards/workloads.ts';
-import { keysQuestion, stoppedWaitCard, withAnswers, withoutCliLine } from '../../../changes/entry/cards.ts';
+import {
+  keysQuestion,
+  stoppedWaitCard,
+  withAnswerButtons,
+  withoutCliLine,
+} from '../../../changes/entry/cards.ts';
 import { commandHelp } from '../../../changes/entry/command.ts';
 import { botCommand } from '../../../core/cards/bot-command.ts';
 import type { Action, Card, Step, Text } from '../../../core/cards/card.ts';
@@ -33,7 +38,12 @@ export function firstValuesCard(state: FirstValuesState, status: OperationStatus
   if (stoppedWait !== undefined) return stoppedWait;
   const card = progressCard(state, status);
   if (state.byHand === undefined || state.byHand.hasWritten) return card;
-  return withAnswers(card, state, status, keysQuestion(enteredWrites(state).flatMap(({ keys }) => keys)));
+  return withAnswerButtons(
+    card,
+    state,
+    status,
+    keysQuestion(enteredWrites(state).flatMap(({ keys }) => keys)),
+  );
 }
 
 function progressCard(full: FirstValuesState, status: OperationStatus): Card {

@@ -93,6 +93,21 @@ describe('a version without a receipt', () => {
     await press('No');
     await shows('--after 8');
     expect(harness.cluster.marks).toEqual([]);
+    expect(await todo(harness)).toContain('the delivery of v8');
+  });
+
+  test('isn’t delivered if its receipt arrives with Cancel', async () => {
+    const { harness, card, result } = await asked();
+    const { vault, operations } = harness;
+    const metadata = vault.metadata.bind(vault);
+    vi.spyOn(vault, 'metadata').mockImplementationOnce(async (...args) => {
+      const { requestId } = card();
+      await requestCancellation({ operations, actor: admin, requestId, replyTo: {}, call }, requestId, path);
+      leaveReceipt(harness, path);
+      return metadata(...args);
+    });
+    expect((await result).title).toBe(`Cancelled the request for ${path}`);
+    expect(harness.cluster.marks).toEqual([]);
   });
 
   test('isn’t confirmed by the answer about an earlier one', async () => {

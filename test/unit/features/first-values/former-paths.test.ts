@@ -162,6 +162,20 @@ test('only open leaks and restrictive marks follow the copy', async () => {
   expect(flat(await ask(`secret status ${app}`))).toMatch(/STRIPE_API_KEY.*leak|leak.*STRIPE_API_KEY/i);
 });
 
+test('a leak also follows a copy that nobody confirmed', async () => {
+  const { ask, vault, messages } = await openMoved({
+    before: (each) => each.ask('secret leaked store/shop SESSION_SECRET --confirm'),
+  });
+  const { length } = messages;
+  const result = ask(`secret new ${app} --from ${old}`);
+  await waitFor(() => messages.length > length, 'the command');
+  vault.overwrite(app, { SESSION_SECRET: canary });
+  await waitFor(() => JSON.stringify(messages).includes('appeared'), 'the question');
+  await ask(/secret set --answer \w+-cancel/.exec(JSON.stringify(messages))[0]);
+  expect((await result).title).toContain('Cancelled');
+  expect(flat(await ask(`secret status ${app}`))).toMatch(/SESSION_SECRET.*leak|leak.*SESSION_SECRET/i);
+});
+
 test('the copy of a leaked value isn’t green, and its source is recorded', async () => {
   const { ask, harness, vault, messages } = await openMoved({
     before: (each) => each.ask('secret leaked store/shop SESSION_SECRET --confirm'),

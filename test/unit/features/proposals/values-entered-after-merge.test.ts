@@ -85,6 +85,22 @@ describe('a user-supplied value for an existing secret', () => {
     await harness.follow(() => cardOf(harness).state === 'success');
   });
 
+  test('holds the pull request after `set` was cancelled with an unconfirmed version', async () => {
+    const harness = openGitHarness();
+    await merged(harness);
+    applied(harness, 'smtp');
+    const asked = harness.ask(bring);
+    const shown = () => JSON.stringify(harness.messages);
+    await harness.follow(() => shown().includes('chatelaine write'));
+    harness.vault.overwrite(path, { 'api-key': 'old', smtp: brought });
+    await harness.follow(() => shown().includes('appeared'));
+    await harness.ask(/secret set --answer \w+-cancel/.exec(shown())[0]);
+    await asked;
+    let polls = 0;
+    await harness.follow(() => ++polls > 5);
+    expect(stepsOf(cardOf(harness))).toContain('working waiting for someone to enter smtp');
+  });
+
   test('is requested after the merge, and not before', async () => {
     const harness = openGitHarness({ page: true });
     const card = await harness.ask(ask);

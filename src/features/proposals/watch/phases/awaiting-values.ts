@@ -4,7 +4,9 @@ import { findWaitingRequests } from '../../../../changes/entry/waiting-requests.
 import { describeUnknown, isTransient } from '../../../../core/errors.ts';
 import type { CommitId, KeyName } from '../../../../core/names/names.ts';
 import type { ApplyDelay } from '../../../../core/ports/deployer.ts';
+import { unrecordedWrites } from '../../../../keys/catalog/unrecorded-writes.ts';
 import { existingKeyNames } from '../../../../keys/selection/existing.ts';
+import { pathStateOf } from '../../../../keys/state/path.ts';
 import { userProvidedNames } from '../../../../keys/values/sources.ts';
 import { applyCommit, describeManualApply } from '../../apply/deploy-commit.ts';
 import { findDeployTarget } from '../../apply/deploy-target.ts';
@@ -45,14 +47,22 @@ export async function awaitValues(
   return undefined;
 }
 
-/** Whether a `set` request has yet to learn if the newest version has its value. */
+/** Whether a `set` request has yet to learn if the newest version has its value, or has left that version undelivered. */
 async function isUnconfirmed({ stored, records, ports, call }: PhaseContext): Promise<boolean> {
   const { path, sources } = stored.record;
   if (path === undefined || userProvidedNames(sources).length === 0) return false;
   const waiting = await findWaitingRequests({ records, view: ports.view, call }, [path]);
-  if (waiting.length === 0) return false;
-  const { currentVersion } = await ports.vault.metadata(path, call);
-  return waiting.some(({ before }) => before < currentVersion);
+  const left = (await records.of(unrecordedWrites).scan(call)).readable
+    .map(({ record }) => record)
+    .filter((each) => each.vault === ports.vault.identity && each.path === path);
+  if (waiting.length + left.length === 0) return false;
+  const metadata = await ports.vault.metadata(path, call);
+  const { currentVersion } = metadata;
+  if ((pathStateOf(metadata).delivered ?? 0) >= currentVersion) return false;
+  return (
+    waiting.some(({ before }) => before < currentVersion) ||
+    left.some(({ version }) => version === currentVersion)
+  );
 }
 
 async function askForValues(

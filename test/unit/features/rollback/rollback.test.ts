@@ -1,4 +1,5 @@
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { leaveReceipt } from '../../../support/by-hand.ts';
 import { type Card, plainText } from '../../../../src/core/cards/card.ts';
 import { VaultPath } from '../../../../src/core/names/names.ts';
 import type { RestoreOutcome } from '../../../../src/core/ports/worker.ts';
@@ -322,6 +323,7 @@ describe('there is no automatic rollback, but a button and a reason,', () => {
     const setting = harness.ask(`secret set ${path} api-key`);
     await until('the command', () => harness.messages.length > 0);
     harness.vault.overwrite(path, { 'api-key': 'typed' });
+    leaveReceipt(harness, path);
     expect(wordsOf(await setting)).toContain('it didn’t generate this value');
     expect(worker.jobs.size).toBe(0);
   });

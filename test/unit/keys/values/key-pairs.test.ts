@@ -252,10 +252,10 @@ describe('a requested key pair', () => {
   });
 
   test('key pairs are stored, and found by either half', () => {
-    const custom: Record<string, string> = {};
+    let custom = {};
     for (const kind of keyPairKinds) {
       const name = KeyName.parse(`of-${kind}`);
-      Object.assign(custom, keyPairsPatch({ custom }, new Map([[name, kind]])));
+      custom = { ...custom, ...keyPairsPatch({ custom }, new Map([[name, kind]])) };
     }
     for (const kind of keyPairKinds) {
       const keys = keyPairNames(kind, KeyName.parse(`of-${kind}`));

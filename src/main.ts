@@ -48,7 +48,7 @@ import { exitCodeFlagProblem } from './interfaces/terminal/exit-code-flag.ts';
 import { answerWithoutConfiguration, findHelp, previewRequest } from './interfaces/terminal/help.ts';
 import { lookUpManual } from './interfaces/terminal/manual.ts';
 import { serveMcp } from './interfaces/terminal/mcp/mcp.ts';
-import type { UsedCluster } from './interfaces/terminal/own-context.ts';
+import { configuredCluster, type UsedCluster } from './interfaces/terminal/own-context.ts';
 import { readOwnLoginFlags } from './interfaces/terminal/own-login.ts';
 import { openProcessOutput } from './interfaces/terminal/process-output.ts';
 import { openProgress } from './interfaces/terminal/progress.ts';
@@ -187,7 +187,7 @@ function useOwnAccess(options: CliOptions, signal: AbortSignal): Promise<CliMode
     style: styleFor(options),
     interrupted: stoppedEarly,
   });
-  const runWrite: RunWrite = (line) => loadAndWrite(cluster, line, signal);
+  const runWrite: RunWrite = (line, stop) => loadAndWrite(cluster, line, AbortSignal.any([signal, stop]));
   return openOwnLoginMode({
     ...access,
     ...ownLogin,
@@ -403,7 +403,7 @@ function terminalLog(): Log {
 }
 
 function usedCluster({ own, loaded }: CliMode, { cluster }: CliOptions): UsedCluster {
-  if (own === undefined) return { context: loaded.configuration.kubernetes.context };
+  if (own === undefined) return configuredCluster(loaded.configuration.kubernetes);
   return { ...cluster, context: own.connection.config.getCurrentContext() };
 }
 

@@ -105,11 +105,11 @@ const wording = {
   'former-path': () =>
     'Vault may already have this app’s values, at an unread path with a similar name or the same key names. If the app was moved or its path is mistyped, it needs those instead of new ones.',
   'copy-source': (names) =>
-    `Leaked values were copied from ${listInProse(names)}, so the report covers them there too. They stay there, and on the to-do list, until you deal with them.`,
+    `Leaked values were copied from ${listInProse(names)}, so the report covers them there too. Nothing is replaced there, and the to-do list has that leak until you mark the values as revoked.`,
   'copy-source-unreported': (names) =>
-    `Leaked values were copied from ${listInProse(names)}, and may still be there. The report doesn’t cover that, so tell an admin.`,
+    `Leaked values were copied from ${listInProse(names)}, and may still be there. The leak isn’t recorded there, so tell an admin. If an app reads that source again, report it separately.`,
   'only-keys-match': () =>
-    'The old path lost its last reader within the last day. Only the key names match, so it may be another app’s.',
+    'An ExternalSecret read the old path until less than a day ago. Only the key names match, so the path may be another app’s.',
   'former-paths-unchecked': () =>
     'Chatelaine couldn’t check every other path, so it can’t tell whether Vault already has this app’s values.',
 
@@ -124,7 +124,8 @@ const wording = {
     `Pods have started with ${listInProse(secrets)}. Vault has every key that they name, but Chatelaine can’t compare the values. Once the ExternalSecret syncs, any value that Vault doesn’t have will be lost.`,
   'merged-secret': mayHaveValues('its ExternalSecret only merges keys into it'),
   'older-workload': mayHaveValues('a workload that uses it is older than its ExternalSecret'),
-  'secret-without-workload': mayHaveValues('no workload refers to it, so no pod would show that it exists'),
+  'secret-without-workload': (secrets) =>
+    `${mayHaveValues('no workload refers to it, so no pod would show that it exists')(secrets)} If the app still uses a Secret of another name, it loses those values when it switches. To keep them, use --copy --from-secret OLD instead.`,
   'pods-unlisted': mayHaveValues('Chatelaine couldn’t list the pods that would show that'),
 
   // These name a mount.

@@ -16,11 +16,8 @@ import {
   lacksOf,
   withFormerPaths,
 } from '../../../src/features/first-values/move-in/former-paths.ts';
-import {
-  type CopySource,
-  startMoveIn,
-  startPathCopy,
-} from '../../../src/features/first-values/move-in/start.ts';
+import type { CopySource } from '../../../src/features/first-values/move-in/sources.ts';
+import { startMoveIn, startPathCopy } from '../../../src/features/first-values/move-in/start.ts';
 import {
   describeSource,
   isDoubtful,
@@ -196,13 +193,13 @@ export const firstValues = defineCommand({
   },
 });
 
-/** A script has typed the path, so it only gets a warning. */
+/** A script has typed the path, so it only gets a warning. `--confirm` would also answer the gate's questions. */
 function confirmationOf(
   { actor }: CommandContext,
   args: z.infer<typeof schema>,
 ): Action['command'] | undefined {
-  const isAsked = actor.surface === 'slack' && args.confirm !== true;
-  return isAsked ? botCommand('secret new', { ...args, confirm: true }) : undefined;
+  const isAsked = actor.surface === 'slack' && args.oldData !== true;
+  return isAsked ? botCommand('secret new', { ...args, oldData: true }) : undefined;
 }
 
 function namedSource(

@@ -2,10 +2,12 @@
 
 import { type Card, plainText } from '../../core/cards/card.ts';
 import { isWriteLine } from '../../core/cards/shell-command.ts';
+import { describeUnknown } from '../../core/errors.ts';
 import type { OperationSurface } from '../../core/ports/surface.ts';
+import type { Questions } from '../../interfaces/terminal/questions.ts';
 
 /** Takes the words after `chatelaine write`, prints its own result, and returns the exit code. */
-export type RunWrite = (words: readonly string[]) => Promise<number>;
+export type RunWrite = (words: readonly string[], signal: AbortSignal) => Promise<number>;
 
 function findCopyLine({ state, lines = [] }: Card): string | undefined {
   const all = state === 'working' ? lines.map((line) => plainText(line)) : [];
@@ -13,26 +15,46 @@ function findCopyLine({ state, lines = [] }: Card): string | undefined {
 }
 
 /** The operation's messages wait for the copy, because a redraw would erase its question. */
-export function surfaceThatCopies(surface: OperationSurface, runWrite: RunWrite): OperationSurface {
+export function surfaceThatCopies(
+  surface: OperationSurface,
+  runWrite: RunWrite,
+  questions: Pick<Questions, 'show'>,
+): OperationSurface {
   let copying: Promise<unknown> = Promise.resolve();
   let usedLine: string | undefined;
+  let asking: { readonly line: string; readonly stop: AbortController } | undefined;
+  /** A question must not outlive its line. A write that has begun is finished anyway. */
+  const stopUnlessShown = (card: Card): void => {
+    if (findCopyLine(card) !== asking?.line) asking?.stop.abort();
+  };
   const current = (card: Card): Card =>
     usedLine !== undefined && findCopyLine(card) === usedLine ? { ...card, lines: [], actions: [] } : card;
   return {
     async show(place, card, ...rest) {
+      stopUnlessShown(card);
       const line = findCopyLine(card);
       const show = (): ReturnType<OperationSurface['show']> => surface.show(place, current(card), ...rest);
       if (line === undefined || line === usedLine) return copying.then(show);
+      const stop = new AbortController();
+      asking = { line, stop };
       // If it fails, the request goes on waiting, and the person can run the line once the cause is fixed.
-      copying = runWrite(line.split(' ').slice(2))
-        .catch(() => undefined)
+      copying = runWrite(line.split(' ').slice(2), stop.signal)
+        .catch((error: unknown): undefined => {
+          questions.show({
+            state: 'failure',
+            title: `The copy stopped with an internal error: ${describeUnknown(error)}`,
+          });
+        })
         .then((code) => {
-          if (code === 0) usedLine = line;
+          if (code === 0 || stop.signal.aborted) usedLine = line;
           return show();
         });
       return { surface: 'terminal' };
     },
-    update: (shown, card, ...rest) => copying.then(() => surface.update(shown, current(card), ...rest)),
+    update(shown, card, ...rest) {
+      stopUnlessShown(card);
+      return copying.then(() => surface.update(shown, current(card), ...rest));
+    },
     reply: (...args) => copying.then(() => surface.reply(...args)),
     remove: (...args) => surface.remove(...args),
   };

@@ -116,7 +116,7 @@ export async function openOwnLoginMode(options: OwnLoginOptions): Promise<CliMod
     },
     adaptSurface: (surface) =>
       questions.hasPerson && options.output === 'text'
-        ? surfaceThatCopies(surface, options.runWrite)
+        ? surfaceThatCopies(surface, options.runWrite, questions)
         : surface,
     adapt: (runner) => ({ ...runner.dispatcher, run: (request) => run(runner, request) }),
   };

@@ -15,6 +15,8 @@ export interface AwaitedWrite {
   readonly before: number;
   /** The keys that the version must have. */
   readonly keys: readonly KeyName[];
+  /** What the receipt must name. Default: the operation's ID. */
+  readonly request?: string;
 }
 
 export interface NewVersion {
@@ -29,7 +31,7 @@ export interface NewVersion {
 /** The bot's own operations record their versions before they release the path's lock. */
 export async function findNewVersion(
   context: Context,
-  { path, before, keys }: AwaitedWrite,
+  { path, before, keys, request = context.id }: AwaitedWrite,
 ): Promise<NewVersion> {
   const metadata = await context.vault.metadata(path, context.within(10_000)).catch((error: unknown) => {
     if (!isKnownError(error, 'vault-missing')) throw error;
@@ -43,7 +45,7 @@ export async function findNewVersion(
   const added = Array.from({ length: version - before }, (_, index) => before + 1 + index);
   const own = added.find((each) => {
     const receipt = readReceipt(metadata, each);
-    return receipt?.request === context.id && receiptCovers(receipt, keys);
+    return receipt?.request === request && receiptCovers(receipt, keys);
   });
   if (own !== undefined) return { ...other, version: own, owner: 'request' };
   // After a takeover, this request may have recorded a version without having saved that.
@@ -51,7 +53,7 @@ export async function findNewVersion(
     readVersionRecords(metadata).flatMap((each) => (each.operation === context.id ? [] : each.version)),
   );
   const unknown = added.findLast(
-    (each) => !recorded.has(each) && (readReceipt(metadata, each)?.request ?? context.id) === context.id,
+    (each) => !recorded.has(each) && (readReceipt(metadata, each)?.request ?? request) === request,
   );
   if (unknown === undefined) return other;
   const createdTime = metadata.versions.find((each) => each.version === unknown)?.createdTime;

@@ -28,7 +28,7 @@ export function questionAbout({ code, target }: Found): { readonly title: string
     'generated-over-running': replaces,
     'running-values': replaces,
     'replaced-secret': {
-      title: `The app of ${target} will lose the values of its old Secret. Continue?`,
+      title: `The pods that use ${target} will lose the values of their old Secret. Continue?`,
       label: 'Use new values',
     },
     'value-lost': overwrites,

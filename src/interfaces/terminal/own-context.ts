@@ -10,6 +10,11 @@ export interface UsedCluster {
   readonly context?: string | undefined;
 }
 
+/** A context's name only has a meaning in its own file. */
+export function configuredCluster({ kubeconfig, context }: UsedCluster): UsedCluster {
+  return context === undefined ? {} : { kubeconfig, context };
+}
+
 /** A command that names a context keeps it. */
 export function withOwnContext(card: Card, cluster: UsedCluster = {}): Card {
   if ((cluster.context ?? cluster.kubeconfig) === undefined) return card;

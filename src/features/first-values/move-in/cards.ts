@@ -48,7 +48,7 @@ export function moveInCard(state: MoveInState, status: OperationStatus): Card {
     title: `Copy the values of ${target} into Vault`,
     lines: [
       ...(state.from ? pathInstructions(state, state.from) : instructions(state)),
-      `Chatelaine will then sync, restart the app and verify its pods. ${state.from ? 'The old path stays as it is.' : 'Afterwards, stop whatever made the old Secret from updating it. With `creationPolicy: Orphan`, removing that may delete the Secret, so run `sync` right after.'}`,
+      `Chatelaine will then sync, restart the app and verify its pods. ${state.from ? 'The old path stays as it is.' : 'Afterwards, stop whatever made the old Secret from updating it. If the ExternalSecret has `creationPolicy: Orphan`, removing the old source may delete the Secret. Run `sync` right afterwards.'}`,
       ['This request expires ', { time: until }, '.'],
     ],
   };
@@ -146,6 +146,11 @@ export function sameAppQuestion(target: string, from: string, command: Action['c
   };
 }
 
+/** The app's own old path is a better source than a running Secret, which may be gone. */
+function beatsSecret(former: NonNullable<Offer['former']>, running: Offer['running']): boolean {
+  return running === undefined || former.some(({ isOwn, isByKeys }) => isOwn && !isByKeys);
+}
+
 /** Puts the paths that may have the app's values first. A script's first button stays the one that it expects. */
 export function withFormerAdvice(
   card: Card,
@@ -173,7 +178,7 @@ export function withFormerAdvice(
   }));
   if (audience === 'channel' && named.length === 0)
     buttons.push({ label: 'Find its old values', command: botCommand('secret new', { target }) });
-  const isFirst = audience !== 'script' && running === undefined;
+  const isFirst = audience !== 'script' && beatsSecret(former, running);
   return {
     ...card,
     lines: [...named, `${advice} Otherwise:`, ...lines],

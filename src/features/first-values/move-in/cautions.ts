@@ -1,7 +1,7 @@
 /** Carries open leaks and restrictive marks over to a copy. Nothing that permits or proves something follows it. */
 
 import { readPath } from '../../../changes/operations/version/plan.ts';
-import type { KeyName, VaultPath } from '../../../core/names/names.ts';
+import { formatObjectName, type KeyName, type VaultPath } from '../../../core/names/names.ts';
 import type { MetadataPatch } from '../../../core/ports/vault.ts';
 import type { StepContext } from '../../../engine/operation.ts';
 import { copySourcePatch } from '../../../keys/metadata/copy-sources.ts';
@@ -15,11 +15,29 @@ import { keysInUse } from '../../../keys/records/path-record.ts';
 import { includesKey } from '../../../keys/selection/missing.ts';
 import { findLeaves } from '../../../keys/selection/nested.ts';
 import { findUnreplacedLeaks } from '../../../keys/state/leaks-in-use.ts';
+import { lastReadersOf } from '../../unread-paths/last-readers.ts';
 import { copiedLeakCard, leaksUncheckedCard } from './cards.ts';
+import { secretsMadeFrom } from './former-paths.ts';
 import type { MoveInState } from './state.ts';
 
 /** Safe to repeat. */
-export async function copyCautions(context: StepContext<MoveInState>, from: VaultPath): Promise<void> {
+export async function copyCautions(context: StepContext<MoveInState>): Promise<void> {
+  for (const path of await findOrigins(context)) await copyCautionsFrom(context, path);
+}
+
+/** A copied Secret may have got its values from a path that the app no longer reads. */
+async function findOrigins(context: StepContext<MoveInState>): Promise<readonly VaultPath[]> {
+  const { from, secrets, members, target } = context.state;
+  if (from !== undefined) return [from.path];
+  const { view, secretSync, call } = context;
+  const stored = await lastReadersOf(context).get(call);
+  return (stored?.record ?? [])
+    .filter((each) => secretsMadeFrom(view, each, target).some((name) => secrets.includes(name)))
+    .map(({ path }) => path)
+    .filter((path) => !secretSync.readersOf(path).some((each) => members.includes(formatObjectName(each))));
+}
+
+async function copyCautionsFrom(context: StepContext<MoveInState>, from: VaultPath): Promise<void> {
   const { records, call, clock, actor: by, state } = context;
   const { metadata: old } = await readPath(context, from, true);
   const leakedPaths = leakedPathsOf(context, records);
@@ -54,8 +72,8 @@ export async function copyCautions(context: StepContext<MoveInState>, from: Vaul
 
 /** For the sync that delivers the copy. A script only gets the warning, and keeps its exit code. */
 export async function copiedLeakField(context: StepContext<MoveInState>): Promise<{ hasCopiedLeak?: true }> {
-  const { from, paths } = context.state;
-  if (from === undefined || context.actor.surface !== 'slack') return {};
+  const { paths } = context.state;
+  if (context.actor.surface !== 'slack') return {};
   const all = await Promise.all(paths.map(({ path }) => readPath(context, path, true)));
   return all.some(({ metadata }) => findUnreplacedLeaks({}, metadata).length > 0)
     ? { hasCopiedLeak: true }

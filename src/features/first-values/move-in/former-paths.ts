@@ -1,7 +1,7 @@
 /** Looks for a new app's values among the paths that nothing reads, in case it was moved or its path is mistyped. */
 
 import { locate, qualifiedNamespace } from '../../../core/names/locate.ts';
-import { KeyName, type VaultPath } from '../../../core/names/names.ts';
+import { formatObjectName, KeyName, namespaceOf, type VaultPath } from '../../../core/names/names.ts';
 import { dayMs } from '../../../core/time.ts';
 import { includesKey } from '../../../keys/selection/missing.ts';
 import { findLeaves } from '../../../keys/selection/nested.ts';
@@ -82,6 +82,19 @@ export async function findFormerPaths(
       return filled.length === 0 ? [] : { ...old, fills: filled.map(({ path }) => path), isOwn, isByKeys };
     });
   return { found: all.toSorted((a, b) => Number(b.isOwn) - Number(a.isOwn)), gaps };
+}
+
+/** The Secrets in the target's namespace that the path's last readers made. */
+export function secretsMadeFrom(
+  view: UnreadSource['view'],
+  { readers }: PathMemory,
+  target: string,
+): string[] {
+  const namespace = namespaceOf(target);
+  const remembered = qualifiedNamespace(locate(view, { namespace }));
+  return readers
+    .filter((each) => each.namespace === remembered && !each.hasOwnStore)
+    .map(({ targetSecret }) => formatObjectName({ namespace, name: targetSecret }));
 }
 
 /** Adds to an offer only the names that its audience may see. */

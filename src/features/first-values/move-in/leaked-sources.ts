@@ -99,9 +99,12 @@ async function findAccess(
     .then((each) => (each?.rejected ? undefined : (each?.record ?? [])), unlessRecoverable(context));
   const readers = stored?.find((each) => each.path === path)?.readers ?? [];
   const maySee = maySeePath(context, { path, readers, areReadersUnknown: stored === undefined });
-  const target = (readers.length === 0 ? [copyTarget] : readers.map(formatObjectName)).find((each) =>
-    permissions.allows(actor, 'rotate', { namespace: namespaceOf(each), path, isChosen: true }),
-  );
+  // The to-do list shows a path to its target's namespace, so only a last reader may be the target.
+  const target = readers
+    .map(formatObjectName)
+    .find((each) =>
+      permissions.allows(actor, 'rotate', { namespace: namespaceOf(each), path, isChosen: true }),
+    );
   return {
     target: target ?? copyTarget,
     name: maySee ? `${vault.mount}/${path}` : undefined,

@@ -26,7 +26,7 @@ import { findNeeds } from '../offer/needs.ts';
 import { moveInCard } from './cards.ts';
 import { copiedLeakField, copyCautions } from './cautions.ts';
 import { pathCopyCommand } from './command.ts';
-import { watchSpecs } from './renewal.ts';
+import { lineId, watchSpecs } from './renewal.ts';
 import { MoveInState } from './state.ts';
 
 type Context = StepContext<MoveInState>;
@@ -109,7 +109,7 @@ function assertSameReaders(context: Context, state: string): void {
 }
 
 async function awaitCopy(context: Context): Promise<void> {
-  const { target, paths, until, from } = context.state;
+  const { target, paths, until } = context.state;
   if (context.takenOver > 0) await waitForClusters(context);
   const waiting = narrowContext(context, {
     read: ({ mount, entry }) => ({ ...noDelivery, target, mount, entry }),
@@ -124,7 +124,12 @@ async function awaitCopy(context: Context): Promise<void> {
     pollMs: 2_000,
     locks: paths.map(({ path }) => vaultLock(context.vault, path, `moving ${target} to Vault`)),
     // The source may lack a key. The next step finds that out.
-    writes: () => context.state.paths.map((each) => ({ ...each, keys: [] })),
+    writes: () =>
+      context.state.paths.map((each) => ({
+        ...each,
+        keys: [],
+        request: lineId(context.id, context.state.renewals),
+      })),
     renew: (open) => renew(context, open),
     check: (actor) => checkMoveIn({ ...context, state: context.state, actor }),
     nobodyWrote: () => nobodyCopied(target),
@@ -133,7 +138,7 @@ async function awaitCopy(context: Context): Promise<void> {
       await renewIfEdited();
     },
   });
-  if (from) await despiteOutage(context, () => copyCautions(context, from.path));
+  await despiteOutage(context, () => copyCautions(context));
   assertSameReaders(context, 'The values are in Vault, but Chatelaine hasn’t synced or restarted anything.');
 }
 

@@ -1,18 +1,20 @@
 /** Gives a waiting copy a new line once the manifest of one of its ExternalSecrets is corrected. */
 
-import { readPath } from '../../../changes/operations/version/plan.ts';
 import { isRecoverable } from '../../../core/async/interruption.ts';
 import { locate } from '../../../core/names/locate.ts';
-import { formatObjectName, KeyName, type VaultPath } from '../../../core/names/names.ts';
+import { formatObjectName, KeyName } from '../../../core/names/names.ts';
 import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
 import type { StepContext } from '../../../engine/operation.ts';
-import { pathsOf } from '../../../engine/permissions/visible-secrets.ts';
-import { findLeaves } from '../../../keys/selection/nested.ts';
-import { copyCommand, mappingOf } from './command.ts';
-import { secretOf } from './signs.ts';
+import { copyCommand } from './command.ts';
+import { mapSources } from './sources.ts';
 import type { MoveInState } from './state.ts';
 
 type Context = StepContext<MoveInState>;
+
+/** Each line has its own ID, so that the receipt of a superseded one counts as another request's. */
+export function lineId(id: string, renewals = 0): string {
+  return renewals === 0 ? id : `${id}-r${renewals}`;
+}
 
 /** Returns a check for each poll, which makes no request while no spec changes. */
 export function watchSpecs(context: Context): () => Promise<void> {
@@ -41,33 +43,28 @@ function editsOf(readers: readonly SyncedSecret[]): string {
   return readers.map(({ uid, editedAt }) => `${uid} ${editedAt}`).join();
 }
 
-/** Only a copy from the ExternalSecrets' own Secrets is renewed, because the state doesn't say who gets another's keys. */
+/** An edit that doesn't change the line leaves it valid. */
 async function renew(context: Context, all: readonly SyncedSecret[]): Promise<void> {
-  const { secrets, paths, command } = context.state;
-  const readers = all.filter((each) => secrets.includes(formatObjectName(secretOf(each))));
-  const [first] = readers;
-  if (first === undefined || readers.length !== secrets.length) return;
+  const { sources = [], paths, command, renewals = 0 } = context.state;
+  const found = sources.flatMap(({ member, name }) =>
+    all.filter((each) => formatObjectName(each) === member).map((reader) => ({ reader, name })),
+  );
+  const [first] = found;
+  if (first === undefined || found.length !== sources.length) return;
   // If Vault already had some of the values, a person has to compare them.
   if (command === undefined && paths.some(({ before }) => before > 0)) return;
-  const stored = new Map<VaultPath, readonly KeyName[]>();
-  for (const path of new Set(readers.flatMap(pathsOf)))
-    stored.set(path, findLeaves((await readPath(context, path)).tree).names);
-  const mappings = new Map(
-    readers.flatMap((each) => {
-      const mapping = mappingOf(each, (path) => stored.get(path) ?? []);
-      return mapping === undefined ? [] : [[each.targetSecret, mapping] as const];
-    }),
-  );
+  const { readers, mappings } = await mapSources(context, found, paths);
+  if (mappings === undefined) return context.save({ command: undefined, renewals: renewals + 1 });
   const places = [...mappings.values()].flatMap((each) => [...each.values()]);
-  const isCovered = places.every(
-    ({ path }) => path === undefined || paths.some((each) => each.path === path),
-  );
-  if (!isCovered || mappings.size < readers.length) return context.save({ command: undefined });
   const renewed = paths.map((each) => ({
     ...each,
     keys: places.flatMap(({ path, key }) => (path === each.path && key ? KeyName.parse(key) : [])),
   }));
-  const { namespace } = locate(context.view, first);
-  const copy = { paths: renewed, namespace, mappings, readers, request: context.id };
-  await context.save({ paths: renewed, command: await copyCommand(context, copy, await context.passGate()) });
+  const { namespace } = locate(context.view, first.reader);
+  const permit = await context.passGate();
+  const copy = { paths: renewed, namespace, mappings, readers };
+  const line = (number: number): Promise<string | undefined> =>
+    copyCommand(context, { ...copy, request: lineId(context.id, number) }, permit);
+  if ((await line(renewals)) === command) return;
+  await context.save({ paths: renewed, command: await line(renewals + 1), renewals: renewals + 1 });
 }

@@ -6,16 +6,8 @@ import type { Action, Answer } from '../../../core/cards/card.ts';
 import { say, suggest } from '../../../core/cards/message.ts';
 import { ChatelaineError } from '../../../core/errors.ts';
 import { locate } from '../../../core/names/locate.ts';
-import {
-  formatObjectName,
-  type KeyName,
-  type ResourceName,
-  type VaultPath,
-} from '../../../core/names/names.ts';
-import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
+import { formatObjectName, type VaultPath } from '../../../core/names/names.ts';
 import { describeRequestNote } from '../../../core/request-notes.ts';
-import { uniqueBy } from '../../../core/unique-by.ts';
-import { pathsOf } from '../../../engine/permissions/visible-secrets.ts';
 import { operationIdOf, start } from '../../../engine/start.ts';
 import { findLeaves } from '../../../keys/selection/nested.ts';
 import { maySeePath, type UnreadSource, type UnreadSurvey } from '../../unread-paths/find.ts';
@@ -24,17 +16,19 @@ import type { FoundOffer } from '../offer/request.ts';
 import type { ProvideContext } from '../write/start.ts';
 import { namesOfKeys } from '../write/state.ts';
 import { sameAppQuestion } from './cards.ts';
-import { copyCommand, mappingOf, pathCopyCommand } from './command.ts';
-import { type FormerPath, findFormerPaths, keysToCopy, lacksOf, withoutRivals } from './former-paths.ts';
+import { copyCommand, pathCopyCommand } from './command.ts';
+import {
+  type FormerPath,
+  findFormerPaths,
+  keysToCopy,
+  lacksOf,
+  secretsMadeFrom,
+  withoutRivals,
+} from './former-paths.ts';
 import { checkMoveIn, moveIn, nameReaders } from './operation.ts';
 import { findSign, secretOf } from './signs.ts';
+import { type CopySource, mapSources } from './sources.ts';
 import type { MoveInState } from './state.ts';
-
-/** An ExternalSecret, and a Secret in its namespace that has values for it. */
-export interface CopySource {
-  readonly reader: SyncedSecret;
-  readonly name: ResourceName;
-}
 
 /** Without a sign of where the values are, each ExternalSecret's own Secret is copied. */
 async function findSources(
@@ -53,12 +47,6 @@ async function findSources(
   return found.length > 0 ? found : app.map((reader) => ({ reader, name: reader.targetSecret }));
 }
 
-/** That the ExternalSecret's own Secret is gone says nothing about another. */
-function readerFor({ reader, name }: CopySource): SyncedSecret {
-  const { secretHolds: _secretHolds, ...other } = reader;
-  return name === reader.targetSecret ? reader : other;
-}
-
 export async function startMoveIn(
   context: ProvideContext,
   found: FoundOffer,
@@ -68,39 +56,24 @@ export async function startMoveIn(
   const { app, offer } = found;
   const { running } = offer;
   const sources = await findSources(context, found, named);
-  const copied = uniqueBy(sources.map(readerFor), formatObjectName);
-  const all = [...new Set(copied.flatMap(pathsOf))];
-  const stored = new Map(
-    await Promise.all(all.map(async (path) => [path, await readPath(context, path)] as const)),
-  );
-  const keysAt = (path: VaultPath): readonly KeyName[] =>
-    findLeaves(stored.get(path)?.tree ?? new Map()).names;
+  const { readers, versions, mappings } = await mapSources(context, sources, offer.paths);
   const { cluster, namespace } = locate(context.view, app[0]);
   const state: MoveInState = {
     ...commonState(context, { app, offer }),
     secrets: [...new Set(sources.map(({ name }) => formatObjectName({ namespace: app[0].namespace, name })))],
-    isOnlyInPods: copied.some(({ secretHolds }) => secretHolds === 'nothing'),
+    sources: sources.map(({ reader, name }) => ({ member: formatObjectName(reader), name })),
+    isOnlyInPods: readers.some(({ secretHolds }) => secretHolds === 'nothing'),
     cluster,
     paths: offer.paths.flatMap(({ path, keys }) => {
-      const before = stored.get(path)?.metadata.currentVersion;
+      const before = versions.get(path);
       return before === undefined ? [] : { path, before, keys: namesOfKeys(keys) };
     }),
   };
   checkMoveIn({ ...context, state });
   const { permit } = await context.reviewWork({ kind: moveIn.kind, state });
-  const mappings = new Map(
-    sources.flatMap((each) => {
-      const mapping = mappingOf(readerFor(each), keysAt);
-      return mapping === undefined ? [] : [[each.name, mapping] as const];
-    }),
-  );
-  const places = [...mappings.values()].flatMap((each) => [...each.values()]);
-  const isCovered = places.every(
-    ({ path }) => path === undefined || state.paths.some((each) => each.path === path),
-  );
-  const isPlain = isCovered && mappings.size === sources.length && running?.isPartlyInVault !== true;
-  const copy = { paths: state.paths, namespace, mappings, readers: copied, request: operationIdOf(context) };
-  const command = isPlain ? await copyCommand(context, copy, permit) : undefined;
+  const isPlain = mappings !== undefined && running?.isPartlyInVault !== true;
+  const copy = { paths: state.paths, namespace, readers, request: operationIdOf(context) };
+  const command = isPlain ? await copyCommand(context, { ...copy, mappings }, permit) : undefined;
   return startInMessage(context, { ...state, command }, token);
 }
 
@@ -146,7 +119,7 @@ export async function startPathCopy(
   if (isByKeys) context.addNote?.('only-keys-match');
   const planned = {
     ...commonState(context, found),
-    secrets: [],
+    secrets: replacedSecrets(context, found, former),
     isOnlyInPods: false,
     paths,
     from: { path: from, isOwn },
@@ -156,6 +129,13 @@ export async function startPathCopy(
   const copy = { paths, from, version: metadata.currentVersion, request: operationIdOf(context) };
   const state = { ...planned, command: await pathCopyCommand(context, copy, permit) };
   return isOwn ? startInMessage(context, state, token) : startInPrivate(context, state, token);
+}
+
+/** A renamed app's old Secret got its values from the old path, so the copy keeps them. */
+function replacedSecrets({ view }: ProvideContext, { app, offer }: FoundOffer, former: FormerPath): string[] {
+  const own = app.map((each) => formatObjectName(secretOf(each)));
+  const made = former.isByKeys ? [] : secretsMadeFrom(view, former, offer.target);
+  return made.filter((each) => offer.running?.secrets.includes(each) && !own.includes(each));
 }
 
 async function startInPrivate(context: ProvideContext, state: MoveInState, token: string): Promise<Answer> {

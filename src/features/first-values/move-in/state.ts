@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import { EntryProgress } from '../../../changes/entry/progress.ts';
 import { SyncState } from '../../../changes/operations/sync/state.ts';
-import { ClusterName, KeyName, VaultPath } from '../../../core/names/names.ts';
+import { ClusterName, KeyName, ResourceName, VaultPath } from '../../../core/names/names.ts';
 import { StoredSettings } from '../../../engine/settings.ts';
 
 export const MoveInState = z.strictObject({
@@ -11,9 +11,13 @@ export const MoveInState = z.strictObject({
   /** The app's ExternalSecrets, and the Secrets to copy, with their namespace. */
   members: z.array(z.string()),
   secrets: z.array(z.string()),
+  /** Which member gets the keys of which Secret. Without it, the line isn't renewed. */
+  sources: z.array(z.strictObject({ member: z.string(), name: ResourceName })).optional(),
+  /** How many lines a corrected manifest has superseded. */
+  renewals: z.int().optional(),
   /** Every ExternalSecret that could read the paths when the command was shown. */
   readers: z.array(z.string()),
-  /** Set instead of `secrets` for a copy within Vault. Unless it `isOwn`, only the requester may see it. */
+  /** Set for a copy within Vault, which reads none of `secrets`. Unless it `isOwn`, only the requester may see it. */
   from: z.strictObject({ path: VaultPath, isOwn: z.boolean() }).optional(),
   isOnlyInPods: z.boolean(),
   cluster: ClusterName.optional(),

@@ -64,6 +64,51 @@ test('a renamed app is offered the path that has its keys, and both choices ask 
   expect(vault.writes).not.toContain(`create ${renamed}`);
 });
 
+test('saying that the path is the app’s doesn’t answer for its running Secret', async () => {
+  const { harness, cluster } = await openMoved({ name: renamed });
+  cluster.run(workload(renamed));
+  const question = await inSlack(harness, `secret new ${renamed} --from ${old}`);
+  const start = vi.spyOn(harness.operations, 'start').mockResolvedValue({ state: 'info', title: 'Started' });
+  expect((await inSlack(harness, question.actions[0].command.line)).title).toContain('any running value');
+  expect(start).not.toHaveBeenCalled();
+});
+
+/** The workload stays, and its pod has started with the Secret that the old path's reader made. */
+async function openReplaced(options = {}) {
+  const world = await openMoved(options);
+  world.cluster.run(workload(app));
+  world.cluster.containers.set(app, { references: [{ secret: 'shop', readAt: 'container-start' }] });
+  return world;
+}
+
+test('the app’s own old path comes before its old Secret, and its copy needs no answer', async () => {
+  const { ask, harness, operations } = await openReplaced();
+  const start = vi.spyOn(operations, 'start').mockResolvedValue({ state: 'info', title: 'Started' });
+  const { actions } = await ask(`secret new ${app}`);
+  expect(actions.slice(0, 2).map(({ label }) => label)).toEqual([
+    `Copy from kv/${old}`,
+    'Copy its values into Vault',
+  ]);
+  expect((await inSlack(harness, actions[0].command.line)).title).toBe('Started');
+  expect(start.mock.lastCall[0].state.from.path).toBe(old);
+});
+
+test('a leak and a mark also follow a copy of the Secret that the old path’s reader made', async () => {
+  const { ask, harness, vault, messages, cluster } = await openReplaced({
+    custom: { 'chatelaine-encryption-keys': 'SESSION_SECRET=yes' },
+    before: (each) => each.ask('secret leaked store/shop SESSION_SECRET --confirm'),
+  });
+  const { length } = messages;
+  const result = ask(`secret new ${app} --copy`);
+  await waitFor(() => messages.length > length, 'the command');
+  cluster.containers.delete(app);
+  vault.overwrite(app, { SESSION_SECRET: canary });
+  leaveReceipt(harness, app);
+  expect(await result).toMatchObject({ state: 'warning', title: expect.stringContaining('a leaked value') });
+  const marks = readLocations(await vault.metadata(app, call), ['SESSION_SECRET']);
+  expect(marks.get('SESSION_SECRET')).toBe('encryption-key');
+});
+
 test.each([
   ['lacks a key', ['SESSION_SECRET', 'JWT_SECRET'], 0, admin],
   ['lost its reader two days ago', ['SESSION_SECRET'], 2, admin],
@@ -207,6 +252,16 @@ test.each([
   for (const text of [preview, result])
     expect(text.includes(words ?? 'copied from'), text).toBe(words !== undefined);
   expect(reportedKeys(await vault.metadata(old, call))).toEqual(reported);
+});
+
+test('a source without a remembered reader is named, but not reported', async () => {
+  const { ask, vault, cluster } = await openDeletedApp({ secret: { secretHolds: 'earlier-spec' } });
+  const source = { path: old, sourceVersion: 2, keys: ['SESSION_SECRET'] };
+  vault.put(app, { SESSION_SECRET: canary }, copySourcePatch({ custom: {}, currentVersion: 1 }, source), 1);
+  cluster.add(externalSecret(app, [app]));
+  expect(flat(await ask(`secret leaked ${app}`))).toMatch(/copied from kv\/apps\/shop.*report it separately/);
+  await ask(`secret leaked ${app} --confirm`);
+  expect(reportedKeys(await vault.metadata(old, call))).toEqual([]);
 });
 
 test('a copy says so if a leak’s record is unreadable', async () => {

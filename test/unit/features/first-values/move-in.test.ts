@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { mappingOf } from '../../../../src/features/first-values/move-in/command.ts';
 import { leaveReceipt } from '../../../support/by-hand.ts';
 import { externalSecret, workload } from '../../../support/fake-cluster.ts';
@@ -38,12 +38,46 @@ test.each([[['#JWT_SECRET']], [[app]]])(
   },
 );
 
-test('a corrected manifest renews the line', async () => {
-  const { copy, harness, lastCard } = openRunning(['#JWT_SECRTE']);
-  await copy();
+const requestIn = (card) => /--request (\S+)-\w+/.exec(shownText(card))[1];
+
+async function openCorrected(secret = 'notebook') {
+  const world = openRunning(['#JWT_SECRTE']);
+  const { copy, harness, lastCard } = world;
+  harness.cluster.containers.set(app, { references: [{ secret, readAt: 'container-start' }] });
+  const { result } = await copy();
+  const superseded = requestIn(lastCard());
   harness.cluster.add(waitingSecret(app, [`${app}#JWT_SECRET`], { editedAt: Date.now() }));
-  await waitFor(() => shownText(lastCard()).includes(`write kv/${app} JWT_SECRET `), 'the new line');
+  await waitFor(() => shownText(lastCard()).includes(`write kv/${app} JWT_SECRET `), 'the new line', 60_000);
+  return { ...world, result, superseded };
+}
+
+test.each(['notebook', 'chart'])('a corrected manifest renews the line that copies %s', async (secret) => {
+  const { harness, lastCard, result } = await openCorrected(secret);
   expect(shownText(lastCard())).not.toContain('JWT_SECRTE');
+  expect(shownText(lastCard())).toContain(`--from-secret ${secret} `);
+  harness.cluster.containers.delete(app);
+  harness.vault.overwrite(app, { JWT_SECRET: 'old' });
+  leaveReceipt(harness, app, requestIn(lastCard()));
+  expect((await result).state).toBe('success');
+});
+
+test('the receipt of a superseded line restarts nothing', async () => {
+  const { harness, lastCard, superseded } = await openCorrected();
+  harness.vault.overwrite(app, { JWT_SECRET: 'another key’s value' });
+  leaveReceipt(harness, app, superseded);
+  await waitFor(() => shownText(lastCard()).includes('copy these by hand'), 'the advice', 60_000);
+  expect([harness.cluster.marks, harness.cluster.restarted]).toEqual([[], []]);
+});
+
+test('an edit that doesn’t change the line leaves it valid', async () => {
+  const { copy, harness } = openRunning(['#JWT_SECRET']);
+  const { result } = await copy();
+  const asked = vi.spyOn(harness.vault, 'clusterId');
+  harness.cluster.add(waitingSecret(app, [`${app}#JWT_SECRET`], { editedAt: Date.now() }));
+  await waitFor(() => asked.mock.calls.length > 0, 'the comparison', 60_000);
+  harness.vault.overwrite(app, { JWT_SECRET: 'old' });
+  leaveReceipt(harness, app);
+  expect((await result).state).toBe('success');
 });
 
 test('a key that the Secret lacked is only generated after a question', async () => {
@@ -185,8 +219,9 @@ test('a copy has only one source', async () => {
 test('Slack asks whether a Secret without a workload exists, and offers the copy', async () => {
   const { harness, offer, stored } = openNewApp(['#JWT_SECRET']);
   harness.cluster.workloads.length = 0;
-  const { title, actions } = await inSlack(harness, (await offer()).actions[0].command.line);
+  const { title, lines, actions } = await inSlack(harness, (await offer()).actions[0].command.line);
   expect([title, stored()]).toEqual([`Does the Secret of ${app} already exist?`, undefined]);
+  expect(shownText({ title, lines })).toContain('--copy --from-secret OLD');
   expect(actions[0].command.line).toContain('--copy');
   await inSlack(harness, actions.find(({ confirms }) => confirms).command.line);
   expect(stored()).toBeDefined();

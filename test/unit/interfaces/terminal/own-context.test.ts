@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { plainText } from '../../../../src/core/cards/card.ts';
 import { shell } from '../../../../src/core/cards/shell-command.ts';
-import { withOwnContext } from '../../../../src/interfaces/terminal/own-context.ts';
+import { configuredCluster, withOwnContext } from '../../../../src/interfaces/terminal/own-context.ts';
 
 test.each([
   [[shell`kubectl get pods`], "kubectl --context 'my lab' get pods"],
@@ -15,4 +15,10 @@ test.each([
 ])('%j names the context that was used', (line, expected) => {
   const { lines } = withOwnContext({ state: 'info', title: '', lines: [line] }, { context: 'my lab' });
   expect(plainText(lines[0])).toContain(expected);
+});
+
+test('a configured context comes with its kubeconfig', () => {
+  const card = { state: 'info', title: '', lines: ['Run `kubectl get pods`.'] };
+  const { lines } = withOwnContext(card, configuredCluster({ kubeconfig: '/etc/lab', context: 'lab' }));
+  expect(plainText(lines[0])).toContain('kubectl --kubeconfig /etc/lab --context lab get pods');
 });

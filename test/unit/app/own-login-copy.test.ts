@@ -1,0 +1,35 @@
+import { once } from 'node:events';
+import { expect, test, vi } from 'vitest';
+import { surfaceThatCopies } from '../../../src/app/own-login/copy.ts';
+
+const line = 'chatelaine write kv/a --after 0 --from-secret a --for home/a';
+const waiting = { state: 'working', title: 'Copy', lines: [[{ code: line }]] };
+
+async function open(runWrite) {
+  const shown = [];
+  const draw = async (_where, card) => void shown.push(card);
+  const questions = { show: vi.fn() };
+  const surface = surfaceThatCopies({ show: draw, update: draw }, runWrite, questions);
+  await surface.show({}, waiting);
+  return { shown, questions, update: (card) => surface.update({}, card, { final: false }) };
+}
+
+test.each([
+  ['fails', { state: 'failure', title: 'Too late' }],
+  ['gets another line', { ...waiting, lines: [[{ code: line.replace('kv/a', 'kv/a KEY') }]] }],
+])('the copy’s question ends when its request %s', async (_what, card) => {
+  const runWrite = vi.fn((_words, signal) => once(signal, 'abort').then(() => 1));
+  const { shown, update } = await open(runWrite);
+  void update(waiting);
+  expect(runWrite.mock.lastCall[1].aborted).toBe(false);
+  await update(card);
+  expect(shown.at(-1)).toEqual(card);
+  expect(JSON.stringify(shown)).not.toContain(line);
+});
+
+test('an internal error is shown without its message, and the line is printed', async () => {
+  const { shown, questions, update } = await open(() => Promise.reject(new TypeError('a value')));
+  await update(waiting);
+  expect(questions.show.mock.lastCall[0].title).toMatch(/internal error: TypeError$/);
+  expect(shown[0]).toEqual(waiting);
+});

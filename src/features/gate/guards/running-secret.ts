@@ -8,6 +8,7 @@ import type { PlannedWrite } from '../../../engine/gate.ts';
 import { mayRead } from '../../../keys/selection/select.ts';
 import { type FoundSign, findSign, type Sign, secretOf } from '../../first-values/move-in/signs.ts';
 import { areUsedKeysStored } from '../../first-values/move-in/stored-keys.ts';
+import { isInMount } from '../../proposals/views.ts';
 import type { Creation, Guard, GuardContext, GuardFinding } from '../guard.ts';
 import type { FindingCode } from '../rules.ts';
 
@@ -49,13 +50,26 @@ async function codeForRunning(
   return generated.length > 0 ? 'generated-over-running' : 'running-values';
 }
 
+/** Neither the bot's own new Secret, nor one that gets a copy, is expected to have a workload yet. */
+async function needsNoWorkload(
+  { gitops, call }: GuardContext,
+  { path, copies, newSecret }: Creation,
+): Promise<boolean> {
+  if ((newSecret ?? copies) !== undefined) return true;
+  // A person enters a proposal's value with a command of their own.
+  return (
+    gitops !== undefined &&
+    (await gitops.proposals.list(call)).some(
+      ({ record }) => record.path === path && record.progress.change === 'new' && isInMount(gitops, record),
+    )
+  );
+}
+
 function secretsAtRisk(
   { sign, sources }: FoundSign,
   secret: ObjectName,
-  { copies, newSecret }: Creation,
+  { copies }: Creation,
 ): readonly ObjectName[] {
-  // Neither the bot's own new Secret, nor one that gets a copy, is expected to have a workload yet.
-  if (sign === 'no-workload' && (newSecret ?? copies) !== undefined) return [];
   return sign === 'replaces' ? sources.filter((each) => !copies?.includes(formatObjectName(each))) : [secret];
 }
 
@@ -68,6 +82,7 @@ async function inspectSecret(
   const found = await findSign(context, secret, reader);
   if (found === undefined) return [];
   const { sign } = found;
+  if (sign === 'no-workload' && (await needsNoWorkload(context, creation))) return [];
   const atRisk = secretsAtRisk(found, secret, creation);
   const code =
     codes[sign] === 'running-values' ? await codeForRunning(context, creation, reader) : codes[sign];

@@ -11,6 +11,7 @@ const sampleValues: Readonly<Record<string, readonly string[]>> = {
   every: ['90d', '12w', 'never'],
   since: ['12h', '7d'],
   cancel: ['0123abcd'],
+  answer: ['0123abcd-cancel'],
   by: ['U0ADA0001'],
   for: ['1h'],
   role: ['database/readonly'],

@@ -146,7 +146,7 @@ export const groups: Readonly<Record<string, Group>> = {
       'src/adapters/account/**',
       'commands/vault/{doctor,readiness}/**',
     ],
-    tests: ['real/{doctor,shown-commands}', 'unit/app/doctor/**'],
+    tests: ['real/{doctor,shown-commands}', 'unit/{app/doctor/**,interfaces/terminal/run-doctor}'],
   },
   databases: {
     changes: [
@@ -175,13 +175,21 @@ export const groups: Readonly<Record<string, Group>> = {
       'scenarios/playground/{*,slack/*}',
     ],
   },
+  cli: {
+    changes: ['src/{app/{connect,own-login,read-only},interfaces/terminal}/**', 'src/main.ts', 'README.md'],
+    tests: [
+      'scenarios/e2e/first-use',
+      'unit/app/read-only',
+      'unit/interfaces/terminal/{completion,mcp/*,run-doctor}',
+    ],
+  },
   package: {
     changes: [
       '{.github,scripts}/**/*.{js,ts,yaml}',
       'src/{launcher,main,version,write,app/code-cache,interfaces/terminal/packaged-files}.ts',
       '{.dockerignore,Dockerfile,README.md}',
     ],
-    tests: ['package/**', 'real/release'],
+    tests: ['package/**', 'real/release', 'unit/scripts/image'],
   },
 };
 
@@ -189,7 +197,7 @@ export const groups: Readonly<Record<string, Group>> = {
 export const needNoGroup: readonly string[] = [
   '{commands,docs,src/{changes,core,interfaces,keys}}/**',
   'src/features/{freeze,gate,overview}/**',
-  'src/app/{{metrics,read-only,watchers}/**,{complete,discover-keys,migrate,value-file}.ts}',
+  'src/app/{{metrics,watchers}/**,{complete,discover-keys,migrate,value-file}.ts}',
   '**/*.md',
   '{.gitignore,.oxlintrc.json,LICENSE,biome.json,knip.json}',
   'test/{scenarios/compat/**,support/file-times.json,unit/**/goldens/*,unit/interfaces/terminal/*.txt}',

@@ -60,6 +60,13 @@ describe('what a deleted or moved app leaves in Vault', () => {
     expect([status, output]).toEqual([0, expect.not.stringContaining('CANARY')]);
   }
 
+  async function runInBao(entry, command: RegExp) {
+    const [, ...words] = command.exec(textOf(entry))[0].split(' ');
+    const { address, rootToken } = cluster().vault;
+    const env = { HOME: cluster().folder, BAO_ADDR: address, BAO_TOKEN: rootToken };
+    execFileSync(await programPath('bao'), words, { env });
+  }
+
   function remembered(text: RegExp) {
     const leases = `/apis/coordination.k8s.io/v1/namespaces/${bot.namespace}/leases?labelSelector=chatelaine.dev/role=optional-last-readers`;
     return until(async () => text.test(JSON.stringify(await cluster().adminApi.need('GET', leases))), {
@@ -115,6 +122,7 @@ describe('what a deleted or moved app leaves in Vault', () => {
     const offer = await message('store/books needs');
     const { text } = await pressAndSee(world, offer, 'Find its old values', { about: 'correct the path' });
     const [, path] = /may already be at kv\/([\w/]+)/.exec(text);
+    expect(path).toBe('store/ledger');
     await cluster().adminApi.patch('merge', `${collection}/books`, { spec: keysOf(path) });
     expect([await syncedValues('books'), await inVault('store/legder')]).toEqual([values, undefined]);
   });
@@ -141,12 +149,9 @@ describe('what a deleted or moved app leaves in Vault', () => {
     const list = async () =>
       (await pressAndSee(world, reminder, 'List unread paths', { about: 'SESSION_SECRET' })).text;
     expect(await list()).toContain('store/shop');
-    const [, ...words] = /bao kv delete \S+ kv\/store\/shop/.exec(textOf(reminder))[0].split(' ');
-    const { address, rootToken } = cluster().vault;
-    const env = { HOME: cluster().folder, BAO_ADDR: address, BAO_TOKEN: rootToken };
-    execFileSync(await programPath('bao'), words, { env });
+    await runInBao(reminder, /bao kv delete \S+ kv\/store\/shop/);
     expect(await list()).not.toContain('store/shop');
-    await paste(reminder, /bao kv undelete \S+ kv\/store\/shop/);
+    await runInBao(reminder, /bao kv undelete \S+ kv\/store\/shop/);
     expect(await inVault('store/shop')).toEqual(values);
   });
 });

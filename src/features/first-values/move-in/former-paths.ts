@@ -81,7 +81,11 @@ export async function findFormerPaths(
         .every((each) => owners.includes(qualifiedNamespace(locate(source.view, each))));
       return filled.length === 0 ? [] : { ...old, fills: filled.map(({ path }) => path), isOwn, isByKeys };
     });
-  return { found: all.toSorted((a, b) => Number(b.isOwn) - Number(a.isOwn)), gaps };
+  // A similar name, such as that of a mistyped path, says more than the same keys do.
+  const found = all.toSorted(
+    (a, b) => Number(a.isByKeys) - Number(b.isByKeys) || Number(b.isOwn) - Number(a.isOwn),
+  );
+  return { found, gaps };
 }
 
 /** The Secrets in the target's namespace that the path's last readers made. */

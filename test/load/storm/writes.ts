@@ -30,8 +30,12 @@ export function successions(
     own.flatMap((write, index) => {
       const leaked = asked.find(({ what, names }) => what === 'leaked' && names.includes(write.path))?.names;
       // A secret that the request skipped may or may not take a place in a wave.
-      const orders =
-        leaked === undefined ? [] : [leaked, leaked.filter((name) => own.some(({ path }) => path === name))];
+      const written = leaked?.filter((name) => own.some(({ path }) => path === name)) ?? [];
+      // A wave may have only one secret, for example after a takeover. The sizes then start again from there.
+      const restarted = written
+        .slice(0, written.indexOf(write.path) + 1)
+        .map((_name, at) => written.slice(at));
+      const orders = leaked === undefined ? [] : [leaked, ...restarted];
       const next = own
         .slice(index + 1)
         .find(

@@ -27,7 +27,7 @@ const unwired = sources.filter(({ code }) => !code.includes('satisfies WiredTo<'
 test.each([...Map.groupBy(unwired, ({ name }) => name.value)])(
   '%s names each flag in its handler or a variant’s, because its schema doesn’t satisfy WiredTo',
   (name, definitions) => {
-    const named = definitions.flatMap(
+    const named: string[] = definitions.flatMap(
       ({ handler }) => handler.params[1]?.properties?.map(({ key }) => key?.name ?? '...') ?? [],
     );
     const { shape } = commands.find((each) => each.name === name).args;

@@ -159,9 +159,8 @@ async function renew(context: Context, open: readonly AwaitedWrite[]): Promise<v
 /** External Secrets may sync a copy that nobody confirmed, so its leaks and marks follow it too. */
 async function afterError(context: Context): Promise<void> {
   await rememberUndelivered(context);
-  const { from, entry } = context.state;
-  if (from === undefined || entry === undefined) return;
-  await copyCautions(context, from.path).catch((error: unknown) => {
+  if (context.state.entry === undefined) return;
+  await copyCautions(context).catch((error: unknown) => {
     if (isInterruption(error, context.call)) throw error;
     context.log.warn({ reason: describeUnknown(error) }, 'leaks and marks not copied');
   });

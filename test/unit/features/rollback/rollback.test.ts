@@ -1,9 +1,9 @@
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { leaveReceipt } from '../../../support/by-hand.ts';
 import { type Card, plainText } from '../../../../src/core/cards/card.ts';
 import { VaultPath } from '../../../../src/core/names/names.ts';
 import type { RestoreOutcome } from '../../../../src/core/ports/worker.ts';
 import { readRotationPolicies } from '../../../../src/keys/metadata/rotation-policy.ts';
+import { leaveReceipt } from '../../../support/by-hand.ts';
 import { externalSecret, workload } from '../../../support/fake-cluster.ts';
 import { fault } from '../../../support/fake-vault.ts';
 import { crashedContainer, FakeWorker, newestValue, rejectNewValues } from '../../../support/fake-worker.ts';

@@ -15,9 +15,6 @@ import { applyNewApp, appNameIn, type NewApp, type NewAppOptions } from './new-a
 import { containersOf, isReady, isWaiting, listPods, signal, valueIn } from './pod.ts';
 import { type Scene, scenario } from './scenario.ts';
 
-/** A setting, a generated key and a vendor's key. */
-const keys = ['DB_USER', 'JWT_SECRET', 'OPENAI_API_KEY'];
-
 export function firstValuesByCommand(): void {
   const cases = [
     ['data', 'Chatelaine will then generate JWT_SECRET', 2],
@@ -52,6 +49,7 @@ export function firstValuesByPage(): void {
 }
 
 export function movingApp(): void {
+  const keys = ['DB_USER', 'JWT_SECRET', 'OPENAI_API_KEY'];
   scenario('an app moves in from a hand-made Secret, and keeps its values', async ({ bot, apps }) => {
     const running = Object.fromEntries(keys.map((key) => [key, `${randomHex()} é "$HOME"`]));
     const app = await applyNewApp(bot, apps.namespace, { keys, running });
@@ -133,10 +131,14 @@ async function followMessage(
   enter: (app: NewApp, values: readonly string[]) => Promise<void>,
 ): Promise<void> {
   const alerts = openChat(bot.slack, alertSeat);
+  // With the same keys, the bot would suggest the other scenario's path as soon as that scenario has ended.
+  const setting = reads === 'data' ? 'DB_USER' : 'DB_USERNAME';
+  // A setting, a generated key and a vendor's key.
+  const keys = [setting, 'JWT_SECRET', 'OPENAI_API_KEY'];
   const app = await applyNewApp(bot, apps.namespace, { keys, reads });
   const offer = await app.message(`needs 3 values at kv/${app.id}`);
   expect(offer.text).toMatch(
-    /DB_USER: a setting.*JWT_SECRET: will be generated.*OPENAI_API_KEY: get one from/s,
+    /DB_USER(?:NAME)?: a setting.*JWT_SECRET: will be generated.*OPENAI_API_KEY: get one from/s,
   );
   const waiting = await until(
     async () => (await app.pods()).find((pod) => isWaiting(pod, 'CreateContainerConfigError')),
@@ -152,7 +154,7 @@ async function followMessage(
   expect(result.states).not.toContain('failure');
 
   const stored = await app.stored();
-  const values = { DB_USER: user, JWT_SECRET: expect.stringMatching(/^\S{32,}$/), OPENAI_API_KEY: apiKey };
+  const values = { [setting]: user, JWT_SECRET: expect.stringMatching(/^\S{32,}$/), OPENAI_API_KEY: apiKey };
   expect(stored).toEqual({ version, values });
   const pods = await app.pods();
   expect(await Promise.all(pods.map(valueIn))).toEqual([keys.map((key) => stored?.values[key]).join('\n')]);

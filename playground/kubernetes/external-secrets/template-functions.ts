@@ -56,6 +56,14 @@ export const templateFunctions = new Map<string, TemplateFunction>([
     ([name, apply]) => [name, (...args: unknown[]) => apply(...args.map((each) => toText(each)))] as const,
   ),
   ['default', (fallback, value) => (value === undefined || value === '' ? fallback : value)],
+  [
+    'dict',
+    (...args) => Object.fromEntries(args.flatMap((key, at) => (at % 2 === 0 ? [[key, args[at + 1]]] : []))),
+  ],
+  // As in Sprig, these three change their first argument.
+  ['set', (object, key, value) => Object.assign(Object(object), { [toText(key)]: value })],
+  ['merge', (object, other) => Object.assign(Object(object), { ...Object(other), ...Object(object) })],
+  ['unset', (object, key) => Reflect.deleteProperty(Object(object), toText(key)) && object],
   ['index', (object, key) => (isObject(object) ? (object[toText(key)] ?? '') : '')],
   ['toJson', toGoJson],
 ]);

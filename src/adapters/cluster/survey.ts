@@ -50,6 +50,8 @@ export interface SurveyOptions {
 /** Its methods only read, and never read a Secret. */
 export interface Surveyor {
   readonly connection: Connection;
+  /** The API server's clock, once it has answered. */
+  readonly clock: Clock;
   /** Lists only the stores. Their `reads` stay empty unless `needsReads` asks for them, which lists every ExternalSecret. */
   stores(needsReads: (stores: readonly VaultStore[]) => boolean, call: Call): Promise<readonly VaultStore[]>;
   /** Sends any request with the user's credentials. */
@@ -93,6 +95,7 @@ export function openSurveyor(options: SurveyOptions): Surveyor {
   return {
     send,
     connection,
+    clock: serverClock,
     async stores(needsReads, call) {
       await logIn(call);
       const stores = await listStores(send, call);

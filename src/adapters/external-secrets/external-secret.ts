@@ -65,7 +65,7 @@ export interface SecretSummary {
   readonly targetKind?: string;
   /** The values that every sync replaces. Absent if there are none. */
   readonly generated?: readonly GeneratedValue[];
-  /** The names that its template passes through `b64dec`. Absent if there are none. */
+  /** The names that its template decodes. Absent if there are none. */
   readonly decodedInTemplate?: readonly string[];
   readonly renamedInTemplate?: SyncedSecret['renamedInTemplate'];
   readonly formatUses?: Pick<SyncedSecret, 'templateUses' | 'rewritesKeys'>;

@@ -5,6 +5,7 @@ import type { GeneratedValue } from '../../core/ports/secret-sync.ts';
 import { oneLine } from '../../core/sanitize.ts';
 import { dayMs, parseDuration } from '../../core/time.ts';
 import { uniqueBy } from '../../core/unique-by.ts';
+import { findOtherAction } from './template/constructs.ts';
 
 interface GeneratorRef {
   readonly kind?: string | undefined;
@@ -61,10 +62,17 @@ export const randomFunction =
   /(?<![\w.$])(?:rand(?:AlphaNum|Alpha|Ascii|Numeric|Bytes|Int)|uuidv4|shuffle|gen(?:PrivateKey|(?:CA|SelfSignedCert|SignedCert)(?:WithKey)?))\b/g;
 
 function randomFunctionsOf({ target: { template } }: GeneratingSpec): readonly GeneratedValue[] {
-  return templateTexts(template)
-    .flatMap(templateActions)
-    .flatMap((action) => action.replace(/"[^"]*"|`[^`]*`/g, '').match(randomFunction) ?? [])
+  const texts = templateTexts(template);
+  // With other delimiters, any part of the text may be an action.
+  const hasOtherDelimiters = texts.some((text) => findOtherAction(text) !== undefined);
+  return texts
+    .flatMap((text) => (hasOtherDelimiters ? text : templateActions(text).map(withoutStrings)))
+    .flatMap((code) => code.match(randomFunction) ?? [])
     .map((name) => ({ by: 'template', name }));
+}
+
+function withoutStrings(action: string): string {
+  return action.replace(/"[^"]*"|`[^`]*`/g, '');
 }
 
 /** The templates that are written in the ExternalSecret itself. */

@@ -76,7 +76,7 @@ export const externalSecretFields: FieldTable = {
         target: modelled,
         configMap: templateObject,
         secret: { name: modelled, items: { key: modelled, templateAs: irrelevant } },
-        valuesDecodingStrategy: irrelevant,
+        valuesDecodingStrategy: modelled,
       },
     },
   },

@@ -265,7 +265,7 @@ export function createManifestServices(
 export function openVault(
   { loaded, clock, log, own }: StartOptions,
   other?: VaultSection,
-  hooks: Pick<VaultOptions, 'beforeRequest' | 'lock'> = {},
+  hooks: Pick<VaultOptions, 'beforeRequest' | 'lock' | 'clusterTime'> = {},
 ): VaultAdapter {
   if (own !== undefined) return own.openVault(loaded.configuration.vault);
   const { address, namespace, mount, caFile, auth, replicas } = other ?? loaded.configuration.vault;

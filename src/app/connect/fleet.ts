@@ -52,9 +52,7 @@ export interface FleetConnections {
  */
 export async function connectFleet(options: StartOptions): Promise<FleetConnections> {
   const layout = layoutOf(options.loaded.configuration);
-  const { logins, vaults, duplicates } = connectVaults(options, (key, call, work) =>
-    shortLock(clusterOf(layout.home, layout.main).leases, options.clock)(key, call, work),
-  );
+  const { logins, vaults, duplicates } = connectVaults(options, () => clusterOf(layout.home, layout.main));
   const clusters = connectClusters(options, layout, vaults);
   const vaultOf = (mount: MountName): VaultAdapter => lookUp(vaults, keyOf(mount));
   const clusterOf = (name: ClusterName | undefined, mount: MountName): KubernetesAdapter =>
@@ -78,7 +76,9 @@ export async function connectFleet(options: StartOptions): Promise<FleetConnecti
 }
 
 /** Creates one login for each Vault, and one adapter for each of its mounts. */
-function connectVaults(options: StartOptions, lock: ShortLock) {
+function connectVaults(options: StartOptions, home: () => KubernetesAdapter) {
+  const lock: ShortLock = (key, call, work) => shortLock(home().leases, options.clock)(key, call, work);
+  const clusterTime = (): number => home().clock.now();
   const { configuration } = options.loaded;
   const duplicates = new DuplicateVaults(options.clock);
   const vaults = new Map<string, VaultAdapter>();
@@ -86,9 +86,10 @@ function connectVaults(options: StartOptions, lock: ShortLock) {
     const { name, namespace } = section;
     const login =
       section === configuration.vault
-        ? openVault(options, undefined, { lock })
+        ? openVault(options, undefined, { lock, clusterTime })
         : openVault({ ...options, log: withLogFields(options.log, { vault: name }) }, section, {
             lock,
+            clusterTime,
             beforeRequest: (signal) => duplicates.assertUnique(name, signal),
           });
     const skipsCheck = configuration.vaults.some((each) => each === section && each.skipDuplicateCheck);

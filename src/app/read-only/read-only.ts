@@ -3,7 +3,7 @@
 import type { Network } from '../../adapters/clients/pool.ts';
 import { absentVault } from '../../adapters/clients/vault/absent.ts';
 import type { OwnToken } from '../../adapters/clients/vault/auth.ts';
-import { connectVault } from '../../adapters/clients/vault/connect.ts';
+import { connectVault, type VaultOptions } from '../../adapters/clients/vault/connect.ts';
 import { openSurveyor, type Surveyor } from '../../adapters/cluster/survey.ts';
 import { ChatelaineError } from '../../core/errors.ts';
 import type { OperationSurface } from '../../core/ports/surface.ts';
@@ -98,7 +98,12 @@ export async function openOwnAccess(
     const namespace = readOwnSetting(env, 'NAMESPACE');
     const found = discover(stores, { address, namespace, storeAddress }, context);
     const token = address === undefined ? undefined : readOwnToken(env);
-    const openVault = vaultOpener(options, address, { token: () => token, mayWrite }, network);
+    const openVault = vaultOpener(
+      options,
+      address,
+      { token: () => token, mayWrite },
+      { ...network, clusterTime: () => surveyor.clock.now() },
+    );
     const assumed = {
       ...found,
       context,
@@ -138,7 +143,7 @@ function vaultOpener(
   { clock, log }: ReadOnlyOptions,
   address: string | undefined,
   login: Pick<OwnToken, 'token' | 'mayWrite'>,
-  network: Network,
+  network: Network & Pick<VaultOptions, 'clusterTime'>,
 ): OwnAccess['openVault'] {
   return (section) => {
     const { mount, namespace } = section;

@@ -3,6 +3,7 @@
 import { isRecoverable } from '../../core/async/interruption.ts';
 import { retryWhileUnavailable } from '../../core/async/retry.ts';
 import { formatObjectName, type KeyName, type ObjectName, type VaultPath } from '../../core/names/names.ts';
+import { writtenTime } from '../../core/ports/vault.ts';
 import type { StepContext } from '../../engine/operation.ts';
 import { checkRestarts } from '../checks/restarts.ts';
 import type { DeliveryChoices } from '../delivery/plan/choices.ts';
@@ -115,7 +116,7 @@ async function withOwnValuesKept(
   // External Secrets reports whole seconds.
   const hadSynced = (reader: ObjectName): boolean =>
     Date.parse(secretSync.externalSecret(reader)?.refreshTime ?? '') + 1_000 <
-    Date.parse(written?.createdTime ?? '');
+    Date.parse(writtenTime(written) ?? '');
   const names = new Set(added.readers.filter((each) => !hadSynced(each)).map(formatObjectName));
   const consumers = added.consumers.map((each) =>
     each.by === 'bot' && each.readers.some((name) => names.has(name))

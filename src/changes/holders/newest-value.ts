@@ -2,7 +2,12 @@
 
 import { type KeyName, VaultPath } from '../../core/names/names.ts';
 import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
-import { credentialsPath, type SecretMetadata, type StaticRole } from '../../core/ports/vault.ts';
+import {
+  credentialsPath,
+  type SecretMetadata,
+  type StaticRole,
+  writtenTime,
+} from '../../core/ports/vault.ts';
 import type { Consumer } from '../../engine/permissions/visible-secrets.ts';
 import { hadStaleRead } from '../../keys/metadata/changes.ts';
 import type { Dated } from '../../keys/metadata/dates.ts';
@@ -74,7 +79,7 @@ function describeVersion(path: VaultPath, metadata: VersionMetadata): NewestVers
     isReadBy: ({ reads }) => reads.some((each) => each.path === path || path.startsWith(`${each.path}/`)),
     path,
     version,
-    writtenAt: versions.find((each) => each.version === version)?.createdTime ?? updatedTime,
+    writtenAt: writtenTime(versions.find((each) => each.version === version)) ?? updatedTime,
     isWrittenByBot: record !== undefined,
     isOnlyVersion: version === 1,
     mark: record?.operation,

@@ -2,7 +2,12 @@
 
 import { formatObjectName, KeyName, type ObjectName, type VaultPath } from '../../core/names/names.ts';
 import type { SecretRead, SyncedSecret } from '../../core/ports/secret-sync.ts';
-import type { KeyPath, SecretMetadata, SecretVersion } from '../../core/ports/vault.ts';
+import {
+  type KeyPath,
+  type SecretMetadata,
+  type SecretVersion,
+  writtenTime,
+} from '../../core/ports/vault.ts';
 import type { StoredEntries } from '../../keys/metadata/lists.ts';
 import { readVersionRecords } from '../../keys/metadata/versions.ts';
 import type { KeepCause } from '../../keys/state/assess.ts';
@@ -126,7 +131,7 @@ function reasonOfWorkload(
   const mark = baseRestartMark(consumer.workload);
   const laterWrites = readVersionRecords(metadata).filter((each) => each.version > version);
   const laterMark = laterWrites.find(({ operation }) => operation === mark)?.operation;
-  const writtenAt = metadata.versions.find((each) => each.version === version + 1)?.createdTime ?? '';
+  const writtenAt = writtenTime(metadata.versions.find((each) => each.version === version + 1)) ?? '';
   const next = { isReadBy: () => true, writtenAt, isWrittenByBot: false, isProven: false, mark: laterMark };
   return isBehind(consumer, next, 'no') || isBehind(consumer, next, 'unknown')
     ? { code: 'not-restarted', reader: formatObjectName(consumer.reader), workload }
@@ -206,9 +211,8 @@ function mayHoldVersion(
  * Whether the ExternalSecret has synced since this version was written. `refreshTime` is its last successful sync, in
  * whole seconds.
  */
-function hasSyncedSince(
-  { refreshTime, updateBlocker }: SyncedSecret,
-  { createdTime }: SecretVersion,
-): boolean {
-  return updateBlocker === undefined && Date.parse(refreshTime ?? '') >= Date.parse(createdTime);
+function hasSyncedSince({ refreshTime, updateBlocker }: SyncedSecret, version: SecretVersion): boolean {
+  return (
+    updateBlocker === undefined && Date.parse(refreshTime ?? '') >= Date.parse(writtenTime(version) ?? '')
+  );
 }

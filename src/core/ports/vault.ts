@@ -283,7 +283,10 @@ export function podTarget(
 
 export interface SecretVersion {
   readonly version: number;
+  /** By Vault's clock. It identifies the version. To compare it with the cluster's times, use `writtenTime`. */
   readonly createdTime: string;
+  /** How far Vault's clock is behind the cluster's. Absent unless that is more than a few seconds. */
+  readonly clockLagMs?: number;
   /** The display name of the token that wrote the version. Only recent HashiCorp Vault releases record it. */
   readonly createdBy?: string;
   readonly state: 'live' | 'deleted' | 'destroyed';
@@ -291,6 +294,16 @@ export interface SecretVersion {
   readonly expiresAt?: number | 'unknown';
   /** When it was deleted, in the same unit. Vault doesn't record when a version is destroyed. */
   readonly deletedAt?: number;
+}
+
+/**
+ * When a version was written, by the cluster's clock. A clock that seems to be ahead isn't corrected, because the
+ * reading may be a proxy's, and too early a time would make an old sync look new.
+ */
+export function writtenTime(version: SecretVersion | undefined): string | undefined {
+  if (version?.clockLagMs === undefined) return version?.createdTime;
+  const time = Date.parse(version.createdTime) + version.clockLagMs;
+  return Number.isNaN(time) ? version.createdTime : new Date(time).toISOString();
 }
 
 const expiryWarningMs = 7 * 24 * 60 * 60_000;

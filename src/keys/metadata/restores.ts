@@ -1,7 +1,7 @@
 /** Reads and writes the custom_metadata that says which version to roll back to, and what a rollback changes. */
 
 import { KeyName } from '../../core/names/names.ts';
-import type { MetadataPatch, SecretMetadata } from '../../core/ports/vault.ts';
+import { type MetadataPatch, type SecretMetadata, writtenTime } from '../../core/ports/vault.ts';
 import type { EarlierHealth } from '../../core/reasons/pods.ts';
 import { readChanges } from './changes.ts';
 import { createdTimeOf, type Dated, readRotationTimes, restoredDatesPatch } from './dates.ts';
@@ -51,7 +51,8 @@ export function healthyVersionPatch(
 
 /** Whether a container started after the version was written. Kubernetes reports whole seconds. */
 export function mayHaveRunOn(metadata: Dated, version: number, { lastStartAt }: PodBaseline): boolean {
-  return lastStartAt + 1_000 > Date.parse(createdTimeOf(metadata, version) ?? '');
+  const written = metadata.versions.find((each) => each.version === version);
+  return lastStartAt + 1_000 > Date.parse(writtenTime(written) ?? '');
 }
 
 /** The newest version that every running workload may have started with. Undefined if nothing is running. */

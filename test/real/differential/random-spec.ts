@@ -137,6 +137,9 @@ const unusualTexts: readonly TextForm[] = [
   (a, b) => `{{ ${a} | default ${b} }}`,
   (a, b) => `{{- $unused := ${a} -}}\n{{- $used := ${b} -}}\n{{ $used | sha256sum }}`,
   (a, b) => `{{/* ${a} */}}{{ ${b} }}`,
+  (a) => `{{- $all := dict "host" "db" }}{{- $_ := set $all "value" ${a} }}{{- $all | toJson }}`,
+  (a, b) => `{{- $all := dict "one" ${a} }}{{- $_ := merge $all (dict "two" ${b}) }}{{- $all | toJson }}`,
+  (a) => `{{- $all := dict "value" ${a} }}{{- $_ := unset $all "value" }}{{- $all | toJson }}`,
   () => '{{ range $key, $value := . }}{{ $key }} {{ end }}',
   () => '{{ range $key, $value := . }}{{ if eq $key "token" }}{{ $value }}{{ end }}{{ end }}',
 ];

@@ -59,6 +59,8 @@ export interface VaultOptions extends Network {
   readonly lock?: ShortLock | undefined;
   readonly log: Log;
   readonly clock?: Clock;
+  /** The API server's time, with which Vault's is compared. By default, that of `clock`. */
+  readonly clusterTime?: () => number;
   /** Returns a number from 0 to 1. Adds jitter to renewals and retries. */
   readonly random?: () => number;
 }
@@ -162,6 +164,7 @@ function adapterFor(mount: VaultMount, login: Connection): VaultAdapter {
     mount,
     send,
     clock: connection.clock,
+    clusterTime: options.clusterTime,
     random: connection.random,
     lock: (path, call, work) => lock(`${identity}/${path}`, call, work),
   };

@@ -9,15 +9,18 @@ import type { RequestAsBot } from './bot-client.ts';
 import { missingError, notFoundError, parseResponse, type RequestInfo } from './errors.ts';
 import { apiPath, type KvArea, policyPath } from './request.ts';
 import { Keys, Metadata, Subkeys } from './schemas.ts';
-import { serverTime, versionState } from './version-state.ts';
+import { clockLag, serverTime, versionState } from './version-state.ts';
 
 /** A KV v2 mount, with the function that sends requests to it. */
 export interface Kv {
   readonly mount: VaultMount;
   readonly send: RequestAsBot;
   readonly clock: Clock;
+  readonly clusterTime?: (() => number) | undefined;
   /** Whether the server has check-and-set for metadata, as of the last read. */
   hasMetadataCas?: boolean;
+  /** How far its clock is behind, as of the last read. */
+  clockLagMs?: number | undefined;
 }
 
 /** Reads a path's versions, settings and custom metadata. Throws vault-missing. Safe to repeat. */
@@ -34,12 +37,15 @@ export async function getVersionedMetadata(
   const info = describeRequest(kv, 'metadata', path, {
     activity: `reading the versions of ${kv.mount}/${path}`,
   });
+  const before = kv.clusterTime?.() ?? kv.clock.now();
   const response = await kv.send(info, { method: 'GET', path: apiPath(kv.mount, 'metadata', path) }, call);
   if (response.status === 404) throw missingError(info, `${kv.mount}/${path}`);
   const { data } = parseResponse(info, Metadata, response);
   const cas = data.current_metadata_version;
   kv.hasMetadataCas = cas !== undefined;
-  return { metadata: readMetadata(data, serverTime(response, kv.clock)), cas };
+  const now = serverTime(response, { now: () => before });
+  kv.clockLagMs = clockLag(before - now, kv.clockLagMs);
+  return { metadata: readMetadata(data, now, kv.clockLagMs), cas };
 }
 
 /** Describes a KV request for error messages. It is a read unless the caller overrides that. */
@@ -52,12 +58,13 @@ export function describeRequest(
   return { path: policyPath(kv.mount, area, path), capability: 'read', writes: false, ...what };
 }
 
-function readMetadata(data: Metadata['data'], now: number): SecretMetadata {
+function readMetadata(data: Metadata['data'], now: number, clockLagMs: number | undefined): SecretMetadata {
   const versions = Object.entries(data.versions)
     .map(
       ([number, metadata]): SecretVersion => ({
         version: Number(number),
         createdTime: metadata.created_time,
+        ...(clockLagMs !== undefined && { clockLagMs }),
         ...(metadata.created_by && { createdBy: oneLine(metadata.created_by.actor, 80) }),
         ...versionState(metadata, now),
       }),

@@ -1,4 +1,4 @@
-/** Decides from a version's `deletion_time` whether Vault still serves that version. */
+/** Reads Vault's clock, and decides from a version's `deletion_time` whether Vault still serves that version. */
 
 import type { Clock } from '../../../core/clock.ts';
 import type { SecretVersion } from '../../../core/ports/vault.ts';
@@ -14,6 +14,15 @@ const dateResolutionMs = 1000;
 export function serverTime(response: Pick<HttpResponse, 'header'>, clock: Pick<Clock, 'now'>): number {
   const date = Date.parse(response.header('date') ?? '');
   return Number.isNaN(date) ? clock.now() : date + dateResolutionMs;
+}
+
+const toleratedLagMs = 5_000;
+
+/** `leastMs` is the smallest lag that explains a reading. Readings vary a little, so the known lag stays if it fits. */
+export function clockLag(leastMs: number, knownMs: number | undefined): number | undefined {
+  if (leastMs <= toleratedLagMs) return undefined;
+  const fits = knownMs !== undefined && leastMs <= knownMs && knownMs - leastMs < toleratedLagMs;
+  return fits ? knownMs : leastMs + dateResolutionMs;
 }
 
 /**

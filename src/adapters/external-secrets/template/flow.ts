@@ -15,6 +15,7 @@ import {
   type TracedValue,
   unchanged,
 } from '../effects/traced-value.ts';
+import { findOtherAction, isPureFunction } from './constructs.ts';
 
 interface Scope {
   /** The variables by name, including `.` and `$`. */
@@ -31,11 +32,29 @@ const maxSteps = 20_000;
  */
 export function traceTemplate(source: string, input: TracedValue): TracedValue {
   const nodes = parseTemplate(source);
-  if (nodes === undefined) return derivedFrom([input]);
+  if (nodes === undefined || !isUnderstood(source, nodes)) return derivedFrom([input]);
   const variables = new Map(['.', '$'].map((name) => [name, input]));
   const budget = { steps: maxSteps };
   const output = traceNodes(nodes, { variables, budget });
   return budget.steps < 0 ? derivedFrom([input]) : output;
+}
+
+/** Whether a value can only reach the output in the ways that this file follows. */
+export function isUnderstood(source: string, nodes = parseTemplate(source)): boolean {
+  return nodes?.every(isPureNode) === true && findOtherAction(source) === undefined;
+}
+
+function isPureNode(node: TemplateNode): boolean {
+  if (node.kind === 'text') return true;
+  const inner = node.kind === 'action' ? [] : [...node.body, ...node.otherwise];
+  return isPurePipeline(node.pipeline) && inner.every(isPureNode);
+}
+
+function isPurePipeline(pipeline: Pipeline): boolean {
+  return pipeline.flat().every((operand) => {
+    if (operand.kind === 'function') return isPureFunction(operand.name);
+    return operand.kind === 'literal' || typeof operand.from === 'string' || isPurePipeline(operand.from);
+  });
 }
 
 function traceNodes(nodes: readonly TemplateNode[], scope: Scope): TracedValue {

@@ -4,7 +4,8 @@ import { z } from 'zod';
 import { templateActions } from '../../../core/formats/go-template.ts';
 import { copyOf } from '../../clients/kubernetes/fields.ts';
 import { derivedFrom, mergeObjects, objectOf, type TracedValue, unchanged } from '../effects/traced-value.ts';
-import { traceTemplate } from './flow.ts';
+import { findOtherAction } from './constructs.ts';
+import { isUnderstood, traceTemplate } from './flow.ts';
 import { definesKeys, maxReferences, type SecretTemplate } from './template.ts';
 
 /** The cached part of a template. A text is null if it is in another object or too long to cache. */
@@ -70,7 +71,7 @@ export function readTemplateTexts(template: SecretTemplate | undefined): Templat
 
 function metadataTemplates({ metadata }: SecretTemplate): readonly string[] {
   const texts = [metadata?.labels, metadata?.annotations].flatMap((each) => Object.values(each ?? {}));
-  return texts.filter((text) => text.includes('{{'));
+  return texts.filter((text) => text.includes('{{') || findOtherAction(text) !== undefined);
 }
 
 function readTemplateFrom(entry: unknown): {
@@ -88,7 +89,8 @@ function readTemplateFrom(entry: unknown): {
 }
 
 function shorten(text: string): string {
-  return text.length > maxVerbatimLength ? copyOf(templateActions(text).join('')) : text;
+  if (text.length <= maxVerbatimLength) return text;
+  return copyOf([...templateActions(text), findOtherAction(text)].join(''));
 }
 
 /** Returns the Secret's data. `data` takes precedence over `templateFrom`, and both over the values that were read. */
@@ -124,6 +126,7 @@ function traceEntries(entries: readonly (readonly [string, string])[], values: T
  * several keys.
  */
 function traceMap(text: string, values: TracedValue): TracedValue {
+  if (!isUnderstood(text)) return derivedFrom([values]);
   const withoutComments = text.replace(/^#.*$/gm, '').trimEnd();
   const entries = withoutComments
     .split(/\n(?=\S)/)

@@ -6,6 +6,7 @@ import { anyName } from '../../../core/ports/secret-sync.ts';
 import { namesInAction, templateLiteral } from '../../../core/text.ts';
 import { copyOf, intern, listOf } from '../../clients/kubernetes/fields.ts';
 import { templateTexts } from '../generated-values.ts';
+import { findOtherAction } from './constructs.ts';
 
 /** The part of an ExternalSecret's template that determines the contents of the Secret. */
 export const SecretTemplate = z.object({
@@ -27,20 +28,35 @@ export type SecretTemplate = z.infer<typeof SecretTemplate>;
 export const maxReferences = 500;
 
 /**
- * Returns the names of the values that the template passes through `b64dec`. If a rewrite or a variable hides which
- * value is decoded, it returns `anyName`, which stands for every value.
+ * Returns the names of the values that the template decodes, with `b64dec` or `valuesDecodingStrategy`. If a rewrite,
+ * a variable or another object hides which value is decoded, it returns `anyName`, which stands for every value.
  */
 export function namesDecodedIn(
   template: SecretTemplate | undefined,
   isRewritten: boolean,
 ): readonly string[] {
-  const actions = templateTexts(template)
-    .flatMap(templateActions)
-    .filter((action) => /\bb64dec\b/.test(action));
+  const actions = [
+    ...templateTexts(template)
+      .flatMap(templateActions)
+      .filter((action) => /\bb64dec\b/.test(action)),
+    ...(template?.templateFrom ?? []).flatMap(actionsWithDecodedOutput),
+  ];
   if (actions.length === 0) return [];
   const names = [...new Set(actions.flatMap(namesInAction))].filter(({ length }) => length <= maxNameLength);
   if (isRewritten || actions.some(mayUseEverything) || names.length > maxReferences) return [anyName];
   return names.map((name) => intern(copyOf(name)));
+}
+
+const DecodingEntry = z.object({
+  valuesDecodingStrategy: z.string().refine((strategy) => !['', 'None'].includes(strategy)),
+  // A template in another object may output any value.
+  literal: z.string().default('{{ . }}'),
+});
+
+/** An action that encodes its value delivers it as it was. */
+function actionsWithDecodedOutput(entry: unknown): readonly string[] {
+  const { literal = '' } = DecodingEntry.safeParse(entry).data ?? {};
+  return templateActions(literal).filter((action) => !/\bb64enc\b/.test(action));
 }
 
 export function definesKeys(template: SecretTemplate | undefined): boolean {
@@ -58,7 +74,7 @@ export function vaultKeysInTemplate(template: SecretTemplate | undefined): reado
   }
   const lines = Object.values(template.data ?? {});
   // A template with only labels or annotations leaves the data as it was read.
-  if (lines.length === 0) return undefined;
+  if (lines.length === 0 || lines.some((line) => findOtherAction(line) !== undefined)) return undefined;
   const actions = lines.flatMap(templateActions);
   if (actions.some(mayUseEverything)) return undefined;
   const names = [...new Set(actions.flatMap(namesInAction))].filter(({ length }) => length <= maxNameLength);

@@ -51,6 +51,11 @@ test.each([
     ['template uuidv4'],
   ],
   [
+    'a random function between other delimiters',
+    template({ data: { a: '[[ .token ]]', b: '[[ randAlpha 8 ]]' } }),
+    ['template randAlpha'],
+  ],
+  [
     'keys named like functions',
     template({ data: { a: 'uuidv4 {{ .uuidv4 }}{{ index . "shuffle" }}' } }),
     undefined,
@@ -101,8 +106,13 @@ test('decoding strategies are read from data, extract, templates and static role
   expect(view({ data: [role] })?.decodesPassword).toBe(true);
 });
 
+const decoded = { valuesDecodingStrategy: 'Base64' };
+
 test.each([
   [template({ templateFrom: [{ literal: 'a: {{ b64dec .cert }}' }] }), ['cert']],
+  [template({ templateFrom: [{ ...decoded, literal: 'a: {{ .cert }}\nb: {{ .b | b64enc }}' }] }), ['cert']],
+  [template({ templateFrom: [{ ...decoded, configMap: { name: 'a' } }] }), ['*']],
+  [template({ templateFrom: [{ valuesDecodingStrategy: 'None', literal: 'a: {{ .cert }}' }] }), undefined],
   [template({ data: { a: '{{ $cert := .cert }}{{ $cert | b64dec }}' } }), ['*']],
   [
     template(
@@ -111,7 +121,7 @@ test.each([
     ),
     ['*'],
   ],
-])('b64dec is found in %j', (spec, names) => {
+])('the decoded values are found in %j', (spec, names) => {
   expect(view(spec)?.decodedInTemplate).toEqual(names);
 });
 

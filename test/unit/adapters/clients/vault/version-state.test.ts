@@ -1,5 +1,8 @@
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { serverTime, versionState } from '../../../../../src/adapters/clients/vault/version-state.ts';
+import { hasRead, newestVersion } from '../../../../../src/changes/holders/newest-value.ts';
+import { call, jellyfin } from './names.ts';
+import { openWorld } from './world.ts';
 
 const noon = Date.parse('2030-01-01T12:00:00Z');
 
@@ -24,4 +27,19 @@ test.each([
 
 test('uses the bot clock when the response has no Date header', () => {
   expect(serverTime({ header: () => undefined }, { now: () => noon })).toBe(noon);
+});
+
+test.each([
+  ['behind', 600_000, [false, true]],
+  ['ahead', -600_000, [false, false]],
+])('with Vault’s clock %s, a sync from before a write doesn’t count', async (_way, lagMs, expected) => {
+  const world = await openWorld({ vault: { clusterTime: () => Date.now() + lagMs } });
+  onTestFinished(() => world.close());
+  world.standIn.write(jellyfin, { a: 'x' }, 'somebody');
+  const newest = newestVersion(jellyfin, await world.adapter.vault.metadata(jellyfin, call()));
+  const syncedIn = (ms: number) => ({
+    reads: [{ path: jellyfin }],
+    refreshTime: new Date(Date.now() + lagMs + ms).toISOString(),
+  });
+  expect([-60_000, 60_000].map((ms) => hasRead(syncedIn(ms) as never, newest))).toEqual(expected);
 });

@@ -90,6 +90,30 @@ test.each<[string, object, object]>([
     templated({ data: { A: '{{ if eq .other "x" }}{{ .token }}{{ end }}' } }),
     { state: 'unknown' },
   ],
+  ...[
+    '{{ $c := dict }}{{ $_ := set $c "token" .token }}{{ toJson $c }}',
+    '{{ $c := dict }}{{ if mustMergeOverwrite $c (dict "a" .token) }}{{ end }}{{ toJson $c }}',
+    '{{ $c := dict "a" .other }}{{ $_ := (future $c .token) }}{{ toJson $c }}',
+    '[[ .token ]]',
+    '{{ .other }} <% index . "token" | upper %>',
+    `${'# padding\n'.repeat(60)}<<- .token | b64enc ->>`,
+  ].map((A): [string, object, object] => [
+    `the template ${A.slice(-75)}`,
+    templated({ data: { A } }),
+    { state: 'unknown', doubt: { code: 'template-unclear' } },
+  ]),
+  [
+    'other delimiters in a literal',
+    templated({ templateFrom: [{ literal: 'A: |\n  x\n# [[ .token ]]' }] }),
+    { state: 'unknown' },
+  ],
+  [
+    'punctuation that is no action',
+    templated({
+      data: { A: '[[servers]]\nno_proxy = .svc,.local\nmatch = "^a.*$"\nkey = {{ mustToJson .other }}' },
+    }),
+    { state: 'unchanged' },
+  ],
   [
     'a file that a ConfigMap renders',
     templated({ templateFrom: [{ configMap: { name: 'a', items: [{ key: 'config.ini' }] } }] }),

@@ -38,6 +38,7 @@ describe('a template', () => {
     ['there is no template', {}],
     ['it has only annotations', { template: { metadata: { annotations: { a: 'b' } } } }],
     ['it iterates over everything', by({ X: '{{ range $key, $value := . }}{{ $key }}{{ end }}' })],
+    ['it has other delimiters', by({ X: '[[ .a ]]' })],
     ['it outputs everything', by({ X: '{{ toJson . }}' })],
     ['it computes the name of a property', by({ X: '{{ index . (printf "%s-key" "api") }}' })],
     [

@@ -57,6 +57,7 @@ export const slowUnitTests = [
   'engine/outages',
   'engine/permissions/patterns',
   'engine/run-watch',
+  'features/first-values/former-paths',
   'features/first-values/messages',
   'features/incidents/alerts',
   'features/gate/gate',

@@ -37,7 +37,7 @@ export function surfaceThatCopies(
       if (line === undefined || line === usedLine) return copying.then(show);
       const stop = new AbortController();
       asking = { line, stop };
-      // If it fails, the request goes on waiting, and the person can run the line once the cause is fixed.
+      // If it fails, the request keeps waiting, and the person can run the line once the cause is fixed.
       copying = runWrite(line.split(' ').slice(2), stop.signal)
         .catch((error: unknown): undefined => {
           questions.show({

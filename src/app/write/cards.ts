@@ -6,7 +6,7 @@ import type { Card } from '../../core/cards/card.ts';
 import { oneLine } from '../../core/sanitize.ts';
 import { listInProse, listKeys, plural } from '../../core/text.ts';
 
-/** What the command couldn't verify. `keys` means that a path may already have a key that the line only adds. */
+/** A check that the command couldn't make. `keys` means that a path may already have a key that the line only adds. */
 export type Unchecked = FingerprintPart | 'keys';
 
 const uncheckedText: Readonly<Record<Unchecked, string>> = {

@@ -35,7 +35,7 @@ export async function readCopiedValues(line: WriteLine, sources: Sources): Promi
     ? []
     : secrets.flatMap((each) => findSecretProblems(each, sources.externalSecrets));
   for (const { problem, next } of problems) {
-    // No value is lost by these, so a script goes on.
+    // These problems lose no value, so a script continues.
     if (sources.questions.hasPerson)
       throw refusal(problem, `${next} Then run the line in Chatelaine’s message.`);
     sources.warn(`${sentence(problem)} ${next}`);

@@ -15,7 +15,7 @@ export interface AwaitedWrite {
   readonly before: number;
   /** The keys that the version must have. */
   readonly keys: readonly KeyName[];
-  /** What the receipt must name. Default: the operation's ID. */
+  /** The request ID that the receipt must have. Default: the operation's ID. */
   readonly request?: string;
 }
 

@@ -1,4 +1,4 @@
-/** What a journal stores about a wait for a person's write, and the names of the answers to it. */
+/** The stored state of a wait for a person's write, and the names of the answers to it. */
 
 import { z } from 'zod';
 import { VaultPath } from '../../core/names/names.ts';

@@ -54,7 +54,7 @@ export const SyncState = z.strictObject({
     .optional(),
   /** The paths that the bot can't name. They aren't in `others`, so that the versions of the other paths are recorded. */
   unsupported: z.array(OtherHolder).optional(),
-  /** Set if it delivers a copy of a value whose leak is open. Release 0.7.0 leaves such a journal to a newer bot pod. */
+  /** Set if it delivers a copy of a value whose leak is open. It only colours the result, so 0.7.0 may ignore it. */
   hasCopiedLeak: z.literal(true).optional(),
   /** Whether the bot can restart some of the `unknown` workloads, and the actor has permission to restart those. */
   mayRestart: z.boolean(),

@@ -108,9 +108,7 @@ export function leaksUncheckedCard(target: string, person: Actor): Card {
   return {
     state: 'warning',
     title: [{ person }, `, Chatelaine couldn’t check whether the copy gave ${target} a leaked value`],
-    lines: [
-      `The old path has a leak record that it can’t read. If that leak is still open, report it for ${target}.`,
-    ],
+    lines: [`If the old path has an open leak, report it for ${target} too.`],
   };
 }
 

@@ -23,7 +23,7 @@ import { defineOperation, type StepContext } from '../../../engine/operation.ts'
 import { inVault } from '../../../engine/plan-steps.ts';
 import { despiteOutage } from '../../../engine/worker-job.ts';
 import { findNeeds } from '../offer/needs.ts';
-import { moveInCard } from './cards.ts';
+import { leaksUncheckedCard, moveInCard } from './cards.ts';
 import { copiedLeakField, copyCautions } from './cautions.ts';
 import { pathCopyCommand } from './command.ts';
 import { lineId, watchSpecs } from './renewal.ts';
@@ -160,9 +160,10 @@ async function renew(context: Context, open: readonly AwaitedWrite[]): Promise<v
 async function afterError(context: Context): Promise<void> {
   await rememberUndelivered(context);
   if (context.state.entry === undefined) return;
-  await copyCautions(context).catch((error: unknown) => {
+  await copyCautions(context).catch(async (error: unknown) => {
     if (isInterruption(error, context.call)) throw error;
     context.log.warn({ reason: describeUnknown(error) }, 'leaks and marks not copied');
+    await context.reply(leaksUncheckedCard(context.state.target, context.actor), 'leaks unchecked');
   });
 }
 

@@ -39,7 +39,7 @@ export function setByHandCard(state: SetByHandState, status: OperationStatus): C
   const waiting = write.version === undefined;
   const card = versionCard(state, status, {
     ...cardWording,
-    value: 'written by a person with the Vault CLI',
+    value: 'written by a person with their own login',
     write: writeStep(state),
     isWriterKnown: true,
     lines: waiting

@@ -17,7 +17,7 @@ import {
   readVersionRecords,
   type VersionRecord,
 } from '../../src/keys/metadata/versions.ts';
-import { findMissingTest, type MissingTest } from '../../src/keys/state/read-replacements.ts';
+import { type ChangeEvidence, evidenceOfChange } from '../../src/keys/state/read-replacements.ts';
 import { describeUnread, findUnreadInstead, namePath, pathFacts, type UnreadInMount } from './unread.ts';
 
 const schema = z.object({ target: secretTarget() });
@@ -158,18 +158,14 @@ function timeline(metadata: SecretMetadata, isBeingChecked: boolean): readonly T
         ...(version === verified && state === 'live' ? [' This is the last delivered version.'] : []),
       ];
       if (change === undefined) return [entry];
-      return [entry, outcomeLine(change, findMissingTest(metadata, version), isBeingChecked && index === 0)];
+      return [entry, outcomeLine(change, evidenceOfChange(metadata, version), isBeingChecked && index === 0)];
     });
 }
 
-function outcomeLine(
-  change: VersionChange,
-  missingTest: MissingTest | undefined,
-  isBeingChecked: boolean,
-): Text {
+function outcomeLine(change: VersionChange, evidence: ChangeEvidence, isBeingChecked: boolean): Text {
   const requester =
     change.requestedBy === undefined ? [] : [' Requested by ', ...mentionActor(change.requestedBy), '.'];
-  return [`│ ${describeChangeOutcome(change, missingTest, isBeingChecked)}`, ...requester];
+  return [`│ ${describeChangeOutcome(change, evidence, isBeingChecked)}`, ...requester];
 }
 
 function authorParts(

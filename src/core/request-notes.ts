@@ -79,6 +79,8 @@ const wording = {
   'format-breaks-url': safeFormat('a template puts the value into a URL without escaping it'),
   'format-unfit': (keys) =>
     `The app may refuse the requested format for ${listInProse(keys)}. To get the format that it needs, use --kind and --length.`,
+  'format-corrected': (keys) =>
+    `Chatelaine uses the format that the app needs for ${listInProse(keys)}, because the saved format doesn’t fit it. To choose another, use --kind and --length.`,
   'same-login': (keys) =>
     `Another check names the same login for ${listInProse(keys)}. That copy isn’t changed, so its apps are locked out until you give it the new value too.`,
   'leaked-before': (keys) =>
@@ -161,6 +163,7 @@ const wording = {
   // This names the problems, as sentences.
   'entry-not-applied': (problems) => problems.join(' '),
   'generated-anyway': (problems) => `${problems.join(' ')} To enter a value instead, use --kind typed.`,
+  'scheduled-anyway': (problems) => problems.join(' '),
   'unsupported-path': (problems) => problems.join(' '),
   'value-lost': (losses) => `${losses.join('. ')}, until the new value overwrites it.`,
   'encryption-key-lost': (losses) =>

@@ -32,8 +32,9 @@ export function describeAnswer({ answer, location, class: name }: KeyOverview): 
   return reason.kind === 'data' ? `${label}. ${why}` : label;
 }
 
-function labelOf({ how, suggestion, origin }: KeyAnswer): string {
-  if (how === 'ask' && suggestion !== undefined) return `${labels[answersByLocation[suggestion]]}?`;
+function labelOf({ how, suggestion, origin, appearance }: KeyAnswer): string {
+  if (how === 'ask' && suggestion !== undefined && appearance.kind !== 'maybe-own')
+    return `${labels[answersByLocation[suggestion]]}?`;
   return how === 'enter' && origin?.issuer !== undefined
     ? `${labels[how]}, with a value from ${origin.issuer}`
     : labels[how];

@@ -29,7 +29,7 @@ import {
 } from '../policy/scope.ts';
 import { checklistOf, discoveryCard, everything, nextActions, overviewCard, savedLines } from './cards.ts';
 import { overviewFacts } from './facts.ts';
-import { gapsIn, keysIn, questionsIn, type ScopeKey } from './keys.ts';
+import { gapsIn, judgeKeysIn, keysIn, questionsIn, type ScopeKey } from './keys.ts';
 import { discoverOverview, overviewByName } from './overview.ts';
 
 function splitAnswer(text: string): { readonly id: string; readonly answer: Location | undefined } {
@@ -125,7 +125,7 @@ export const classify = defineCommand({
       );
       return saveAnswers(target, scope, answers);
     }
-    const keys = keysIn(scope).map(overviewByName);
+    const keys = (await judgeKeysIn(scope)).map(overviewByName);
     const card = overviewCard(target, keys, gapsIn(scope));
     const isDone = gapsIn(scope).length === 0 && keys.every(({ location }) => location !== undefined);
     return {
@@ -135,8 +135,8 @@ export const classify = defineCommand({
   },
 });
 
-function answerViewer(target: string, scope: Scope): Answer {
-  const keys = keysIn(scope).map(overviewByName);
+async function answerViewer(target: string, scope: Scope): Promise<Answer> {
+  const keys = (await judgeKeysIn(scope)).map(overviewByName);
   const card = overviewCard(target, keys, [
     ...gapsIn(scope),
     'Saving an answer requires the policy permission.',

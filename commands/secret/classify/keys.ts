@@ -1,10 +1,12 @@
 /** Lists the keys that `secret classify` asks about. */
 
+import { findAnswers } from '../../../src/changes/checks/find-answers.ts';
+import { mapConcurrently } from '../../../src/core/async/map-concurrently.ts';
 import type { Text } from '../../../src/core/cards/card.ts';
 import { describeUnsupportedKeys } from '../../../src/core/reasons/unsupported-names.ts';
 import { count } from '../../../src/core/text.ts';
 import type { KeyAnswer } from '../../../src/keys/answer/answer.ts';
-import { answersAt } from '../../../src/keys/answer/read.ts';
+import { answersAt, type KeysOfPath } from '../../../src/keys/answer/read.ts';
 import type { Value } from '../../../src/keys/metadata/history.ts';
 import type { Location } from '../../../src/keys/metadata/locations.ts';
 import { flatTree } from '../../../src/keys/selection/nested.ts';
@@ -26,15 +28,35 @@ export function keysIn({ paths }: Scope): readonly ScopeKey[] {
   );
 }
 
+/** A suggestion doesn't depend on the databases, so a form opens without a request for them. */
 export function questionsIn(scope: Scope): readonly Question[] {
   return keysIn(scope)
     .filter(({ location }) => location === undefined)
-    .map((each) => ({ ...each, suggestion: answerOf(each).suggestion }));
+    .map(({ key, item, ...each }) => {
+      const [answer] = answersAt(item.context, secretOf(item), [key]);
+      return { ...each, key, item, suggestion: answer?.suggestion };
+    });
 }
 
-export function answerOf({ key, item: { context, target, path, facts } }: ScopeKey): KeyAnswer {
-  const secret = { target, path, metadata: facts.metadata, tree: flatTree([key]) };
-  return answersAt(context, secret, [key])[0] as KeyAnswer;
+export interface JudgedKey extends ScopeKey {
+  readonly answer: KeyAnswer;
+}
+
+export async function judgeKeysIn(scope: Scope): Promise<readonly JudgedKey[]> {
+  const judged = await mapConcurrently(scope.paths, 8, async (item) => {
+    const own = keysIn({ ...scope, paths: [item] });
+    const answers = await findAnswers(
+      item.context,
+      secretOf(item),
+      own.map(({ key }) => key),
+    );
+    return own.map((each, index) => ({ ...each, answer: answers[index] as KeyAnswer }));
+  });
+  return judged.flat();
+}
+
+function secretOf({ target, path, facts }: ScopePath): KeysOfPath {
+  return { target, path, metadata: facts.metadata, tree: flatTree(facts.keys.map(({ key }) => key)) };
 }
 
 const maxPaths = 3;

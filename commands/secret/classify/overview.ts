@@ -6,11 +6,11 @@ import type { FoundEvidence, KeyFinding } from '../../../src/features/discovery/
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
 import type { KeyAnswer } from '../../../src/keys/answer/answer.ts';
 import { workloadsOfKey } from '../../../src/keys/catalog/catalog.ts';
-import { isConfirmedRotatable, type StoredLocation } from '../../../src/keys/metadata/locations.ts';
+import { type StoredLocation } from '../../../src/keys/metadata/locations.ts';
 import { managedKeysAt } from '../../../src/keys/selection/issuer-entries.ts';
 import { loginChecksAt } from '../../../src/keys/selection/login-checks.ts';
 import { readWholeScope, type Scope } from '../policy/scope.ts';
-import { answerOf, keysIn, type ScopeKey } from './keys.ts';
+import { type JudgedKey, judgeKeysIn } from './keys.ts';
 
 export interface KeyOverview
   extends Pick<KeyFinding, 'class' | 'evidence' | 'check' | 'issuer' | 'warnings'> {
@@ -23,8 +23,8 @@ export interface KeyOverview
 const maxWorkloads = 2;
 
 /** Uses only the ExternalSecrets that the actor may see. */
-export function overviewByName(scoped: ScopeKey): KeyOverview {
-  const { id, key, item } = scoped;
+export function overviewByName(scoped: JudgedKey): KeyOverview {
+  const { id, key, item, answer } = scoped;
   const { context, path, readers } = item;
   const workloads = workloadsOfKey({ path, key, readers }, context.workloads);
   const inSecrets = readers.flatMap(({ reads, renamedInTemplate = [] }) => [
@@ -35,7 +35,6 @@ export function overviewByName(scoped: ScopeKey): KeyOverview {
     [key, ...inSecrets],
     workloads.flatMap(({ images = [] }) => images),
   );
-  const answer = answerOf(scoped);
   const entry = configuredEntry(context, { path, key });
   const byName = loginName === undefined || answer.how === 'keep' ? classOfAnswer(answer) : 'check';
   const evidence: readonly FoundEvidence[] = [
@@ -56,22 +55,15 @@ function configuredEntry(
   return loginChecksAt(context, path, [key]).length > 0 ? 'check' : undefined;
 }
 
-/**
- * A person's answer counts for more than a name, but doesn't take a key's login away. As in a rotation, a key that looks
- * like an encryption key also needs a confirmation.
- */
-function withLocation(overview: KeyOverview, scoped: ScopeKey | undefined): KeyOverview {
-  if (scoped?.location === undefined) return overview;
-  const { location, key, item } = scoped;
-  const evidence = [...overview.evidence, { code: 'classified' as const, location }];
-  const { answer = answerOf(scoped) } = overview;
+/** A person's answer or an operator counts for more than a name, but doesn't take a key's login away. */
+function withLocation(overview: KeyOverview, scoped: JudgedKey | undefined): KeyOverview {
+  if (scoped === undefined) return overview;
+  const { location, answer } = scoped;
+  if (location === undefined && answer.how !== 'change-at-server') return overview;
+  const evidence = [...overview.evidence, ...(location ? [{ code: 'classified' as const, location }] : [])];
   const stated = classOfAnswer(answer, location);
   const isKept =
-    ['restart', 'manual', 'issuer'].includes(stated) &&
-    (['issuer', 'check'].includes(overview.class) ||
-      (overview.class === 'never' &&
-        location !== 'external' &&
-        !isConfirmedRotatable(item.facts.metadata, key)));
+    ['restart', 'manual', 'issuer'].includes(stated) && ['issuer', 'check'].includes(overview.class);
   return isKept
     ? { ...overview, answer, location, evidence }
     : { id: overview.id, answer, location, evidence, class: stated, warnings: overview.warnings };
@@ -99,7 +91,7 @@ export async function discoverOverview(
     const where = whereIs(mount, path);
     return where === undefined ? [] : listed.get(where)?.map(({ key }) => key);
   }, context.call);
-  const inVault = new Map(keysIn(scope).map((each) => [each.id, each]));
+  const inVault = new Map((await judgeKeysIn(scope)).map((each) => [each.id, each]));
   const keys = new Map([...inVault].map(([id, each]) => [id, overviewByName(each)]));
   for (const finding of findings) {
     const where = whereIs(finding.mount, finding.path);

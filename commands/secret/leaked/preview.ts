@@ -3,7 +3,9 @@
 import { otherHolder } from '../../../src/changes/delivery/inventory.ts';
 import { describeHolder } from '../../../src/changes/verdict/inventory-cards.ts';
 import { type Card, capitalise, type Text } from '../../../src/core/cards/card.ts';
+import { originLinks } from '../../../src/core/products/replacement.ts';
 import { count } from '../../../src/core/text.ts';
+import { uniqueBy } from '../../../src/core/unique-by.ts';
 import {
   assumedLocationWarnings,
   batchWarnings,
@@ -52,6 +54,7 @@ export function leakPreviewCard(plan: BatchPlan, { before, isFrozen, frozen }: C
     state: 'info',
     title: free.length > 0 ? `Rotate ${values} in ${scope}?` : `Nothing to rotate automatically in ${scope}`,
     lines: [
+      ...list('Revoke these first, because they work until you do:', plan.manual.flatMap(revocationOf)),
       ...list(
         'Chatelaine will replace these, restart their apps and delete the old versions:',
         free.map(describeItem),
@@ -63,6 +66,10 @@ export function leakPreviewCard(plan: BatchPlan, { before, isFrozen, frozen }: C
       ...assumed,
       ...issuerWarnings(plan),
     ],
+    links: uniqueBy(
+      plan.manual.flatMap(({ origin }) => originLinks(origin)),
+      ({ url }) => url,
+    ).slice(0, maxLinks),
     details: [
       ...openLines(state.left, state),
       ...batchWarnings(plan).filter((each) => !assumed.includes(each)),
@@ -94,6 +101,8 @@ function deletionLines({ rotations, manualPaths = [] }: BatchPlan['state']): rea
 
 const maxListed = 8;
 
+const maxLinks = 3;
+
 function list(heading: string, items: readonly string[]): readonly Text[] {
   const unique = [...new Set(items)];
   const more = unique.length - maxListed;
@@ -119,8 +128,12 @@ const tasksByCause: Readonly<Record<ManualCause, string>> = {
   refused: 'can’t be rotated yet (see Details)',
 };
 
-function taskOf({ what, cause }: PlannedManualStep): string {
-  return `${what}: ${tasksByCause[cause]}`;
+function revocationOf({ what, origin }: PlannedManualStep): readonly string[] {
+  return origin?.issuer === undefined ? [] : [`${what}: revoke it at ${origin.issuer} now`];
+}
+
+function taskOf({ what, cause, origin }: PlannedManualStep): string {
+  return `${what}: ${tasksByCause[origin?.issuer === undefined ? cause : 'missing']}`;
 }
 
 function otherTasks({ state: { others = [] } }: BatchPlan): readonly string[] {

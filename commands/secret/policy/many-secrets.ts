@@ -5,12 +5,13 @@ import type { Answer } from '../../../src/core/cards/card.ts';
 import type { KeyName } from '../../../src/core/names/names.ts';
 import { type PlanStep, planSettings } from '../../../src/core/plan.ts';
 import type { MetadataPatch, SecretMetadata } from '../../../src/core/ports/vault.ts';
-import { findReplaceable } from '../../../src/features/rotation/kinds/kv-eligibility.ts';
+import { findReplaceable, type Replaceable } from '../../../src/features/rotation/kinds/kv-eligibility.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
 import { type KeyRow, keyRows } from '../../../src/keys/catalog/catalog.ts';
 import { modeOf, parseDays, rotationPolicyPatch } from '../../../src/keys/metadata/rotation-policy.ts';
 import { updateHistory } from '../../../src/keys/metadata/update.ts';
 import { existingKeys } from '../../../src/keys/selection/existing.ts';
+import { cautionSteps, noteCautions } from './cautions.ts';
 import { type Decision, isChange, type PlannedKey } from './decisions.ts';
 import { assumedMountSteps } from './mounts.ts';
 import { findObstacles } from './obstacles.ts';
@@ -44,11 +45,13 @@ export async function changeManySecrets(context: CommandContext, request: Policy
     const keys = own.filter(({ decision }) => decision === 'automatic').map(({ row }) => row.key);
     return 'role' in item ? [] : assumedMountSteps(item.context, { ...item, keys });
   });
-  const steps = [...changes.map((each) => stepOf(each, every)), ...assumed.flat()];
+  const cautions = changes.flatMap(({ answer }) => (answer ? cautionSteps(answer) : []));
+  const steps = [...changes.map((each) => stepOf(each, every)), ...assumed.flat(), ...cautions];
   if (request.confirm !== true || changes.length === 0)
     return { card: previewCard(plan, context.clock.now()), plan: steps };
   context.reviewPlan(steps);
   const failures = await tryEach([...byItem.keys()], (item) => saveItem(item, byItem.get(item) ?? [], days));
+  noteCautions(context, cautions);
   const problems = [...failureLines('Couldn’t save the policy for', failures), ...scope.gaps];
   const { state, outcome } = stateOfChanges(byItem.size - failures.size, problems);
   const saved = { ...plan, keys: plan.keys.filter(({ item }) => !failures.has(item)), gaps: problems };
@@ -64,12 +67,10 @@ async function planItem(
   if (days === undefined)
     return rows.flatMap((row) => (row.policy === undefined ? [] : { item, row, decision: 'remove' }));
   const mayRotate = isAuto && isAllowed(item, 'rotate');
-  const automatic = mayRotate
-    ? await findAutomatic(
-        item,
-        rows.map(({ key }) => key),
-      )
-    : [];
+  const { replaceable: automatic, answers } = await findAutomatic(
+    item,
+    mayRotate ? rows.map(({ key }) => key) : [],
+  );
   const decide = ({ key, location, policy }: KeyRow): Decision => {
     if (location === 'not-secret' || location === 'encryption-key') return location;
     // The last new value broke an app, so only a command that names the key resumes its rotation.
@@ -86,6 +87,7 @@ async function planItem(
     item,
     row,
     decision: decide(row),
+    answer: answers.find(({ key }) => key === row.key && scheduled.includes(key)),
     obstacle: obstacles.find(({ keys }) => keys?.includes(row.key) ?? true),
   }));
 }
@@ -93,11 +95,11 @@ async function planItem(
 async function findAutomatic(
   item: ScopePath | ScopeRole,
   keys: readonly KeyName[],
-): Promise<readonly KeyName[]> {
-  if ('role' in item || keys.length === 0) return keys;
+): Promise<Pick<Replaceable, 'replaceable' | 'answers'>> {
+  if ('role' in item || keys.length === 0) return { replaceable: keys, answers: [] };
   const { context, target, path, facts } = item;
   const tree = await existingKeys(context.vault, path, context.call);
-  return (await findReplaceable(context, { target, path, metadata: facts.metadata, tree }, keys)).replaceable;
+  return findReplaceable(context, { target, path, metadata: facts.metadata, tree }, keys);
 }
 
 function stepOf({ item, row, decision }: PlannedKey, every: string): PlanStep {

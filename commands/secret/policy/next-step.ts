@@ -1,8 +1,7 @@
 /** Continues the job after someone has recorded a key's location. */
 
+import { findAnswers } from '../../../src/changes/checks/find-answers.ts';
 import { checkPath } from '../../../src/changes/checks/known-refusals.ts';
-import { findDatabaseUsage } from '../../../src/changes/delivery/plan/database-usage.ts';
-import { isRecoverable } from '../../../src/core/async/interruption.ts';
 import { botCommand } from '../../../src/core/cards/bot-command.ts';
 import type { Card } from '../../../src/core/cards/card.ts';
 import type { KeyName } from '../../../src/core/names/names.ts';
@@ -10,7 +9,7 @@ import type { SecretMetadata } from '../../../src/core/ports/vault.ts';
 import { listKeys } from '../../../src/core/text.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
 import { type NamedKeys, stepsByHand } from '../../../src/keys/answer/cards.ts';
-import { answersIn, type KeysOfPath, surroundingsOf } from '../../../src/keys/answer/read.ts';
+import { type KeysOfPath, surroundingsOf } from '../../../src/keys/answer/read.ts';
 import { unknownFormatWarning } from '../../../src/keys/answer/warnings.ts';
 
 export async function nextStep(
@@ -18,18 +17,11 @@ export async function nextStep(
   secret: KeysOfPath & { readonly metadata: SecretMetadata },
   named: Omit<NamedKeys, 'properties'> & { readonly properties: readonly KeyName[] },
 ): Promise<Pick<Card, 'lines' | 'actions' | 'links'>> {
-  const { vault, actor, call } = context;
+  const { vault, actor } = context;
   const { path } = secret;
   const keys = named.properties;
   const around = surroundingsOf(context, path);
-  // The location is saved, so a failure here must not fail the command.
-  const databases = await findDatabaseUsage(context, { readers: around.readers, path, keys }, call).catch(
-    (error: unknown) => {
-      if (!isRecoverable(error, call)) throw error;
-      return undefined;
-    },
-  );
-  const answers = answersIn(around, { ...secret, databases }, keys);
+  const answers = await findAnswers(context, secret, keys);
   if (keys.some((key) => checkPath({ ...secret, ...around, mount: vault.mount, key }))) return {};
   const unknown = answers.flatMap(({ key, how, format }) => (how === 'generate' && !format ? key : []));
   if (answers.every(({ objections }) => objections.length === 0))

@@ -7,6 +7,7 @@ import type { SecretMetadata } from '../../../src/core/ports/vault.ts';
 import { listKeys } from '../../../src/core/text.ts';
 import { singlePath } from '../../../src/engine/permissions/visible-secrets.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
+import { answersAt } from '../../../src/keys/answer/read.ts';
 import { independentKeysPatch } from '../../../src/keys/metadata/independent-keys.ts';
 import { readRotationPolicies } from '../../../src/keys/metadata/rotation-policy.ts';
 import type { SharedDatabases } from '../../../src/keys/metadata/shared-databases.ts';
@@ -26,6 +27,7 @@ import {
   sharedDatabaseLines,
   undoLines,
 } from './cards.ts';
+import { cautionSteps, noteCautions } from './cautions.ts';
 import {
   type PathChange,
   planExpiry,
@@ -94,6 +96,8 @@ export async function changeOneSecret(context: CommandContext, request: PolicyRe
   const scheduled = findLeaves(tree).names.filter(
     (key) => auto === true && automatic.includes(key) && (keys.length === 0 || keys.includes(key)),
   );
+  const saved = { target: secret.name, path, metadata: changed, tree };
+  const cautions = answersAt(context, saved, scheduled).flatMap(cautionSteps);
   context.reviewPlan([
     {
       action: 'save-metadata',
@@ -102,8 +106,10 @@ export async function changeOneSecret(context: CommandContext, request: PolicyRe
       settings,
     },
     ...(await assumedMountSteps(context, { target: secret.name, path, keys: scheduled })),
+    ...cautions,
   ]);
   await updateHistory(context, path, ...changes);
+  noteCautions(context, cautions);
   const obstacles = await findObstacles(context, { target: secret.name, path, keys: scheduled });
   const { outcome, ...card } = describeChange(
     context,
@@ -111,7 +117,6 @@ export async function changeOneSecret(context: CommandContext, request: PolicyRe
     { ...change, changed, confirmation, obstacles },
     shared,
   );
-  const saved = { target: secret.name, path, metadata: changed, tree };
   const named = { target: secret.name, properties: keys, path: request.path && path };
   const next = location === undefined || obstacles.length > 0 ? {} : await nextStep(context, saved, named);
   const left = remainingPolicy(named, request, changed);

@@ -8,7 +8,6 @@ import { count, plural, quoteIfWord } from '../../../src/core/text.ts';
 import { daysSince } from '../../../src/core/time.ts';
 import { unknownFormatWarning } from '../../../src/keys/answer/warnings.ts';
 import { workloadsOfKey } from '../../../src/keys/catalog/catalog.ts';
-import { readRecipe } from '../../../src/keys/metadata/recipes.ts';
 import { describeSchedule } from './cards.ts';
 import { type Decision, isChange, type PlannedKey } from './decisions.ts';
 import { obstacleLines } from './obstacles.ts';
@@ -160,9 +159,6 @@ function otherNamespaceLines({ keys, days }: PolicyPlan): readonly string[] {
 }
 
 function formatLines(keys: readonly PlannedKey[]): readonly string[] {
-  const unknown = keys.filter(
-    ({ item, row, decision }) =>
-      decision === 'automatic' && 'facts' in item && readRecipe(item.facts.metadata, row.key) === undefined,
-  );
+  const unknown = keys.filter(({ answer }) => answer !== undefined && answer.format === undefined);
   return unknown.length === 0 ? [] : [unknownFormatWarning(count(unknown.length, 'key'))];
 }

@@ -206,7 +206,7 @@ function databaseLine({ server, user, operator, why }: DatabaseUserProgress): st
 }
 
 export function startupLines({ atStart }: DatabaseUsage): readonly string[] {
-  const { setByApps, readByServers, needManualRestart, superuser, readOnce } = atStart;
+  const { setByApps, readByServers, needManualRestart, superuser, readOnce, inLikelyChart = [] } = atStart;
   const say = (names: readonly KeyName[], sentence: (name: string) => string): readonly string[] =>
     [...new Set(names)].map(sentence);
   return [
@@ -229,6 +229,7 @@ export function startupLines({ atStart }: DatabaseUsage): readonly string[] {
       (key) =>
         `The “${key}” key would not be rotated, because the database only reads it during initial setup.`,
     ),
+    ...say(inLikelyChart, (key) => `The chart’s database probably only reads “${key}” during initial setup.`),
   ];
 }
 

@@ -21,6 +21,7 @@ export async function findStartupPasswords(
   const mayBeReadOnce = found.flatMap((each) => each.mayBeReadOnce ?? []);
   const unwatched = found.flatMap((each) => each.unwatched ?? []);
   const mayBeUnwatched = found.flatMap((each) => each.mayBeUnwatched ?? []);
+  const inLikelyChart = found.flatMap((each) => each.inLikelyChart ?? []);
   return {
     setByApps: found.flatMap(({ setByApps }) => setByApps),
     readByServers: found.flatMap(({ readByServers }) => readByServers),
@@ -30,6 +31,7 @@ export async function findStartupPasswords(
     ...(mayBeReadOnce.length > 0 && { mayBeReadOnce }),
     ...(unwatched.length > 0 && { unwatched }),
     ...(mayBeUnwatched.length > 0 && { mayBeUnwatched }),
+    ...(inLikelyChart.length > 0 && { inLikelyChart }),
   };
 }
 
@@ -62,9 +64,13 @@ async function findStartupPasswordsOf(
     superuser: setting.length === 0 ? [] : from('INIT_POSTGRES_SUPER_PASS'),
     ...(role === 'superuser' && findUnwatched(content, from('password'))),
     mayBeReadOnce: role === 'unknown' ? from('password') : [],
+    inLikelyChart: own.filter(({ isInferred }) => isInferred).flatMap(({ key }) => from(key)),
     readOnce: [
       ...new Set(
-        [...own.filter(({ taken }) => taken === 'once').map(({ key }) => key), ...initial].flatMap(from),
+        [
+          ...own.filter(({ taken, isInferred }) => taken === 'once' && !isInferred).map(({ key }) => key),
+          ...initial,
+        ].flatMap(from),
       ),
     ],
   };

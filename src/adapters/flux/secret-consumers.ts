@@ -35,6 +35,8 @@ export interface FluxConsumer {
   readonly substitutedSecrets: readonly ObjectName[];
   /** The name of a HelmRelease's chart, or of the object that supplies it. */
   readonly chart: string;
+  /** Set if a URL or a reference names the chart. It is empty until the release's status has the name. */
+  readonly likelyChart?: string | undefined;
   /** The Secret keys that each set one Helm value. */
   readonly helmValues: readonly {
     readonly secret: string;
@@ -94,6 +96,28 @@ const Chart = z
   })
   .transform(({ spec }) => spec.chart?.spec.chart ?? spec.chartRef?.name);
 
+const ChartSource = z
+  .object({
+    spec: z.object({
+      chart: z
+        .object({ spec: z.object({ url: z.string().max(2048) }) })
+        .optional()
+        .catch(undefined),
+      chartRef: z.object({}).nullish(),
+    }),
+    status: z
+      .object({ history: listOf(z.object({ chartName: boundedText() })) })
+      .optional()
+      .catch(undefined),
+  })
+  .transform(({ spec: { chart, chartRef }, status }) => {
+    const inUrl = chart?.spec.url
+      .split('/')
+      .findLast(Boolean)
+      ?.replace(/[:@].*/, '');
+    return chart || chartRef ? (status?.history[0]?.chartName ?? truncateText(inUrl ?? '')) : undefined;
+  });
+
 const Digest = z.string().regex(/^[a-z0-9]{1,16}:[0-9a-f]{1,128}$/);
 
 const Manifest = z.object({
@@ -133,6 +157,7 @@ export function readFluxConsumer(kind: ReconciledKind, object: unknown): FluxCon
     references: kind === 'Kustomization' ? substituteFromSecrets(manifest) : valuesFromSecrets(manifest),
     substitutedSecrets: manifest.spec.postBuild?.substituteFrom.length ? plaintextSecretsOf(object) : [],
     chart: Chart.safeParse(object).data ?? '',
+    likelyChart: ChartSource.safeParse(object).data,
     helmValues: manifest.spec.valuesFrom.flatMap(({ name, valuesKey, targetPath }) =>
       targetPath ? { secret: name, key: valuesKey, targetPath } : [],
     ),

@@ -16,6 +16,8 @@ import {
 export interface OwnPassword extends SecretKey {
   /** start: read every time a pod starts. once: read only when the server initializes its database. */
   readonly taken: 'start' | 'once';
+  /** Set if the bot has only inferred which chart gets the password. */
+  readonly isInferred?: true;
 }
 
 const dataDirectory = /^\/(?:var\/lib|bitnami)\/(?:postgresql|mysql|mariadb|mongodb)(?:\/|$)/;

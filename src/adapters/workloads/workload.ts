@@ -294,11 +294,16 @@ function summariseFluxConsumer(kind: ReconciledKind, object: unknown): WorkloadS
 /** The chart copies these values into Secrets of its own, so no pod spec leads back to the ExternalSecret. */
 function protectedHelmValues({
   chart,
+  likelyChart,
   helmValues,
 }: FluxConsumer): Pick<WorkloadSummary, 'ownPasswords' | 'encryptionKeys'> {
-  const ownPasswords = helmValues
-    .filter(({ targetPath }) => isInitialPasswordValue(chart, targetPath))
-    .map(({ secret, key }) => ({ secret, key, taken: 'once' as const }));
+  const ownPasswords = helmValues.flatMap(({ secret, key, targetPath }): readonly OwnPassword[] => {
+    if (isInitialPasswordValue(chart, targetPath)) return [{ secret, key, taken: 'once' }];
+    // A chart whose name is still unknown may be a database's.
+    const isLikely =
+      likelyChart !== undefined && isInitialPasswordValue(likelyChart || 'postgres', targetPath);
+    return isLikely ? [{ secret, key, taken: 'once', isInferred: true }] : [];
+  });
   const encryptionKeys = helmValues.filter(({ targetPath }) => looksLikeEncryptionKey(targetPath, [chart]));
   return {
     ...(ownPasswords.length > 0 && { ownPasswords }),

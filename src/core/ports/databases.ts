@@ -59,6 +59,8 @@ export interface PasswordsSetAtStart {
   readonly unwatched?: readonly KeyName[];
   /** The keys that may belong in `unwatched`, because their ExternalSecret neither labels the Secret nor owns it. */
   readonly mayBeUnwatched?: readonly KeyName[];
+  /** The keys that belong in `readOnce` if a HelmRelease has the chart that its URL or its status names. */
+  readonly inLikelyChart?: readonly KeyName[];
 }
 
 export interface ValueChange {

@@ -118,7 +118,7 @@ export const usualNames: readonly (readonly [RegExp, KeyKind])[] = [
   ],
   [
     ending(
-      '(?:OIDC|OAUTH2?|OPENID|SSO|SHARED)_(?:SECRET|TOKEN|KEY)|(?:TSIG|RADIUS|TURN)_(?:SECRET|KEY)|BASIC_AUTH|HTPASSWD|PASS(?:WORD)?_HASH|HASHED_PASSWORD',
+      '(?:OIDC|OAUTH2?|OPENID|SSO|SHARED)_(?:SECRET|TOKEN|KEY)|(?:TSIG|RADIUS|TURN)_(?:SECRET|KEY)|DBPASS|BASIC_AUTH|HTPASSWD|PASS(?:WORD)?_HASH|HASHED_PASSWORD',
     ),
     'login',
   ],

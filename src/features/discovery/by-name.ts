@@ -20,6 +20,7 @@ const classes: Readonly<Record<Location, KeyClass>> = {
 
 const classesByAnswer: Readonly<Partial<Record<KeyAnswer['how'], KeyClass>>> = {
   generate: 'restart',
+  'change-at-server': 'restart',
   enter: 'manual',
   keep: 'never',
   setting: 'not-secret',

@@ -12,7 +12,7 @@ import {
 } from '../../keys/catalog/metadata-cache.ts';
 import { describeAction, describeChangeOutcome } from '../../keys/metadata/change-cards.ts';
 import { readChanges } from '../../keys/metadata/changes.ts';
-import { findMissingTest } from '../../keys/state/read-replacements.ts';
+import { evidenceOfChange } from '../../keys/state/read-replacements.ts';
 import { type FreezeStatus, recentThaws } from '../freeze/state.ts';
 import { type FreezeViewer, maySeeFreeze } from '../freeze/visible-freezes.ts';
 import { type ProposalRecord, proposalSubject } from '../proposals/proposal.ts';
@@ -100,7 +100,7 @@ function describeVersion(written: DatedVersion): string {
   const { version, metadata } = written;
   const change = readChanges(metadata).get(version);
   if (change === undefined) return `wrote v${version} of ${nameOf(written)}`;
-  return `${describeAction(change, nameOf(written))} (v${version}). ${describeChangeOutcome(change, findMissingTest(metadata, version))}`;
+  return `${describeAction(change, nameOf(written))} (v${version}). ${describeChangeOutcome(change, evidenceOfChange(metadata, version))}`;
 }
 
 /**

@@ -94,6 +94,7 @@ export interface LocatedFinding extends WorkFinding, Pick<Subject, 'path' | 'rol
   readonly isShared?: boolean | undefined;
   /** Set if a third party issued it. */
   readonly isExternal?: boolean | undefined;
+  readonly issuer?: string | undefined;
 }
 
 export interface KindOfWork {

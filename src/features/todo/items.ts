@@ -17,6 +17,7 @@ import type { PathSetup } from '../../keys/state/read-evidence.ts';
 import { joinCredentials } from './credentials.ts';
 import type { LocatedFinding, Subject, WorkFinding } from './item.ts';
 import { kindsOfWork, type WorkKind, workKinds } from './kinds.ts';
+import { issuerOfLeak } from './obstacles.ts';
 import { byUrgency, type SortKey, sortKeyAmong } from './order.ts';
 import { isPartOfAnother } from './problems.ts';
 import { targetOf, workloadsOf } from './target.ts';
@@ -207,6 +208,7 @@ function itemOf(subject: Subject, metadata: StoredEntries, kind: WorkKind, found
     link: found.key === undefined ? undefined : readRenewalLink(metadata, found.key),
     isShared: location === 'shared',
     isExternal: location === 'external',
+    ...(kind === 'leaked' && issuerOfLeak(subject, found.key)),
     dismissal: findDismissal(metadata, kind, found),
     ...found,
   };

@@ -200,7 +200,7 @@ function findLeakedPassword({ role, leakedAt: date }: Subject): readonly WorkFin
 
 function describeLeak(
   what: string,
-  { next, isReplaced, version, role, target, object, doubt, isOrphaned }: LocatedFinding,
+  { next, isReplaced, version, role, target, object, doubt, isOrphaned, issuer }: LocatedFinding,
 ): Text {
   if (object !== undefined) return describeLeakedObject(object);
   if (isOrphaned) return describeOrphanedLeak(what, { version, next });
@@ -212,8 +212,12 @@ function describeLeak(
     return `Replace ${what} again: its leaked value (v${version}) may be back in use.`;
   if (next !== 'revoke') return `Replace ${what}: its value has leaked.`;
   return isReplaced
-    ? `Revoke the leaked value of ${what} (v${version}) where it was issued. Replacing it didn’t invalidate it.`
-    : `${what} has leaked. First revoke it where it was issued, then enter a new value.`;
+    ? `Revoke the leaked value of ${what} (v${version}) ${whereIssued(issuer)}. Replacing it didn’t invalidate it.`
+    : `${what} has leaked. First revoke it ${whereIssued(issuer)}, then enter a new value.`;
+}
+
+function whereIssued(issuer: string | undefined): string {
+  return issuer === undefined ? 'where it was issued' : `at ${issuer}`;
 }
 
 function describeCopiedLeak(what: string, { next }: LocatedFinding): string {

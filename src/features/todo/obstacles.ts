@@ -9,10 +9,11 @@ import {
   type KnownKey,
 } from '../../changes/checks/known-refusals.ts';
 import { KeyName, type VaultPath } from '../../core/names/names.ts';
-import type { KeyAnswer } from '../../keys/answer/answer.ts';
+import { isIssuedElsewhere, type KeyAnswer } from '../../keys/answer/answer.ts';
+import { parseRenewalLink } from '../../keys/metadata/values/renewal-links.ts';
 import type { Refusal } from '../../keys/refusals/refusal.ts';
 import { remedies } from '../../keys/refusals/remedies.ts';
-import type { Subject, WorkFinding } from './item.ts';
+import type { LocatedFinding, Subject, WorkFinding } from './item.ts';
 import { targetOf } from './target.ts';
 
 /** `name` is the key that the step would change. */
@@ -24,6 +25,16 @@ export function withWorkingStep(subject: Subject, found: WorkFinding, name = fou
   const { target, key } = known;
   if (isGone(subject, key)) return withRefusal(known, found, { code: 'key-removed', target, keys: [key] });
   return withDailyLimit(subject, known, withAnswer(known, found, answerForKnown(known)));
+}
+
+/** Says who has issued a leaked value, if the key's answer knows. */
+export function issuerOfLeak(subject: Subject, name: string | undefined): Partial<LocatedFinding> {
+  const known = knownKeyOf(subject, name);
+  const answer = known && answerForKnown(known);
+  if (answer === undefined || !isIssuedElsewhere(answer)) return {};
+  const { issuer, url = '' } = answer.origin ?? {};
+  const link = parseRenewalLink(url);
+  return { isExternal: true, issuer, ...('host' in link && { link }) };
 }
 
 function withDailyLimit(

@@ -13,6 +13,7 @@ import { type Cleared, createRecipe, type Recipe } from '../values/generate.ts';
 import { isAppliedToDatabase, type KnownFacts, locationOf } from './facts.ts';
 import { appearanceOf, findObjections, guardOrder, type How, type Objection, originOf } from './guards.ts';
 import type { KeyCaution, KeyReason } from './reason.ts';
+import { fitsFormat } from './unfit-format.ts';
 
 export interface KeyAnswer {
   readonly target: string;
@@ -30,6 +31,10 @@ export interface KeyAnswer {
   /** The format of the last generated value, or else the one that the app is known to need. */
   readonly format: Recipe | undefined;
   readonly requiredFormat: RequiredFormat | undefined;
+  /** Set if the app's format takes the place of a saved one that it refuses. */
+  readonly isFormatCorrected: boolean;
+  /** Whether it is an API key that clients may also keep in their own settings. */
+  readonly isKeptByClients: boolean;
   /** Where a person gets a value. */
   readonly origin: ValueOrigin | undefined;
   /** Everything that speaks against a generated value. The first one decides `how`. */
@@ -59,6 +64,7 @@ export function answerFor(facts: KnownFacts): KeyAnswer {
   const { how, reason } = objections[0] ?? withoutObjection(facts);
   const appearance = appearanceOf(facts);
   const requiredFormat = requiredFormatOf(facts);
+  const isFormatCorrected = hasUnfitRecipe(facts, requiredFormat);
   return {
     target,
     key,
@@ -70,8 +76,10 @@ export function answerFor(facts: KnownFacts): KeyAnswer {
     names,
     product: identity?.product,
     isLikelyOwn: facts.isNew === true && how === 'ask' && isNamedLikeOwnSecret(names, identity, otherKeys),
-    format: formatOf(facts, requiredFormat),
+    format: formatOf(isFormatCorrected ? {} : facts, requiredFormat),
     requiredFormat,
+    isFormatCorrected,
+    isKeptByClients: appearance.kind === 'served' && names.some((name) => /api.?key$/i.test(name)),
     origin: originOf(facts),
     objections,
   };
@@ -83,7 +91,17 @@ function withoutObjection(facts: KnownFacts): Pick<KeyAnswer, 'how' | 'reason'> 
   return { how: 'generate', reason: locationOf(facts) ? { kind: 'recorded' } : appearanceOf(facts) };
 }
 
-function formatOf({ recipe }: KnownFacts, needed: RequiredFormat | undefined): Recipe | undefined {
+/** A value that is decoded, or that a template builds on, reaches the app in another format than its recipe's. */
+function hasUnfitRecipe(facts: KnownFacts, needed: RequiredFormat | undefined): boolean {
+  const { recipe, isRecipeChosen, isDecoded, derivedNames = [] } = facts;
+  if (needed === undefined || typeof recipe !== 'object' || isRecipeChosen) return false;
+  return !isDecoded && derivedNames.length === 0 && !fitsFormat(recipe, needed);
+}
+
+function formatOf(
+  { recipe }: Pick<KnownFacts, 'recipe'>,
+  needed: RequiredFormat | undefined,
+): Recipe | undefined {
   if (recipe !== undefined) return recipe === 'unreadable' ? undefined : recipe;
   return needed && createRecipe({ kind: needed.kind, length: needed.length });
 }
@@ -123,6 +141,14 @@ export function findObstruction(
 /** Lists what a command that generates the value all the same has to warn of. */
 export function cautionsOf({ key, objections }: KeyAnswer): readonly KeyCaution[] {
   return objections.flatMap(({ caution }) => (caution ? { key, ...caution } : [])).slice(0, 1);
+}
+
+/** Whether a third party has issued the value, so that only they can revoke it. */
+export function isIssuedElsewhere({ how, reason, objections }: KeyAnswer): boolean {
+  return (
+    (how === 'enter' && reason.kind === 'issued') ||
+    objections.some(({ refusal }) => refusal?.code === 'issued-elsewhere')
+  );
 }
 
 /** Marks a recipe as one that may be generated for the key, which the generators require. Throws if it may not. */

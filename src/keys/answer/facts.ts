@@ -32,6 +32,8 @@ export interface KnownFacts extends Partial<RecognisedKey> {
 
   // From the path's history.
   readonly recipe?: Recipe | 'unreadable' | undefined;
+  /** Whether a person is known to have chosen that recipe. Releases up to 0.7.0 didn't record this. */
+  readonly isRecipeChosen?: boolean;
   /** Both keys, if the bot generated this one as half of a key pair. */
   readonly pair?: readonly KeyName[] | undefined;
   /** Whether the bot generated the current value. */
@@ -40,6 +42,8 @@ export interface KnownFacts extends Partial<RecognisedKey> {
 
   // From the cluster.
   readonly isNested?: boolean;
+  /** Whether an ExternalSecret decodes the value. */
+  readonly isDecoded?: boolean;
   /** Why an ExternalSecret needs a value with a certain structure. */
   readonly structure?: Refusal | undefined;
   /** Whether an operator or the app sets each new value in its database. */
@@ -48,6 +52,8 @@ export interface KnownFacts extends Partial<RecognisedKey> {
   readonly operatorProblem?: Refusal | undefined;
   /** Why a database would keep the old value. */
   readonly databaseProblem?: Refusal | undefined;
+  /** Set if a HelmRelease probably passes it to a database's chart. */
+  readonly isChartPassword?: boolean | undefined;
   /** Set if the bot can't tell whether CloudNativePG would notice a new superuser password. */
   readonly mayBeUnwatched?: boolean | undefined;
 }

@@ -120,6 +120,16 @@ const guards = {
       return { how: 'ask', reason: appearanceOf(facts), refusal };
     },
   },
+  // A location for many keys doesn't make a vendor accept a generated value.
+  vendor: {
+    stops: 'unattended',
+    find: (facts) =>
+      facts.isNew !== true &&
+      facts.recorded === undefined &&
+      facts.given === 'vault-only' &&
+      originOf(facts) !== undefined &&
+      suspectVendor(facts),
+  },
   'key-pair': {
     stops: 'everything',
     find: ({ target, key, pair }) =>
@@ -146,6 +156,17 @@ const guards = {
         reason: { kind: 'superuser-label' },
         refusal: { code: 'superuser-unwatched', target, key, isUnconfirmed: true },
         caution: { kind: 'superuser-label' },
+      },
+  },
+  'chart-password': {
+    stops: 'unattended',
+    find: ({ target, key, isChartPassword, isNew }) =>
+      isChartPassword === true &&
+      isNew !== true && {
+        how: 'enter',
+        reason: { kind: 'database' },
+        refusal: { code: 'password-read-once', target, key },
+        caution: { kind: 'first-start', app: 'The chart’s database' },
       },
   },
   // No confirmation turns a private key into a password. Only a rotation that a person insisted on does.

@@ -55,6 +55,11 @@ export function locksOut(name: KeyName, { users, atStart }: PasswordUsage): bool
 export function passwordKeys({ users, atStart }: PasswordUsage): readonly KeyName[] {
   return [
     ...users.flatMap(({ password }) => password),
-    ...Object.values<readonly KeyName[]>({ ...atStart, unwatched: [], mayBeUnwatched: [] }).flat(),
+    ...Object.values<readonly KeyName[]>({
+      ...atStart,
+      unwatched: [],
+      mayBeUnwatched: [],
+      inLikelyChart: [],
+    }).flat(),
   ];
 }

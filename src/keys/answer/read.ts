@@ -11,7 +11,7 @@ import type { Ports } from '../../engine/operation.ts';
 import type { Dated } from '../metadata/dates.ts';
 import { hasGeneratedValue, lastRotationBrokeApp } from '../metadata/last-rotation.ts';
 import { isConfirmedRotatable, isFullyConfirmed, readLocations } from '../metadata/locations.ts';
-import { findKeyPair, hasUnreadableRecipe, readRecipe } from '../metadata/recipes.ts';
+import { findKeyPair, hasUnreadableRecipe, isRecipeChosen, readRecipe } from '../metadata/recipes.ts';
 import { hasDatabaseOnRecord } from '../metadata/seen-secrets.ts';
 import { readRenewalLink } from '../metadata/values/renewal-links.ts';
 import type { Refusal } from '../refusals/refusal.ts';
@@ -22,6 +22,7 @@ import type { UsagePorts } from '../selection/names-in-use.ts';
 import { findLeaves, findStructuredKeys, hasKey, isNestedKey } from '../selection/nested.ts';
 import { recogniseKeys } from '../selection/recognise.ts';
 import { checkNotParsed } from '../selection/template-uses.ts';
+import { decodingsOf, isDecoded } from '../values/decoding.ts';
 import { answerFor, type KeyAnswer } from './answer.ts';
 import type { KnownFacts } from './facts.ts';
 import { isSetInDatabase, type TrustedUsage } from './password-usage.ts';
@@ -86,6 +87,8 @@ export function answersIn(
       renewalUrl: readRenewalLink(metadata, key)?.url,
       hasFormat,
       recipe,
+      isRecipeChosen: isRecipeChosen(metadata, key),
+      isDecoded: recipe !== undefined && isDecoded(decodingsOf(readers, path, key, tree)),
       pair: findKeyPair(metadata, key)?.keys,
       isGenerated: hasGeneratedValue(metadata, key),
       lastRotationBrokeApp: lastRotationBrokeApp(metadata, key),
@@ -100,7 +103,7 @@ export function answersIn(
             isSetInDatabase: isSetInDatabase(key, databases),
             operatorProblem: findOperatorProblem(target, key, databases),
             databaseProblem: findDatabaseProblem({ target, key, isNew }, databases),
-            mayBeUnwatched: mayBeUnwatched(key, databases),
+            ...doubtsAbout(key, databases),
           }),
     });
   });
@@ -118,8 +121,14 @@ function confirmationOf(metadata: Dated, key: KeyName): KnownFacts['confirmed'] 
   return isConfirmedRotatable(metadata, key) ? 'no-data' : undefined;
 }
 
-function mayBeUnwatched(key: KeyName, { atStart }: TrustedUsage): boolean {
-  return atStart.mayBeUnwatched?.includes(key) === true;
+function doubtsAbout(
+  key: KeyName,
+  { atStart }: TrustedUsage,
+): Pick<KnownFacts, 'mayBeUnwatched' | 'isChartPassword'> {
+  return {
+    mayBeUnwatched: atStart.mayBeUnwatched?.includes(key),
+    isChartPassword: atStart.inLikelyChart?.includes(key),
+  };
 }
 
 /** Refuses an operator's username, and a password that it would never set, which would block the restarts. */

@@ -4,14 +4,13 @@ import type { RequiredFormat } from '../../core/products/product.ts';
 import type { AddNote } from '../../core/request-notes.ts';
 import { quoteIfWord } from '../../core/text.ts';
 import { charactersFor, type Recipe } from '../values/generate.ts';
-import type { KeyAnswer } from './answer.ts';
 
 export function noteUnfitFormat(
   addNote: AddNote | undefined,
-  { key, requiredFormat }: Pick<KeyAnswer, 'key' | 'requiredFormat'>,
+  { key, requiredFormat }: { readonly key: string; readonly requiredFormat: RequiredFormat | undefined },
   recipe: Recipe,
 ): void {
-  if (requiredFormat === undefined || fits(recipe, requiredFormat)) return;
+  if (requiredFormat === undefined || fitsFormat(recipe, requiredFormat)) return;
   const { kind, length, isMinimum } = requiredFormat;
   addNote?.(
     'format-unfit',
@@ -19,7 +18,7 @@ export function noteUnfitFormat(
   );
 }
 
-function fits(recipe: Recipe, { kind, length, isMinimum }: RequiredFormat): boolean {
+export function fitsFormat(recipe: Recipe, { kind, length, isMinimum }: RequiredFormat): boolean {
   if (isMinimum ? recipe.length < length : recipe.length !== length) return false;
   if (kind === 'password' || kind === recipe.kind) return true;
   // Without its padding, a base64 value of the same length decodes to more bytes.

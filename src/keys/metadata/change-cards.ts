@@ -2,7 +2,7 @@
 
 import { quoted } from '../../core/cards/message.ts';
 import { count, listKeys } from '../../core/text.ts';
-import type { MissingTest } from '../state/read-replacements.ts';
+import type { ChangeEvidence } from '../state/read-replacements.ts';
 import type { VersionChange } from './changes.ts';
 
 const actions: Record<VersionChange['action'], (keys: string, restored: string) => string> = {
@@ -13,15 +13,16 @@ const actions: Record<VersionChange['action'], (keys: string, restored: string) 
   rollback: (_keys, restored) => `ran a rotation that Chatelaine undid, restoring ${restored}`,
 };
 
-const outcomes: Record<VersionChange['outcome'], string> = {
-  verified: 'Verified.',
+const outcomes: Record<Exclude<VersionChange['outcome'], 'verified'>, string> = {
   unverified: 'Not verified.',
   failing: 'A workload was failing with it.',
 };
 
-const missingTests: Record<MissingTest, string> = {
-  pod: 'Delivered, but no pod was seen to run with it.',
-  login: 'Delivered, but no login has tested it.',
+const evidenceWords: Record<ChangeEvidence, string> = {
+  tested: 'Tested with a login.',
+  verified: 'Verified in the cluster.',
+  unused: 'Delivered, but no pod was seen to run with it.',
+  untested: 'Delivered, but no login has tested it.',
 };
 
 /** `rotated api-key in media/jellyfin after a leak`. Its subject is the requester. */
@@ -45,10 +46,10 @@ export function describeAction(
 /** Threat: anyone who can write metadata can edit the reason, so it is a quotation on one line. */
 export function describeChangeOutcome(
   { outcome, reason }: VersionChange,
-  missingTest: MissingTest | undefined,
+  evidence: ChangeEvidence,
   isBeingChecked = false,
 ): string {
-  const settled = outcome === 'verified' && missingTest ? missingTests[missingTest] : outcomes[outcome];
+  const settled = outcome === 'verified' ? evidenceWords[evidence] : outcomes[outcome];
   const result = isBeingChecked ? 'It is still being checked.' : settled;
   if (reason === undefined) return result;
   return `${result} Reason: ${quoted(reason.replace(/[\p{C}\s]+/gu, ' '))}.`;

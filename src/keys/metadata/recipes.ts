@@ -67,11 +67,24 @@ export function hasUnreadableRecipe({ custom }: StoredEntries, key: KeyName): bo
   return isStored && readRecipe({ custom }, key) === undefined;
 }
 
+/** Repeats the recipes that a person chose. An entry stops counting once any release saves another recipe. */
+const chosenKey = 'chatelaine-chosen-recipes';
+
+export function isRecipeChosen({ custom }: StoredEntries, key: KeyName): boolean {
+  const chosen = readEntries(custom, chosenKey).get(key);
+  return chosen !== undefined && chosen === readEntries(custom, recipeKey).get(key);
+}
+
 export function recipesPatch(
   { custom }: StoredEntries,
   recipes: ReadonlyMap<KeyName, Recipe>,
+  chosen: readonly KeyName[] = [],
 ): MetadataPatch {
   const entries = new Map(readEntries(custom, recipeKey));
   for (const [key, { kind, length, alphabet }] of recipes) entries.set(key, `${kind}:${length}:${alphabet}`);
-  return entriesPatch(custom, recipeKey, entries);
+  const earlier = readEntries(custom, chosenKey);
+  const kept = [...entries].filter(
+    ([key, text]) => earlier.get(key) === text || chosen.includes(key as KeyName),
+  );
+  return { ...entriesPatch(custom, recipeKey, entries), ...entriesPatch(custom, chosenKey, new Map(kept)) };
 }

@@ -74,28 +74,42 @@ export function findKeysAwaitingUse(metadata: Dated): readonly KeyName[] {
   );
 }
 
-/** The test that a delivered change lacks: a pod that has run with its values, or a login with them. */
-export type MissingTest = 'pod' | 'login';
+/** What shows that a delivered change works, from the least to the most. A login tests a value, and pods verify it. */
+const changeEvidence = ['untested', 'unused', 'verified', 'tested'] as const;
 
-/** Also answers for old versions, and so goes by what was recorded instead of today's checks and issuers. */
-export function findMissingTest(metadata: StoredEntries, version: number): MissingTest | undefined {
+export type ChangeEvidence = (typeof changeEvidence)[number];
+
+/**
+ * Returns the least evidence that any of its keys has. Also answers for old versions, and so goes by what was recorded
+ * instead of today's checks and issuers.
+ */
+export function evidenceOfChange(metadata: StoredEntries, version: number): ChangeEvidence {
   const change = readChanges(metadata).get(version);
-  if (change === undefined) return undefined;
-  const { action, keys, restores } = change;
+  if (change === undefined) return 'verified';
+  const { action, keys, keyCount, restores } = change;
   const locations = readLocations(metadata, keys);
-  const untested = keys.filter((key) => {
+  const isGenerated = action === 'rotate' || restores !== undefined;
+  const found = keys.flatMap((key): ChangeEvidence | [] => {
     const firstVersionOf = readFirstVersions(metadata, key);
     const location = locations.get(key);
-    if (location === 'not-secret' || firstVersionOf(version) === firstVersionOf(version - 1)) return false;
+    if (location === 'not-secret' || firstVersionOf(version) === firstVersionOf(version - 1)) return [];
+    const isUnused = isUnusedIn(change, key);
+    const missing = isUnused ? 'unused' : 'untested';
     const evidence = readEvidence(metadata, key);
-    // A value leaves the evidence once it has been replaced and refused.
     if (evidence !== undefined)
-      return (findValue(evidence, firstVersionOf, version)?.login ?? 'accepted') !== 'accepted';
-    const isGenerated = action === 'rotate' || restores !== undefined;
+      return evidenceOfLogin(findValue(evidence, firstVersionOf, version)?.login, missing);
     const issuer = action === 'rotate' && wasRotatedAtIssuer(metadata, key) ? 'issue' : undefined;
-    const use = { isDelivered: true, isGenerated, isUnused: isUnusedIn(change, key) };
-    return !isProvenByUse({ issuer, location }, use);
+    return isProvenByUse({ issuer, location }, { isDelivered: true, isGenerated, isUnused })
+      ? 'verified'
+      : missing;
   });
-  if (untested.length === 0) return undefined;
-  return untested.every((key) => isUnusedIn(change, key)) ? 'pod' : 'login';
+  // The record of a large change doesn't name all its keys.
+  if (keys.length < keyCount) found.push('verified');
+  return changeEvidence.find((each) => found.includes(each)) ?? 'verified';
+}
+
+/** A value leaves the evidence once it has been replaced and refused. */
+function evidenceOfLogin(login: string | undefined, missing: ChangeEvidence): ChangeEvidence {
+  if (login === undefined) return 'verified';
+  return login === 'accepted' ? 'tested' : missing;
 }

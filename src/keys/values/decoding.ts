@@ -153,3 +153,8 @@ function notIntact(
     activity,
   );
 }
+
+/** Whether the app gets the bytes that the value encodes, and so another format than the generated one. */
+export function isDecoded(decodings: readonly KeyDecoding[]): boolean {
+  return decodings.some(({ decoding }) => decoding === 'Base64');
+}

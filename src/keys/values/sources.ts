@@ -42,6 +42,8 @@ export const ValueSource = z.discriminatedUnion('by', [
     by: z.literal('recipe'),
     name: KeyName,
     recipe: StoredRecipe,
+    /** Set if the request chose the format. */
+    isChosen: z.literal(true).optional(),
     ...locationField,
   }),
   /** Two keys that belong together; see key-pairs.ts. */
@@ -108,7 +110,12 @@ function valueSource(
     };
   const isDefault = kind === 'password' && (length ?? alphabet) === undefined;
   const recipe = (isDefault ? answer.format : undefined) ?? createRecipe({ kind, length, alphabet });
-  return { by: 'recipe', name, recipe: clearRecipe(answer, 'command', recipe) };
+  return {
+    by: 'recipe',
+    name,
+    recipe: clearRecipe(answer, 'command', recipe),
+    ...(!isDefault && { isChosen: true }),
+  };
 }
 
 /**
@@ -268,13 +275,14 @@ export function valueSourcesPatch(metadata: StoredEntries, sources: readonly Val
     if (each.by === 'recipe') recipes.set(each.name, each.recipe);
     if (each.by === 'pair') keyPairs.set(each.name, each.recipe.kind);
   }
+  const chosen = sources.flatMap((each) => (each.by === 'recipe' && each.isChosen ? each.name : []));
   const stored = readLocations(metadata, keyNamesOf(sources));
   const located = [...locationsOf(sources)].filter(
     ([key, location]) => !isStricter(stored.get(key) ?? location, location),
   );
   return {
     ...(located.length === 0 ? {} : locationsPatch(metadata, new Map(located))),
-    ...(recipes.size === 0 ? {} : recipesPatch(metadata, recipes)),
+    ...(recipes.size === 0 ? {} : recipesPatch(metadata, recipes, chosen)),
     ...(keyPairs.size === 0 ? {} : keyPairsPatch(metadata, keyPairs)),
   };
 }

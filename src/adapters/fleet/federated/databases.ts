@@ -59,6 +59,7 @@ export function federateDatabases(members: Members): Databases {
         superuser: union('superuser'),
         ...(union('unwatched').length > 0 && { unwatched: union('unwatched') }),
         ...(union('mayBeUnwatched').length > 0 && { mayBeUnwatched: union('mayBeUnwatched') }),
+        ...(union('inLikelyChart').length > 0 && { inLikelyChart: union('inLikelyChart') }),
         readOnce: union('readOnce'),
         mayBeReadOnce: union('mayBeReadOnce'),
       };

@@ -125,7 +125,9 @@ export function valuesAt(keys: readonly OfferedKey[], values: SecretValues): Sec
 }
 
 export function sourcesOfKeys(keys: readonly OfferedKey[]): readonly ValueSource[] {
-  return keys.map(({ name, recipe }) => (recipe ? { by: 'recipe', name, recipe } : { by: 'person', name }));
+  return keys.map(({ name, recipe, isChosen }) =>
+    recipe ? { by: 'recipe', name, recipe, isChosen } : { by: 'person', name },
+  );
 }
 
 function fitRecipes(

@@ -9,11 +9,13 @@ import { isKnownError, isTransient } from '../../../core/errors.ts';
 import { formatObjectName, type KeyName, namespaceOf } from '../../../core/names/names.ts';
 import { shownVaultName } from '../../../core/ports/fleet.ts';
 import type { KeyTree, SecretMetadata } from '../../../core/ports/vault.ts';
+import type { ValueOrigin } from '../../../core/products/replacement.ts';
 import { quoteIfWord } from '../../../core/text.ts';
 import { uniqueBy } from '../../../core/unique-by.ts';
 import type { RequestContext } from '../../../engine/operation.ts';
 import { unsupportedPathLines } from '../../../engine/permissions/unsupported-paths.ts';
-import type { StoredLocation } from '../../../keys/metadata/locations.ts';
+import { isIssuedElsewhere, type KeyAnswer } from '../../../keys/answer/answer.ts';
+import type { GuardName } from '../../../keys/answer/guards.ts';
 import type { LeakedObjectName } from '../../../keys/records/leaked-objects.ts';
 import { findLeaves, hasKey } from '../../../keys/selection/nested.ts';
 import { keysNamedByReaders } from '../../../keys/selection/select.ts';
@@ -146,42 +148,60 @@ const todoAfterLeak: Partial<Record<ManualCause, Pick<PlannedManualStep, 'todo'>
 };
 
 /** The step for a key that isn't rotated because of where else its value is, or may be, stored. */
-export function stepForLocation(
+export function stepForAnswer(
   context: Pick<RequestContext, 'permissions' | 'actor' | 'secretSync'>,
   key: PlannedPath & { readonly what: string; readonly name: KeyName },
-  location: StoredLocation | undefined,
+  answer: KeyAnswer,
   isLeak: boolean,
 ): PlannedManualStep {
   const { what, target, path, name } = key;
-  const cause = causeOfLocation(location);
-  const whomToAsk = permissionAdvice(context, key, location);
+  const cause = causeOf(answer);
+  const origin = cause === 'external' ? answer.origin : undefined;
+  const whomToAsk = permissionAdvice(context, key, cause);
   const reads = context.secretSync.readersOf(path).flatMap((reader) => reader.reads);
   const isPinned = reads.some((read) => read.path === path && read.version !== undefined);
   const canEnter = (cause === 'shared' || cause === 'external') && whomToAsk === '' && !isPinned;
   const entry = { target, key: name, ...(reads.some((read) => read.path !== path) && { path }) };
-  const next = adviceForLocation(key, location, isLeak) + whomToAsk;
-  const step = { cause, what, next };
+  const next = adviceFor({ ...key, origin }, cause, isLeak) + whomToAsk;
+  const step = { cause, what, next, origin };
   return isLeak ? { ...step, ...(canEnter && { entry }), ...todoAfterLeak[cause] } : step;
 }
 
-function causeOfLocation(location: StoredLocation | undefined): ManualCause {
-  if (location === 'shared' || location === 'external') return location;
-  if (location === 'vault-only') return 'key-pair';
-  return location === undefined ? 'location-unknown' : 'refused';
+const causes: Partial<Record<GuardName, ManualCause>> = {
+  elsewhere: 'shared',
+  'no-location': 'location-unknown',
+  'key-pair': 'key-pair',
+};
+
+function causeOf(answer: KeyAnswer): ManualCause {
+  if (isIssuedElsewhere(answer)) return 'external';
+  return answer.objections.flatMap(({ guard }) => causes[guard] ?? [])[0] ?? 'refused';
 }
 
-function adviceForLocation(
-  { what, target, name }: { readonly what: string; readonly target: string; readonly name: KeyName },
-  location: StoredLocation | undefined,
+/** A new value doesn't invalidate a leaked one, so the revocation comes first. Only the table's link comes with a page. */
+function describeIssuer({ issuer, page, url }: ValueOrigin, isLeak: boolean): string {
+  if (issuer === undefined)
+    return `A third party issued this value.${isLeak ? ' Revoke it there first.' : ''}`;
+  const where = page === undefined ? '' : ` (${[page, url].filter(Boolean).join(', ')})`;
+  return isLeak ? `Revoke it at ${issuer} now${where}.` : `${issuer} issued this value${where}.`;
+}
+
+function adviceFor(
+  {
+    what,
+    target,
+    name,
+    origin = {},
+  }: Pick<PlannedManualStep, 'what' | 'origin'> & { readonly target: string; readonly name: KeyName },
+  cause: ManualCause,
   isLeak: boolean,
 ): string {
-  switch (location) {
+  switch (cause) {
     case 'shared':
       return `Another system also stores this value. Change it there first, then run ${commandExample('secret set', { target, properties: [name] })}.`;
     case 'external':
-      // A new value doesn't invalidate a leaked one, so the revocation comes first.
-      return `A third party issued this value.${isLeak ? ' Revoke it there first.' : ''} Get a new one from them, then run ${commandExample('secret set', { target, properties: [name] })}.`;
-    case 'vault-only':
+      return `${describeIssuer(origin, isLeak)} Get a new one from them, then run ${commandExample('secret set', { target, properties: [name] })}.`;
+    case 'key-pair':
       return `${what} is part of a key pair. Create a new pair under another name, then update everything that uses either key.`;
     default:
       return `This value might also be stored outside Vault. If it isn’t, allow it to be rotated by running ${commandExample('secret policy', { target, properties: [name], location: 'vault-only' })}.${isLeak ? ' If a third party issued it, revoke it there first.' : ''}`;
@@ -192,11 +212,11 @@ function adviceForLocation(
 function permissionAdvice(
   { permissions, actor }: Pick<RequestContext, 'permissions' | 'actor'>,
   { path, target }: PlannedPath,
-  location: StoredLocation | undefined,
+  cause: ManualCause,
 ): string {
   const namespace = namespaceOf(target);
   try {
-    permissions.require(actor, location === undefined ? 'policy' : 'set', { namespace, path });
+    permissions.require(actor, cause === 'location-unknown' ? 'policy' : 'set', { namespace, path });
     return '';
   } catch (error) {
     if (!isKnownError(error, 'not-permitted')) throw error;

@@ -12,13 +12,13 @@ import { count, quoteIfWord } from '../../../core/text.ts';
 import type { RequestContext } from '../../../engine/operation.ts';
 import type { FreezeScope } from '../../../engine/permissions/freeze-scope.ts';
 import { hasRoomToGrow } from '../../../engine/records/text.ts';
-import { readLocations, type StoredLocation, secretKeysAmong } from '../../../keys/metadata/locations.ts';
-import { readRecipe } from '../../../keys/metadata/recipes.ts';
+import { isIssuedElsewhere } from '../../../keys/answer/answer.ts';
+import { secretKeysAmong } from '../../../keys/metadata/locations.ts';
 import type { LeakedObjectName } from '../../../keys/records/leaked-objects.ts';
 import { RefusalError } from '../../../keys/refusals/refusal-error.ts';
 import { changeInVault } from '../../../keys/refusals/refusal-text.ts';
 import { existingKeys } from '../../../keys/selection/existing.ts';
-import { managedKeysAt, splitByIssuer } from '../../../keys/selection/issuer-entries.ts';
+import { splitByIssuer } from '../../../keys/selection/issuer-entries.ts';
 import { findLeaves } from '../../../keys/selection/nested.ts';
 import { hasNamesake, nameKeyIn } from '../../../keys/selection/sources.ts';
 import { findReplaceable } from '../kinds/kv-eligibility.ts';
@@ -37,7 +37,7 @@ import {
 import {
   dynamicRolesOf,
   explainFailure,
-  stepForLocation,
+  stepForAnswer,
   stepsForDroppedKeys,
   stepsForDynamicRoles,
   stepsForFindQueries,
@@ -106,7 +106,7 @@ export async function planBatch(context: RequestContext, request: BatchRequest):
     ...batchChoicesOf(request),
     revokeFirst: request.revokeFirst,
     rotations: ordered.flatMap(({ rotation }) => rotation ?? []),
-    left: manual.map(({ cause: _cause, ...step }) => step),
+    left: manual.map(({ cause: _cause, origin: _origin, ...step }) => step),
     ...(others.length > 0 && { others }),
     ...(isLeak && manualPathsField(plans)),
     since: startOf(before, context.clock.now()),
@@ -329,30 +329,28 @@ async function planPath(
     const selected = names.filter((name) => only?.includes(name) ?? true);
     const existing = secretKeysAmong(metadata, selected);
     const { isLeak } = request;
-    const locations = readLocations(metadata, existing);
-    const locationOf = (name: KeyName): StoredLocation | undefined => locations.get(name) ?? request.location;
     const secret = { target, path, metadata, tree, given: request.location };
     const found = await findReplaceable(context, secret, existing);
     const keys = found.replaceable;
     const left = await Promise.all(
-      existing
-        .filter((name) => !keys.includes(name))
-        .map(async (name): Promise<PlannedManualStep> => {
+      found.answers
+        .filter(({ key }) => !keys.includes(key))
+        .map(async (answer): Promise<PlannedManualStep> => {
+          const name = answer.key;
           const isUnclear = hasNamesake(context.secretSync.readersOf(path), path, name);
           const what = nameKeyIn(target, quoteIfWord(name), isUnclear ? path : undefined);
           const protection = found.protections.get(name);
-          if (protection !== undefined)
+          if (protection !== undefined && !(answer.how === 'enter' && isIssuedElsewhere(answer)))
             return {
               cause: 'protected',
               what,
               next: explainFailure(context, new RefusalError(protection, `rotating ${target}`)),
             };
-          const location = locationOf(name);
           const refusal = found.lockedOut.includes(name)
             ? (await planOrExplain(context, { path, target, properties: [name] }, request)).refusal
             : undefined;
           return refusal === undefined
-            ? stepForLocation(context, { what, target, path, name }, location, isLeak)
+            ? stepForAnswer(context, { what, target, path, name }, answer, isLeak)
             : { cause: 'refused', what, next: refusal };
         }),
     );
@@ -366,8 +364,11 @@ async function planPath(
     }
     if (isLeak) left.push(...stepsForDroppedKeys(context, { path, target }, { metadata, tree, only }));
     const groups = splitByIssuer(context, path, keys);
+    const unformatted = found.answers.flatMap(({ key, format }) => (format === undefined ? key : []));
     const [first = { left: [] }, ...rest] = await Promise.all(
-      groups.map((group) => planKeys(context, request, { path, target, properties: group }, metadata)),
+      groups.map((group) =>
+        planKeys(context, request, { path, target, properties: group }, { metadata, unformatted }),
+      ),
     );
     return [{ ...first, left: [...first.left, ...left] }, ...rest];
   } catch (error) {
@@ -382,18 +383,16 @@ async function planKeys(
   context: RequestContext,
   request: BatchRequest,
   item: Exclude<BatchItem, PlannedRole>,
-  metadata: SecretMetadata,
+  { metadata, unformatted }: { readonly metadata: SecretMetadata; readonly unformatted: readonly KeyName[] },
 ): Promise<ItemPlan> {
   const { isLeak, before: since } = request;
-  const { target, path, properties: keys } = item;
+  const { target, properties: keys } = item;
   if (since !== undefined && isReplaced(context, metadata, item, { since, isLeak })) return { left: [] };
   const { work, refusal } = await planOrExplain(context, item, request);
   if (refusal !== undefined) return { left: [{ cause: 'refused', what: target, next: refusal }] };
   const isRetry = since !== undefined && isWrittenSince(metadata, since);
   const unknownFormats = keys
-    .filter(
-      (name) => readRecipe(metadata, name) === undefined && !managedKeysAt(context, path).includes(name),
-    )
+    .filter((name) => unformatted.includes(name))
     .map((name) => `${quoteIfWord(name)} in ${target}`);
   return {
     left: [],

@@ -9,6 +9,7 @@ import { locateName, noFocus } from '../../../core/names/locate.ts';
 import { ClusterName, KeyName, VaultPath } from '../../../core/names/names.ts';
 import { ViewName, type Viewpoint } from '../../../core/ports/fleet.ts';
 import { credentialsPath, type StaticRole } from '../../../core/ports/vault.ts';
+import type { ValueOrigin } from '../../../core/products/replacement.ts';
 import type { PlannedPart } from '../../../engine/operation.ts';
 import { storedAs, withStoredValues } from '../../../engine/records/stored-names.ts';
 import { StoredSettings } from '../../../engine/settings.ts';
@@ -109,8 +110,11 @@ export type ManualCause =
   | 'unsupported-path'
   | 'refused';
 
-/** The cause is only known while planning. Earlier releases would reject a journal that has it. */
-export type PlannedManualStep = ManualStep & { readonly cause: ManualCause };
+/** These fields are only known while planning. Earlier releases would reject a journal that has them. */
+export type PlannedManualStep = ManualStep & {
+  readonly cause: ManualCause;
+  readonly origin?: ValueOrigin | undefined;
+};
 
 /**
  * The state of a running rotation, with the kind of its operation. Earlier releases didn't store the kind, so it

@@ -5,7 +5,7 @@ import type { DatabaseContext } from '../../../changes/delivery/plan/database-tr
 import { findDatabaseUsage } from '../../../changes/delivery/plan/database-usage.ts';
 import { noteAmbiguousPaths } from '../../../changes/holders/ambiguous-paths.ts';
 import type { KeyName } from '../../../core/names/names.ts';
-import { findObstruction } from '../../../keys/answer/answer.ts';
+import { findObstruction, type KeyAnswer } from '../../../keys/answer/answer.ts';
 import type { GuardName } from '../../../keys/answer/guards.ts';
 import { locksOut } from '../../../keys/answer/password-usage.ts';
 import { type AnswerPorts, answersAt, type KeysOfPath } from '../../../keys/answer/read.ts';
@@ -13,6 +13,8 @@ import type { Refusal } from '../../../keys/refusals/refusal.ts';
 import { managedKeysAt } from '../../../keys/selection/issuer-entries.ts';
 
 export interface Replaceable {
+  /** Leaves out the keys that an issuer manages. */
+  readonly answers: readonly KeyAnswer[];
   /** The keys that can be replaced with a generated or issued value, without any manual step. */
   readonly replaceable: readonly KeyName[];
   /** The keys whose database would keep the old value, even if a user declared that they are stored only in Vault. */
@@ -25,7 +27,7 @@ export interface Replaceable {
   readonly dataKeys: readonly KeyName[];
 }
 
-const aboutLocation: readonly GuardName[] = ['database', 'elsewhere', 'no-location', 'key-pair'];
+const aboutLocation: readonly GuardName[] = ['database', 'elsewhere', 'no-location', 'vendor', 'key-pair'];
 
 export async function findReplaceable(
   context: DatabaseContext & AnswerPorts & Pick<PlanContext, 'addNote'>,
@@ -52,6 +54,7 @@ export async function findReplaceable(
     found === undefined || aboutLocation.includes(found.guard) ? [] : [[name, found.refusal] as const],
   );
   return {
+    answers,
     replaceable: [...managed, ...replaceable],
     lockedOut,
     protections: new Map(protections),

@@ -12,11 +12,11 @@ import type { StoredEntries } from '../../../keys/metadata/lists.ts';
 import { readRecipe } from '../../../keys/metadata/recipes.ts';
 import type { SecretStructure } from '../../../keys/selection/nested.ts';
 import { breaksUrl } from '../../../keys/selection/template-uses.ts';
-import { decodingsOf, fitRecipeToDecoding } from '../../../keys/values/decoding.ts';
+import { decodingsOf, fitRecipeToDecoding, isDecoded } from '../../../keys/values/decoding.ts';
 import { createRecipe, type Recipe, recipeProblem } from '../../../keys/values/generate.ts';
 import type { RecipeOptions } from './definition.ts';
 
-type Formats = Pick<KeyAnswer, 'key' | 'format' | 'requiredFormat'>;
+type Formats = Pick<KeyAnswer, 'key' | 'format' | 'requiredFormat' | 'isFormatCorrected'>;
 
 export interface SecretToRotate extends SecretStructure {
   readonly metadata: StoredEntries;
@@ -38,14 +38,18 @@ export function chooseRecipe(
   if (danger !== undefined) addNote?.(danger, `${quoteIfWord(key)} in ${target}`);
   const recipe = danger === undefined ? requested : lettersAndDigits(requested.length);
   const decodings = decodingsOf(readers, path, key, tree);
-  const isChosen = (options.kind ?? options.length ?? options.alphabet) !== undefined;
-  // A decoded value reaches the app in another format.
-  if (isChosen && !decodings.some(({ decoding }) => decoding === 'Base64'))
-    noteUnfitFormat(addNote, answer, recipe);
+  if (choosesFormat(options)) {
+    if (!isDecoded(decodings)) noteUnfitFormat(addNote, answer, recipe);
+  } else if (answer.isFormatCorrected && danger === undefined)
+    addNote?.('format-corrected', `${quoteIfWord(key)} in ${target}`);
   return fitRecipeToDecoding(recipe, decodings, {
     activity: `rotating ${target}`,
     isLengthChosen: options.length === recipe.length,
   });
+}
+
+export function choosesFormat({ kind, length, alphabet }: RecipeOptions): boolean {
+  return (kind ?? length ?? alphabet) !== undefined;
 }
 
 function findDanger(secret: SecretToRotate, key: KeyName, recipe: Recipe): NoteCode | undefined {

@@ -21,6 +21,8 @@ export const KvRotationState = z.strictObject({
    * that have no such setting yet.
    */
   location: z.enum(rotationLocations).optional(),
+  /** Set if the request chose the format. */
+  isFormatChosen: z.literal(true).optional(),
   /** Why a generated value may not work for some of the keys. */
   cautions: z.array(KeyCaution).optional(),
   /** Whether to roll back automatically. Absent if the user left that to the configuration. */

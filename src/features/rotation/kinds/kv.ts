@@ -41,7 +41,7 @@ import {
   unverifiedResult,
   withReasons,
 } from './definition.ts';
-import { chooseRecipe } from './kv-recipes.ts';
+import { chooseRecipe, choosesFormat } from './kv-recipes.ts';
 import { saferAction } from './kv-safer-action.ts';
 import { KvRotationState } from './kv-state.ts';
 
@@ -102,7 +102,8 @@ function write(context: StepContext<KvRotationState>): Promise<void> {
 
 function metadataOfRotation(state: KvRotationState, metadata: StoredEntries): MetadataPatch {
   const recipes = new Map(state.properties.map(({ name, recipe }) => [name, recipe]));
-  return { ...recipesPatch(metadata, recipes), ...newLocationsPatch(metadata, state) };
+  const chosen = state.isFormatChosen ? [...recipes.keys()] : [];
+  return { ...recipesPatch(metadata, recipes, chosen), ...newLocationsPatch(metadata, state) };
 }
 
 /** Returns the metadata patch that saves the requester's `--location` for the keys that have no location yet. */
@@ -132,9 +133,8 @@ async function planKvRotation(context: PlanContext, request: RotationRequest): P
     metadata,
     readers: context.secretSync.readersOf(path),
   };
-  for (const { key, names, appearance } of plan.answers)
-    if (appearance.kind === 'served' && names.some((name) => /api.?key$/i.test(name)))
-      context.addNote?.('stored-by-clients', `${key} at ${context.vault.mount}/${path}`);
+  for (const { key, isKeptByClients } of plan.answers)
+    if (isKeptByClients) context.addNote?.('stored-by-clients', `${key} at ${context.vault.mount}/${path}`);
   const cautions = plan.answers.flatMap(cautionsOf);
   const state: KvRotationState = {
     ...plan.state,
@@ -148,6 +148,7 @@ async function planKvRotation(context: PlanContext, request: RotationRequest): P
     })),
     location,
     rollback: request.rollback,
+    ...(choosesFormat(recipeOptions) && { isFormatChosen: true }),
     ...(cautions.length > 0 && { cautions: cautions }),
   };
   checkRotatePermission({ ...context, state });

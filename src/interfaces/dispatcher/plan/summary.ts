@@ -75,7 +75,7 @@ function findSideEffects(steps: readonly PlanStep[], named: string | undefined):
   const isNew = steps.some(({ action }) => newValues.includes(action));
   if (!isNew && !steps.some(({ action }) => action === 'restore'))
     return steps.flatMap(({ reason, message = '' }) =>
-      reason === 'deletes-needed-version' ? { code: reason, message } : [],
+      reason === 'deletes-needed-version' || reason === 'key-caution' ? { code: reason, message } : [],
     );
   const surprises: Surprise[] = (
     [

@@ -517,6 +517,33 @@ describe('a password that only initializes a database', () => {
     expect(await readOnce('pw', { workloads: [workload] })).toEqual([]);
   });
 
+  const byUrl = (name: string) => ({
+    chart: { kind: 'OCIRepository', spec: { url: `oci://example.org/${name}` } },
+  });
+  const byReference = { chartRef: { kind: 'OCIRepository', name: 'wiki-db' } };
+
+  test.each([
+    [byUrl('charts/postgresql'), undefined, true],
+    [byUrl('charts/redis'), undefined, false],
+    [byReference, 'mariadb', true],
+    [byReference, 'redis', false],
+    [byReference, undefined, true],
+  ])('is only inferred for the chart %j, installed as %s: %s', async (chart, chartName, isFound) => {
+    const valuesFrom = [{ kind: 'Secret', ...secret, valuesKey: 'pw', targetPath: 'auth.password' }];
+    const workload = readWorkload('HelmRelease', {
+      metadata: { ...metadata, uid: 'uid', resourceVersion: '9', generation: 1 },
+      spec: { interval: '1h', ...chart, valuesFrom },
+      status: chartName && { history: [{ chartName }] },
+    });
+    const { databases, change } = startWorld({
+      workloads: [workload],
+      data: { pw: '{{ index . "db-password" }}' },
+    });
+    const found = await databases.passwordsSetAtStart(change, call());
+    expect(found.readOnce).toEqual([]);
+    expect(found.inLikelyChart).toEqual(isFound ? ['db-password'] : undefined);
+  });
+
   test('is found by its key, even if no workload names it', async () => {
     expect(await readOnce('mariadb-root-password', {})).toEqual(['db-password']);
   });

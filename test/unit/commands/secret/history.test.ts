@@ -1,6 +1,7 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { plainText } from '../../../../src/core/cards/card.ts';
 import { VaultPath } from '../../../../src/core/names/names.ts';
+import { openWithLogins } from '../../../support/fake-logins.ts';
 import { FakeWorker, rejectNewValues } from '../../../support/fake-worker.ts';
 import { type Harness, openHarness } from '../../../support/harness.ts';
 import { wordsOf } from '../../../support/read-card.ts';
@@ -17,7 +18,7 @@ test('shows the action, the keys, who asked, the reason and the outcome', async 
   await harness.ask(`secret rotate ${path} --reason laptop lost, again`);
   expect((await timeline(harness)).slice(0, 3)).toEqual([
     '● v8: U0ADMIN rotated api-key. This is the last delivered version.',
-    '│ Verified. Reason: “laptop lost, again”.',
+    '│ Verified in the cluster. Reason: “laptop lost, again”.',
     '○ v7: an unknown author wrote it.',
   ]);
   expect(wordsOf(await harness.ask('secret activity'))).toContain('“laptop lost, again”');
@@ -30,7 +31,7 @@ test('shows a rotation that broke an app, and its rollback', async () => {
   await harness.ask(`secret rotate ${path} api-key`);
   expect((await timeline(harness)).slice(0, 4)).toEqual([
     expect.stringContaining('v9: U0ADMIN ran a rotation that Chatelaine undid, restoring v7'),
-    '│ Verified.',
+    '│ Verified in the cluster.',
     '○ v8: U0ADMIN rotated api-key.',
     '│ A workload was failing with it.',
   ]);
@@ -46,4 +47,12 @@ test('keeps an edited reason on one line, and says when details were dropped', a
     expect.stringContaining('v6: an unknown author wrote it.'),
   ]);
   expect(lines.at(-1)).toContain('is full');
+});
+
+test('only a change that a login has accepted is called tested, also among the recent changes', async () => {
+  const { harness } = openWithLogins('replaces');
+  onTestFinished(() => harness.operations.close());
+  await harness.ask(`secret rotate ${path} api-key`);
+  expect(await timeline(harness)).toContain('│ Tested with a login.');
+  expect(wordsOf(await harness.ask('secret activity'))).toContain('Tested with a login.');
 });

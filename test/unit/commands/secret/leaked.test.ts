@@ -38,10 +38,12 @@ describe('secret leaked', () => {
     const card = await harness.ask('secret leaked home media/jellyfin --reason "a lost laptop"');
     expect(shownText(card)).toMatchInlineSnapshot(`
       "· Rotate 1 value in “home” and media/jellyfin?
+        Revoke these first, because they work until you do:
+        • smtp-password in home/paperless: revoke it at your mail provider now
         Chatelaine will replace these, restart their apps and delete the old versions:
         • api-key in media/jellyfin
         You must do the rest:
-        • smtp-password in home/paperless: revoke it, and enter a new one
+        • smtp-password in home/paperless: enter a new value
         • secret-key in home/paperless: say where else it is stored
         • “token” in home/sonarr: say where else it is stored
         • db-password in home/paperless: change it in the other system, then here
@@ -49,7 +51,7 @@ describe('secret leaked', () => {
         Needs manual action:
         • db-password in home/paperless: Another system also stores this value. Change it there first, then run /secret set home/paperless db-password.
         • secret-key in home/paperless: This value might also be stored outside Vault. If it isn’t, allow it to be rotated by running /secret policy home/paperless secret-key --location vault-only. If a third party issued it, revoke it there first.
-        • smtp-password in home/paperless: A third party issued this value. Revoke it there first. Get a new one from them, then run /secret set home/paperless smtp-password.
+        • smtp-password in home/paperless: Revoke it at your mail provider now. Get a new one from them, then run /secret set home/paperless smtp-password.
         • “token” in home/sonarr: This value might also be stored outside Vault. If it isn’t, allow it to be rotated by running /secret policy home/sonarr token --location vault-only. If a third party issued it, revoke it there first.
         • home/search uses dataFrom.find, so Chatelaine can’t tell which paths it reads. Check those paths in Vault.
         It is safe to rotate a value that is stored only in Vault, such as an app’s own API key. But if a database or another system also stores the value, a rotation would lock the app out.

@@ -162,7 +162,7 @@ describe('a leaked token', () => {
   test('stays listed until it is revoked, replaced and verified', async () => {
     const harness = open();
     const preview = await harness.ask(`secret leaked ${target}`);
-    expect(shownText(preview)).toContain('Revoke it there first');
+    expect(shownText(preview)).toContain('Revoke it at Jellyfin now');
     expect(await work(harness)).toEqual([]);
     await harness.ask(preview.actions![0]!.command);
     await expectLeaked(harness, 'revoke');

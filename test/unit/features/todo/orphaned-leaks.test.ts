@@ -321,7 +321,13 @@ test('the daily pass adds the record for an earlier release’s report, and remo
   const harness = openHarness();
   const records = recordsIn(harness.leases, { clock: systemClock });
   const metadataCache = new MetadataCache({ vault: harness.vault, clock: systemClock, records });
-  const source = { metadataCache, records, secretSync: harness.cluster, clock: systemClock };
+  const source = {
+    metadataCache,
+    records,
+    secretSync: harness.cluster,
+    workloads: harness.cluster,
+    clock: systemClock,
+  };
   await onlyReport(harness, 'home/sonarr');
   for (const name of leakRecords(harness)) harness.leases.stored.delete(name);
   await onlyReport(harness, 'media/jellyfin');

@@ -329,7 +329,6 @@ describe('a requested format', () => {
     [...forgejo, '--alphabet alphanumeric', 'base64url:43', /^[a-z\d]{43}$/i, false],
     [...forgejo, '--alphabet url-safe', undefined, /^[\w.~-]{43}$/, true],
     [...forgejo, '--length 45', 'base64url:43', /^[a-z\d]{45}$/i, true],
-    [...forgejo, '', 'password:32', /^[a-z\d]{32}$/i, false],
     [...homarr, '--alphabet alphanumeric', undefined, /^(?![\da-f]+$)\w{64}$/, true],
     [...homarr, '--length 32', undefined, /^[\da-f]{32}$/, true],
     [...homarr, '--kind hex', undefined, /^[\da-f]{64}$/, false],
@@ -374,5 +373,108 @@ describe('a requested format', () => {
     const request = { target: 'media/forgejo', category: 'application' };
     chooseSources({ actor: shell, addNote: add }, [forgejo[0]], { kind: 'password', alphabet }, request);
     expect(list().map(({ code }) => code)).toEqual(codes);
+  });
+});
+
+describe('a saved format that the app refuses', () => {
+  const key = 'OAUTH2_JWT_SECRET';
+  const openForgejo = () =>
+    open(key, { ...confirmed(key), 'chatelaine-recipes': `${key}=password:32:alphanumeric` }, [
+      'forgejo/forgejo',
+    ]);
+  const rotate = `secret rotate ${app} ${key}`;
+
+  test('gives way to the app’s, with a note', async () => {
+    const { harness, value } = openForgejo();
+    expect(wordsOf(await harness.ask(rotate, shell))).toContain('the saved format doesn’t fit');
+    expect(value()).toHaveLength(43);
+  });
+
+  test('stays once a person has chosen it', async () => {
+    const { harness, value } = openForgejo();
+    await harness.ask(`${rotate} --kind password`, shell);
+    const chosen = value();
+    await harness.ask(rotate, shell);
+    expect(value()).not.toBe(chosen);
+    expect(value()).toHaveLength(32);
+  });
+
+  test.each([
+    { reads: [{ ...reads(`${app}#APP_KEY`), decoding: 'Base64' }] },
+    { renamedInTemplate: [{ from: 'APP_KEY', to: 'APP_KEY', isDerived: true }] },
+  ])('stays if the ExternalSecret changes the value: %j', async (more) => {
+    const saved = { ...confirmed('APP_KEY'), 'chatelaine-recipes': 'APP_KEY=base64:44:alphanumeric' };
+    const { harness } = open('APP_KEY', saved, ['bookstack']);
+    harness.cluster.add(externalSecret(app, [`${app}#APP_KEY`], more));
+    const card = await harness.ask(`secret rotate ${app} APP_KEY`, shell);
+    expect(card.title).toContain('Rotated');
+    expect(wordsOf(card)).not.toContain('the saved format doesn’t fit');
+  });
+});
+
+describe('a vendor’s key that has leaked', () => {
+  const key = 'OPENAI_API_KEY';
+
+  test('is to be revoked at its vendor first, and can’t be marked as Vault-only', async () => {
+    const { lines, links, actions } = await open(key).harness.ask(`secret leaked ${app}`);
+    expect(lines![1]).toContain('revoke it at OpenAI now');
+    expect(links![0]!.url).toContain('openai.com');
+    expect(actions).toHaveLength(1);
+  });
+
+  test('names its vendor in the result and on the to-do list', async () => {
+    const { harness } = open(key);
+    expect(wordsOf(await harness.ask(`secret leaked ${app} --confirm`))).toMatch(/at OpenAI now.*https:/);
+    const todo = await harness.ask(`secret todo ${app}`);
+    expect(wordsOf(todo)).toContain('revoke it at OpenAI');
+    expect(todo.links![0]!.url).toContain('openai.com');
+  });
+
+  test('isn’t covered by a location for all keys', async () => {
+    const { harness, value } = open(key);
+    await harness.ask(`secret leaked ${app} --location vault-only --confirm`);
+    expect(value()).toBe(canary);
+  });
+});
+
+describe.each([
+  ['SONARR_API_KEY', 'cuts off the clients'],
+  ['GITHUB_TOKEN', 'a value from GitHub'],
+])('a schedule for %s', (key, caution) => {
+  test.each([`${app} ${key}`, 'home/*'])('is only saved in Slack after its caution: %s', async (words) => {
+    const world = open(key, stored(key, 'vault-only'), ['sonarr:4']);
+    const isSaved = () => world.harness.vault.secrets.get(app)!.custom['chatelaine-every']!.includes('9d');
+    const question = await world.inSlack(`secret policy ${words} --every 9d --auto`);
+    expect(wordsOf(question)).toContain(caution);
+    expect(isSaved()).toBe(false);
+    expect(wordsOf(await world.inSlack(question.actions![0]!.command.line))).toContain(caution);
+    expect(isSaved()).toBe(true);
+    await unattended['the schedule'](world);
+    expect(world.value()).not.toBe(canary);
+  });
+});
+
+describe('a password that probably goes to a database’s chart', () => {
+  function openChart() {
+    const world = open('password', stored('password', 'vault-only'));
+    const { cluster } = world.harness;
+    const find = cluster.passwordsSetAtStart.bind(cluster);
+    cluster.passwordsSetAtStart = async () => ({ ...(await find()), inLikelyChart: ['password'] });
+    return world;
+  }
+  const rotate = `secret rotate ${app} password`;
+
+  test('is asked about in Slack, and rotated by a script with a warning', async () => {
+    const { harness, inSlack, value } = openChart();
+    expect(wordsOf(await inSlack(rotate))).toContain('only at its first start');
+    expect(value()).toBe(canary);
+    expect(wordsOf(await harness.ask(rotate, shell))).toContain('only at its first start');
+    expect(value()).not.toBe(canary);
+  });
+
+  test.each(Object.entries(unattended))('is skipped by %s', async (_route, run) => {
+    const world = openChart();
+    await run(world);
+    expect(world.value()).toBe(canary);
   });
 });

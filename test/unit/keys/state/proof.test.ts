@@ -158,7 +158,7 @@ describe('a generated value that no pod has run with', () => {
     scaleUp();
     await harness.ask(`secret sync ${path}`);
     expect(isReadable(7)).toBe(false);
-    expect(await history()).toContain('Verified.');
+    expect(await history()).toContain('Verified in the cluster.');
   });
 
   test('isn’t proven by a sync while only its server’s client runs', async () => {

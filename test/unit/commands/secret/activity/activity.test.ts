@@ -20,7 +20,9 @@ test('secret activity lists the visible changes and their authors, newest first'
   expect(text).toContain(`TIME: ${admin.id} froze changes to secrets in security (reason: “audit”)`);
   expect(text).toContain(`TIME: ${admin.id} unfroze changes to secrets in security`);
   expect(text).toContain('TIME: someone wrote v8 of home/sonarr');
-  expect(text).toContain(`TIME: ${mediaPerson.id} rotated api-key in media/jellyfin (v8). Verified.`);
+  expect(text).toContain(
+    `TIME: ${mediaPerson.id} rotated api-key in media/jellyfin (v8). Verified in the cluster.`,
+  );
   expect(shownText(await harness.ask('secret activity', mediaPerson))).not.toContain('home/sonarr');
   const own = shownText(await harness.ask(`secret activity --by ${mediaPerson.id}`));
   expect(own).toContain('1 change in the last 24h');

@@ -364,6 +364,14 @@ rules:
   - apiGroups: ['']
     resources: [pods]
     verbs: [list]
+  # Restart the workloads that share a budget in turn.
+  - apiGroups: [policy]
+    resources: [poddisruptionbudgets]
+    verbs: [list]
+  # Name the Jobs that Reloader runs again when a Secret changes.
+  - apiGroups: [batch]
+    resources: [jobs]
+    verbs: [list]
   # Tell the server of a login check from its clients.
   - apiGroups: ['']
     resources: [services]

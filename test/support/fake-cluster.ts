@@ -270,6 +270,10 @@ export class FakeCluster implements Cluster, SecretSync, Workloads, Databases {
     return this.serversByHost[host] === name;
   }
 
+  async budgetsOf(_workload: WorkloadName): Promise<readonly string[]> {
+    return [];
+  }
+
   async tryRestart() {
     return undefined;
   }

@@ -65,6 +65,7 @@ export function withWork(
     ],
     details: [...details, ...catalog.paths.flatMap(revocationLines), ...workLines(dismissed, now)],
     actions: [
+      ...undoActions(context, card, open),
       ...steps.filter(({ command }) => !actions.some((each) => each.command.line === command.line)),
       ...cardActions(context, card, open),
       ...items
@@ -74,6 +75,14 @@ export function withWork(
     ],
     ...(links.length > 0 && { links }),
   };
+}
+
+/** Offers the undo of a version that made a workload fail, for as long as one fails. */
+function undoActions(context: CommandContext, { state }: Card, open: readonly WorkItem[]): readonly Action[] {
+  if (state !== 'failure') return [];
+  return nextActions(
+    open.filter((each) => each.needsUndo && !each.isBeingChecked && mayWorkOn(context, each)),
+  );
 }
 
 /** Adds the buttons that stop a reminder. They come first, unless something is failing. */

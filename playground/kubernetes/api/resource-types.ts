@@ -53,6 +53,7 @@ export const resourceTypes: readonly ResourceType[] = [
   { ...custom('argoproj.io', 'Rollout'), version: 'v1alpha1' },
   builtIn('batch', 'v1', 'CronJob', 'status', 'generation'),
   builtIn('batch', 'v1', 'Job', 'status', 'generation'),
+  builtIn('policy', 'v1', 'PodDisruptionBudget', 'status', 'generation'),
   builtIn('coordination.k8s.io', 'v1', 'Lease'),
   custom('external-secrets.io', 'ExternalSecret'),
   custom('external-secrets.io', 'SecretStore'),

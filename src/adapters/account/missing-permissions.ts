@@ -32,13 +32,18 @@ export async function inspectMissingPermissions(
       ),
     ),
   );
-  const missing = checked.filter(({ allowed }) => !allowed);
+  const denied = checked.filter(({ allowed }) => !allowed);
+  const missing = denied.filter(({ permission }) => permission.without === undefined);
+  const notes = denied.flatMap(({ permission: { without, resource }, verb }) =>
+    without === undefined ? [] : findings.note(without, `the ServiceAccount can’t ${verb} ${resource}`, fix),
+  );
   if (missing.length === 0) {
     return [
       findings.ok(
         'the ServiceAccount has all required permissions',
         `${checked.length} checked with SelfSubjectAccessReview`,
       ),
+      ...notes,
     ];
   }
   const describePermissions = (isOptional: boolean): readonly string[] =>
@@ -61,6 +66,7 @@ export async function inspectMissingPermissions(
       describePermissions(true),
       findings.warning,
     ),
+    ...notes,
   ];
 }
 

@@ -11,6 +11,7 @@ import { flaggerPrimaries, secretCopies } from './copies.ts';
 import { agentWorkloads, directReaderSources } from './direct-readers.ts';
 import { type HolderSource, listHolders } from './list-holders.ts';
 import { pathWriterSources, pushSecretSource } from './push-secrets.ts';
+import { reloadedJobSource } from './reloaded-jobs.ts';
 import { explainUnusedSecrets } from './secret-users.ts';
 import { uncachedSources } from './uncached-objects.ts';
 import { podSource } from './unwatched-pods.ts';
@@ -32,7 +33,10 @@ export function createHolderSearch(context: HoldersContext): HolderSearch {
     if (now < (skippedUntil.get(source.kind) ?? now)) return [];
     const holders = await listHolders(context.api, source, call);
     if (holders === undefined) skippedUntil.set(source.kind, now + notInstalledMs);
-    return holders ?? [];
+    // The search for pods finds every Job that has the value, so Jobs that can't be read hide nothing.
+    return (holders ?? []).filter(
+      ({ reason }) => source.kind !== 'Job' || reason.code === 'rerun-by-reloader',
+    );
   }
   const otherHolders: HolderSearch['otherHolders'] = async (locations, call) => {
     context.requireCaches();
@@ -44,6 +48,7 @@ export function createHolderSearch(context: HoldersContext): HolderSearch {
       ...[...namespaces].flatMap((namespace) => [
         pushSecretSource(namespace, locations),
         podSource(context, namespace, locations),
+        ...(locations.includesReloadedJobs ? [reloadedJobSource(context, namespace, locations)] : []),
       ]),
     ];
     const limit = pLimit(maxConcurrentRequests);

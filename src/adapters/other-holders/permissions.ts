@@ -8,6 +8,13 @@ import type { DeclaredPermissions } from '../../core/ports/rbac.ts';
 export const otherHolderPermissions: DeclaredPermissions = {
   needed: [
     { group: '', resource: 'pods', verbs: ['list'] },
+    {
+      group: 'batch',
+      resource: 'jobs',
+      verbs: ['list'],
+      optional: true,
+      without: 'a plan doesn’t name the Jobs that Reloader runs again',
+    },
     { group: '', resource: 'services', verbs: ['list'], optional: true },
     { group: 'external-secrets.io', resource: 'pushsecrets', verbs: ['list'], optional: true },
     {

@@ -82,9 +82,18 @@ export function podSource(
       const reason = workload
         ? explainUse(object, createdAt, unreported(workload))
         : explain(object, { createdAt, agent: agentReadsOf(annotations), rollout });
-      if (reason === undefined) return undefined;
-      return { reason, ...(owner && { kind: oneLine(owner.kind, 63), name: oneLine(owner.name, 253) }) };
+      return reason && holderOf(reason, owner);
     },
+  };
+}
+
+function holderOf(reason: Reason, owner: Owner | undefined): ReturnType<HolderSource['inspect']> {
+  if (owner === undefined) return { reason };
+  const isJob = owner.kind === 'Job' && reason.code === 'unwatched-pods';
+  return {
+    reason: isJob ? { ...reason, isJob } : reason,
+    kind: oneLine(owner.kind, 63),
+    name: oneLine(owner.name, 253),
   };
 }
 

@@ -15,6 +15,13 @@ export const workloadPermissions: DeclaredPermissions = {
     { group: 'apps', resource: 'daemonsets', verbs: [...readVerbs, 'patch'] },
     { group: 'argoproj.io', resource: 'rollouts', verbs: [...readVerbs, 'patch'], optional: true },
     { group: 'batch', resource: 'cronjobs', verbs: readVerbs, optional: true },
+    {
+      group: 'policy',
+      resource: 'poddisruptionbudgets',
+      verbs: ['list'],
+      optional: true,
+      without: 'workloads that share a PodDisruptionBudget restart together',
+    },
     { group: '', resource: 'serviceaccounts', verbs: readVerbs, optional: true },
   ],
   dangerous: [

@@ -100,7 +100,11 @@ export function readPod(object: unknown): Pod {
     sandboxChangedAt: sandbox?.lastTransitionTime ?? undefined,
     containers: [...spec.initContainers, ...spec.containers].map((container): Container => {
       const found = statuses.find(({ name }) => name === container.name);
-      const read = { ...describeContainer(spec, container), ...readStatus(found) };
+      const read = {
+        ...describeContainer(spec, container),
+        ...readStatus(found),
+        ...(found?.state.waiting?.reason === 'CrashLoopBackOff' && { isInBackOff: true as const }),
+      };
       return found && read.startError
         ? { ...read, startErrorSecrets: secretsBehind(found, read, spec) }
         : read;

@@ -196,6 +196,7 @@ export class WorkloadIndex {
       ready: rollout.ready,
       ...(rollout.creationRefusal && { creationRefusal: rollout.creationRefusal }),
       restartMark: markOf(summary),
+      ...(summary.argo && { restartAt: summary.argo.restartAt }),
       ...fluxStateOf(summary, this.#clock.now()),
       ...(summary.setsPassword === undefined ? {} : { setsPassword: true }),
       ...(summary.isRestartReset && { isRestartReset: true }),

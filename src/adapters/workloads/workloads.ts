@@ -2,6 +2,7 @@
 
 import type { HolderSearch, Workloads } from '../../core/ports/workloads.ts';
 import { awaitRollout, watchRollout } from './await-rollout.ts';
+import { budgetsOf } from './budgets.ts';
 import type { RolloutContext } from './context.ts';
 import { listPods } from './list-pods.ts';
 import { restart, tryRestart } from './restart.ts';
@@ -23,6 +24,7 @@ export function createWorkloads(options: WorkloadsOptions): Workloads {
     pods: (scope, call) => listPods(options, scope, call),
     isServerAt: (server, workload, call) => isServerAt(options.api, server, workload, call),
     mayReachServer: (server, users, call) => mayReachServer(options.api, server, users, call),
+    budgetsOf: (workload, call) => budgetsOf(options.api, workload, call),
     restart: (workload, mark, call) => restart(options, workload, mark, call),
     tryRestart: (workload, call) => tryRestart(options, workload, call),
     watchRollout: (workload, call) => watchRollout(options, workload, call),

@@ -8,6 +8,9 @@ import { type OtherHolder, unverifiableHolder } from './state.ts';
 /** Limits the list, because it is saved in the operation's journal. */
 const maxHolders = 30;
 
+/** The reasons that don't prevent success. */
+const harmlessCodes = ['unwatched-mount', 'rerun-by-reloader'] as const;
+
 /**
  * Searches for such objects, and changes nothing. If the bot can't read a place where they might be, that place gets
  * an entry too. So an empty list means that there really are none.
@@ -29,13 +32,18 @@ export async function findOtherHolders(
     return [unverifiableHolder({ kind: '', name: 'the cluster', reason })];
   }
   const found = await workloads.otherHolders(locations, call);
-  const mounts = limitHolders(found.filter(isMountOnly), { code: 'unwatched-mount' });
+  const harmless = harmlessCodes.flatMap((code) =>
+    limitHolders(
+      found.filter(({ reason }) => reason.code === code),
+      { code },
+    ),
+  );
   return uniqueHolders([
     ...limitHolders(
-      found.filter((each) => !isMountOnly(each)),
+      found.filter(({ reason }) => harmlessCodes.every((code) => code !== reason.code)),
       { code: 'too-many-holders' },
     ),
-    ...mounts.map((each) => ({ ...each, state: 'unaffected' as const })),
+    ...harmless.map((each) => ({ ...each, state: 'unaffected' as const })),
   ]);
 }
 

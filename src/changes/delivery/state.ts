@@ -47,6 +47,8 @@ const NewPods = z.strictObject({
   oldRevisions: z.array(z.string()).optional(),
   /** The creation time of the newest pod that was verified. */
   createdUntil: z.number().optional(),
+  /** The revisions of the verified pods. A later pod with one of them belongs to the same rollout. */
+  revisions: z.array(z.string()).optional(),
   /** Only the previous release writes and reads this. */
   isProbed: z.boolean().optional(),
   /** When the last of the other workloads that use the value had switched to it. */
@@ -281,6 +283,11 @@ export type DeliveryState = Readonly<z.infer<z.ZodObject<typeof deliveryFields>>
 /** A journal from an earlier release gets the default settle time. */
 export function settleMsOf({ settleMs = 30_000 }: DeliveryState): number {
   return settleMs;
+}
+
+/** Whether the database has stopped accepting the password of the pods from before the restart. */
+export function areOldPodsLockedOut({ locksOutOldPods, databaseUsers }: DeliveryState): boolean {
+  return locksOutOldPods === true || databaseUsers.some(({ state }) => state === 'set');
 }
 
 export interface TargetedDelivery extends DeliveryState {

@@ -5,7 +5,7 @@ import { backoff } from '../../core/async/backoff.ts';
 import { isRecoverableOrFrozen } from '../../core/async/interruption.ts';
 import { retryDuringElection } from '../../core/async/retry.ts';
 import { say, suggest } from '../../core/cards/message.ts';
-import { ChatelaineError, isKnownError } from '../../core/errors.ts';
+import { adviceOf, ChatelaineError, isKnownError } from '../../core/errors.ts';
 import { VaultPath } from '../../core/names/names.ts';
 import { type Permit, permitted } from '../../core/permit.ts';
 import type { KeyTree, SecretValues, Vault } from '../../core/ports/vault.ts';
@@ -70,9 +70,13 @@ export async function writeValues(
 ): Promise<void> {
   if (isWriteFinished(progressOf(context))) return;
   const started = context.clock.monotonic();
-  for (let requests = 0; ; requests += 1) {
-    const outcome = await tryToWrite(context, values, options, requests);
-    if (outcome === undefined) continue;
+  const failures: ChatelaineError[] = [];
+  for (;;) {
+    const outcome = await tryToWrite(context, values, options, failures);
+    if (outcome instanceof ChatelaineError) {
+      failures.push(outcome);
+      continue;
+    }
     const tookMs = Math.round(context.clock.monotonic() - started);
     await context.save({ write: { ...outcome, tookMs }, ...options.withOutcome?.(outcome) });
     return;
@@ -102,13 +106,13 @@ interface Outcome {
   readonly version: number;
 }
 
-/** Makes one attempt. Returns undefined if the write must be retried. */
+/** Makes one attempt. Returns the error if the write must be retried. */
 async function tryToWrite(
   context: WriteContext,
   values: SecretValues | undefined,
   options: WriteOptions,
-  requests: number,
-): Promise<Outcome | undefined> {
+  failures: readonly ChatelaineError[],
+): Promise<Outcome | ChatelaineError> {
   const { expected } = options;
   const mayBeWritten = progressOf(context).state === 'intended';
   const newest =
@@ -116,8 +120,8 @@ async function tryToWrite(
   if (expected !== undefined && newest > expected) return { state: 'unknown', version: newest };
   if (values === undefined) throw await valuesLost(context, options, newest);
   if (expected === undefined && !mayBeWritten) await assertKeysAreNew(context, options, values);
-  if (requests === maxRequests(options)) throw noAnswer(context, options);
-  await pauseBefore(context, requests);
+  if (failures.length === maxRequests(options)) throw noAnswer(context, options, failures.at(-1));
+  await pauseBefore(context, failures.length);
   return send(context, values, options, newest);
 }
 
@@ -128,7 +132,7 @@ async function pauseBefore(context: WriteContext, requests: number): Promise<voi
 }
 
 /**
- * Sends the write. Returns undefined if the response was lost, or after a version conflict that the next attempt can
+ * Sends the write. Returns the error if the response was lost, or after a version conflict that the next attempt can
  * resolve.
  */
 async function send(
@@ -136,7 +140,7 @@ async function send(
   values: SecretValues,
   { path, expected, timeoutMs, keys = [] }: WriteOptions,
   newest: number,
-): Promise<Outcome | undefined> {
+): Promise<Outcome | ChatelaineError> {
   const { vault, call } = context;
   const mayBeWritten = progressOf(context).state === 'intended';
   const passing = retryDuringElection(context, 'read', () => context.passGate(), timeoutMs);
@@ -155,12 +159,12 @@ async function send(
   } catch (error) {
     // Treat a freeze like a refusal by Vault: nothing was sent, so the saved intent is withdrawn below.
     if (!isRecoverableOrFrozen(error, call)) throw error;
-    if (isKnownError(error, 'vault-no-answer')) return undefined;
+    if (isKnownError(error, 'vault-no-answer')) return error;
     // The only request was refused, so nothing was written.
     if (!mayBeWritten) await context.save({ write: { state: 'waiting' } });
     // Try again after a version conflict if our own earlier request may have caused it, or if new keys may be added
     // to any version.
-    if (isKnownError(error, 'vault-conflict') && (mayBeWritten || expected === undefined)) return undefined;
+    if (isKnownError(error, 'vault-conflict') && (mayBeWritten || expected === undefined)) return error;
     throw error;
   }
 }
@@ -227,13 +231,20 @@ async function valuesLost(
   });
 }
 
-function noAnswer({ vault }: WriteContext, options: WriteOptions): ChatelaineError {
+/** A response, such as a standby's redirect, may leave the outcome just as unknown as silence does. */
+function noAnswer(
+  { vault }: WriteContext,
+  options: WriteOptions,
+  last: ChatelaineError | undefined,
+): ChatelaineError {
   const { path, target } = options;
+  const check = say`Before you try again, check the current version with ${suggest('secret status', { target })}`;
+  const wasAnswered = last?.status !== undefined;
   return new ChatelaineError({
     code: 'vault-no-answer',
     activity: `writing ${vault.mount}/${path}`,
-    problem: `Vault did not respond to any of ${maxRequests(options)} requests`,
+    problem: wasAnswered ? last.problem : `Vault did not respond to any of ${maxRequests(options)} requests`,
     state: 'A new version may or may not have been written.',
-    next: say`Before you try again, check the current version with ${suggest('secret status', { target })}`,
+    next: wasAnswered ? say`${adviceOf(last)} ${check}` : check,
   });
 }

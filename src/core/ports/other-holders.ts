@@ -17,6 +17,8 @@ export interface ValueLocations {
   readonly roles?: readonly StaticRole[];
   /** Paths in the bot's KV mount for which to find the PushSecrets that write them. */
   readonly writtenPaths?: readonly VaultPath[];
+  /** Whether to find the Jobs that Reloader runs again when one of the Secrets changes. */
+  readonly includesReloadedJobs?: true;
 }
 
 export interface SecretLocation {

@@ -39,6 +39,8 @@ export interface Container {
   readonly runningSince?: number | undefined;
   /** How its latest finished run ended. */
   readonly lastExit?: ContainerExit | undefined;
+  /** Set while the kubelet delays its next start after a crash, for up to five minutes. */
+  readonly isInBackOff?: true | undefined;
   /** Present if the kubelet can't start the container. */
   readonly startError?: StartError | undefined;
   /** The Secrets that the start error may be about, such as one that lacks a key, or the pull Secrets. */

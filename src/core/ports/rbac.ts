@@ -23,6 +23,8 @@ export interface NeededPermission {
   readonly only?: BotNamespace;
   /** Set if the bot works without the permission, but gives less complete answers or skips an integration. */
   readonly optional?: true;
+  /** What happens without it, if no result depends on it. The doctor then only notes that it is missing. */
+  readonly without?: string;
 }
 
 export interface DangerousPermission {

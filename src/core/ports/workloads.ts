@@ -41,6 +41,11 @@ export interface Workloads {
   /** Whether the address leads to this workload. Returns false if the bot can't tell. */
   isServerAt(server: ServerAddress, workload: WorkloadName, call: Call): Promise<boolean>;
   /**
+   * Returns the names of the PodDisruptionBudgets that cover a workload's pods. Returns none if the bot can't tell,
+   * for example because it may not list them.
+   */
+  budgetsOf(workload: WorkloadName, call: Call): Promise<readonly string[]>;
+  /**
    * Starts a rolling restart by annotating the pod template or setting an Argo Rollout's `restartAt`, or asks Flux to
    * reconcile a Kustomization. `mark` identifies this request, so repeating the call with the same `mark` starts no
    * second rollout. Throws policy-not-enforced, kubernetes-missing, kubernetes-denied.
@@ -183,6 +188,8 @@ export interface Workload extends WorkloadName {
   readonly creationRefusal?: CreationRefusal;
   /** The annotation value with which the bot last restarted the workload. */
   readonly restartMark?: string;
+  /** For an Argo Rollout: the time of its last restart, in milliseconds. */
+  readonly restartAt?: number | undefined;
   /** When Flux last applied a Kustomization or HelmRelease, in ISO 8601. Other kinds are dated by their pods. */
   readonly appliedAt?: string;
   /** Set while Flux can't build a HelmRelease's values. */

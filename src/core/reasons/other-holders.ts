@@ -88,8 +88,15 @@ export const otherHolderReasons = {
   ),
 
   // Workloads that aren't restarted.
-  'unwatched-pods': {
-    its: 'containers read the Secret only at startup, and Chatelaine can’t restart them. Restart them yourself after a change',
+  'unwatched-pods': withParameters({ isJob: z.literal(true).optional() }, ({ isJob }) =>
+    isJob
+      ? { it: 'is still running with the value that it started with. Sync the secret once it has finished' }
+      : {
+          its: 'containers read the Secret only at startup, and Chatelaine can’t restart them. Restart them yourself after a change',
+        },
+  ),
+  'rerun-by-reloader': {
+    it: 'has a Reloader annotation, so Reloader deletes it and runs it again as soon as the Secret changes',
   },
   'unwatched-mount': {
     it: 'mounts the Secret as a file, which updates within a few minutes. If the app reads the file only at startup, restart it yourself',

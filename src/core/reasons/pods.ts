@@ -91,8 +91,9 @@ export const podReasons = {
         ? `checking that the new pods keep running for ${reason.seconds} s`
         : `waiting for old pod ${reason.terminating} to finish terminating`,
   ),
+  /** `isLaterPod` is set if the pod was created after the rollout had been verified. */
   'pod-failing': withParameters(
-    { problem: PodProblem, ...failure },
+    { problem: PodProblem, ...failure, isLaterPod: z.literal(true).optional() },
     (reason) => `${describePodProblem(reason.problem)}, and ${describeServing(reason.serving)}`,
   ),
   /** The controller created no new pod, for example because of a quota. Only the previous release reads `excuse`. */
@@ -115,8 +116,11 @@ export const podReasons = {
   ),
   /** A StatefulSet replaces no pod while one of its old pods isn't ready. */
   'update-blocked-by-pod': withParameters(
-    { pod: z.string() },
-    (reason) => `Kubernetes won’t replace pod ${reason.pod} while it isn’t ready`,
+    { pod: z.string(), isInBackOff: z.literal(true).optional() },
+    (reason) =>
+      reason.isInBackOff
+        ? `pod ${reason.pod} is in CrashLoopBackOff, and may wait five minutes for its next start`
+        : `Kubernetes won’t replace pod ${reason.pod} while it isn’t ready`,
   ),
   /** The time ran out, but new pods keep becoming ready. */
   'still-rolling-out': withParameters(
@@ -148,6 +152,10 @@ export type FailureReason = Extract<PodReason, { code: 'pod-failing' | 'pods-not
 /** Whether the reason means that the workload doesn't work. */
 export function isFailure(reason: Coded): reason is FailureReason {
   return reason?.code === 'pod-failing' || reason?.code === 'pods-not-created';
+}
+
+export function isInLaterPod(reason: Coded): boolean {
+  return isFailure(reason) && reason.code === 'pod-failing' && reason.isLaterPod === true;
 }
 
 /** Whether the pods are held up by something that no value can change, such as their image or a quota. */

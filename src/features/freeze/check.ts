@@ -124,6 +124,7 @@ const reads: PortMethods = {
     'pods',
     'mayReachServer',
     'isServerAt',
+    'budgetsOf',
     'watchRollout',
     'awaitRollout',
   ],

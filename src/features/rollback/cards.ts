@@ -1,6 +1,7 @@
 /** The cards of an automatic rollback. */
 
 import { enterAction, fixAtServer } from '../../changes/delivery/cards/login-advice.ts';
+import { blockingPodLines } from '../../changes/delivery/cards/pods.ts';
 import { describeLogins, explainRefusal } from '../../changes/delivery/logins/cards.ts';
 import { isHeldBackByLogin, nameServer } from '../../changes/delivery/logins/holders.ts';
 import type { LoginCheckProgress } from '../../changes/delivery/logins/state.ts';
@@ -151,10 +152,12 @@ function describeEffects(item: RollbackItem, status: OperationStatus): string {
 }
 
 function workingCard(item: RollbackItem, status: OperationStatus): Card {
+  const canSee = visibilityFor(item, status);
+  const restarted = item.restore?.consumers.filter(({ namespace }) => canSee(namespace)) ?? [];
   return {
     state: 'working',
     title: `Undoing the ${nameChange(item)} of ${nameValue(item)}, because it ${describeHarm(item, status)}`,
-    lines: [describeFailure(item, status)],
+    lines: [describeFailure(item, status), ...blockingPodLines(restarted)],
     steps: item.restore && restoreCard(item.restore, status).steps,
   };
 }

@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { type ConsumerProgress, isFailingConsumer } from '../../changes/delivery/state.ts';
 import type { KeyName } from '../../core/names/names.ts';
 import type { KeyPath, SecretMetadata } from '../../core/ports/vault.ts';
-import { excuseOf } from '../../core/reasons/pods.ts';
+import { excuseOf, isInLaterPod } from '../../core/reasons/pods.ts';
 import { findHazards } from '../../keys/state/restore.ts';
 
 /** Each reason completes "Chatelaine didn't roll back automatically, because …". */
@@ -24,6 +24,8 @@ const obstacles = {
   expired: 'the old value has expired',
   'not-healthy-before': 'the workload isn’t known to have been healthy before the change',
   'other-cause': 'nothing shows that the new value caused the failure',
+  'later-pod':
+    'only a pod that was created after the check fails, so the cause may be an eviction or its new node',
   'no-old-value': 'there is no earlier value',
   superseded: 'a newer version has been written since, and an undo would revert that too',
   'other-changes':
@@ -44,12 +46,15 @@ export function describeObstacle(obstacle: Obstacle): string {
 /** Whether the workload was healthy before the change, and is failing now for no other known reason. */
 export function isBrokenByChange(consumer: ConsumerProgress): boolean {
   if (!isFailingConsumer(consumer) || excuseOf(consumer.reason) !== undefined) return false;
+  // After a drain, an app may crash until its database has moved too.
+  if (isInLaterPod(consumer.reason)) return false;
   return consumer.reason.before === 'healthy' || consumer.reason.before === 'restarted';
 }
 
 /** Returns why none of the failing workloads justifies a rollback, or undefined if one does. */
 export function findObstacleInPods(consumers: readonly ConsumerProgress[]): Obstacle | undefined {
   if (consumers.some(isBrokenByChange)) return undefined;
+  if (consumers.some(({ reason }) => isInLaterPod(reason))) return 'later-pod';
   const isExcused = consumers.filter(isFailingConsumer).some(({ reason }) => excuseOf(reason) !== undefined);
   return isExcused ? 'other-cause' : 'not-healthy-before';
 }

@@ -1,6 +1,7 @@
 /** Shows the progress of an operation in a terminal. */
 
 import { type Card, plainText, stepMark } from '../../core/cards/card.ts';
+import { renderShellCommand } from '../../core/cards/shell-command.ts';
 import type { OperationSurface } from '../../core/ports/surface.ts';
 import { renderCard, sanitise, type TerminalStyle } from './render-card.ts';
 
@@ -84,7 +85,11 @@ export function createTerminalSurface(output: Output): OperationSurface {
 
 /** A working card may wait for someone to run a command, so its code can't be left out. */
 function findCode({ lines = [] }: Card): string | undefined {
-  return lines.flat().flatMap((part) => (typeof part === 'object' && 'code' in part ? part.code : []))[0];
+  const parts = lines.flat().filter((part) => typeof part === 'object');
+  return [
+    ...parts.flatMap((part) => ('code' in part ? part.code : [])),
+    ...parts.flatMap((part) => ('shell' in part ? renderShellCommand(part) : [])),
+  ][0];
 }
 
 /** The number of rows that a text takes up, as the terminal wraps long lines. */

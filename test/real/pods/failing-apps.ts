@@ -12,7 +12,7 @@ import { type AppOptions, complaint, scripts, workloadManifest } from './app-man
 import type { App } from './apps.ts';
 import type { Shown } from './chat.ts';
 import { leaked, rotate, rotateWithoutRollback } from './commands.ts';
-import { containersOf, hasCrashed, isWaiting, signal } from './pod.ts';
+import { containersOf, hasCrashed, isReady, isWaiting, signal } from './pod.ts';
 import { scenario } from './scenario.ts';
 
 const says = {
@@ -126,6 +126,23 @@ export function failingApps(): void {
       await chat.notification(new RegExp(app.id));
     },
   );
+
+  scenario('a crash after an eviction corrects the message, and offers undo', async ({ bot, apps, chat }) => {
+    const app = await apps.start({ script: scripts.crashesOnSignal });
+    const answer = await chat.send(rotate(app));
+    expect((await answer.result()).state).toBe('success');
+    const { name } = (await app.podThat('runs', () => true)).metadata;
+    const eviction = { apiVersion: 'policy/v1', kind: 'Eviction', metadata: { name } };
+    await bot.cluster.adminApi.need(
+      'POST',
+      `/api/v1/namespaces/${apps.namespace}/pods/${name}/eviction`,
+      eviction,
+    );
+    await signal(await app.podThat('replaces it', (pod) => pod.metadata.name !== name && isReady(pod)));
+    await expectCrashReport(app, await answer.until('a correction', ({ state }) => state !== 'success'));
+    expect(await app.valueInVault(3)).toBeUndefined();
+    expect((await chat.ask(`/secret status ${app.id}`)).text).toContain(`Undo ${app.id}`);
+  });
 
   const commands = {
     'a batch': (namespace: string) =>

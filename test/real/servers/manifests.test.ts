@@ -57,6 +57,8 @@ describe("the bot's cluster permissions", () => {
       'ClusterRole generators.external-secrets.io/vaultdynamicsecrets: get list watch',
       'ClusterRole cert-manager.io/certificates/status: patch',
       'ClusterRole /pods: list',
+      'ClusterRole policy/poddisruptionbudgets: list',
+      'ClusterRole batch/jobs: list',
       'ClusterRole /services: list',
       'ClusterRole external-secrets.io/pushsecrets: list',
       'ClusterRole secrets-store.csi.x-k8s.io/secretproviderclasses: list',

@@ -174,6 +174,8 @@ describe('the bot’s account can', () => {
     ['StatefulSets', '/apis/apps/v1/statefulsets'],
     ['DaemonSets', '/apis/apps/v1/daemonsets'],
     ['CronJobs', '/apis/batch/v1/cronjobs'],
+    ['Jobs', '/apis/batch/v1/jobs'],
+    ['PodDisruptionBudgets', '/apis/policy/v1/poddisruptionbudgets'],
     ['ServiceAccounts', '/api/v1/serviceaccounts'],
     ['Events', '/api/v1/events'],
     ['Pods', '/api/v1/pods'],

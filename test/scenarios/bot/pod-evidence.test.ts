@@ -183,6 +183,26 @@ describe('after the operation', () => {
     },
   );
 
+  test('a replaced pod that crashes turns it red, and the to-do list and status offer the undo', async ({
+    onTestFinished,
+  }) => {
+    const { world, rotate, card, journaled } = await open(onTestFinished, {}, {}, limits);
+    expect((await rotate()).state).toBe('success');
+    await journaled('until');
+    const pods = () =>
+      world.kubernetes.objects('Pod').filter(({ metadata }) => metadata.name.startsWith('web-'));
+    // Pods are dated in whole seconds.
+    const verifiedAt = Date.now();
+    await waitFor(() => Date.now() > verifiedAt + 1_000, 'the next second', 5_000);
+    for (const { metadata } of pods()) world.kubernetes.remove('Pod', 'media', metadata.name);
+    world.kubernetes.setBehavior(name, { crashes: 'always' });
+    expect(await card('failure')).toContain('crashes with the new api-key');
+    for (const line of ['/secret todo', `/secret status ${name}`])
+      expect(buttonsOf((await ask(world, line)).entry).map(({ text }) => text.text)).toContain(
+        `Undo ${name}`,
+      );
+  });
+
   test('no lock is held, and a later rotation’s failure isn’t blamed on this one', async ({
     onTestFinished,
   }) => {

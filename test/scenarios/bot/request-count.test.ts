@@ -47,6 +47,7 @@ test('a rotation with two ExternalSecrets and one Deployment makes only the expe
     'GET users': 4,
     'GET pods': 2,
     'GET pushsecrets': 2,
+    'GET jobs': 2,
     'PATCH externalsecrets': 2,
     // The dry run and the restart.
     'PATCH deployments': 2,

@@ -32,6 +32,7 @@ export const resources = {
   'MariaDB User': { base: '/apis/k8s.mariadb.com/v1alpha1', plural: 'users' },
   'RabbitMQ User': { base: '/apis/rabbitmq.com/v1beta1', plural: 'users' },
   Job: { base: '/apis/batch/v1', plural: 'jobs' },
+  PodDisruptionBudget: { base: '/apis/policy/v1', plural: 'poddisruptionbudgets' },
   ServiceAccount: { base: '/api/v1', plural: 'serviceaccounts' },
   Event: { base: '/api/v1', plural: 'events' },
   Lease: { base: '/apis/coordination.k8s.io/v1', plural: 'leases' },

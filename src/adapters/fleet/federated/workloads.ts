@@ -75,6 +75,11 @@ export function federateWorkloads(members: Members): Workloads {
       if (focus === undefined || members.of(workload.namespace) !== focus) return false;
       return focus.request(({ workloads }) => workloads.isServerAt(server, unqualify(workload), call));
     },
+    async budgetsOf(workload, call) {
+      const member = members.of(workload.namespace);
+      if (member.firstProblem() !== undefined) return [];
+      return member.request(({ workloads }) => workloads.budgetsOf(unqualify(workload), call));
+    },
     restart: (workload, mark, call) => baselineOf(workload, (port, name) => port.restart(name, mark, call)),
     async tryRestart(workload, call) {
       const member = members.of(workload.namespace);

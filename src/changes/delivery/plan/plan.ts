@@ -70,7 +70,7 @@ export async function previewDelivery(
   const { consumers, others } = settlePossibleConsumers(recipients, rules);
   const [policyStatusOf, unverifiable, unused] = await Promise.all([
     fetchPolicyStatuses(context, readers, consumers),
-    recipients.holders ?? findOtherHolders(context, recipients.locations),
+    recipients.holders ?? findOtherHolders(context, { ...recipients.locations, includesReloadedJobs: true }),
     findUnusedSecrets(context, readers, recipients.locations.secrets),
   ]);
   const reasonToSkip = (reader: SyncedSecret): Reason | undefined => {

@@ -18,10 +18,14 @@ export function podBaselineOf(
   );
   return {
     health: healthOf(pods, rules),
-    revisions: [...new Set(pods.flatMap(({ revision }) => revision ?? []))],
+    revisions: revisionsOf(pods),
     lastStartAt: starts.reduce((latest, each) => Math.max(latest, each), 0),
     startMs: usualStartMs(pods),
   };
+}
+
+export function revisionsOf(pods: readonly Pod[]): string[] {
+  return [...new Set(pods.flatMap(({ revision }) => revision ?? []))];
 }
 
 function healthOf(
@@ -58,7 +62,11 @@ export function oldPodReason(old: readonly Pod[]): Extract<Reason, { code: 'old-
   return pod && { code: 'old-pod-running', pod: pod.name, oldPods: old.length, isTerminating };
 }
 
-export function failureReason({ before }: ConsumerProgress, problem: PodProblem, serving: number): Reason {
+export function failureReason(
+  { before }: ConsumerProgress,
+  problem: PodProblem,
+  serving: number,
+): Extract<Reason, { code: 'pod-failing' }> {
   return { code: 'pod-failing', problem, serving, before: before?.health };
 }
 

@@ -16,7 +16,7 @@ import { countServing, findPodProblem } from '../../verdict/pod-health.ts';
 import { runningSinceOf } from '../../verdict/pod-starts.ts';
 import type { Waiting } from '../plan/restart-decision.ts';
 import { type ConsumerProgress, type DeliveryState, formatWorkload, settleMsOf } from '../state.ts';
-import { oldPodReason, runOf, withReason } from './evidence.ts';
+import { oldPodReason, revisionsOf, runOf, withReason } from './evidence.ts';
 import { inspectPods } from './recheck.ts';
 
 /** Finds what waits for an app's first values, which go into the paths that have keys. */
@@ -86,9 +86,11 @@ export async function awaitFirstStart(
   const settleMs = settleMsOf(state);
   const deadline = clock.monotonic() + state.rolloutMs + settleMs;
   let running = { runs: '', since: 0 };
+  let revisions: string[] = [];
   const judge = (pods: readonly Pod[]): Reason => {
     const reason = findObstacle(consumer, pods, clock.now());
     const runs = reason === undefined ? currentPods(pods).map(runOf).toSorted().join() : '';
+    revisions = revisionsOf(currentPods(pods));
     if (runs !== running.runs) running = { runs, since: clock.monotonic() };
     if (reason !== undefined) return reason;
     return clock.monotonic() - running.since >= settleMs
@@ -112,7 +114,7 @@ export async function awaitFirstStart(
   if (reason.code !== 'rolled-out' && !isFailure(reason)) return withReason(consumer, 'late', reason);
   // From here on, the watch counts every exit, in whichever pods exist now.
   const now = clock.now();
-  const newPods = { since: now, createdFrom: 0, createdUntil: now, runningAt: now };
+  const newPods = { since: now, createdFrom: 0, createdUntil: now, revisions, runningAt: now };
   return withReason({ ...consumer, newPods }, isFailure(reason) ? 'failed' : 'ready', reason);
 }
 

@@ -22,6 +22,7 @@ import {
 } from '../../verdict/pod-health.ts';
 import { refusedLogins } from '../logins/holders.ts';
 import {
+  areOldPodsLockedOut,
   type ConsumerProgress,
   type DeliveryState,
   isUnfinished,
@@ -29,7 +30,7 @@ import {
   settleMsOf,
 } from '../state.ts';
 import type { WaitCancellation } from './cancellation.ts';
-import { failureReason, isNewPod, oldPodReason, podsWithOldValue, runOf } from './evidence.ts';
+import { failureReason, isNewPod, oldPodReason, podsWithOldValue, revisionsOf, runOf } from './evidence.ts';
 import { findCreationRefusal, hasNoPods, notCreatedReason } from './not-created.ts';
 import type { Peers } from './peers.ts';
 import { StartProgress } from './start-progress.ts';
@@ -226,8 +227,7 @@ export class PodFollower {
 
   /** An old pod can't serve once the database has stopped accepting its password. */
   #countServing(): number {
-    const { locksOutOldPods, databaseUsers } = this.#context.state;
-    const isLockedOut = locksOutOldPods === true || databaseUsers.some(({ state }) => state === 'set');
+    const isLockedOut = areOldPodsLockedOut(this.#context.state);
     const pods = isLockedOut ? this.#pods.filter((pod) => isNewPod(pod, this.#newPods)) : this.#pods;
     return countServing(pods, this.#rules());
   }
@@ -246,7 +246,7 @@ export class PodFollower {
     return notCreatedReason(this.#context.state, this.#restart.consumer, found);
   }
 
-  /** A crashing pod reads the Secret again at its next start, but one that runs without becoming ready never does. */
+  /** A crashing pod reads the Secret again after its back-off, but one that runs without becoming ready never does. */
   #findBlockingPod(pods: readonly Pod[]): Reason | undefined {
     if (this.#restart.consumer.kind !== 'StatefulSet') return undefined;
     const blocking = podsWithOldValue(pods, this.#newPods).find(
@@ -255,7 +255,7 @@ export class PodFollower {
         !pod.isReady &&
         pod.containers.every(({ restartCount }) => restartCount === 0),
     );
-    if (blocking === undefined) return undefined;
+    if (blocking === undefined) return findPodInBackOff(pods, this.#newPods);
     const reason: Reason = { code: 'update-blocked-by-pod', pod: blocking.name };
     if (this.#lastedMs(`${blocking.name} blocks`) >= pollMs) this.#warning = reason;
     return reason;
@@ -371,9 +371,20 @@ export class PodFollower {
     return {
       ...this.#newPods,
       createdUntil,
+      revisions: revisionsOf(ready),
       peersSwitchedAt: peersSwitchedAt && Math.min(peersSwitchedAt, now),
     };
   }
+}
+
+function findPodInBackOff(pods: readonly Pod[], newPods: NewPods): Reason | undefined {
+  const waiting = pods.find(
+    (pod) =>
+      pod.phase === 'active' &&
+      !isNewPod(pod, newPods) &&
+      pod.containers.some(({ isInBackOff }) => isInBackOff),
+  );
+  return waiting && { code: 'update-blocked-by-pod', pod: waiting.name, isInBackOff: true };
 }
 
 function lastStartOf(ready: readonly Pod[]): number {

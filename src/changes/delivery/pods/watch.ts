@@ -3,12 +3,13 @@
 import { isDeepStrictEqual } from 'node:util';
 import { mapConcurrently } from '../../../core/async/map-concurrently.ts';
 import { poll } from '../../../core/async/poll.ts';
+import { ResourceName } from '../../../core/names/names.ts';
 import type { Pod } from '../../../core/ports/pods.ts';
-import { isFailure } from '../../../core/reasons/pods.ts';
+import { isFailure, isInLaterPod, type PodProblem } from '../../../core/reasons/pods.ts';
 import type { WatchContext } from '../../../engine/operation.ts';
 import { countServing, findExcusedRestart, findFailure } from '../../verdict/pod-health.ts';
-import { runningSinceOf } from '../../verdict/pod-starts.ts';
-import type { ConsumerProgress } from '../state.ts';
+import { runningSinceOf, startLimitMs } from '../../verdict/pod-starts.ts';
+import { type ConsumerProgress, formatWorkload } from '../state.ts';
 import { failureReason, withReason } from './evidence.ts';
 import { inspectPods, type RecheckContext, recheckRules, verifiedPods } from './recheck.ts';
 
@@ -19,6 +20,9 @@ const maxConcurrentLists = 8;
 /** How long the pods of a failing workload must work before it counts as recovered. */
 const recoveryMs = 30_000;
 
+/** The least time that a later pod gets to become ready. Its node may be busy with every other pod of a drained one. */
+const laterStartMs = 5 * 60_000;
+
 /** Whether the workload has pods with the new value that the bot can tell from those of a later change. */
 export function isWatched({ newPods, reason }: ConsumerProgress): boolean {
   if (newPods?.createdUntil !== undefined) return true;
@@ -27,8 +31,8 @@ export function isWatched({ newPods, reason }: ConsumerProgress): boolean {
 
 /**
  * Checks the pods that got the new value until a workload fails, recovers or has a container restarted, and then returns
- * the updated consumers. Returns undefined if nothing has changed after `timeoutMs`. Later pods are ignored, because
- * another change created them.
+ * the updated consumers. Returns undefined if nothing has changed after `timeoutMs`. The pods of a later rollout are
+ * ignored, because another change created them.
  */
 export function watchPods(
   context: PodWatchContext,
@@ -65,20 +69,68 @@ function checkWorking(
   const problem = findFailure(watched, rules);
   if (problem !== undefined)
     return withReason(consumer, 'failed', failureReason(consumer, problem, countServing(pods, rules)));
+  const later = laterPods(context, consumer, pods);
+  const laterProblem = findLaterFailure(context, consumer, later);
+  if (laterProblem !== undefined) {
+    const reason = failureReason(consumer, laterProblem, countServing(pods, rules));
+    return withReason(consumer, 'failed', { ...reason, isLaterPod: true });
+  }
   const excusedRestart = findExcusedRestart(watched, rules);
   const isNew = excusedRestart !== undefined && !isDeepStrictEqual(excusedRestart, consumer.excusedRestart);
   return isNew ? { ...consumer, excusedRestart } : consumer;
 }
 
-/** A recovered workload isn't verified, because the operation skipped the steps that follow a restart. */
-function checkFailing(
+/** Selects the pods that the same rollout has created since it was verified, as after an eviction. */
+function laterPods(
   context: RecheckContext,
   consumer: ConsumerProgress,
   pods: readonly Pod[],
+): readonly Pod[] {
+  const { createdUntil = Number.POSITIVE_INFINITY, revisions = [] } = consumer.newPods ?? {};
+  const later = pods.filter(
+    ({ createdAt, revision = '' }) => createdAt > createdUntil && revisions.includes(revision),
+  );
+  return later.length > 0 && wasRestartedAfter(context, consumer, createdUntil) ? [] : later;
+}
+
+/** The restart of an Argo Rollout is the only one that keeps the revision. */
+function wasRestartedAfter({ workloads }: RecheckContext, consumer: ConsumerProgress, time: number): boolean {
+  const { kind, namespace, secrets = [] } = consumer;
+  if (kind !== 'Rollout') return false;
+  return secrets
+    .flatMap((secret) => workloads.workloadsUsing(namespace, ResourceName.parse(secret)))
+    .some((each) => formatWorkload(each) === formatWorkload(consumer) && (each.restartAt ?? 0) > time);
+}
+
+/** A pod that waits for a node, a volume or an image hasn't met the value, and so doesn't change the result. */
+function findLaterFailure(
+  context: RecheckContext,
+  consumer: ConsumerProgress,
+  later: readonly Pod[],
+): PodProblem | undefined {
+  const rules = recheckRules(context, consumer);
+  const limitOf = (pod: Pod): number =>
+    Math.max(laterStartMs, startLimitMs(pod, consumer.before?.startMs ?? 0));
+  return later
+    .map((pod) => findFailure([pod], { ...rules, rolloutMs: limitOf(pod) }))
+    .find((problem) => problem !== undefined && problem.excuse !== 'no-pod');
+}
+
+/** A recovered workload isn't verified, because the operation skipped the steps that follow a restart. */
+function checkFailing(
+  context: PodWatchContext,
+  consumer: ConsumerProgress,
+  pods: readonly Pod[],
 ): ConsumerProgress {
+  // The failure of a verified pod is stronger evidence, which may justify a rollback.
+  if (
+    isInLaterPod(consumer.reason) &&
+    findFailure(verifiedPods(consumer, pods), recheckRules(context, consumer))
+  )
+    return checkWorking(context, consumer, pods);
   const now = context.clock.now();
   const current = pods.filter(({ phase }) => phase !== 'evicted');
-  const settled = verifiedPods(consumer, current).filter(
+  const settled = [...verifiedPods(consumer, current), ...laterPods(context, consumer, current)].filter(
     (pod) => (runningSinceOf(pod) ?? now) <= now - recoveryMs,
   );
   const serving = countServing(settled, { now, settleMs: recoveryMs });

@@ -27,7 +27,9 @@ import { awaitFirstStart, hasStartedSince } from '../pods/first-start.ts';
 import { PodFollower, type PodResult } from '../pods/follow.ts';
 import { Peers } from '../pods/peers.ts';
 import { ServerRestarts } from '../pods/servers.ts';
+import { planTurns } from '../pods/turns.ts';
 import {
+  areOldPodsLockedOut,
   type ConsumerProgress,
   type DeliveryState,
   formatWorkload,
@@ -50,6 +52,8 @@ interface Restart {
   readonly show: (consumer: ConsumerProgress) => void;
   readonly peers: Peers;
   readonly cancellation: WaitCancellation;
+  /** Lets the next workload under the same PodDisruptionBudget restart. */
+  readonly endTurn: () => void;
 }
 
 /** Finishes a restart after its rollout. It only watches, so it doesn't count towards the concurrent restarts. */
@@ -57,7 +61,8 @@ type Verification = () => Promise<ConsumerProgress>;
 
 /**
  * Restarts each workload once its Secrets and databases have the new value, and waits until its new pods have settled
- * or failed. Servers restart before their clients. Workloads that Reloader restarts are only watched unless Reloader doesn't react, and Flux objects are
+ * or failed. Servers restart before their clients, and workloads under one PodDisruptionBudget in turn.
+ * Workloads that Reloader restarts are only watched unless Reloader doesn't react, and Flux objects are
  * reconciled instead. Safe to repeat: the restart annotation gets the same value each time (by default the operation
  * ID), so no second rollout starts. A cancellation for `waitSubject` ends the wait.
  */
@@ -81,6 +86,11 @@ export async function restartConsumers(
     ),
   );
   const servers = new ServerRestarts(consumers);
+  // Pods that a server already refuses serve nobody, so waiting would only prolong the outage.
+  const takeTurn = await planTurns(
+    context,
+    areOldPodsLockedOut(state) ? [] : consumers.filter((each) => !servers.mustWait(each)),
+  );
   for (const each of consumers) {
     // After a takeover, it isn't known when a finished workload switched.
     if (each.state === 'ready') peers.report(formatWorkload(each), { phase: 'switched', at: since });
@@ -103,11 +113,12 @@ export async function restartConsumers(
         if (outcome === 'interrupted' || !isUnfinished(next)) return show(next);
         peers.report(name, { phase: 'starting' });
       }
+      const endTurn = await takeTurn(consumer);
       try {
         const verify = await limit(() => {
           show({ ...consumer, state: 'working' });
-          return restartOrWatch({ context, permit, since, show, peers, cancellation }, consumer);
-        });
+          return restartOrWatch({ context, permit, since, show, peers, cancellation, endTurn }, consumer);
+        }).finally(endTurn);
         const result = await verify();
         if (result.state !== 'ready') peers.report(name, undefined);
         show(result);
@@ -138,7 +149,9 @@ function watchIfMounted(
     uses.includes('volume') &&
     readers.some((each) => updated.has(each));
   const wasWorking = before?.health === 'healthy' || before?.health === 'restarted';
-  return getsFile && wasWorking ? { ...consumer, newPods: { since, createdUntil: since } } : consumer;
+  return getsFile && wasWorking
+    ? { ...consumer, newPods: { since, createdUntil: since, revisions: before.revisions } }
+    : consumer;
 }
 
 /** How long Reloader may take to start a rollout. It may not be running, or may not watch the namespace. */
@@ -200,7 +213,7 @@ async function awaitReloader({ context }: Restart, consumer: ConsumerProgress): 
 }
 
 async function rollOut(
-  { context, permit, since, show, peers, cancellation }: Restart,
+  { context, permit, since, show, peers, cancellation, endTurn }: Restart,
   consumer: ConsumerProgress,
 ): Promise<Verification> {
   // Each workload has its own timeout, so that a stuck rollout doesn't use up the time of queued ones.
@@ -228,11 +241,14 @@ async function rollOut(
     show: (reason) => show(withReason(working, 'working', reason)),
     peers,
     cancellation,
-    warn: (reason) =>
-      context.reply(
+    warn(reason) {
+      // The members of a cluster may only become ready once the others have the value too.
+      if (reason.code === 'pod-starting') endTurn();
+      return context.reply(
         outageWarning(context, withReason(working, 'working', reason)),
         `${reason.code} ${formatWorkload(consumer)}`,
-      ),
+      );
+    },
   });
   const rollout = follower.untilRolledOut(call);
   // A workload that waits for another mustn't keep that one in the queue.

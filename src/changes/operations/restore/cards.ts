@@ -116,7 +116,11 @@ export function incompleteTitle(state: RestoreState, status: OperationStatus): s
   if (write.state === 'unknown')
     return `Couldn’t confirm that v${write.version} of ${target} is a copy of v${restores}`;
   const { consumers } = visibleState(state, visibilityFor(state, status));
-  const failing = consumers.filter((each) => isFailingConsumer(each) || isUnready(each)).map(formatWorkload);
+  const failing = consumers
+    .filter(
+      (each) => isFailingConsumer(each) || isUnready(each) || each.reason?.code === 'update-blocked-by-pod',
+    )
+    .map(formatWorkload);
   const [refused] = refusedLogins(state);
   const unverified = refused ? `${nameServer(refused)} refuses ${refused.key}` : 'couldn’t verify the result';
   const rest =

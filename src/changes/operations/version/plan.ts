@@ -118,7 +118,7 @@ export async function planVersion(context: PlanContext, request: VersionRequest)
   const unchecked = findUncheckedClusters(context, recipients);
   const [databases, holders, deniedRestarts, mountLimit] = await Promise.all([
     findDatabaseUsage(context, { readers: recipients.readers, path, keys }, context.call),
-    findOtherHolders(context, recipients.locations),
+    findOtherHolders(context, { ...recipients.locations, includesReloadedJobs: true }),
     findDeniedRestarts(context, recipients, rules),
     vault.mountMaxVersions(context.call),
   ]);

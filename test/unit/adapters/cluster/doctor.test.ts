@@ -101,6 +101,20 @@ test('the checked permissions match the manifests', () => {
   expect(needed).toEqual(expect.arrayContaining(given));
 });
 
+test('a missing permission to list budgets is only noted', async () => {
+  const cluster = await startCluster({ objects });
+  const role = cluster.standIn.object('ClusterRole', undefined, 'chatelaine');
+  const rules = role.rules.filter(({ resources }) => !resources.includes('poddisruptionbudgets'));
+  cluster.standIn.put({ ...role, metadata: { name: 'chatelaine' }, rules });
+  await expect.poll(async () => problemsIn(await inspect(cluster))).toEqual([]);
+  expect(await inspect(cluster)).toContainEqual(
+    expect.objectContaining({
+      state: 'note',
+      evidence: 'the ServiceAccount can’t list poddisruptionbudgets',
+    }),
+  );
+});
+
 test('a healthy cluster has no problems, and the inspection changes nothing', async () => {
   const cluster = await startCluster({ objects });
   await expect.poll(async () => problemsIn(await inspect(cluster))).toEqual([]);

@@ -185,6 +185,33 @@ test('finds the objects that the cache can’t parse, if they mention the value'
   expect(await namesFound(cluster)).toEqual(['ExternalSecret shop/odd', 'HelmRelease media/later']);
 });
 
+const searchJobs = ({ adapter }: TestCluster) =>
+  adapter.workloads.otherHolders(
+    { secrets: [{ ...name('media/jellyfin'), keys: ['api-key'] }], includesReloadedJobs: true },
+    call(),
+  );
+
+test('finds the Jobs that Reloader runs again, and doesn’t ask for a restart of a running one', async () => {
+  const job = (at: string, secret: string, metadata = {}) =>
+    builderOf('batch/v1', 'Job')(
+      at,
+      { suspend: true, template: { spec: podUsing(secret, 'url') } },
+      metadata,
+    );
+  const annotations = { 'reloader.stakater.com/auto': 'true' };
+  const cluster = await clusterWith(
+    job('media/seed', 'jellyfin', { annotations }),
+    job('media/plain', 'jellyfin'),
+    job('media/other-secret', 'sonarr', { annotations }),
+    job('media/nightly-1', 'jellyfin', { annotations, ...ownedBy('batch/v1', 'CronJob', 'nightly') }),
+    pod('media/import-a', podUsing('jellyfin'), ownedBy('batch/v1', 'Job', 'import')),
+  );
+  expect(await searchJobs(cluster)).toMatchObject([
+    { name: 'import', reason: { code: 'unwatched-pods', isJob: true } },
+    { name: 'seed', reason: { code: 'rerun-by-reloader' } },
+  ]);
+});
+
 describe('a kind that the bot may not list', () => {
   function revoke({ standIn }: TestCluster, resource: string): void {
     const role = standIn.object('ClusterRole', undefined, 'chatelaine');
@@ -196,6 +223,12 @@ describe('a kind that the bot may not list', () => {
       rules,
     });
   }
+
+  test('is left out if it is Jobs', async () => {
+    const cluster = await clusterWith();
+    revoke(cluster, 'jobs');
+    expect(await searchJobs(cluster)).toEqual([]);
+  });
 
   test.each([
     ['pods', 'Pod objects'],

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { responseError } from '../../../../src/adapters/clients/vault/errors.ts';
 import {
   type WriteOptions,
   type WriteProgress,
@@ -243,5 +244,22 @@ describe('a new key', () => {
       state: expect.stringContaining('was not overwritten'),
     });
     expect(ours(told)).toEqual([]);
+  });
+});
+
+test('a write that a standby keeps redirecting names the redirect', async () => {
+  const info = { activity: 'writing', path, capability: 'patch', writes: true } as const;
+  const vault = {
+    metadata: async () => ({ currentVersion: 7 }),
+    patch: () => Promise.reject(responseError(info, { status: 307 })),
+  };
+  const call = { signal: new AbortController().signal };
+  const state = {};
+  const save = async (change) => void Object.assign(state, change);
+  const context = { state, save, vault, call, clock: sleepingClock(), passGate };
+  await expect(writeValues(context, new Map(), { target: path, path, expected: 7 })).rejects.toMatchObject({
+    code: 'vault-no-answer',
+    problem: expect.stringContaining('redirect'),
+    next: expect.stringMatching(/active node’s URL.*secret status/),
   });
 });

@@ -173,3 +173,12 @@ test('status names the cause of refused pods', async () => {
   harness.cluster.pods = async () => [];
   expect(shownText(await harness.ask('secret status media/sonarr'))).toMatch(/ResourceQuota\s+is\s+full/);
 });
+
+test('a Job that Reloader runs again is named in the plan, and leaves the rotation green', async () => {
+  const harness = openHarness();
+  const job = { kind: 'Job', namespace: 'media', name: 'seed', reason: { code: 'rerun-by-reloader' } };
+  harness.cluster.otherHolders = async ({ includesReloadedJobs }) => (includesReloadedJobs ? [job] : []);
+  const line = 'secret rotate media/jellyfin api-key';
+  expect(shownText(await harness.ask(`${line} --dry-run`))).toMatch(/media\/seed[^]*runs\s+it\s+again/);
+  expect((await harness.ask(line)).state).toBe('success');
+});

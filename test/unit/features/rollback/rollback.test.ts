@@ -8,6 +8,7 @@ import { externalSecret, workload } from '../../../support/fake-cluster.ts';
 import { fault } from '../../../support/fake-vault.ts';
 import { crashedContainer, FakeWorker, newestValue, rejectNewValues } from '../../../support/fake-worker.ts';
 import { canary, type Harness, mediaPerson, openHarness, shownText } from '../../../support/harness.ts';
+import { container, pod } from '../../../support/pods.ts';
 import { wordsOf } from '../../../support/read-card.ts';
 import { until } from '../../../support/until.ts';
 
@@ -465,4 +466,32 @@ test('a sync that restarts an app into a crash is not rolled back, because it wr
   expect(wordsOf(card)).toContain('crashed with exit code 1');
   expect(wordsOf(card)).not.toContain('automatically');
   expect(worker.jobs.size).toBe(0);
+});
+
+test('a rollback that waits for a pod’s back-off shows the command that ends the wait', async () => {
+  const { harness, lastCard } = open();
+  const { cluster } = harness;
+  const entry = cluster.workloads.find((each) => each.workload.name === 'jellyfin')!;
+  Object.assign(entry.workload, { kind: 'StatefulSet' });
+  const [pods, awaitRollout] = [cluster.pods.bind(cluster), cluster.awaitRollout.bind(cluster)];
+  const deleted = Promise.withResolvers<void>();
+  let isDeleted = false;
+  const isWaiting = () => !isDeleted && cluster.restarted.filter((each) => each === path).length > 1;
+  const containers = [container({ ...crashedContainer(), isInBackOff: true })];
+  cluster.pods = async (scope) =>
+    isWaiting() && scope.name === 'jellyfin'
+      ? [pod({ name: 'jellyfin-0', isReady: false, containers })]
+      : pods(scope);
+  cluster.awaitRollout = async (...given) => {
+    if (isWaiting()) await deleted.promise;
+    return awaitRollout(...given);
+  };
+  const result = harness.ask(rotate);
+  await until(
+    'the command',
+    () => isWaiting() && wordsOf(lastCard()).includes('kubectl delete pod -n media jellyfin-0'),
+  );
+  isDeleted = true;
+  deleted.resolve();
+  expect(wordsOf(await result)).toContain('Undid the rotation');
 });

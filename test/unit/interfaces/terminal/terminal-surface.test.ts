@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { Card } from '../../../../src/core/cards/card.ts';
+import { shell } from '../../../../src/core/cards/shell-command.ts';
 import { createTerminalSurface } from '../../../../src/interfaces/terminal/terminal-surface.ts';
 
 const call = { signal: new AbortController().signal, requestId: 'r' };
@@ -25,14 +26,17 @@ describe('an operation’s card in a terminal', () => {
     expect(written).toEqual(['● Rotating\n  … write\n', '\u001b[2A\u001b[J', '✓ Live\n  all seen\n']);
   });
 
-  test('prints the Vault command that it waits for once, also without redrawing', async () => {
-    const { surface, written } = surfaceThat(false);
-    const waiting = { ...working, lines: [[{ code: 'bao kv put -mount=kv app A=-' }]] };
-    const shown = await surface.show({}, working, call);
-    await surface.update(shown, waiting, { final: false }, call);
-    await surface.update(shown, waiting, { final: false }, call);
-    expect(written).toEqual(['● Rotating\n', expect.stringContaining('bao kv put')]);
-  });
+  test.each([{ code: 'bao kv put -mount=kv app A=-' }, shell`bao kv put`])(
+    'prints the command that it waits for once, also without redrawing',
+    async (command) => {
+      const { surface, written } = surfaceThat(false);
+      const waiting = { ...working, lines: [[command]] };
+      const shown = await surface.show({}, working, call);
+      await surface.update(shown, waiting, { final: false }, call);
+      await surface.update(shown, waiting, { final: false }, call);
+      expect(written).toEqual(['● Rotating\n', expect.stringContaining('bao kv put')]);
+    },
+  );
 
   test.each([
     [false, ['● Rotating\n', expect.stringContaining('isn’t ready'), '✓ Live\n  all seen\n']],

@@ -4,6 +4,7 @@ import { Peers } from '../../../../../src/changes/delivery/pods/peers.ts';
 import { recheckPods } from '../../../../../src/changes/delivery/pods/recheck.ts';
 import { watchPods } from '../../../../../src/changes/delivery/pods/watch.ts';
 import type { Container, Pod } from '../../../../../src/core/ports/pods.ts';
+import { findObstacleInPods } from '../../../../../src/features/rollback/conditions.ts';
 import { container, pod } from '../../../../support/pods.ts';
 
 const second = 1_000;
@@ -135,6 +136,16 @@ test('an unready old pod that blocks a StatefulSet is named at once', async () =
   expect(warned).toEqual([[1.2, reason]]);
 });
 
+test('an old pod in back-off that holds up a StatefulSet is named, without a reply', async () => {
+  const containers = [container({ ...crashed, restartCount: 5, isInBackOff: true })];
+  const context = contextWith(() => [pod({ name: 'web-0', createdAt: -second, isReady: false, containers })]);
+  const warned: unknown[] = [];
+  const warn = async (reason) => void warned.push(reason);
+  const { reason } = await follow(context, [], { warn }).untilRolledOut(context.call);
+  expect(reason).toEqual({ code: 'update-blocked-by-pod', pod: 'web-0', isInBackOff: true });
+  expect(warned).toEqual([]);
+});
+
 describe('a crash beside another workload that uses the value', () => {
   /** A pod that is started again every ten seconds, and exits at once. */
   const looping = (at: number) => {
@@ -264,6 +275,51 @@ describe('a verified workload', () => {
       [{ ...verified, newPods: undefined }],
     );
     expect(consumers).toMatchObject([{ state: 'failed' }]);
+  });
+
+  describe('with a later pod', () => {
+    const watched = { ...verified, secrets: ['app'], newPods: { ...verified.newPods, revisions: ['a'] } };
+    const later = { createdAt: second, revision: 'a' };
+    const unreadyFor = (seconds: number) => ({ ...later, isReady: false, readinessSince: -seconds * second });
+    const watch = async (consumer: object, pods: readonly Pod[], timeoutMs = 0) =>
+      (
+        await watchPods(
+          contextWith(() => pods),
+          [consumer],
+          timeoutMs,
+        )
+      )?.[0];
+
+    test.each([
+      ['fails if it crashes', crashing(later), 'failed'],
+      ['fails if it never becomes ready', pod(unreadyFor(300)), 'failed'],
+      ['waits for a slow start', pod(unreadyFor(290)), undefined],
+      ['ignores one without a node', pod({ ...unreadyFor(400), phase: 'unschedulable' }), undefined],
+      ['ignores another rollout', crashing({ ...later, revision: 'b' }), undefined],
+    ])('%s', async (_what, replacement, state) => {
+      expect((await watch(watched, [replacement]))?.state).toBe(state);
+    });
+
+    test('recovers once that pod works', async () => {
+      const failed = await watch(watched, [crashing(later)]);
+      expect((await watch(failed, [pod(later)], 60 * second))?.reason).toEqual({ code: 'recovered' });
+    });
+
+    test('only justifies a rollback once a verified pod fails too', async () => {
+      const failed = await watch({ ...watched, before: { health: 'healthy' } }, [pod(), crashing(later)]);
+      expect(findObstacleInPods([failed])).toBe('later-pod');
+      expect(findObstacleInPods([await watch(failed, [crashing(), crashing(later)])])).toBeUndefined();
+    });
+
+    test.each([
+      [0, 'failed'],
+      [second, undefined],
+    ])('follows an Argo Rollout until its next restart (%d)', async (restartAt, state) => {
+      const rollout = { ...watched, kind: 'Rollout' };
+      const context = contextWith(() => [crashing(later)]);
+      context.workloads.workloadsUsing = () => [{ ...rollout, restartAt }];
+      expect((await watchPods(context, [rollout], 0))?.[0]?.state).toBe(state);
+    });
   });
 
   test('isn’t blamed afterwards for an eviction', async () => {

@@ -1,7 +1,11 @@
-import { expect, test } from 'vitest';
+import { setImmediate } from 'node:timers/promises';
+import { describe, expect, test } from 'vitest';
 import { timedOutRollout } from '../../../../../src/adapters/workloads/rollout-outcome.ts';
 import { readWorkload } from '../../../../../src/adapters/workloads/workload.ts';
-import { openHarness, shownText } from '../../../../support/harness.ts';
+import { restartConsumers } from '../../../../../src/changes/delivery/steps/restart.ts';
+import { workload } from '../../../../support/fake-cluster.ts';
+import { admin, openHarness, shownText } from '../../../../support/harness.ts';
+import { pod } from '../../../../support/pods.ts';
 
 test.each([
   [{ 'deployment.reloader.stakater.com/paused-at': '2026-01-01T00:00:00Z' }, 'is paused by Reloader'],
@@ -21,3 +25,80 @@ test.each([
     expect(text).not.toContain('timed out');
   },
 );
+
+describe('two workloads in a namespace', () => {
+  /** Returns how many workloads had been restarted when each rollout ended. */
+  async function rotate(budgetOf: (name: string) => string, isDeleted = false) {
+    const harness = openHarness();
+    const { cluster } = harness;
+    for (const name of ['dns-a', 'dns-b']) cluster.run(workload(`media/${name}`), 'sonarr');
+    cluster.budgetsOf = async ({ name }) => (name.startsWith('dns') ? [budgetOf(name)] : []);
+    const started = () => cluster.restarted.filter((each) => each.includes('dns')).length;
+    const seen: number[] = [];
+    cluster.awaitRollout = async ({ workload: { name } }) => {
+      for (let turn = 0; turn < 20; turn += 1) await setImmediate();
+      if (name.startsWith('dns')) seen.push(started());
+      return isDeleted && name === 'dns-a' ? { state: 'gone' } : cluster.rollout;
+    };
+    await harness.ask('secret sync media/sonarr --restart');
+    return seen;
+  }
+
+  test('restart in turn if they share a PodDisruptionBudget', async () => {
+    expect(await rotate(() => 'dns')).toEqual([1, 2]);
+  });
+
+  test('restart together if each has its own', async () => {
+    expect(await rotate((name) => name)).toEqual([2, 2]);
+  });
+
+  test('both get their turn if the first rollout doesn’t finish', async () => {
+    expect(await rotate(() => 'dns', true)).toEqual([1, 2]);
+  });
+});
+
+test.each([
+  ['once the first has stalled, because it may need the second', {}, 30],
+  ['at once if the old pods are locked out', { locksOutOldPods: true }, 0],
+])('the second workload under a budget restarts %s', async (_when, more, seconds) => {
+  let now = 0;
+  const restartedAt: number[] = [];
+  const both = Promise.withResolvers<object>();
+  const call = { signal: new AbortController().signal };
+  const sleep = (ms: number) => {
+    now += ms;
+    if (now > 200_000) both.resolve({ state: 'gone' });
+    return setImmediate();
+  };
+  const planned = {
+    kind: 'StatefulSet',
+    namespace: 'media',
+    by: 'bot',
+    state: 'waiting',
+    uses: ['env'],
+    readers: [],
+  };
+  const consumers = ['a', 'b'].map((name) => ({ ...planned, name, before: { startMs: 0 } }));
+  await restartConsumers({
+    actor: admin,
+    id: 'op',
+    call,
+    within: () => call,
+    clock: { now: () => now, monotonic: () => now, sleep },
+    state: { readers: [], databaseUsers: [], consumers, rolloutMs: 300_000, ...more },
+    permissions: { allows: () => true },
+    passGate: async () => ({}),
+    update() {},
+    async reply() {},
+    workloads: {
+      budgetsOf: async () => ['shared'],
+      async restart(name) {
+        if (restartedAt.push(now) === 2) both.resolve({ state: 'gone' });
+        return { workload: name };
+      },
+      awaitRollout: () => both.promise,
+      pods: async () => [pod({ isReady: false, restartMark: 'op' })],
+    },
+  });
+  expect(restartedAt[1] / 1_000).toBeCloseTo(seconds, -1);
+});

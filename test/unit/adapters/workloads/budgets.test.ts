@@ -1,0 +1,37 @@
+import { expect, test } from 'vitest';
+import { call, name, startCluster } from '../cluster.ts';
+import { deployment, podUsing } from '../other-holders/objects.ts';
+
+const when = (key: string, operator: string, ...values: string[]) => ({
+  matchExpressions: [{ key, operator, values }],
+});
+
+const covering = {
+  'by-label': { matchLabels: { app: 'web' } },
+  empty: {},
+  exists: when('app', 'Exists'),
+  in: when('app', 'In', 'api', 'web'),
+  'not-in': when('zone', 'NotIn', 'a'),
+};
+
+const others = {
+  'other-label': { matchLabels: { app: 'api' } },
+  none: undefined,
+  absent: when('app', 'DoesNotExist'),
+};
+
+test('finds the budgets whose selectors match the pod template, and none without the permission', async () => {
+  const budgets = Object.entries({ ...covering, ...others }).map(([each, selector]) => ({
+    apiVersion: 'policy/v1',
+    kind: 'PodDisruptionBudget',
+    metadata: name(`media/${each}`),
+    spec: { minAvailable: 1, selector },
+  }));
+  const { adapter, standIn } = await startCluster({
+    objects: [deployment('media/web', podUsing('web')), ...budgets],
+  });
+  const find = () => adapter.workloads.budgetsOf({ kind: 'Deployment', ...name('media/web') }, call());
+  expect((await find()).toSorted()).toEqual(Object.keys(covering));
+  standIn.remove('ClusterRoleBinding', undefined, 'chatelaine');
+  expect(await find()).toEqual([]);
+});

@@ -34,6 +34,12 @@ const rows: Readonly<Record<WorkKind, readonly Row[]>> = {
   'key-removed': [
     ['Someone else’s write removed an encryption key.', 'You copy it back, or run `/secret sync`.'],
   ],
+  'key-missing': [
+    [
+      'A running workload needs a key that its Secret lacks, so it can’t start another pod.',
+      'The Secret gets the key, or the workload stops naming it.',
+    ],
+  ],
   placeholder: [
     [
       'You chose to enter a token later.',

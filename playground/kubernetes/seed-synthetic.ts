@@ -21,7 +21,7 @@ export function seedSynthetic(count: number, now: Date = new Date()): Kubernetes
   return { objects };
 }
 
-/** Returns a Deployment with one pod for each of the first `count` synthetic ExternalSecrets. */
+/** Returns a Deployment with one pod, which names both keys, for each of the first `count` synthetic ExternalSecrets. */
 export function syntheticWorkloads(count: number): readonly Manifest[] {
   return Array.from({ length: count }, (_, index) => {
     const { namespace, name } = placeOf(index);
@@ -29,7 +29,10 @@ export function syntheticWorkloads(count: number): readonly Manifest[] {
     const container = {
       name: 'app',
       image: 'registry.example.com/synthetic:1.0.0',
-      envFrom: [{ secretRef: { name: `${name}-secret` } }],
+      env: ['password', 'api-key'].map((key) => ({
+        name: key.toUpperCase().replace('-', '_'),
+        valueFrom: { secretKeyRef: { name: `${name}-secret`, key } },
+      })),
       readinessProbe: { httpGet: { path: '/', port: 8080 } },
     };
     return {

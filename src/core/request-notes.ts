@@ -164,6 +164,7 @@ const wording = {
   'entry-not-applied': (problems) => problems.join(' '),
   'generated-anyway': (problems) => `${problems.join(' ')} To enter a value instead, use --kind typed.`,
   'scheduled-anyway': (problems) => problems.join(' '),
+  'key-not-delivered': (problems) => problems.join(' '),
   'unsupported-path': (problems) => problems.join(' '),
   'value-lost': (losses) => `${losses.join('. ')}, until the new value overwrites it.`,
   'encryption-key-lost': (losses) =>

@@ -40,6 +40,8 @@ const atOnce: Record<{ [Name in keyof Ports]: AtOnce<Ports[Name]> }[keyof Ports]
   definingObjects: true,
   reviewedSources: true,
   workloadsUsing: true,
+  unreadyWorkloads: true,
+  secretContents: true,
   stores: true,
   session: true,
   writeCount: true,

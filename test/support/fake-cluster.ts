@@ -226,6 +226,15 @@ export class FakeCluster implements Cluster, SecretSync, Workloads, Databases {
     });
   }
 
+  /** Can't tell which keys a Secret has. */
+  secretContents() {
+    return { keys: [], readKeys: [], isComplete: false, ignoresValues: false };
+  }
+
+  unreadyWorkloads() {
+    return [];
+  }
+
   otherExternalSecrets() {
     return [];
   }

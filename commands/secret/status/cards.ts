@@ -30,6 +30,7 @@ import type { CommandContext } from '../../../src/interfaces/dispatcher/command.
 import { enterValueAction } from '../../../src/keys/answer/cards.ts';
 import { allHolders, type StatusInventory } from './inventory.ts';
 import type { PathStatus } from './reads.ts';
+import { causeOf, unmetTitle } from './references.ts';
 
 /**
  * Renames the field `Keys` to `Properties` for JSON output. Earlier releases used that label, and scripts may depend
@@ -114,7 +115,17 @@ function provideAction({ name, target }: Secret, { missing }: PathStatus): Actio
     : enterValueAction({ target: name, properties: missing });
 }
 
-function provideActions(secret: Secret, paths: readonly PathStatus[]): readonly Action[] {
+function provideActions(secret: Secret, paths: readonly PathStatus[], unmet: Inventory): readonly Action[] {
+  if (
+    unmet.some((each) => causeOf(each) === 'not-in-vault') &&
+    !paths.some(({ lost, removed }) => lost ?? removed?.length)
+  )
+    return [
+      {
+        label: 'Provide the values',
+        command: botCommand('secret new', { target: secret.name, provide: 'ask' }),
+      },
+    ];
   const isEmpty = ({ facts, lost }: PathStatus): boolean =>
     facts.errorCode === 'vault-missing' && (lost === undefined || secret.target.skipsMissing === true);
   const actions = paths
@@ -185,6 +196,22 @@ function failingTitle(name: string, verdict: Verdict, canSee: Visibility): strin
   return `${name}: ${nameOrCount(names, 'workload')} ${plural(names.length, 'is', 'are')} failing`;
 }
 
+/** A key that an app doesn't get explains its failure, and a lost value explains the missing key. */
+function headlineOf(
+  { name }: Secret,
+  {
+    verdict,
+    canSee,
+    paths,
+    unmet,
+  }: { verdict: Verdict; canSee: Visibility; paths: readonly PathStatus[]; unmet: Inventory },
+): string | undefined {
+  const visible = paths.some(({ lost }) => lost?.isCertain)
+    ? []
+    : unmet.filter((each) => isVisible(each, canSee));
+  return unmetTitle(name, visible) ?? failingTitle(name, verdict, canSee);
+}
+
 export function visibilityOf({ permissions, actor }: CommandContext, secret: Secret): Visibility {
   return visibilityFor({ target: secret.name }, { maySee: visibleNamespaces(permissions, actor) });
 }
@@ -227,6 +254,10 @@ function stateOf(
   return cardStateOf(verdict, isBroken ? 'warning' : 'info');
 }
 
+function hasRisk(paths: readonly PathStatus[], unmet: Inventory): boolean {
+  return unmet.length > 0 || paths.some(({ expiry, lost }) => expiry?.isSoon === true || lost !== undefined);
+}
+
 function isStuck({ outcome, open }: Verdict): boolean {
   return outcome === 'incomplete' || open.some(({ reason }) => reason?.code === 'reconcile-failed');
 }
@@ -235,7 +266,11 @@ export function statusCard(
   context: CommandContext,
   secret: Secret,
   paths: readonly PathStatus[],
-  { hasLastCopies, ...inventory }: StatusInventory & { readonly hasLastCopies: boolean },
+  {
+    hasLastCopies,
+    unmet,
+    ...inventory
+  }: StatusInventory & { readonly hasLastCopies: boolean; readonly unmet: Inventory },
 ): Card {
   const { name, target, readers } = visibleSecret(context, secret);
   const verdict = verdictOf(allHolders(inventory));
@@ -252,11 +287,10 @@ export function statusCard(
   );
   return {
     state: stateOf(verdict, {
-      isAtRisk:
-        hasLastCopies || paths.some(({ expiry, lost }) => expiry?.isSoon === true || lost !== undefined),
+      isAtRisk: hasLastCopies || hasRisk(paths, unmet),
       isBroken,
     }),
-    title: failingTitle(name, verdict, canSee) ?? titleOf(secret, notReady, verdict, paths),
+    title: headlineOf(secret, { verdict, canSee, paths, unmet }) ?? titleOf(secret, notReady, verdict, paths),
     lines: [
       ...paths.flatMap(({ removed = [] }) => removed),
       // If keys are missing from Vault, show those instead of the sync failures, because they are the cause.
@@ -277,16 +311,16 @@ export function statusCard(
       scopeLine(allHolders(inventory)),
     ],
     actions: [
-      ...provideActions(secret, paths),
-      ...(hasNeverSynced || missing.length > 0 ? [] : syncActions(name, verdict)),
+      ...provideActions(secret, paths, unmet),
+      ...(hasNeverSynced || missing.length > 0 ? [] : syncActions(name, verdict, unmet)),
       { label: 'Show usage', command: botCommand('secret uses', { target: name }) },
       { label: 'History', command: botCommand('secret history', { target: name }) },
     ],
   };
 }
 
-function syncActions(target: string, { outcome }: Verdict): readonly Action[] {
-  if (outcome === 'success') return [];
+function syncActions(target: string, { outcome }: Verdict, unmet: Inventory): readonly Action[] {
+  if (outcome === 'success' || unmet.some((each) => causeOf(each) !== 'not-synced')) return [];
   const command = botCommand('secret sync', { target });
   return [{ label: 'Sync', command, ...(outcome === 'incomplete' && { style: 'primary' as const }) }];
 }

@@ -67,6 +67,8 @@ export interface PathStatus {
   /** The keys that the ExternalSecret reads from this path, but Vault doesn't have. */
   readonly missing: readonly KeyName[];
   readonly known: boolean;
+  /** Every top-level key, including those whose names the bot doesn't accept. */
+  readonly topKeys?: readonly string[];
   /** Set if the Secret may have the last copy of a value. The lines say so, and how to get it back. */
   readonly lost?: { readonly isCertain: boolean; readonly lines: readonly Text[] } | undefined;
   /** Names the ordinary keys that a workload loses at its next start. */
@@ -116,6 +118,7 @@ export async function readPath(
       newest: newestVersion(path, metadata),
       parsing: await findUnverifiedParsing(context, { path, metadata }),
       missing,
+      topKeys: [...tree.keys()],
       ...(loss ? { lost: loss } : await readRemoval(context, secret, { path, metadata })),
       known: true,
       facts: {

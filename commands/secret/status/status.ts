@@ -18,6 +18,7 @@ import { takeInventory } from './inventory.ts';
 import { readLastCopies, withLastCopies } from './last-copies.ts';
 import { loginHolders, loginTestFacts } from './logins.ts';
 import { readDynamicRole, readPath, readStaticRole } from './reads.ts';
+import { findUnmetReferences } from './references.ts';
 import { unreadStatus } from './unread.ts';
 import { issuerFacts, whileBeingChecked, withWork } from './work.ts';
 
@@ -73,15 +74,22 @@ export const status = defineCommand({
     const isReady = secret.target.ready.status === 'True';
     const isWaiting =
       !isReady && (await secretsAwaitingValues(context.gitops, context.call)).has(secret.name);
-    const inCluster = await takeInventory(context, secret, paths);
+    const [inCluster, unmet] = await Promise.all([
+      takeInventory(context, secret, paths),
+      findUnmetReferences(context, secret, paths),
+    ]);
     const inventory = {
       ...inCluster,
-      others: [...inCluster.others, ...loginHolders(context, secret.name, work)],
+      others: [
+        ...unmet,
+        ...inCluster.others.filter(({ reason }) => reason?.code !== 'key-not-delivered'),
+        ...loginHolders(context, secret.name, work),
+      ],
     };
     const card = isWaiting
       ? awaitingValueCard(secret, paths)
       : whileBeingChecked(
-          statusCard(context, secret, paths, { ...inventory, hasLastCopies: copies.length > 0 }),
+          statusCard(context, secret, paths, { ...inventory, unmet, hasLastCopies: copies.length > 0 }),
           work,
         );
     const lines = [...(card.lines ?? []), ...uncheckedLines(unsignedSources(context, secret))];

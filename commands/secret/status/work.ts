@@ -38,7 +38,7 @@ export function withWork(
   // The card already describes these in more detail.
   const described: readonly WorkKind[] = isGreen
     ? ['overdue', 'paused']
-    : ['overdue', 'paused', 'sync-failing', 'key-removed', 'undelivered'];
+    : ['overdue', 'paused', 'sync-failing', 'key-removed', 'key-missing', 'undelivered'];
   // An undelivered item with a key is about its old value, which the card doesn't describe.
   const items = open.filter(
     ({ kind, key, obstacle }) =>

@@ -84,6 +84,8 @@ export class SecretIndex {
   readonly #annotatedTargets = new MultiMap();
   /** Maps a target Secret to the ExternalSecrets that put Flux's watch label on it. */
   readonly #watchedTargets = new MultiMap();
+  /** Maps a target Secret to the ExternalSecrets that write to it without owning it. */
+  readonly #sharedTargets = new MultiMap();
   readonly #withFind = new Set<string>();
   #all: readonly SyncedSecret[] | undefined;
 
@@ -102,6 +104,7 @@ export class SecretIndex {
     for (const store of storesOf(summary)) this.#byStore.add(store, key);
     if (summary.toolAnnotations !== undefined) this.#annotatedTargets.add(targetOf(summary), key);
     if (summary.watchedByFlux) this.#watchedTargets.add(targetOf(summary), key);
+    if (summary.creationPolicy !== 'Owner') this.#sharedTargets.add(targetOf(summary), key);
     this.#stale.add(key);
   }
 
@@ -300,7 +303,11 @@ export class SecretIndex {
     if (this.all().length === this.#summaries.size) return [];
     return [...this.#summaries]
       .filter(([key, { deleting }]) => !deleting && !this.#resolvedSecrets.has(key))
-      .map(([, summary]) => ({ ...summary.name, reason: this.#whyOther(summary) }));
+      .map(([, summary]) => ({
+        ...summary.name,
+        store: summary.references[0]?.store ?? summary.store,
+        reason: this.#whyOther(summary),
+      }));
   }
 
   #whyOther({ name, references: [first] }: SecretSummary): OtherExternalSecret['reason'] {
@@ -469,6 +476,11 @@ export class SecretIndex {
     return this.#watchedTargets.has(`${namespace}/${secret}`);
   }
 
+  /** Whether something else may write to the ExternalSecret's Secret. */
+  hasSharedTarget(summary: SecretSummary): boolean {
+    return this.#sharedTargets.has(targetOf(summary));
+  }
+
   isArgoCdCredential(namespace: QualifiedNamespace, secret: ResourceName): boolean {
     const target = `${namespace}/${secret}`;
     return [...this.#summaries.values()].some((each) => each.isArgoCdCredential && targetOf(each) === target);
@@ -526,6 +538,7 @@ export class SecretIndex {
     for (const store of storesOf(summary)) this.#byStore.delete(store, key);
     this.#annotatedTargets.delete(targetOf(summary), key);
     this.#watchedTargets.delete(targetOf(summary), key);
+    this.#sharedTargets.delete(targetOf(summary), key);
   }
 }
 

@@ -3,6 +3,7 @@
 import type { ObjectName } from '../../core/names/names.ts';
 import type { NamespacedObject } from '../../core/ports/deployer.ts';
 import type { SecretSync } from '../../core/ports/secret-sync.ts';
+import { findContents } from './effects/contents.ts';
 import { predictEffects } from './effects/predict.ts';
 import { type HealthSources, OperatorHealth } from './health.ts';
 import { SecretIndex } from './secret-index.ts';
@@ -36,6 +37,7 @@ export function createSecretSync(options: SecretSyncOptions): SecretSync {
     secretOwners: (namespace, name) => completeIndex().ownersIn(namespace, name),
     readersOf: (path) => completeIndex().readersOf(path),
     predictEffects: async (write, vault, call) => predictEffects(completeIndex(), write, vault, call),
+    secretContents: (reader, keysAt) => findContents(completeIndex(), reader, keysAt),
     foreignReadersOf: (write) => completeIndex().foreignReadersOf(write),
     readersOfRole(role) {
       options.requireLogins();

@@ -2,7 +2,8 @@
 
 import { posix } from 'node:path';
 import { z } from 'zod';
-import type { SecretReference } from '../../core/ports/workloads.ts';
+import { compactList } from '../../core/compact-list.ts';
+import type { RequiredSecret, SecretReference } from '../../core/ports/workloads.ts';
 import { boundedText, intern, listOf, truncateText } from '../clients/kubernetes/fields.ts';
 
 export interface NamedReference extends SecretReference {
@@ -154,6 +155,29 @@ function envReferences({ env, envFrom }: PodSpec['containers'][number]): readonl
     ),
     ...envFrom.map(({ secretRef }) => ({ secret: secretRef.name, use: 'env' as const })),
   ];
+}
+
+/** Leaves out optional references. The kubelet also ignores a volume that no container mounts, and a missing `subPath`. */
+export function requiredSecretsOf({
+  containers,
+  initContainers,
+  volumes,
+}: PodSpec): readonly RequiredSecret[] {
+  const all = [...initContainers, ...containers];
+  const mounted = new Set(all.flatMap(({ volumeMounts }) => volumeMounts.map(({ name }) => name)));
+  const uses = [
+    ...all.flatMap(({ env }) =>
+      env.map(({ valueFrom: { secretKeyRef } }) => ({ ...secretKeyRef, items: [secretKeyRef] })),
+    ),
+    ...all.flatMap(({ envFrom }) => envFrom.map(({ secretRef }) => ({ ...secretRef, items: [] }))),
+    ...volumes.filter(({ name }) => mounted.has(name)).flatMap(secretSourcesOf),
+  ].filter(({ name, optional: isOptional }) => name !== '' && isOptional !== true);
+  return compactList(
+    [...Map.groupBy(uses, ({ name }) => name)].map(([secret, group]) => {
+      const keys = new Set(group.flatMap(({ items }) => (items ?? []).map(({ key }) => key)));
+      return { secret, keys: compactList([...keys].slice(0, maxKeys).map(intern)) };
+    }),
+  );
 }
 
 /** Whether the container names the Secret, but would also start without it. */

@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import { ResourceName } from '../../core/names/names.ts';
 import type { Container, ContainerExit, ContainerReference, Pod, StartError } from '../../core/ports/pods.ts';
-import { isFixedAtStart, type SecretReference } from '../../core/ports/workloads.ts';
+import { isFixedAtStart, readsAnyKey, type SecretReference } from '../../core/ports/workloads.ts';
 import { restartAnnotation } from '../clients/kubernetes/api.ts';
 import { boundedText, listOf, StringMap } from '../clients/kubernetes/fields.ts';
 import { parseManifest } from '../clients/kubernetes/parse-manifest.ts';
@@ -17,9 +17,9 @@ const Time = z.iso.datetime({ offset: true }).transform(Date.parse);
 const Complaint = z
   .string()
   .transform((message) => ({
-    secrets: /^(?:couldn't find key \S+ in Secret [^/\s]+\/|secret ")([a-z0-9.-]{1,253})/
-      .exec(message)
-      ?.slice(1),
+    ...(/^(?:couldn't find key (?<key>\S{1,253}) in Secret [^/\s]+\/|secret ")(?<secret>[a-z0-9.-]{1,253})/.exec(
+      message,
+    )?.groups as { readonly secret?: string; readonly key?: string } | undefined),
     isAboutVariable: /invalid UTF-8|null? byte|setenv: invalid|argument list too long/.test(message),
   }))
   .optional()
@@ -106,7 +106,7 @@ export function readPod(object: unknown): Pod {
         ...(found?.state.waiting?.reason === 'CrashLoopBackOff' && { isInBackOff: true as const }),
       };
       return found && read.startError
-        ? { ...read, startErrorSecrets: secretsBehind(found, read, spec) }
+        ? { ...read, startErrorSecrets: secretsBehind(found, read, spec), ...lackOf(found, read) }
         : read;
     }),
   };
@@ -227,6 +227,20 @@ function readStatus(
   };
 }
 
+/** Only keeps a reference that the container has. */
+function lackOf(
+  { state: { waiting } }: ContainerStatus,
+  { references }: Container,
+): Pick<Container, 'lacks'> {
+  const { secret, key } = waiting?.message ?? {};
+  const found = references.find(
+    (each) => each.secret === secret && (key === undefined || readsAnyKey(each, [key])),
+  );
+  return found && waiting?.reason === 'CreateContainerConfigError'
+    ? { lacks: { secret: found.secret, key } }
+    : {};
+}
+
 /** Returns the Secrets that a container's start error may be about. */
 function secretsBehind(
   { state, lastState }: ContainerStatus,
@@ -235,7 +249,7 @@ function secretsBehind(
 ): readonly string[] {
   const { reason = '', message } = state.waiting ?? {};
   if (['ErrImagePull', 'ImagePullBackOff'].includes(reason)) return imagePullSecrets.map(({ name }) => name);
-  if (reason === 'CreateContainerConfigError') return message?.secrets ?? [];
+  if (reason === 'CreateContainerConfigError') return [message?.secret ?? []].flat();
   // The hook runs inside the container. The runtime rejects a variable with a NUL byte, without naming its Secret.
   const reports = [state.waiting, state.terminated, lastState.terminated];
   const isAboutValues =

@@ -8,6 +8,7 @@ import {
   isWatchedByReloader,
   type SecretReference,
   secretUses,
+  type UnreadyWorkload,
   type Workload,
   type WorkloadKind,
   type WorkloadName,
@@ -42,6 +43,7 @@ export class WorkloadIndex {
   readonly #rolloutsByTemplate = new MultiMap();
   readonly #summaries = new Map<string, WorkloadSummary>();
   readonly #bySecret = new MultiMap();
+  readonly #unready = new Map<string, UnreadyWorkload>();
   readonly #byAccount = new MultiMap();
   readonly #accountsBySecret = new MultiMap();
   readonly #accounts = new Map<string, PullAccount>();
@@ -97,6 +99,9 @@ export class WorkloadIndex {
     const key = keyOf(summary.workload);
     const { namespace } = summary.workload;
     this.#summaries.set(key, summary);
+    const { requires = [], rollout } = summary;
+    if (requires.length > 0 && rollout.ready < rollout.total)
+      this.#unready.set(key, { ...summary.workload, requires, revision: rollout.revision });
     const part = operatorPartOf(summary);
     if (part !== undefined) this.#operatorParts.set(key, { part, summary });
     for (const secret of secretNamesOf(summary)) this.#bySecret.add(`${namespace}/${secret}`, key);
@@ -113,6 +118,7 @@ export class WorkloadIndex {
       this.#byAccount.delete(`${namespace}/${summary.imagePullAccount}`, key);
     this.#summaries.delete(key);
     this.#operatorParts.delete(key);
+    this.#unready.delete(key);
   }
 
   putAccount(account: PullAccount): void {
@@ -134,6 +140,10 @@ export class WorkloadIndex {
 
   summary(workload: WorkloadName): WorkloadSummary | undefined {
     return this.#summaries.get(keyOf(workload));
+  }
+
+  unready(): readonly UnreadyWorkload[] {
+    return [...this.#unready.values()];
   }
 
   /** The workloads whose pods get secrets from the Vault Agent Injector. */
@@ -203,6 +213,7 @@ export class WorkloadIndex {
       createdAt: summary.createdAt,
       controller: summary.controller,
       ...(summary.images && { images: summary.images }),
+      ...requiredKeysIn(summary, secret),
       ...encryptionKeysIn(summary, secret),
       ...knownVariablesIn(summary, secret),
       ...serverKeysIn(summary, secret),
@@ -282,6 +293,11 @@ function markOf({ workload, rollout, mark, flux, argo }: WorkloadSummary): strin
       ? evaluateRollout(workload.kind, rollout, 0)?.state === 'ready'
       : flux.isHandled && flux.ready.status === 'True';
   return isComplete ? mark : undefined;
+}
+
+function requiredKeysIn({ requires }: WorkloadSummary, secret: string): Pick<Workload, 'requiredKeys'> {
+  const keys = requires?.find((each) => each.secret === secret)?.keys ?? [];
+  return keys.length === 0 ? {} : { requiredKeys: keys };
 }
 
 function encryptionKeysIn(

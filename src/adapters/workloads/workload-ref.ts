@@ -26,6 +26,7 @@ export function withTemplateOf(
     images,
     ownPasswords,
     encryptionKeys,
+    requires: deployment.requires,
     knownVariables: deployment.knownVariables,
     servedKeys: deployment.servedKeys,
     rereadSecrets: deployment.rereadSecrets,

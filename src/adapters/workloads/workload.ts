@@ -5,6 +5,7 @@ import { Namespace, type ObjectName, ResourceName } from '../../core/names/names
 import {
   isReconciled,
   type ReconciledKind,
+  type RequiredSecret,
   type WorkloadKind,
   type WorkloadName,
 } from '../../core/ports/workloads.ts';
@@ -23,7 +24,7 @@ import { type ArgoRollout, argoRevision, readArgoRollout } from './argo-rollouts
 import { creationRefusalOf } from './creation-refusal.ts';
 import { type Environment, environmentsOf } from './overrides.ts';
 import { isInitialPasswordValue, type OwnPassword, ownPasswordsOf } from './own-passwords.ts';
-import { type NamedReference, PodSpec, secretReferencesOf } from './pod-spec.ts';
+import { type NamedReference, PodSpec, requiredSecretsOf, secretReferencesOf } from './pod-spec.ts';
 import { type ProgramFacts, programFactsOf } from './programs.ts';
 import { isPausedByReloader, type ReloaderSettings, reloaderSettings } from './reloader.ts';
 import { type SecretKey, type SecretVariable, secretVariablesOf } from './variables.ts';
@@ -37,6 +38,8 @@ export interface WorkloadSummary extends ProgramFacts {
   readonly resourceVersion: string;
   readonly createdAt?: number | undefined;
   readonly references: readonly NamedReference[];
+  /** Absent for a Flux object. */
+  readonly requires?: readonly RequiredSecret[] | undefined;
   /** A label selector that matches at least all of its pods. */
   readonly selector?: string | undefined;
   /** The ServiceAccount whose image pull Secrets its pods get. Absent if the pods name their own. */
@@ -187,6 +190,7 @@ function summarisePods(kind: WorkloadKind, object: unknown): WorkloadSummary {
     uid: metadata.uid,
     resourceVersion: metadata.resourceVersion,
     references: secretReferencesOf(pod),
+    requires: requiredSecretsOf(pod),
     selector: selectorOf(manifest),
     ...(pod.imagePullSecrets.length > 0 ? {} : { imagePullAccount: pod.serviceAccountName || 'default' }),
     reloader,

@@ -20,6 +20,7 @@ export function createWorkloads(options: WorkloadsOptions): Workloads {
       options.requireWorkloads();
       return options.index.using(namespace, secret);
     },
+    unreadyWorkloads: () => options.index.unready(),
     ...options.holderSearch,
     pods: (scope, call) => listPods(options, scope, call),
     isServerAt: (server, workload, call) => isServerAt(options.api, server, workload, call),

@@ -22,6 +22,7 @@ import { unresolvedLinks } from '../../features/incidents/link/incidents.ts';
 import type { SyncSources } from '../../features/incidents/link/observe.ts';
 import type { SharedMonitorOptions } from '../../features/incidents/monitor-options.ts';
 import { firstMounts } from '../../features/incidents/named-vault.ts';
+import { monitorReferences } from '../../features/incidents/reference/alert.ts';
 import { resyncPortOf } from '../../features/incidents/resync/mounts.ts';
 import { ResyncLoop, type ResyncOptions } from '../../features/incidents/resync/resync.ts';
 import { type MonitoredVault, monitorSeals } from '../../features/incidents/seal/alert.ts';
@@ -43,7 +44,10 @@ export interface MountOptions
     Pick<ReminderOptions, 'metadataCache' | 'workloads'>,
     Pick<FailureSources, 'missingKeys' | 'reportsFailure'> {
   readonly vault: MonitoredVault['vault'] & LeakMount['vault'];
-  readonly secretSync: ResyncOptions['secretSync'] & FailureSources['secretSync'] & SyncSources['secretSync'];
+  readonly secretSync: ResyncOptions['secretSync'] &
+    FailureSources['secretSync'] &
+    SyncSources['secretSync'] &
+    ReminderOptions['secretSync'];
   /** For the messages about new apps. Without it, they get the ordinary alert. */
   readonly ports?: View;
   /** The settings for scheduled rotation. Absent if no hours are configured for it. */
@@ -136,6 +140,7 @@ function withoutSealFailures(
 ): ReminderOptions['secretSync'] {
   return {
     externalSecrets: () => secretSync.externalSecrets(),
+    secretContents: (reader, keysAt) => secretSync.secretContents(reader, keysAt),
     async failures(call) {
       const hasAlert = seals.some(
         ({ vault, monitor }) => vault.name === vaultName && isResyncOutstanding(monitor.store.state),
@@ -200,6 +205,7 @@ function createMonitors(options: AlertOptions, mounts: readonly WatchedMount[]) 
   const all = [
     ...[...seals, ...failures].map(({ monitor }) => monitor),
     ...seals.map(({ data }) => data.monitor),
+    ...mounts.map(({ ports, instance }) => ports && monitorReferences(shared, ports, instance)),
     sync,
     certificates,
     snapshots,

@@ -7,6 +7,7 @@ import type { PlanContext } from '../delivery/plan/context.ts';
 import { possibleChanges, predictRecipients, type Recipients } from '../delivery/plan/recipients.ts';
 import { findOverrideHolders } from '../overrides/holders.ts';
 import { findReading } from '../reading/reading.ts';
+import { findUnreachedHolders } from '../references/holders.ts';
 
 /**
  * Reads key names from Vault. `isWholePath` means that most of the keys don't change, so a setting that a workload
@@ -37,5 +38,6 @@ export async function recipientsOfKeys(
     possibleChanges(await secretSync.predictEffects({ ...write, keys: [key] }, vault, call));
   const changesByKey = async () => (keys.length === 1 ? [changes] : Promise.all(keys.map(changesOf)));
   const overrides = await findOverrideHolders(context, { path, changes, changesByKey });
-  return { ...recipients, others: [...(recipients.others ?? []), ...overrides] };
+  const unreached = findUnreachedHolders(context, write);
+  return { ...recipients, others: [...(recipients.others ?? []), ...overrides, ...unreached] };
 }

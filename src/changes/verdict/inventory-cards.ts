@@ -30,7 +30,7 @@ export function describeHidden(hidden: number): string {
 const maxReasons = 3;
 
 /** Returns one line for each distinct reason, with the names of the objects that it applies to. */
-export function reasonsOf(holders: Inventory): readonly string[] {
+export function reasonsOf(holders: readonly NamedReason[]): readonly string[] {
   const groups = [...Map.groupBy(holders, ({ reason }) => reason && describeReason(reason)).values()];
   const rest = groups.slice(maxReasons).flat();
   return [
@@ -60,7 +60,7 @@ export function labelHolder({ name, reason }: NamedReason): string {
   return typeof phrase === 'object' && 'complete' in phrase ? text : `${name}: ${text}`;
 }
 
-export function nameHolders(holders: Inventory): string {
+export function nameHolders(holders: readonly NamedReason[]): string {
   return nameOrCount(
     holders.map(({ name }) => name),
     'object',

@@ -45,6 +45,8 @@ export interface Container {
   readonly startError?: StartError | undefined;
   /** The Secrets that the start error may be about, such as one that lacks a key, or the pull Secrets. */
   readonly startErrorSecrets?: readonly string[] | undefined;
+  /** The Secret, or the key in it, whose absence the kubelet gives as the start error. */
+  readonly lacks?: { readonly secret: string; readonly key: string | undefined } | undefined;
 }
 
 export interface ContainerReference {

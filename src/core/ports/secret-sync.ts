@@ -43,6 +43,8 @@ export interface SecretSync {
    * other than a denial.
    */
   predictEffects(write: VaultWrite, vault: OutlineSource, call: Call): Promise<readonly SecretEffect[]>;
+  /** Works out which keys an ExternalSecret's Secret has after a sync. Makes no request. Throws cache-not-ready. */
+  secretContents(reader: ObjectName, keysAt: KeysAt): SecretContents;
   /** The ExternalSecrets that may read the written keys through a store that isn't known to use the bot's Vault. */
   foreignReadersOf(write: VaultWrite): readonly ForeignReader[];
   /** The ExternalSecrets that read the password of a static role in the Vault database engine. */
@@ -108,6 +110,19 @@ export interface VaultWrite {
   readonly tree?: KeyTree | undefined;
 }
 
+/** Returns a path's top-level keys, or undefined if they are unknown. */
+export type KeysAt = (path: VaultPath) => readonly string[] | undefined;
+
+export interface SecretContents {
+  readonly keys: readonly string[];
+  /** False if the Secret may have other keys too, for example because something else writes to it. */
+  readonly isComplete: boolean;
+  /** The known names of the values before the template is applied. */
+  readonly readKeys: readonly string[];
+  /** Whether its template certainly uses none of the values. */
+  readonly ignoresValues: boolean;
+}
+
 /** The part of Vault that lists paths and keys. */
 export type OutlineSource = Pick<Vault, 'mount' | 'versionKeys' | 'list' | 'metadata'>;
 
@@ -133,6 +148,7 @@ export type SecretEffect = { readonly reader: SyncedSecret } & (
 
 export interface OtherExternalSecret extends ObjectName {
   readonly reason: 'other-mount' | 'kv-v1' | 'other-vault' | 'other-provider' | 'store-missing' | 'no-store';
+  readonly store: SyncedSecret['store'];
 }
 
 export interface ForeignReader extends ObjectName {

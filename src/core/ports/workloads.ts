@@ -16,6 +16,8 @@ export type HolderSearch = Pick<Workloads, 'otherHolders' | 'explainUnusedSecret
 export interface Workloads {
   /** The workloads that use a Secret. Each is listed once, with all the ways in which it uses the Secret. */
   workloadsUsing(namespace: QualifiedNamespace, secret: ResourceName): readonly Workload[];
+  /** The workloads that require a Secret, and have a pod that isn't ready. It doesn't search the cache. */
+  unreadyWorkloads(): readonly UnreadyWorkload[];
   /**
    * Finds the objects that may get a value by a route that the bot can't verify, such as a copy of a Secret. If the
    * bot can't list a kind that is installed, the result has an entry for that whole kind, because any of its objects
@@ -87,6 +89,18 @@ export interface RestartDenial {
 
 export interface WorkloadName extends ObjectName {
   readonly kind: WorkloadKind;
+}
+
+/** A Secret without which a pod can't start, and the keys that it must have. */
+export interface RequiredSecret {
+  readonly secret: string;
+  readonly keys: readonly string[];
+}
+
+export interface UnreadyWorkload extends WorkloadName {
+  readonly requires: readonly RequiredSecret[];
+  /** Changes with its pod template. */
+  readonly revision?: string | undefined;
 }
 
 export type PodScope = WorkloadName | Pick<WorkloadName, 'namespace'>;
@@ -165,6 +179,8 @@ export interface Workload extends WorkloadName {
    * of those ways.
    */
   readonly references?: readonly SecretReference[];
+  /** The Secret's keys without which its pods can't start. Absent if there are none. */
+  readonly requiredKeys?: readonly string[];
   /**
    * Set if the workload uses none of the Secret keys that change. If it is set up for Reloader, Reloader restarts it
    * anyway, because Reloader watches the whole Secret.

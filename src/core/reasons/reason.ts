@@ -14,6 +14,7 @@ import { mergeReasons } from './merges.ts';
 import { otherHolderReasons } from './other-holders.ts';
 import { clauseOf, type Phrase } from './phrase.ts';
 import { podReasons } from './pods.ts';
+import { referenceReasons } from './references.ts';
 import { removalReasons } from './removals.ts';
 import { rolloutReasons } from './rollouts.ts';
 import { secretUserReasons } from './secret-users.ts';
@@ -33,6 +34,7 @@ const reasons = {
   ...skipReasons,
   ...otherHolderReasons,
   ...secretUserReasons,
+  ...referenceReasons,
   ...leakReasons,
   ...loginCheckReasons,
   ...removalReasons,

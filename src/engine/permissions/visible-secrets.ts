@@ -296,7 +296,8 @@ function findByFullName(
     (named && cluster === undefined ? namesakesOf(secretSync, named).find(mayKnow) : named) ??
     visible.find(makes);
   if (found !== undefined) return found;
-  if (secretSync.secretOwners(objectName.namespace, objectName.name).some(mayKnow)) throw notInMount(target);
+  const owner = secretSync.secretOwners(objectName.namespace, objectName.name).find(mayKnow);
+  if (owner !== undefined) throw notInMount(target, secretSync, owner);
   throw noSuchSecret(target, similarNames(secretSync, permissions, actor, objectName));
 }
 
@@ -308,13 +309,26 @@ function parseFullName(target: string): ObjectName {
   return { namespace: namespace.data, name: name.data };
 }
 
-function notInMount(target: string): ChatelaineError {
+function notInMount(target: string, secretSync: SecretSync, owner: ObjectName): ChatelaineError {
+  const other = secretSync
+    .otherExternalSecrets()
+    .find((each) => formatObjectName(each) === formatObjectName(owner));
+  const store = other?.store.name ? `${other.store.kind} ${quote(other.store.name)}` : undefined;
+  const words =
+    other?.reason === 'store-missing'
+      ? {
+          problem: `that ExternalSecret names the ${store}, which doesn’t exist`,
+          next: 'Correct the name and the kind in its `secretStoreRef`, or create the store.',
+        }
+      : {
+          problem: 'that ExternalSecret doesn’t read from a Vault mount that you can manage with Chatelaine',
+          next: `${store ? `Check that the ${store} is the right store. ` : ''}Compare its store’s provider, URL, Vault namespace and mount with \`vault\` and \`vaults\` in the configuration.`,
+        };
   return new ChatelaineError({
     code: 'no-such-secret',
     activity: `looking for ${quote(target)}`,
-    problem: 'that ExternalSecret doesn’t read from a Vault mount that you can manage with Chatelaine',
     state: 'Nothing was changed.',
-    next: 'Compare its store’s provider, URL, Vault namespace and mount with `vault` and `vaults` in the configuration.',
+    ...words,
   });
 }
 

@@ -28,6 +28,14 @@ export function mayLackValues(secret: SyncedSecret): boolean {
   return isFailingSecret(secret) || secret.skipsMissing === true;
 }
 
+/** An extract syncs whatever keys the path has, so only a workload shows that one is missing. */
+export function mayLackNamedKeys({ workloads }: AppPorts, secret: SyncedSecret): boolean {
+  return (
+    secret.reads.some(({ how }) => how === 'extract') &&
+    workloads.workloadsUsing(secret.namespace, secret.targetSecret).some(({ requiredKeys }) => requiredKeys)
+  );
+}
+
 /** The apps whose ExternalSecrets fail, and have never synced. */
 export function findWaitingApps(ports: AppPorts): readonly AppSecrets[] {
   const all = ports.secretSync.externalSecrets();

@@ -110,6 +110,7 @@ const reads: PortMethods = {
     'storeCause',
     'testWebhook',
     'predictEffects',
+    'secretContents',
     'foreignReadersOf',
     'definingObjects',
     'stores',
@@ -118,6 +119,7 @@ const reads: PortMethods = {
   ],
   workloads: [
     'workloadsUsing',
+    'unreadyWorkloads',
     'otherHolders',
     'explainUnusedSecrets',
     'tryRestart',

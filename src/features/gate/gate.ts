@@ -12,6 +12,7 @@ import { formerPath } from './guards/former-path.ts';
 import { lastCopy } from './guards/last-copy.ts';
 import { leak } from './guards/leak.ts';
 import { lastCopyInPods, lostData } from './guards/lost-data.ts';
+import { missingKey } from './guards/missing-key.ts';
 import { movingSecret } from './guards/moving-secret.ts';
 import { approval, limits, oldData } from './guards/new-keys.ts';
 import { removedKey } from './guards/removed-key.ts';
@@ -30,6 +31,7 @@ const guards: Readonly<Record<GateGuard, Guard>> = {
   formerPath,
   youngMount,
   removedKey,
+  missingKey,
   limits,
   leak,
   oldData,

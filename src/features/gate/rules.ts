@@ -13,6 +13,7 @@ export type GateGuard =
   | 'formerPath'
   | 'youngMount'
   | 'removedKey'
+  | 'missingKey'
   | 'limits'
   | 'leak'
   | 'oldData';
@@ -41,6 +42,8 @@ export const rules = {
   'removed-key': { script: 'warn', nobody: 'stop' },
   'drops-version': { script: 'warn', nobody: 'stop' },
   'removed-other-key': { script: 'warn', nobody: 'warn' },
+  // The result names the workload anyway, as unverified or failing.
+  'key-not-delivered': { script: 'warn', nobody: 'warn', isDoubt: true },
   'last-copies-unchecked': { script: 'warn', nobody: 'warn' },
   'leaked-before': { script: 'warn', nobody: 'warn' },
   'running-keys-stored': { script: 'warn', nobody: 'warn', isDoubt: true },

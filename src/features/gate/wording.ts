@@ -37,6 +37,7 @@ export function questionAbout({ code, target }: Found): { readonly title: string
     'restarts-moving-app': anyway('This restarts pods that may have the only copy of a Secret'),
     'removed-key': anyway('This restarts an app without its encryption key'),
     'removed-other-key': anyway('This restarts an app without a key that it had'),
+    'key-not-delivered': anyway('A workload needs a key that its Secret lacks'),
     'drops-version': anyway('This makes Vault drop a version that is still needed'),
     'last-copies-unchecked': anyway('Can’t tell whether this destroys the only copy of a value'),
     'leaked-before': { title: `Do you have a new value for ${target}?`, label: 'Yes, it is new' },

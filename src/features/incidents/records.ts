@@ -6,6 +6,7 @@ import { dataRecord } from './data/incidents.ts';
 import { failureRecord } from './failure/incidents.ts';
 import type { Incidents } from './incident.ts';
 import { linkRecord } from './link/incidents.ts';
+import { referenceRecord } from './reference/incidents.ts';
 import { sealRecord } from './seal/state.ts';
 import { snapshotRecord } from './snapshot/incidents.ts';
 
@@ -20,6 +21,7 @@ export const incidentRecords: readonly {
   { record: dataRecord, subject: 'data that Vault may have lost' },
   { record: linkRecord, subject: 'External Secrets, a secret store or Vault’s TLS certificate' },
   { record: failureRecord, subject: 'failing ExternalSecrets' },
+  { record: referenceRecord, subject: 'a pod that lacks a Secret or a key' },
   { record: clusterRecord, subject: 'an unavailable cluster' },
   { record: snapshotRecord, subject: 'missing Vault snapshots' },
 ];

@@ -1,6 +1,7 @@
 /** Defines an item of the to-do list, and what a kind of item has to provide. */
 
 import type { Loss } from '../../changes/lost/find.ts';
+import type { MissingReference } from '../../changes/references/compare.ts';
 import type { Text } from '../../core/cards/card.ts';
 import type { SyncedSecret, SyncFailure } from '../../core/ports/secret-sync.ts';
 import type { StaticRole } from '../../core/ports/vault.ts';
@@ -34,6 +35,8 @@ export interface Subject {
   readonly loss?: Loss | undefined;
   /** Set instead of `failure` if the ExternalSecret stays Ready although this version, the newest, is gone. */
   readonly goneVersion?: number | undefined;
+  /** The keys that an ExternalSecret's running workloads would lack at their next start. */
+  readonly unmet?: readonly MissingReference[];
   /** Set if a static role has a leaked password. */
   readonly leakedAt?: string | undefined;
   readonly dailyLimit?:
@@ -46,7 +49,7 @@ export interface Subject {
 /** What a kind of item has found. */
 export interface WorkFinding
   extends Pick<KeyWork, 'doubt' | 'isSetInApp' | 'isByHand' | 'isUntested'>,
-    Pick<Subject, 'missingKeys' | 'loss'> {
+    Pick<Subject, 'missingKeys' | 'loss' | 'unmet'> {
   readonly key?: string | undefined;
   /** Set if `key` is the secret of a credential, and the finding also applies to its ID. */
   readonly idKey?: string | undefined;

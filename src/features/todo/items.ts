@@ -1,7 +1,8 @@
 /** Derives the to-do list from Vault's metadata and the failing syncs. The list itself is never stored. */
 
 import { isReadable, type Loss, likelyLossOf } from '../../changes/lost/find.ts';
-import type { SyncedSecret, SyncFailure } from '../../core/ports/secret-sync.ts';
+import { findMissingReferences, type ReferencePorts } from '../../changes/references/compare.ts';
+import type { KeysAt, SyncedSecret, SyncFailure } from '../../core/ports/secret-sync.ts';
 import { pathsOf } from '../../engine/permissions/visible-secrets.ts';
 import type { PathSurroundings } from '../../keys/answer/read.ts';
 import type { Catalog, CatalogPath } from '../../keys/catalog/catalog.ts';
@@ -38,7 +39,9 @@ type Entries = Pick<
   Catalog,
   'paths' | 'roles' | 'mount' | 'issuers' | 'loginChecks' | 'rotationsPerDay' | 'vault'
 > &
-  Partial<Pick<Catalog, 'unread'> & Pick<UnrecordedWrites, 'unrecorded'>> &
+  Partial<
+    Pick<Catalog, 'unread'> & Pick<UnrecordedWrites, 'unrecorded'> & Pick<ReferencePorts, 'secretSync'>
+  > &
   Pick<PathSurroundings, 'workloads'>;
 
 /** Lists the items that nobody has dismissed, most urgent first. */
@@ -61,6 +64,7 @@ export function findWork(
     unread,
     unrecorded,
     workloads,
+    secretSync,
     rotationsPerDay,
     vault,
   }: Entries,
@@ -100,7 +104,37 @@ export function findWork(
       return itemsOf(subject, now, path === undefined ? noEntries : factsByPath.get(path)?.metadata);
     }),
     ...paths.flatMap((each) => retainedItems(each, now)),
+    ...unmetItems({ paths, workloads, secretSync }, now),
   ].toSorted(byUrgency);
+}
+
+/** Lists each ExternalSecret under its first path. A workload without a ready pod has an alert instead. */
+function unmetItems(
+  { paths, workloads, secretSync }: Pick<Entries, 'paths' | 'workloads' | 'secretSync'>,
+  now: number,
+): readonly WorkItem[] {
+  if (secretSync === undefined) return [];
+  const factsByPath = new Map(paths.map(({ path, facts }) => [path, facts]));
+  const keysAt: KeysAt = (path) => topKeysOf(factsByPath.get(path));
+  return paths.flatMap(({ path, readers, facts }) =>
+    readers
+      .filter((reader) => reader.ready.status === 'True' && pathsOf(reader)[0] === path)
+      .flatMap((reader) => {
+        const unmet = findMissingReferences({ workloads, secretSync }, reader, keysAt).filter(
+          ({ workload }) => workload.ready > 0,
+        );
+        const subject = { path, readers: [reader], policies: [], keyWork: [], unmet };
+        return unmet.length === 0 ? [] : itemsOf(subject, now, facts.metadata);
+      }),
+  );
+}
+
+/** The catalog doesn't tell `tls.crt` from a key that is nested in `tls`, so this lists both. */
+function topKeysOf(facts: CatalogPath['facts'] | undefined): readonly string[] | undefined {
+  if (!facts?.keys.length || facts.unsupportedKeys !== undefined) return undefined;
+  return facts.keys.flatMap(({ key }) =>
+    key.split('.').map((_, at, parts) => parts.slice(0, at + 1).join('.')),
+  );
 }
 
 /** The `openBao` provider reads a deleted version as empty. The sync then succeeds, but leaves the Secret as it was. */

@@ -1,7 +1,10 @@
 /** The kinds of item on the to-do list, most urgent first. A new kind is one row here. */
 
 import { describeUnrestarted } from '../../changes/delivery/cards/assumptions.ts';
+import { formatWorkload } from '../../changes/delivery/state.ts';
 import { describeLastCopy } from '../../changes/lost/wording.ts';
+import { missingKeyReason } from '../../changes/references/holders.ts';
+import { reasonsOf } from '../../changes/verdict/inventory-cards.ts';
 import { botCommand } from '../../core/cards/bot-command.ts';
 import { sentence, type Text } from '../../core/cards/card.ts';
 import { commandExample } from '../../core/cards/message.ts';
@@ -77,6 +80,19 @@ const rows = {
     find: findLostEncryptionKeys,
     describe: (what) =>
       `A write outside Chatelaine removed the encryption key ${what}. Copy it back before the app restarts. If you meant to remove it, run a sync.`,
+  },
+  'key-missing': {
+    label: 'key missing',
+    isWarning: true,
+    find: ({ unmet }): readonly WorkFinding[] =>
+      unmet ? [{ occurrence: unmet.flatMap(({ keys }) => keys).join(), next: 'inspect', unmet }] : [],
+    describe: (_, { unmet = [] }): Text =>
+      reasonsOf(
+        unmet.map(({ workload, ...found }) => ({
+          name: formatWorkload(workload),
+          reason: missingKeyReason(found),
+        })),
+      ).join(' '),
   },
   placeholder: {
     label: 'placeholder',

@@ -18,7 +18,7 @@ import { readOrphanedWork } from './orphaned-leaks.ts';
 
 export interface WorkSource {
   readonly metadataCache: MetadataCache;
-  readonly secretSync: Pick<SecretSync, 'failures'>;
+  readonly secretSync: Pick<SecretSync, 'failures' | 'secretContents'>;
   readonly workloads: PathSurroundings['workloads'];
   /** Names the new secrets that wait for their first value. Their syncs are expected to fail. */
   readonly awaitingValues?: (call: Call) => Promise<ReadonlySet<string>>;
@@ -46,7 +46,7 @@ export async function readWork(
   ]);
   const { unrecorded, gaps } = await readUnrecordedWrites(source.records, catalog, call);
   const all = findWork(
-    { ...catalog, unrecorded, workloads: source.workloads },
+    { ...catalog, unrecorded, workloads: source.workloads, secretSync: source.secretSync },
     source.clock.now(),
     failingAmong(secrets, failures),
   );

@@ -28,6 +28,7 @@ const comparisons = [
   { name: 'cache', run: measureFullCache, rounds: 8, maxRatio: 1.05 },
   { name: 'seal', run: measureSealAlert, rounds: sampleSize(5, 2), maxRatio: 1.05 },
   { name: 'idle', run: measureIdleCpu, rounds: sampleSize(4, 2), maxRatio: 1.1 },
+  { name: 'references', run: measureIdleWorkloads, rounds: sampleSize(3, 1), maxRatio: 1.1 },
   { name: 'paths', run: measureUnreadPaths, rounds: sampleSize(3, 1), maxRatio: 1.1 },
   { name: 'pods', run: measureManyPods, rounds: 3, maxRatio: 1.1 },
 ];
@@ -121,6 +122,20 @@ async function measureIdleCpu(bundle: string, record: AddSample): Promise<void> 
       `CPU time in two idle minutes with ${externalSecrets} ExternalSecrets and alerts, ms`,
       bot.cpuMs() - before,
     );
+  });
+}
+
+async function measureIdleWorkloads(bundle: string, record: AddSample): Promise<void> {
+  const synthetic = [...seedSynthetic(externalSecrets).objects, ...syntheticWorkloads(externalSecrets)];
+  const seed = { objects: [...seedHomelab().objects, ...synthetic] };
+  const configuration = { ...commonOptions.configuration, alerts: { channel: channels.media } };
+  await withBot(bundle, { ...commonOptions, configuration, seed }, async (_world, bot) => {
+    const what = `${externalSecrets} ExternalSecrets, as many Deployments that name their keys, and alerts`;
+    await pause(30_000);
+    const before = bot.cpuMs();
+    await pause(sampleSize(120_000, 5_000));
+    record(`CPU time while idle with ${what}, ms`, bot.cpuMs() - before);
+    record(`resident memory with ${what}, MB`, await settledMemory(bot));
   });
 }
 

@@ -29,6 +29,10 @@ export function federateSecretSync(members: Members): SecretSync {
     secretOwners: (namespace, name) =>
       listIn(members.candidates(namespace), (port) => port.secretOwners(withoutCluster(namespace), name)),
     readersOf: (path) => listIn(members.searchable(), (port) => port.readersOf(path)),
+    secretContents: (reader, keysAt) =>
+      members
+        .of(reader.namespace)
+        .read(({ secretSync }) => secretSync.secretContents(unqualify(reader), keysAt)),
     foreignReadersOf: (write) => listIn(members.all, (port) => port.foreignReadersOf(write)),
     readersOfRole: (role) => listIn(members.searchable(), (port) => port.readersOfRole(role)),
     stores: (scope) => collect(members.all, (member) => storesOf(member, scope)).flat(),

@@ -30,6 +30,10 @@ export function federateWorkloads(members: Members): Workloads {
           .read(({ workloads }) => workloads.workloadsUsing(withoutCluster(namespace), secret))
           .map(member.qualify),
       ).flat(),
+    unreadyWorkloads: () =>
+      collect(members.all, (member) =>
+        member.read(({ workloads }) => workloads.unreadyWorkloads()).map(member.qualify),
+      ).flat(),
     async otherHolders(locations, call) {
       const hasRoles = (locations.roles ?? []).length > 0;
       const found = members.ofVault.map(async (member) => {

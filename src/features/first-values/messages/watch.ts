@@ -227,7 +227,12 @@ export class OfferWatch {
     if (await this.#hasLoss(offer, call)) return 'refused';
     const { found, gaps } = await findFormerPaths(context, lacksOf(offer), 'background');
     // Release 0.7.0 couldn't read a message's record that has `isByKeys`.
-    const advised = withFormerPaths(offer, found, ({ isOwn, isByKeys }) => isOwn && !isByKeys);
+    const similar = offer.similar?.map(({ key }) => ({ key }));
+    const advised = withFormerPaths(
+      { ...offer, ...(similar && { similar }) },
+      found,
+      ({ isOwn, isByKeys }) => isOwn && !isByKeys,
+    );
     return gaps.length === 0 ? advised : { ...advised, isFormerUnchecked: true };
   }
 

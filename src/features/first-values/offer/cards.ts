@@ -1,7 +1,7 @@
 /** The card that shows an offer, and the questions that come before its write. */
 
 import { botCommand, type SuggestedArguments } from '../../../core/cards/bot-command.ts';
-import type { Action, Card } from '../../../core/cards/card.ts';
+import type { Action, Card, Text } from '../../../core/cards/card.ts';
 import { guideLine } from '../../../core/cards/packaged-files.ts';
 import { namespaceOf } from '../../../core/names/names.ts';
 import { count, listInProse, listKeys, nameKeys, plural } from '../../../core/text.ts';
@@ -99,6 +99,7 @@ export function offerCard(offer: Offer, args: OfferArguments, maySee: MaySee = (
     state: 'waiting',
     title: titleOf(offer),
     lines: [
+      ...similarLines(offer),
       ...runningLines(offer),
       ...paths.flatMap((each) => pathLines(offer, each)),
       ...doubts,
@@ -134,6 +135,7 @@ function pathQuestion(
     state: 'waiting',
     title: `${target} needs ${nameKeys(keys)}. Which path should hold ${plural(keys.length, 'it', 'them')}?`,
     lines: [
+      ...similarLines(offer),
       ...runningLines(offer),
       `Everything that extracts the path will get ${listKeys(keys)} too, so choose the app’s own unless you mean to share.`,
       ...(keys.length > 1 ? [['To place one key, run ', choose('KEY=PATH')]] : []),
@@ -144,6 +146,19 @@ function pathQuestion(
       paths.map((path) => ({ label: `Use ${mount}/${path}`, command: choose(path) })),
     ),
   };
+}
+
+function similarLines({ similar = [], target }: Offer): readonly Text[] {
+  return similar
+    .slice(0, 3)
+    .map(({ key, existing }) =>
+      existing === undefined
+        ? [
+            `Vault has a key with a name like ${listKeys([key])}, so this may be a typo. To see it, run `,
+            botCommand('secret status', { target }),
+          ]
+        : `Vault has ${listKeys([existing])}, but no ${listKeys([key])}. If that is a typo, correct it in Git instead of providing a value.`,
+    );
 }
 
 function runningLines({ running }: Offer): readonly string[] {

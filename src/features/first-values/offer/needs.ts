@@ -1,5 +1,6 @@
 /** Finds the keys that an app reads, and that Vault lacks. */
 
+import { findMissingReferences, type ReferencePorts } from '../../../changes/references/compare.ts';
 import type { Call } from '../../../core/async/call.ts';
 import { isKnownError } from '../../../core/errors.ts';
 import { KeyName, type VaultPath } from '../../../core/names/names.ts';
@@ -8,7 +9,7 @@ import type { KeyTree, Vault } from '../../../core/ports/vault.ts';
 import { pathsOf } from '../../../engine/permissions/visible-secrets.ts';
 import { findMissingInputs, includesKey, type KeyAtPath } from '../../../keys/selection/missing.ts';
 import { findLeaves, readKeyTree } from '../../../keys/selection/nested.ts';
-import type { AppPorts, AppSecrets } from '../apps.ts';
+import { type AppPorts, type AppSecrets, isFailingSecret, mayLackValues } from '../apps.ts';
 
 export interface PathNeeds {
   readonly path: VaultPath;
@@ -28,7 +29,7 @@ export interface KeyChoices {
   readonly into?: readonly string[] | undefined;
 }
 
-type Ports = AppPorts & { readonly vault: Pick<Vault, 'versionKeys'>; readonly call: Call };
+type Ports = AppPorts & ReferencePorts & { readonly vault: Pick<Vault, 'versionKeys'>; readonly call: Call };
 
 /** Undefined for a path that doesn't exist. */
 type Trees = ReadonlyMap<VaultPath, KeyTree | undefined>;
@@ -48,7 +49,9 @@ export async function findNeeds(
   );
   const isGone = ({ path, how }: SecretRead): boolean => how !== 'find' && trees.get(path) === undefined;
   const unmet = app.flatMap(({ reads }) => reads.filter(isGone));
-  if (unmet.some(({ version, selector }) => (version ?? selector) !== undefined)) return [];
+  // Until its next refresh, an ExternalSecret whose path is gone still seems to work.
+  if (unmet.some(({ version, selector }) => (version ?? selector) !== undefined || !app.some(mayLackValues)))
+    return [];
   const place = (places: readonly KeyAtPath[]): readonly Wanted[] =>
     choosePlace(ports, app, places, { trees, into });
   const has = (path: VaultPath, key: KeyName): boolean =>
@@ -122,8 +125,10 @@ function wantedBy(
     key === undefined || version !== undefined || has(path, key) ? [] : [[{ path, key }]],
   );
   const isNew = extractsOf(secret).some((path) => trees.get(path) === undefined);
-  const inWorkloads = isNew ? findMissingInputs(secret, has, keysInWorkloads(ports, secret)) : [];
-  return [...named, ...findMissingInputs(secret, has), ...inWorkloads];
+  const inWorkloads = isNew ? keysInWorkloads(ports, secret) : keysNotInVault(ports, secret, trees);
+  // While the sync works, a name that the template doesn't find is optional.
+  const ofSpec = mayLackValues(secret) ? [...named, ...findMissingInputs(secret, has)] : [];
+  return [...ofSpec, ...findMissingInputs(secret, has, inWorkloads)];
 }
 
 /** `among` is set if the path is a guess. */
@@ -149,6 +154,17 @@ function choosePlace(
   return [...gone, ...own, ...places]
     .slice(0, 1)
     .map((each) => ({ ...each, among: likely.map(({ path }) => path) }));
+}
+
+/** The keys that the workloads of a working ExternalSecret need, and would get if Vault had them. */
+function keysNotInVault(ports: Ports, secret: SyncedSecret, trees: Trees): readonly KeyName[] {
+  if (isFailingSecret(secret)) return [];
+  return findMissingReferences(ports, secret, (path) =>
+    trees.has(path) ? [...(trees.get(path)?.keys() ?? [])] : undefined,
+  )
+    .flatMap(({ cause, keys }) => (cause === 'not-in-vault' ? keys : []))
+    .flatMap((key) => KeyName.safeParse(key).data ?? [])
+    .toSorted();
 }
 
 /** A Secret's keys are only Vault's if nothing renames them. */

@@ -6,17 +6,21 @@ import { checkManager } from '../../../changes/checks/path-checks.ts';
 import { findAnyDatabaseUsage } from '../../../changes/delivery/plan/database-usage.ts';
 import type { Call } from '../../../core/async/call.ts';
 import { say, suggest } from '../../../core/cards/message.ts';
+import { closestMatch } from '../../../core/closest-match.ts';
 import { ChatelaineError, isKnownError } from '../../../core/errors.ts';
 import { formatObjectName, KeyName, VaultPath } from '../../../core/names/names.ts';
+import { listKeys } from '../../../core/text.ts';
 import type { View } from '../../../engine/operation.ts';
 import { passwordKeys } from '../../../keys/answer/password-usage.ts';
 import { answersAt } from '../../../keys/answer/read.ts';
 import { noEntries } from '../../../keys/metadata/lists.ts';
 import { assertNoRefusal } from '../../../keys/refusals/refusal-error.ts';
 import { issuerEntriesAt } from '../../../keys/selection/issuer-entries.ts';
+import { inputsAt } from '../../../keys/selection/missing.ts';
 import { findLeaves } from '../../../keys/selection/nested.ts';
+import { readFormerKeys } from '../../../keys/selection/removed.ts';
 import { mayRead } from '../../../keys/selection/select.ts';
-import { type AppSecrets, hasNeverSynced } from '../apps.ts';
+import { type AppSecrets, hasNeverSynced, isFailingSecret } from '../apps.ts';
 import { findSign, secretOf } from '../move-in/signs.ts';
 import { needsNewApp, OfferedKey, offerKey, type SourceChoice } from './keys.ts';
 import { findNeeds, type KeyChoices, type PathNeeds } from './needs.ts';
@@ -48,6 +52,11 @@ export const Offer = z.strictObject({
   /** The keys whose path is a guess, and the paths to choose from. The ID leaves it out. */
   unplaced: z
     .strictObject({ keys: z.array(KeyName).max(maxOfferedKeys), paths: z.array(VaultPath).max(maxPaths) })
+    .optional(),
+  /** The keys that may be mistyped. A channel isn't told the name of the `existing` key. The ID leaves it out. */
+  similar: z
+    .array(z.strictObject({ key: KeyName, existing: KeyName.optional() }))
+    .max(maxOfferedKeys)
     .optional(),
   /** Set if unread paths may have the values. It only lists those that may be named. The ID leaves it out. */
   former: z
@@ -110,6 +119,7 @@ export async function buildOffer(
     paths,
     isFromGit,
     ...unplacedIn(needs),
+    ...similarIn(context, app, needs),
     ...(await findRunning(context, app, needs)),
   };
 }
@@ -118,6 +128,31 @@ function unplacedIn(needs: readonly PathNeeds[]): Pick<Offer, 'unplaced'> {
   const all = needs.flatMap(({ unplaced }) => unplaced);
   const paths = [...new Set(all.flatMap((each) => each.paths))].slice(0, maxPaths);
   return all.length === 0 ? {} : { unplaced: { keys: [...new Set(all.map(({ key }) => key))], paths } };
+}
+
+/** A key that the app names too, such as `password` beside `password2`, is no sign of a typo. */
+function similarIn(
+  { workloads }: OfferContext,
+  app: AppSecrets,
+  needs: readonly PathNeeds[],
+): Pick<Offer, 'similar'> {
+  const named = new Set<string | undefined>(
+    app.flatMap(({ namespace, targetSecret, reads, templateInputs = [], isPlain }) => [
+      ...reads.map(({ property }) => property),
+      ...templateInputs,
+      ...(isPlain && reads.some(({ how }) => how === 'extract')
+        ? workloads.workloadsUsing(namespace, targetSecret).flatMap(({ requiredKeys = [] }) => requiredKeys)
+        : []),
+    ]),
+  );
+  const similar = needs.flatMap(({ keys, tree }) => {
+    const unnamed = findLeaves(tree).names.filter((name) => !named.has(name));
+    return keys.flatMap((key) => {
+      const existing = KeyName.safeParse(closestMatch(key, unnamed)).data;
+      return existing === undefined ? [] : { key, existing };
+    });
+  });
+  return similar.length === 0 ? {} : { similar };
 }
 
 async function findRunning(
@@ -168,6 +203,7 @@ async function offerPath(
     findAnyDatabaseUsage(context, { readers: secretSync.readersOf(path), path, keys }, call),
   ]);
   assertNoRefusal([checkManager(`${vault.mount}/${path}`, metadata)], `providing the values of ${target}`);
+  await assertNotRemoved(context, app, { path, metadata, keys });
   // A first value can't lock anyone out, and a rotation decides again which databases it trusts.
   const databases = { ...usage, trusted: usage };
   const answers = answersAt(context, { target, path, metadata, tree, databases, isNew: true }, keys);
@@ -196,6 +232,28 @@ async function offerPath(
     otherNamespaces: [...namespaces].toSorted().slice(0, maxNamespaces),
     hasOtherValues: findLeaves(tree).names.some((key) => !synced.some((each) => mayRead(each, key))),
   };
+}
+
+/** An extract syncs without a removed key, so the running pods may need its old value, which no failing sync protects. */
+async function assertNotRemoved(
+  context: OfferContext,
+  [secret]: AppSecrets,
+  { keys, ...read }: Parameters<typeof readFormerKeys>[1] & Pick<PathNeeds, 'keys'>,
+): Promise<void> {
+  const ofSpec = [...secret.reads.map(({ property }) => property), ...inputsAt(secret, read.path)];
+  const ofWorkloads = keys.filter((key) => !ofSpec.includes(key));
+  if (isFailingSecret(secret) || ofWorkloads.length === 0) return;
+  const former = await readFormerKeys(context, read);
+  const removed = ofWorkloads.filter((name) => former.some(({ key }) => key === name));
+  if (removed.length === 0) return;
+  const target = formatObjectName(secret);
+  throw new ChatelaineError({
+    code: 'no-such-property',
+    activity: `providing the values of ${target}`,
+    problem: `a write outside Chatelaine removed ${listKeys(removed)}, so the app may need the old value`,
+    state: 'Nothing was changed.',
+    next: say`To see how to copy it back, run ${suggest('secret status', { target })}. To enter a value, run ${suggest('secret set', { target, properties: removed })}.`,
+  });
 }
 
 /** A PushSecret only marks a path in Vault once it has written it. */

@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { KeyName } from '../../../core/names/names.ts';
 import type { RequestContext } from '../../../engine/operation.ts';
 import { pathsOf } from '../../../engine/permissions/visible-secrets.ts';
-import { type AppSecrets, findApp, mayLackValues } from '../apps.ts';
+import { type AppSecrets, findApp, mayLackNamedKeys, mayLackValues } from '../apps.ts';
 import { type SourceChoice, sourceChoices } from './keys.ts';
 import { buildOffer, keysOfOffer, maxOfferedKeys, type Offer, type OfferContext } from './offer.ts';
 
@@ -51,7 +51,7 @@ export async function findOffer(
 ): Promise<FoundOffer | undefined> {
   const { secrets, permissions, actor } = context;
   const secret = secrets.find(target, 'read').target;
-  if (!mayLackValues(secret)) return undefined;
+  if (!mayLackValues(secret) && !mayLackNamedKeys(context, secret)) return undefined;
   const app = findApp(context, secret);
   for (const path of app.flatMap(pathsOf))
     permissions.require(actor, 'read', { namespace: secret.namespace, path });

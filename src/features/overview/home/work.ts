@@ -48,7 +48,11 @@ export async function readHomeWork(
       const { unrecorded, gaps } = await readUnrecordedWrites(records, catalog, call);
       const open = await markChecksInProgress(
         { records, vault: view.vault, call },
-        findOpenWork({ ...catalog, unrecorded, workloads: view.workloads }, now, failing),
+        findOpenWork(
+          { ...catalog, unrecorded, workloads: view.workloads, secretSync: view.secretSync },
+          now,
+          failing,
+        ),
       );
       return {
         items: open.map((item) => ({

@@ -24,7 +24,7 @@ import { type WeeklySchedule, weeklySlot } from './slot.ts';
 
 export interface ReminderOptions extends WorkSource {
   readonly cluster: Pick<Cluster, 'health'>;
-  readonly secretSync: Pick<SecretSync, 'externalSecrets' | 'failures'>;
+  readonly secretSync: Pick<SecretSync, 'externalSecrets' | 'failures' | 'secretContents'>;
   readonly freezes: Pick<Freezes, 'readRecent'>;
   readonly fleet: Pick<FleetLayout, 'clusters'>;
   readonly surface: Surface;

@@ -20,5 +20,10 @@ test('an older release may ignore only these kinds of record', () => {
     recordChecks(undefined)
       .map(({ role }) => role)
       .filter(isOptionalRole),
-  ).toEqual(['optional-new-mounts', 'optional-last-readers', 'optional-write']);
+  ).toEqual([
+    'optional-incident-references',
+    'optional-new-mounts',
+    'optional-last-readers',
+    'optional-write',
+  ]);
 });

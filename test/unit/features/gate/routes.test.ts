@@ -109,6 +109,12 @@ const rows: Readonly<Record<string, Row>> = {
     says: /removed SMTP_PASSWORD/,
     does: 'asks',
   },
+  'a key that the Secret lacks': {
+    arrange: situations.missingKey,
+    on: 'restart',
+    says: /needs “DROPPED” from Secret/,
+    does: 'asks',
+  },
   'an open leak': {
     arrange: situations.openLeak,
     on: 'creation',

@@ -170,6 +170,10 @@ export const situations = {
     addSecond(world, { SMTP_PASSWORD: canary });
     world.vault.overwrite('media/second', { other: canary });
   },
+  missingKey({ cluster }: World) {
+    for (const { workload } of cluster.workloads) Object.assign(workload, { requiredKeys: ['DROPPED'] });
+    cluster.secretContents = () => ({ keys: [], readKeys: [], isComplete: true, ignoresValues: false });
+  },
   async openLeak({ vault, harness, key }: World) {
     vault.put(app, { [key]: canary }, { 'chatelaine-locations': `${key}=external` });
     await harness.ask(`secret leaked ${app} ${key} --confirm`);

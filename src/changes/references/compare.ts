@@ -1,0 +1,67 @@
+/** Compares the keys that workloads need with those that their Secret will have. It does no I/O. */
+
+import { KeyName } from '../../core/names/names.ts';
+import type { KeysAt, SecretContents, SecretSync, SyncedSecret } from '../../core/ports/secret-sync.ts';
+import { runsPods, type Workload, type Workloads } from '../../core/ports/workloads.ts';
+import type { MissingKeyCause } from '../../core/reasons/references.ts';
+import { findMissingInputs } from '../../keys/selection/missing.ts';
+
+export type ReferenceAnswer = 'delivered' | 'missing' | 'unknown';
+
+/** `missing` needs certainty, because the bot can't read the Secret. */
+export function compareReference(key: string, { keys, isComplete }: SecretContents): ReferenceAnswer {
+  if (keys.includes(key)) return 'delivered';
+  return isComplete ? 'missing' : 'unknown';
+}
+
+export interface ReferencePorts {
+  readonly secretSync: Pick<SecretSync, 'secretContents'>;
+  readonly workloads: Pick<Workloads, 'workloadsUsing'>;
+}
+
+/** The keys that one workload lacks for the same reason. */
+export interface MissingReference {
+  readonly reader: SyncedSecret;
+  readonly workload: Workload;
+  readonly keys: readonly string[];
+  readonly cause: MissingKeyCause;
+}
+
+/** Leaves out a workload that is scaled to zero, which nobody expects to start. */
+export function findMissingReferences(
+  { secretSync, workloads }: ReferencePorts,
+  reader: SyncedSecret,
+  keysAt: KeysAt,
+): readonly MissingReference[] {
+  const users = workloads
+    .workloadsUsing(reader.namespace, reader.targetSecret)
+    .filter(({ kind, replicas, requiredKeys }) => requiredKeys && (replicas > 0 || !runsPods(kind)));
+  if (users.length === 0) return [];
+  const contents = secretSync.secretContents(reader, keysAt);
+  return users.flatMap((workload) => {
+    const missing = workload.requiredKeys?.filter((key) => compareReference(key, contents) === 'missing');
+    const byCause = Map.groupBy(missing ?? [], (key) => explainKey(secretSync, reader, key, keysAt));
+    return [...byCause].map(([cause, keys]) => ({ reader, workload, keys, cause }));
+  });
+}
+
+/** Says why the Secret would lack a key. */
+export function explainKey(
+  secretSync: ReferencePorts['secretSync'],
+  reader: SyncedSecret,
+  key: string,
+  keysAt: KeysAt,
+): MissingKeyCause {
+  const contents = secretSync.secretContents(reader, keysAt);
+  const answer = compareReference(key, contents);
+  if (answer !== 'missing') return answer === 'delivered' ? 'not-synced' : 'unknown';
+  if (contents.readKeys.includes(key) || reader.templateKeys !== undefined) return 'not-in-template';
+  const names = [KeyName.safeParse(key).data ?? []].flat();
+  const wouldHelp = findMissingInputs(reader, () => false, names)
+    .flat()
+    .some((place) => {
+      const withKey: KeysAt = (path) => (path === place.path ? [place.key] : keysAt(path));
+      return secretSync.secretContents(reader, withKey).keys.includes(key);
+    });
+  return wouldHelp ? 'not-in-vault' : 'not-read';
+}

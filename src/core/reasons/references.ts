@@ -1,0 +1,41 @@
+/** Why a workload doesn't get a value that it asks for. `target` is the ExternalSecret. */
+
+import { z } from 'zod';
+import { listKeys, plural } from '../text.ts';
+import { withParameters } from './table.ts';
+
+const text = z.string();
+
+const causes = {
+  'not-in-vault': (target: string, it: string) =>
+    `Vault has no value for ${it} at a path that ${target} extracts`,
+  'not-in-template': (target: string, it: string) =>
+    `the template of ${target} leaves ${it} out. Add ${it} to the template in Git, or correct the workload`,
+  'not-read': (target: string, it: string) =>
+    `${target} doesn’t read ${it}. Add ${it} to the ExternalSecret in Git, or correct the workload`,
+  'not-synced': (target: string, it: string) => `${target} hasn’t synced ${it} yet`,
+  unknown: (target: string, it: string) =>
+    `the Secret lacks ${it}. Check ${target}, and anything else that writes to the Secret`,
+};
+
+export type MissingKeyCause = keyof typeof causes;
+
+const cause = z.enum(Object.keys(causes) as [MissingKeyCause, ...MissingKeyCause[]]);
+
+export const referenceReasons = {
+  'key-not-delivered': withParameters(
+    { secret: text, target: text, keys: z.array(text), cause },
+    (reason) => ({
+      it: `needs ${listKeys(reason.keys)} from Secret ${reason.secret} to start a pod, but ${causes[reason.cause](reason.target, plural(reason.keys.length, 'it', 'them'))}`,
+    }),
+  ),
+  'secret-misnamed': withParameters(
+    { secret: text, target: text, similar: text },
+    ({ secret, target, similar }) => ({
+      it: `is waiting for Secret ${secret}, which doesn’t exist. The ExternalSecret ${target} makes Secret ${similar}. If that is the one, correct the name in Git`,
+    }),
+  ),
+  'template-ignores-values': {
+    it: 'has a template that uses none of the keys that it reads, so no value from Vault reaches its Secret. If a Helm chart renders it, escape the template’s braces',
+  },
+};

@@ -1,0 +1,34 @@
+/** The card for an incident about a pod that is stuck on a reference. */
+
+import { describeHolder } from '../../../changes/verdict/inventory-cards.ts';
+import { botCommand } from '../../../core/cards/bot-command.ts';
+import type { Action, Card } from '../../../core/cards/card.ts';
+import { listKeys } from '../../../core/text.ts';
+import type { ReferenceIncident } from './incidents.ts';
+
+export function referenceCard({ secret, workload, reason, since, calmSince }: ReferenceIncident): Card {
+  const lacking = reason?.code === 'key-not-delivered' ? listKeys(reason.keys) : `Secret ${secret}`;
+  if (calmSince !== undefined)
+    return { state: 'info', title: `${workload} is no longer waiting for ${lacking}` };
+  return {
+    state: 'failure',
+    title: `${workload} can’t start a pod without ${lacking}`,
+    lines: [describeHolder({ name: workload, reason }), ['Waiting since ', { time: since }, '.']],
+    actions: referenceActions(reason),
+  };
+}
+
+function referenceActions(reason: ReferenceIncident['reason']): readonly Action[] {
+  if (reason?.code !== 'key-not-delivered' && reason?.code !== 'secret-misnamed') return [];
+  const { target } = reason;
+  const steps: Readonly<Record<string, Action>> = {
+    'not-in-vault': {
+      label: 'Provide the values',
+      command: botCommand('secret new', { target, provide: 'ask' }),
+    },
+    'not-synced': { label: 'Sync', command: botCommand('secret sync', { target }) },
+  };
+  const step = 'cause' in reason ? steps[reason.cause] : undefined;
+  const status = { label: 'Status', command: botCommand('secret status', { target }) };
+  return step === undefined ? [status] : [{ ...step, style: 'primary' }, status];
+}

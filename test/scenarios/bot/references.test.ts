@@ -1,0 +1,127 @@
+/** Apps whose ExternalSecret is Ready, or merely mistyped, but that don't get their values. */
+
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { channels, people } from '../../../playground/slack/seed.ts';
+import { namesOf, showEntry } from '../../../playground/text-client.ts';
+import { type BotWorld, startBotWorld } from '../../support/bot-world.ts';
+import { ask, pressAndSee } from './ask.ts';
+
+let world: BotWorld;
+
+beforeAll(async () => {
+  world = await startBotWorld({ configuration: { alerts: { channel: channels.media, failingSeconds: 4 } } });
+});
+
+afterAll(() => world.close());
+
+const textOf = (entry) => showEntry(entry, namesOf(world.slack));
+
+const alertsAbout = (words: string) =>
+  world.slack.conversation(people.admin, channels.media).filter((each) => textOf(each).includes(words));
+
+const alertAbout = (words: string) => world.slack.until(() => alertsAbout(words)[0], words, 45_000);
+
+const soon = { timeout: 20_000 };
+
+function putSecret(name: string, spec: object = {}): void {
+  world.kubernetes.put({
+    apiVersion: 'external-secrets.io/v1',
+    kind: 'ExternalSecret',
+    metadata: { name, namespace: 'media' },
+    spec: {
+      secretStoreRef: { kind: 'ClusterSecretStore', name: 'vault' },
+      dataFrom: [{ extract: { key: `media/${name}` } }],
+      ...spec,
+    },
+  });
+}
+
+function putWorkload(name: string, keys: readonly string[], secret = name): void {
+  const labels = { app: name };
+  const env = keys.map((key) => ({ name: key, valueFrom: { secretKeyRef: { name: secret, key } } }));
+  const containers = [{ name: 'app', image: 'registry.example/app:1', env }];
+  world.kubernetes.put({
+    apiVersion: 'apps/v1',
+    kind: 'Deployment',
+    metadata: { name, namespace: 'media' },
+    spec: { selector: { matchLabels: labels }, template: { metadata: { labels }, spec: { containers } } },
+  });
+}
+
+/** Runs an app that extracts its path, and names the key. */
+async function deploy(name: string, key: string): Promise<void> {
+  world.vault.write(`media/${name}`, { [key]: 'old-value', hash: 'old-hash' }, 'ada');
+  putSecret(name);
+  await expect.poll(() => world.kubernetes.object('Secret', 'media', name), soon).toBeDefined();
+  putWorkload(name, [key]);
+  await expect.poll(() => world.kubernetes.valuesOf(`media/${name}`), soon).toContain('old-value');
+}
+
+const statusOf = (name: string) => async () =>
+  (await ask(world, `/secret status media/${name}`, { about: `media/${name}` })).text;
+
+test('a workload’s new key gets an alert, and then its first value', async () => {
+  await deploy('shop', 'SESSION_SECRET');
+  putWorkload('shop', ['SESSION_SECRET', 'JWT_SECRET']);
+  const alert = await alertAbout('Deployment media/shop can’t start a pod without JWT_SECRET');
+  const offer = await pressAndSee(world, alert, 'Provide the values', { about: 'needs 1 value' });
+  const result = await pressAndSee(world, offer.entry, 'Provide the values', { about: 'Created' });
+  expect(result.state).toBe('success');
+  await alertAbout('Deployment media/shop is no longer waiting');
+  expect(alertsAbout('Deployment media/shop can’t start')).toEqual([]);
+});
+
+test('a key that was removed from Vault isn’t offered a new value', async () => {
+  await deploy('vaulted', 'JWT_SECRET');
+  world.vault.write('media/vaulted', { hash: 'old-hash' }, 'ada');
+  const { text } = await ask(world, '/secret new media/vaulted --provide ask');
+  expect(text).toContain('removed JWT_SECRET');
+});
+
+test('a key that a template drops is named, and doesn’t rotate in green', async () => {
+  await deploy('wiki', 'JWT_SECRET');
+  putSecret('wiki', { target: { template: { data: { users: 'admin: {{ .hash }}' } } } });
+  const words = 'Deployment media/wiki needs JWT_SECRET from Secret wiki to start a pod, but the template';
+  await expect.poll(statusOf('wiki'), soon).toContain(words);
+  expect((await ask(world, '/secret todo media --kind key-missing')).text).toContain(words);
+  const question = await ask(world, '/secret rotate media/wiki JWT_SECRET --location vault-only');
+  expect(question.text).toContain(words);
+  expect(world.vault.read('media/wiki').data['JWT_SECRET']).toBe('old-value');
+  const result = await pressAndSee(world, question.entry, 'Run anyway', { about: 'is in Vault' });
+  expect(result.state).toBe('warning');
+  expect(alertsAbout('media/wiki')).toEqual([]);
+});
+
+test('a template that uses no key isn’t up to date', async () => {
+  world.vault.write('media/dns', { apiToken: 'token' }, 'ada');
+  putSecret('dns', { target: { template: { data: { CF_API_TOKEN: '' } } } });
+  await expect.poll(statusOf('dns'), soon).toContain('uses none of the keys that it reads');
+  expect((await ask(world, '/secret status media/dns')).state).toBe('warning');
+});
+
+test('a pod that waits for a similar name is told of both', async () => {
+  world.vault.write('media/notes', { TOKEN: 'token' }, 'ada');
+  putSecret('notes', { target: { name: 'notes-secrets' } });
+  putWorkload('notes', ['TOKEN'], 'notes-secret');
+  const words =
+    'Secret notes-secret, which doesn’t exist. The ExternalSecret media/notes makes Secret notes-secrets';
+  await alertAbout(words);
+  expect(await statusOf('notes')()).toContain(words);
+});
+
+test('a mistyped property is shown the similar key, but the channel isn’t', async () => {
+  world.vault.write('media/typo', { api_token: 'token' }, 'ada');
+  putSecret('typo', {
+    dataFrom: [],
+    data: [{ secretKey: 'a', remoteRef: { key: 'media/typo', property: 'api-tokn' } }],
+  });
+  expect(textOf(await alertAbout('this may be a typo'))).not.toContain('api_token');
+  expect((await ask(world, '/secret new media/typo')).text).toContain('Vault has api_token, but no api-tokn');
+});
+
+test('a wrong store is named', async () => {
+  putSecret('lost', { secretStoreRef: { kind: 'ClusterSecretStore', name: 'valut' } });
+  await expect
+    .poll(statusOf('lost'), soon)
+    .toMatch(/names the ClusterSecretStore .valut., which doesn’t exist/);
+});

@@ -85,7 +85,7 @@ export function gatePage(): string {
   );
   return `# What the bot checks before a change
 
-Every write, sync and restart passes one gate: for its plan, and again just before it happens. It always needs a [grant](permissions.md), no [freeze](freezes.md),
+Every write, deletion, sync and restart passes one gate: for its plan, and again just before it happens. It always needs a [grant](permissions.md), no [freeze](freezes.md),
 and no pull request that is waiting to approve the same new key.
 
 **Slack asks about everything in this table,** unless you type \`--confirm\`. A button only answers what its message showed. The last column is for the schedule, and
@@ -96,6 +96,7 @@ for what only appears after the plan, such as while a link or a pull request wai
 ${rows.join('\n')}
 
 The bot can’t stop a command that you paste, or a periodic refresh. It can only withhold its own syncs and restarts.
+If someone writes a newer version during a change, the bot checks again before it restarts anything, and reports its own version as unverified.
 
 ## Exceptions
 | Change | Exception | Reason |

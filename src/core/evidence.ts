@@ -8,10 +8,17 @@ function isNonEmpty<Item>(items: readonly Item[]): items is NonEmpty<Item> {
   return items.length > 0;
 }
 
-/** Why something may be shown as finished, or its record deleted: what the bot saw, or a person's word. */
-export type Closed<Seen = unknown> =
+declare const isClosed: unique symbol;
+
+/** Why something may be shown as finished, or its record deleted: what the bot saw, or a person's word. Only this file makes one. */
+export type Closed<Seen = unknown> = { readonly [isClosed]: true } & (
   | { readonly by: 'evidence'; readonly saw: NonEmpty<Seen> }
-  | { readonly by: 'person'; readonly who: Pick<Actor, 'id'> };
+  | { readonly by: 'person'; readonly who: Pick<Actor, 'id'> }
+);
+
+export function closeByPerson(who: Pick<Actor, 'id'>): Closed<never> {
+  return { by: 'person', who } as Closed<never>;
+}
 
 /** The result of a search for open work. It separates "there is none" from "couldn't look". */
 export interface WorkSurvey<Found, Seen = unknown, Gap = unknown> {
@@ -28,6 +35,6 @@ export function closeSurvey<Seen>({
   gaps,
 }: WorkSurvey<unknown, Seen>): Closed<Seen> | undefined {
   return found.length + gaps.length === 0 && isNonEmpty(checked)
-    ? { by: 'evidence', saw: checked }
+    ? ({ by: 'evidence', saw: checked } as Closed<Seen>)
     : undefined;
 }

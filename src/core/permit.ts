@@ -1,18 +1,34 @@
-/** The proof that a change has passed the gate. No port writes a value, syncs or restarts without one. */
+/** The proof that one change has passed the gate. No port writes or deletes a value, syncs or restarts without one. */
 
 import type { Call } from './async/call.ts';
+import type { VaultPath } from './names/names.ts';
 
 declare const hasPassed: unique symbol;
+
+/** An action, and the path, role or object that it changes. `issuer` is a Job of the worker for a path's credential. */
+export type Effect = `${'write' | 'delete' | 'switch' | 'issuer' | 'rotate' | 'sync' | 'restart'} ${string}`;
 
 /** Only features/gate and `exemptPermit` make one. */
 export interface Permit {
   readonly [hasPassed]: true;
+  readonly effects: ReadonlySet<Effect> | 'exempt';
+  /** The newest version of each path whose keys the guards looked at. */
+  readonly versions: ReadonlyMap<VaultPath, number>;
 }
 
-export type PermittedCall = Call & Permit;
+export type PermittedCall = Call & { readonly permit: Permit };
 
-export function permitted(_permit: Permit, call: Call): PermittedCall {
-  return call as PermittedCall;
+export function permitted(permit: Permit, call: Call): PermittedCall {
+  return { ...call, permit };
+}
+
+export function isPermitted({ effects }: Permit, effect: Effect): boolean {
+  return effects === 'exempt' || effects.has(effect);
+}
+
+/** A failure is a bug: an operation does something that it hasn't declared. */
+export function assertPermitted(permit: Permit, effect: Effect): void {
+  if (!isPermitted(permit, effect)) throw new Error(`the gate has not checked this effect: ${effect}`);
 }
 
 /** What happens outside any operation, and why it needs none of the gate's guards. */
@@ -37,5 +53,6 @@ export const exemptEffects = {
 } as const;
 
 export function exemptPermit(_effect: keyof typeof exemptEffects): Permit {
-  return {} as Permit;
+  const scope: Pick<Permit, 'effects' | 'versions'> = { effects: 'exempt', versions: new Map() };
+  return scope as Permit;
 }

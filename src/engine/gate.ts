@@ -2,7 +2,8 @@
 
 import { createHash } from 'node:crypto';
 import { z } from 'zod';
-import type { KeyName, ObjectName, VaultPath } from '../core/names/names.ts';
+import { formatObjectName, type KeyName, type ObjectName, type VaultPath } from '../core/names/names.ts';
+import type { Effect } from '../core/permit.ts';
 import type { WorkloadName } from '../core/ports/workloads.ts';
 
 export type ChangeRoute =
@@ -29,6 +30,8 @@ export interface PlannedWrite {
    */
   readonly how: 'replace' | 'restore' | 'create' | 'add';
   readonly isDone: boolean;
+  /** The version that it made, if that is certain. */
+  readonly version?: number | undefined;
   /** Set if an `entered` key gets a random value for now. */
   readonly hasPlaceholder?: boolean;
   /** The keys that the requester has called encryption keys. */
@@ -47,6 +50,8 @@ export interface GatedChange {
   readonly writes: readonly PlannedWrite[];
   readonly syncs: readonly ObjectName[];
   readonly restarts: readonly WorkloadName[];
+  /** Any other effect that is still to come. Only the guards for a whole Vault apply to these. */
+  readonly more?: readonly Effect[];
   /** Whether Vault already has a new value or password from it. */
   readonly hasWritten: boolean;
 }
@@ -54,6 +59,29 @@ export interface GatedChange {
 /** For an operation that only changes something through its children, each of which passes the gate itself. */
 export function noEffects(route: ChangeRoute, target: string): GatedChange {
   return { route, target, writes: [], syncs: [], restarts: [], hasWritten: false };
+}
+
+/** Deleting some of a path's versions, or showing a command that does. */
+export function deletionOf(path: VaultPath): GatedChange {
+  return { ...noEffects('soft-delete', path), more: [`delete ${path}`] };
+}
+
+export function syncEffect(reader: ObjectName): Effect {
+  return `sync ${formatObjectName(reader)}`;
+}
+
+export function restartEffect(workload: WorkloadName): Effect {
+  return `restart ${workload.kind} ${formatObjectName(workload)}`;
+}
+
+/** Lists the effects that are still to come. */
+export function effectsOf({ writes, syncs, restarts, more = [] }: GatedChange): readonly Effect[] {
+  return [
+    ...writes.filter(({ isDone }) => !isDone).map(({ path }): Effect => `write ${path}`),
+    ...syncs.map(syncEffect),
+    ...restarts.map(restartEffect),
+    ...more,
+  ];
 }
 
 /** The IDs of the findings that a person has confirmed, or that a script was warned of. */

@@ -6,7 +6,7 @@ import { retryWhileUnavailable } from '../core/async/retry.ts';
 import type { Card, CardState } from '../core/cards/card.ts';
 import type { Clock } from '../core/clock.ts';
 import type { Log } from '../core/log.ts';
-import type { Actor } from '../core/names/names.ts';
+import type { Actor, VaultPath } from '../core/names/names.ts';
 import type { Permit } from '../core/permit.ts';
 import type { PlannedOperation, PlanStep } from '../core/plan.ts';
 import type { Certificates } from '../core/ports/certificates.ts';
@@ -212,9 +212,9 @@ export interface StepContext<State> extends Context {
     change: Partial<Whole>,
   ): Promise<StepContext<Whole>>;
   /** Runs the guards again, and throws if a finding that nobody has confirmed would lose a value. */
-  passGate(): Promise<Permit>;
-  /** Returns `passGate` for a child's change. */
-  gateFor(change: () => GatedChange): () => Promise<Permit>;
+  readonly passGate: StepGate;
+  /** Returns `passGate` for a child's change, or for a deletion. */
+  gateFor(change: () => GatedChange): StepGate;
   readonly answers: Answers;
   /** Returns ports whose freeze check covers `touches` instead of everything that the operation changes. */
   portsFor(touches: () => Touched, view?: ViewName): Ports;
@@ -367,6 +367,8 @@ export interface Operations {
   definitionOf(kind: string): Operation;
   /** For a command that an error suggests, so that there is no plan to ask about. */
   readonly passGate: PassGate;
+  /** For showing a command that destroys a path. Undefined if Vault has lost data, or if that can't be checked. */
+  permitDeletion(path: VaultPath, view: ViewName | undefined, call: Call): Promise<Permit | undefined>;
   /**
    * Saves a request before it is acknowledged. An operation with the same id continues in the same journal. Resolves
    * with undefined if a pod has already received the request. Throws Kubernetes errors, and nothing starts then.
@@ -403,6 +405,9 @@ export interface RequestContext extends Context, Pick<StartRequest, 'onFinalStat
   /** Throws if it is too late to start. Otherwise returns the notes for the operation's card. Absent outside commands. */
   confirmStart?(): Promise<readonly StoredNote[]>;
 }
+
+/** `ignoresVersions` saves a read of Vault, for an effect that starts no pod. */
+export type StepGate = (options?: { readonly ignoresVersions?: boolean }) => Promise<Permit>;
 
 export interface PassedPlan {
   readonly permit: Permit;

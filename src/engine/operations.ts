@@ -6,6 +6,7 @@ import { type Card, textWithCommands } from '../core/cards/card.ts';
 import { say, suggest } from '../core/cards/message.ts';
 import { fromStoredCard, type StoredCard, toStoredCard } from '../core/cards/stored-card.ts';
 import { adviceOf, ChatelaineError, describeUnknown, isKnownError, isTransient } from '../core/errors.ts';
+import { defaultView } from '../core/ports/fleet.ts';
 import type { StoredRequest } from '../core/ports/surface.ts';
 import { type JournalEntry, journalName, readJournalState } from './journal/entry.ts';
 import { Journal, type JournalOptions } from './journal/journal.ts';
@@ -20,6 +21,7 @@ import {
 import { toStored } from './records/stored-names.ts';
 import { Resumer } from './resumer.ts';
 import { type RunOptions, runOperation, watchOperation } from './run.ts';
+import { permitDeletion } from './run-gate.ts';
 import { toStoredError } from './stored-error.ts';
 
 export interface OperationsOptions extends RunOptions {
@@ -325,6 +327,8 @@ export function createOperations(options: OperationsOptions): RunningOperations 
   return {
     definitionOf: findOperation,
     passGate: options.passGate,
+    permitDeletion: (path, view, call) =>
+      permitDeletion(options, options.fleet.viewOf(view ?? defaultView(options.fleet)), path, call),
     receive: (request) => track(receive(request)),
     start: (request) => track(start(request)),
     journalState: (id, call) => readJournalState(options.records, id, call),

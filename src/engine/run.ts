@@ -6,7 +6,6 @@ import { poll } from '../core/async/poll.ts';
 import type { Card } from '../core/cards/card.ts';
 import { internalError } from '../core/cards/error-card.ts';
 import { ChatelaineError, describeUnknown, isKnownError } from '../core/errors.ts';
-import type { Permit } from '../core/permit.ts';
 import type { ViewName } from '../core/ports/fleet.ts';
 import type { NoteCode } from '../core/request-notes.ts';
 import { describeDuration } from '../core/time.ts';
@@ -17,6 +16,7 @@ import { type JournalEntry, readJournalState } from './journal/entry.ts';
 import type { Journal } from './journal/journal.ts';
 import { acquireLocks, releaseLocks } from './locks.ts';
 import {
+  type Context,
   type CreateDataCheck,
   type CreateFreezeCheck,
   changeOf,
@@ -30,6 +30,7 @@ import {
   type PassGate,
   type Ports,
   type StepContext,
+  type StepGate,
   type View,
 } from './operation.ts';
 import type { Touched } from './permissions/freeze-scope.ts';
@@ -137,7 +138,7 @@ class OperationRun {
   readonly #dataChecks = new Map<string, DataCheck | undefined>();
   #heldLocks: JournalEntry['locks'];
   /** A permit only counts under the locks with which it was given. */
-  #passGate: (() => Promise<Permit>) | undefined;
+  #passGate: StepGate | undefined;
 
   constructor(options: RunOptions, operation: Operation, journal: Journal, shutdownCall: Call) {
     this.#options = options;
@@ -310,10 +311,11 @@ class OperationRun {
     return result;
   }
 
-  #gateFor(change: () => GatedChange): () => Promise<Permit> {
-    const { clock, passGate } = this.#options;
-    return reusingPermits(clock, () =>
-      this.#onceCached(() => passWithJournal(passGate, this.#journal, this.#stepContext(), change())),
+  #gateFor(change: () => GatedChange): StepGate {
+    const { passGate } = this.#options;
+    const context = (): Context => this.#stepContext();
+    return reusingPermits(context, change, () =>
+      this.#onceCached(() => passWithJournal(passGate, this.#journal, context(), change())),
     );
   }
 
@@ -466,9 +468,9 @@ class OperationRun {
       lock: (locks) => this.#lock(locks),
       answers,
       gateFor: (change) => this.#gateFor(change),
-      passGate: () => {
+      passGate: (options) => {
         this.#passGate ??= this.#gateFor(() => changeOf(this.#operation, this.#state));
-        return this.#passGate();
+        return this.#passGate(options);
       },
       portsFor: (touches, name) => {
         const view = name === undefined ? this.#unguardedView : this.#options.fleet.viewOf(name);

@@ -180,6 +180,10 @@ export const takesSuccessFromTheVerdict: Rule = ({ path, code }) => {
   return /['"`]success['"`]/.test(produced) ? [`${path} decides success without the verdict`] : [];
 };
 
+/** A cast would close something without evidence. */
+export const takesClosuresFromTheEvidence: Rule = ({ path, code }) =>
+  /\bas Closed\b/.test(code) && path !== 'src/core/evidence.ts' ? [`${path} makes its own evidence`] : [];
+
 const permitMakers = ['src/core/permit.ts', 'src/features/gate/gate.ts'];
 
 /** A cast would get a change past the type checker without the gate. */

@@ -20,6 +20,7 @@ import {
   printsNothing,
   readsNoEnvironment,
   standInsHoldNoSecretValue,
+  takesClosuresFromTheEvidence,
   takesPermitsFromTheGate,
   takesSuccessFromTheVerdict,
 } from './rules.ts';
@@ -39,6 +40,7 @@ const rules: Readonly<Record<string, Rule>> = {
   'the environment is read where the program begins': readsNoEnvironment,
   'nothing is printed past the log': printsNothing,
   'features know Flux only through the ports': leavesFluxToItsIntegration,
+  'only the module for evidence closes something': takesClosuresFromTheEvidence,
   'only the gate makes a permit': takesPermitsFromTheGate,
   'only the verdict turns a card about a value green': takesSuccessFromTheVerdict,
 };

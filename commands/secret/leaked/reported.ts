@@ -2,6 +2,7 @@
 
 import { mapConcurrently } from '../../../src/core/async/map-concurrently.ts';
 import { isKnownError } from '../../../src/core/errors.ts';
+import { closeByPerson } from '../../../src/core/evidence.ts';
 import { namespaceOf, type VaultPath } from '../../../src/core/names/names.ts';
 import type { PlanStep } from '../../../src/core/plan.ts';
 import { otherVaultName, shownVaultName } from '../../../src/core/ports/fleet.ts';
@@ -203,6 +204,6 @@ function objectLeak(
     reportedAt: leak.reportedAt,
     touched,
     step: { action: 'save-record', name: what },
-    close: () => new LeakedObjects(records).remove(leak, { by: 'person', who: actor }, call),
+    close: () => new LeakedObjects(records).remove(leak, closeByPerson(actor), call),
   };
 }

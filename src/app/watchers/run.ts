@@ -152,13 +152,14 @@ function signatureRenewal(options: WatchOptions): Loop {
 const reminderPollMs = 60 * 60_000;
 
 function deletedPathReminders(
-  { gitops, vault, inView, surface, clock, log }: NonNullable<WatchOptions['proposals']>,
+  { gitops, vault, inView, operations, surface, clock, log }: NonNullable<WatchOptions['proposals']>,
   role: () => Role,
 ): Watcher {
   const { deletedPaths } = gitops;
   return watcherOf(
     remindDeletedPaths({
       deletedPaths,
+      operations,
       vault,
       vaultOf: (view) => inView?.(view)?.vault,
       surface,

@@ -1,13 +1,15 @@
 /** Describes a delivery to the gate. */
 
 import { formatObjectName } from '../../core/names/names.ts';
-import type { ChangeRoute, GatedChange, PlannedWrite } from '../../engine/gate.ts';
+import type { Effect } from '../../core/permit.ts';
+import { type ChangeRoute, type GatedChange, type PlannedWrite, restartEffect } from '../../engine/gate.ts';
 import { type DeliveryState, isUnfinished } from './state.ts';
 
 export function changeOfDelivery(
   route: ChangeRoute,
   { target, readers, consumers }: Pick<DeliveryState, 'readers' | 'consumers'> & { readonly target: string },
   writes: readonly PlannedWrite[] = [],
+  more: readonly Effect[] = [],
 ): GatedChange {
   const synced = new Set(readers.filter(({ state }) => state !== 'skipped').map(formatObjectName));
   const isSynced = (name: string): boolean => synced.has(name);
@@ -19,6 +21,16 @@ export function changeOfDelivery(
         ? each.readers.every(isSynced)
         : each.by === 'reloader' && each.readers.some(isSynced),
     );
+  // The bot asks Flux to reconcile an object if it has no baseline from which to watch it.
+  const reconciled = consumers.filter((each) => each.by === 'flux' && isUnfinished(each) && !each.ticket);
   const hasWritten = writes.some(({ isDone }) => isDone);
-  return { route, target, writes, syncs: readers.filter(isUnfinished), restarts, hasWritten };
+  return {
+    route,
+    target,
+    writes,
+    syncs: readers.filter(isUnfinished),
+    restarts,
+    more: [...more, ...reconciled.map(restartEffect)],
+    hasWritten,
+  };
 }

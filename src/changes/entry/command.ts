@@ -4,7 +4,7 @@ import type { Call } from '../../core/async/call.ts';
 import { isWriteLine, requiredCli, type ShellCommand, shell } from '../../core/cards/shell-command.ts';
 import { isKnownError } from '../../core/errors.ts';
 import type { VaultPath } from '../../core/names/names.ts';
-import type { Permit } from '../../core/permit.ts';
+import { assertPermitted, type Permit } from '../../core/permit.ts';
 import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
 import type { SecretMetadata, Vault } from '../../core/ports/vault.ts';
 import type { VersionState } from '../write/state.ts';
@@ -52,8 +52,9 @@ interface KnownFacts {
 export function commandFromFacts(
   { readers = [], ...planned }: PlannedLine,
   { vault: { mount, namespace }, clusterId, metadata }: KnownFacts,
-  _permit: Permit,
+  permit: Permit,
 ): ShellCommand {
+  for (const { path } of planned.writes) assertPermitted(permit, `write ${path}`);
   const line = { ...planned, mount };
   const fingerprint = fingerprintOf(line, {
     clusterId,
@@ -76,7 +77,8 @@ export function commandHelp(command: string): string {
 export function restoreCommand(
   { mount, path }: Pick<VersionState, 'mount' | 'path'>,
   version: number,
-  _permit: Permit,
+  permit: Permit,
 ): ShellCommand {
+  assertPermitted(permit, `write ${path}`);
   return shell`bao kv rollback -mount=${mount} -version=${version} ${path}`;
 }

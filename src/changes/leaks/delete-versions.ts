@@ -4,11 +4,14 @@ import { isRecoverableOrFrozen } from '../../core/async/interruption.ts';
 import { capitalise, sentence } from '../../core/cards/card.ts';
 import { commandExample } from '../../core/cards/message.ts';
 import { namespaceOf, type VaultPath } from '../../core/names/names.ts';
+import { permitted } from '../../core/permit.ts';
 import { isFullyVisible } from '../../core/ports/cluster.ts';
 import type { KeyPath } from '../../core/ports/vault.ts';
 import { describeReason } from '../../core/reasons/reason.ts';
 import { oneLine } from '../../core/sanitize.ts';
 import { count, plural } from '../../core/text.ts';
+import { deletionOf } from '../../engine/gate.ts';
+import type { StepContext } from '../../engine/operation.ts';
 import type { Dated } from '../../keys/metadata/dates.ts';
 import { finishedDeletionPatch } from '../../keys/metadata/leaked-versions.ts';
 import { updateHistory } from '../../keys/metadata/update.ts';
@@ -85,17 +88,21 @@ export async function findRetention(
   };
 }
 
+export type DeletionContext = Pick<StepContext<never>, 'vault' | 'call' | 'gateFor'>;
+
 /**
  * Deletes the versions, and returns those that are still readable. It reads the metadata again to find out, because
  * Vault also reports success for a request that deletes nothing.
  */
 export async function deleteAndConfirm(
-  { vault, call }: PlanContext,
+  context: DeletionContext,
   path: VaultPath,
   deletable: readonly number[],
 ): Promise<Retention['kept']> {
   if (deletable.length === 0) return [];
-  await vault.deleteVersions(path, deletable, call);
+  const { vault, call } = context;
+  const permit = await context.gateFor(() => deletionOf(path))();
+  await vault.deleteVersions(path, deletable, permitted(permit, call));
   const metadata = await vault.metadata(path, call);
   // If this is lost, a later write outside the bot is needlessly reported as a possible restore of the leaked value.
   if (isNoneLeft(metadata))

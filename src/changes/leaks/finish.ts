@@ -128,7 +128,7 @@ async function deleteIfVerified(
   );
   const kept = [
     ...retention.kept.filter(({ version }) => leaked.includes(version)),
-    ...(await deleteAndConfirm(planning, path, deletable)),
+    ...(await deleteAndConfirm(context, path, deletable)),
   ];
   const canSee = visibilityFor(state, { maySee: visibleNamespaces(context.permissions, context.actor) });
   return {

@@ -4,6 +4,7 @@ import { isInterruption } from '../../core/async/interruption.ts';
 import { retryWhileUnavailable } from '../../core/async/retry.ts';
 import { describeUnknown } from '../../core/errors.ts';
 import type { VaultPath } from '../../core/names/names.ts';
+import { assertPermitted, type Permit } from '../../core/permit.ts';
 import { activeUserField } from '../../core/ports/secret-sync.ts';
 import type { StaticRole } from '../../core/ports/vault.ts';
 import type { StepContext } from '../../engine/operation.ts';
@@ -21,14 +22,16 @@ export type RecordContext = Pick<StepContext<never>, 'vault' | 'clock' | 'call' 
 export const vaultTimeoutMs = 60_000;
 
 /**
- * With `isSwitch`, makes this login the active one from the next sync on. Otherwise, records that every app uses it.
+ * With a permit, makes this login the active one from the next sync on. Otherwise, records that every app uses it.
  * Safe to repeat.
  */
 export async function recordSwitch(
   { vault, clock, call }: RecordContext,
   { path, role, key, operation }: RecordedSwitch,
-  { isSwitch }: { readonly isSwitch: boolean },
+  permit?: Permit,
 ): Promise<void> {
+  const isSwitch = permit !== undefined;
+  if (isSwitch) assertPermitted(permit, `switch ${path}`);
   const write = async (): Promise<void> => {
     const { lastRotation } = await vault.staticRole(role, call);
     const at = new Date(clock.now()).toISOString();
@@ -47,7 +50,7 @@ export async function recordSwitch(
  */
 export async function recordVerifiedSwitch(context: RecordContext, login: RecordedSwitch): Promise<void> {
   try {
-    await recordSwitch(context, login, { isSwitch: false });
+    await recordSwitch(context, login);
   } catch (error) {
     if (isInterruption(error, context.call)) throw error;
     const { path, operation } = login;

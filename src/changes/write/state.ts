@@ -2,6 +2,7 @@
 
 import { z } from 'zod';
 import { KeyName, VaultPath } from '../../core/names/names.ts';
+import type { Effect } from '../../core/permit.ts';
 import type { ResultFacts } from '../../core/result/schema.ts';
 import { nameKeys } from '../../core/text.ts';
 import type { ChangeRoute, GatedChange } from '../../engine/gate.ts';
@@ -12,7 +13,7 @@ import { changeOfDelivery } from '../delivery/change.ts';
 import { deliveryFacts, writeStates } from '../delivery/facts.ts';
 import { touchedByWrite } from '../delivery/reach.ts';
 import { type DeliveryState, deliveryFields } from '../delivery/state.ts';
-import { isWriteFinished, WriteProgress } from './write-step.ts';
+import { gatedProgress, WriteProgress } from './write-step.ts';
 
 const DroppedVersion = z.strictObject({
   key: KeyName,
@@ -115,20 +116,29 @@ export function touchedByVersion(state: VersionState): Touched {
 }
 
 /** A rotation generates its values, and any other route's are entered or restored. */
-export function changeOfVersion(route: ChangeRoute, state: VersionState): GatedChange {
+export function changeOfVersion(
+  route: ChangeRoute,
+  state: VersionState,
+  more?: readonly Effect[],
+): GatedChange {
   const { path, properties, restores, createsNoKey, write } = state;
   const keys = properties.map(({ name }) => name);
   const [generated, entered] = route === 'rotate' ? [keys, []] : [[], keys];
   const how = createsNoKey ? 'replace' : 'create';
-  return changeOfDelivery(route, state, [
-    {
-      path,
-      generated,
-      entered,
-      how: restores === undefined ? how : 'restore',
-      isDone: isWriteFinished(write),
-    },
-  ]);
+  return changeOfDelivery(
+    route,
+    state,
+    [
+      {
+        path,
+        generated,
+        entered,
+        how: restores === undefined ? how : 'restore',
+        ...gatedProgress(write),
+      },
+    ],
+    more,
+  );
 }
 
 export function versionFacts(state: VersionState): ResultFacts {

@@ -9,6 +9,7 @@ import { adviceOf, ChatelaineError, isKnownError } from '../../core/errors.ts';
 import { VaultPath } from '../../core/names/names.ts';
 import { type Permit, permitted } from '../../core/permit.ts';
 import type { KeyTree, SecretValues, Vault } from '../../core/ports/vault.ts';
+import type { PlannedWrite } from '../../engine/gate.ts';
 import type { StepContext } from '../../engine/operation.ts';
 import { existingKeys } from '../../keys/selection/existing.ts';
 import { isNestedKey, type KeyChoice, nestValues } from '../../keys/selection/nested.ts';
@@ -28,6 +29,10 @@ export type WriteProgress = z.infer<typeof WriteProgress>;
 /** Whether there is a new version, no matter who wrote it. */
 export function isWriteFinished({ state }: WriteProgress): boolean {
   return state === 'written' || state === 'unknown';
+}
+
+export function gatedProgress(write: WriteProgress): Pick<PlannedWrite, 'isDone' | 'version'> {
+  return { isDone: isWriteFinished(write), version: write.state === 'written' ? write.version : undefined };
 }
 
 export interface WriteOptions {

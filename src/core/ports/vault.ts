@@ -63,7 +63,7 @@ export interface Vault {
    * Soft-deletes versions: nobody can read them, but a person with permission can restore them. Safe to repeat;
    * versions that never existed are ignored. Throws vault-denied if the policy doesn't allow it.
    */
-  deleteVersions(path: VaultPath, versions: readonly number[], call: Call): Promise<void>;
+  deleteVersions(path: VaultPath, versions: readonly number[], call: PermittedCall): Promise<void>;
 
   /** A role and its last rotation, without its password. Safe to repeat. Throws vault-missing. */
   staticRole(role: StaticRole, call: Call): Promise<StaticRoleStatus>;

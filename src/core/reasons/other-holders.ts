@@ -171,6 +171,9 @@ export const otherHolderReasons = {
   'rollback-differs': withParameters({ restores: z.int() }, ({ restores }) => ({
     its: `keys differ from those of v${restores}, so it isn’t the expected copy. Check the secret’s history before you try again`,
   })),
+  'newer-version': withParameters({ newest: z.int(), target: text }, ({ newest, target }) => ({
+    it: `is no longer the newest, because someone else has written v${newest}. To deliver that version, run ${commandExample('secret sync', { target })}`,
+  })),
   'rollback-unchecked': withParameters(
     { restores: z.int(), error: text },
     ({ restores, error }) => `couldn’t compare its keys with those of v${restores}: ${error}`,

@@ -8,6 +8,7 @@ import type { LoginChecks } from '../../core/ports/login-checks.ts';
 import type { CreateFreezeCheck, Ports } from '../../engine/operation.ts';
 import type { Touched } from '../../engine/permissions/freeze-scope.ts';
 import type { Permissions } from '../../engine/permissions/permissions.ts';
+import { assertCallPermitted } from '../../engine/permitted-calls.ts';
 import { frozenError } from './frozen-error.ts';
 import { findBlockingFreeze } from './state.ts';
 import type { Freezes } from './store.ts';
@@ -180,6 +181,7 @@ function guardPorts(ports: Ports, allowed: PortMethods, pass: (call: Call) => Pr
         // The `Call` is the last argument of every method.
         return async (...args: unknown[]) => {
           await pass(args.at(-1) as Call);
+          assertCallPermitted(name, args);
           return Reflect.apply(member, target, args);
         };
       },

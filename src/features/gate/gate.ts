@@ -1,8 +1,9 @@
 /** The gate: runs the guards on a change, and decides from rules.ts what their findings mean for it. */
 
 import { readPath } from '../../changes/operations/version/plan.ts';
-import type { Permit } from '../../core/permit.ts';
-import { findingId, type GatedChange, type PlannedWrite } from '../../engine/gate.ts';
+import type { VaultPath } from '../../core/names/names.ts';
+import type { Effect, Permit } from '../../core/permit.ts';
+import { effectsOf, findingId, type GatedChange, type PlannedWrite } from '../../engine/gate.ts';
 import type { PassedPlan, PassGate } from '../../engine/operation.ts';
 import { findLeaves } from '../../keys/selection/nested.ts';
 import { shareLosses } from '../incidents/data/open-losses.ts';
@@ -37,7 +38,12 @@ const guards: Readonly<Record<GateGuard, Guard>> = {
   oldData,
 };
 
-const permit = {} as Permit;
+/** A path's credential is tested before its write, and revoked after its delivery. */
+function permitFor(changes: readonly GatedChange[], versions: Permit['versions'] = new Map()): Permit {
+  const issuers = changes.flatMap(({ writes }) => writes.map(({ path }): Effect => `issuer ${path}`));
+  const effects: Permit['effects'] = new Set([...changes.flatMap(effectsOf), ...issuers]);
+  return { effects, versions } as Permit;
+}
 
 export interface GateFinding extends GuardFinding, Pick<GatedChange, 'target'> {
   readonly id: string;
@@ -50,8 +56,8 @@ export function bySeriousness(a: GuardFinding, b: GuardFinding): number {
   return order.indexOf(a.code) - order.indexOf(b.code);
 }
 
-function hasEffects({ writes, syncs, restarts }: GatedChange): boolean {
-  return writes.some(({ isDone }) => !isDone) || syncs.length + restarts.length > 0;
+function hasEffects(change: GatedChange): boolean {
+  return effectsOf(change).length > 0;
 }
 
 /** Returns the most serious finding first. Throws a guard's refusal, and Vault's errors if the change may create a key. */
@@ -79,6 +85,7 @@ export async function inspect(context: GuardContext, whole: GatedChange): Promis
 async function findCreation(context: GuardContext, write: PlannedWrite): Promise<readonly Creation[]> {
   if (write.isDone || write.how === 'replace' || write.how === 'restore') return [];
   const { metadata, tree } = await readPath(context, write.path, true);
+  context.noteVersion?.(write.path, metadata.currentVersion);
   const existing = findLeaves(tree).names;
   const generated = write.generated.filter((key) => !existing.includes(key));
   const entered = write.entered.filter((key) => !existing.includes(key));
@@ -95,8 +102,11 @@ export function assertScriptMayRun(findings: readonly GateFinding[]): void {
 }
 
 /** For a plan whose requester has seen all of these, or has been warned. */
-export function passedPlan(findings: readonly GateFinding[]): PassedPlan {
-  return { permit, answers: findings.map(({ id }) => id) };
+export function passedPlan(
+  findings: readonly GateFinding[],
+  changes: readonly GatedChange[] = [],
+): PassedPlan {
+  return { permit: permitFor(changes), answers: findings.map(({ id }) => id) };
 }
 
 /** Whether the finding stops a change that nobody can be asked about. */
@@ -109,11 +119,16 @@ export function createPassGate({ records, gitops }: Pick<GuardContext, 'records'
   return async (context, change, { answers, notes = [] }) => {
     // A journal from release 0.6.0 has no answers. It has passed that release's checks, and its notes were confirmed.
     const isOld = answers === undefined;
-    if (!hasEffects(change) || (isOld && change.hasWritten)) return { permit, warnings: [] };
+    if (!hasEffects(change) || (isOld && change.hasWritten))
+      return { permit: permitFor([change]), warnings: [] };
+    const versions = new Map<VaultPath, number>();
     const services = {
       records,
       gitops: isOld ? undefined : servicesInView(gitops, context.view),
       losses: shareLosses({ records, call: context.call }),
+      // If a version arrives between two guards' reads, the older one counts.
+      noteVersion: (path: VaultPath, version: number) =>
+        void versions.set(path, Math.min(version, versions.get(path) ?? version)),
     };
     const findings = await inspect({ ...context, ...services }, change);
     const isAnswered = ({ id, code }: GateFinding): boolean =>
@@ -121,6 +136,7 @@ export function createPassGate({ records, gitops }: Pick<GuardContext, 'records'
       notes.some((note) => note.code === (code === 'encryption-key-lost' ? 'value-lost' : code));
     const stop = findings.find((each) => losesValue(each) && !isAnswered(each));
     if (stop !== undefined) throw stop.error ?? stoppedError(stop, change);
-    return { permit, warnings: notesOf(findings.filter((each) => losesValue(each) || !isAnswered(each))) };
+    const warnings = notesOf(findings.filter((each) => losesValue(each) || !isAnswered(each)));
+    return { permit: permitFor([change], versions), warnings };
   };
 }

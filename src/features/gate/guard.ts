@@ -4,7 +4,7 @@ import type { PathMetadata } from '../../changes/checks/change.ts';
 import { isRecoverable } from '../../core/async/interruption.ts';
 import type { Action, Text } from '../../core/cards/card.ts';
 import type { ChatelaineError } from '../../core/errors.ts';
-import type { KeyName } from '../../core/names/names.ts';
+import type { KeyName, VaultPath } from '../../core/names/names.ts';
 import type { KeyTree } from '../../core/ports/vault.ts';
 import type { GatedChange, PlannedWrite } from '../../engine/gate.ts';
 import type { Context, RequestContext } from '../../engine/operation.ts';
@@ -16,6 +16,8 @@ import type { FindingCode } from './rules.ts';
 export interface GuardContext extends Context, Pick<RequestContext, 'addNote'> {
   readonly records: RecordStore;
   readonly gitops?: ProposalServices | undefined;
+  /** Ties the permit to a version whose keys a guard relies on. */
+  readonly noteVersion?: (path: VaultPath, version: number) => void;
   /** Throws Kubernetes errors. */
   losses(): Promise<readonly VaultLosses[]>;
 }

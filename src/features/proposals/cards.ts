@@ -11,6 +11,8 @@ import {
 } from '../../core/cards/card.ts';
 import { quoted } from '../../core/cards/message.ts';
 import { type ShellCommand, shell } from '../../core/cards/shell-command.ts';
+import type { VaultPath } from '../../core/names/names.ts';
+import { assertPermitted, type Permit } from '../../core/permit.ts';
 import { nameKeys, plural } from '../../core/text.ts';
 import { notesAfterMerge } from './manifests/notes.ts';
 import type { ProposalProgress, StepProgress } from './proposal.ts';
@@ -168,8 +170,8 @@ export function namePeople(approvers: ProposalProgress['approvers']): Exclude<Te
   ]);
 }
 
-/** The command that permanently deletes a path such as `kv/media/jellyfin`. The bot has no permission to do that. */
-export function destroyCommand(where: string): ShellCommand {
-  const [mount = '', ...path] = where.split('/');
-  return shell`bao kv metadata delete -mount=${mount} ${path.join('/')}`;
+/** The command that permanently deletes a path. The bot has no permission to do that. */
+export function destroyCommand(mount: string, path: VaultPath, permit: Permit): ShellCommand {
+  assertPermitted(permit, `delete ${path}`);
+  return shell`bao kv metadata delete -mount=${mount} ${path}`;
 }

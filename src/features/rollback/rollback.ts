@@ -22,6 +22,7 @@ import {
   versionSteps,
   writeOf,
 } from '../../changes/operations/version/steps.ts';
+import { noteNewerVersion } from '../../changes/write/newer-version.ts';
 import { recordVerified } from '../../changes/write/record.ts';
 import { recordVerifiedVersion } from '../../changes/write/record-version.ts';
 import { changeOfVersion, touchedByVersion } from '../../changes/write/state.ts';
@@ -241,8 +242,12 @@ function stepsFor(item: RollbackItem, { ownLogin }: RollbackOptions): readonly O
     { name: 'restart', run: (context) => restartAndTest(context, writeOf(context), restart) },
     {
       name: 'prove',
-      run: (context) =>
-        isVerifiedEverywhere(context.state) ? recordRestoreVerified(context, item) : verify.run(context),
+      async run(context) {
+        await noteNewerVersion(context);
+        return isVerifiedEverywhere(context.state)
+          ? recordRestoreVerified(context, item)
+          : verify.run(context);
+      },
     },
   ];
 }

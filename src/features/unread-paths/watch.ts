@@ -5,7 +5,7 @@ import { isRecoverable } from '../../core/async/interruption.ts';
 import { isKnownError } from '../../core/errors.ts';
 import { formatObjectName, type VaultPath } from '../../core/names/names.ts';
 import { dayMs } from '../../core/time.ts';
-import { noEffects } from '../../engine/gate.ts';
+import { deletionOf } from '../../engine/gate.ts';
 import { everyWhileLeading, type Loop } from '../../engine/loops.ts';
 import type { PassGate, View } from '../../engine/operation.ts';
 import type { StoredRecord } from '../../engine/records/records.ts';
@@ -136,17 +136,12 @@ export class UnreadWatch {
     const { freezes, passGate, place: replyTo, log } = this.#options;
     const { path, readers } = unread;
     const touched = [path, ...readers.flatMap((each) => [each.namespace, formatObjectName(each)])];
-    const writes = [{ path, generated: [], entered: [], how: 'replace', isDone: false }] as const;
     const context = { ...source, actor: nobody, requestId: source.call.requestId, replyTo, log };
     try {
       const reason = await findReasonToKeep(source, unread);
       if (reason !== undefined) return reason;
       if (findBlockingFreeze(await freezes.readRecent(), () => touched, source.fleet.clusters)) return 'held';
-      const { permit, warnings } = await passGate(
-        context,
-        { ...noEffects('soft-delete', path), writes },
-        { answers: [] },
-      );
+      const { permit, warnings } = await passGate(context, deletionOf(path), { answers: [] });
       return warnings.length === 0 ? permit : 'unchecked';
     } catch (error) {
       if (isKnownError(error, 'data-lost')) return 'held';

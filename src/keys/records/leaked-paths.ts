@@ -9,7 +9,7 @@ import { isRecoverable } from '../../core/async/interruption.ts';
 import { mapConcurrently } from '../../core/async/map-concurrently.ts';
 import type { Clock } from '../../core/clock.ts';
 import { isKnownError } from '../../core/errors.ts';
-import { type Closed, closeSurvey } from '../../core/evidence.ts';
+import { type Closed, closeByPerson, closeSurvey } from '../../core/evidence.ts';
 import { utcDate } from '../../core/expiry-date.ts';
 import type { Actor, KeyName, VaultPath } from '../../core/names/names.ts';
 import { otherVaultName, type Viewpoint } from '../../core/ports/fleet.ts';
@@ -219,7 +219,7 @@ export class LeakedPaths {
     const { found, checked, gaps } = await this.#findCopies(record, secretSync, call);
     const open = found.filter(({ dismissal }) => dismissal === undefined);
     const closed = closeSurvey<unknown>({ found: open, checked: [record, ...checked], gaps });
-    return closed && (revoked ?? withdrawn ?? unused) ? { by: 'person', who: by } : closed;
+    return closed && (revoked ?? withdrawn ?? unused) ? closeByPerson(by) : closed;
   }
 
   /** Tracks the paths, and updates the memory. By default it ignores a failure, which the leader makes up for. */

@@ -1,6 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { exemptPermit } from '../../../src/core/permit.ts';
 import { copyCommand } from '../../../src/features/first-values/move-in/command.ts';
 import { lineContextOf, runCopy } from '../copy-secret.ts';
 import { vaultCall } from '../support.ts';
@@ -42,13 +43,17 @@ const cluster = useSharedCluster(async ({ adminApi }) => {
 async function copy(places: Record<string, object>, paths: readonly string[], reader = readers[0]) {
   const mappingOf = (each: object) =>
     new Map(Object.entries(each).map(([name, [path, key, encoding]]) => [name, { path, key, encoding }]));
-  const line = await copyCommand(lineContextOf(cluster()), {
-    namespace,
-    readers: [reader],
-    request: '1e5d55c6',
-    mappings: new Map(Object.entries(places).map(([name, each]) => [name, mappingOf(each)])),
-    paths: paths.map((path) => ({ path, before: 0 })),
-  });
+  const line = await copyCommand(
+    lineContextOf(cluster()),
+    {
+      namespace,
+      readers: [reader],
+      request: '1e5d55c6',
+      mappings: new Map(Object.entries(places).map(([name, each]) => [name, mappingOf(each)])),
+      paths: paths.map((path) => ({ path, before: 0 })),
+    },
+    exemptPermit('repair'),
+  );
   const adminFile = join(cluster().folder, 'move-in.kubeconfig');
   writeFileSync(adminFile, cluster().admin.exportConfig());
   const { status, output } = await runCopy({ ...cluster(), adminFile }, line);

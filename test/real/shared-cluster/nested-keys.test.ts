@@ -6,6 +6,7 @@ import { converse } from '../../../playground/text-client.ts';
 import { writeCommand } from '../../../src/changes/entry/command.ts';
 import { renderShellCommand } from '../../../src/core/cards/shell-command.ts';
 import { KeyName, VaultPath } from '../../../src/core/names/names.ts';
+import { exemptPermit } from '../../../src/core/permit.ts';
 import { buildBundle } from '../../support/bundle.ts';
 import { type BotProcess, startBotProcess } from '../../support/start-bot.ts';
 import { bringByHand } from '../bring-value.ts';
@@ -161,7 +162,9 @@ describe('nested keys on real servers', () => {
     const { body } = await vaultCall(address, rootToken)('GET', 'kv/metadata/wiki');
     const keys = [{ name: KeyName.parse('smtp.password'), isNested: true }];
     const writes = [{ path: VaultPath.parse('wiki'), after: body.data.current_version, keys }];
-    const line = renderShellCommand(await writeCommand(lineContextOf(cluster()), { writes }));
+    const line = renderShellCommand(
+      await writeCommand(lineContextOf(cluster()), { writes }, exemptPermit('repair')),
+    );
     const password = '"typed" $with \\ signs';
     await bringByHand(cluster(), line, [password]);
     expect((await inVault())['smtp']).toEqual({ user: 'mailer', password, port: 587 });

@@ -37,7 +37,8 @@ test('a rotation with two ExternalSecrets and one Deployment makes only the expe
   expect(others).toEqual({
     'POST leases': 2,
     'DELETE leases': 1,
-    'GET metadata': 2,
+    // One of them makes sure that the bot's version is still the newest.
+    'GET metadata': 3,
     'GET subkeys': 1,
     'PATCH data': 1,
     'PATCH metadata': 2,

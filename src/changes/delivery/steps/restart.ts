@@ -14,6 +14,7 @@ import { type RolloutBaseline, type RolloutOutcome, runsPods } from '../../../co
 import { errorReason, type Reason, withClause } from '../../../core/reasons/reason.ts';
 import { isPaused } from '../../../core/reasons/rollouts.ts';
 import type { StepContext } from '../../../engine/operation.ts';
+import { sharingPermits } from '../../../engine/run-gate.ts';
 import { outageWarning } from '../cards/pods.ts';
 import {
   skipIfForbidden,
@@ -46,7 +47,8 @@ const maxConcurrentRestarts = 8;
 /** One workload's restart. */
 interface Restart {
   readonly context: StepContext<DeliveryState>;
-  readonly permit: Permit;
+  /** A restart may wait for minutes in the queue, or for a server. */
+  readonly passGate: () => Promise<Permit>;
   /** A time at which the workload's Secrets had the new value. */
   readonly since: number;
   readonly show: (consumer: ConsumerProgress) => void;
@@ -73,7 +75,8 @@ export async function restartConsumers(
   const updated = new Set(context.state.readers.filter(isUpToDate).map(formatObjectName));
   const since = context.clock.now();
   await awaitDatabases(context, updated);
-  const permit = await context.passGate();
+  const passGate = sharingPermits(context);
+  await passGate();
   const limit = pLimit(maxConcurrentRestarts);
   const peers = new Peers();
   const cancellation = new WaitCancellation(context, waitSubject);
@@ -117,7 +120,7 @@ export async function restartConsumers(
       try {
         const verify = await limit(() => {
           show({ ...consumer, state: 'working' });
-          return restartOrWatch({ context, permit, since, show, peers, cancellation, endTurn }, consumer);
+          return restartOrWatch({ context, passGate, since, show, peers, cancellation, endTurn }, consumer);
         }).finally(endTurn);
         const result = await verify();
         if (result.state !== 'ready') peers.report(name, undefined);
@@ -125,7 +128,7 @@ export async function restartConsumers(
       } catch (error) {
         peers.report(name, undefined);
         servers.interrupt(consumer);
-        if (isKnownError(error, 'frozen', 'data-lost')) show(consumer);
+        if (isKnownError(error, 'frozen', 'data-lost', 'not-rotatable')) show(consumer);
         throw error;
       }
     }),
@@ -172,7 +175,8 @@ async function restartOrWatch(restart: Restart, planned: ConsumerProgress): Prom
   const { outdated: _planned, ...restarted } = consumer;
   const failed = (error: unknown): ConsumerProgress => {
     context.call.signal.throwIfAborted();
-    if (!isRecoverable(error, context.call)) throw error;
+    // If the gate has stopped the restart, the workload hasn't failed.
+    if (!isRecoverable(error, context.call) || error.code === 'not-rotatable') throw error;
     const reason: Reason =
       error.code === 'kubernetes-refused-by-policy' && runsPods(consumer.kind)
         ? { code: 'restart-denied', error: error.problem, advice: error.next }
@@ -213,7 +217,7 @@ async function awaitReloader({ context }: Restart, consumer: ConsumerProgress): 
 }
 
 async function rollOut(
-  { context, permit, since, show, peers, cancellation, endTurn }: Restart,
+  { context, passGate, since, show, peers, cancellation, endTurn }: Restart,
   consumer: ConsumerProgress,
 ): Promise<Verification> {
   // Each workload has its own timeout, so that a stuck rollout doesn't use up the time of queued ones.
@@ -224,7 +228,8 @@ async function rollOut(
     (await retryWhileUnavailable(
       context.clock,
       call,
-      () => context.workloads.restart(workloadNameOf(consumer), mark, permitted(permit, call)),
+      async () =>
+        context.workloads.restart(workloadNameOf(consumer), mark, permitted(await passGate(), call)),
       retryOnConflict,
     ));
   if (!runsPods(consumer.kind)) {

@@ -22,7 +22,7 @@ import { type DeliveryState, isUnfinished, ReaderProgress } from '../state.ts';
  */
 export const retryOnConflict = { also: ['kubernetes-conflict'] } as const;
 
-type SyncedState = Pick<DeliveryState, 'readers' | 'syncMs'>;
+type SyncedState = Pick<DeliveryState, 'readers' | 'syncMs'> & Partial<Pick<DeliveryState, 'consumers'>>;
 
 /** Limits the load on the API server. External Secrets itself processes only a few syncs at a time. */
 const maxConcurrentSyncs = 16;
@@ -33,7 +33,8 @@ const maxConcurrentSyncs = 16;
  */
 export async function syncReaders(context: StepContext<SyncedState>, write?: VaultWrite): Promise<void> {
   const limit = pLimit(maxConcurrentSyncs);
-  const call = permitted(await context.passGate(), context.within(context.state.syncMs));
+  const ignoresVersions = !context.state.consumers?.some(({ by }) => by === 'reloader');
+  const call = permitted(await context.passGate({ ignoresVersions }), context.within(context.state.syncMs));
   const readers = [...context.state.readers];
   const update = (index: number, reader: ReaderProgress): void => {
     readers[index] = reader;

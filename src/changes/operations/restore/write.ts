@@ -2,7 +2,7 @@
 
 import { say, suggest } from '../../../core/cards/message.ts';
 import { ChatelaineError } from '../../../core/errors.ts';
-import { type Permit, type PermittedCall, permitted } from '../../../core/permit.ts';
+import { assertPermitted, type Permit, type PermittedCall, permitted } from '../../../core/permit.ts';
 import type { ViewName } from '../../../core/ports/fleet.ts';
 import {
   describeWorkerFailure,
@@ -63,6 +63,8 @@ async function attempt(
 ): Promise<Outcome> {
   const { id, worker, call, view, state } = context;
   const request = { id, path: state.path, version: state.restores, current: state.before };
+  // The requester's own login is no port.
+  assertPermitted(permit, `write ${state.path}`);
   // A bot pod that takes over from the CLI has neither the user's token nor their consent to use the worker.
   if (state.writer === 'requester')
     return ownLogin?.(view, request, permitted(permit, call)) ?? { state: 'unconfirmed', reason: 'killed' };

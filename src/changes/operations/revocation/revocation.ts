@@ -27,7 +27,7 @@ export const revocation = defineOperation({
   check: checkRevokePermission,
   deliveries: (state) => [singleDelivery(state, 'existing')],
   planSteps: (state, viewer) => stepsWithCredentials(state, viewer),
-  change: (state) => changeOfDelivery('revoke', state),
+  change: (state) => changeOfDelivery('revoke', state, [], [`issuer ${state.path}`]),
   touches: (state) => [...touchedByWrite(state), state.path],
   isPending: ({ credentials = [], readers }) =>
     credentials.every(({ state }) => state === 'waiting') &&

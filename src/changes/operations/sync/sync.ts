@@ -50,7 +50,15 @@ export const sync = defineOperation({
   check,
   deliveries: (state) => [singleDelivery(state, 'existing')],
   planSteps: stepsOfSync,
-  change: (state) => changeOfDelivery('sync', state),
+  change: (state) =>
+    changeOfDelivery(
+      'sync',
+      state,
+      [],
+      state.versions.flatMap(({ path, entered = [] }) =>
+        entered.length > 0 ? [`issuer ${path}` as const] : [],
+      ),
+    ),
   touches: (state) => [...touchedByDelivery(state), ...(state.leakedVersions ?? []).map(({ path }) => path)],
   ...afterDelivery,
   steps: [

@@ -21,6 +21,7 @@ import {
   testOldValue,
 } from '../../login-checks/steps.ts';
 import { verdictOf } from '../../verdict/verdict.ts';
+import { noteNewerVersion } from '../../write/newer-version.ts';
 import { recordUnread, recordVerified, recordVersion } from '../../write/record.ts';
 import { recordStaleRead, retractVerifiedVersion } from '../../write/record-version.ts';
 import type { VersionState } from '../../write/state.ts';
@@ -95,6 +96,7 @@ export async function restartUnlessUndone(cluster: StepContext<VersionState>): P
 }
 
 export async function verifyVersion(context: StepContext<VersionState>): Promise<void> {
+  await noteNewerVersion(context);
   const { state } = context;
   // The attempt before the restarts may have failed.
   await recordStaleRead(context, { path: state.path, version: state.write.version });

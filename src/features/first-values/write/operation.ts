@@ -19,7 +19,7 @@ import {
 import { failedWriteResult, type PendingValues } from '../../../changes/write/pending-values.ts';
 import { recordVersion } from '../../../changes/write/record.ts';
 import { retractVerifiedVersion } from '../../../changes/write/record-version.ts';
-import { isWriteFinished } from '../../../changes/write/write-step.ts';
+import { gatedProgress } from '../../../changes/write/write-step.ts';
 import { noteSteps, type PlanStep } from '../../../core/plan.ts';
 import type { MetadataPatch, SecretValues } from '../../../core/ports/vault.ts';
 import type { Random } from '../../../core/secret-value.ts';
@@ -73,7 +73,7 @@ export function firstValuesOperation(sources: Sources): DeliveringOperation {
           entered: namesOfKeys([...enteredKeys(keys), ...keys.filter(isPlaceholder)]),
           hasPlaceholder: keys.some(isPlaceholder),
           how: 'create',
-          isDone: isWriteFinished(write),
+          ...gatedProgress(write),
         })),
       ),
     touches: (state) => [...touchedByWrite(state), ...state.paths.map(({ path }) => path)],

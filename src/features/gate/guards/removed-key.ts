@@ -25,6 +25,7 @@ const findRemoved: Guard = async ({ restarts, writes }, context) => {
     reads.some((read) => !read.property),
   );
   const paths = await readPaths(context, readers, []);
+  for (const { path, metadata } of paths) context.noteVersion?.(path, metadata.currentVersion);
   const found = await Promise.all(paths.map((each) => findRemovedKeys(context, each, readers)));
   return found.flat().flatMap((removed) => {
     const { path, key } = removed;

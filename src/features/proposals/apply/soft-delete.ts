@@ -7,10 +7,12 @@ import type { Call } from '../../../core/async/call.ts';
 import { isRecoverable } from '../../../core/async/interruption.ts';
 import { retryWhileUnavailable } from '../../../core/async/retry.ts';
 import { formatObjectName, VaultPath } from '../../../core/names/names.ts';
+import { permitted } from '../../../core/permit.ts';
 import { viewField } from '../../../core/ports/fleet.ts';
 import type { SecretMetadata } from '../../../core/ports/vault.ts';
 import type { PathUse } from '../../../core/reasons/removals.ts';
 import { dayMs } from '../../../core/time.ts';
+import { deletionOf } from '../../../engine/gate.ts';
 import { snapshotAt } from '../plan/repository.ts';
 import { type ApplyContext, type StepProgress, unverifiedStep } from '../proposal.ts';
 import { type ProposalServices, requireGitHost } from '../services.ts';
@@ -41,11 +43,13 @@ export async function softDelete(
     );
     const { currentVersion } = metadata;
     const versions = Array.from({ length: currentVersion }, (_, index) => index + 1);
+    const passGate = context.gateFor(() => deletionOf(path));
     const lateUse = await retryWhileUnavailable(context.clock, call, async () => {
+      const permit = await passGate();
       // Check the cluster again right before deleting. An ExternalSecret may have started to read the path while the
       // repository was searched or Vault was unavailable.
       const inUse = (await findUseInCluster(context, path, call)) ?? findLaterWrite(context, metadata);
-      if (inUse === undefined) await context.vault.deleteVersions(path, versions, call);
+      if (inUse === undefined) await context.vault.deleteVersions(path, versions, permitted(permit, call));
       return inUse;
     });
     if (lateUse !== undefined)

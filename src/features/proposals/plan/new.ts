@@ -14,6 +14,7 @@ import {
 import { ManifestDirectory } from '../../../core/names/path-templates.ts';
 import type { SecretValues } from '../../../core/ports/vault.ts';
 import { SecretValue } from '../../../core/secret-value.ts';
+import type { Operations } from '../../../engine/operation.ts';
 import {
   createValues,
   describeValueSources,
@@ -163,6 +164,7 @@ export type PlanningContext = Pick<
   | 'worker'
   | 'cluster'
   | 'addNote'
+  | 'operations'
   | 'secretSync'
   | 'workloads'
   | 'databases'
@@ -236,13 +238,24 @@ async function checkPath(
 
 /** Throws manifest-exists if the path exists in Vault, even if it was deleted. */
 export async function assertPathIsFree(
-  { vault, call, view }: Pick<PlanningContext, 'vault' | 'call' | 'view'>,
+  {
+    vault,
+    call,
+    view,
+    operations,
+  }: Pick<PlanningContext, 'vault' | 'call' | 'view'> & {
+    readonly operations: Pick<Operations, 'permitDeletion'>;
+  },
   path: VaultPath,
 ): Promise<void> {
   const where = `${vault.mount}/${path}`;
   try {
     const { versions, currentVersion } = await vault.metadata(path, call);
     const isLive = versions.find(({ version }) => version === currentVersion)?.state === 'live';
+    const permit = isLive ? undefined : await operations.permitDeletion(path, view, call);
+    const destroy = permit
+      ? `delete it permanently: ${storedCommand(destroyCommand(vault.mount, path, permit))}`
+      : 'choose another name.';
     throw new ChatelaineError({
       code: 'manifest-exists',
       activity: 'planning a new secret',
@@ -250,7 +263,7 @@ export async function assertPathIsFree(
       state: 'Nothing was changed.',
       next: isLive
         ? `Choose another name, or update the existing secret.${view.focus === undefined ? '' : otherClusterAdvice}`
-        : `Chatelaine can’t overwrite a deleted secret. Restore it, or delete it permanently: ${storedCommand(destroyCommand(where))}`,
+        : `Chatelaine can’t overwrite a deleted secret. Restore it, or ${destroy}`,
     });
   } catch (error) {
     if (!isKnownError(error, 'vault-missing')) throw error;

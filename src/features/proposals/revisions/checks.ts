@@ -16,7 +16,7 @@ import {
   type VaultPath,
 } from '../../../core/names/names.ts';
 import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
-import type { Context, View } from '../../../engine/operation.ts';
+import type { Context, Operations, View } from '../../../engine/operation.ts';
 import { keyNamesOf, userProvidedNames, type ValueSource } from '../../../keys/values/sources.ts';
 import { approvedValues } from '../first-values.ts';
 import type { RepositorySnapshot } from '../manifests/manifests.ts';
@@ -34,6 +34,7 @@ import type { Definition, EditedDefinition } from './find.ts';
 /** The ports of one mount. `actor` is the requester. */
 export interface RevisionContext extends View, Pick<Context, 'actor' | 'call'> {
   readonly gitops: ProposalServices;
+  readonly operations: Pick<Operations, 'permitDeletion'>;
 }
 
 export interface EditedNames {

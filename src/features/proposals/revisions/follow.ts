@@ -36,7 +36,7 @@ import { type Definition, type EditedDefinition, findEditedDefinition } from './
 import type { ReadingFacts } from './reading.ts';
 import { type Revision, revisedCommit } from './revision.ts';
 
-export interface RevisionPorts {
+export interface RevisionPorts extends Pick<RevisionContext, 'operations'> {
   readonly gitHost: GitHost;
   readonly gitops: ProposalServices;
   /** The ports of the proposal's cluster and mount. */
@@ -101,13 +101,13 @@ function assertMergedAsApproved({ fleet }: View, merged: ProposalRecord, approve
 }
 
 async function follow(
-  { gitHost, gitops, ports }: RevisionPorts,
+  { gitHost, gitops, ports, operations }: RevisionPorts,
   record: ProposalRecord,
   { pull, commit }: { readonly pull: Proposal; readonly commit: CommitId },
   call: Call,
 ): Promise<ProposalRecord | undefined> {
   if (record.commit === undefined) return undefined;
-  const context = { ...ports, gitops, actor: record.actor, call };
+  const context = { ...ports, gitops, operations, actor: record.actor, call };
   const files = [...new Set([...(await gitHost.changedFiles(pull.number, call)), ...(record.files ?? [])])];
   const draft = snapshotAt(gitHost, ports.deployer, record.commit, call);
   const edited = snapshotAt(gitHost, ports.deployer, commit, call);

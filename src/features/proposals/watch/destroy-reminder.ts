@@ -5,11 +5,13 @@ import type { Card } from '../../../core/cards/card.ts';
 import type { Clock } from '../../../core/clock.ts';
 import { describeUnknown, isKnownError } from '../../../core/errors.ts';
 import type { Log } from '../../../core/log.ts';
+import type { Permit } from '../../../core/permit.ts';
 import type { ViewName } from '../../../core/ports/fleet.ts';
 import type { Surface } from '../../../core/ports/surface.ts';
 import { undeleteCommand, type Vault } from '../../../core/ports/vault.ts';
 import type { Role } from '../../../engine/leader-election.ts';
 import { everyWhileLeading, type Loop } from '../../../engine/loops.ts';
+import type { Operations } from '../../../engine/operation.ts';
 import type { StoredRecord } from '../../../engine/records/records.ts';
 import { destroyCommand } from '../cards.ts';
 import { DeletedPath, type DeletedPaths } from '../deleted-paths.ts';
@@ -22,6 +24,7 @@ export interface DeletedPathOptions {
    * configured.
    */
   readonly vaultOf?: (view: ViewName) => Pick<Vault, 'mount' | 'metadata'> | undefined;
+  readonly operations: Pick<Operations, 'permitDeletion'>;
   readonly surface: Pick<Surface, 'show'>;
   readonly role: () => Role;
   readonly clock: Clock;
@@ -55,19 +58,23 @@ async function checkAll(options: DeletedPathOptions, call: Call): Promise<void> 
 }
 
 async function remindOrForget(
-  { deletedPaths, surface, vault: main, vaultOf }: DeletedPathOptions,
+  { deletedPaths, surface, vault: main, vaultOf, operations }: DeletedPathOptions,
   stored: StoredRecord<DeletedPath>,
   call: Call,
 ): Promise<void> {
   const { record } = stored;
   const vault = record.view === undefined ? main : vaultOf?.(record.view);
-  if (vault === undefined || (await isStillDeleted(vault, record, call))) {
-    const card =
-      vault === undefined ? uncheckedCard(record) : reminderCard(record, `${vault.mount}/${record.path}`);
-    // Retrying can't help if Slack refuses the message, for example because the channel is gone.
-    await surface.show(record.replyTo, card, call).catch((error: unknown) => {
+  // Retrying can't help if Slack refuses the message, for example because the channel is gone.
+  const show = (card: Card) =>
+    surface.show(record.replyTo, card, call).catch((error: unknown) => {
       if (!isKnownError(error, 'slack-refused')) throw error;
     });
+  if (vault === undefined) await show(uncheckedCard(record));
+  else if (await isStillDeleted(vault, record, call)) {
+    const permit = await operations.permitDeletion(record.path, record.view, call);
+    // Until someone confirms Vault's data, the path may only look deleted. The reminder waits for that.
+    if (permit === undefined) return;
+    await show(reminderCard(record, vault.mount, permit));
   }
   await deletedPaths.forget(stored, call);
 }
@@ -102,7 +109,12 @@ function uncheckedCard({ target, actor, requestId, path, view }: DeletedPath): C
   };
 }
 
-function reminderCard({ target, actor, at, requestId, version, view }: DeletedPath, where: string): Card {
+function reminderCard(
+  { target, actor, at, requestId, path, version, view }: DeletedPath,
+  mount: string,
+  permit: Permit,
+): Card {
+  const where = `${mount}/${path}`;
   return {
     state: 'info',
     askedBy: actor,
@@ -112,7 +124,7 @@ function reminderCard({ target, actor, at, requestId, version, view }: DeletedPa
         `${target} was removed `,
         { time: at },
         ' and has not been restored. To delete it permanently: ',
-        { ...destroyCommand(where), vault: view?.vault },
+        { ...destroyCommand(mount, path, permit), vault: view?.vault },
       ],
       ['To restore it instead: ', { ...undeleteCommand(where, version), vault: view?.vault }],
     ],

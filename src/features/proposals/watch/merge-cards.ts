@@ -4,10 +4,11 @@ import { botCommand } from '../../../core/cards/bot-command.ts';
 import { type Action, type Card, formatMarkup, sentence, type Text } from '../../../core/cards/card.ts';
 import { adviceLine } from '../../../core/cards/error-card.ts';
 import { commandExample } from '../../../core/cards/message.ts';
+import type { ShellCommand } from '../../../core/cards/shell-command.ts';
 import type { KeyName } from '../../../core/names/names.ts';
 import type { ApplyDelay } from '../../../core/ports/deployer.ts';
 import { listKeys, nameKeys, plural } from '../../../core/text.ts';
-import { describeProposed, destroyCommand, namePeople, proposalCard, pullRequestLinks } from '../cards.ts';
+import { describeProposed, namePeople, proposalCard, pullRequestLinks } from '../cards.ts';
 import { type ProposalProgress, progressStep, type RevisionSummary } from '../proposal.ts';
 import type { UnapprovedEdit } from '../revisions/approval.ts';
 import type { Revision } from '../revisions/revision.ts';
@@ -105,21 +106,26 @@ export function heldMergeNotice(progress: ProposalProgress, { what, next }: Merg
 export function abandonedMergeCard(
   progress: ProposalProgress,
   { what, next, isFinal = false }: MergeProblem,
+  destroy: ShellCommand | undefined,
 ): Card {
   return proposalCard(progress, {
     state: 'warning',
     title: `${describeProposed(progress)}: merged, but ${what}${isFinal ? '' : ' in time'}`,
-    lines: [abandonedLine(progress, isFinal), ...(isFinal ? [next] : [])],
+    lines: [abandonedLine(progress, isFinal, destroy), ...(isFinal ? [next] : [])],
   });
 }
 
-function abandonedLine({ change, where }: ProposalProgress, isFinal: boolean): Text {
+function abandonedLine(
+  { change }: ProposalProgress,
+  isFinal: boolean,
+  destroy: ShellCommand | undefined,
+): Text {
   if (change !== 'remove')
     return `Nothing was written to Vault.${isFinal ? '' : ' Revert the merge, then run the command again if you still need this change.'}`;
-  if (where === undefined) return 'Nothing was deleted from Vault.';
+  if (destroy === undefined) return 'Nothing was deleted from Vault.';
   return [
     'Nothing was deleted from Vault. If nothing uses the value any more, you can delete it permanently: ',
-    destroyCommand(where),
+    destroy,
   ];
 }
 

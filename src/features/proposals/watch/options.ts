@@ -24,7 +24,7 @@ export interface ProposalWatchOptions {
   readonly gitops: ProposalServices;
   /** The ports and permissions with which an edited pull request is checked. */
   readonly ports: View;
-  readonly operations: Pick<Operations, 'start' | 'journalState'>;
+  readonly operations: Pick<Operations, 'start' | 'journalState' | 'permitDeletion'>;
   readonly records: RecordStore;
   readonly storedView: ViewName | undefined;
   readonly surface: ThreadedSurface;

@@ -61,7 +61,8 @@ export const credentialRotation = defineRotation({
           recipe ? generatedKey({ name, recipe }) : { name },
         ),
       }),
-    change: (state) => changeOfVersion('rotate', state),
+    // A password that its server refuses is reverted with a second write.
+    change: (state) => changeOfVersion('rotate', state, [`write ${state.path}`]),
     touches: touchedByVersion,
     timeToVerifyMs,
     isPending: ({ write }) => write.state === 'waiting',

@@ -7,7 +7,12 @@ import { stepsOfDelivery } from '../../../changes/delivery/plan-steps.ts';
 import { otherHoldersOf } from '../../../changes/delivery/reach.ts';
 import { recheckDelivery } from '../../../changes/delivery/recheck-delivery.ts';
 import { formatWorkload } from '../../../changes/delivery/state.ts';
-import { deleteAndConfirm, describeKept, findRetention } from '../../../changes/leaks/delete-versions.ts';
+import {
+  type DeletionContext,
+  deleteAndConfirm,
+  describeKept,
+  findRetention,
+} from '../../../changes/leaks/delete-versions.ts';
 import { summariseUnproven } from '../../../changes/leaks/missing-proofs.ts';
 import type { Retention } from '../../../changes/leaks/version-retention.ts';
 import { versionDelivery } from '../../../changes/operations/version/deliveries.ts';
@@ -189,7 +194,7 @@ export async function finishVersionInBatch(
   const changed = retention && unverifiedResult(context, 'value');
   if (changed !== undefined) return notVerified(changed);
   const kept =
-    retention && (await deleteLeakedVersions(planning, path, retention, requesterVisibility(context)));
+    retention && (await deleteLeakedVersions(context, path, retention, requesterVisibility(context)));
   const at = new Date(context.clock.now()).toISOString();
   return withReasons(
     {
@@ -242,7 +247,7 @@ function isOnlyLoginOpen({
  * or undefined if no old version is left. Safe to repeat.
  */
 async function deleteLeakedVersions(
-  context: PlanContext,
+  context: DeletionContext,
   path: VaultPath,
   { deletable, kept, open: keys = [] }: Retention,
   canSee: Visibility,

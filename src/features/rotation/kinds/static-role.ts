@@ -22,7 +22,7 @@ import { retryWhileUnavailable } from '../../../core/async/retry.ts';
 import { say, suggest } from '../../../core/cards/message.ts';
 import { ChatelaineError, isKnownError } from '../../../core/errors.ts';
 import { namespaceOf, RoleName, VaultMount, VaultPath } from '../../../core/names/names.ts';
-import { permitted } from '../../../core/permit.ts';
+import { type Effect, permitted } from '../../../core/permit.ts';
 import type { PlanStep } from '../../../core/plan.ts';
 import { credentialsPath, type StaticRole } from '../../../core/ports/vault.ts';
 import type { ResultFacts } from '../../../core/result/schema.ts';
@@ -129,7 +129,10 @@ export const staticRoleRotation = defineRotation({
       }),
     deliveries: (state) => [singleDelivery(state, 'static-role')],
     planSteps: (state, viewer) => [roleStep(state, viewer), ...stepsOfDelivery(state, viewer)],
-    change: (state) => ({ ...changeOfDelivery('rotate', state), hasWritten: !isRoleUnchanged(state) }),
+    change: (state) => ({
+      ...changeOfDelivery('rotate', state, [], roleEffects(state)),
+      hasWritten: !isRoleUnchanged(state),
+    }),
     touches: touchedByRole,
     timeToVerifyMs,
     isPending: isRoleUnchanged,
@@ -150,6 +153,10 @@ export function sharedByRole({ role, connection, path }: StaticRoleState): reado
 
 export function isRoleUnchanged({ rotation }: StaticRoleState): boolean {
   return rotation.state === 'waiting';
+}
+
+export function roleEffects({ rotation, role }: StaticRoleState): readonly Effect[] {
+  return rotation.state === 'done' ? [] : [`rotate ${credentialsPath(role)}`];
 }
 
 export function touchedByRole(state: StaticRoleState): readonly string[] {

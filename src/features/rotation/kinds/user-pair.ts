@@ -29,6 +29,7 @@ import { storedAs } from '../../../engine/records/stored-names.ts';
 import { checkRoleOptions, defineRotation, type RotationRequest, unverifiedResult } from './definition.ts';
 import {
   isRoleUnchanged,
+  roleEffects,
   roleStep,
   StaticRoleState,
   setInDatabase,
@@ -152,7 +153,12 @@ export const userPairRotation = defineRotation({
       ...stepsOfDelivery(state, viewer),
     ],
     change: (state) => ({
-      ...changeOfDelivery('rotate', state),
+      ...changeOfDelivery(
+        'rotate',
+        state,
+        [],
+        state.switchState === 'done' ? [] : [...roleEffects(state), `switch ${state.path}`],
+      ),
       hasWritten: state.switchState !== 'waiting',
     }),
     touches: touchedBySwitch,
@@ -188,9 +194,9 @@ async function switchActiveUser(context: StepContext<UserPairState>): Promise<vo
   // The restart annotations use this operation's ID, so that a later sync can tell which workloads have the new
   // login.
   const consumers = state.consumers.map((each) => ({ ...each, mark: undefined }));
-  await context.passGate();
+  const permit = await context.passGate();
   await context.save({ switchState: 'intended', consumers });
-  await recordSwitch(context, { ...state, operation: context.id }, { isSwitch: true });
+  await recordSwitch(context, { ...state, operation: context.id }, permit);
   await context.save({ switchState: 'done' });
 }
 

@@ -5,6 +5,7 @@ import { findRemovedKeys } from '../../../changes/lost/removed-keys.ts';
 import { isRecoverable, isRecoverableOrFrozen } from '../../../core/async/interruption.ts';
 import { mapConcurrently } from '../../../core/async/map-concurrently.ts';
 import { isKnownError } from '../../../core/errors.ts';
+import { closeSurvey } from '../../../core/evidence.ts';
 import { type KeyName, namespaceOf } from '../../../core/names/names.ts';
 import { otherVaultName, type ViewName } from '../../../core/ports/fleet.ts';
 import { credentialsPath, type MetadataPatch, type SecretMetadata } from '../../../core/ports/vault.ts';
@@ -127,8 +128,10 @@ async function forgetRotatedRoles(context: RecordContext, { leakedRoles }: Batch
     for (const each of leakedRoles) {
       const leak = leaks.find((other) => isSameLeakedObject(other, roleName(context, each)));
       const lastRotation = (await readLastRotation(context, each)) ?? '';
-      if (leak !== undefined && !hasLeakedPassword(leak, { lastRotation }))
-        await objects.remove(leak, { by: 'evidence', saw: [lastRotation] }, call);
+      if (leak === undefined) continue;
+      const found = hasLeakedPassword(leak, { lastRotation }) ? [leak] : [];
+      const closed = closeSurvey({ found, checked: [lastRotation], gaps: [] });
+      if (closed) await objects.remove(leak, closed, call);
     }
   } catch (error) {
     if (!isKnownError(error)) throw error;

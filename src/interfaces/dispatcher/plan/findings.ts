@@ -3,6 +3,7 @@
 import { mapConcurrently } from '../../../core/async/map-concurrently.ts';
 import type { PlanStep } from '../../../core/plan.ts';
 import { uniqueBy } from '../../../core/unique-by.ts';
+import type { GatedChange } from '../../../engine/gate.ts';
 import type { PlannedWork } from '../../../engine/operation.ts';
 import { assertScriptMayRun, bySeriousness, type GateFinding, inspect } from '../../../features/gate/gate.ts';
 import { isSettledByAnswer } from '../../../features/gate/rules.ts';
@@ -23,6 +24,8 @@ export class RequestFindings {
   readonly isConfirmed: boolean;
   readonly #inspected = new WeakSet<object>();
   all: readonly GateFinding[] = [];
+  /** What the findings are about. */
+  readonly changes: GatedChange[] = [];
 
   constructor({ command, rawArgs, replyTo }: Pick<DispatchRequest, 'command' | 'rawArgs' | 'replyTo'>) {
     this.canAsk = replyTo['surface'] === 'slack';
@@ -35,7 +38,9 @@ export class RequestFindings {
     const found = await mapConcurrently([...(work.parts ?? []), work], maxConcurrentParts, async (part) => {
       const { change } = context.operations.definitionOf(part.kind);
       if (change === 'no value') return [];
-      return inspect(part.view === undefined ? context : context.inView(part.view), change(part.state));
+      const planned = change(part.state);
+      this.changes.push(planned);
+      return inspect(part.view === undefined ? context : context.inView(part.view), planned);
     });
     // Of two parts with the same finding, the one that asks must win.
     const all = [...this.all, ...found.flat()].toSorted((a, b) => Number(b.isWarning) - Number(a.isWarning));

@@ -191,7 +191,7 @@ function withReview(context: CommandContext, request: Request): CommandContext {
     }
     const lasting = steps && findings.lastingAnswer(steps);
     if (lasting && lasting.id === rawArgs['plan']) await lasting.save();
-    return passedPlan(findings.all);
+    return passedPlan(findings.all, findings.changes);
   };
   return {
     ...context,

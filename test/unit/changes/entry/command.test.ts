@@ -4,6 +4,7 @@ import { randomBytes } from 'node:crypto';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { commandHelp, writeCommand } from '../../../../src/changes/entry/command.ts';
 import { parseShellCommand, renderShellCommand } from '../../../../src/core/cards/shell-command.ts';
+import { exemptPermit } from '../../../../src/core/permit.ts';
 import { copyCommand, mappingOf } from '../../../../src/features/first-values/move-in/command.ts';
 import { readReceipt } from '../../../../src/keys/metadata/receipts.ts';
 import { externalSecret } from '../../../support/fake-cluster.ts';
@@ -29,7 +30,7 @@ test('a version that the bot can’t read only leaves that part unchecked', asyn
   vault.put('app', { smtp: { user: 'me', password: 'old' } });
   vault.fails.set('metadata', fault('vault-denied'));
   const writes = [{ path: 'app', after: 7, keys: [{ name: 'smtp.password', isNested: true }] }];
-  const line = renderShellCommand(await writeCommand({ vault }, { writes }));
+  const line = renderShellCommand(await writeCommand({ vault }, { writes }, exemptPermit('repair')));
   const { text } = await runOnFakes({ vault }, line, { piped: 'new\n' });
   expect(text).toContain('Can’t check that the versions are');
   expect(vault.store.read('app').data).toEqual({ smtp: { user: 'me', password: 'new' } });
@@ -66,6 +67,7 @@ describe('a copy from Secrets', () => {
         paths: paths.map((path) => ({ path, before: 0 })),
         request: '1e5d55c6',
       },
+      exemptPermit('repair'),
     );
     function run(secrets: object, more = {}) {
       const external = new Map(readers.map((each) => [`java/${each.name}`, { ...each, ...more }]));

@@ -4,6 +4,7 @@ import { copyBackCommand } from '../../../../src/changes/lost/copy-back.ts';
 import { lossOf } from '../../../../src/changes/lost/find.ts';
 import { recoveryLines } from '../../../../src/changes/lost/wording.ts';
 import { renderShellCommand } from '../../../../src/core/cards/shell-command.ts';
+import { exemptPermit } from '../../../../src/core/permit.ts';
 import { externalSecret, reads } from '../../../support/fake-cluster.ts';
 import { FakeVault } from '../../../support/fake-vault.ts';
 
@@ -13,7 +14,12 @@ const template = (text: string) => ({ copiedInTemplate: namesCopiedIn({ API: tex
 
 async function commandFor(more: object, view = {}) {
   const reader = externalSecret('media/app', ['media/app#token'], { syncedResourceVersion: '1-a', ...more });
-  const command = await copyBackCommand({ vault, view }, lossOf(reader, token.path, undefined), 0);
+  const command = await copyBackCommand(
+    { vault, view },
+    lossOf(reader, token.path, undefined),
+    0,
+    exemptPermit('repair'),
+  );
   return command && renderShellCommand(command, 'hashicorp');
 }
 

@@ -1,11 +1,13 @@
 /** Tries every guard on every route: when its plan is made, and again just before its effect. */
 
 import { describe, expect, test, vi } from 'vitest';
+import { operationKinds } from '../../../../src/app/assemble.ts';
+import { rollbackKind } from '../../../../src/features/rollback/trigger.ts';
 import { leaveReceipt } from '../../../support/by-hand.ts';
 import { shell, stranger } from '../../../support/harness.ts';
 import { inSlack } from '../../../support/in-slack.ts';
 import { waitFor } from '../../../support/until.ts';
-import { app, flatText, openWorld, type Route, routes, situations, type World } from './world.ts';
+import { app, flatText, openWorld, type Route, routesByKind, situations, type World } from './world.ts';
 
 type Cell = 'refuses' | 'asks' | 'warns' | 'ignores';
 
@@ -189,10 +191,15 @@ async function plan(world: World, ask: () => ReturnType<typeof inSlack>) {
 }
 
 /** Runs a route to its end in the background, with every question answered. */
-async function run(world: World, route: Route, beforeEffect: () => unknown, isOver: () => boolean) {
+async function run(
+  world: World,
+  route: Route,
+  beforeEffect: (kind: string) => unknown,
+  isOver: () => boolean,
+) {
   const start = world.operations.start.bind(world.operations);
   world.operations.start = async (request) => {
-    if (request.kind !== 'propose') await beforeEffect();
+    if (request.kind !== 'propose') await beforeEffect(request.kind);
     const ended = start(request);
     if (route.waits !== 'paste') return ended;
     world.vault.overwrite(app, { [world.key]: 'pasted', id: 'k7' });
@@ -214,7 +221,26 @@ async function run(world: World, route: Route, beforeEffect: () => unknown, isOv
   await waitFor(isOver, 'the route’s effect or its refusal');
 }
 
-describe.each(Object.entries(routes))('%s', (name, route) => {
+/** The operations that no route ends in, and why. */
+const withoutRoute: Readonly<Record<string, string>> = {
+  propose: 'It begins the route `pull request`.',
+  staged: 'Its children are rotations and syncs, and its own permit covers nothing.',
+  [rollbackKind]: 'No command starts it. gate.test.ts has its exceptions.',
+};
+
+const kinds = operationKinds({})
+  .kinds.filter(({ kind, change }) => change !== 'no value' && !(kind in withoutRoute))
+  .map(({ kind }) => kind);
+
+test('every operation that changes a value has routes', () => {
+  expect(Object.keys(routesByKind).toSorted()).toEqual(kinds.toSorted());
+});
+
+const registered = kinds.flatMap((kind) =>
+  Object.entries(routesByKind[kind] ?? {}).map(([name, route]) => [name, route, kind] as const),
+);
+
+describe.each(registered)('%s', (name, route, kind) => {
   const all = rowsOf(name, route);
   const commands = route.line === undefined ? [] : all;
 
@@ -266,13 +292,15 @@ describe.each(Object.entries(routes))('%s', (name, route) => {
       const world = await openWorld(route, key);
       await arrange?.(world);
       const before = world.effects();
+      const started: string[] = [];
       await run(
         world,
         route,
-        () => undefined,
+        (each) => started.push(each),
         () => world.effects() > before || /Nothing was|stopped/.test(world.lastText()),
       );
       expect(world.effects(), world.lastText()).toBeGreaterThan(before);
+      expect(started).toContain(kind);
     },
   );
 

@@ -33,35 +33,70 @@ export interface Route {
 const role = { mount: 'database', name: 'plex' };
 const enter = `new ${app} --source KEY=enter --checked`;
 
-export const routes: Readonly<Record<string, Route>> = {
-  rotate: { line: `rotate ${app} KEY` },
-  batch: { line: `rotate ${app}*` },
-  leaked: { line: `leaked ${app} KEY` },
-  schedule: {},
-  'issued key': { line: `rotate ${app} KEY`, worker: 'issue' },
-  'applied password': { line: `rotate ${app} KEY`, worker: 'apply' },
-  'static role': { line: `rotate ${app}`, secret: { reads: [], staticRoles: [role] } },
-  'dynamic role': { line: `rotate ${app}`, secret: { reads: [], dynamicRoles: [role] } },
-  'user pair': {
-    line: `rotate ${app} --overlap`,
-    secret: { reads: [], staticRoles: logins.map((each) => each.role), userPair: { path: pairPath, logins } },
+/** By the kind of operation that has the route's effect. */
+export const routesByKind: Readonly<Record<string, Readonly<Record<string, Route>>>> = {
+  rotate: {
+    rotate: { line: `rotate ${app} KEY` },
+    'rotate a missing key': { line: `rotate ${app} KEY`, key: 'missing' },
   },
-  'set by page': { line: `set ${app} KEY`, waits: 'page' },
-  'set by command': { line: `set ${app} KEY`, waits: 'paste' },
-  'undo by the worker': { line: `undo ${app} --version 6`, worker: 'plain' },
-  'undo by command': { line: `undo ${app} --version 6`, waits: 'paste' },
-  sync: { line: `sync ${app} --restart` },
-  revoke: { line: `revoke ${app} --confirm`, worker: 'issue', first: `rotate ${app} KEY --no-restart` },
-  'rotate a missing key': { line: `rotate ${app} KEY`, key: 'missing' },
-  'set a missing key by page': { line: `set ${app} KEY`, key: 'missing', waits: 'page' },
-  'set a missing key by command': { line: `set ${app} KEY`, key: 'missing', waits: 'paste' },
-  'first values': { line: `new ${app} --no-old-data --checked`, key: 'missing' },
-  'first values by page': { line: enter, key: 'missing', waits: 'page' },
-  'first values by command': { line: enter, key: 'missing', waits: 'paste' },
-  copy: { line: `new ${app} --copy --checked`, key: 'missing', waits: 'paste' },
-  'new key in Git': { line: `new ${app} KEY`, key: 'missing' },
-  'pull request': { line: `new ${app} KEY`, key: 'proposed', waits: 'merge' },
+  'rotate-many': {
+    batch: { line: `rotate ${app}*` },
+    leaked: { line: `leaked ${app} KEY` },
+    schedule: {},
+  },
+  'rotate-credential': {
+    'issued key': { line: `rotate ${app} KEY`, worker: 'issue' },
+    'applied password': { line: `rotate ${app} KEY`, worker: 'apply' },
+  },
+  'rotate-role': {
+    'static role': { line: `rotate ${app}`, secret: { reads: [], staticRoles: [role] } },
+  },
+  'rotate-user': {
+    'dynamic role': { line: `rotate ${app}`, secret: { reads: [], dynamicRoles: [role] } },
+  },
+  'switch-login': {
+    'user pair': {
+      line: `rotate ${app} --overlap`,
+      secret: {
+        reads: [],
+        staticRoles: logins.map((each) => each.role),
+        userPair: { path: pairPath, logins },
+      },
+    },
+  },
+  set: {
+    'set by page': { line: `set ${app} KEY`, waits: 'page' },
+    'set a missing key by page': { line: `set ${app} KEY`, key: 'missing', waits: 'page' },
+  },
+  'set-by-hand': {
+    'set by command': { line: `set ${app} KEY`, waits: 'paste' },
+    'set a missing key by command': { line: `set ${app} KEY`, key: 'missing', waits: 'paste' },
+    'undo by command': { line: `undo ${app} --version 6`, waits: 'paste' },
+  },
+  restore: {
+    'undo by the worker': { line: `undo ${app} --version 6`, worker: 'plain' },
+  },
+  sync: {
+    sync: { line: `sync ${app} --restart` },
+  },
+  revoke: {
+    revoke: { line: `revoke ${app} --confirm`, worker: 'issue', first: `rotate ${app} KEY --no-restart` },
+  },
+  'first-values': {
+    'first values': { line: `new ${app} --no-old-data --checked`, key: 'missing' },
+    'first values by page': { line: enter, key: 'missing', waits: 'page' },
+    'first values by command': { line: enter, key: 'missing', waits: 'paste' },
+  },
+  'move-in': {
+    copy: { line: `new ${app} --copy --checked`, key: 'missing', waits: 'paste' },
+  },
+  apply: {
+    'new key in Git': { line: `new ${app} KEY`, key: 'missing' },
+    'pull request': { line: `new ${app} KEY`, key: 'proposed', waits: 'merge' },
+  },
 };
+
+export const routes: Readonly<Record<string, Route>> = Object.assign({}, ...Object.values(routesByKind));
 
 export async function openWorld(route: Route, key = 'SESSION_SECRET') {
   const worker = route.worker && new FakeWorker();

@@ -1,4 +1,4 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { type Card, plainText } from '../../../../src/core/cards/card.ts';
 import { systemClock } from '../../../../src/core/clock.ts';
 import { silentLog } from '../../../../src/core/log.ts';
@@ -11,6 +11,7 @@ import { fault } from '../../../support/fake-vault.ts';
 import { timeoutSignal } from '../../../support/fast-clock.ts';
 import { type GitHarness, openGitHarness, readByName, readWhole } from '../../../support/git-harness.ts';
 import { mediaPerson, shownText } from '../../../support/harness.ts';
+import { openLoss } from '../../../support/lost-data.ts';
 import { recordsIn } from '../../../support/records.ts';
 import { until } from '../../../support/until.ts';
 
@@ -169,6 +170,7 @@ describe('removing a secret', () => {
       const stop = new AbortController();
       const running = remindDeletedPaths({
         deletedPaths: deletedPathRecords(recordsIn(harness.leases)),
+        operations: harness.operations,
         vault: harness.vault,
         surface: { show: async (_place, card) => (shown.push(card), { message: '0' }) },
         role: () => 'leader',
@@ -190,6 +192,34 @@ describe('removing a secret', () => {
         );
     }
   });
+});
+
+test('nobody is told to destroy a path while Vault may have lost data', async () => {
+  const harness = open({ graceDays: 0 });
+  await harness.ask(ask);
+  merge(harness);
+  await harness.follow(() => lastOf(harness).state === 'success');
+  harness.cluster.external.delete('media/plex');
+  const advice = async () => shownText(await harness.ask('secret new media/plex token --dry-run'));
+  expect(await advice()).toContain('kv metadata delete');
+  await openLoss(harness);
+  expect(await advice()).toContain('Restore it, or choose another name.');
+
+  const [show, stop] = [vi.fn(), new AbortController()];
+  const asked = vi.spyOn(harness.operations, 'permitDeletion');
+  const running = remindDeletedPaths({
+    ...harness,
+    deletedPaths: deletedPathRecords(recordsIn(harness.leases)),
+    surface: { show },
+    role: () => 'leader',
+    clock: systemClock,
+    log: silentLog,
+    intervalMs: 5,
+  }).run(stop.signal);
+  await until('the reminder is tried again', () => asked.mock.calls.length > 1);
+  stop.abort();
+  await running;
+  expect(show).not.toHaveBeenCalled();
 });
 
 test('a reminder that fails does not block others, and one that Slack will never accept is dropped', async () => {
@@ -216,6 +246,7 @@ test('a reminder that fails does not block others, and one that Slack will never
   const stop = new AbortController();
   const running = remindDeletedPaths({
     deletedPaths: retired,
+    operations: harness.operations,
     vault: harness.vault,
     surface: {
       async show(place) {

@@ -3,10 +3,12 @@
  * have approved it.
  */
 
+import type { ShellCommand } from '../../../../core/cards/shell-command.ts';
 import { isSameLogin, RepoPath } from '../../../../core/names/git.ts';
 import type { Proposal } from '../../../../core/ports/git-host.ts';
 import { dayMs } from '../../../../core/time.ts';
 import { type ApprovalStatus, firstApproval, readApproval } from '../../approval.ts';
+import { destroyCommand } from '../../cards.ts';
 import type { ProposalPhase } from '../../phase.ts';
 import type {
   ProposalProgress,
@@ -192,6 +194,15 @@ function containsChange(text: string | undefined, { change, properties: keys }: 
   return change !== 'add' || keys.every((each) => text?.includes(each) === true);
 }
 
+async function destroyAdvice(
+  { operations, ports, call }: PhaseContext,
+  { path, progress }: ProposalRecord,
+): Promise<ShellCommand | undefined> {
+  if (progress.change !== 'remove' || path === undefined) return undefined;
+  const permit = await operations.permitDeletion(path, ports.view, call);
+  return permit && destroyCommand(ports.vault.mount, path, permit);
+}
+
 /** Saves `held`, and waits for people to fix the problem. Abandons the proposal if they can't, or if it expires. */
 async function holdMerge(
   context: PhaseContext,
@@ -203,7 +214,11 @@ async function holdMerge(
   const { expiresAt } = held;
   const progress = revisedProgress(held);
   if ((isHeld && isDueToExpire(context, held)) || problem.isFinal === true) {
-    await messages.showFinal(held, abandonedMergeCard(progress, problem), call);
+    await messages.showFinal(
+      held,
+      abandonedMergeCard(progress, problem, await destroyAdvice(context, held)),
+      call,
+    );
     return gitops.proposals.forget(stored, call);
   }
   await messages.show(held, heldMergeCard(progress, problem, expiresAt), call);

@@ -15,7 +15,7 @@ test.each([
   ['a database lacks the value', { readers: [reader], databaseUsers: [{ state: 'late' }] }, 0],
   ['a workload is not ready', { readers: [reader], consumers: [{ ...workload, state: 'late' }] }, 0],
 ])('the last step records a verification only with evidence: %s', async (_case, progress, expected) => {
-  // Without Vault, an attempt to record the version ends as a note in the state.
+  // Without the rest of Vault, an attempt to record the version ends as a note in the state.
   const updates = [];
   const state = {
     properties: [{ name: 'key' }],
@@ -26,6 +26,8 @@ test.each([
   };
   const context = {
     state,
+    vault: { metadata: async () => ({ currentVersion: 2 }) },
+    within: () => undefined,
     call: { signal: new AbortController().signal },
     update: (each) => updates.push(each),
   };

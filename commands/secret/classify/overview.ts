@@ -6,7 +6,7 @@ import type { FoundEvidence, KeyFinding } from '../../../src/features/discovery/
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
 import type { KeyAnswer } from '../../../src/keys/answer/answer.ts';
 import { workloadsOfKey } from '../../../src/keys/catalog/catalog.ts';
-import { type StoredLocation } from '../../../src/keys/metadata/locations.ts';
+import type { StoredLocation } from '../../../src/keys/metadata/locations.ts';
 import { managedKeysAt } from '../../../src/keys/selection/issuer-entries.ts';
 import { loginChecksAt } from '../../../src/keys/selection/login-checks.ts';
 import { readWholeScope, type Scope } from '../policy/scope.ts';

@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import type { Call } from '../../../src/core/async/call.ts';
 import { botCommand } from '../../../src/core/cards/bot-command.ts';
-import type { Action, Answer, Card } from '../../../src/core/cards/card.ts';
+import { type Action, type Answer, type Card, capitalise } from '../../../src/core/cards/card.ts';
 import { say, suggest } from '../../../src/core/cards/message.ts';
 import { ChatelaineError } from '../../../src/core/errors.ts';
 import { KeyName, ResourceName, VaultPath } from '../../../src/core/names/names.ts';
@@ -47,6 +47,7 @@ import {
   type WiredTo,
 } from '../../../src/interfaces/dispatcher/command.ts';
 import { assertOneStage, routeTarget } from '../../../src/interfaces/dispatcher/routing/route.ts';
+import { choiceLabels } from '../../../src/keys/answer/choices.ts';
 
 /** The value of `--provide` that only shows the plan. */
 const showOnly = 'ask';
@@ -64,7 +65,7 @@ export const firstValueFlags = {
   source: z.array(SourceEntry).max(maxOfferedKeys).optional().meta({
     title: 'Sources',
     description:
-      'KEY=enter, KEY=generate, KEY=later (for a token that the app issues), or a format such as KEY=hex:64',
+      'KEY=enter, KEY=generate, KEY=later (for a token that the app issues), a format such as KEY=hex:64, or a location to save, such as KEY=encryption-key',
     isAskedLater: true,
   }),
   needs: z.array(KeyName).max(maxOfferedKeys).optional().meta({
@@ -266,9 +267,14 @@ const choices = {
   base64url: 'Generate: URL-safe base64',
   digits: 'Generate: digits',
   uuid: 'Generate: UUID',
+  'vault-only': capitalise(choiceLabels.any),
+  shared: capitalise(choiceLabels.elsewhere),
+  external: 'It comes from a vendor',
+  'encryption-key': capitalise(choiceLabels.data),
 };
 
-function choiceOf({ kind, recipe, isChosen }: OfferedKey): string {
+function choiceOf({ kind, recipe, isChosen, guess, location }: OfferedKey): string {
+  if (guess === 'answered' && location !== undefined) return location;
   if (kind === 'placeholder') return 'later';
   if (recipe === undefined) return 'enter';
   return isChosen && recipe.kind !== 'password' ? recipe.kind : 'generate';

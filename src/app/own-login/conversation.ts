@@ -112,15 +112,17 @@ function isQuestion({ command, rawArgs }: DispatchRequest, { card, outcome }: Sh
   return card.state === 'failure' ? names.includes(command.name) : names.some(worksWithOwnLogin);
 }
 
-/** An offer of first values is no question here, because its button only leads to the plan. A person may choose to copy. */
+/** An offer of first values is no question here, because its button only leads to the plan. A person may choose to copy, or answer a guess. */
 function findOfferButton(
-  { questions, yes }: Conversation,
+  { questions, yes, isGuided }: Conversation,
   { rawArgs }: DispatchRequest,
   { actions = [] }: Card,
 ): Action | undefined {
   if (rawArgs['provide'] !== unknownPlan || isDryRun(rawArgs)) return undefined;
   const mayCopy = actions.some(({ command }) => 'copy' in command.args);
-  if (mayCopy && questions.hasPerson && !yes && rawArgs['confirm'] !== true) return undefined;
+  const hasGuess =
+    isGuided && actions.some(({ command }) => String(command.args['source']).endsWith('=encryption-key'));
+  if ((mayCopy || hasGuess) && questions.hasPerson && !yes && rawArgs['confirm'] !== true) return undefined;
   return actions.find(({ command: { args } }) => args['provide'] !== undefined && !('copy' in args));
 }
 

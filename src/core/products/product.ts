@@ -42,10 +42,15 @@ export interface Product {
   readonly restartsFirstFor?: string;
   /** The keys for which the app rejects some values. */
   readonly formats?: readonly RequiredFormat[];
+  /** The keys whose values have a fixed part, so that a person enters them. */
+  readonly patterns?: readonly RequiredPattern[];
   /** Its keys that `rotate` refuses, as it does the names in `refusedNames`. Don't add one: scripts may rotate it. */
   readonly refused?: readonly RefusedName[];
-  /** Scripts keep the first values of release 0.6.0: they `enter` its `served` keys, or treat its `data` keys as `own`. */
-  readonly forScripts?: 'enter' | 'own';
+  /**
+   * Scripts keep the first values that they got before the row existed: they `enter` its `served` and `data` keys, treat
+   * its `data` keys as `own`, or `generate` a value without the pattern.
+   */
+  readonly forScripts?: 'enter' | 'own' | 'generate';
   /** Where a person creates and revokes its tokens. Only a vendor has a `url`. */
   readonly tokens?: { readonly page: string; readonly url?: string };
   /**
@@ -83,6 +88,11 @@ export interface RequiredFormat {
   readonly needsImage?: true;
   /** The file that requires the format. */
   readonly source: SourceFile;
+}
+
+export interface RequiredPattern extends Pick<RequiredFormat, 'names' | 'source'> {
+  /** As shown to a person, such as `neo4j/PASSWORD`. */
+  readonly example: string;
 }
 
 export interface RefusedName {

@@ -11,7 +11,15 @@ import type { Refusal } from '../refusals/refusal.ts';
 import { assertNoRefusal } from '../refusals/refusal-error.ts';
 import { type Cleared, createRecipe, type Recipe } from '../values/generate.ts';
 import { isAppliedToDatabase, type KnownFacts, locationOf } from './facts.ts';
-import { appearanceOf, findObjections, guardOrder, type How, type Objection, originOf } from './guards.ts';
+import {
+  appearanceOf,
+  findObjections,
+  guardOrder,
+  type How,
+  type Objection,
+  originOf,
+  patternOf,
+} from './guards.ts';
 import type { KeyCaution, KeyReason } from './reason.ts';
 import { fitsFormat } from './unfit-format.ts';
 
@@ -28,6 +36,10 @@ export interface KeyAnswer {
   readonly product: Product | undefined;
   /** Set for a new key whose name only suggests that any value will do. */
   readonly isLikelyOwn: boolean;
+  /** Set if only its name suggests whether any value will do, and nobody has said so. */
+  readonly isGuess: boolean;
+  /** An example of the value, if the app expects a fixed part in it. */
+  readonly pattern: string | undefined;
   /** The format of the last generated value, or else the one that the app is known to need. */
   readonly format: Recipe | undefined;
   readonly requiredFormat: RequiredFormat | undefined;
@@ -52,6 +64,7 @@ const suggestions: Readonly<Partial<Record<KeyReason['kind'], Location>>> = {
   file: 'shared',
   'private-key': 'shared',
   'password-hash': 'shared',
+  'beside-hash': 'shared',
   served: 'vault-only',
   own: 'vault-only',
   'maybe-own': 'vault-only',
@@ -71,11 +84,12 @@ export function answerFor(facts: KnownFacts): KeyAnswer {
     how,
     reason,
     appearance,
-    // Only a workload's name makes a key `served` without a row.
-    suggestion: identity?.kind === 'served' && !identity.product ? undefined : suggestions[appearance.kind],
+    suggestion: suggestionFor(facts, appearance),
     names,
     product: identity?.product,
     isLikelyOwn: facts.isNew === true && how === 'ask' && isNamedLikeOwnSecret(names, identity, otherKeys),
+    isGuess: isGuess(facts, appearance),
+    pattern: patternOf(facts),
     format: formatOf(isFormatCorrected ? {} : facts, requiredFormat),
     requiredFormat,
     isFormatCorrected,
@@ -83,6 +97,21 @@ export function answerFor(facts: KnownFacts): KeyAnswer {
     origin: originOf(facts),
     objections,
   };
+}
+
+function suggestionFor({ identity }: KnownFacts, { kind }: KeyReason): Location | undefined {
+  // Only a workload's name makes a key `served` without a row.
+  return identity?.kind === 'served' && !identity.product ? undefined : suggestions[kind];
+}
+
+function isGuess(facts: KnownFacts, { kind }: KeyReason): boolean {
+  const isOpen = locationOf(facts) === undefined && facts.issuer === undefined && !isAppliedToDatabase(facts);
+  return (
+    isOpen &&
+    (kind === 'unknown' ||
+      (facts.identity?.isGuess === true && kind === facts.identity.kind) ||
+      kind === 'maybe-own')
+  );
 }
 
 function withoutObjection(facts: KnownFacts): Pick<KeyAnswer, 'how' | 'reason'> {

@@ -14,12 +14,7 @@ export function assumptionFor(answers: readonly KeyAnswer[]): KeyAssumption | un
     const guess = `${describeKeyReason({ key, ...appearance })} If it isn’t, stop and add --location vault-only.`;
     return { ...vendor, lines: [guess, ...vendor.lines] };
   }
-  if (
-    answers.some(
-      ({ suggestion, appearance }) => suggestion !== 'vault-only' || appearance.kind === 'maybe-own',
-    )
-  )
-    return undefined;
+  if (answers.some(({ suggestion, isGuess }) => suggestion !== 'vault-only' || isGuess)) return undefined;
   const lines = [
     ...answers.map(({ key, appearance }) => describeKeyReason({ key, ...appearance })),
     'Stop if a database, a vendor or stored data needs the old value. This plan assumes that none does (“vault-only”).',

@@ -7,6 +7,7 @@ import { listKeys } from '../../core/text.ts';
 import { isStricter, type Location, locationLabels } from '../metadata/locations.ts';
 import { describeRecipe, type Recipe } from '../values/generate.ts';
 import type { KeyAnswer } from './answer.ts';
+import { type Choice, choiceLabels, choicesAfter, likelyChoice, locationOfChoice } from './choices.ts';
 import { describeKeyReason, type KeyReason } from './reason.ts';
 import { locationWarnings, unknownFormatWarning } from './warnings.ts';
 
@@ -62,41 +63,51 @@ function formatLines(keys: readonly AskedKey[]): readonly string[] {
 const saved = 'Nothing has changed yet. Your answer will be saved with the secret.';
 
 /** These have no other system, but get the same location, because a person has to supply the value. */
-const madeByHand: readonly KeyReason['kind'][] = ['file', 'private-key', 'password-hash'];
+const madeByHand: readonly KeyReason['kind'][] = ['file', 'private-key', 'password-hash', 'beside-hash'];
+
+function withLabel(choice: Choice, action: Omit<Action, 'label'>, index: number): Action {
+  return { ...action, label: capitalise(choiceLabels[choice]), ...(index === 0 && { style: 'primary' }) };
+}
 
 /**
- * Asks where else the keys are stored. `rotate` is the command that the user typed. If the suggestions differ, the first
- * button records the most cautious one, and only for its own keys.
+ * Offers the three choices. `rotate` is the command that the user typed. If the guesses differ, the first button records
+ * the most cautious one, and only for its own keys.
  */
 export function locationQuestion(named: NamedKeys, asked: readonly AskedKey[], rotate: BotCommand): Card {
   const all = { ...named, properties: asked.map(({ key }) => key) };
-  const generate = {
-    label: 'Stored only in Vault, rotate now',
-    command: botCommand('secret rotate', { ...rotate.args, location: 'vault-only' }),
-  };
+  const guess = asked.some((each) => likelyChoice(each) !== 'any') ? 'elsewhere' : 'any';
   const suggestion = asked
     .flatMap((each) => each.suggestion ?? [])
     .reduce<Location>((most, each) => (isStricter(each, most) ? each : most), 'vault-only');
-  const suggested = asked.filter((each) => each.suggestion === suggestion);
-  const elsewhere = markAction({ ...named, properties: suggested.map(({ key }) => key) }, suggestion);
-  const isByHand = suggested.every(({ appearance }) => madeByHand.includes(appearance.kind));
-  const unsure = asked.filter(({ appearance: { kind } }) => kind !== 'own' && kind !== 'served');
-  const enter = enterValueAction({ ...named, properties: unsure.map(({ key }) => key) });
-  const choices: readonly Action[] =
-    suggestion === 'vault-only'
-      ? [
-          ...(unsure.length === 0 ? [{ ...generate, style: 'primary' as const }] : [enter, generate]),
-          markAction(all, 'shared'),
-        ]
-      : [{ ...elsewhere, ...(isByHand && { label: 'Replace it by hand' }), style: 'primary' }, generate];
+  const suggested = asked.filter((each) =>
+    suggestion === 'vault-only' ? likelyChoice(each) === guess : each.suggestion === suggestion,
+  );
+  const own = { ...named, properties: suggested.map(({ key }) => key) };
+  const isSetting = suggestion === 'not-secret';
+  const commands = {
+    any: { command: botCommand('secret rotate', { ...rotate.args, location: 'vault-only' }) },
+    elsewhere: markAction(isSetting ? all : own, locationOfChoice('elsewhere', suggestion === 'external')),
+    data: markAction(all, 'encryption-key'),
+  };
+  const choices = choicesAfter(guess).map((choice, index) =>
+    withLabel(choice, commands[choice], index + Number(isSetting)),
+  );
   const formats = formatLines(asked);
   const mayGenerate = suggestion === 'vault-only';
   return {
     state: 'info',
-    title: `Is ${listKeys(all.properties)} in ${named.target} also stored outside Vault?`,
-    lines: [...sentencesAbout([...new Set([...suggested, ...asked])]), ...(mayGenerate ? formats : [])],
+    title: `Can ${listKeys(all.properties)} in ${named.target} be safely rotated?`,
+    lines: [
+      ...sentencesAbout([...new Set([...suggested, ...asked])]),
+      'If any value works, it is rotated now.',
+      ...(mayGenerate ? formats : []),
+    ],
     details: [saved, ...locationWarnings, ...(mayGenerate ? [] : formats)],
-    actions: [...choices, otherAction(all)],
+    actions: [
+      ...(isSetting ? [{ ...markAction(own, suggestion), style: 'primary' as const }] : []),
+      ...choices,
+      otherAction(all),
+    ],
   };
 }
 
@@ -120,12 +131,28 @@ export function encryptionKeyQuestion({ named, isMarked, confirmCommand }: Encry
       `${isMarked ? 'It is marked as' : 'It looks like'} an encryption key, so a new value could make existing data unreadable, even if only the app has it.`,
     ],
     details: [saved],
-    actions: [
-      { ...markAction(named, 'encryption-key'), style: 'primary' },
-      confirmAction(confirmCommand),
-      otherAction(named),
-    ],
+    // Someone who takes back a mark has already named the new location.
+    actions: isMarked
+      ? [
+          { ...markAction(named, 'encryption-key'), style: 'primary' },
+          confirmAction(confirmCommand),
+          otherAction(named),
+        ]
+      : choicesAboutData('data', named, confirmCommand),
   };
+}
+
+/** Only a third party's key is known to protect nothing, so `shared` would leave the question open. */
+function choicesAboutData(guess: Choice, named: NamedKeys, confirm: BotCommand): readonly Action[] {
+  const commands = {
+    any: { command: confirm, confirms: true },
+    elsewhere: markAction(named, 'external'),
+    data: markAction(named, 'encryption-key'),
+  } as const;
+  return [
+    ...choicesAfter(guess).map((choice, index) => withLabel(choice, commands[choice], index)),
+    otherAction(named),
+  ];
 }
 
 /** For keys that are refused until someone confirms that they protect no data, but that have to be entered anyway. */
@@ -134,9 +161,15 @@ export function privateKeyQuestion(
   answers: readonly KeyAnswer[],
   confirm: BotCommand,
 ): Card {
+  const card = { state: 'warning', title: `${named.target} was not rotated` } as const;
+  if (answers.every(({ appearance }) => appearance.kind === 'issued'))
+    return {
+      ...card,
+      lines: sentencesAbout(answers),
+      actions: choicesAboutData('elsewhere', named, confirm),
+    };
   return {
-    state: 'warning',
-    title: `${named.target} was not rotated`,
+    ...card,
     lines: [...sentencesAbout(answers), pairAdvice],
     actions: [{ ...enterValueAction(named), style: 'primary' }, confirmAction(confirm), otherAction(named)],
   };

@@ -13,7 +13,7 @@ export interface KnownFacts extends Partial<RecognisedKey> {
   readonly key: KeyName;
   /** Set if Vault has no value for it yet. */
   readonly isNew?: boolean;
-  /** For a new key: the keys that its path has or needs. */
+  /** The keys that its path has or needs. */
   readonly otherKeys?: readonly string[];
 
   // From the configuration.

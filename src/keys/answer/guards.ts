@@ -1,11 +1,13 @@
 /** The guards against generating a key's value. A new case is one row here. */
 
 import { hasOnePassword } from '../../core/ports/issuers.ts';
+import { findForKey } from '../../core/products/key-format.ts';
 import type { ValueOrigin } from '../../core/products/replacement.ts';
 import { locations, type StoredLocation } from '../metadata/locations.ts';
 import type { Refusal } from '../refusals/refusal.ts';
 import { mayProtectData } from '../selection/recognise.ts';
 import { isAppliedToDatabase, type KnownFacts, locationOf } from './facts.ts';
+import { isBesideAppId, isBesideItsHash } from './neighbours.ts';
 import type { KeyCaution, KeyReason } from './reason.ts';
 
 /** How a key gets its value. */
@@ -139,6 +141,15 @@ const guards = {
         refusal: { code: 'half-of-key-pair', target, key, pair },
       },
   },
+  pattern: {
+    stops: 'nothing',
+    find(facts) {
+      const reason = { kind: 'pattern', app: facts.identity?.product?.name } as const;
+      return (
+        facts.isNew === true && patternOf(facts) !== undefined && { how: 'enter', reason, caution: reason }
+      );
+    },
+  },
   'first-value': {
     stops: 'nothing',
     find: (facts) =>
@@ -194,6 +205,17 @@ const guards = {
         refusal: { code: 'password-hash', target, key },
       },
   },
+  'beside-hash': {
+    stops: 'nothing',
+    find: (facts) =>
+      facts.isNew !== true &&
+      facts.confirmed !== 'any-value' &&
+      isBesideItsHash(facts) && {
+        how: 'enter',
+        reason: { kind: 'beside-hash' },
+        caution: { kind: 'beside-hash' },
+      },
+  },
   // A login shows whether the new value works, and the delivery already reports a known admin password as unverified.
   table: {
     stops: 'nothing',
@@ -228,7 +250,7 @@ export type GuardName = keyof typeof guards;
 
 export const guardOrder = Object.keys(guards) as readonly GuardName[];
 
-const enteredKinds = ['issued', 'file', 'setting', 'private-key', 'password-hash'] as const;
+const enteredKinds = ['issued', 'file', 'setting', 'private-key', 'password-hash', 'beside-hash'] as const;
 
 export function findObjections(facts: KnownFacts): readonly Objection[] {
   return guardOrder.flatMap((name) => {
@@ -240,14 +262,31 @@ export function findObjections(facts: KnownFacts): readonly Objection[] {
 
 /** Says what the key looks like, whatever anyone has recorded. */
 export function appearanceOf(facts: KnownFacts): KeyReason {
-  const { identity, isPrivateKey, isHash } = facts;
+  const { identity } = facts;
   const [kind, app] = identity ? [identity.kind, identity.product?.name] : ['unknown' as const];
   if (kind === 'data') return { kind, app };
   if (kind !== 'file' && mayProtectData(facts)) return { kind: 'data' };
   if (kind === 'issued') return { kind, app };
-  if (isPrivateKey) return { kind: 'private-key' };
-  if (isWeakGuess(facts)) return { kind: 'maybe-own' };
-  return isHash ? { kind: 'password-hash' } : { kind, app };
+  const named = kindByNames(facts);
+  return named === undefined ? { kind, app } : { kind: named };
+}
+
+function kindByNames(facts: KnownFacts): KeyReason['kind'] | undefined {
+  if (facts.isPrivateKey) return isBesideAppId(facts) ? 'issued' : 'private-key';
+  if (isWeakGuess(facts)) return 'maybe-own';
+  if (facts.isHash) return 'password-hash';
+  return isBesideItsHash(facts) ? 'beside-hash' : undefined;
+}
+
+/** Returns an example of the value that the app expects. A template that builds on the value probably adds the fixed part. */
+export function patternOf({
+  identity,
+  key,
+  names = [key],
+  derivedNames = [],
+}: KnownFacts): string | undefined {
+  const product = identity?.product;
+  return derivedNames.length > 0 ? undefined : findForKey(product, product?.patterns, names)?.example;
 }
 
 /** A signing key may be a PEM file, and a token that two workloads share may still come from a third. */

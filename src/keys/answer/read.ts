@@ -69,6 +69,7 @@ export function answersIn(
   const structure = { target, path, tree, readers };
   const structured = findStructuredKeys(structure, keys, 'rotate');
   const recorded = readLocations(metadata, keys);
+  const otherKeys = [...keys, ...findLeaves(tree).names];
   const usage = { secretSync: { readersOf: () => readers }, workloads };
   return [...recogniseKeys(usage, path, keys)].map(([key, recognised]) => {
     const isNew = secret.isNew ?? !hasKey(tree, key);
@@ -78,7 +79,7 @@ export function answersIn(
       target,
       key,
       isNew,
-      otherKeys: isNew ? [...keys, ...findLeaves(tree).names] : [],
+      otherKeys,
       issuer: issuers.find((entry) => keysOfEntry(entry).includes(key)),
       hasLoginCheck: loginChecks.some((check) => usesKey(check, [key])),
       recorded: recorded.get(key),

@@ -33,6 +33,8 @@ export const KeyCaution = z.strictObject({
     'password-hash',
     'broke-app',
     'superuser-label',
+    'beside-hash',
+    'pattern',
   ]),
   app: z.string().optional(),
 });
@@ -56,6 +58,10 @@ const sentences: Readonly<Record<KeyReason['kind'], (key: string, app: string | 
   setting: (key) => `${key} looks like a setting, so the app doesn’t expect a random value.`,
   'private-key': (key) => `${key} looks like a private key, which a random value can’t replace.`,
   'password-hash': (key) => `${key} looks like a password hash, so nobody could log in with a random value.`,
+  'beside-hash': (key) =>
+    `The same path seems to hold the hash of ${key}, which a random value wouldn’t match.`,
+  pattern: (key, app) =>
+    `${app ?? 'The app'} expects ${key} to have a fixed part, which a random value lacks.`,
   'broke-app': (key) => `The last rotation of ${key} broke its app, and another generated value may too.`,
   'superuser-label': (key) =>
     `PostgreSQL only gets a new ${key} if the superuser Secret has the label cnpg.io/reload. The ExternalSecret doesn’t set it, and Chatelaine can’t check the Secret.`,

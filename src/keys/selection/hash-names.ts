@@ -8,6 +8,17 @@ const hashName = new RegExp(
   `(?:(?:${password}|token)(?:hash(?:ed)?|sha\\d+|${algorithm})|(?:hashed|${algorithm})${password}|${algorithm}hash|htpasswd)$`,
 );
 
+const hashWord = new RegExp(`hash(?:ed)?|sha\\d+|${algorithm}`, 'g');
+
+function lettersOf(name: string): string {
+  return name.toLowerCase().replaceAll(/[^a-z\d]/g, '');
+}
+
 export function looksLikePasswordHash(name: string): boolean {
-  return hashName.test(name.toLowerCase().replaceAll(/[^a-z\d]/g, ''));
+  return hashName.test(lettersOf(name));
+}
+
+/** `admin_password_hash` is the hash of `admin_password`. */
+export function isHashOf(name: string, key: string): boolean {
+  return looksLikePasswordHash(name) && lettersOf(name).replace(hashWord, '') === lettersOf(key);
 }

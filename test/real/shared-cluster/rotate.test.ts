@@ -107,7 +107,7 @@ describe('the whole bot on real servers', () => {
 
   it('asks once where else a key is stored', async () => {
     expect(await say('/secret rotate media/jellyfin api-key')).toBe(true);
-    expect(said).toContain('Is api-key in media/jellyfin also stored outside Vault?');
+    expect(said).toContain('Can api-key in media/jellyfin be safely rotated?');
     expect(await secretValue(cluster().adminApi)).toBe(before);
   });
 

@@ -228,7 +228,7 @@ test('a question’s buttons are choices, and a saved answer isn’t reported as
   const line = `secret rotate ${path} mqtt-password`;
   await annotate(path, { 'chatelaine-locations': null });
   const script = await run(line);
-  expect(script.text).toContain('also stored outside Vault?');
+  expect(script.text).toContain('be safely rotated?');
   expect(script.text).not.toContain('--plan');
   expect([script.code, script.writes]).toEqual([1, []]);
   const saved = await run(line, { types: ['1', 'y'] });
@@ -382,7 +382,7 @@ test('a key that the bot knows gets the README’s prompts, and a script still g
   const readme = await readFile('README.md', 'utf8');
   const [, line, sample] = /^\$ chatelaine (secret rotate .*) --own-login\n([^`]+)```/m.exec(readme);
   await annotate('sonarr', { 'chatelaine-locations': null, 'chatelaine-recipes': null });
-  expect((await run(line, { yes: true, types: [''] })).text).toContain('also stored outside Vault?');
+  expect((await run(line, { yes: true, types: [''] })).text).toContain('be safely rotated?');
   const { text } = await run(line, { types: ['y', 'y'], storeAddress: undefined });
   // A terminal replaces the progress with the result.
   const shown = text.replace(/^● .*\n(?: .*\n)*/m, '').replaceAll('\r', '');
@@ -467,5 +467,6 @@ test('a person gets the same suggestion for a first value as in Slack, and a scr
     .poll(() => JSON.stringify(kubernetes.object('ExternalSecret', 'media', 'wiki').status))
     .toContain('False');
   expect((await run('secret new media/wiki', {})).text).toContain('APP_SECRET (you enter the value)');
-  expect((await run('secret new media/wiki', { types: [''] })).text).toContain('APP_SECRET (password');
+  const { text } = await run('secret new media/wiki', { types: ['1', ''] });
+  expect(text).toMatch(/it protects stored data.*APP_SECRET \(password/s);
 });

@@ -199,11 +199,11 @@ describe('keys that can’t be rotated directly', () => {
 
   test('asks once for an unknown location, then rotates and remembers the answer', async () => {
     const question = await ask(world, '/secret rotate unsaid');
-    expect(question.text).toContain('Is “key” in media/unsaid also stored outside Vault?');
+    expect(question.text).toContain('Can “key” in media/unsaid be safely rotated?');
     expect(question.text).toContain('Nothing has changed yet.');
     expect(world.vault.read('media/unsaid')?.version).toBe(1);
 
-    const card = await pressAndSee(world, question.entry, 'Stored only in Vault, rotate now');
+    const card = await pressAndSee(world, question.entry, 'Any new value works, even with old data');
     expect(card.text).toContain('✅ Rotated “key” in media/unsaid');
     expect(card.text).toContain('Synced v2 to media/unsaid.');
     expect(world.vault.custom('media/unsaid')['chatelaine-locations']).toBe('key=vault-only');
@@ -212,7 +212,7 @@ describe('keys that can’t be rotated directly', () => {
 
   test('also remembers the other answers, and refuses to rotate', async () => {
     const question = await ask(world, '/secret rotate media/database');
-    const card = await pressAndSee(world, question.entry, 'Also stored in another system');
+    const card = await pressAndSee(world, question.entry, 'It comes from elsewhere');
     expect(card.text).toContain('Marked password in media/database as also stored in another system');
     expect((await ask(world, '/secret rotate media/database')).text).toContain(
       'Another system, such as a database, also stores this value',

@@ -126,6 +126,13 @@ export const dataStores: readonly Product[] = [
     name: 'Neo4j',
     image: /(?:^|\/)neo4j$/,
     keys: { 'first-start': 'AUTH' },
+    patterns: [
+      {
+        names: 'AUTH',
+        example: 'neo4j/PASSWORD',
+        source: 'neo4j/docker-neo4j:docker-image-src/5/coredb/docker-entrypoint.sh',
+      },
+    ],
     database: { taken: 'once', common: 'NEO4J_AUTH' },
   },
   {

@@ -5,6 +5,7 @@ import type { Action, Card, Text } from '../../../core/cards/card.ts';
 import { guideLine } from '../../../core/cards/packaged-files.ts';
 import { namespaceOf } from '../../../core/names/names.ts';
 import { count, listInProse, listKeys, nameKeys, plural } from '../../../core/text.ts';
+import { choiceLabels, choicesAfter, locationOfChoice } from '../../../keys/answer/choices.ts';
 import { needsNewApp, type OfferedKey } from './keys.ts';
 import { keysOfOffer, type Offer, type OfferedPath } from './offer.ts';
 
@@ -26,7 +27,8 @@ const entered: Readonly<Record<OfferedKey['kind'], (app: string | undefined) => 
 };
 
 export function describeSource(key: OfferedKey): string {
-  const { kind, app, recipe, isChosen, hint } = key;
+  const { kind, app, recipe, isChosen, hint, pattern } = key;
+  if (pattern !== undefined) return `you enter it, in the form ${pattern}`;
   if (recipe === undefined || kind === 'placeholder') return entered[hint === 'weak' ? 'unknown' : kind](app);
   const format =
     isChosen || recipe.kind !== 'password' ? ` (${recipe.kind}, ${recipe.length} characters)` : '';
@@ -102,6 +104,7 @@ export function offerCard(offer: Offer, args: OfferArguments, maySee: MaySee = (
       ...similarLines(offer),
       ...runningLines(offer),
       ...paths.flatMap((each) => pathLines(offer, each)),
+      ...guessLines(offer),
       ...doubts,
       ...(isFromGit
         ? []
@@ -202,24 +205,48 @@ function offerActions(offer: Offer, args: OfferArguments): readonly Action[] {
   const keys = offer.running || keysOfOffer(offer).length > maxSingleLines ? [] : keysOfOffer(offer);
   return [
     { label: 'Provide the values', command: botCommand('secret new', args), style: 'primary' },
-    ...keys.flatMap((key) => otherSource(key, unbound)).slice(0, 3),
+    ...otherSources(keys, unbound),
     { ...form, label: 'Change…', inTerminal },
   ];
 }
 
-/** For a key that the bot is unsure of. The button shows the changed plan. */
-function otherSource({ id, kind, recipe, hint }: OfferedKey, args: OfferArguments): readonly Action[] {
-  const button = (label: string, source: string): readonly Action[] => [
-    {
+/** Not every key may get buttons, so the text has the third choice too. */
+function guessLines(offer: Offer): readonly string[] {
+  const keys = keysOfOffer(offer).flatMap(({ id, guess, recipe }) => (guess === 'open' && recipe ? id : []));
+  return keys.length === 0
+    ? []
+    : [
+        `Chatelaine only guesses that any new value works for ${listKeys(keys)}. If a key comes from elsewhere, or protects stored data, say so first.`,
+      ];
+}
+
+const maxKeysWithButtons = 3;
+
+/** Each button shows the changed plan. A wrong guess does more harm if the value is generated, so those keys come first. */
+function otherSources(keys: readonly OfferedKey[], args: OfferArguments): readonly Action[] {
+  const unsure = keys
+    .filter(({ guess, hint }) => guess === 'open' || hint !== undefined)
+    .toSorted((a, b) => Number(a.recipe === undefined) - Number(b.recipe === undefined))
+    .slice(0, maxKeysWithButtons);
+  return unsure.flatMap((key) =>
+    sourceButtons(key, unsure.length === 1).map(([label, source]) => ({
       label,
-      command: botCommand('secret new', { ...args, source: [...(args.source ?? []), `${id}=${source}`] }),
-    },
-  ];
-  if (hint === undefined && kind !== 'unknown') return [];
-  if (recipe !== undefined) return button(`Enter ${id} instead`, 'enter');
-  return hint === 'may-wait'
-    ? button(`Enter ${id} later`, 'later')
-    : button(`Generate ${id} instead`, 'generate');
+      command: botCommand('secret new', { ...args, source: [...(args.source ?? []), `${key.id}=${source}`] }),
+    })),
+  );
+}
+
+/** With several keys, the first button of the offer stands for all the guesses. */
+function sourceButtons(
+  { id, kind, recipe, hint, guess }: OfferedKey,
+  isAlone: boolean,
+): readonly (readonly [label: string, source: string])[] {
+  if (hint === 'may-wait' && recipe === undefined) return [[`Enter ${id} later`, 'later']];
+  if (guess !== 'open')
+    return [recipe ? [`Enter ${id} instead`, 'enter'] : [`Generate ${id} instead`, 'generate']];
+  return choicesAfter(recipe ? 'any' : 'elsewhere')
+    .slice(isAlone ? 0 : 1)
+    .map((choice) => [`${id}: ${choiceLabels[choice]}`, locationOfChoice(choice, kind === 'issued')]);
 }
 
 /** `isInCrowd` is set if so many apps began to wait together with this one that Vault may be empty. */

@@ -26,11 +26,29 @@ export const OfferedKey = z.strictObject({
   location: z.enum(['vault-only', 'shared', 'external', 'encryption-key']).optional(),
   /** How good the guess is that a random value works, or that the key can be entered later. The offer's ID leaves it out. */
   hint: z.enum(['likely', 'weak', 'may-wait']).optional(),
+  /** Set if the bot has guessed, or a person has chosen the location. The offer's ID leaves it out. */
+  guess: z.enum(['open', 'answered']).optional(),
+  /** An example of the value, if the app expects a fixed part in it. */
+  pattern: z.string().max(100).optional(),
 });
 
 export type OfferedKey = z.infer<typeof OfferedKey>;
 
-export const sourceChoices = ['enter', 'generate', 'later', ...valueKinds] as const;
+const chosenLocations = OfferedKey.shape.location.unwrap();
+
+export const sourceChoices = [
+  'enter',
+  'generate',
+  'later',
+  ...valueKinds,
+  ...chosenLocations.options,
+] as const;
+
+type ChosenLocation = z.infer<typeof chosenLocations>;
+
+function isLocationChoice(source: string): source is ChosenLocation {
+  return chosenLocations.safeParse(source).success;
+}
 
 export interface SourceChoice {
   readonly source: (typeof sourceChoices)[number];
@@ -62,6 +80,7 @@ const lineKinds: Readonly<Partial<Record<KeyReason['kind'], OfferedKey['kind']>>
   structure: 'file',
   'private-key': 'file',
   'password-hash': 'file',
+  'beside-hash': 'own',
 };
 
 /** Throws if the choice is a generated value that no command may write. */
@@ -69,13 +88,39 @@ export function offerKey(found: MissingKey, choice: SourceChoice | undefined): O
   const missing = { ...found, answer: answerToFollow(found) };
   const guess = guessOf(missing);
   const usual = guess !== 'likely' && isGeneratedByDefault(missing) ? 'generate' : 'enter';
-  const { source, length } = choice ?? { source: guess && !found.isScript ? sourcesForPeople[guess] : usual };
+  const { source, length } = choice ?? defaultChoice(found, guess, usual);
   const waitsFor = usual === 'enter' ? findWaitingIssuer(missing) : undefined;
   if (source === 'later') return placeholderFor(missing, waitsFor);
-  return { ...lineFor(missing, source, length, usual), hint: waitsFor ? 'may-wait' : guess };
+  if (isLocationChoice(source)) return answeredLine(missing, source, length);
+  return withGuess(missing, {
+    ...lineFor(missing, source, length, usual),
+    hint: waitsFor ? 'may-wait' : guess,
+  });
 }
 
-type Source = Exclude<SourceChoice['source'], 'later'>;
+type Source = Exclude<SourceChoice['source'], 'later' | ChosenLocation>;
+
+function defaultChoice(
+  { isScript }: MissingKey,
+  guess: 'likely' | 'weak' | undefined,
+  usual: Source,
+): SourceChoice {
+  return { source: guess && !isScript ? sourcesForPeople[guess] : usual };
+}
+
+/** The question about old data covers a database's password. */
+function withGuess(missing: MissingKey, line: OfferedKey): OfferedKey {
+  const { isGuess, isLikelyOwn } = missing.answer;
+  const isOpen = (isGuess || isLikelyOwn) && mayGenerate(missing) && line.kind !== 'database';
+  return isOpen ? { ...line, guess: 'open' } : line;
+}
+
+function answeredLine(missing: MissingKey, location: ChosenLocation, length: number | undefined): OfferedKey {
+  const source = location === 'shared' || location === 'external' ? 'enter' : 'generate';
+  const line = lineFor(missing, source, length, source);
+  const kind = line.kind === 'unknown' ? 'own' : line.kind;
+  return { ...line, kind, location, isChosen: true, guess: 'answered' };
+}
 
 function lineFor(missing: MissingKey, source: Source, length: number | undefined, usual: Source): OfferedKey {
   const { id, answer, issuer } = missing;
@@ -88,7 +133,7 @@ function lineFor(missing: MissingKey, source: Source, length: number | undefined
     recipe: recipe && clearRecipe(answer, 'command', recipe),
     isChosen: source !== usual || length !== undefined || undefined,
   };
-  return { ...line, location: locationFor(line, answer) };
+  return { ...line, location: locationFor(line, answer), pattern: recipe ? undefined : answer.pattern };
 }
 
 /** Scripts get the opposite, as in release 0.6.0. */
@@ -96,8 +141,13 @@ const sourcesForPeople = { likely: 'generate', weak: 'enter' } as const;
 
 function answerToFollow({ answer, isScript }: MissingKey): KeyAnswer {
   const { appearance, product } = answer;
-  const isOwn = isScript && product?.forScripts === 'own' && appearance.kind === 'data';
-  return isOwn ? { ...answer, appearance: { ...appearance, kind: 'own' } } : answer;
+  if (!isScript || appearance.kind !== 'data') return answer;
+  if (product?.forScripts === 'own') return { ...answer, appearance: { ...appearance, kind: 'own' } };
+  if (answer.reason.kind === 'pattern' && product?.forScripts === 'generate')
+    return { ...answer, how: 'keep' };
+  return product?.forScripts === 'enter'
+    ? { ...answer, how: 'ask', appearance: { kind: 'unknown' } }
+    : answer;
 }
 
 function guessOf(missing: MissingKey): 'likely' | 'weak' | undefined {

@@ -6,7 +6,14 @@ import type { RequestContext } from '../../../engine/operation.ts';
 import { pathsOf } from '../../../engine/permissions/visible-secrets.ts';
 import { type AppSecrets, findApp, mayLackNamedKeys, mayLackValues } from '../apps.ts';
 import { type SourceChoice, sourceChoices } from './keys.ts';
-import { buildOffer, keysOfOffer, maxOfferedKeys, type Offer, type OfferContext } from './offer.ts';
+import {
+  buildOffer,
+  keysOfOffer,
+  maxOfferedKeys,
+  type Offer,
+  type OfferContext,
+  type OfferedPath,
+} from './offer.ts';
 
 const sourceEntry = new RegExp(`^([\\w.-]{1,253})=(${sourceChoices.join('|')})(?::(\\d{1,3}))?$`);
 
@@ -63,11 +70,17 @@ export async function findOffer(
     isScript: isScript(context),
   });
   if (offer === undefined) return undefined;
+  for (const { path } of offer.paths.filter(savesAnswer))
+    permissions.require(actor, 'policy', { namespace: secret.namespace, path });
   const guessed = keysOfOffer(offer).filter(
     ({ id, hint, recipe }) => hint === 'weak' && recipe && !sources.has(id),
   );
   for (const { id } of guessed) context.addNote?.('generated-on-guess', id);
   return { app, offer: settlePaths(context, offer), isShown: offerToken.exec(provide)?.[1] === offer.id };
+}
+
+function savesAnswer({ keys }: OfferedPath): boolean {
+  return keys.some(({ guess }) => guess === 'answered');
 }
 
 function isScript({ actor, replyTo }: OfferRequestContext): boolean {

@@ -41,9 +41,9 @@ export async function prepareOwnLogin(
 
   async function rotateInTerminal(person: NewUser, started: number): Promise<void> {
     const output = await person.converse(cli(rotation(healthy)), (question, shown) =>
-      question.startsWith('Type a number') ? (/(\d)\. Stored only in Vault/.exec(shown)?.[1] ?? '') : 'y',
+      question.startsWith('Type a number') ? (/(\d)\. Any new value works/.exec(shown)?.[1] ?? '') : 'y',
     );
-    expect.soft(output).toMatch(/also stored outside Vault.*Run this plan\?.*✓ Rotated “TOKEN”.*exit=0/s);
+    expect.soft(output).toMatch(/be safely rotated.*Run this plan\?.*✓ Rotated “TOKEN”.*exit=0/s);
     process.stderr.write(
       `From the installation to the first green result: ${Math.round((Date.now() - started) / 1000)} s\n`,
     );
@@ -63,9 +63,10 @@ export async function prepareOwnLogin(
       what: 'the first failure',
     });
     const value = 'typed-at-the-prompt';
-    const output = await person.converse(cli(`secret new ${namespace}/fresh --own-login`), (question) =>
-      question.startsWith('Enter TOKEN') ? value : 'y',
-    );
+    const output = await person.converse(cli(`secret new ${namespace}/fresh --own-login`), (question) => {
+      if (question.includes('Type a number')) return '1';
+      return question.startsWith('Enter TOKEN') ? value : 'y';
+    });
     expect.soft(output).toMatch(/JWT_SECRET: will be generated.*✓ Created.*exit=0/s);
     expect.soft(output).not.toContain(value);
     expect

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { externalSecret, workload } from '../../../support/fake-cluster.ts';
-import { shell } from '../../../support/harness.ts';
+import { grant, mediaPerson, shell } from '../../../support/harness.ts';
 import { expectUntouched, wordsOf } from '../../../support/read-card.ts';
 import { untilPasses } from '../../../support/until.ts';
 import { app, openNewApp } from './new-app.ts';
@@ -58,13 +58,13 @@ test('a workload’s name only makes a script generate a token, with a warning',
 test('a suggestion records no location', async () => {
   const { provide, harness } = open('APP_SECRET');
   await provide();
-  expect((await harness.ask(`secret rotate ${app} APP_SECRET`)).title).toContain('also stored outside');
+  expect((await harness.ask(`secret rotate ${app} APP_SECRET`)).title).toContain('be safely rotated?');
 });
 
 test.each([
-  ['SECRET_KEY', 'Generate SECRET_KEY', true],
-  ['JWT_SIGNING_KEY', 'Generate JWT', true],
-  ['APP_SECRET', 'Enter APP_SECRET', false],
+  ['SECRET_KEY', 'SECRET_KEY: any', true],
+  ['JWT_SIGNING_KEY', 'JWT_SIGNING_KEY: any', true],
+  ['APP_SECRET', 'APP_SECRET: it comes', false],
 ])('%s has a button for the other source', async (key, label, isGenerated) => {
   const { offer, press, stored } = open(key, 'shop', { page: true });
   const result = await press(await press(await offer(), label), 'Provide');
@@ -138,4 +138,67 @@ describe('entering a token later', () => {
     expect(wordsOf(await harness.ask(`${line} --checked --confirm`))).toContain('No placeholder');
     expectUntouched(harness);
   });
+});
+
+describe('a guess', () => {
+  const labelsOf = ({ actions }) => actions.map(({ label }) => label);
+
+  test.each(['APP_SECRET', 'JWT_SECRET'])('about %s has the three choices', async (key) => {
+    expect(labelsOf(await open(key).offer()).slice(1, -1)).toEqual([
+      `${key}: any new value works, even with old data`,
+      `${key}: it comes from elsewhere`,
+      `${key}: it protects stored data`,
+    ]);
+  });
+
+  test('names the third choice for a key without buttons too', async () => {
+    const offer = await open('A_SECRET B_SECRET C_SECRET D_SECRET').offer();
+    expect(wordsOf(offer)).toMatch(/D_SECRET\. If a key .* protects stored data/);
+  });
+
+  test('isn’t made about a key that the table knows', async () => {
+    expect(labelsOf(await open('SECRET_KEY OPENAI_API_KEY', 'paperless-ngx').offer())).toHaveLength(2);
+  });
+
+  test('is corrected with one press, and no later command asks again', async () => {
+    const { offer, press, harness, stored } = open('APP_SECRET');
+    const corrected = await press(await offer(), 'APP_SECRET: it protects');
+    expect(labelsOf(corrected)).toHaveLength(2);
+    await press(await press(corrected, 'Provide'), 'No, it is new');
+    expect(stored()).toHaveProperty('APP_SECRET');
+    expect(wordsOf(await harness.ask(`secret rotate ${app} APP_SECRET`))).toContain(
+      'marked as an encryption key',
+    );
+    expect(wordsOf(await harness.ask(`secret classify ${app}`))).toContain('APP_SECRET: never rotate');
+  });
+
+  test('is only answered by someone with the policy permission', async () => {
+    const grants = [grant(7, mediaPerson.id, ['read', 'rotate'], ['home'], ['home/**'])];
+    const { harness } = open('APP_SECRET', 'shop', { grants });
+    const ask = (source) => harness.ask(`secret new ${app} --source APP_SECRET=${source}`, mediaPerson);
+    expect((await ask('generate')).state).toBe('waiting');
+    expect((await ask('vault-only')).state).toBe('failure');
+  });
+});
+
+test.each([
+  ['admin_password admin_password_hash', 'shop', 'you enter it', 'you enter it'],
+  ['admin_password user_password_hash', 'shop', 'will be generated', 'will be generated'],
+  ['PRIVATE_KEY APP_ID', 'shop', 'get one from', 'get one from'],
+  ['PRIVATE_KEY OIDC_CLIENT_ID', 'shop', 'a file', 'a file'],
+  ['APP_SECRET', 'twentycrm/twenty', 'data from before', 'you enter it'],
+  ['JWT_SECRET', 'gitroomhq/postiz-app', 'data from before', 'will be generated$'],
+  ['LITELLM_MASTER_KEY', 'berriai/litellm', 'in the form sk-', 'will be generated'],
+  ['NEO4J_AUTH', 'neo4j', 'in the form neo4j/', 'in the form neo4j/'],
+  ['PAPERLESS_DBPASS', 'paperless-ngx', 'a login', 'a login'],
+])('the first of %s in %s: “%s” in Slack, and “%s” for a script', async (keys, image, inSlack, byScript) => {
+  const { offer, inScript } = open(keys, image);
+  const lineOf = ({ lines }) => lines.find((line) => line.startsWith(`• ${keys.split(' ')[0]}:`));
+  expect(lineOf(await offer())).toMatch(new RegExp(inSlack));
+  expect(lineOf(await inScript())).toMatch(new RegExp(byScript));
+});
+
+test('a value is generated if a template adds its fixed part', async () => {
+  const secret = renamed('NEO4J_AUTH', 'NEO4J_AUTH', { isDerived: true });
+  expect(generatesFirst(await open('NEO4J_AUTH', 'neo4j', { secret }).offer())).toBe(true);
 });

@@ -14,10 +14,14 @@ test('the offer has one line for each key, and changes nothing', async () => {
       • JWT_SECRET: will be generated
       • OPENAI_API_KEY: get one from OpenAI
       • DB_USER: a setting, which you enter
+      Chatelaine only guesses that any new value works for JWT_SECRET. If a key comes from elsewhere, or protects stored data, say so first.
       Only the namespace home reads this path.
       Nothing is written until someone with permission asks for it.
       For more information, see docs/first-values.md.
       Provide the values: /secret new home/notebook --provide ID
+      JWT_SECRET: any new value works, even with old data: /secret new home/notebook --source JWT_SECRET=vault-only
+      JWT_SECRET: it comes from elsewhere: /secret new home/notebook --source JWT_SECRET=shared
+      JWT_SECRET: it protects stored data: /secret new home/notebook --source JWT_SECRET=encryption-key
       Change…: /secret new home/notebook --source KEY=SOURCE
       Request ID
     "

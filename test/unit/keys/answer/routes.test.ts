@@ -230,10 +230,15 @@ test('a rotation generates the format that the app needs', async () => {
   expect(String(value()).length).toBeGreaterThanOrEqual(50);
 });
 
-test('the question has one sentence, the suggested answer, its opposite and a form for the others', async () => {
+test('the question has the three choices, with the guess first, and a form for the others', async () => {
   const { lines, actions } = await open('SMTP_PASSWORD').inSlack(`secret rotate ${app} SMTP_PASSWORD`);
-  expect(lines).toHaveLength(1);
-  expect(actions!.map(({ label }) => label).slice(1)).toEqual(['Stored only in Vault, rotate now', 'Other…']);
+  expect(lines).toHaveLength(2);
+  expect(actions!.map(({ label }) => label)).toEqual([
+    'It comes from elsewhere',
+    'Any new value works, even with old data',
+    'It protects stored data',
+    'Other…',
+  ]);
 });
 
 test('in a terminal, policy only records the answer', async () => {
@@ -478,3 +483,23 @@ describe('a password that probably goes to a database’s chart', () => {
     expect(world.value()).toBe(canary);
   });
 });
+
+test('a password beside its hash is only rotated in Slack after a question', async () => {
+  const { harness, inSlack, value } = open('password', stored('password', 'vault-only'));
+  harness.vault.overwrite(app, { password: canary, password_hash: canary });
+  expect(wordsOf(await inSlack(`secret rotate ${app} password`))).toContain('the hash of password');
+  expect(value()).toBe(canary);
+});
+
+test.each(['JWT_SECRET', 'flavour', 'LLDAP_KEY_SEED'])(
+  'every choice for %s ends the question',
+  async (key) => {
+    const rotate = `secret rotate ${app} ${key}`;
+    for (const index of [0, 1, 2]) {
+      const { inSlack } = open(key);
+      const question = await inSlack(rotate);
+      await inSlack(question.actions![index]!.command.line);
+      expect((await inSlack(rotate)).title).not.toContain('?');
+    }
+  },
+);

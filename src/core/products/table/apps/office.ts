@@ -87,7 +87,41 @@ export const office: readonly Product[] = [
   },
   { name: 'Shlink', keys: { 'first-start': 'INITIAL_API_KEY' } },
   { name: 'Open WebUI', keys: { data: 'SECRET_KEY' }, refused: secretKeyOf(/open-webui/) },
-  { name: 'LiteLLM', tokens: { page: 'Virtual Keys' } },
+  {
+    name: 'LiteLLM',
+    // The master key encrypts stored credentials if there is no salt key.
+    keys: {
+      data: 'MASTER_KEY SALT_KEY',
+      sources: ['BerriAI/litellm:litellm/proxy/common_utils/encrypt_decrypt_utils.py'],
+    },
+    // Its setup asks for this prefix, although the proxy only enforces it for other keys.
+    patterns: [
+      {
+        names: 'MASTER_KEY',
+        example: 'sk-RANDOM',
+        source: 'BerriAI/litellm:litellm/proxy/auth/user_api_key_auth.py',
+      },
+    ],
+    forScripts: 'generate',
+    tokens: { page: 'Virtual Keys' },
+  },
+  // It encrypts with this key if it has no ENCRYPTION_KEY.
+  {
+    ...protectingTokens(
+      'Twenty',
+      'twentyhq/twenty:packages/twenty-server/src/engine/core-modules/secret-encryption/utils/resolve-encryption-keys-or-throw.util.ts',
+      'APP_SECRET',
+    ),
+    forScripts: 'enter',
+  },
+  {
+    ...protectingTokens(
+      'Postiz',
+      'gitroomhq/postiz-app:libraries/helpers/src/auth/auth.service.ts',
+      'JWT_SECRET',
+    ),
+    forScripts: 'own',
+  },
   signing('SearXNG', 'searxng/searxng:searx/webapp.py'),
   signing('Planka', 'plankanban/planka:server/api/helpers/utils/create-jwt-token.js'),
   signing('Kimai', 'kimai/kimai:config/packages/security.yaml'),

@@ -93,7 +93,7 @@ test.each<[string, string, (harness: Harness) => void]>([
 test('the buttons of a question in a dry run start dry runs', async () => {
   const harness = openHarness();
   const { actions = [] } = await harness.ask('secret rotate media/sonarr --dry-run');
-  expect(actions[1]?.label).toBe('Stored only in Vault, rotate now (dry run)');
+  expect(actions[1]?.label).toBe('Any new value works, even with old data (dry run)');
   for (const { command } of actions) await harness.ask(command);
   expectUntouched(harness);
 });

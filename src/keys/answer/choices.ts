@@ -1,0 +1,32 @@
+/** The three answers that a person can give wherever the bot guesses about a key. Each stands for a location. */
+
+import type { KeyAnswer } from './answer.ts';
+
+export type Choice = 'any' | 'elsewhere' | 'data';
+
+/** The first has to be untrue of an encryption key, for which any value works as long as the app has no data. */
+export const choiceLabels: Readonly<Record<Choice, string>> = {
+  any: 'any new value works, even with old data',
+  elsewhere: 'it comes from elsewhere',
+  data: 'it protects stored data',
+};
+
+/** The guess comes first. */
+export function choicesAfter(guess: Choice): readonly Choice[] {
+  return [...new Set<Choice>([guess, 'any', 'elsewhere', 'data'])];
+}
+
+/** A weak sign isn't enough to put a new value first. */
+export function likelyChoice({ appearance: { kind } }: KeyAnswer): Choice {
+  if (kind === 'data') return 'data';
+  return kind === 'own' || kind === 'served' ? 'any' : 'elsewhere';
+}
+
+export function locationOfChoice(choice: Choice, isIssued: boolean) {
+  const locations = {
+    any: 'vault-only',
+    elsewhere: isIssued ? 'external' : 'shared',
+    data: 'encryption-key',
+  } as const;
+  return locations[choice];
+}

@@ -18,7 +18,7 @@ import {
   type How,
   type Objection,
   originOf,
-  patternOf,
+  requiredPatternOf,
 } from './guards.ts';
 import type { KeyCaution, KeyReason } from './reason.ts';
 import { fitsFormat } from './unfit-format.ts';
@@ -89,7 +89,7 @@ export function answerFor(facts: KnownFacts): KeyAnswer {
     product: identity?.product,
     isLikelyOwn: facts.isNew === true && how === 'ask' && isNamedLikeOwnSecret(names, identity, otherKeys),
     isGuess: isGuess(facts, appearance),
-    pattern: patternOf(facts),
+    pattern: requiredPatternOf(facts),
     format: formatOf(isFormatCorrected ? {} : facts, requiredFormat),
     requiredFormat,
     isFormatCorrected,

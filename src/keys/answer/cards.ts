@@ -7,7 +7,7 @@ import { listKeys } from '../../core/text.ts';
 import { isStricter, type Location, locationLabels } from '../metadata/locations.ts';
 import { describeRecipe, type Recipe } from '../values/generate.ts';
 import type { KeyAnswer } from './answer.ts';
-import { type Choice, choiceLabels, choicesAfter, likelyChoice, locationOfChoice } from './choices.ts';
+import { choiceLabels, choicesAfter, type GuessChoice, likelyChoice, locationOfChoice } from './choices.ts';
 import { describeKeyReason, type KeyReason } from './reason.ts';
 import { locationWarnings, unknownFormatWarning } from './warnings.ts';
 
@@ -65,7 +65,7 @@ const saved = 'Nothing has changed yet. Your answer will be saved with the secre
 /** These have no other system, but get the same location, because a person has to supply the value. */
 const madeByHand: readonly KeyReason['kind'][] = ['file', 'private-key', 'password-hash', 'beside-hash'];
 
-function withLabel(choice: Choice, action: Omit<Action, 'label'>, index: number): Action {
+function withLabel(choice: GuessChoice, action: Omit<Action, 'label'>, index: number): Action {
   return { ...action, label: capitalise(choiceLabels[choice]), ...(index === 0 && { style: 'primary' }) };
 }
 
@@ -143,7 +143,7 @@ export function encryptionKeyQuestion({ named, isMarked, confirmCommand }: Encry
 }
 
 /** Only a third party's key is known to protect nothing, so `shared` would leave the question open. */
-function choicesAboutData(guess: Choice, named: NamedKeys, confirm: BotCommand): readonly Action[] {
+function choicesAboutData(guess: GuessChoice, named: NamedKeys, confirm: BotCommand): readonly Action[] {
   const commands = {
     any: { command: confirm, confirms: true },
     elsewhere: markAction(named, 'external'),

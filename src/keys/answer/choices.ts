@@ -2,27 +2,27 @@
 
 import type { KeyAnswer } from './answer.ts';
 
-export type Choice = 'any' | 'elsewhere' | 'data';
+export type GuessChoice = 'any' | 'elsewhere' | 'data';
 
 /** The first has to be untrue of an encryption key, for which any value works as long as the app has no data. */
-export const choiceLabels: Readonly<Record<Choice, string>> = {
+export const choiceLabels: Readonly<Record<GuessChoice, string>> = {
   any: 'any new value works, even with old data',
   elsewhere: 'it comes from elsewhere',
   data: 'it protects stored data',
 };
 
 /** The guess comes first. */
-export function choicesAfter(guess: Choice): readonly Choice[] {
-  return [...new Set<Choice>([guess, 'any', 'elsewhere', 'data'])];
+export function choicesAfter(guess: GuessChoice): readonly GuessChoice[] {
+  return [...new Set<GuessChoice>([guess, 'any', 'elsewhere', 'data'])];
 }
 
 /** A weak sign isn't enough to put a new value first. */
-export function likelyChoice({ appearance: { kind } }: KeyAnswer): Choice {
+export function likelyChoice({ appearance: { kind } }: KeyAnswer): GuessChoice {
   if (kind === 'data') return 'data';
   return kind === 'own' || kind === 'served' ? 'any' : 'elsewhere';
 }
 
-export function locationOfChoice(choice: Choice, isIssued: boolean) {
+export function locationOfChoice(choice: GuessChoice, isIssued: boolean) {
   const locations = {
     any: 'vault-only',
     elsewhere: isIssued ? 'external' : 'shared',

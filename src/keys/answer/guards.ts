@@ -146,7 +146,8 @@ const guards = {
     find(facts) {
       const reason = { kind: 'pattern', app: facts.identity?.product?.name } as const;
       return (
-        facts.isNew === true && patternOf(facts) !== undefined && { how: 'enter', reason, caution: reason }
+        facts.isNew === true &&
+        requiredPatternOf(facts) !== undefined && { how: 'enter', reason, caution: reason }
       );
     },
   },
@@ -279,7 +280,7 @@ function kindByNames(facts: KnownFacts): KeyReason['kind'] | undefined {
 }
 
 /** Returns an example of the value that the app expects. A template that builds on the value probably adds the fixed part. */
-export function patternOf({
+export function requiredPatternOf({
   identity,
   key,
   names = [key],

@@ -36,7 +36,8 @@ button[type=submit] { background: var(--key); border-color: var(--key); color: v
 
 /**
  * Progressive enhancement: adds a Show button, and warns about whitespace and line breaks that would otherwise be
- * kept or dropped unnoticed. It sends and stores nothing, and the form works without it.
+ * kept or dropped unnoticed. It also stops a form that `readField` would refuse, because the server never sends a
+ * value back, and many vendors show a token only once. It sends and stores nothing, and the form works without it.
  */
 export const pageScript = `
 'use strict';
@@ -67,24 +68,39 @@ for (const input of document.querySelectorAll('input[data-line]')) {
     note(field, ((notes.get(field) || '') + spaces).trim());
   });
 }
-function tellBreak(field, ends) {
-  note(field, ends ? 'The value ends with a line break. Choose below whether to keep it.' : '');
+const breakNote = 'The value ends with a line break. Choose below whether to keep it.';
+const endsWithBreak = new WeakMap();
+function tellBreak(input, field, ends) {
+  endsWithBreak.set(input, ends);
+  note(field, ends ? breakNote : '');
 }
 for (const area of document.querySelectorAll('textarea[data-lines]')) {
-  area.addEventListener('input', () => tellBreak(area.dataset.lines, area.value.endsWith('\\n')));
+  area.addEventListener('input', () => tellBreak(area, area.dataset.lines, area.value.endsWith('\\n')));
 }
 for (const file of document.querySelectorAll('input[data-file]')) {
   file.addEventListener('change', async () => {
     const chosen = file.files[0];
-    if (!chosen) return tellBreak(file.dataset.file, false);
+    if (!chosen) return tellBreak(file, file.dataset.file, false);
     const end = new Uint8Array(await chosen.slice(-1).arrayBuffer());
-    tellBreak(file.dataset.file, end[0] === 10);
+    tellBreak(file, file.dataset.file, end[0] === 10);
   });
 }
 const form = document.querySelector('form');
+function findProblem(field) {
+  const used = ['line-', 'lines-', 'file-'].map((id) => document.getElementById(id + field)).filter((input) => input.value !== '');
+  if (used.length === 0) return 'Enter this value. Nothing has been sent yet.';
+  if (used.length > 1) return 'This value is in more than one field. Use only one.';
+  return endsWithBreak.get(used[0]) && form.elements['end-' + field].value === '' ? breakNote : '';
+}
 if (form) {
   form.addEventListener('submit', (event) => {
     if (form.dataset.sent) return event.preventDefault();
+    const unfinished = [...form.querySelectorAll('input[data-line]')].filter((input) => findProblem(input.dataset.line));
+    for (const input of unfinished) note(input.dataset.line, findProblem(input.dataset.line));
+    if (unfinished.length > 0) {
+      event.preventDefault();
+      return unfinished[0].focus();
+    }
     form.dataset.sent = 'yes';
     document.getElementById('sending').textContent = 'Writing…';
   });

@@ -291,6 +291,25 @@ it('works without scripts, with multiline values and an optional trailing newlin
   expect(world.vault.read('media/jellyfin')?.data['api-key']).toBe(`one ${typed}\ntwo`);
 });
 
+it('keeps a pasted value in its field while the server would refuse the form', async (context) => {
+  const { page } = tab;
+  await page.goto(await link(context, '/secret set home/paperless secret-key db-password'));
+  const first = page.locator('#line-0');
+  async function expectStopped(note: string): Promise<void> {
+    await first.press('Enter');
+    expect(await page.locator('#note-1').textContent()).toContain(note);
+    expect(await page.locator(':focus').getAttribute('id')).toBe('line-1');
+    expect(await first.inputValue()).toBe(typed);
+  }
+  await first.fill(typed);
+  await expectStopped('Enter this value');
+  await page.locator('summary').last().click();
+  await page.locator('#lines-1').fill('one\n');
+  await expectStopped('ends with a line break');
+  await page.locator('#line-1').fill('two');
+  await expectStopped('more than one field');
+});
+
 it('explains a used, an invalid and a reloaded link', async (context) => {
   const url = await link(context);
   const { page } = tab;

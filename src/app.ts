@@ -22,7 +22,12 @@ import { type ServedPage, servePage } from './interfaces/web/page.ts';
 import { type ServedWebhooks, serveWebhooks } from './interfaces/web/webhook.ts';
 
 export interface Bot {
-  /** The reasons why the bot isn't ready. Empty if it is ready. */
+  /**
+   * Whether the caches are synced and Slack is connected. No other problem counts, because an unready pod gets no
+   * requests for the one-time page.
+   */
+  isReady(): boolean;
+  /** Everything that is wrong, including the reasons why the bot isn't ready. */
   problems(): readonly string[];
   /**
    * Stops receiving requests, finishes running work or hands it over to another bot pod, and closes all connections.
@@ -52,6 +57,8 @@ export async function startBot(options: StartOptions): Promise<Bot> {
     isConnected: () => slack.health().connections > 0,
     refreshHomes: (call) => slack.refreshHomes(call),
   });
+  const isReady = (): boolean =>
+    parts.kubernetes.cluster.health().problems.length === 0 && slack.health().connections > 0;
   const problems = (): readonly string[] => [
     ...parts.kubernetes.cluster.health().problems,
     ...slack.health().problems,
@@ -63,7 +70,7 @@ export async function startBot(options: StartOptions): Promise<Bot> {
   let servedMetrics: ServedText | undefined;
   try {
     servedMetrics = await startMetrics(options, parts.metrics, () => ({
-      isReady: problems().length === 0,
+      isReady: isReady(),
       isLeader: watch.role() === 'leader',
       slackConnections: slack.health().connections,
       readings: watch.readings(),
@@ -80,6 +87,7 @@ export async function startBot(options: StartOptions): Promise<Bot> {
     throw error;
   }
   return {
+    isReady,
     problems,
     async close() {
       await webhooks?.close();

@@ -355,8 +355,7 @@ async function serve(loaded: LoadedConfiguration): Promise<number> {
   const log = createLog(logging.level, version);
   const stopped = stopSignal();
   const bot = await startBot({ loaded, clock: systemClock, log, version });
-  const health =
-    web === undefined ? undefined : await serveHealth(web.port, () => bot.problems().length === 0);
+  const health = web === undefined ? undefined : await serveHealth(web.port, () => bot.isReady());
   log.info({}, 'started');
   void logReadiness(bot, log);
   await stopped;
@@ -373,7 +372,7 @@ async function serve(loaded: LoadedConfiguration): Promise<number> {
  */
 const startTimeoutMs = 10_000;
 
-/** Logs each change in the bot's readiness with its reason, which /readyz doesn't report. */
+/** Logs each change in the bot's problems, which /readyz doesn't report. */
 async function logReadiness(bot: Bot, log: Log): Promise<void> {
   const context = { clock: systemClock, call: { signal: new AbortController().signal } };
   await waitUntil(context, { intervalMs: 50, timeoutMs: startTimeoutMs }, () => bot.problems().length === 0);
@@ -382,7 +381,7 @@ async function logReadiness(bot: Bot, log: Log): Promise<void> {
     if (problems === reported) continue;
     reported = problems;
     if (problems === '') log.info({}, 'ready');
-    else log.warn({ reason: problems }, 'not ready');
+    else log.warn({ reason: problems }, bot.isReady() ? 'degraded' : 'not ready');
   }
 }
 

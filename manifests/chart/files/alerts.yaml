@@ -144,5 +144,5 @@
     summary: Chatelaine can't send alerts
     description: >-
       No bot pod is the leader, or none is connected to Slack. If Vault is sealed, no Slack alert will be sent.
-      Run `kubectl logs -n NAMESPACE -l app.kubernetes.io/name=chatelaine --tail=-1 | grep 'not ready'` to see why.
+      Run `kubectl logs -n NAMESPACE -l app.kubernetes.io/name=chatelaine --tail=-1 | grep -E 'not ready|degraded'` to see why.
     runbook_url: silent-bot.md

@@ -139,3 +139,10 @@ test('an alert raised while Slack and the API server are down is posted once, wh
   await waitFor(() => world.bot.problems().length === 0, 'the bot to be well', 15_000);
   expect(alerts()).toHaveLength(1);
 });
+
+test('a pod stays ready while the Git host refuses its token', async () => {
+  await answered('/secret new home/paperless webhook-token --category application', 'waiting for approval');
+  world.gitHost.faults.status = 401;
+  await waitFor(() => world.bot.problems().join().includes('Git token'), 'a failed check', 30_000);
+  expect(world.bot.isReady()).toBe(true);
+});

@@ -112,8 +112,11 @@ function handleTokenRequest(
   return routeRepositoryRequest(state, { ...request, path: decodeURIComponent(path) });
 }
 
-function getAccount({ login, scopes }: GitHostToken): Reply {
-  const headers = scopes === undefined ? undefined : { 'x-oauth-scopes': scopes.join(', ') };
+function getAccount({ login, scopes, expiration }: GitHostToken): Reply {
+  const headers = {
+    ...(scopes && { 'x-oauth-scopes': scopes.join(', ') }),
+    ...(expiration && { 'github-authentication-token-expiration': expiration }),
+  };
   return { status: 200, body: { login, type: 'User' }, headers };
 }
 

@@ -16,6 +16,8 @@ export interface GitHostToken {
   readonly role: 'admin' | 'write' | 'read';
   /** The scopes of a classic token. Fine-grained tokens have none. */
   readonly scopes?: readonly string[];
+  /** As GitHub sends it: `2027-03-01 09:30:00 UTC`. The token keeps working. */
+  readonly expiration?: string;
 }
 
 export interface PullRequest {

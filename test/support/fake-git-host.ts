@@ -158,6 +158,10 @@ export class FakeGitHost implements GitHost {
     return this.requiresSignatures;
   }
 
+  async tokenExpiry() {
+    return undefined;
+  }
+
   async info() {
     this.#failing('info');
     return {

@@ -119,7 +119,7 @@ export function startConfiguredWatch(options: StartOptions, parts: WatchParts, s
         alert: place && ((card, call) => surfaces.threads.show(place, card, call)),
       };
     }),
-    proposals,
+    proposals: proposals && { ...proposals, place },
     deletions: tasks,
     loginTests: {
       ...tasks,

@@ -6,7 +6,7 @@ import {
   type DeletionOptions,
 } from '../../changes/operations/revocation/delete-disabled.ts';
 import type { Call } from '../../core/async/call.ts';
-import type { ThreadedSurface } from '../../core/ports/surface.ts';
+import type { ReplyTarget, ThreadedSurface } from '../../core/ports/surface.ts';
 import type { Vault } from '../../core/ports/vault.ts';
 import { type DailyHours, isWithin } from '../../core/time.ts';
 import { Leadership, type LeadershipOptions, type Role } from '../../engine/leader-election.ts';
@@ -16,6 +16,7 @@ import { remindDeletedPaths } from '../../features/proposals/watch/destroy-remin
 import type { ProposalWatchOptions } from '../../features/proposals/watch/options.ts';
 import { ProposalWatch } from '../../features/proposals/watch/watch.ts';
 import { type ErasureOptions, watchErasedRecords } from '../../features/todo/erased-records.ts';
+import { warnOfGitTokenExpiry } from '../../features/todo/reminder/git-token.ts';
 import { type AlertOptions, watchAlerts } from './alerts.ts';
 import { type LostDataOptions, watchForLostData } from './lost-data.ts';
 import type { NewEntryWatch } from './new-entries/watch.ts';
@@ -42,6 +43,7 @@ export interface WatchOptions extends LeadershipOptions {
   readonly proposals?: Omit<ProposalWatchOptions, 'role' | 'isQuiet' | 'surface' | 'vault'> & {
     readonly surface: ThreadedSurface;
     readonly vault: Pick<Vault, 'mount' | 'metadata' | 'keys'>;
+    readonly place?: ReplyTarget | undefined;
   };
   /** The hours in which users get only urgent notifications. */
   readonly quietHours?: DailyHours;
@@ -74,6 +76,7 @@ export function startWatch(options: WatchOptions): Watch {
       : [
           new ProposalWatch({ ...proposals, role, isQuiet }),
           deletedPathReminders(proposals, unlessQuiet(role, isQuiet)),
+          watcherOf(warnOfGitTokenExpiry({ ...proposals, role: unlessQuiet(role, isQuiet) })),
         ]),
     ...(options.deletions === undefined
       ? []

@@ -28,6 +28,9 @@ export interface GitHost {
   /** Whether the base branch is known to require signed commits, while the bot's aren't signed. */
   lacksRequiredSignature(call: Call): Promise<boolean>;
 
+  /** The date on which the bot's token expires, if the host reports one. Only GitHub does, for a personal token. */
+  tokenExpiry(call: Call): Promise<string | undefined>;
+
   /** The newest commit of a branch; undefined if there is no such branch. */
   head(branch: BranchName, call: Call): Promise<CommitId | undefined>;
   /** A file's text at a commit; undefined if there is no such file. Throws forge-unexpected above 1 MB, or above 10 MB with `large`. */
@@ -262,6 +265,11 @@ export const approvalContext = 'chatelaine/second-person';
 
 /** Maps Slack user IDs to their logins on the Git host. Several people may share a login. */
 export type LoginsByPerson = ReadonlyMap<string, readonly string[]>;
+
+/** Fewer than the 30 days that GitHub gives a new token by default. */
+export const tokenNoticeDays = 14;
+
+export const renewTokenAdvice = 'Create a new token, and replace the one configured in git.auth.';
 
 /** Explains `lacksRequiredSignature`, in the same words for the doctor, a pull request and a refused commit. */
 export function describeUnsignedCommits(

@@ -140,6 +140,7 @@ const reads: PortMethods = {
   gitHost: [
     'info',
     'lacksRequiredSignature',
+    'tokenExpiry',
     'head',
     'readFile',
     'listFolder',

@@ -34,6 +34,7 @@ export interface Dialect {
    * undefined if the cause is something else.
    */
   readonly tokenProblem: (call: Call) => Promise<ChatelaineError | undefined>;
+  readonly tokenExpiry?: (call: Call) => Promise<string | undefined>;
   readonly pageSize: PageSize;
 
   readonly head: (branch: BranchName, call: Call) => Promise<CommitId | undefined>;

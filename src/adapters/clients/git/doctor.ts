@@ -2,6 +2,7 @@
 
 import type { Call } from '../../../core/async/call.ts';
 import { type ChatelaineError, isKnownError } from '../../../core/errors.ts';
+import { daysUntil, describeExpiryDate } from '../../../core/expiry-date.ts';
 import { isSameLogin } from '../../../core/names/git.ts';
 import { type DoctorCheck, type Finding, findingsFor, listSome } from '../../../core/ports/doctor.ts';
 import {
@@ -10,6 +11,8 @@ import {
   type GitHost,
   type LoginsByPerson,
   type RepositoryInfo,
+  renewTokenAdvice,
+  tokenNoticeDays,
 } from '../../../core/ports/git-host.ts';
 import {
   describeGitPermissions,
@@ -44,6 +47,7 @@ export function createGitDoctorCheck(options: GitDoctorOptions): DoctorCheck {
           inspectBase(options, call),
           inspectPermissions(options, info, call),
           inspectProtection(options, call),
+          inspectExpiry(options, call),
           options.webhook === undefined ? [] : inspectWebhook(options.webhook, options, info, call),
         ]);
         return [...checkRepository(info), ...results.flat(), ...checkPeople(options, info.bot)];
@@ -66,6 +70,17 @@ async function errorToFinding(
   // access.
   const problem = status === 403 || status === 404 ? await dialect.tokenProblem(call) : undefined;
   return findings.fromError('error', problem ?? error);
+}
+
+/** A token that expires soon is only a note, because it still works, and a warning would change the exit code. */
+async function inspectExpiry({ gitHost, host }: GitDoctorOptions, call: Call): Promise<readonly Finding[]> {
+  const date = await gitHost.tokenExpiry(call);
+  if (date === undefined) return [];
+  const now = host.clock.now();
+  const [what, evidence] = [`the bot’s Git token ${describeExpiryDate(date, now)}`, 'reported by GitHub'];
+  return daysUntil(date, now) > tokenNoticeDays
+    ? [findings.ok(what, evidence)]
+    : [findings.note(what, evidence, renewTokenAdvice)];
 }
 
 async function inspectBase({ gitHost }: GitDoctorOptions, call: Call): Promise<readonly Finding[]> {

@@ -45,6 +45,7 @@ export function createGitHost(
     identity: `${api}/${host.repository}`.toLowerCase(),
     info: info,
     lacksRequiredSignature,
+    tokenExpiry: async (call) => dialect.tokenExpiry?.(call),
     head,
     ...readTree(host),
     isDescendant: dialect.isDescendant,

@@ -157,12 +157,13 @@ export class HostClient {
   async #sendOnce(request: Request, call: Call): Promise<HttpResponse> {
     const { method = 'GET' } = request;
     const url = this.#urlOf(request);
-    const cached = method === 'GET' ? this.#etagCache.get(url) : undefined;
+    const isCached = method === 'GET' && request.skipCache !== true;
+    const cached = isCached ? this.#etagCache.get(url) : undefined;
     const headers = await this.#headersOf(request, cached?.etag, call);
     const body = request.body === undefined ? undefined : JSON.stringify(request.body);
     const response = await this.#options.transport.send({ method, url, headers, body, signal: call.signal });
     if (response.status === 304 && cached !== undefined) return cached.response;
-    if (method === 'GET' && request.skipCache !== true) this.#cacheResponse(url, response);
+    if (isCached) this.#cacheResponse(url, response);
     return response;
   }
 
@@ -207,7 +208,7 @@ export interface Request {
   readonly permission?: string;
   /** Error statuses that the caller handles itself. */
   readonly allowedStatuses?: readonly number[];
-  /** Keeps the response out of the ETag cache, because the caller caches it or because it must not stay in memory. */
+  /** Bypasses the ETag cache, because the caller caches the response or needs fresh headers, or it must not stay in memory. */
   readonly skipCache?: boolean;
 }
 

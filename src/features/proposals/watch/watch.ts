@@ -8,6 +8,7 @@ import { type Call, within } from '../../../core/async/call.ts';
 import { isKnownError } from '../../../core/errors.ts';
 import { everyWhileLeading, type Loop } from '../../../engine/loops.ts';
 import type { StoredProposal } from '../proposal.ts';
+import { reportingGitFailures } from './git-failures.ts';
 import { advanceProposal } from './lifecycle.ts';
 import { MergeConflicts } from './merge-conflicts.ts';
 import { ProposalMessages } from './messages.ts';
@@ -110,9 +111,11 @@ export class ProposalWatch {
     };
     const context = { ...options, stored, call, messages, conflicts: this.#conflicts, memory, clearMemory };
     const inView = view === undefined ? {} : options.inView?.(view);
-    await (inView === undefined
-      ? holdUnconfigured({ ...context, changeView: undefined })
-      : advanceProposal({ ...context, ...inView }));
+    await reportingGitFailures(context, () =>
+      inView === undefined
+        ? holdUnconfigured({ ...context, changeView: undefined })
+        : advanceProposal({ ...context, ...inView }),
+    );
   }
 
   /**

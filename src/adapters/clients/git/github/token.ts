@@ -3,6 +3,7 @@
 import { z } from 'zod';
 import type { Call } from '../../../../core/async/call.ts';
 import { ChatelaineError } from '../../../../core/errors.ts';
+import { utcDate } from '../../../../core/expiry-date.ts';
 import { isSameLogin } from '../../../../core/names/git.ts';
 import { gitHostError } from '../errors.ts';
 import { encodePath, type HostClient } from '../request.ts';
@@ -26,6 +27,10 @@ export function tokenIdentity(host: HostClient): Identity {
       const mayWrite = (await scopes(call))?.some((each) => each === 'repo' || each === 'public_repo');
       return mayWrite === true ? { write: 'yes', propose: 'yes', setStatus: 'yes' } : {};
     },
+    async tokenExpiry(call) {
+      const response = await host.send({ ...request, skipCache: true }, call);
+      return parseTokenExpiry(response.header('github-authentication-token-expiration'), host.clock.now());
+    },
     async tokenProblem(call) {
       const classic = await scopes(call);
       if (classic?.includes('repo') === true) return undefined;
@@ -43,6 +48,16 @@ export function tokenIdentity(host: HostClient): Identity {
         : undefined;
     },
   };
+}
+
+/** GitHub has sent the current time instead of a fine-grained token's expiry (google/go-github#3708). */
+const minLifetimeMs = 60 * 60_000;
+
+/** The header is `2027-03-01 09:30:00 UTC`, or ends with an offset such as `-0700`. */
+function parseTokenExpiry(header: string | undefined, now: number): string | undefined {
+  const [, date, time, zone = 'Z'] = /^([\d-]{10}) ([\d:]{8}) (?:UTC|([+-]\d{4}))$/.exec(header ?? '') ?? [];
+  const at = Date.parse(`${date}T${time}${zone}`);
+  return at - now > minLifetimeMs ? utcDate(at) : undefined;
 }
 
 export const Owner = z.object({ login: z.string(), type: z.string() });

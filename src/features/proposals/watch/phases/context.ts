@@ -34,6 +34,8 @@ export interface ProposalMemory {
   notifiedDelay?: ApplyDelay;
   /** When the ExternalSecret was first seen in the cluster but not in the deployer's inventory. */
   unlistedSince?: number;
+  /** When the checks began to fail because of the Git host. */
+  gitFailingSince?: number | undefined;
   /** When this pod started the 'apply' operation, which is still running. */
   applyingSince?: number;
 }

@@ -384,3 +384,16 @@ describe('the webhook inspection', () => {
     expect(found.filter((each) => !each.startsWith('ok:'))).toEqual([wanted]);
   });
 });
+
+test.each([
+  ['2020-03-01 09:30:00 UTC', ['ok: the bot’s Git token expires in 60 days, on 2020-03-01']],
+  ['2020-01-07 20:00:00 -0700', ['note: the bot’s Git token expires in 7 days, on 2020-01-08']],
+  // The current time, which GitHub has sent by mistake.
+  ['2020-01-01 05:00:01 +0500', []],
+  ['next week', []],
+])('shows the expiry of a token from the header “%s”', async (expiration, expected) => {
+  const token = gitHost.issueToken({ login: 'bot', role: 'write', writes: new Set(), expiration });
+  const clock = { ...systemClock, now: () => Date.parse('2020-01-01') };
+  const found = await inspect({ auth: { kind: 'token', read: () => token }, clock }, true);
+  expect(found.filter((each) => each.includes('Git token'))).toEqual(expected);
+});

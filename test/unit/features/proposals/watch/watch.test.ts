@@ -1,6 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
-import { expect, test, vi } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { type Card, plainText } from '../../../../../src/core/cards/card.ts';
+import { systemClock } from '../../../../../src/core/clock.ts';
 import type { CardChange, OperationSurface } from '../../../../../src/core/ports/surface.ts';
 import type { Role } from '../../../../../src/engine/leader-election.ts';
 import { externalSecret } from '../../../../support/fake-cluster.ts';
@@ -145,4 +146,25 @@ test('a missed update isn’t sent once the secret is live', async () => {
   harness.cluster.add(externalSecret('media/jellyseerr', ['media/jellyseerr#api-key']));
   await harness.follow(() => ![...harness.leases.stored.keys()].some((name) => name.startsWith('proposal-')));
   expect(harness.messages.at(-1)?.at(-1)?.state).toBe('success');
+});
+
+test('the message says that a refused token stops the checks, until the token works again', async () => {
+  const harness = openGitHarness();
+  await harness.ask(ask);
+  harness.gitHost.fails.set('proposal', Array(10_000).fill(fault('forge-denied')));
+  await harness.follow(() => titleOf(harness).endsWith('can’t check the pull request'));
+  harness.gitHost.fails.clear();
+  await harness.follow(() => titleOf(harness).endsWith('waiting for approval'));
+  expect(harness.replies.size).toBe(0);
+});
+
+test('the message only mentions an outage of the Git host after five minutes', async () => {
+  const harness = openGitHarness();
+  await harness.ask(ask);
+  harness.gitHost.fails.set('proposal', Array(10_000).fill(fault('forge-unreachable')));
+  await harness.follow(() => harness.problems().length > 0);
+  expect(titleOf(harness)).toContain('waiting for approval');
+  const later = vi.spyOn(systemClock, 'monotonic').mockReturnValue(systemClock.monotonic() + 5 * 60_000);
+  onTestFinished(() => later.mockRestore());
+  await harness.follow(() => titleOf(harness).endsWith('can’t check the pull request'));
 });

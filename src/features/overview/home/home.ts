@@ -36,8 +36,8 @@ import {
   vaultCards,
 } from './mounts.ts';
 import { OpenHomePages } from './open-homes.ts';
-import { reviewTask, type Task } from './tasks.ts';
-import { failingSyncCards, type HomeWork, qualifyHealthyVault, readHomeWork } from './work.ts';
+import { reviewTask, type Task, taskCard } from './tasks.ts';
+import { type HomeWork, qualifyHealthyVault, readHomeWork } from './work.ts';
 import { workloadCards } from './workloads.ts';
 
 export interface HomeOptions extends HomeMountOptions {
@@ -85,12 +85,12 @@ export class HomePages implements Homes {
           ...(await vaultCards(readable, losses)),
         ]),
         syncCards(actor, mounts),
-        reading.then(failingSyncCards),
+        reading.then((): readonly Card[] => []),
         workloadCards(actor, mounts),
         this.#frozenCards(actor),
       ].map((part) => part.catch(unavailableCards)),
     );
-    // An error is already shown in place of the failing syncs.
+    // An error already has its card.
     const work = await reading.catch(() => undefined);
     const isCalm = [...vault, ...rest.flat()].every(({ state }) => state === 'success');
     const others = [...(await this.#waitingCards(actor, work, isCalm)), ...rest.flat()];
@@ -136,25 +136,18 @@ export class HomePages implements Homes {
     const { tasks, notes } = await this.#tasks(actor, work);
     const closed = closeSurvey({ found: tasks, checked: work?.checked ?? [], gaps: notes });
     const more = tasks.length - maxTasks;
-    const actions = new Map(
-      tasks.flatMap(({ action }) => (action ? [[action.command.line, action] as const] : [])),
-    );
+    const headline = taskHeadline(tasks, isCalm ? closed : undefined);
+    const lines = [
+      ...(more > 0 ? [`And ${more} more.`] : []),
+      ...notes,
+      ...(work?.checked.length === 0 ? [nothingChecked] : []),
+    ];
+    const actions = this.#commandButtons(actor);
+    if (tasks.length === 0) return [{ ...headline, lines, actions }];
     return [
-      {
-        ...taskHeadline(tasks, isCalm ? closed : undefined),
-        lines: [
-          ...tasks.slice(0, maxTasks).map(({ text }) => text),
-          ...(more > 0 ? [`And ${more} more.`] : []),
-          ...notes,
-          ...(work?.checked.length === 0 ? [nothingChecked] : []),
-        ],
-        actions: [
-          ...[...actions.values()].slice(0, maxTaskButtons),
-          ...(tasks.length > maxTaskButtons ? [showAllWork] : []),
-          ...this.#commandButtons(actor),
-        ],
-        links: tasks.flatMap(({ link }) => link ?? []).slice(0, maxTaskButtons),
-      },
+      headline,
+      ...tasks.slice(0, maxTasks).map(taskCard),
+      { state: 'info', title: '', lines, actions: [showAllWork, ...actions] },
     ];
   }
 
@@ -289,8 +282,6 @@ function unavailableCards(error: unknown): readonly Card[] {
 }
 
 const maxTasks = 8;
-
-const maxTaskButtons = 3;
 
 const maxLatest = 10;
 

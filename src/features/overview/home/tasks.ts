@@ -1,6 +1,6 @@
 /** Describes the tasks on a user's home page. */
 
-import type { Action, Inline, Link, Text } from '../../../core/cards/card.ts';
+import type { Action, Card, Inline, Link, Text } from '../../../core/cards/card.ts';
 import { type ProposalProgress, proposalSubject } from '../../proposals/proposal.ts';
 
 export function reviewTask(
@@ -25,6 +25,11 @@ export interface Task {
   readonly action?: Action;
   readonly link?: Link | undefined;
   readonly isUrgent?: true | undefined;
+}
+
+/** A card without a title, so that each task's buttons are next to its text. */
+export function taskCard({ text, action, link }: Task): Card {
+  return { state: 'info', title: '', lines: [text], actions: action && [action], links: link && [link] };
 }
 
 export const changeWords = {

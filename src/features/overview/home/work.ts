@@ -1,15 +1,15 @@
 /** Reads a user's part of the to-do list for their home page. */
 
 import type { Call } from '../../../core/async/call.ts';
-import { botCommand } from '../../../core/cards/bot-command.ts';
-import { type Card, sentence } from '../../../core/cards/card.ts';
+import type { Card } from '../../../core/cards/card.ts';
 import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
 import { secretsIn } from '../../../engine/permissions/visible-secrets.ts';
 import { readUnrecordedWrites } from '../../../keys/catalog/unrecorded-writes.ts';
 import { describeOutage } from '../../incidents/seal/wording.ts';
 import { buttonsOf, mayWorkOn } from '../../todo/actions.ts';
 import { findOpenWork, type WorkItem } from '../../todo/items.ts';
-import { describeFailedSync, kindsOfWork } from '../../todo/kinds.ts';
+import { kindsOfWork } from '../../todo/kinds.ts';
+import { distinctProblems } from '../../todo/problems.ts';
 import { failingAmong, joinWork } from '../../todo/read.ts';
 import { describeWork, renewalLinks } from '../../todo/wording.ts';
 import { markChecksInProgress } from '../checks-in-progress.ts';
@@ -19,7 +19,6 @@ import type { Task } from './tasks.ts';
 
 export interface HomeWork {
   readonly tasks: readonly Task[];
-  /** The failing syncs, which have a card of their own. */
   readonly failing: readonly WorkItem[];
   readonly checked: readonly SyncedSecret[];
   readonly isComplete: boolean;
@@ -66,9 +65,7 @@ export async function readHomeWork(
   );
   const [lists, objects] = await Promise.all([reading, readVisibleObjectWork(viewer, call)]);
   const all = joinWork([...lists.map(({ items }) => items), objects.items]);
-  const shown = all.filter(
-    ({ kind, mayAct }) => kind !== 'sync-failing' && (mayAct || kindsOfWork[kind].isWarning),
-  );
+  const shown = distinctProblems(all).filter(({ kind, mayAct }) => mayAct || kindsOfWork[kind].isWarning);
   const buttons = buttonsOf(shown);
   return {
     tasks: shown.map((item) => ({
@@ -80,28 +77,6 @@ export async function readHomeWork(
     checked: lists.flatMap(({ secrets }) => secrets),
     isComplete: objects.gaps.length === 0 && lists.every(({ isComplete }) => isComplete),
   };
-}
-
-const maxFailures = 5;
-
-export function failingSyncCards({ failing }: HomeWork): readonly Card[] {
-  const [first, second] = failing;
-  if (first === undefined) return [];
-  return [
-    second === undefined
-      ? {
-          state: 'warning',
-          title: `${first.target} can’t be synced`,
-          lines: [sentence(describeFailedSync(first))],
-          actions: [{ label: 'Status', command: botCommand('secret status', { target: first.target }) }],
-        }
-      : {
-          state: 'warning',
-          title: `${failing.length} secrets can’t be synced`,
-          lines: failing.slice(0, maxFailures).map((each) => `${each.target}: ${describeFailedSync(each)}`),
-          actions: [{ label: 'List failing secrets', command: botCommand('secret list', { failing: true }) }],
-        },
-  ];
 }
 
 /** External Secrets keeps reporting an outage until its next attempt, so a green card would contradict it. */

@@ -210,7 +210,8 @@ const maxViewBlocks = 100;
 export function renderHome(cards: readonly Card[], at: string): HomeView {
   const blocks = cards.flatMap((card, index): KnownBlock[] => [
     ...(index === 0 ? [] : [{ type: 'divider' as const }]),
-    ...renderCard(card).blocks,
+    // The first block is the title.
+    ...renderCard(card).blocks.slice(card.title === '' ? 1 : 0),
   ]);
   return { type: 'home', blocks: [...blocks.slice(0, maxViewBlocks - 1), context(['As of ', { time: at }])] };
 }

@@ -65,7 +65,10 @@ test.each([
     const call = { signal: new AbortController().signal, requestId: 'test', actor };
     const home = await harness.dispatcher.homes.cards(actor, call);
     return {
-      tasks: (home[0]?.lines ?? []).map(plainText).join(),
+      tasks: home
+        .flatMap(({ title, lines = [] }, index) => (index === 0 || title === '' ? lines : []))
+        .map(plainText)
+        .join(),
       home: home.map(shownText).join(),
       activity: shownText(await harness.ask('secret activity', actor)),
     };

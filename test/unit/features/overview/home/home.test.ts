@@ -1,6 +1,7 @@
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { type Card, plainText } from '../../../../../src/core/cards/card.ts';
 import type { Actor, Namespace, ResourceName } from '../../../../../src/core/names/names.ts';
+import { externalSecret } from '../../../../support/fake-cluster.ts';
 import { openGitHarness } from '../../../../support/git-harness.ts';
 import {
   admin,
@@ -53,8 +54,8 @@ describe('a user’s home page', () => {
     harness.cluster.hanging.add('jellyfin');
     harness.ask('secret rotate media/jellyfin api-key').catch(() => undefined);
     await until('the app restarts', () => harness.cluster.restarted.length > 0);
-    const [mine] = await pageOf(harness, admin);
-    expect(mine?.lines?.map(plainText)).toEqual(['Version 8 of media/jellyfin is still being checked.']);
+    const [, task] = await pageOf(harness, admin);
+    expect(task?.lines?.map(plainText)).toEqual(['Version 8 of media/jellyfin is still being checked.']);
   });
 
   test('names failing secrets only to users who can see them', async () => {
@@ -69,10 +70,10 @@ describe('a user’s home page', () => {
         noSecret: false,
       },
     ];
-    expect(await pageOf(harness, admin)).toContainEqual(
-      expect.objectContaining({ state: 'warning', title: 'security/dex can’t be synced' }),
-    );
-    expect(titles(await pageOf(harness, mediaPerson))).not.toContain('security/dex can’t be synced');
+    const [headline, task] = await pageOf(harness, admin);
+    expect(headline?.title).toBe('1 task needs your attention');
+    expect(task?.lines?.map(plainText).join()).toContain('security/dex can’t be synced');
+    expect(JSON.stringify(await pageOf(harness, mediaPerson))).not.toContain('security/dex');
   });
 
   test('shows an unavailable Vault first, and lists freezes with their authors', async () => {
@@ -87,8 +88,8 @@ describe('a user’s home page', () => {
   test('asks eligible approvers for approval, but never the requester', async () => {
     const harness = openGitHarness();
     await harness.ask('secret new media/jellyseerr api-key --category application');
-    const [hers] = await pageOf(harness, mediaPerson);
-    expect(hers?.title).toBe('1 task needs your attention');
+    const [headline, hers] = await pageOf(harness, mediaPerson);
+    expect(headline?.title).toBe('1 task needs your attention');
     expect(hers?.lines?.map(plainText)).toEqual([
       'Approve pull request #1 to create api-key in media/jellyseerr. Requested by @robin.',
     ]);
@@ -104,9 +105,32 @@ describe('a user’s home page', () => {
       'chatelaine-rotated': 'api-key=2020-01-01T00:00:00Z|U1',
     };
     harness.vault.put('media/jellyfin', { 'api-key': 'x' }, custom);
-    const [hers] = await pageOf(harness, mediaPerson);
+    const [, hers] = await pageOf(harness, mediaPerson);
     expect(hers && commandsOf(hers)[0]).toBe('secret rotate media/jellyfin api-key');
     expect(titles(await pageOf(harness, syncPerson))[0]).toBe('Nothing needs your attention');
+  });
+
+  test('gives each task its own button, and counts a leaked, overdue key once, as the to-do list does', async () => {
+    const harness = openHarness();
+    const keys = ['api-key', 'b', 'c', 'd'];
+    harness.cluster.add(
+      externalSecret(
+        'media/jellyfin',
+        keys.map((key) => `media/jellyfin#${key}`),
+      ),
+    );
+    harness.vault.put('media/jellyfin', Object.fromEntries(keys.map((key) => [key, 'x'])), {
+      'chatelaine-every': keys.map((key) => `${key}=30d`).join(),
+      'chatelaine-rotated': keys.map((key) => `${key}=2020-01-01T00:00:00Z|U1`).join(),
+    });
+    // The freeze keeps the report from replacing the value.
+    await harness.ask('secret freeze --reason investigating');
+    await harness.ask('secret leaked media/jellyfin api-key --confirm');
+    await harness.ask('secret thaw');
+    const cards = await pageOf(harness, admin);
+    expect(titles(cards)[0]).toBe('4 tasks need your attention');
+    expect(plainText((await harness.ask('secret todo')).title)).toContain('4 items');
+    expect(cards.slice(1, 5).map((card) => commandsOf(card).length)).toEqual([1, 1, 1, 1]);
   });
 
   test('ends with the last ten visible changes and their authors', async () => {

@@ -127,13 +127,19 @@ function describeOutage(item: RollbackItem, status: OperationStatus): readonly s
   const broken = brokenWorkloads(item, status);
   const serving = broken.map(({ reason }) => (reason && 'serving' in reason ? reason.serving : undefined));
   const down = broken.filter((_, index) => serving[index] === 0).map(formatWorkload);
-  const ms = failedForMs(item);
-  const duration =
-    ms === undefined ? '' : ` for about ${describeDuration(Math.max(1, Math.round(ms / 1000)) * 1000)}`;
   if (down.length === 0)
     return broken.length === 0 || serving.includes(undefined) ? [] : ['No outage was seen.'];
   const subject = broken.length === 1 ? 'It' : nameOrCount(down, 'workload');
-  return [`${subject} ${plural(down.length, 'was', 'were')} down${duration}.`];
+  return [`${subject} ${plural(down.length, 'was', 'were')} down${describeDowntime(item)}.`];
+}
+
+function describeDowntime(item: RollbackItem): string {
+  const { noticedAt, failedAt = noticedAt } = item;
+  const ms = failedForMs(item);
+  if (ms === undefined) return '';
+  // If no pod showed when it failed, the time counts from when the bot noticed.
+  const [bound, round] = failedAt < noticedAt ? ['about', Math.round] : ['at least', Math.floor];
+  return ` for ${bound} ${describeDuration(Math.max(1, round(ms / 1000)) * 1000)}`;
 }
 
 /** For a card whose title doesn't name the broken workloads. */

@@ -154,6 +154,8 @@ export function createDispatcher(options: DispatchOptions): Dispatcher {
       const answer = await runCommand(options, { ...request, isCheckStarted });
       const { card, outcome } = answer;
       if (!isDryRun(request.rawArgs) || card === undefined || outcome === 'planned') return answer;
+      // A dry run of `thaw` wouldn't help. The text has the real command, but no button of a dry run changes anything.
+      if (isKnownError(answer.refusal, 'frozen')) return { ...answer, card: { ...card, actions: undefined } };
       return { ...answer, card: withDryRunButtons(card, options.commands) };
     },
   };

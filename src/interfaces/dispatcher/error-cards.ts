@@ -4,13 +4,13 @@ import { type BotCommand, botCommand } from '../../core/cards/bot-command.ts';
 import type { Action, Card } from '../../core/cards/card.ts';
 import { errorCard } from '../../core/cards/error-card.ts';
 import { commandExample } from '../../core/cards/message.ts';
-import { closestMatch } from '../../core/closest-match.ts';
 import { ChatelaineError, isKnownError, isTransient } from '../../core/errors.ts';
 import type { Actor } from '../../core/names/names.ts';
 import { quote } from '../../core/sanitize.ts';
 import { quoteIfWord } from '../../core/text.ts';
 import type { View } from '../../engine/operation.ts';
 import { mountViews } from '../../engine/views.ts';
+import { similarKey } from '../../keys/selection/select.ts';
 import type { RawArguments } from './arguments/raw.ts';
 import { regenerateButton } from './arguments/regenerate.ts';
 import { mayHoldValue } from './arguments/typed-values.ts';
@@ -168,7 +168,7 @@ function correctionButton(
   typed: readonly string[],
   keys: readonly string[],
 ): readonly Action[] | undefined {
-  const matches = typed.flatMap((name) => closestMatch(name, keys) ?? []);
+  const matches = typed.flatMap((name) => similarKey(name, keys) ?? []);
   if (matches.length < typed.length) return undefined;
   const [verb, flags] = isReadOnly(command) ? ['Show', undefined] : ['Preview with', { dryRun: true }];
   const corrected = typedCommand(command, { ...rawArgs, properties: matches, ...flags });

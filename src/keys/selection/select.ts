@@ -184,7 +184,7 @@ function suggestKeys(unknown: readonly KeyName[], all: readonly KeyName[]): stri
 }
 
 /** Also finds a key whose name has more words, such as OPENAI_API_KEY for OPENAI_KEY. */
-function similarKey(typed: string, all: readonly string[]): string | undefined {
+export function similarKey(typed: string, all: readonly string[]): string | undefined {
   const wordsOf = (name: string): readonly string[] => name.toLowerCase().split(/[-_.]/);
   const [only, another] = all.filter((key) => wordsOf(typed).every((word) => wordsOf(key).includes(word)));
   return closestMatch(typed, all) ?? (another === undefined ? only : undefined);

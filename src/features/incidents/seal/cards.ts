@@ -151,7 +151,7 @@ function headingOf(state: SealState, isDown: boolean): Pick<Card, 'state' | 'tit
 
 function describeConsequences(state: SealState, { since, severity, due }: SealIncident): Text {
   if (severity === 'warning')
-    return ['The problem began ', { time: since }, `. ${describeRedundancy(state)}`];
+    return ['The problem began ', { time: problemStart(state, since) }, `. ${describeRedundancy(state)}`];
   const { replicas, fault, leaderlessSince = since } = state;
   return [
     fault === undefined ? 'The outage began ' : 'The first check failed ',
@@ -164,6 +164,15 @@ function describeConsequences(state: SealState, { since, severity, due }: SealIn
       : []),
     ...nextToFail(due, mayAffectOnlyBot(replicas, fault)),
   ];
+}
+
+/** A node that fails soon after a recovery continues the incident, but its problem is newer. */
+function problemStart({ replicas, leaderlessSince }: SealState, incidentStart: string): string {
+  const starts = replicas
+    .filter((node) => !isWorking(node))
+    .map(({ downSince }) => downSince ?? incidentStart);
+  const [first = incidentStart] = starts.concat(leaderlessSince ?? []).toSorted();
+  return first > incidentStart ? first : incidentStart;
 }
 
 function describeRedundancy({ replicas, leaderlessSince }: SealState): string {

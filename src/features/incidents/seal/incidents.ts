@@ -104,7 +104,7 @@ function observeReplica({ replicas }: SealState, replica: Replica, at: string): 
     since: before?.state === state ? before.since : at,
     unseal,
     unsealKey: key,
-    ...downtimeOf({ state, unsealKey: key }, before, at),
+    ...downtimeOf(replica, before, at),
     ...causesOf(replica),
   };
 }
@@ -128,12 +128,14 @@ function causesOf({
 }
 
 function downtimeOf(
-  { state, unsealKey }: Pick<Replica, 'state' | 'unsealKey'>,
+  replica: Replica,
   before: ObservedReplica | undefined,
   at: string,
 ): Pick<ObservedReplica, 'downSince'> {
-  const isUp = state === 'active' || state === 'standby';
-  return isUp || unsealKey === undefined ? {} : { downSince: earliest(before?.downSince, at) };
+  if (isWorking(replica)) return {};
+  // Earlier releases only stored `downSince` for a node with auto-unseal.
+  const known = before === undefined || isWorking(before) ? undefined : (before.downSince ?? before.since);
+  return { downSince: earliest(known, at) };
 }
 
 type Severity = SealIncident['severity'];

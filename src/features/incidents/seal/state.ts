@@ -20,7 +20,7 @@ export const ObservedReplica = z.strictObject({
   sealedNamespace: shortText.optional(),
   why: shortText.optional(),
   certificate: z.enum(['expired', 'untrusted']).optional(),
-  /** Since when a node with auto-unseal has been down, in whichever state. */
+  /** Since when the node has been down, in whichever state. */
   downSince: timestamp.optional(),
 });
 

@@ -95,6 +95,16 @@ describe('if no pod has run on the previous version, a rollback', () => {
 });
 
 describe('a rotation that breaks a healthy app', () => {
+  test('gives the downtime as a minimum if no pod shows that it began before the bot noticed', async () => {
+    const { harness } = open();
+    const pods = harness.cluster.pods.bind(harness.cluster);
+    harness.cluster.pods = async (...given) =>
+      (await pods(...given)).map((each) =>
+        each.containers[0]?.lastExit ? { ...each, readinessSince: Date.now() } : each,
+      );
+    expect(wordsOf((await answer(harness, rotate)).operationCard!)).toContain('It was down for at least');
+  });
+
   test('is rolled back in the same message, which is never green', async () => {
     const { harness, secret } = open();
     const { operationCard, facts } = await answer(harness, rotate);

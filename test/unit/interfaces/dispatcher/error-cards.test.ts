@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { plainText } from '../../../../src/core/cards/card.ts';
 import { externalSecret } from '../../../support/fake-cluster.ts';
 import { openHarness } from '../../../support/harness.ts';
 
@@ -11,6 +12,10 @@ test.each([
         command: 'secret rotate media/jellyfin api-key --length 40 --dry-run',
       },
     ],
+  ],
+  [
+    'secret rotate jellyfin KEY',
+    [{ label: 'Preview with api-key', command: 'secret rotate media/jellyfin api-key --dry-run' }],
   ],
   [
     'secret rotate media/board',
@@ -37,4 +42,12 @@ test('an ambiguous name needs the form if not every secret can have a button', (
   const harness = openHarness();
   for (const namespace of 'abcdef') harness.cluster.add(externalSecret(`${namespace}/web`, ['web#key']));
   expect(harness.read('secret rotate web')).toMatchObject({ kind: 'ask', choiceCard: undefined });
+});
+
+test('a dry run during a freeze names the command that really lifts it, and has no button', async () => {
+  const harness = openHarness();
+  await harness.ask('secret freeze media --reason audit');
+  const { lines = [], actions } = await harness.ask('secret rotate media/jellyfin api-key --dry-run');
+  expect(lines.map(plainText).join()).toMatch(/secret thaw media$/);
+  expect(actions).toBeUndefined();
 });

@@ -503,3 +503,14 @@ test('finds the ExternalSecrets that are due next by their refresh time', () => 
     past: 1,
   });
 });
+
+test('a node that fails just after a recovery has its own start time, in whichever state it is', () => {
+  const state = night([
+    [0, 'AES'],
+    [2, 'ASS'],
+    [4, 'ASU'],
+    [5, 'ASE'],
+  ]);
+  expect(state.incidents).toHaveLength(1);
+  expect(shown(state, 5)).toContain('The problem began 2026-11-24T02:18:00.000Z');
+});

@@ -219,7 +219,7 @@ export async function readStaticRole(
     const line = `Vault last set the password for ${user} ${when}.`;
     if (activeUser !== undefined && credentialsPath(activeUser.idle.role) === credentialsPath(role))
       return { ...found, line: `${line} The next rotation will switch the apps to this user.`, fields };
-    return { ...found, line, fields, newest: newestPassword(role, lastRotation, activeUser) };
+    return { ...found, line, fields, newest: newestPassword(role, read, activeUser) };
   } catch (error) {
     if (!isKnownError(error)) throw error;
     return {

@@ -32,6 +32,7 @@ import {
   maxReferences,
   namesDecodedIn,
   SecretTemplate,
+  strategyOf,
   vaultKeysInTemplate,
 } from './template/template.ts';
 import { type TemplateSecret, templateSecretsOf } from './template/template-secrets.ts';
@@ -67,6 +68,7 @@ export interface SecretSummary {
   readonly generated?: readonly GeneratedValue[];
   /** The names that its template decodes. Absent if there are none. */
   readonly decodedInTemplate?: readonly string[];
+  readonly templateDecoding?: Decoding;
   readonly renamedInTemplate?: SyncedSecret['renamedInTemplate'];
   readonly formatUses?: Pick<SyncedSecret, 'templateUses' | 'rewritesKeys'>;
   readonly targetSecret: ResourceName;
@@ -299,6 +301,7 @@ function valueTransformsOf(
   SecretSummary,
   | 'generated'
   | 'decodedInTemplate'
+  | 'templateDecoding'
   | 'renamedInTemplate'
   | 'formatUses'
   | 'templateTexts'
@@ -320,7 +323,9 @@ function valueTransformsOf(
     ...(generatorSources.length > 0 && { generatorSources: generatorSources.slice(0, maxGenerators) }),
     ...(generatorSources.length > maxGenerators && { isTruncated: true }),
     ...(generated.length === 0 ? {} : { generated }),
-    ...(decodedInTemplate.length === 0 ? {} : { decodedInTemplate }),
+    ...(decodedInTemplate.length === 0
+      ? {}
+      : { decodedInTemplate, templateDecoding: decodingOf(strategyOf(spec.target.template)).decoding }),
     ...(renamedInTemplate.length === 0 ? {} : { renamedInTemplate }),
   };
 }

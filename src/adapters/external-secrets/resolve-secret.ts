@@ -224,7 +224,10 @@ function toSyncedSecret(summary: SecretSummary, reads: readonly SecretRead[], mo
     ...templateInputsOf(summary, reads),
     ...(summary.isPlain ? { isPlain: true } : {}),
     ...(summary.renamedInTemplate && { renamedInTemplate: summary.renamedInTemplate }),
-    ...(summary.decodedInTemplate && { decodedInTemplate: summary.decodedInTemplate }),
+    ...(summary.decodedInTemplate && {
+      decodedInTemplate: summary.decodedInTemplate,
+      templateDecoding: summary.templateDecoding,
+    }),
     ...summary.formatUses,
     ...(summary.skipsMissing && { skipsMissing: true }),
     refreshPolicy: summary.refreshPolicy,

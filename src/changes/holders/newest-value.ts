@@ -6,6 +6,7 @@ import {
   credentialsPath,
   type SecretMetadata,
   type StaticRole,
+  type StaticRoleStatus,
   writtenTime,
 } from '../../core/ports/vault.ts';
 import type { Consumer } from '../../engine/permissions/visible-secrets.ts';
@@ -92,12 +93,12 @@ function describeVersion(path: VaultPath, metadata: VersionMetadata): NewestVers
 
 /**
  * Describes the current password of a static role. Vault also rotates it automatically, and doesn't record who
- * requested a rotation. `lastRotation` is undefined if the time is unknown. For a user pair, `login` tells since
+ * requested a rotation. `status` is undefined if it couldn't be read. For a user pair, `login` tells since
  * when the apps have used this role.
  */
 export function newestPassword(
   role: StaticRole,
-  lastRotation: string | undefined,
+  status: Pick<StaticRoleStatus, 'lastRotation' | 'clockLagMs'> | undefined,
   login?: Pick<ActiveUser, 'active' | 'record'>,
 ): NewestValue {
   const path = credentialsPath(role);
@@ -111,10 +112,14 @@ export function newestPassword(
   };
   // Someone switched logins manually, at an unknown time.
   if (record?.key !== login?.active.key) return { ...base, writtenAt: '', isWrittenByBot: false };
-  if (record === undefined || record.lastRotation !== lastRotation)
-    return { ...base, writtenAt: lastRotation ?? '', isWrittenByBot: false, mark: lastRotation };
+  if (record === undefined || record.lastRotation !== status?.lastRotation)
+    return { ...base, writtenAt: rotationTime(status), isWrittenByBot: false, mark: status?.lastRotation };
   const { at: writtenAt, operation: mark, isProven } = record;
   return { ...base, writtenAt, isWrittenByBot: true, mark, isProven };
+}
+
+function rotationTime(status: Parameters<typeof newestPassword>[1]): string {
+  return writtenTime(status && { createdTime: status.lastRotation, clockLagMs: status.clockLagMs }) ?? '';
 }
 
 /** Describes the latest dynamic credentials of an ExternalSecret. Vault creates a new user at each refresh. */

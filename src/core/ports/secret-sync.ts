@@ -171,10 +171,12 @@ export interface SyncedSecret extends ObjectName {
   /** The values that every sync replaces. Absent if there are none, or if it has never synced. */
   readonly generated?: readonly GeneratedValue[];
   /**
-   * The names of the values that its template passes through `b64dec`. Contains `anyName` if the bot can't tell which
+   * The names of the values that its template decodes. Contains `anyName` if the bot can't tell which
    * values those are.
    */
   readonly decodedInTemplate?: readonly string[];
+  /** How it decodes them. Default: as base64. */
+  readonly templateDecoding?: Decoding | undefined;
   /** The values that its template puts into the Secret under another key, or in another form. */
   readonly renamedInTemplate?: readonly {
     readonly from: string;

@@ -177,6 +177,7 @@ export interface StaticRoleStatus {
   readonly connection?: string | undefined;
   /** When Vault last set the password, in Vault's own format. */
   readonly lastRotation: string;
+  readonly clockLagMs?: SecretVersion['clockLagMs'];
   /** The interval at which Vault rotates the password automatically. Absent if the role has a schedule instead. */
   readonly periodMs?: number;
 }
@@ -300,7 +301,9 @@ export interface SecretVersion {
  * When a version was written, by the cluster's clock. A clock that seems to be ahead isn't corrected, because the
  * reading may be a proxy's, and too early a time would make an old sync look new.
  */
-export function writtenTime(version: SecretVersion | undefined): string | undefined {
+export function writtenTime(
+  version: Pick<SecretVersion, 'createdTime' | 'clockLagMs'> | undefined,
+): string | undefined {
   if (version?.clockLagMs === undefined) return version?.createdTime;
   const time = Date.parse(version.createdTime) + version.clockLagMs;
   return Number.isNaN(time) ? version.createdTime : new Date(time).toISOString();

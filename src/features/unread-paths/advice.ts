@@ -1,6 +1,7 @@
 /** Decides what the reminder may advise about a path that has lost its readers. */
 
 import type { KeyName } from '../../core/names/names.ts';
+import { writtenTime } from '../../core/ports/vault.ts';
 import { pathsOf } from '../../engine/permissions/visible-secrets.ts';
 import { answerForNewKey, answersAt } from '../../keys/answer/read.ts';
 import { markedEncryptionKeys, readLocations } from '../../keys/metadata/locations.ts';
@@ -72,7 +73,7 @@ export async function findReasonToKeep(
 }
 
 function isStillWritten({ metadata, unreadSince = 0 }: UnreadPath): boolean {
-  return metadata.versions.some(({ createdTime }) => Date.parse(createdTime) > unreadSince);
+  return metadata.versions.some((each) => Date.parse(writtenTime(each) ?? '') > unreadSince);
 }
 
 function isAwaited({ secretSync }: UnreadSource, unread: UnreadPath): boolean {

@@ -41,7 +41,7 @@ export function decodingsOf(
         const [name = key] = read.secretKey === undefined ? extractedAs(read, key) : [read.secretKey];
         const inTemplate =
           reader.decodedInTemplate?.some((each) => each === name || each === anyName) === true;
-        return { reader, key, decoding: combine(read.decoding, inTemplate) };
+        return { reader, key, decoding: combine(read.decoding, inTemplate ? reader : undefined) };
       }),
   );
 }
@@ -60,9 +60,12 @@ function readsKey({ how, property, selector }: SecretRead, key: KeyName, isNeste
   return key.startsWith(`${selected}.`) && !key.slice(selected.length + 1).includes('.');
 }
 
-function combine(strategy: Decoding | undefined, inTemplate: boolean): KeyDecoding['decoding'] {
-  if (!inTemplate) return strategy ?? 'None';
-  return strategy === undefined ? 'Base64' : 'unknown';
+function combine(
+  strategy: Decoding | undefined,
+  template: Pick<SyncedSecret, 'templateDecoding'> | undefined,
+): KeyDecoding['decoding'] {
+  if (template === undefined) return strategy ?? 'None';
+  return strategy === undefined ? (template.templateDecoding ?? 'Base64') : 'unknown';
 }
 
 /**

@@ -188,7 +188,7 @@ function adapterFor(mount: VaultMount, login: Connection): VaultAdapter {
     patch: (path, values, cas, call) => counted(path, patchSecret(kv, path, { values, cas }, call)),
     annotate: (path, change, call) => counted(path, annotate(kv, path, change, call)),
     deleteVersions: (path, versions, call) => counted(path, deleteVersions(kv, path, versions, call)),
-    staticRole: (role, call) => readStaticRole(kv.send, role, call),
+    staticRole: (role, call) => readStaticRole(kv, role, call),
     dynamicRole: (role, call) => readDynamicRole(kv.send, role, call),
     rotateRole: (role, call) => counted(credentialsPath(role), rotateStaticRole(kv.send, role, call)),
     writeCount: (path) => writeCounts.get(path) ?? 0,

@@ -11,6 +11,7 @@ import type {
 import { oneLine } from '../../../core/sanitize.ts';
 import type { RequestAsBot } from './bot-client.ts';
 import { missingError, parseResponse, type RequestInfo } from './errors.ts';
+import { type Kv, sendAndReadClock } from './read.ts';
 import { apiPath } from './request.ts';
 
 const StaticRoleResponse = z.object({
@@ -23,16 +24,14 @@ const StaticRoleResponse = z.object({
 });
 
 /** Reads a static role of the database engine. The password is under `static-creds`, which the bot can't read. */
-export async function readStaticRole(
-  send: RequestAsBot,
-  role: StaticRole,
-  call: Call,
-): Promise<StaticRoleStatus> {
+export async function readStaticRole(kv: Kv, role: StaticRole, call: Call): Promise<StaticRoleStatus> {
+  const send: RequestAsBot = async (...args) => (await sendAndReadClock(kv, () => kv.send(...args))).response;
   const { data } = await readRole(send, StaticRoleResponse, { role, kind: 'static-roles' }, call);
   return {
     user: oneLine(data.username, 128),
     ...(data.db_name === undefined ? {} : { connection: oneLine(data.db_name, 128) }),
     lastRotation: oneLine(data.last_vault_rotation, 64),
+    ...(kv.clockLagMs !== undefined && { clockLagMs: kv.clockLagMs }),
     ...(data.rotation_period === undefined ? {} : { periodMs: data.rotation_period * 1000 }),
   };
 }

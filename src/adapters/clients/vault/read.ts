@@ -5,6 +5,7 @@ import type { Clock } from '../../../core/clock.ts';
 import { KeyName, type VaultMount, VaultPath } from '../../../core/names/names.ts';
 import type { KeyPath, SecretMetadata, SecretVersion } from '../../../core/ports/vault.ts';
 import { oneLine } from '../../../core/sanitize.ts';
+import type { HttpResponse } from '../http.ts';
 import type { RequestAsBot } from './bot-client.ts';
 import { missingError, notFoundError, parseResponse, type RequestInfo } from './errors.ts';
 import { apiPath, type KvArea, policyPath } from './request.ts';
@@ -37,15 +38,26 @@ export async function getVersionedMetadata(
   const info = describeRequest(kv, 'metadata', path, {
     activity: `reading the versions of ${kv.mount}/${path}`,
   });
-  const before = kv.clusterTime?.() ?? kv.clock.now();
-  const response = await kv.send(info, { method: 'GET', path: apiPath(kv.mount, 'metadata', path) }, call);
+  const { response, now } = await sendAndReadClock(kv, () =>
+    kv.send(info, { method: 'GET', path: apiPath(kv.mount, 'metadata', path) }, call),
+  );
   if (response.status === 404) throw missingError(info, `${kv.mount}/${path}`);
   const { data } = parseResponse(info, Metadata, response);
   const cas = data.current_metadata_version;
   kv.hasMetadataCas = cas !== undefined;
+  return { metadata: readMetadata(data, now, kv.clockLagMs), cas };
+}
+
+/** Also returns the time on Vault's clock, and updates `clockLagMs`. */
+export async function sendAndReadClock(
+  kv: Kv,
+  send: () => Promise<HttpResponse>,
+): Promise<{ readonly response: HttpResponse; readonly now: number }> {
+  const before = kv.clusterTime?.() ?? kv.clock.now();
+  const response = await send();
   const now = serverTime(response, { now: () => before });
   kv.clockLagMs = clockLag(before - now, kv.clockLagMs);
-  return { metadata: readMetadata(data, now, kv.clockLagMs), cas };
+  return { response, now };
 }
 
 /** Describes a KV request for error messages. It is a read unless the caller overrides that. */

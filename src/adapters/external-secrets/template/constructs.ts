@@ -35,7 +35,7 @@ export function isPureFunction(name: string): boolean {
  * reads a value has a word that starts with `.` or `$`, and ends in punctuation, as in `[[ .token ]]` or `<% . %>`.
  */
 const otherAction =
-  /[\s[(<%{|@#](?:\$?\.[A-Za-z_]\w{0,252}|[.$](?=[\s\])>%}]))(?:[^\n]{0,200}?[\])>%}|@#]{2}| ?[\]>%}])/;
+  /[\s[(<%{|@#?=$!](?:\$?\.[A-Za-z_]\w{0,252}(?!\w)|[.$](?=[\s\])>%}]))[^\n]{0,200}?(?:[\]>%}]|([)|@#?$!~^&])\1)/;
 
 /** Returns the first part of a template's literal text that may be an action with other delimiters. */
 export function findOtherAction(source: string): string | undefined {

@@ -28,8 +28,8 @@ export type SecretTemplate = z.infer<typeof SecretTemplate>;
 export const maxReferences = 500;
 
 /**
- * Returns the names of the values that the template decodes, with `b64dec` or `valuesDecodingStrategy`. If a rewrite,
- * a variable or another object hides which value is decoded, it returns `anyName`, which stands for every value.
+ * Returns the names of the values that the template decodes, with `b64dec` or `valuesDecodingStrategy`. If a rewrite
+ * or a variable hides which value is decoded, it returns `anyName`, which stands for every value.
  */
 export function namesDecodedIn(
   template: SecretTemplate | undefined,
@@ -49,9 +49,15 @@ export function namesDecodedIn(
 
 const DecodingEntry = z.object({
   valuesDecodingStrategy: z.string().refine((strategy) => !['', 'None'].includes(strategy)),
-  // A template in another object may output any value.
-  literal: z.string().default('{{ . }}'),
+  literal: z.string(),
 });
+
+/** Returns the `valuesDecodingStrategy` of a template that has one. */
+export function strategyOf(template: SecretTemplate | undefined): string | undefined {
+  return template?.templateFrom.flatMap(
+    (each) => DecodingEntry.safeParse(each).data?.valuesDecodingStrategy ?? [],
+  )[0];
+}
 
 /** An action that encodes its value delivers it as it was. */
 function actionsWithDecodedOutput(entry: unknown): readonly string[] {

@@ -101,7 +101,7 @@ export async function planSync(
         if (!isRecoverable(error, call)) throw error;
         return undefined;
       });
-      return newestPassword(role, read?.lastRotation, activeUser);
+      return newestPassword(role, read, activeUser);
     }),
   );
   const all = await observeConsumers(

@@ -9,7 +9,7 @@ import { retryWhileUnavailable } from '../../../core/async/retry.ts';
 import { formatObjectName, VaultPath } from '../../../core/names/names.ts';
 import { permitted } from '../../../core/permit.ts';
 import { viewField } from '../../../core/ports/fleet.ts';
-import type { SecretMetadata } from '../../../core/ports/vault.ts';
+import { type SecretMetadata, writtenTime } from '../../../core/ports/vault.ts';
 import type { PathUse } from '../../../core/reasons/removals.ts';
 import { dayMs } from '../../../core/time.ts';
 import { deletionOf } from '../../../engine/gate.ts';
@@ -69,8 +69,8 @@ function findLaterWrite(
   { state }: ApplyContext,
   { currentVersion: version, versions }: SecretMetadata,
 ): PathUse | undefined {
-  const { createdTime = '' } = versions.find((each) => each.version === version) ?? {};
-  return Date.parse(createdTime) > Date.parse(state.requestedAt ?? '')
+  const writtenAt = writtenTime(versions.find((each) => each.version === version)) ?? '';
+  return Date.parse(writtenAt) > Date.parse(state.requestedAt ?? '')
     ? { code: 'written-since', version }
     : undefined;
 }

@@ -16,7 +16,12 @@ import { isActiveUserVerified, readActiveUser } from '../../../changes/holders/a
 import { hasRead, type NewestValue, newestPassword } from '../../../changes/holders/newest-value.ts';
 import { isBehind } from '../../../changes/holders/workload-values.ts';
 import { plannedCredential } from '../../../changes/issuers/state.ts';
-import { credentialsPath, type SecretMetadata, type StaticRole } from '../../../core/ports/vault.ts';
+import {
+  credentialsPath,
+  type SecretMetadata,
+  type StaticRole,
+  writtenTime,
+} from '../../../core/ports/vault.ts';
 import { collectNotes } from '../../../core/request-notes.ts';
 import { isRotatedSince } from '../../../keys/metadata/dates.ts';
 import type { Refusal } from '../../../keys/refusals/refusal.ts';
@@ -32,7 +37,7 @@ import { type BatchState, isRoleItem, type PathRotation } from './state.ts';
 
 /** Whether the newest version was written at or after `since`. */
 export function isWrittenSince({ versions, currentVersion }: SecretMetadata, since: string): boolean {
-  const writtenAt = versions.find(({ version }) => version === currentVersion)?.createdTime ?? '';
+  const writtenAt = writtenTime(versions.find(({ version }) => version === currentVersion)) ?? '';
   return Date.parse(writtenAt) >= Date.parse(since);
 }
 
@@ -215,7 +220,8 @@ export async function isPasswordReplaced(
   since: string,
 ): Promise<boolean> {
   const { vault, secretSync, secrets, call } = context;
-  const { lastRotation } = await vault.staticRole(role, call);
+  const status = await vault.staticRole(role, call);
+  const { lastRotation } = status;
   // A time that can't be parsed doesn't count.
   const isNewer = Date.parse(lastRotation) >= Date.parse(since);
   if (!isNewer) return false;
@@ -229,7 +235,7 @@ export async function isPasswordReplaced(
   const { locations } = recipientsOfCredentials(context, isIdle ? [] : readers, role);
   const others = await findOtherHolders(context, locations);
   if (isIdle) return others.length === 0;
-  const newest = newestPassword(role, lastRotation, login);
+  const newest = newestPassword(role, status, login);
   const consumers = await observeConsumers(context, secrets.consumersOf(readers));
   return (
     others.length === 0 &&

@@ -4,6 +4,7 @@ import { randomFunction } from '../../../../src/adapters/external-secrets/genera
 import { SecretIndex } from '../../../../src/adapters/external-secrets/secret-index.ts';
 import { readGenerator } from '../../../../src/adapters/external-secrets/stores/stores.ts';
 import { findSuspectedEncryptionKeys } from '../../../../src/keys/selection/recognise.ts';
+import { decodingsOf } from '../../../../src/keys/values/decoding.ts';
 import { call, codeOf, manifest, name, startCluster } from '../cluster.ts';
 import { data, identity, secretSummary, store } from '../manifests.ts';
 
@@ -111,7 +112,6 @@ const decoded = { valuesDecodingStrategy: 'Base64' };
 test.each([
   [template({ templateFrom: [{ literal: 'a: {{ b64dec .cert }}' }] }), ['cert']],
   [template({ templateFrom: [{ ...decoded, literal: 'a: {{ .cert }}\nb: {{ .b | b64enc }}' }] }), ['cert']],
-  [template({ templateFrom: [{ ...decoded, configMap: { name: 'a' } }] }), ['*']],
   [template({ templateFrom: [{ valuesDecodingStrategy: 'None', literal: 'a: {{ .cert }}' }] }), undefined],
   [template({ data: { a: '{{ $cert := .cert }}{{ $cert | b64dec }}' } }), ['*']],
   [
@@ -164,3 +164,15 @@ describe('a forced sync', () => {
     expect(mark()).toBe('second');
   });
 });
+
+test.each(['Auto', 'Base64', 'Base64URL'])(
+  'a template’s strategy %s decodes its keys that way',
+  (strategy) => {
+    const entry = { valuesDecodingStrategy: strategy, literal: 'a: {{ .token }}' };
+    const reader = view({
+      dataFrom: [{ extract: { key: 'forum/other' } }],
+      ...template({ templateFrom: [entry] }),
+    });
+    expect(decodingsOf([reader], 'forum/other', 'token')).toMatchObject([{ decoding: strategy }]);
+  },
+);

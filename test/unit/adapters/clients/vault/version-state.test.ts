@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { serverTime, versionState } from '../../../../../src/adapters/clients/vault/version-state.ts';
-import { hasRead, newestVersion } from '../../../../../src/changes/holders/newest-value.ts';
+import { hasRead, newestPassword, newestVersion } from '../../../../../src/changes/holders/newest-value.ts';
 import { call, jellyfin } from './names.ts';
 import { openWorld } from './world.ts';
 
@@ -42,4 +42,14 @@ test.each([
     refreshTime: new Date(Date.now() + lagMs + ms).toISOString(),
   });
   expect([-60_000, 60_000].map((ms) => hasRead(syncedIn(ms) as never, newest))).toEqual(expected);
+});
+
+test('a static role’s rotation is dated by the cluster’s clock too', async () => {
+  const world = await openWorld({ vault: { clusterTime: () => Date.now() + 600_000 } });
+  onTestFinished(() => world.close());
+  world.standIn.database.create('paperless', 'paperless');
+  const role = { mount: 'database', name: 'paperless' };
+  const status = await world.adapter.vault.staticRole(role as never, call());
+  const lagMs = Date.parse(newestPassword(role as never, status).writtenAt) - Date.parse(status.lastRotation);
+  expect(Math.round(lagMs / 60_000)).toBe(10);
 });

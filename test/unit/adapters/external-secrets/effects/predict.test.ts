@@ -95,6 +95,9 @@ test.each<[string, object, object]>([
     '{{ $c := dict }}{{ if mustMergeOverwrite $c (dict "a" .token) }}{{ end }}{{ toJson $c }}',
     '{{ $c := dict "a" .other }}{{ $_ := (future $c .token) }}{{ toJson $c }}',
     '[[ .token ]]',
+    '${ .token | quote }',
+    '<? .token ?>',
+    '$$ .token $$',
     '{{ .other }} <% index . "token" | upper %>',
     `${'# padding\n'.repeat(60)}<<- .token | b64enc ->>`,
   ].map((A): [string, object, object] => [

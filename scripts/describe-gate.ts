@@ -2,7 +2,7 @@
 
 import { exemptEffects } from '../src/core/permit.ts';
 import type { ChangeRoute } from '../src/engine/gate.ts';
-import { exceptions, type FindingCode, type GateGuard, rules } from '../src/features/gate/rules.ts';
+import { exceptions, type FindingCode, type GateGuard, rules } from '../src/workflows/gate/rules.ts';
 
 const findings: Readonly<Record<FindingCode, string>> = {
   'encryption-key-lost': 'A Secret has the last copy of what may be an encryption key',

@@ -66,7 +66,7 @@ const sections: Readonly<Record<string, readonly Limit[]>> = {
   Rotation: [
     [
       'Vault paths that one command can rotate, either in a bulk rotation or with `/secret leaked`',
-      'src/features/rotation/batch/state.ts',
+      'src/workflows/rotation/batch/state.ts',
       'maxPaths',
       number,
     ],
@@ -96,7 +96,7 @@ const sections: Readonly<Record<string, readonly Limit[]>> = {
     ],
     [
       'Time that the bot waits for Vault to rotate the password of a static database role',
-      'src/features/rotation/kinds/static-role.ts',
+      'src/workflows/rotation/kinds/static-role.ts',
       'rotationTimeoutMs',
       duration,
     ],
@@ -109,12 +109,7 @@ const sections: Readonly<Record<string, readonly Limit[]>> = {
   ],
   'Pull requests': [
     ['Keys that one pull request can add to a secret', 'src/keys/values/sources.ts', 'maxNewKeys', number],
-    [
-      'DNS names in a new certificate',
-      'src/features/proposals/manifests/build-certificate.ts',
-      'maxDnsNames',
-      number,
-    ],
+    ['DNS names in a new certificate', 'src/workflows/proposals/request.ts', 'maxDnsNames', number],
     [
       'Size of a file that the bot reads from Git',
       'src/adapters/clients/git/trees.ts',
@@ -123,25 +118,25 @@ const sections: Readonly<Record<string, readonly Limit[]>> = {
     ],
     [
       'Existing manifest files that the bot reads to prepare a pull request, counted per namespace in each Flux Kustomization',
-      'src/features/proposals/manifests/survey.ts',
+      'src/repository/survey.ts',
       'maxFilesRead',
       number,
     ],
     [
       'Files in the Git repository that the bot searches for references to a Vault path',
-      'src/features/proposals/manifests/references.ts',
+      'src/repository/references.ts',
       'maxFilesSearched',
       number,
     ],
     [
       'Time that the bot waits for a merged pull request to be applied',
-      'src/features/proposals/apply/deploy-commit.ts',
+      'src/features/pull-requests/apply/deploy-commit.ts',
       'manualApplyTimeoutMs',
       duration,
     ],
     [
       'Time that the bot waits for Flux or Argo CD if the change needed no pull request',
-      'src/features/proposals/proposal.ts',
+      'src/workflows/proposals/proposal.ts',
       'defaultApplyTimeoutMs',
       duration,
     ],
@@ -196,13 +191,13 @@ const sections: Readonly<Record<string, readonly Limit[]>> = {
   'Freezes and incidents': [
     [
       'Freezes that can be active at once. A freeze stops the bot from changing some or all secrets until someone lifts it.',
-      'src/features/freeze/state.ts',
+      'src/workflows/freeze/state.ts',
       'maxFreezes',
       number,
     ],
     [
       'Length of the reason that you give for a freeze',
-      'src/features/freeze/state.ts',
+      'src/workflows/freeze/state.ts',
       'maxReasonLength',
       characters,
     ],
@@ -214,7 +209,7 @@ const sections: Readonly<Record<string, readonly Limit[]>> = {
     ],
     [
       'Past incidents, such as Vault outages, that the bot keeps in its history',
-      'src/features/incidents/history.ts',
+      'src/features/alerts/history.ts',
       'maxPastIncidents',
       number,
     ],

@@ -1,6 +1,6 @@
 /** Generates docs/todo-items.md from the kinds of to-do item. */
 
-import { type WorkKind, workKinds } from '../src/features/todo/kinds.ts';
+import { type WorkKind, workKinds } from '../src/workflows/todo/kinds.ts';
 
 type Row = readonly [meaning: string, closesWhen: string];
 

@@ -5,21 +5,21 @@ import { assemble, type Parts, type TerminalRunner } from './app/assemble.ts';
 import type { StartOptions } from './app/connect/adapters.ts';
 import { proxyFor, slackProxyOptions } from './app/connect/proxy.ts';
 import type { Metrics, ReplicaState } from './app/metrics/metrics.ts';
-import { startConfiguredWatch } from './app/watchers/options.ts';
+import { startConfiguredWatch } from './app/watchers/tasks.ts';
 import { surfaceWithVaultCli } from './app/with-vault-cli.ts';
 import { waitUntil } from './core/async/poll.ts';
 import { ChatelaineError, describeUnknown } from './core/errors.ts';
 import type { Cluster } from './core/ports/cluster.ts';
 import type { OperationSurface } from './core/ports/surface.ts';
 import type { TerminalSigner } from './engine/records/signature.ts';
-import { clusterAvailability } from './features/incidents/cluster/observe.ts';
-import type { ProposalServices } from './features/proposals/services.ts';
-import { requestCheck } from './features/proposals/stored-proposals.ts';
 import { connectSlack, type SlackAdapter } from './interfaces/slack/connect.ts';
 import { slackCardsOnly } from './interfaces/slack/messages/card-surface.ts';
 import { type ServedText, serveMetrics } from './interfaces/web/monitoring.ts';
 import { type ServedPage, servePage } from './interfaces/web/page.ts';
 import { type ServedWebhooks, serveWebhooks } from './interfaces/web/webhook.ts';
+import { clusterAvailability } from './workflows/health/clusters.ts';
+import type { ProposalServices } from './workflows/proposals/services.ts';
+import { requestCheck } from './workflows/proposals/stored-proposals.ts';
 
 export interface Bot {
   /**

@@ -12,16 +12,14 @@ import { runCompletion } from './app/complete.ts';
 import { restoreWithOwnLogin } from './app/connect/own-login.ts';
 import { slackNames } from './app/connect/slack-names.ts';
 import { doctorArguments, runDoctor } from './app/doctor/doctor.ts';
-import { runInit } from './app/init/init.ts';
-import { readLeaseArguments, runLease } from './app/lease.ts';
-import { migrationInterrupted, runMigrate } from './app/migrate.ts';
+import { recordChecks } from './app/doctor/record-checks.ts';
+import { findInstallation, fromFeatures } from './app/features.ts';
 import { stoppedEarly } from './app/own-login/cards.ts';
 import type { RunWrite } from './app/own-login/copy.ts';
 import { openOwnLoginMode } from './app/own-login/own-login.ts';
 import { suggestionFormatter } from './app/own-login/suggestions.ts';
 import { assertRequestNeedsNoBot, isForOwnLogin } from './app/own-login/supported.ts';
 import { needsInstallation } from './app/read-only/answers.ts';
-import { findBotNamespace } from './app/read-only/installed.ts';
 import { type CliMode, openReadOnlyMode } from './app/read-only/read-only.ts';
 import { readValueFile } from './app/value-file.ts';
 import { type Bot, startBot, startTerminal } from './app.ts';
@@ -34,6 +32,7 @@ import { say, suggest } from './core/cards/message.ts';
 import { systemClock } from './core/clock.ts';
 import { ChatelaineError, describeUnknown, isKnownError } from './core/errors.ts';
 import { createLog, type Log, silentLog } from './core/log.ts';
+import type { TerminalSession } from './features/feature.ts';
 import { applyNamespaceFlag } from './interfaces/dispatcher/arguments/namespace-flag.ts';
 import { print, runCli } from './interfaces/terminal/cli.ts';
 import {
@@ -82,12 +81,12 @@ const handlers: ReadonlyMap<string, Handler> = new Map<string, Handler>([
   ['completion', printCompletion],
   ['__complete', printNames],
   ['docs', printManual],
-  ['init', install],
-  ['lease', useLease],
   ['mcp', serveAgent],
-  ['migrate', migrateRecords],
   ['playground', refusePlayground],
   ['write', writeValues],
+  ...Object.entries(fromFeatures(({ terminalCommands }) => terminalCommands)).map(
+    ([name, run]): [string, Handler] => [name, (options) => run(sessionOf(name, options))],
+  ),
 ]);
 
 async function main(): Promise<number> {
@@ -169,7 +168,7 @@ function useOwnAccess(options: CliOptions, signal: AbortSignal): Promise<CliMode
   const isReadOnly = !hasAnswers && worksReadOnly(command, isDryRun);
   const isOffered = isForOwnLogin(command, rawArgs);
   if (!isReadOnly && ownLogin === undefined)
-    throw needsInstallation(command, findBotNamespace(userFolder()), isOffered);
+    throw needsInstallation(command, findInstallation(userFolder()), isOffered);
   if (!isReadOnly) assertRequestNeedsNoBot(command, rawArgs);
   const common = { clock: systemClock, log: terminalLog(), version, signal };
   const access = { ...common, env: process.env, folder: userFolder(), cluster, command };
@@ -245,16 +244,6 @@ function printManual({ words }: CliOptions): number {
   return exitCodes.done;
 }
 
-function useLease({ output, words }: CliOptions): number {
-  const command = readLeaseArguments(words);
-  if (command === undefined || output !== 'text')
-    return printUsageError(
-      'specify approve ID --for DURATION, or fetch ID, as in the bot’s message',
-      'lease',
-    );
-  return runLease(command, process.env, words[0] === 'fetch' && process.stdin.isTTY && process.stdout.isTTY);
-}
-
 /** Ignores any configuration, because it only uses the person's own logins. */
 async function writeValues({ output, cluster, words }: CliOptions): Promise<number> {
   if (output !== 'text') return printUsageError('write has only text output', 'write');
@@ -285,30 +274,24 @@ function refusePlayground(): number {
   return printError(`this build does not include the playground. ${advice}`, exitCodes.failed);
 }
 
-/** Runs `chatelaine init`, which needs no configuration because it creates one. */
-function install({ words }: CliOptions): Promise<number> {
-  trustSystemCas();
-  const { env, stdin: input } = process;
-  const folder = userFolder();
-  const common = {
-    ...terminal,
+function sessionOf(command: string, options: CliOptions): TerminalSession {
+  const { env, stdin: input, stdout, argv } = process;
+  return {
+    ...options,
+    terminal,
+    input,
+    env,
+    isInteractive: input.isTTY && stdout.isTTY,
+    folder: userFolder(),
+    script: argv[1] ?? '',
+    ownFolder,
+    version,
     clock: systemClock,
     log: terminalLog(),
-    version,
-    signal: abortOnStop(interrupted),
+    recordChecks: recordChecks(undefined),
+    abortOnStop: (reason = interrupted) => abortOnStop(reason),
+    usageError: (problem) => printUsageError(problem, command),
   };
-  const script = process.argv[1] ?? '';
-  const slackApiUrl = env['SLACK_API_URL'];
-  return runInit({ ...common, env, input, folder, script, ownFolder, slackApiUrl }, words);
-}
-
-async function migrateRecords({ config, output, words }: CliOptions): Promise<number> {
-  if (output === 'json' || words.some((word) => word !== '--dry-run'))
-    return printUsageError('migrate accepts only --config and --dry-run', 'migrate');
-  const signal = abortOnStop(migrationInterrupted);
-  const loaded = loadConfiguration(config, { terminal: true });
-  const session = { input: process.stdin, write, signal, isDryRun: words.length > 0 };
-  return runMigrate({ loaded, clock: systemClock, log: terminalLog(), version }, session);
 }
 
 /**

@@ -3,10 +3,10 @@
 import { z } from 'zod';
 import { ChatelaineError, type ErrorCode } from '../../src/core/errors.ts';
 import { CommitId } from '../../src/core/names/names.ts';
-import { pullRequestLinks } from '../../src/features/proposals/cards.ts';
-import { canConfirmEdit } from '../../src/features/proposals/revisions/approval.ts';
-import { requireGitHost, requireProposalServices } from '../../src/features/proposals/services.ts';
+import { pullRequestLinks } from '../../src/features/pull-requests/cards.ts';
+import { canConfirmEdit } from '../../src/features/pull-requests/revisions/approval.ts';
 import { defineCommand } from '../../src/interfaces/dispatcher/command.ts';
+import { requireGitHost, requireProposalServices } from '../../src/workflows/proposals/services.ts';
 
 const args = z.object({
   pullRequest: z

@@ -10,10 +10,6 @@ import { journalName, journals } from '../../src/engine/journal/entry.ts';
 import type { Context } from '../../src/engine/operation.ts';
 import { parseStored } from '../../src/engine/records/unknown-fields.ts';
 import { openStoredView } from '../../src/engine/views.ts';
-import { checkMoveIn } from '../../src/features/first-values/move-in/operation.ts';
-import { MoveInState } from '../../src/features/first-values/move-in/state.ts';
-import { checkFirstValues } from '../../src/features/first-values/write/plan.ts';
-import { FirstValuesState } from '../../src/features/first-values/write/state.ts';
 import { type CommandContext, defineCommand } from '../../src/interfaces/dispatcher/command.ts';
 
 export const answerArgument = z
@@ -22,12 +18,12 @@ export const answerArgument = z
 
 type Asker = Pick<Context, 'permissions' | 'actor'>;
 
-type ReadState = (stored: Record<string, unknown>, asker: Asker) => WaitingState;
+type ReadWait = (stored: Record<string, unknown>, asker: Asker) => WaitingState;
 
-function checked<State extends WaitingState>(
+export function checkedWait<State extends WaitingState>(
   schema: z.ZodType<State>,
   check: (context: Asker & { readonly state: State }) => void,
-): ReadState {
+): ReadWait {
   return (stored, asker) => {
     const state = parseStored(schema, stored);
     check({ ...asker, state });
@@ -36,10 +32,8 @@ function checked<State extends WaitingState>(
 }
 
 /** By the kind of operation. Each throws unless the asker could have made the request. */
-const waits: Readonly<Record<string, ReadState>> = {
-  'set-by-hand': checked(SetByHandState, checkSet),
-  'first-values': checked(FirstValuesState, checkFirstValues),
-  'move-in': checked(MoveInState, checkMoveIn),
+const waits: Readonly<Record<string, ReadWait>> = {
+  'set-by-hand': checkedWait(SetByHandState, checkSet),
 };
 
 const replies: Readonly<Record<string, string>> = {
@@ -48,6 +42,13 @@ const replies: Readonly<Record<string, string>> = {
   yes: 'Continuing with the new version',
   no: 'The request will wait for another version',
 };
+
+declare module '../../src/interfaces/dispatcher/command.ts' {
+  interface CommandParts {
+    /** Like `waits`, for other kinds of operation. */
+    readonly waits: Readonly<Record<string, ReadWait>>;
+  }
+}
 
 export const answerWait = defineCommand({
   name: 'secret set',
@@ -77,12 +78,15 @@ export const answerWait = defineCommand({
 
 const noLongerWaiting = 'that request is no longer waiting for a value';
 
-async function readWait({ records, fleet, actor, call }: CommandContext, id: string): Promise<WaitingState> {
+async function readWait(
+  { records, fleet, actor, call, commandParts }: CommandContext,
+  id: string,
+): Promise<WaitingState> {
   const lease = await records.leases.get(journalName(id), call);
   const entry = lease && records.read(journals, lease).record;
   if (entry?.phase !== 'working') throw refusal(noLongerWaiting);
   const { permissions } = openStoredView(fleet, entry.view);
-  const state = waits[entry.kind]?.(entry.state, { permissions, actor });
+  const state = { ...waits, ...commandParts.waits }[entry.kind]?.(entry.state, { permissions, actor });
   if (state === undefined || state.entry?.evidence !== undefined) throw refusal(noLongerWaiting);
   return state;
 }

@@ -17,11 +17,11 @@ import { unusedFlagLines } from '../../src/core/unused-flags.ts';
 import type { Fleet } from '../../src/engine/operation.ts';
 import type { Permission } from '../../src/engine/permissions/permissions.ts';
 import { secretsIn } from '../../src/engine/permissions/visible-secrets.ts';
-import type { Category } from '../../src/features/proposals/manifests/manifests.ts';
-import { isStoredInVault } from '../../src/features/proposals/plan/new.ts';
-import { parseTarget } from '../../src/features/proposals/plan/parse-target.ts';
 import type { CommandContext } from '../../src/interfaces/dispatcher/command.ts';
 import { clusterNamedBy } from '../../src/interfaces/dispatcher/routing/route.ts';
+import type { Category } from '../../src/repository/manifests.ts';
+import { parseTarget } from '../../src/workflows/proposals/parse-target.ts';
+import { isStoredInVault } from '../../src/workflows/proposals/request.ts';
 
 export function mountArgument() {
   return z

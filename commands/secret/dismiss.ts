@@ -7,12 +7,6 @@ import { utcDate } from '../../src/core/expiry-date.ts';
 import type { MetadataChange } from '../../src/core/ports/vault.ts';
 import { count, listInProse } from '../../src/core/text.ts';
 import type { Secret } from '../../src/engine/permissions/visible-secrets.ts';
-import { readWorkOn, workSourceOf } from '../../src/features/overview/open-work.ts';
-import { workLines } from '../../src/features/todo/cards.ts';
-import type { WorkItem } from '../../src/features/todo/items.ts';
-import { workKinds } from '../../src/features/todo/kinds.ts';
-import { readWork } from '../../src/features/todo/read.ts';
-import { workFacts } from '../../src/features/todo/wording.ts';
 import {
   keyArguments,
   pathArgument,
@@ -27,6 +21,12 @@ import {
   workId,
 } from '../../src/keys/metadata/dismissals.ts';
 import { previewHistory, updateHistory } from '../../src/keys/metadata/update.ts';
+import { workLines } from '../../src/workflows/todo/cards.ts';
+import type { WorkItem } from '../../src/workflows/todo/items.ts';
+import { workKinds } from '../../src/workflows/todo/kinds.ts';
+import { readWorkOn, workSourceOf } from '../../src/workflows/todo/open-work.ts';
+import { readWork } from '../../src/workflows/todo/read.ts';
+import { workFacts } from '../../src/workflows/todo/wording.ts';
 
 const args = z
   .object({

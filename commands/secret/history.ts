@@ -7,9 +7,8 @@ import { quoted } from '../../src/core/cards/message.ts';
 import type { SecretMetadata } from '../../src/core/ports/vault.ts';
 import type { ResultEntry } from '../../src/core/result/schema.ts';
 import type { Secret } from '../../src/engine/permissions/visible-secrets.ts';
-import { findBusyPaths } from '../../src/features/overview/checks-in-progress.ts';
 import { secretTarget } from '../../src/interfaces/dispatcher/arguments/schemas.ts';
-import { defineCommand } from '../../src/interfaces/dispatcher/command.ts';
+import { commandPart, defineCommand } from '../../src/interfaces/dispatcher/command.ts';
 import { describeAction, describeChangeOutcome } from '../../src/keys/metadata/change-cards.ts';
 import { isHistoryFull, readChanges, type VersionChange } from '../../src/keys/metadata/changes.ts';
 import {
@@ -18,13 +17,20 @@ import {
   type VersionRecord,
 } from '../../src/keys/metadata/versions.ts';
 import { type ChangeEvidence, evidenceOfChange } from '../../src/keys/state/read-replacements.ts';
-import { describeUnread, findUnreadInstead, namePath, pathFacts, type UnreadInMount } from './unread.ts';
+import { findBusyPaths } from '../../src/workflows/todo/checks-in-progress.ts';
 
 const schema = z.object({ target: secretTarget() });
 
 declare module '../../src/core/cards/bot-command.ts' {
   interface CommandArguments {
     'secret history': z.input<typeof schema>;
+  }
+}
+
+declare module '../../src/interfaces/dispatcher/command.ts' {
+  interface CommandParts {
+    /** Like `unreadStatus`. */
+    unreadHistory(context: CommandContext, target: string, error: unknown): Promise<Answer>;
   }
 }
 
@@ -48,7 +54,7 @@ export const history = defineCommand({
     try {
       secret = secrets.find(target, 'read');
     } catch (error) {
-      return unreadHistory(await findUnreadInstead(context, target, error));
+      return commandPart(context, 'unreadHistory')(context, target, error);
     }
     const all = await Promise.all(
       secret.paths.map(async (path) => ({ path, metadata: await vault.metadata(path, call) })),
@@ -70,7 +76,7 @@ export const history = defineCommand({
             : `${secret.name} reads from ${all.length} Vault paths`,
         lines: all.flatMap(({ path, metadata }) => [
           ...(all.length === 1 ? [] : [`${vault.mount}/${path}:`]),
-          ...timeline(metadata, busy.has(path)),
+          ...versionTimeline(metadata, busy.has(path)),
           ...limitLines(metadata),
         ]),
         actions: [{ label: 'Status', command: botCommand('secret status', { target: secret.name }) }],
@@ -83,26 +89,7 @@ export const history = defineCommand({
   },
 });
 
-function unreadHistory(mounts: readonly UnreadInMount[]): Answer {
-  const { state, title, lines = [] } = describeUnread(mounts).card;
-  const all = mounts.flatMap(({ context, found }) => found.map((each) => ({ ...each, context })));
-  const versions = all.flatMap(({ context, path, metadata }) => [
-    `${namePath(context, path)}:`,
-    ...timeline(metadata, false),
-    ...limitLines(metadata),
-  ]);
-  return {
-    card: { state, title, lines: [...lines, ...versions] },
-    facts: () => ({
-      paths: all.map(({ context, path, metadata }) => ({
-        ...pathFacts(context, path),
-        ...historyFacts(metadata),
-      })),
-    }),
-  };
-}
-
-function historyFacts(metadata: SecretMetadata): Partial<ResultEntry<'paths'>> {
+export function historyFacts(metadata: SecretMetadata): Partial<ResultEntry<'paths'>> {
   const { currentVersion, versions } = metadata;
   const records = new Map(readVersionRecords(metadata).map((record) => [record.version, record]));
   const changes = readChanges(metadata);
@@ -138,7 +125,7 @@ function historyFacts(metadata: SecretMetadata): Partial<ResultEntry<'paths'>> {
  * Lists the versions, newest first. It returns lines instead of a table, because table cells can't contain mentions
  * or local times.
  */
-function timeline(metadata: SecretMetadata, isBeingChecked: boolean): readonly Text[] {
+export function versionTimeline(metadata: SecretMetadata, isBeingChecked: boolean): readonly Text[] {
   const { versions } = metadata;
   const records = new Map(readVersionRecords(metadata).map((record) => [record.version, record]));
   const changes = readChanges(metadata);
@@ -179,7 +166,7 @@ function authorParts(
   return actor === '?' ? [vaultUser ?? 'an unconfirmed author'] : mentionActor(actor);
 }
 
-function limitLines(metadata: SecretMetadata): readonly string[] {
+export function limitLines(metadata: SecretMetadata): readonly string[] {
   const oldest = Math.min(metadata.currentVersion, ...metadata.versions.map(({ version }) => version));
   return [
     ...(oldest > 1 ? [`The history goes back to v${oldest}, the oldest version that Vault keeps.`] : []),

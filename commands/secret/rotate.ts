@@ -3,12 +3,8 @@
 import { z } from 'zod';
 import type { BotCommand } from '../../src/core/cards/bot-command.ts';
 import type { Answer } from '../../src/core/cards/card.ts';
+import type { Certificate } from '../../src/core/ports/certificates.ts';
 import { defaultView } from '../../src/core/ports/fleet.ts';
-import {
-  isBatchTarget,
-  type RotateArguments,
-  rotateTarget,
-} from '../../src/features/rotation/rotate-target.ts';
 import { regenerateArgument } from '../../src/interfaces/dispatcher/arguments/regenerate.ts';
 import {
   keyArguments,
@@ -17,11 +13,17 @@ import {
   secretTargets,
 } from '../../src/interfaces/dispatcher/arguments/schemas.ts';
 import { timeArgument } from '../../src/interfaces/dispatcher/arguments/time.ts';
-import { defineCommand, type WiredTo } from '../../src/interfaces/dispatcher/command.ts';
+import { commandPart, defineCommand, type WiredTo } from '../../src/interfaces/dispatcher/command.ts';
 import { typedCommand } from '../../src/interfaces/dispatcher/help.ts';
 import { rereadsArgument } from '../../src/interfaces/dispatcher/plan/mounts.ts';
 import { locationMeanings, rotationLocations } from '../../src/keys/metadata/locations.ts';
 import { alphabets, valueKinds } from '../../src/keys/values/generate.ts';
+import {
+  isBatchTarget,
+  type RenewalOptions,
+  type RotateArguments,
+  rotateTarget,
+} from '../../src/workflows/rotation/rotate-target.ts';
 
 const args = z.object({
   target: secretTargets(),
@@ -88,6 +90,16 @@ declare module '../../src/core/cards/bot-command.ts' {
   }
 }
 
+declare module '../../src/interfaces/dispatcher/command.ts' {
+  interface CommandParts {
+    renewCertificate(
+      context: CommandContext,
+      certificate: Certificate,
+      options: RenewalOptions,
+    ): Promise<Answer>;
+  }
+}
+
 /** Writes new values without reading the old ones, and verifies that the cluster uses them. */
 export const rotate = defineCommand({
   name: 'secret rotate',
@@ -119,7 +131,15 @@ export const rotate = defineCommand({
   // Skip the dispatcher's permission check for one mount, because planning checks the permission for each secret.
   spansMounts: true,
   viewFor: (fleet, { target }) => (isBatchTarget(target) ? defaultView(fleet) : undefined),
-  handler: (context, values): Promise<Answer> => rotateTarget({ ...context, formatCommand }, values),
+  handler: (context, values): Promise<Answer> =>
+    rotateTarget(
+      {
+        ...context,
+        formatCommand,
+        renewCertificate: (...args) => commandPart(context, 'renewCertificate')(context, ...args),
+      },
+      values,
+    ),
 });
 
 function formatCommand(values: RotateArguments): BotCommand {

@@ -20,7 +20,6 @@ import { ChatelaineError } from '../../src/core/errors.ts';
 import { parseFutureExpiry } from '../../src/core/expiry-date.ts';
 import type { PlannedWork } from '../../src/engine/operation.ts';
 import { operationIdOf, start } from '../../src/engine/start.ts';
-import { approvedValues } from '../../src/features/proposals/first-values.ts';
 import { expiresArgument } from '../../src/interfaces/dispatcher/arguments/expiry.ts';
 import { regenerateArgument } from '../../src/interfaces/dispatcher/arguments/regenerate.ts';
 import {
@@ -33,6 +32,7 @@ import { type CommandContext, defineCommand } from '../../src/interfaces/dispatc
 import { rereadsArgument } from '../../src/interfaces/dispatcher/plan/mounts.ts';
 import type { ValueSubject } from '../../src/keys/values/request.ts';
 import { valueLinkCard } from '../../src/keys/values/request-cards.ts';
+import { approvedValues } from '../../src/workflows/proposals/approved-values.ts';
 import { answerArgument, answerWait } from './answer.ts';
 
 const schema = z.object({

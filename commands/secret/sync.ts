@@ -7,12 +7,12 @@ import { planSync } from '../../src/changes/operations/sync/plan.ts';
 import { sync as syncOperation } from '../../src/changes/operations/sync/sync.ts';
 import { botCommand } from '../../src/core/cards/bot-command.ts';
 import { start } from '../../src/engine/start.ts';
-import { startStaged } from '../../src/features/rotation/staged/start.ts';
 import { regenerateArgument } from '../../src/interfaces/dispatcher/arguments/regenerate.ts';
 import { secretTarget } from '../../src/interfaces/dispatcher/arguments/schemas.ts';
 import { type CommandContext, defineCommand } from '../../src/interfaces/dispatcher/command.ts';
 import { checkLastCopies } from '../../src/interfaces/dispatcher/plan/last-copies.ts';
 import { leakedPathsOf } from '../../src/keys/records/leaked-paths.ts';
+import { startStaged } from '../../src/workflows/rotation/staged/start.ts';
 
 const schema = z.object({
   target: secretTarget(),

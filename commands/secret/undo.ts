@@ -26,8 +26,6 @@ import type { PlannedWork } from '../../src/engine/operation.ts';
 import { visibleNamespaces } from '../../src/engine/permissions/permissions.ts';
 import { type Secret, singlePath } from '../../src/engine/permissions/visible-secrets.ts';
 import { start } from '../../src/engine/start.ts';
-import { kindFor } from '../../src/features/rotation/kinds/kinds.ts';
-import { startRotation } from '../../src/features/rotation/start-rotation.ts';
 import { regenerateArgument } from '../../src/interfaces/dispatcher/arguments/regenerate.ts';
 import {
   pathArgument,
@@ -43,6 +41,8 @@ import {
 import { typedCommand } from '../../src/interfaces/dispatcher/help.ts';
 import { rereadsArgument } from '../../src/interfaces/dispatcher/plan/mounts.ts';
 import { findSecretToChange, pathQuestion } from '../../src/keys/selection/choose-path.ts';
+import { kindFor } from '../../src/workflows/rotation/kinds/kinds.ts';
+import { startRotation } from '../../src/workflows/rotation/start-rotation.ts';
 import { byHand } from './set.ts';
 
 const schema = z.object({

@@ -6,17 +6,16 @@ import type { Card } from '../../src/core/cards/card.ts';
 import { ChatelaineError } from '../../src/core/errors.ts';
 import { noteSteps, planSettings } from '../../src/core/plan.ts';
 import { shownVaultName } from '../../src/core/ports/fleet.ts';
-import { confirmDataCommand, restartLines } from '../../src/features/incidents/data/cards.ts';
+import { type CommandContext, defineCommand } from '../../src/interfaces/dispatcher/command.ts';
+import { noteProblem } from '../../src/workflows/health/confirmation-note.ts';
+import { confirmable, confirmationTexts } from '../../src/workflows/health/confirmations.ts';
+import { aboutVault } from '../../src/workflows/health/named-vault.ts';
+import { confirmDataCommand, restartLines } from '../../src/workflows/lost-data/cards.ts';
 import {
   type OpenLoss,
   readOpenLosses,
   saveConfirmation,
-} from '../../src/features/incidents/data/open-losses.ts';
-import { aboutVault } from '../../src/features/incidents/named-vault.ts';
-import { noteProblem } from '../../src/features/recovery/confirmation-note.ts';
-import { confirmable } from '../../src/features/recovery/confirmations.ts';
-import { confirmationTexts } from '../../src/features/recovery/readiness.ts';
-import { type CommandContext, defineCommand } from '../../src/interfaces/dispatcher/command.ts';
+} from '../../src/workflows/lost-data/open-losses.ts';
 import { type SelectedVault, selectVaults, vaultArgument } from './select-vaults.ts';
 
 const schema = z.object({

@@ -8,7 +8,7 @@ import { isFleetOfOne, otherVaultName, shownVaultName, viewOfMount } from '../..
 import { quote } from '../../src/core/sanitize.ts';
 import type { Context, View } from '../../src/engine/operation.ts';
 import type { Permission } from '../../src/engine/permissions/permissions.ts';
-import { aboutVault } from '../../src/features/incidents/named-vault.ts';
+import { aboutVault } from '../../src/workflows/health/named-vault.ts';
 
 export function vaultArgument(fallback: string) {
   return z

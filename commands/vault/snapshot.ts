@@ -5,7 +5,7 @@ import { ChatelaineError } from '../../src/core/errors.ts';
 import { formatObjectName } from '../../src/core/names/names.ts';
 import { shownVaultName } from '../../src/core/ports/fleet.ts';
 import { start } from '../../src/engine/start.ts';
-import { takeSnapshot } from '../../src/features/recovery/snapshot/snapshot.ts';
+import { takeSnapshot } from '../../src/features/snapshots/snapshot/snapshot.ts';
 import { defineCommand } from '../../src/interfaces/dispatcher/command.ts';
 
 /** Longer than the Job may run (activeDeadlineSeconds), so that the bot sees the Job end. */

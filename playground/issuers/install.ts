@@ -1,9 +1,9 @@
 /** Does for a simulated issuer what an admin would do in Vault and in the cluster. */
 
 import { Namespace } from '../../src/core/names/names.ts';
+import { checkVaultSettings, issuerVaultSettings } from '../../src/features/init/vault/required-settings.ts';
+import { vaultTargetOf } from '../../src/features/init/vault/target.ts';
 import { Configuration } from '../../src/setup/config/schema/schema.ts';
-import { checkVaultSettings, issuerVaultSettings } from '../../src/setup/init/vault/required-settings.ts';
-import { vaultTargetOf } from '../../src/setup/init/vault/target.ts';
 import type { JsonObject, Manifest } from '../kubernetes/api/kube-object.ts';
 import type { KubernetesStandIn } from '../kubernetes/stand-in.ts';
 import type { VaultStandIn } from '../vault/stand-in.ts';

@@ -3,10 +3,8 @@
 import { randomBytes, randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
 import { commands } from '../../commands/index.ts';
-import type { VaultAdapter } from '../adapters/clients/vault/connect.ts';
 import type { KubernetesAdapter } from '../adapters/cluster/connect.ts';
 import type { DeliveringOperation } from '../changes/delivery/deliveries.ts';
-import type { PageOptions } from '../changes/entry/page.ts';
 import type { ValueFiles } from '../changes/entry/terminal.ts';
 import { restoreOperation } from '../changes/operations/restore/restore.ts';
 import type { OwnLoginRestore } from '../changes/operations/restore/write.ts';
@@ -16,59 +14,37 @@ import { handleSetValues, setOperation } from '../changes/operations/set/set.ts'
 import { sync } from '../changes/operations/sync/sync.ts';
 import { PendingValues } from '../changes/write/pending-values.ts';
 import type { Clock } from '../core/clock.ts';
-import { defaultView } from '../core/ports/fleet.ts';
-import type { GitHost } from '../core/ports/git-host.ts';
+import { defaultView, type ViewName } from '../core/ports/fleet.ts';
 import type { OperationSurface, StoredRequest } from '../core/ports/surface.ts';
-import type {
-  AutomaticRollback,
-  Fleet,
-  Operation,
-  Operations,
-  RequestContext,
-  View,
-} from '../engine/operation.ts';
+import type { AutomaticRollback, Fleet, Operation, Operations, View } from '../engine/operation.ts';
 import { createOperations } from '../engine/operations.ts';
 import type { RecordStore } from '../engine/records/records.ts';
 import type { Signer } from '../engine/records/signature.ts';
 import { mountViews, openStoredView } from '../engine/views.ts';
-import { access } from '../features/access/access.ts';
-import { renew } from '../features/certificates/renew/renew.ts';
-import { moveIn } from '../features/first-values/move-in/operation.ts';
-import { firstValuesOperation } from '../features/first-values/write/operation.ts';
-import { handleFirstValues } from '../features/first-values/write/start.ts';
-import { firstValuesType } from '../features/first-values/write/state.ts';
-import { createFreezeChecks } from '../features/freeze/check.ts';
-import { Freezes } from '../features/freeze/store.ts';
-import { createPassGate } from '../features/gate/gate.ts';
-import { createDataChecks } from '../features/incidents/data/hold.ts';
-import { type ApplyOptions, applyOperation } from '../features/proposals/apply/apply.ts';
-import { approvedValues } from '../features/proposals/first-values.ts';
-import { bootstrapValueHandler } from '../features/proposals/plan/bootstrap-values.ts';
-import { proposeOperation } from '../features/proposals/propose/propose.ts';
-import { type ProposalServices, servicesInView } from '../features/proposals/services.ts';
-import { Confirmations } from '../features/recovery/confirmations.ts';
-import type { Recovery } from '../features/recovery/readiness.ts';
-import { takeSnapshot } from '../features/recovery/snapshot/snapshot.ts';
-import { type RollbackOptions, rollbackOperation } from '../features/rollback/rollback.ts';
-import { automaticRollback } from '../features/rollback/trigger.ts';
-import { batchOperation, type Schedule } from '../features/rotation/batch/batch.ts';
-import { rotationOperations } from '../features/rotation/kinds/kinds.ts';
-import { staged } from '../features/rotation/staged/staged.ts';
+import type { OperationSources, ValueWriter } from '../features/feature.ts';
 import { createDispatcher } from '../interfaces/dispatcher/dispatcher.ts';
 import type { Dispatcher } from '../interfaces/dispatcher/dispatcher-interface.ts';
 import { createRequestStore, type RequestStore } from '../interfaces/web/one-time-links.ts';
 import type { ValueHandler } from '../keys/values/request.ts';
 import { maxSnapshotAge, mentionedUsers, shareHolderIds } from '../setup/config/load.ts';
 import { Configuration } from '../setup/config/schema/schema.ts';
-import {
-  createManifestServices,
-  createProposalServices,
-  openGit,
-  type StartOptions,
-} from './connect/adapters.ts';
+import { createFreezeChecks } from '../workflows/freeze/check.ts';
+import { Freezes } from '../workflows/freeze/store.ts';
+import { createPassGate } from '../workflows/gate/gate.ts';
+import { Confirmations, type Recovery } from '../workflows/health/confirmations.ts';
+import { createDataChecks } from '../workflows/lost-data/hold.ts';
+import { approvedValues } from '../workflows/proposals/approved-values.ts';
+import { type ProposalServices, servicesInView } from '../workflows/proposals/services.ts';
+import { type RollbackOptions, rollbackOperation } from '../workflows/rollback/rollback.ts';
+import { automaticRollback } from '../workflows/rollback/trigger.ts';
+import { batchOperation, type Schedule } from '../workflows/rotation/batch/batch.ts';
+import { rotationOperations } from '../workflows/rotation/kinds/kinds.ts';
+import { staged } from '../workflows/rotation/staged/staged.ts';
+import { openGit, type StartOptions, serviceSourceOf } from './connect/adapters.ts';
 import { connectFleet, type FleetConnections } from './connect/fleet.ts';
 import { openFleet } from './connect/views.ts';
 import { createDoctorChecks } from './doctor/checks.ts';
+import { featureParts, features, fromFeatures } from './features.ts';
 import { createMetrics, type Metrics } from './metrics/metrics.ts';
 import { prepareRecords } from './signing-keys.ts';
 import { dispatcherWithVaultCli, surfaceWithVaultCli } from './with-vault-cli.ts';
@@ -86,11 +62,8 @@ interface AssembleOptions {
 export type Parts = CommandRunner & {
   readonly operations: Operations;
   readonly gitops?: ProposalServices;
-  readonly gitHost?: GitHost;
   /** The bot's own cluster. */
   readonly kubernetes: KubernetesAdapter;
-  /** The main Vault. */
-  readonly vault: VaultAdapter;
   /** The ports (Vault, cluster, Git host) for the main KV mount. Its `fleet` gives access to any others. */
   readonly home: View;
   readonly connections: FleetConnections;
@@ -135,11 +108,12 @@ export async function assemble(
   const { clock } = kubernetes;
   const records = openRecords(kubernetes);
   const clusterOf = connections.clusterOf.bind(connections);
-  const gitops = createProposalServices(options, { git, clusterOf, records });
+  const source = serviceSourceOf(options, { clusterOf, records });
+  const { gitops, manifestServices } = fromFeatures(({ services }) => services?.(source));
   const freezes = new Freezes({ records, clock });
   const fleet = openFleet({ loaded, connections, gitHost: git?.gitHost });
   const home = fleet.viewOf(defaultView(fleet));
-  const shared = { ...home, freezes, clock, log, gitops };
+  const shared = { ...home, ...featureParts, freezes, clock, log, gitops };
   const holder = `${hostname()}-${randomUUID().slice(0, 8)}`;
   const pendingValues = new PendingValues();
   const { kinds, rollback } = operationKinds({
@@ -159,7 +133,7 @@ export async function assemble(
     ...shared,
     records,
     createFreezeCheck: createFreezeChecks(shared),
-    passGate: createPassGate({ records, gitops }),
+    passGate: createPassGate({ ...shared, records }),
     createDataCheck: createDataChecks({ records, clock }),
     surface: surfaceWithVaultCli(surface, connections.productOf),
     kinds,
@@ -179,8 +153,8 @@ export async function assemble(
     // Agents get no links to the one-time page. Threat: an agent opens the link and enters a value itself.
     valueRequests: signer === 'agent' ? undefined : requestStore,
     valueFiles: valueFilesOf(options, pendingValues),
-    discover: options.own?.discover,
-    manifestServices: (view) => createManifestServices(configuration, clusterOf, view),
+    ownCluster: options.own?.topology,
+    manifestServices,
     // The doctor's probes need the bot's own credentials.
     inspectors: options.own
       ? []
@@ -200,52 +174,38 @@ export async function assemble(
     onEnd: metrics?.countCommand,
     noSigningKey,
   });
-  /**
-   * Wraps a handler for the values that a user entered on the one-time page, so that it works with the Vault, mount
-   * and cluster (the "view") that were stored with the request for those values.
-   */
-  const inStoredView =
-    (
-      create: (view: typeof shared & Pick<RequestContext, 'operations' | 'storedView'>) => ValueHandler,
-    ): ValueHandler =>
-    async (entered, call) => {
-      const { view: name } = entered.request;
-      const view = {
-        ...shared,
-        ...openStoredView(fleet, name),
-        gitops: servicesInView(gitops, name),
-        operations,
-        storedView: name,
-      };
-      return create(view)(entered, call);
+  const writerIn = (name: ViewName | undefined): ValueWriter => {
+    const view = { ...shared, ...openStoredView(fleet, name), gitops: servicesInView(gitops, name) };
+    const approved: ValueWriter['approved'] = (call) => approvedValues(view, call);
+    return {
+      ...view,
+      operations,
+      records,
+      storedView: name,
+      approved,
+      settings: configuration.limits,
+      pendingValues,
     };
-  const writerIn = (
-    view: typeof shared & Pick<RequestContext, 'operations' | 'storedView'>,
-  ): PageOptions => ({
-    ...view,
-    approved: (call) => approvedValues(view, call),
-    settings: configuration.limits,
-    pendingValues,
-  });
+  };
+  const handlers = { set: handleSetValues, ...fromFeatures(({ valueHandlers }) => valueHandlers) };
   return {
     dispatcher: dispatcherWithVaultCli(dispatcher, connections.productOf),
     metrics,
     operations,
     gitops,
-    gitHost: git?.gitHost,
     kubernetes,
-    vault,
     records,
     freezes,
     holder,
     requestStore,
     home,
     connections,
-    valueHandlers: new Map([
-      ['set', inStoredView((view) => handleSetValues(writerIn(view)))],
-      [firstValuesType.kind, inStoredView((view) => handleFirstValues({ ...writerIn(view), records }))],
-      ['new', inStoredView(bootstrapValueHandler)],
-    ]),
+    valueHandlers: new Map(
+      Object.entries(handlers).map(([kind, create]): [string, ValueHandler] => [
+        kind,
+        async (entered, call) => create(writerIn(entered.request.view))(entered, call),
+      ]),
+    ),
     ready: (signal) => kubernetes.ready(signal),
     async close() {
       await operations.close();
@@ -256,30 +216,23 @@ export async function assemble(
 
 /** Lists every kind of operation, so that any bot pod can resume any of them, and the rule that starts a rollback. */
 export function operationKinds(
-  options: ApplyOptions & {
-    readonly pendingValues: PendingValues;
+  options: OperationSources & {
     readonly schedule?: Schedule | undefined;
     readonly rollback?: Omit<RollbackOptions, 'mention' | 'origins'>;
     readonly ownLogin?: OwnLoginRestore | undefined;
   },
 ): { readonly kinds: readonly Operation[]; readonly rollback: AutomaticRollback } {
-  const { pendingValues, gitops, schedule } = options;
+  const { pendingValues, schedule } = options;
   const origins: readonly DeliveringOperation[] = [
     ...rotationOperations,
     revocation,
     batchOperation(options.schedule),
-    renew,
     sync,
     staged,
     setOperation(pendingValues),
     setByHand,
-    firstValuesOperation(options),
-    moveIn,
     restoreOperation(options.ownLogin),
-    takeSnapshot,
-    access,
-    proposeOperation(gitops),
-    applyOperation(options),
+    ...features.flatMap(({ operations }) => operations?.(options) ?? []),
   ];
   const policy = { ...noRollback, ...options.rollback, mention: schedule?.mention ?? [], origins };
   return { kinds: [...origins, rollbackOperation(policy)], rollback: automaticRollback(policy) };

@@ -7,8 +7,8 @@ import type { Answer, Card } from '../core/cards/card.ts';
 import { hasVaultCommand, type KnownProduct, renderShellCommandsInCard } from '../core/cards/commands.ts';
 import { vaultHint } from '../core/cards/shell-command.ts';
 import type { OperationSurface } from '../core/ports/surface.ts';
-import { aboutVault } from '../features/incidents/named-vault.ts';
 import type { Dispatcher } from '../interfaces/dispatcher/dispatcher-interface.ts';
+import { aboutVault } from '../workflows/health/named-vault.ts';
 
 function adaptCard(product: KnownProduct, { vault, ...card }: Card): Card {
   if (vault === undefined) return renderShellCommandsInCard(card, product);
@@ -43,7 +43,7 @@ export function dispatcherWithVaultCli(dispatcher: Dispatcher, product: KnownPro
     ...dispatcher,
     run: async (request) => translateAnswer(await dispatcher.run(request)),
     resume: async (request, signal) => translateAnswer(await dispatcher.resume(request, signal)),
-    homes: {
+    homes: homes && {
       cards: async (actor, call) => (await homes.cards(actor, call)).map(translate),
       opened: (person, call) => homes.opened(person, call),
       recentlyOpened: (call) => homes.recentlyOpened(call),

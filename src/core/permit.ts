@@ -8,7 +8,7 @@ declare const hasPassed: unique symbol;
 /** An action, and the path, role or object that it changes. `issuer` is a Job of the worker for a path's credential. */
 export type Effect = `${'write' | 'delete' | 'switch' | 'issuer' | 'rotate' | 'sync' | 'restart'} ${string}`;
 
-/** Only features/gate and `exemptPermit` make one. */
+/** Only workflows/gate and `exemptPermit` make one. */
 export interface Permit {
   readonly [hasPassed]: true;
   readonly effects: ReadonlySet<Effect> | 'exempt';

@@ -1,4 +1,4 @@
-/** Describes an operation's change to the gate. features/gate has the guards and their rules. */
+/** Describes an operation's change to the gate. workflows/gate has the guards and their rules. */
 
 import { createHash } from 'node:crypto';
 import { z } from 'zod';

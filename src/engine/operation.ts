@@ -415,7 +415,7 @@ export interface PassedPlan {
   readonly answers: Answers;
 }
 
-/** features/gate implements this. */
+/** workflows/gate implements this. */
 export type PassGate = (
   context: Context,
   change: GatedChange,

@@ -14,7 +14,7 @@ export const groups: Readonly<Record<string, Group>> = {
     changes: [
       'src/{worker,adapters/{jobs,worker,workloads}}/**',
       'src/changes/{delivery,issuers,login-checks,verdict}/**',
-      'src/features/{first-values,rollback}/**',
+      'src/{features/first-values,workflows/rollback}/**',
       'src/{worker,engine/{run-watch,worker-job}}.ts',
       '{manifests/chart,playground/kubernetes/pods,test/real/servers/pods}/**',
       'Dockerfile',
@@ -57,7 +57,7 @@ export const groups: Readonly<Record<string, Group>> = {
   writes: {
     changes: [
       'src/{app/write,changes/{entry,leaks,operations,write}}/**',
-      'src/features/{first-values,rotation,unread-paths}/**',
+      'src/{features/{first-values,unread-paths},workflows/{new-values,rotation}}/**',
       'src/{core/{sanitize,secret-value}.ts,interfaces/web/**}',
     ],
     tests: ['real/{canary,shared-cluster/all,shown-commands}'],
@@ -66,32 +66,31 @@ export const groups: Readonly<Record<string, Group>> = {
     changes: [
       'src/keys/{metadata,records,state}/**',
       'src/changes/{leaks,login-checks,operations,write}/**',
-      'src/features/{incidents,rollback,rotation,todo}/**',
+      'src/{features/{alerts,overview/reminder},workflows/{health,lost-data,rollback,rotation,todo}}/**',
       'test/scenarios/model/**/*.ts',
     ],
     tests: ['scenarios/model/*'],
   },
   journals: {
-    changes: ['src/{core/async,engine}/**', 'src/app/watchers/*.ts', 'test/load/storm/*.ts'],
+    changes: ['src/{core/async,engine}/**', 'src/{app/watchers/*,features/tasks}.ts', 'test/load/storm/*.ts'],
     tests: ['load/storm/*', 'real/{leader-change,shared-cluster/all}'],
   },
   alerts: {
     changes: [
-      'src/{adapters/vault,features/incidents}/**',
-      'src/app/watchers/alerts.ts',
+      'src/{adapters/vault,features/alerts,workflows/{health,lost-data}}/**',
       'commands/vault/{status,unseal}/**',
       'docs/runbooks/lost-{node,quorum}.md',
-      'test/unit/features/incidents/seal/goldens/*',
+      'test/unit/features/alerts/seal/goldens/*',
     ],
     tests: [
       'real/{auto-unseal,outages,seals,vault-repairs}',
-      'unit/features/incidents/{alerts,flaps,{link,resync,seal}/*}',
+      'unit/features/alerts/{alerts,flaps,{link,resync,seal}/*}',
     ],
   },
   recovery: {
     changes: [
-      'src/{adapters/snapshots,changes/lost,features/recovery,features/incidents/{data,snapshot}}/**',
-      'src/app/watchers/lost-data.ts',
+      'src/{adapters/snapshots,changes/lost,features/snapshots,features/alerts/{data,snapshot}}/**',
+      'src/workflows/{health/confirmation*,lost-data/**}',
       'manifests/{longhorn,vault}/**',
       'docs/runbooks/restore.md',
     ],
@@ -99,13 +98,13 @@ export const groups: Readonly<Record<string, Group>> = {
   },
   'pull requests': {
     changes: [
-      'src/{features/proposals,setup/migration}/**',
+      'src/{features/{migrate,pull-requests},repository,workflows/{new-values,proposals}}/**',
       'commands/secret/{adopt.ts,{new,remove}/**}',
-      'test/unit/features/proposals/**/goldens/*',
+      'test/unit/features/pull-requests/**/goldens/*',
     ],
     tests: [
       'real/{argo-cd,changed-secret,crash-propose*,gitops,new-secret}',
-      'unit/{features/proposals,setup/migration}/**',
+      'unit/{features/{migrate,pull-requests},repository,workflows/proposals}/**',
     ],
   },
   git: {
@@ -126,11 +125,11 @@ export const groups: Readonly<Record<string, Group>> = {
   },
   init: {
     changes: [
-      'src/{adapters/topology,app/init,features/discovery,setup/{config,init}}/**',
+      'src/{adapters/topology,features/init,repository,setup}/**',
       'manifests/{flux,slack,vault}/**',
       'docs/install.md',
     ],
-    tests: ['real/{rehearsal*,vault-scripts,wrapper-chart}', 'unit/setup/init/**'],
+    tests: ['real/{rehearsal*,vault-scripts,wrapper-chart}', 'unit/features/init/**'],
   },
   chart: {
     changes: [
@@ -150,8 +149,8 @@ export const groups: Readonly<Record<string, Group>> = {
   },
   databases: {
     changes: [
-      'src/{adapters/databases,features/{access,rotation/kinds}}/**',
-      '{commands/secret,src/app}/lease.ts',
+      'src/{adapters/databases,features/access,workflows/rotation/kinds}/**',
+      'commands/secret/lease.ts',
       'docs/access.md',
     ],
     tests: ['real/{databases,lease}', 'unit/adapters/databases/**'],
@@ -189,15 +188,19 @@ export const groups: Readonly<Record<string, Group>> = {
       'src/{launcher,main,version,write,app/code-cache,interfaces/terminal/packaged-files}.ts',
       '{.dockerignore,Dockerfile,README.md}',
     ],
-    tests: ['package/**', 'real/release', 'unit/scripts/image'],
+    tests: ['package/!(without-features)', 'package/bundle/*', 'real/release', 'unit/scripts/image'],
+  },
+  features: {
+    changes: ['src/{app/features,features/{,*/}feature}.ts'],
+    tests: ['package/without-features'],
   },
 };
 
 /** These files call for no slow group, unless one lists them. Any file that this table doesn't match calls for all. */
 export const needNoGroup: readonly string[] = [
   '{commands,docs,src/{changes,core,interfaces,keys}}/**',
-  'src/features/{freeze,gate,overview}/**',
-  'src/app/{{metrics,watchers}/**,{complete,discover-keys,migrate,value-file}.ts}',
+  'src/{features/overview,workflows/{freeze,gate,review}}/**',
+  'src/app/{{metrics,watchers}/**,{complete,value-file}.ts}',
   '**/*.md',
   '{.gitignore,.oxlintrc.json,LICENSE,biome.json,knip.json}',
   'test/{scenarios/compat/**,support/file-times.json,unit/**/goldens/*,unit/interfaces/terminal/*.txt}',

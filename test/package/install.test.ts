@@ -11,7 +11,7 @@ import { people } from '../../playground/slack/seed.ts';
 import { startWorld } from '../../playground/world.ts';
 import { version } from '../../src/version.ts';
 import { isFullRun, sample } from '../support/sample.ts';
-import { openLaptop } from '../unit/setup/init/run-init.ts';
+import { openLaptop } from '../unit/features/init/run-init.ts';
 import { createRepository } from './repository.ts';
 import { openShell, type Shell } from './shell.ts';
 import { type Toolchain, toolchains } from './toolchain.ts';

@@ -4,12 +4,12 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { parse, parseAllDocuments } from 'yaml';
 import { maxChecks } from '../../src/core/ports/login-job.ts';
+import { chartDefaults, completeConfiguration } from '../../src/features/init/configuration.ts';
+import { helmValuesPath } from '../../src/features/init/site/helm.ts';
+import { findInstallations } from '../../src/features/init/site/installations.ts';
 import { allChecks } from '../../src/setup/config/checks.ts';
 import { issuerEntriesIn } from '../../src/setup/config/issuers.ts';
 import { readConfiguration } from '../../src/setup/config/load.ts';
-import { chartDefaults, completeConfiguration } from '../../src/setup/init/configuration.ts';
-import { helmValuesPath } from '../../src/setup/init/site/helm.ts';
-import { findInstallations } from '../../src/setup/init/site/installations.ts';
 import { chart, renderChart, sampleValues } from './servers/chart.ts';
 
 const check = {

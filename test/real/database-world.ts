@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { stringify } from 'yaml';
 import { externalSecretInTurn } from '../../playground/stand-in-scene.ts';
 import type { KeyName, Namespace, ResourceName, VaultPath } from '../../src/core/names/names.ts';
-import { manifests, snapshotOf } from '../unit/features/proposals/manifests/repository.ts';
+import { manifests, snapshotOf } from '../unit/features/pull-requests/manifests/repository.ts';
 import type { ClusterWith } from './servers/cluster.ts';
 import { applyManifests, type Manifest, parseManifests } from './servers/manifests.ts';
 import { until } from './servers/until.ts';

@@ -5,7 +5,7 @@ import { connectGit } from '../../src/adapters/clients/git/connect.ts';
 import { systemClock } from '../../src/core/clock.ts';
 import { BranchName, RepositoryName } from '../../src/core/names/git.ts';
 import type { CommitId } from '../../src/core/names/names.ts';
-import { carriesChange, isWithdrawn } from '../../src/features/proposals/apply/change-in-git.ts';
+import { carriesChange, isWithdrawn } from '../../src/features/pull-requests/apply/change-in-git.ts';
 import { personOn } from './gitea-person.ts';
 import type { Answer } from './servers/api.ts';
 import { makeBareRepository, openBareRepository } from './servers/bare-repository.ts';

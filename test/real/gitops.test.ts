@@ -8,9 +8,14 @@ import { readExternalSecret } from '../../src/adapters/external-secrets/external
 import { systemClock } from '../../src/core/clock.ts';
 import type { KeyName, Namespace, ResourceName, VaultPath } from '../../src/core/names/names.ts';
 import { SecretValue } from '../../src/core/secret-value.ts';
-import type { ManifestChange, RepositorySnapshot } from '../../src/features/proposals/manifests/manifests.ts';
-import { createManifests } from '../../src/features/proposals/manifests/plan/plan.ts';
-import { type Files, settings, snapshotOf, textIn } from '../unit/features/proposals/manifests/repository.ts';
+import { createManifests } from '../../src/features/pull-requests/manifests/plan/plan.ts';
+import type { ManifestChange, RepositorySnapshot } from '../../src/repository/manifests.ts';
+import {
+  type Files,
+  settings,
+  snapshotOf,
+  textIn,
+} from '../unit/features/pull-requests/manifests/repository.ts';
 import type { Answer } from './servers/api.ts';
 import { type BareRepository, type Changes, makeBareRepository } from './servers/bare-repository.ts';
 import { bot } from './servers/cluster.ts';

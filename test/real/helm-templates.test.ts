@@ -4,14 +4,14 @@ import { dirname, join } from 'node:path';
 import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { parse } from 'yaml';
-import { escapeForHelm, escapeSnippet } from '../../src/features/proposals/manifests/helm-chart.ts';
+import { escapeForHelm, escapeSnippet } from '../../src/repository/helm-chart.ts';
 import {
   bracedText,
   chartCases,
   chartFile,
   chartYaml,
   planBoth,
-} from '../unit/features/proposals/manifests/chart-cases.ts';
+} from '../unit/features/pull-requests/manifests/chart-cases.ts';
 import { runHelm } from './servers/chart.ts';
 
 async function render(template: string): Promise<unknown> {

@@ -3,7 +3,7 @@
  * reads a secret from Vault, and radarr has none yet.
  */
 
-import { escapeForHelm } from '../../src/features/proposals/manifests/helm-chart.ts';
+import { escapeForHelm } from '../../src/repository/helm-chart.ts';
 import { deploymentOf, fluxKustomization, list, toYaml } from './cluster-repositories.ts';
 import { applicationManifest } from './servers/argo-cd-application.ts';
 import type { Changes } from './servers/bare-repository.ts';

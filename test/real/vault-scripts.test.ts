@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { startWorld } from '../../playground/world.ts';
-import { openLaptop } from '../unit/setup/init/run-init.ts';
+import { openLaptop } from '../unit/features/init/run-init.ts';
 import { installedProgram } from './servers/locate.ts';
 import { openProcesses, type Processes } from './servers/processes.ts';
 import { until } from './servers/until.ts';

@@ -12,7 +12,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { freePort } from '../../playground/free-port.ts';
 import { Namespace } from '../../src/core/names/names.ts';
 import { lockoutOf } from '../../src/core/presets/presets.ts';
-import { checkVaultSettings } from '../../src/setup/init/vault/required-settings.ts';
+import { checkVaultSettings } from '../../src/features/init/vault/required-settings.ts';
 import { openEntry, type TestVault, uniqueName } from '../scenarios/contract/issuers/entry.ts';
 import { prove, type TestCheck } from '../scenarios/contract/logins/check.ts';
 import { startArgoCdServer } from './servers/argo-cd-server.ts';

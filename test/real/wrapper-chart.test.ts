@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import packageJson from '../../package.json' with { type: 'json' };
 import type { Namespace } from '../../src/core/names/names.ts';
-import { wrapperChart } from '../../src/setup/init/argo-cd/application.ts';
+import { wrapperChart } from '../../src/features/init/argo-cd/application.ts';
 import { chart, renderChart } from './servers/chart.ts';
 import { parseManifests } from './servers/manifests.ts';
 

@@ -16,13 +16,13 @@ export const handleClusterPrefix = {
     'src/engine/permissions/freeze-scope.ts',
   ],
   // So may any file whose name ends in `card.ts` or `cards.ts`, or that is in a `cards` directory.
-  showIt: ['src/features/overview/activity.ts', 'src/interfaces/dispatcher/arguments/choices.ts'],
+  showIt: ['src/workflows/review/activity.ts', 'src/interfaces/dispatcher/arguments/choices.ts'],
   storeIt: ['src/app/doctor/fleet.ts'],
 } as const;
 
 /** The files that may treat a fleet of one differently, by the reason why. */
 export const knowFleetSize = {
-  assembleTheBot: ['src/app/connect/views.ts', 'src/app/watchers/alerts.ts'],
+  assembleTheBot: ['src/app/connect/views.ts', 'src/features/alerts/watch.ts'],
   // The doctor reports a fleet of one without labels, and can check its Vault and its cluster separately.
   diagnoseTheSetup: [
     'src/app/doctor/doctor.ts',
@@ -39,7 +39,7 @@ export const knowFleetSize = {
   leaveClustersOutOfRecords: [
     'src/engine/views.ts',
     'src/core/ports/fleet.ts',
-    'src/features/rotation/batch/state.ts',
+    'src/workflows/rotation/batch/state.ts',
   ],
 } as const;
 

@@ -1,17 +1,20 @@
 /** The rules about which file may import which. */
 
+import { featureOf } from './feature-layout.ts';
 import { isIn, type Source } from './read-source.ts';
 
 /** Returns one line for each violation in a file. */
 export type Rule = (source: Source) => readonly string[];
 
-/** The ten parts, highest first. `commands` isn't in src/, and has its place above the interfaces. */
+/** The parts, highest first. `commands` isn't in src/, and has its place above the interfaces. */
 export const parts = [
   'src/app',
+  'src/features',
   'src/setup',
   'commands',
   'src/interfaces',
-  'src/features',
+  'src/workflows',
+  'src/repository',
   'src/changes',
   'src/keys',
   'src/engine',
@@ -39,7 +42,11 @@ const entryPoints = [
   'src/version.ts',
 ];
 
+/** A feature's commands for a terminal wire their own adapters, so they count as part of src/app too. */
+const featureWiring = /^src\/features\/[\w-]+\/cli(?:\.ts$|\/)/;
+
 function partOf(path: string): string | undefined {
+  if (featureWiring.test(path)) return 'src/app';
   return entryPoints.includes(path) ? 'src/app' : parts.find((each) => isIn(path, each));
 }
 
@@ -52,11 +59,13 @@ export const pointsDown: Rule = (source) => {
   const { path } = source;
   if (isIn(path, 'playground')) return [];
   const own = partOf(path);
-  if (own === undefined) return [`${path} is in none of the ten parts`];
+  if (own === undefined) return [`${path} is in none of the parts`];
+  // feature-layout.ts checks the imports of a feature's files.
+  const imports = projectImports(source).filter((each) => featureOf(each) === undefined);
   const mayImport = (part = ''): boolean =>
     part === own ||
     (parts.indexOf(part) > parts.indexOf(own) && (importedOnlyBy[part]?.includes(own) ?? true));
-  return projectImports(source)
+  return imports
     .filter((each) => exceptions[path] !== each && !mayImport(partOf(each)))
     .map((each) => `${path} may not import ${each}`);
 };
@@ -64,7 +73,7 @@ export const pointsDown: Rule = (source) => {
 const kubernetes = 'src/adapters/clients/kubernetes';
 
 /**
- * What each folder may import from the rest of its own part. Every adapter and every feature needs an entry. The other
+ * What each folder may import from the rest of its own part. Every adapter and every workflow needs an entry. The other
  * folders without one share their part's entry, if it has one.
  */
 const siblings: Readonly<Record<string, readonly string[]>> = {
@@ -112,30 +121,21 @@ const siblings: Readonly<Record<string, readonly string[]>> = {
   'src/changes/verdict': [],
   'src/changes/delivery': ['src/changes/verdict'],
 
-  'src/features/access': [],
-  'src/features/certificates': [],
-  'src/features/discovery': [],
-  'src/features/freeze': [],
-  'src/features/incidents': [],
-  'src/features/recovery': [],
-  'src/features/todo': ['src/features/freeze'],
-  'src/features/proposals': ['src/features/freeze'],
-  'src/features/unread-paths': ['src/features/freeze', 'src/features/proposals', 'src/features/todo'],
-  'src/features/first-values': [
-    'src/features/unread-paths',
-    'src/features/incidents',
-    'src/features/proposals',
+  'src/workflows/freeze': [],
+  'src/workflows/health': [],
+  'src/workflows/new-values': [],
+  'src/workflows/lost-data': ['src/workflows/health'],
+  'src/workflows/proposals': ['src/workflows/freeze'],
+  'src/workflows/review': ['src/workflows/freeze', 'src/workflows/proposals'],
+  'src/workflows/gate': ['src/workflows/lost-data', 'src/workflows/proposals'],
+  'src/workflows/todo': ['src/workflows/freeze', 'src/workflows/proposals', 'src/workflows/rotation/leaks/'],
+  'src/workflows/rotation': [
+    'src/workflows/gate',
+    'src/workflows/lost-data',
+    'src/workflows/freeze',
+    'src/workflows/todo',
   ],
-  'src/features/gate': ['src/features/first-values', 'src/features/incidents', 'src/features/proposals'],
-  'src/features/rotation': [
-    'src/features/gate',
-    'src/features/incidents',
-    'src/features/certificates',
-    'src/features/freeze',
-    'src/features/todo',
-  ],
-  'src/features/rollback': ['src/features/rotation'],
-  'src/features/overview': ['src/features/'],
+  'src/workflows/rollback': ['src/workflows/rotation'],
 
   'src/interfaces/dispatcher': [],
   'src/interfaces/slack': ['src/interfaces/dispatcher'],
@@ -143,8 +143,6 @@ const siblings: Readonly<Record<string, readonly string[]>> = {
   'src/interfaces/web': [],
 
   'src/setup/config': [],
-  'src/setup/init': ['src/setup/config'],
-  'src/setup/migration': [],
 };
 
 /** The longest key of `table` that contains the file. */
@@ -159,7 +157,7 @@ export const knowsListedSiblings: Rule = (source) => {
   const { path } = source;
   const own = entryOf(siblings, path);
   if (own === undefined) {
-    const needsEntry = isIn(path, 'src/adapters') || isIn(path, 'src/features');
+    const needsEntry = isIn(path, 'src/adapters') || isIn(path, 'src/workflows');
     return needsEntry ? [`${path} is in no folder that test/structure/import-rules.ts knows`] : [];
   }
   const isListed = (file: string): boolean =>
@@ -173,7 +171,15 @@ export const knowsListedSiblings: Rule = (source) => {
 
 /** These may import less than their place allows: only themselves, src/core, and what they list. */
 const restricted: Readonly<Record<string, readonly string[]>> = {
-  commands: ['src/interfaces/dispatcher', 'src/features', 'src/changes', 'src/keys', 'src/engine'],
+  commands: [
+    'src/interfaces/dispatcher',
+    'src/features',
+    'src/workflows',
+    'src/repository',
+    'src/changes',
+    'src/keys',
+    'src/engine',
+  ],
   // A request must pass the dispatcher, which checks its permission.
   'src/interfaces/slack': ['src/interfaces/dispatcher'],
   'src/interfaces/terminal': ['src/interfaces/dispatcher'],
@@ -190,7 +196,7 @@ const restricted: Readonly<Record<string, readonly string[]>> = {
   'playground/kubernetes/worker/pod.ts': ['playground', 'src/worker'],
   'playground/kubernetes/worker/install.ts': ['playground', 'src/setup/config'],
   // The simulated issuers get the Vault policies that `init vault` writes.
-  'playground/issuers/install.ts': ['playground', 'src/setup/config', 'src/setup/init/vault'],
+  'playground/issuers/install.ts': ['playground', 'src/setup/config', 'src/features/init/vault'],
   'playground/main.ts': ['playground', 'src'],
   // Test code builds and starts the real servers, and the product must not ship that code. The only exception is the
   // playground with --real, which loads it on demand from this one file.

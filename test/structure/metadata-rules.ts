@@ -88,14 +88,14 @@ export const stillReadFacts: Readonly<Record<string, readonly string[]>> = {
   // These add to the facts, or withdraw a person's report.
   'commands/secret/leaked/reported.ts': ['latestLeakReport', 'reportedKeys'],
   'commands/secret/revoked/revoked.ts': ['withOldCredentials'],
-  'src/features/proposals/apply/apply.ts': ['readVerifiedVersion'],
-  'src/features/rotation/leaks/record.ts': ['readValueRecords'],
+  'src/features/pull-requests/apply/apply.ts': ['readVerifiedVersion'],
+  'src/workflows/rotation/leaks/record.ts': ['readValueRecords'],
   'src/changes/write/record.ts': ['findPendingKeys', 'findUnverifiedWrites'],
   // These work out what is left to deliver.
   'src/changes/operations/set/test-at-issuer.ts': ['readVerifiedVersion'],
   'src/changes/operations/sync/plan.ts': ['findPendingKeys'],
   'src/changes/operations/version/plan.ts': ['findPendingKeys', 'readVerifiedVersion'],
-  'src/features/rotation/schedule/selection.ts': ['findFailingKeys'],
+  'src/workflows/rotation/schedule/selection.ts': ['findFailingKeys'],
   'src/changes/checks/held-restarts.ts': ['findPendingKeys', 'readDeliveredVersion'],
   'src/changes/holders/ambiguous-paths.ts': ['findUnverifiedWrites'],
   'src/changes/holders/first-start.ts': ['findUnverifiedWrites'],

@@ -10,13 +10,25 @@ const domainFolders = [
   'src/keys',
   'src/changes',
   'src/features',
+  'src/workflows',
+  'src/repository',
   'src/interfaces/dispatcher',
 ];
+
+/** These run in a terminal, and work with the user's own files and programs. */
+const terminalFeatures = ['src/features/init', 'src/features/migrate', 'src/features/access/cli.ts'];
+
+function isDomain(path: string): boolean {
+  if (isIn(path, 'src/features/init/discovery')) return true;
+  return (
+    domainFolders.some((folder) => isIn(path, folder)) && !terminalFeatures.some((each) => isIn(path, each))
+  );
+}
 
 /** Finds names that several domain files declare and export. A name must stand for one concept. */
 export function namesExportedTwice(sources: readonly Source[]): readonly string[] {
   const places = new Map<string, string[]>();
-  const domain = sources.filter(({ path }) => domainFolders.some((folder) => isIn(path, folder)));
+  const domain = sources.filter(({ path }) => isDomain(path));
   for (const { path, parsed } of domain) {
     for (const name of new Set(parsed.program.body.flatMap(exportedNames))) {
       places.set(name, [...(places.get(name) ?? []), path]);
@@ -60,9 +72,10 @@ export const importsPackagesInTheirPlace: Rule = ({ path, imports }) => {
         !places.some((place) => isIn(path, place)),
     ),
   );
-  const outside = [...domainFolders, 'commands'].some((part) => isIn(path, part))
-    ? imports.filter((each) => each.startsWith('node:') && !harmless.includes(each))
-    : [];
+  const outside =
+    isDomain(path) || isIn(path, 'commands')
+      ? imports.filter((each) => each.startsWith('node:') && !harmless.includes(each))
+      : [];
   return [...misplaced, ...outside].map((each) => `${path} may not import ${each}`);
 };
 
@@ -84,7 +97,7 @@ const writersOfValues = [
  * of it.
  */
 export const opensValues: Rule = ({ path, code, imports }) => {
-  if (imports.includes(secretCreator) && path !== 'src/app/init/init.ts')
+  if (imports.includes(secretCreator) && path !== 'src/features/init/cli/init.ts')
     return [`${path} may not import ${secretCreator}`];
   if ([...writersOfValues, 'playground'].some((place) => isIn(path, place))) return [];
   const opens = /\.\s*open\s*\(|\[\s*['"`]open['"`]\s*\]/.test(code);
@@ -120,11 +133,11 @@ const knowsFlux = [
   'src/core/ports/deployer.ts',
   'src/core/ports/workloads.ts',
   'src/core/ports/cluster.ts',
-  'src/setup/init',
-  'src/features/proposals/manifests/kustomization.ts',
-  'src/features/proposals/manifests/other-clusters.ts',
-  'src/features/proposals/manifests/app-folder.ts',
-  'src/features/proposals/manifests/flux-charts.ts',
+  'src/features/init',
+  'src/repository/kustomization.ts',
+  'src/features/pull-requests/manifests/other-clusters.ts',
+  'src/features/pull-requests/manifests/app-folder.ts',
+  'src/repository/flux-charts.ts',
   'playground',
 ];
 
@@ -148,17 +161,19 @@ const greenWithoutVerdict = [
   // Commit statuses on the Git host.
   'src/adapters/clients/git',
   'src/core/ports/git-host.ts',
-  'src/features/proposals/approval.ts',
+  'src/features/pull-requests/approval.ts',
   // Vault's health, and the end of an incident.
   'commands/vault',
   'src/features/overview/home/home.ts',
   'src/features/overview/home/mounts.ts',
-  'src/features/incidents',
-  'src/features/recovery',
+  'src/features/alerts',
+  'src/workflows/health',
+  'src/workflows/lost-data/record.ts',
+  'src/features/snapshots',
   // Certificates, temporary access, freezes and rotation policies.
   'src/features/certificates',
   'src/features/access',
-  'src/features/freeze',
+  'src/workflows/freeze',
   'commands/secret/freeze/cards.ts',
   'commands/secret/thaw/cards.ts',
   'commands/secret/policy/one-secret.ts',
@@ -184,7 +199,7 @@ export const takesSuccessFromTheVerdict: Rule = ({ path, code }) => {
 export const takesClosuresFromTheEvidence: Rule = ({ path, code }) =>
   /\bas Closed\b/.test(code) && path !== 'src/core/evidence.ts' ? [`${path} makes its own evidence`] : [];
 
-const permitMakers = ['src/core/permit.ts', 'src/features/gate/gate.ts'];
+const permitMakers = ['src/core/permit.ts', 'src/workflows/gate/gate.ts'];
 
 /** A cast would get a change past the type checker without the gate. */
 export const takesPermitsFromTheGate: Rule = ({ path, code }) =>

@@ -38,10 +38,12 @@ export function showsShellProgram({ parsed }: Source): boolean {
 export const shellProgramExceptions: Readonly<Record<string, string>> = {
   'src/adapters/account/excess-permissions.ts': 'It searches a list of role bindings, and handles no value.',
   'src/adapters/account/reinstall.ts': 'It applies the chart’s manifests, and writes no value to Vault.',
-  'src/features/proposals/apply/cards.ts': 'A SOPS file goes to the cluster, and not to Vault.',
-  'src/features/proposals/plan/collisions.ts': 'The output of talhelper goes to SOPS, and not to Vault.',
-  'src/setup/init/cluster/next-steps.ts': 'Only `init` prints it. A token goes from one cluster to another.',
-  'src/setup/init/worker/admin-steps.ts': 'Only `init` prints them. An admin credential goes into a Secret.',
+  'src/features/pull-requests/apply/cards.ts': 'A SOPS file goes to the cluster, and not to Vault.',
+  'src/features/pull-requests/plan/collisions.ts': 'The output of talhelper goes to SOPS, and not to Vault.',
+  'src/features/init/cluster/next-steps.ts':
+    'Only `init` prints it. A token goes from one cluster to another.',
+  'src/features/init/worker/admin-steps.ts':
+    'Only `init` prints them. An admin credential goes into a Secret.',
 };
 
 const knownTexts = new WeakMap<Program, readonly string[]>();

@@ -10,7 +10,7 @@ import { textsIn } from './shown-commands.ts';
  */
 const sources = readSources('src', 'commands').filter(
   ({ path }) =>
-    !['src/setup/config/', 'src/setup/init/', 'src/interfaces/terminal/'].some((folder) =>
+    !['src/setup/config/', 'src/features/init/', 'src/interfaces/terminal/'].some((folder) =>
       path.startsWith(folder),
     ),
 );

@@ -105,7 +105,7 @@ describe('the rules detect violations', () => {
   test.each<[string, Rule, string, string]>([
     ['an import up', pointsDown, 'src/core/x.ts', "import type { A } from '../engine/a.ts';"],
     ['a fact that knows an operation', pointsDown, 'src/keys/x.ts', "import '../changes/operations/a.ts';"],
-    ['a re-export of a feature', pointsDown, 'src/engine/x.ts', "export * from '../features/todo/a.ts';"],
+    ['a re-export of a workflow', pointsDown, 'src/engine/x.ts', "export * from '../workflows/todo/a.ts';"],
     ['an import that is loaded later', pointsDown, 'src/engine/x.ts', "await import('../keys/a.ts');"],
     ['a feature that knows an adapter', pointsDown, 'src/features/x.ts', "import '../adapters/flux/a.ts';"],
     [
@@ -118,13 +118,13 @@ describe('the rules detect violations', () => {
     ['a worker that knows the engine', pointsDown, 'src/worker/x.ts', "import '../engine/a.ts';"],
     ['the bot that knows the playground', pointsDown, 'src/app.ts', "import '../playground/a.ts';"],
     ['a loose file beside the entry points', pointsDown, 'src/x.ts', ''],
-    ['an eleventh part', pointsDown, 'src/new/x.ts', ''],
+    ['an unlisted part', pointsDown, 'src/new/x.ts', ''],
     ['a name that knows a port', knowsListedSiblings, 'src/core/x.ts', "import './ports/a.ts';"],
     [
-      'one feature that knows another',
+      'one workflow that knows another',
       knowsListedSiblings,
-      'src/features/todo/x.ts',
-      "import '../proposals/a.ts';",
+      'src/workflows/todo/x.ts',
+      "import '../gate/a.ts';",
     ],
     ['an unlisted adapter', knowsListedSiblings, 'src/adapters/flux/x.ts', "import '../workloads/a.ts';"],
     [

@@ -1,13 +1,14 @@
 /** Wires the engine for a test, around the ports of one cluster. */
 
+import { featureParts } from '../../src/app/features.ts';
 import type { Clock } from '../../src/core/clock.ts';
 import { type Log, silentLog } from '../../src/core/log.ts';
 import type { View } from '../../src/engine/operation.ts';
 import { createOperations, type OperationsOptions } from '../../src/engine/operations.ts';
-import { createFreezeChecks } from '../../src/features/freeze/check.ts';
-import { Freezes } from '../../src/features/freeze/store.ts';
-import { createPassGate } from '../../src/features/gate/gate.ts';
-import type { ProposalServices } from '../../src/features/proposals/services.ts';
+import { createFreezeChecks } from '../../src/workflows/freeze/check.ts';
+import { Freezes } from '../../src/workflows/freeze/store.ts';
+import { createPassGate } from '../../src/workflows/gate/gate.ts';
+import type { ProposalServices } from '../../src/workflows/proposals/services.ts';
 import { onlyView } from './fleet-of-one.ts';
 
 interface EngineOptions
@@ -30,7 +31,7 @@ export function startEngine({ ports, log = silentLog, freezeClocks, ...options }
     ...view,
     log,
     createFreezeCheck,
-    passGate: createPassGate(options),
+    passGate: createPassGate({ ...options, ...featureParts }),
   });
-  return { ...view, records, clock, log, freezes, createFreezeCheck, operations };
+  return { ...view, ...featureParts, records, clock, log, freezes, createFreezeCheck, operations };
 }

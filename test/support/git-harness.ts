@@ -9,12 +9,12 @@ import { fillSecretPath, type SecretPathTemplate } from '../../src/core/names/pa
 import type { Random } from '../../src/core/secret-value.ts';
 import type { Role } from '../../src/engine/leader-election.ts';
 import type { Grant } from '../../src/engine/permissions/permissions.ts';
-import { createDataChecks } from '../../src/features/incidents/data/hold.ts';
-import { deletedPathRecords } from '../../src/features/proposals/deleted-paths.ts';
-import { type Proposals, proposalRecords } from '../../src/features/proposals/proposal.ts';
-import type { ProposalServices } from '../../src/features/proposals/services.ts';
-import { ProposalWatch } from '../../src/features/proposals/watch/watch.ts';
-import { manifests } from '../unit/features/proposals/manifests/repository.ts';
+import { ProposalWatch } from '../../src/features/pull-requests/watch/watch.ts';
+import { createDataChecks } from '../../src/workflows/lost-data/hold.ts';
+import { deletedPathRecords } from '../../src/workflows/proposals/deleted-paths.ts';
+import { type Proposals, proposalRecords } from '../../src/workflows/proposals/proposal.ts';
+import type { ProposalServices } from '../../src/workflows/proposals/services.ts';
+import { manifests } from '../unit/features/pull-requests/manifests/repository.ts';
 import { FakeGitHost } from './fake-git-host.ts';
 import type { FakeWorker } from './fake-worker.ts';
 import { layoutOfOne, viewpointOfOne } from './fleet-of-one.ts';

@@ -3,6 +3,7 @@
 import { randomBytes } from 'node:crypto';
 import { commands } from '../../commands/index.ts';
 import { operationKinds } from '../../src/app/assemble.ts';
+import { featureParts } from '../../src/app/features.ts';
 import type { DeliveringOperation } from '../../src/changes/delivery/deliveries.ts';
 import type { OwnLoginRestore } from '../../src/changes/operations/restore/write.ts';
 import { handleSetValues } from '../../src/changes/operations/set/set.ts';
@@ -23,20 +24,20 @@ import { permissionsFrom } from '../../src/engine/permissions/check-permission.t
 import { type Grant, type Permission, permissionNames } from '../../src/engine/permissions/permissions.ts';
 import type { RecordStore } from '../../src/engine/records/records.ts';
 import { handleFirstValues } from '../../src/features/first-values/write/start.ts';
-import { createDataChecks } from '../../src/features/incidents/data/hold.ts';
-import { approvedValues } from '../../src/features/proposals/first-values.ts';
-import { bootstrapValueHandler } from '../../src/features/proposals/plan/bootstrap-values.ts';
-import type { ProposalServices } from '../../src/features/proposals/services.ts';
-import { Confirmations } from '../../src/features/recovery/confirmations.ts';
-import { rollbackOperation } from '../../src/features/rollback/rollback.ts';
-import { automaticRollback } from '../../src/features/rollback/trigger.ts';
-import type { Schedule } from '../../src/features/rotation/batch/batch.ts';
+import { bootstrapValueHandler } from '../../src/features/pull-requests/plan/bootstrap-values.ts';
 import type { Command } from '../../src/interfaces/dispatcher/command.ts';
 import { createDispatcher } from '../../src/interfaces/dispatcher/dispatcher.ts';
 import type { Dispatcher, ParseResult } from '../../src/interfaces/dispatcher/dispatcher-interface.ts';
 import { renderCard } from '../../src/interfaces/terminal/render-card.ts';
 import { createRequestStore, type RequestStore } from '../../src/interfaces/web/one-time-links.ts';
 import type { ValueHandler } from '../../src/keys/values/request.ts';
+import { Confirmations } from '../../src/workflows/health/confirmations.ts';
+import { createDataChecks } from '../../src/workflows/lost-data/hold.ts';
+import { approvedValues } from '../../src/workflows/proposals/approved-values.ts';
+import type { ProposalServices } from '../../src/workflows/proposals/services.ts';
+import { rollbackOperation } from '../../src/workflows/rollback/rollback.ts';
+import { automaticRollback } from '../../src/workflows/rollback/trigger.ts';
+import type { Schedule } from '../../src/workflows/rotation/batch/batch.ts';
 import { startEngine } from './engine.ts';
 import { certificate, FakeCertificates } from './fake-certificates.ts';
 import { clusterPorts, externalSecret, FakeCluster, workload } from './fake-cluster.ts';
@@ -260,6 +261,7 @@ export function openHarness(
     return handler(brought, call);
   };
   const dispatcher = createDispatcher({
+    ...featureParts,
     commands: custom ? [custom.command] : commands,
     records,
     ...view,
@@ -326,6 +328,7 @@ export function nightContext({ view, operations, leases, freezes }: Harness, nig
   const requestId = `ab12c${String(night).padStart(3, '0')}`;
   return {
     ...view,
+    ...featureParts,
     operations,
     freezes,
     settings,

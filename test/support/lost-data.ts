@@ -1,6 +1,6 @@
 /** Stores the incident of a Vault that has lost data. */
 
-import { dataRecord, updateData } from '../../src/features/incidents/data/incidents.ts';
+import { dataRecord, updateData } from '../../src/workflows/lost-data/record.ts';
 import type { Harness } from './harness.ts';
 import { recordsIn } from './records.ts';
 

@@ -5,7 +5,7 @@ import { expect, onTestFinished } from 'vitest';
 import { parseAllDocuments, stringify } from 'yaml';
 import { gitHostSeed } from '../../playground/git-host/seed.ts';
 import { runProgram } from '../scenarios/bot/run-terminal.ts';
-import { openLaptop } from '../unit/setup/init/run-init.ts';
+import { openLaptop } from '../unit/features/init/run-init.ts';
 import { startBotWorld } from './bot-world.ts';
 import { buildBundle } from './bundle.ts';
 

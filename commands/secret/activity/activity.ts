@@ -6,22 +6,21 @@ import { ChatelaineError } from '../../../src/core/errors.ts';
 import { staleCacheLines } from '../../../src/core/ports/cluster.ts';
 import { count } from '../../../src/core/text.ts';
 import { isTypedDuration, resolveTypedTime, withoutAgo } from '../../../src/core/typed-time.ts';
-import { nothingFrozen } from '../../../src/features/freeze/state.ts';
-import { activityLine, listActivity, rejectedRecordsNote } from '../../../src/features/overview/activity.ts';
-import { scanProposals } from '../../../src/features/proposals/stored-proposals.ts';
-import { visibleProposals } from '../../../src/features/proposals/views.ts';
 import { timeArgument } from '../../../src/interfaces/dispatcher/arguments/time.ts';
-import { defineCommand } from '../../../src/interfaces/dispatcher/command.ts';
+import { commandPart, defineCommand } from '../../../src/interfaces/dispatcher/command.ts';
 import { uncheckedSources } from '../../../src/interfaces/dispatcher/facts/queries.ts';
 import { uncheckedLines } from '../../../src/interfaces/dispatcher/signed-state.ts';
-import { listSources } from '../list/sources.ts';
+import { nothingFrozen } from '../../../src/workflows/freeze/state.ts';
+import { scanProposals } from '../../../src/workflows/proposals/stored-proposals.ts';
+import { visibleProposals } from '../../../src/workflows/proposals/views.ts';
 import {
-  incidentActivity,
-  issuedCertificates,
-  removedSecrets,
-  roleRotations,
-  writtenVersions,
-} from './sources.ts';
+  type ActivityEntry,
+  activityLine,
+  listActivity,
+  rejectedRecordsNote,
+} from '../../../src/workflows/review/activity.ts';
+import { listSources } from '../list/sources.ts';
+import { issuedCertificates, removedSecrets, roleRotations, writtenVersions } from './sources.ts';
 
 const notListed =
   'Not shown: syncs, restarts, temporary credentials, switches between database users, and closed or merged pull requests. Each secret goes back as far as Vault keeps its versions (10 by default). Removed secrets are listed for a limited time (30 days by default).';
@@ -46,6 +45,15 @@ const schema = z.object({
 declare module '../../../src/core/cards/bot-command.ts' {
   interface CommandArguments {
     'secret activity': z.input<typeof schema>;
+  }
+}
+
+declare module '../../../src/interfaces/dispatcher/command.ts' {
+  interface CommandParts {
+    /** `rejected` counts unreadable records. */
+    incidentActivity(
+      context: CommandContext,
+    ): Promise<{ readonly entries: readonly ActivityEntry[]; readonly rejected: number }>;
   }
 }
 
@@ -75,7 +83,7 @@ export const activity = defineCommand({
       roleRotations(mounts),
       issuedCertificates(mounts, from),
       removedSecrets(context),
-      incidentActivity(context),
+      commandPart(context, 'incidentActivity')(context),
       scanProposals(hasKey ? gitops : undefined, call),
       hasKey ? freezes.read() : nothingFrozen,
     ]);

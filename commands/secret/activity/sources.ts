@@ -1,15 +1,14 @@
-/** Reads the new versions, role rotations, certificate renewals, secret removals and incidents for `secret activity`. */
+/** Reads the new versions, role rotations, certificate renewals and secret removals for `secret activity`. */
 
 import pLimit from 'p-limit';
 import { isRecoverable } from '../../../src/core/async/interruption.ts';
 import { isKnownError } from '../../../src/core/errors.ts';
 import { formatObjectName, namespaceOf } from '../../../src/core/names/names.ts';
 import type { Certificate } from '../../../src/core/ports/certificates.ts';
-import { readRecentIncidents } from '../../../src/features/incidents/recent-incidents.ts';
-import type { ActivityEntry } from '../../../src/features/overview/activity.ts';
-import { mayReadRecord, qualifiedTarget } from '../../../src/features/proposals/views.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
 import type { DatedRoleRotation, DatedVersion } from '../../../src/keys/catalog/metadata-cache.ts';
+import { mayReadRecord, qualifiedTarget } from '../../../src/workflows/proposals/views.ts';
+import type { ActivityEntry } from '../../../src/workflows/review/activity.ts';
 import type { MountSecrets } from '../list/sources.ts';
 
 interface Unreadable {
@@ -131,22 +130,4 @@ export async function removedSecrets(
       what: `removed ${qualifiedTarget(context, each, each.target)}`,
     }));
   return { entries, rejected: rejected.length };
-}
-
-/** Lists the start and end of recent incidents. `rejected` counts unreadable records. */
-export async function incidentActivity({
-  records,
-  noSigningKey,
-  call,
-}: CommandContext): Promise<{ readonly entries: readonly ActivityEntry[]; readonly rejected: number }> {
-  if (noSigningKey !== undefined) return { entries: [], rejected: 0 };
-  const { incidents, rejected } = await readRecentIncidents(records, call);
-  const author = { by: undefined, system: 'Chatelaine' };
-  const entries = incidents.flatMap(({ subject, since, endedAt }) => [
-    { ...author, at: since, what: `opened an incident about ${subject}` },
-    ...(endedAt === undefined
-      ? []
-      : [{ ...author, at: endedAt, what: `closed the incident about ${subject}` }]),
-  ]);
-  return { entries, rejected };
 }

@@ -1,6 +1,6 @@
 /** Words the one answer for a key in the list of `secret classify`. */
 
-import { classHeadings } from '../../../src/features/discovery/wording.ts';
+import { classHeadings } from '../../../src/features/init/discovery/wording.ts';
 import type { KeyAnswer } from '../../../src/keys/answer/answer.ts';
 import { describeKeyReason } from '../../../src/keys/answer/reason.ts';
 import type { Location } from '../../../src/keys/metadata/locations.ts';

@@ -7,16 +7,15 @@ import { Namespace } from '../../../src/core/names/names.ts';
 import { keyClasses } from '../../../src/core/result/classification.ts';
 import { count, listInProse, plural } from '../../../src/core/text.ts';
 import { containsValue } from '../../../src/core/value-shapes.ts';
-import { checkUrlOf } from '../../../src/features/discovery/entries.ts';
-import type { EntryProposal } from '../../../src/features/discovery/finding.ts';
+import { checkUrlOf } from '../../../src/features/init/discovery/entries.ts';
+import type { EntryProposal } from '../../../src/features/init/discovery/finding.ts';
 import {
   classHeadings,
   describeEvidence,
   describeWarning,
   fieldNames,
   summarise,
-} from '../../../src/features/discovery/wording.ts';
-import { isBatchTarget } from '../../../src/features/rotation/rotate-target.ts';
+} from '../../../src/features/init/discovery/wording.ts';
 import type { FormContent } from '../../../src/interfaces/dispatcher/command.ts';
 import { locationWarnings } from '../../../src/keys/answer/warnings.ts';
 import {
@@ -25,6 +24,7 @@ import {
   locationMeanings,
   locations,
 } from '../../../src/keys/metadata/locations.ts';
+import { isBatchTarget } from '../../../src/workflows/rotation/rotate-target.ts';
 import { describeAnswer } from './answers.ts';
 import { gapsIn, type Question } from './keys.ts';
 import type { DiscoveredOverview, KeyOverview } from './overview.ts';

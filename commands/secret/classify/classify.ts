@@ -97,8 +97,8 @@ export const classify = defineCommand({
     return checklistOf(questionsIn(scope), gapsIn(scope));
   },
   async handler(context, { target = everything, set }) {
-    if (context.discover !== undefined) {
-      const found = await discoverOverview(context, context.discover, target);
+    if (context.ownCluster !== undefined) {
+      const found = await discoverOverview(context, context.ownCluster, target);
       const unchecked = found.isClusterPartial ? (['cluster'] as const) : [];
       return {
         outcome: 'answered',

@@ -1,8 +1,10 @@
 /** Works out what the bot could do for each key: from names, or in the CLI from what the cluster shows. */
 
 import { formatObjectName } from '../../../src/core/names/names.ts';
-import { classOfAnswer, findLoginName } from '../../../src/features/discovery/by-name.ts';
-import type { FoundEvidence, KeyFinding } from '../../../src/features/discovery/finding.ts';
+import type { OwnTopology } from '../../../src/core/ports/topology.ts';
+import { discoverKeys } from '../../../src/features/init/discover-keys.ts';
+import { classOfAnswer, findLoginName } from '../../../src/features/init/discovery/by-name.ts';
+import type { FoundEvidence, KeyFinding } from '../../../src/features/init/discovery/finding.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
 import type { KeyAnswer } from '../../../src/keys/answer/answer.ts';
 import { workloadsOfKey } from '../../../src/keys/catalog/catalog.ts';
@@ -79,7 +81,7 @@ export interface DiscoveredOverview {
 /** Works without Vault too. The keys are then those that the cluster's objects name. */
 export async function discoverOverview(
   context: CommandContext,
-  discover: NonNullable<CommandContext['discover']>,
+  own: OwnTopology,
   target: string,
 ): Promise<DiscoveredOverview> {
   const { selected, ...scope } = await readWholeScope(context, target);
@@ -87,10 +89,14 @@ export async function discoverOverview(
     scope.paths.flatMap(({ where, facts }) => (facts.keysProblem === undefined ? [[where, facts.keys]] : [])),
   );
   const whereIs = (mount: string, path: string): string | undefined => selected.get(`${mount}/${path}`);
-  const { findings, ...gaps } = await discover(async (mount, path) => {
-    const where = whereIs(mount, path);
-    return where === undefined ? [] : listed.get(where)?.map(({ key }) => key);
-  }, context.call);
+  const { findings, ...gaps } = await discoverKeys(
+    own,
+    async (mount, path) => {
+      const where = whereIs(mount, path);
+      return where === undefined ? [] : listed.get(where)?.map(({ key }) => key);
+    },
+    context.call,
+  );
   const inVault = new Map((await judgeKeysIn(scope)).map((each) => [each.id, each]));
   const keys = new Map([...inVault].map(([id, each]) => [id, overviewByName(each)]));
   for (const finding of findings) {

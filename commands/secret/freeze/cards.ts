@@ -5,11 +5,11 @@ import { type Card, formatMarkup } from '../../../src/core/cards/card.ts';
 import { quoted } from '../../../src/core/cards/message.ts';
 import { describeWritesFirst, FreezeScope } from '../../../src/engine/permissions/freeze-scope.ts';
 import type { RejectedRecord } from '../../../src/engine/records/rejected.ts';
-import { freezeEndLines } from '../../../src/features/freeze/cards.ts';
-import { thawCommand, unreadableRemedy } from '../../../src/features/freeze/frozen-error.ts';
-import { type Freeze, maxFreezes } from '../../../src/features/freeze/state.ts';
-import { freezeLine } from '../../../src/features/freeze/status-lines.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
+import { freezeEndLines } from '../../../src/workflows/freeze/cards.ts';
+import { thawCommand, unreadableRemedy } from '../../../src/workflows/freeze/frozen-error.ts';
+import { type Freeze, maxFreezes } from '../../../src/workflows/freeze/state.ts';
+import { freezeLine } from '../../../src/workflows/freeze/status-lines.ts';
 
 const freezeEverything = { label: 'Freeze everything', command: botCommand('secret freeze') };
 

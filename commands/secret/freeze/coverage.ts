@@ -12,11 +12,11 @@ import {
   scopeParts,
 } from '../../../src/engine/permissions/freeze-scope.ts';
 import { mountViews } from '../../../src/engine/views.ts';
-import { freezableNames, touchedInClusters } from '../../../src/features/freeze/touched-clusters.ts';
-import { touchedByProposal } from '../../../src/features/proposals/scope.ts';
-import { scanProposals } from '../../../src/features/proposals/stored-proposals.ts';
-import { viewOfRecord } from '../../../src/features/proposals/views.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
+import { freezableNames, touchedInClusters } from '../../../src/workflows/freeze/touched-clusters.ts';
+import { touchedByProposal } from '../../../src/workflows/proposals/scope.ts';
+import { scanProposals } from '../../../src/workflows/proposals/stored-proposals.ts';
+import { viewOfRecord } from '../../../src/workflows/proposals/views.ts';
 
 /** Throws bad-argument if the scope names a cluster that isn't configured. */
 export function assertKnownCluster(scope: FreezeScope, { fleet }: CommandContext): void {

@@ -6,11 +6,11 @@ import { commandExample } from '../../../src/core/cards/message.ts';
 import { parseDuration } from '../../../src/core/time.ts';
 import type { Parsed } from '../../../src/core/typed-time.ts';
 import { everything, FreezeScope, parseScope } from '../../../src/engine/permissions/freeze-scope.ts';
-import { waitForAnnouncement } from '../../../src/features/freeze/announce.ts';
-import { type Freeze, maxReasonLength } from '../../../src/features/freeze/state.ts';
 import { freezeCluster } from '../../../src/interfaces/dispatcher/arguments/schemas.ts';
 import { durationArgument } from '../../../src/interfaces/dispatcher/arguments/time.ts';
 import { type CommandContext, defineCommand } from '../../../src/interfaces/dispatcher/command.ts';
+import { waitForAnnouncement } from '../../../src/workflows/freeze/announce.ts';
+import { type Freeze, maxReasonLength } from '../../../src/workflows/freeze/state.ts';
 import {
   alreadyFrozenCard,
   frozenCard,

@@ -4,9 +4,9 @@ import { botCommand } from '../../../src/core/cards/bot-command.ts';
 import type { Answer } from '../../../src/core/cards/card.ts';
 import { ChatelaineError } from '../../../src/core/errors.ts';
 import { count, listInProse } from '../../../src/core/text.ts';
-import type { LeakScope } from '../../../src/features/rotation/leaks/keys.ts';
-import { showAllWork } from '../../../src/features/todo/cards.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
+import type { LeakScope } from '../../../src/workflows/rotation/leaks/keys.ts';
+import { showAllWork } from '../../../src/workflows/todo/cards.ts';
 import { assertNotFrozen } from './freeze.ts';
 import { findLatestReport, findUnconfirmedLeaks } from './reported.ts';
 

@@ -4,12 +4,12 @@ import { isRecoverable } from '../../../src/core/async/interruption.ts';
 import { formatObjectName, namespaceOf, type ObjectName } from '../../../src/core/names/names.ts';
 import { credentialsPath } from '../../../src/core/ports/vault.ts';
 import type { View } from '../../../src/engine/operation.ts';
-import { frozenError } from '../../../src/features/freeze/frozen-error.ts';
-import { findBlockingFreeze } from '../../../src/features/freeze/state.ts';
-import { touchedInClusters } from '../../../src/features/freeze/touched-clusters.ts';
-import { type BatchPlan, isRoleItem } from '../../../src/features/rotation/batch/state.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
 import type { LeakedPathRecord } from '../../../src/keys/records/leaked-objects.ts';
+import { frozenError } from '../../../src/workflows/freeze/frozen-error.ts';
+import { findBlockingFreeze } from '../../../src/workflows/freeze/state.ts';
+import { touchedInClusters } from '../../../src/workflows/freeze/touched-clusters.ts';
+import { type BatchPlan, isRoleItem } from '../../../src/workflows/rotation/batch/state.ts';
 
 /** The names under which a KV path or a role's credentials can be frozen. */
 export function namesOfPath(view: View, path: string, readers: readonly ObjectName[]): readonly string[] {

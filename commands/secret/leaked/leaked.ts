@@ -3,11 +3,11 @@
 import { z } from 'zod';
 import { KeyName } from '../../../src/core/names/names.ts';
 import { FreezeScope } from '../../../src/engine/permissions/freeze-scope.ts';
-import type { BatchRequest } from '../../../src/features/rotation/batch/plan.ts';
-import { separateKeys } from '../../../src/features/rotation/leaks/keys.ts';
 import { reasonArgument } from '../../../src/interfaces/dispatcher/arguments/schemas.ts';
 import { timeArgument } from '../../../src/interfaces/dispatcher/arguments/time.ts';
 import { defineCommand, type WiredTo } from '../../../src/interfaces/dispatcher/command.ts';
+import type { BatchRequest } from '../../../src/workflows/rotation/batch/plan.ts';
+import { separateKeys } from '../../../src/workflows/rotation/leaks/keys.ts';
 import { closeLeaks } from './close.ts';
 import { reportLeak } from './report.ts';
 

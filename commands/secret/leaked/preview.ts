@@ -17,14 +17,14 @@ import {
   leakCoverage,
   markVaultOnlyActions,
   openLines,
-} from '../../../src/features/rotation/batch/cards.ts';
+} from '../../../src/workflows/rotation/batch/cards.ts';
 import type {
   BatchPlan,
   ManualCause,
   PlannedManualStep,
-} from '../../../src/features/rotation/batch/state.ts';
-import { frozenLeakAdvice, inTodoOrder } from '../../../src/features/rotation/leaks/follow-up.ts';
-import { hasLeakToRecord } from '../../../src/features/rotation/leaks/record.ts';
+} from '../../../src/workflows/rotation/batch/state.ts';
+import { frozenLeakAdvice, inTodoOrder } from '../../../src/workflows/rotation/leaks/follow-up.ts';
+import { hasLeakToRecord } from '../../../src/workflows/rotation/leaks/record.ts';
 
 interface Circumstances {
   readonly before: string | undefined;

@@ -2,16 +2,16 @@
 
 import type { Answer } from '../../../src/core/cards/card.ts';
 import { start } from '../../../src/engine/start.ts';
-import { batchType } from '../../../src/features/rotation/batch/batch.ts';
-import type { BatchRequest } from '../../../src/features/rotation/batch/plan.ts';
-import { planTypedBatch } from '../../../src/features/rotation/batch/start.ts';
+import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
+import { stepsOfWork } from '../../../src/interfaces/dispatcher/plan/steps.ts';
+import { batchType } from '../../../src/workflows/rotation/batch/batch.ts';
+import type { BatchRequest } from '../../../src/workflows/rotation/batch/plan.ts';
+import { planTypedBatch } from '../../../src/workflows/rotation/batch/start.ts';
 import {
   forgetClosedLeaks,
   hasLeakToRecord,
   recordLeak,
-} from '../../../src/features/rotation/leaks/record.ts';
-import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
-import { stepsOfWork } from '../../../src/interfaces/dispatcher/plan/steps.ts';
+} from '../../../src/workflows/rotation/leaks/record.ts';
 import { isPartlyFrozen } from './freeze.ts';
 import { leakPreviewCard } from './preview.ts';
 import { findSources, noteSource, reportAtSources } from './sources.ts';

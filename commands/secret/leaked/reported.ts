@@ -11,16 +11,6 @@ import { listKeys } from '../../../src/core/text.ts';
 import { uniqueBy } from '../../../src/core/unique-by.ts';
 import type { RequestContext } from '../../../src/engine/operation.ts';
 import { mountViews } from '../../../src/engine/views.ts';
-import { mountsToSearch } from '../../../src/features/rotation/batch/mounts.ts';
-import {
-  selectSecrets,
-  targetsByPath,
-  targetsByRole,
-} from '../../../src/features/rotation/batch/selection.ts';
-import { type LeakScope, resolveLeakedKeys } from '../../../src/features/rotation/leaks/keys.ts';
-import { findOrphanedRoles } from '../../../src/features/rotation/leaks/orphaned-roles.ts';
-import { isObjectInScope } from '../../../src/features/rotation/leaks/scope.ts';
-import { nameLeakedObject } from '../../../src/features/todo/leaked-objects.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
 import { previewHistory } from '../../../src/keys/metadata/update.ts';
 import {
@@ -43,6 +33,16 @@ import {
 import { leakedPathsOf, type OrphanedPath } from '../../../src/keys/records/leaked-paths.ts';
 import { findLeftoverReport } from '../../../src/keys/records/path-record.ts';
 import { hasNamesake, nameKeyIn } from '../../../src/keys/selection/sources.ts';
+import { mountsToSearch } from '../../../src/workflows/rotation/batch/mounts.ts';
+import {
+  selectSecrets,
+  targetsByPath,
+  targetsByRole,
+} from '../../../src/workflows/rotation/batch/selection.ts';
+import { type LeakScope, resolveLeakedKeys } from '../../../src/workflows/rotation/leaks/keys.ts';
+import { findOrphanedRoles } from '../../../src/workflows/rotation/leaks/orphaned-roles.ts';
+import { isObjectInScope } from '../../../src/workflows/rotation/leaks/scope.ts';
+import { nameLeakedObject } from '../../../src/workflows/todo/leaked-objects.ts';
 import { namesOfObject, namesOfOrphan, namesOfPath } from './freeze.ts';
 
 export interface ReportedLeak {

@@ -1,13 +1,16 @@
 /** Extends a leak to the paths from which its values were copied. */
 
 import { uniqueBy } from '../../../src/core/unique-by.ts';
-import {
-  findLeakedSources,
-  type LeakedSource,
-} from '../../../src/features/first-values/move-in/leaked-sources.ts';
-import { type BatchPlan, isRoleItem, type LeakedPath } from '../../../src/features/rotation/batch/state.ts';
-import { recordLeak } from '../../../src/features/rotation/leaks/record.ts';
-import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
+import { type CommandContext, commandPart } from '../../../src/interfaces/dispatcher/command.ts';
+import { type BatchPlan, isRoleItem, type LeakedPath } from '../../../src/workflows/rotation/batch/state.ts';
+import { recordLeak } from '../../../src/workflows/rotation/leaks/record.ts';
+import type { Leak, LeakedSource } from '../../../src/workflows/rotation/leaks/sources.ts';
+
+declare module '../../../src/interfaces/dispatcher/command.ts' {
+  interface CommandParts {
+    findLeakedSources(context: CommandContext, leaks: readonly Leak[]): Promise<readonly LeakedSource[]>;
+  }
+}
 
 function idOf({ view, path }: LeakedPath): string {
   return JSON.stringify([view, path]);
@@ -22,7 +25,7 @@ export function findSources(
     ...(state.manualPaths ?? []),
     ...state.rotations.flatMap((each) => (isRoleItem(each) ? [] : each)),
   ];
-  return findLeakedSources(
+  return commandPart(context, 'findLeakedSources')(
     context,
     uniqueBy(paths, idOf).map((each) => ({ ...each, keys: keys.get(idOf(each)) })),
   );

@@ -14,16 +14,16 @@ import {
   unsupportedPathLines,
   unsupportedPathsOf,
 } from '../../../src/engine/permissions/unsupported-paths.ts';
-import { coverageLines, distinctWorkloads } from '../../../src/features/overview/failing-workloads.ts';
-import { describePolicyStart } from '../../../src/features/rotation/schedule/policy-cards.ts';
-import { workLines } from '../../../src/features/todo/cards.ts';
-import { kindsOfWork } from '../../../src/features/todo/kinds.ts';
-import { distinctProblems } from '../../../src/features/todo/problems.ts';
 import { freshnessLines, gapLines } from '../../../src/keys/catalog/catalog.ts';
 import { type OverdueRotation, overdueName } from '../../../src/keys/catalog/metadata-cache.ts';
 import { describeUnmanaged } from '../../../src/keys/catalog/unmanaged-secrets.ts';
 import type { Value } from '../../../src/keys/metadata/history.ts';
 import { needsRotation } from '../../../src/keys/metadata/locations.ts';
+import { coverageLines, distinctWorkloads } from '../../../src/workflows/review/failing-workloads.ts';
+import { describePolicyStart } from '../../../src/workflows/rotation/schedule/policy-cards.ts';
+import { workLines } from '../../../src/workflows/todo/cards.ts';
+import { kindsOfWork } from '../../../src/workflows/todo/kinds.ts';
+import { distinctProblems } from '../../../src/workflows/todo/problems.ts';
 import { activeFilters, matches } from './entries.ts';
 import { type Listing, overdueIn } from './listing.ts';
 import { loginLines } from './logins.ts';

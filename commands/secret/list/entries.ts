@@ -3,9 +3,6 @@
 import { formatObjectName, KeyName } from '../../../src/core/names/names.ts';
 import type { SyncedSecret } from '../../../src/core/ports/secret-sync.ts';
 import { credentialsPath } from '../../../src/core/ports/vault.ts';
-import { findOpenWork, type WorkItem } from '../../../src/features/todo/items.ts';
-import type { WorkKind } from '../../../src/features/todo/kinds.ts';
-import { byUrgency } from '../../../src/features/todo/order.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
 import {
   type Catalog,
@@ -18,6 +15,9 @@ import {
 import type { Coverage, Freshness } from '../../../src/keys/catalog/read-cache.ts';
 import type { Value } from '../../../src/keys/metadata/history.ts';
 import { needsRotation } from '../../../src/keys/metadata/locations.ts';
+import { findOpenWork, type WorkItem } from '../../../src/workflows/todo/items.ts';
+import type { WorkKind } from '../../../src/workflows/todo/kinds.ts';
+import { byUrgency } from '../../../src/workflows/todo/order.ts';
 import type { MountSecrets } from './sources.ts';
 
 export interface MountCatalog extends MountSecrets {
@@ -116,7 +116,10 @@ function addCatalog(
   for (const each of catalog.paths) for (const [reader, keys] of keysByOwner(each)) add(reader, keys);
   for (const row of keyRows({ paths: [], roles: catalog.roles }))
     for (const reader of ownersOf(row)) add(reader, [row]);
-  for (const item of findOpenWork({ ...catalog, workloads: context.workloads }, now))
+  for (const item of findOpenWork(
+    { ...catalog, todoSources: context.todoSources, workloads: context.workloads },
+    now,
+  ))
     for (const reader of ownersOf(item)) entries.get(reader)?.work.push(item);
 }
 

@@ -7,13 +7,13 @@ import type { SyncedSecret } from '../../../src/core/ports/secret-sync.ts';
 import { credentialsPath, type StaticRole } from '../../../src/core/ports/vault.ts';
 import type { ResultEntry, ResultFacts } from '../../../src/core/result/schema.ts';
 import { daysSince } from '../../../src/core/time.ts';
-import { distinctWorkloads } from '../../../src/features/overview/failing-workloads.ts';
-import type { WorkItem } from '../../../src/features/todo/items.ts';
-import { workFacts } from '../../../src/features/todo/wording.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
 import { externalSecretFacts } from '../../../src/interfaces/dispatcher/facts/queries.ts';
 import { fetchesKey, type KeyRow, workloadsOfKey } from '../../../src/keys/catalog/catalog.ts';
 import { modeOf } from '../../../src/keys/metadata/rotation-policy.ts';
+import { distinctWorkloads } from '../../../src/workflows/review/failing-workloads.ts';
+import type { WorkItem } from '../../../src/workflows/todo/items.ts';
+import { workFacts } from '../../../src/workflows/todo/wording.ts';
 import {
   activeFilters,
   deadlineOf,

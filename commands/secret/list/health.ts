@@ -6,16 +6,16 @@ import { shownVaultName } from '../../../src/core/ports/fleet.ts';
 import type { SyncedSecret } from '../../../src/core/ports/secret-sync.ts';
 import { joinOutages, outagesAmong, type SyncOutage } from '../../../src/core/ports/sync-health.ts';
 import { isLoginFault } from '../../../src/core/ports/vault-health.ts';
-import { lossTitles } from '../../../src/features/incidents/data/cards.ts';
-import { type OpenLoss, readKnownLosses } from '../../../src/features/incidents/data/open-losses.ts';
-import { describeOutage } from '../../../src/features/incidents/seal/wording.ts';
+import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
+import { describeOutage } from '../../../src/workflows/health/wording.ts';
+import { lossTitles } from '../../../src/workflows/lost-data/cards.ts';
+import { type OpenLoss, readKnownLosses } from '../../../src/workflows/lost-data/open-losses.ts';
+import { secretsAwaitingValues } from '../../../src/workflows/proposals/stored-proposals.ts';
 import {
   joinSurveys,
   surveyWorkloads,
   type WorkloadSurvey,
-} from '../../../src/features/overview/failing-workloads.ts';
-import { secretsAwaitingValues } from '../../../src/features/proposals/stored-proposals.ts';
-import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
+} from '../../../src/workflows/review/failing-workloads.ts';
 import type { ListSources, MountSecrets } from './sources.ts';
 
 export interface Health {

@@ -5,12 +5,11 @@ import { botCommand } from '../../../src/core/cards/bot-command.ts';
 import type { Action, Answer } from '../../../src/core/cards/card.ts';
 import { ChatelaineError } from '../../../src/core/errors.ts';
 import { secretTargets } from '../../../src/interfaces/dispatcher/arguments/schemas.ts';
-import { defineCommand, type WiredTo } from '../../../src/interfaces/dispatcher/command.ts';
+import { commandPart, defineCommand, type WiredTo } from '../../../src/interfaces/dispatcher/command.ts';
 import { uncheckedSources } from '../../../src/interfaces/dispatcher/facts/queries.ts';
 import { typedCommand } from '../../../src/interfaces/dispatcher/help.ts';
 import { reportFreezes, uncheckedLines } from '../../../src/interfaces/dispatcher/signed-state.ts';
 import { parseScopes } from '../policy/scope.ts';
-import { listUnread } from '../unread.ts';
 import { listCard } from './cards.ts';
 import { activeFilters, type Entry, matches } from './entries.ts';
 import { listFacts } from './facts.ts';
@@ -62,6 +61,12 @@ declare module '../../../src/core/cards/bot-command.ts' {
   }
 }
 
+declare module '../../../src/interfaces/dispatcher/command.ts' {
+  interface CommandParts {
+    listUnread(context: CommandContext, filter?: string): Promise<Answer>;
+  }
+}
+
 /** The list and the dates come from caches, and the health of workloads from their pods. */
 export const list = defineCommand({
   name: 'secret list',
@@ -85,7 +90,7 @@ export const list = defineCommand({
   args: schema satisfies WiredTo<typeof schema, ListRequest, 'unread'>,
   positional: ['namespace'],
   async handler(context, { unread, ...request }): Promise<Answer> {
-    if (unread) return listUnread(context, onlyName(request));
+    if (unread) return commandPart(context, 'listUnread')(context, onlyName(request));
     const listing = await readListing(context, request);
     const { cluster, health, coverage, shown } = listing;
     const isAboutDates = activeFilters(request).length > 0;

@@ -1,11 +1,11 @@
 /** Reads, filters and sorts the secrets that `secret list` shows. */
 
 import { formatObjectName } from '../../../src/core/names/names.ts';
-import { markChecksInProgress } from '../../../src/features/overview/checks-in-progress.ts';
-import type { WorkItem } from '../../../src/features/todo/items.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
 import type { OverdueRotation } from '../../../src/keys/catalog/metadata-cache.ts';
 import { type Coverage, joinCoverage } from '../../../src/keys/catalog/read-cache.ts';
+import { markChecksInProgress } from '../../../src/workflows/todo/checks-in-progress.ts';
+import type { WorkItem } from '../../../src/workflows/todo/items.ts';
 import {
   activeFilters,
   deadlineOf,

@@ -9,14 +9,14 @@ import type { OtherExternalSecret, SyncedSecret } from '../../../src/core/ports/
 import { uniqueBy } from '../../../src/core/unique-by.ts';
 import { everything, type FreezeScope } from '../../../src/engine/permissions/freeze-scope.ts';
 import { mountViews } from '../../../src/engine/views.ts';
+import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
+import { clusterNamedBy } from '../../../src/interfaces/dispatcher/routing/route.ts';
+import { findUnmanagedSecrets } from '../../../src/keys/catalog/unmanaged-secrets.ts';
 import {
   isInScopeCluster,
   patternOf,
   selectSecrets,
-} from '../../../src/features/rotation/batch/selection.ts';
-import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
-import { clusterNamedBy } from '../../../src/interfaces/dispatcher/routing/route.ts';
-import { findUnmanagedSecrets } from '../../../src/keys/catalog/unmanaged-secrets.ts';
+} from '../../../src/workflows/rotation/batch/selection.ts';
 import { parseScopes } from '../policy/scope.ts';
 
 export interface MountSecrets {

@@ -2,46 +2,22 @@
 
 import { z } from 'zod';
 import type { Answer } from '../../../src/core/cards/card.ts';
-import { isKnownError } from '../../../src/core/errors.ts';
 import { KeyName, ResourceName, VaultPath } from '../../../src/core/names/names.ts';
 import { ManifestDirectory } from '../../../src/core/names/path-templates.ts';
-import type { SyncedSecret } from '../../../src/core/ports/secret-sync.ts';
-import { unusedFlagLines } from '../../../src/core/unused-flags.ts';
-import { applyWithoutPullRequest } from '../../../src/features/proposals/apply/apply.ts';
-import { maxDnsNames } from '../../../src/features/proposals/manifests/build-certificate.ts';
-import { type Category, categories } from '../../../src/features/proposals/manifests/manifests.ts';
-import { planAddition, secretToExtend } from '../../../src/features/proposals/plan/addition.ts';
-import { askForValues } from '../../../src/features/proposals/plan/bootstrap-values.ts';
-import { planEdit } from '../../../src/features/proposals/plan/edit.ts';
-import { type NewSecretRequest, planWithGuess } from '../../../src/features/proposals/plan/new.ts';
-import { withCardNotes } from '../../../src/features/proposals/plan/state.ts';
-import { startProposal } from '../../../src/features/proposals/propose/propose.ts';
-import { generateAddedKeys } from '../../../src/features/proposals/revisions/added-keys.ts';
 import type { RawArguments } from '../../../src/interfaces/dispatcher/arguments/raw.ts';
 import { reasonArgument, typedName } from '../../../src/interfaces/dispatcher/arguments/schemas.ts';
-import {
-  type CommandContext,
-  defineCommand,
-  type WiredTo,
-} from '../../../src/interfaces/dispatcher/command.ts';
+import { commandPart, defineCommand, type WiredTo } from '../../../src/interfaces/dispatcher/command.ts';
 import { locationMeanings } from '../../../src/keys/metadata/locations.ts';
 import { alphabets, valueKinds } from '../../../src/keys/values/generate.ts';
 import {
   generatedLocations,
-  keyNamesOf,
-  userProvidedNames,
   type ValueSourceKind,
   type ValueSourceOptions,
   valueSourceKinds,
 } from '../../../src/keys/values/sources.ts';
-import {
-  inMountOfStore,
-  mountArgument,
-  targetOfChange,
-  unusedMountLines,
-  viewForChange,
-} from '../choose-cluster.ts';
-import { choosePathCard, confirmGuessCard } from './cards.ts';
+import { type Category, categories } from '../../../src/repository/manifests.ts';
+import { maxDnsNames, type NewSecretRequest } from '../../../src/workflows/proposals/request.ts';
+import { mountArgument, viewForChange } from '../choose-cluster.ts';
 import {
   assertNoFirstValueFlags,
   firstValueFlags,
@@ -49,8 +25,6 @@ import {
   fitsFirstValues,
   impliesFirstValues,
 } from './first-values.ts';
-import { withOwnCommit } from './own-commit.ts';
-import { chooseSources } from './sources.ts';
 
 const categoryMeanings: Record<Category, string> = {
   bootstrap: 'a SOPS-encrypted Secret in Git, for values needed before Vault starts',
@@ -217,9 +191,17 @@ const schema = z.object({
   ...firstValueFlags,
 });
 
+export type NewArguments = z.infer<typeof schema>;
+
 declare module '../../../src/core/cards/bot-command.ts' {
   interface CommandArguments {
     'secret new': z.input<typeof schema>;
+  }
+}
+
+declare module '../../../src/interfaces/dispatcher/command.ts' {
+  interface CommandParts {
+    proposeSecret(context: CommandContext, args: NewArguments): Promise<Answer>;
   }
 }
 
@@ -256,91 +238,8 @@ export const newSecret = defineCommand({
       : { category: 'certificate' },
   variantFor: (rawArgs) => ('provide' in rawArgs && fitsFirstValues(rawArgs) ? firstValues : undefined),
   viewFor: (fleet, args, actor) => viewForChange(fleet, { ...args, actor, permission: 'propose' }),
-  async handler(routed, args) {
+  handler(context, args) {
     assertNoFirstValueFlags(args);
-    const {
-      target: _typed,
-      mount: _mount,
-      properties: keys,
-      category,
-      dns,
-      path,
-      directory,
-      store,
-      database,
-      location,
-      reason,
-      confirm: _confirm,
-      ...sourceOptions
-    } = args;
-    const target = targetOfChange(routed, args);
-    const request: NewSecretRequest = {
-      target,
-      category,
-      sources: chooseSources(routed, keys, sourceOptions, { target, category, location, database }),
-      dnsNames: dns,
-      path,
-      directory,
-      store,
-      database,
-      reason,
-    };
-    const secret = secretToExtend(routed, request);
-    const context = secret === undefined ? inMountOfStore(routed, args) : routed;
-    const notes = unusedMountLines(args);
-    try {
-      if (secret !== undefined) return await addToExisting(context, request, secret);
-      // A bootstrap secret's values are encrypted into the pull request, so they are needed now. Other values are
-      // entered after the merge.
-      if (category === 'bootstrap' && userProvidedNames(request.sources).length > 0)
-        return await askForValues(context, request, notes);
-      return await proposeOrAsk(context, request, { ...args, target });
-    } catch (error) {
-      if (isKnownError(error, 'path-unclear')) return { card: choosePathCard(error, { ...args, target }) };
-      if (category !== 'bootstrap' || !isKnownError(error, 'manifest-exists'))
-        throw await withOwnCommit(context, error, { request, secret, args });
-      // The bot can't change an existing encrypted file, so the requester edits it.
-      const edit = await planEdit(context, { target, keys: keyNamesOf(request.sources), reason });
-      if (edit === undefined) throw error;
-      const state = withCardNotes(edit, [...notes, ...unusedFormatLines(sourceOptions)]);
-      return { operationCard: await startProposal(context, state) };
-    }
+    return commandPart(context, 'proposeSecret')(context, args);
   },
 });
-
-async function proposeOrAsk(
-  context: CommandContext,
-  request: NewSecretRequest,
-  args: z.infer<typeof schema>,
-): Promise<Answer> {
-  const { state, guess } = await planWithGuess(context, request);
-  // Scripts and agents can't answer a question, so they get the best guess with a warning.
-  if (guess !== undefined && context.actor.surface === 'slack')
-    return { card: confirmGuessCard(guess, args) };
-  return { operationCard: await startProposal(context, withCardNotes(state, unusedMountLines(args))) };
-}
-
-function unusedFormatLines({ kind, length, alphabet, comment, user }: ValueSourceOptions): readonly string[] {
-  return unusedFlagLines('edited-by-hand', {
-    kind: kind !== 'password' && kind !== 'typed',
-    length: length !== undefined,
-    alphabet: alphabet !== undefined,
-    comment: comment !== undefined,
-    user: user !== undefined,
-  });
-}
-
-/** Adds keys to an existing secret. Their values are written after the merge, or now if Git already has the keys. */
-async function addToExisting(
-  context: CommandContext,
-  request: NewSecretRequest,
-  secret: SyncedSecret,
-): Promise<Answer> {
-  if (request.directory !== undefined) context.addNote?.('existing-file', '--directory');
-  if (request.store !== undefined) context.addNote?.('existing-file', '--store');
-  const card = await generateAddedKeys(context, request);
-  if (card !== undefined) return { card };
-  const state = await planAddition(context, request, secret);
-  const start = state.files.length === 0 ? applyWithoutPullRequest : startProposal;
-  return { operationCard: await start(context, state) };
-}

@@ -17,7 +17,6 @@ import {
 } from '../../../src/core/ports/vault.ts';
 import { plural, quoteIfWord } from '../../../src/core/text.ts';
 import type { Secret } from '../../../src/engine/permissions/visible-secrets.ts';
-import { findReplaceable, type Replaceable } from '../../../src/features/rotation/kinds/kv-eligibility.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
 import { encryptionKeyQuestion } from '../../../src/keys/answer/cards.ts';
 import { locationsPatch, secretKeysAmong } from '../../../src/keys/metadata/locations.ts';
@@ -28,6 +27,7 @@ import { renewalLinkPatch } from '../../../src/keys/metadata/values/renewal-link
 import { assertNoRefusal } from '../../../src/keys/refusals/refusal-error.ts';
 import { findLeaves } from '../../../src/keys/selection/nested.ts';
 import { chooseKeys } from '../../../src/keys/selection/select.ts';
+import { findReplaceable, type Replaceable } from '../../../src/workflows/rotation/kinds/kv-eligibility.ts';
 import { intervalLines, type Policy, policyTitle } from './cards.ts';
 import { type Confirmation, planConfirmation } from './confirmation.ts';
 import { blockedTitle, findObstacles, obstacleLines } from './obstacles.ts';

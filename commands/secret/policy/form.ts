@@ -2,11 +2,11 @@
 
 import type { Text } from '../../../src/core/cards/card.ts';
 import { describeExpiryDate } from '../../../src/core/expiry-date.ts';
-import { isBatchTarget } from '../../../src/features/rotation/rotate-target.ts';
 import type { RawArguments } from '../../../src/interfaces/dispatcher/arguments/raw.ts';
 import type { CommandContext, FormContent } from '../../../src/interfaces/dispatcher/command.ts';
 import { gapLines, type KeyRow, keyCoverage, keyRows } from '../../../src/keys/catalog/catalog.ts';
 import { locationLabels } from '../../../src/keys/metadata/locations.ts';
+import { isBatchTarget } from '../../../src/workflows/rotation/rotate-target.ts';
 import { describeSchedule } from './cards.ts';
 
 export async function describeCurrentPolicy(

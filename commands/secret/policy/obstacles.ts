@@ -2,14 +2,14 @@
 
 import { capitalise, formatMarkup, type Text } from '../../../src/core/cards/card.ts';
 import type { KeyName, VaultPath } from '../../../src/core/names/names.ts';
-import { waitingItem } from '../../../src/features/rotation/batch/item.ts';
-import type { PlannedRole } from '../../../src/features/rotation/batch/selection.ts';
-import { type ItemRotation, isRoleItem } from '../../../src/features/rotation/batch/state.ts';
-import { forecast } from '../../../src/features/rotation/schedule/forecast.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
 import { RefusalError } from '../../../src/keys/refusals/refusal-error.ts';
 import { remedies } from '../../../src/keys/refusals/remedies.ts';
 import { splitByIssuer } from '../../../src/keys/selection/issuer-entries.ts';
+import { waitingItem } from '../../../src/workflows/rotation/batch/item.ts';
+import type { PlannedRole } from '../../../src/workflows/rotation/batch/selection.ts';
+import { type ItemRotation, isRoleItem } from '../../../src/workflows/rotation/batch/state.ts';
+import { forecast } from '../../../src/workflows/rotation/schedule/forecast.ts';
 
 export interface Obstacle {
   /** Undefined for a static role. */

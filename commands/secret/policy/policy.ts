@@ -9,7 +9,6 @@ import { defaultView } from '../../../src/core/ports/fleet.ts';
 import { dayMs } from '../../../src/core/time.ts';
 import type { Parsed } from '../../../src/core/typed-time.ts';
 import { noteUnusedFlags } from '../../../src/core/unused-flags.ts';
-import { isBatchTarget } from '../../../src/features/rotation/rotate-target.ts';
 import { expiresArgument, renewUrlArgument } from '../../../src/interfaces/dispatcher/arguments/expiry.ts';
 import {
   keyArguments,
@@ -28,6 +27,7 @@ import { planFlags } from '../../../src/interfaces/dispatcher/plan/flags.ts';
 import { rereadsArgument } from '../../../src/interfaces/dispatcher/plan/mounts.ts';
 import { locationMeanings, locations } from '../../../src/keys/metadata/locations.ts';
 import { maxDays } from '../../../src/keys/metadata/rotation-policy.ts';
+import { isBatchTarget } from '../../../src/workflows/rotation/rotate-target.ts';
 import { describeCurrentPolicy } from './form.ts';
 import { changeManySecrets } from './many-secrets.ts';
 import { changeMountAnswer, type RereadsRequest } from './mounts.ts';

@@ -14,18 +14,6 @@ import { uniqueBy } from '../../../src/core/unique-by.ts';
 import { FreezeScope } from '../../../src/engine/permissions/freeze-scope.ts';
 import type { Permission, Permissions } from '../../../src/engine/permissions/permissions.ts';
 import { unsupportedPathLines } from '../../../src/engine/permissions/unsupported-paths.ts';
-import { frozenError } from '../../../src/features/freeze/frozen-error.ts';
-import { findBlockingFreeze } from '../../../src/features/freeze/state.ts';
-import { touchedInClusters } from '../../../src/features/freeze/touched-clusters.ts';
-import { stepsForFindQueries } from '../../../src/features/rotation/batch/manual-steps.ts';
-import { mountsToSearch, shortestName } from '../../../src/features/rotation/batch/mounts.ts';
-import {
-  emptyScopeError,
-  selectSecrets,
-  targetsByPath,
-  targetsByRole,
-  unsupportedPathsAmong,
-} from '../../../src/features/rotation/batch/selection.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
 import {
   type CatalogPath,
@@ -34,6 +22,18 @@ import {
   keyCoverage,
 } from '../../../src/keys/catalog/catalog.ts';
 import type { Freshness } from '../../../src/keys/catalog/read-cache.ts';
+import { frozenError } from '../../../src/workflows/freeze/frozen-error.ts';
+import { findBlockingFreeze } from '../../../src/workflows/freeze/state.ts';
+import { touchedInClusters } from '../../../src/workflows/freeze/touched-clusters.ts';
+import { stepsForFindQueries } from '../../../src/workflows/rotation/batch/manual-steps.ts';
+import { mountsToSearch, shortestName } from '../../../src/workflows/rotation/batch/mounts.ts';
+import {
+  emptyScopeError,
+  selectSecrets,
+  targetsByPath,
+  targetsByRole,
+  unsupportedPathsAmong,
+} from '../../../src/workflows/rotation/batch/selection.ts';
 
 interface InScope {
   /** The request's context in the mount that has the path or role. */

@@ -3,8 +3,8 @@
 import { botCommand } from '../../../src/core/cards/bot-command.ts';
 import type { Card } from '../../../src/core/cards/card.ts';
 import { formatObjectName, VaultPath } from '../../../src/core/names/names.ts';
-import type { Removal } from '../../../src/features/proposals/plan/removal.ts';
-import { proposalSubject } from '../../../src/features/proposals/proposal.ts';
+import type { Removal } from '../../../src/features/pull-requests/plan/removal.ts';
+import { proposalSubject } from '../../../src/workflows/proposals/proposal.ts';
 
 export function previewCard(
   { state, workloads }: Removal,

@@ -1,14 +1,14 @@
 /** Finds out what kind of object `secret remove` is about, if the user didn't say. */
 
 import { ChatelaineError, isKnownError } from '../../../src/core/errors.ts';
-import type { Category } from '../../../src/features/proposals/manifests/manifests.ts';
-import { parseTarget } from '../../../src/features/proposals/plan/parse-target.ts';
 import {
   planRemoval,
   type Removal,
   type RemovalRequest,
-} from '../../../src/features/proposals/plan/removal.ts';
-import type { ProposalContext } from '../../../src/features/proposals/services.ts';
+} from '../../../src/features/pull-requests/plan/removal.ts';
+import type { Category } from '../../../src/repository/manifests.ts';
+import { parseTarget } from '../../../src/workflows/proposals/parse-target.ts';
+import type { ProposalContext } from '../../../src/workflows/proposals/services.ts';
 
 type Request = Omit<RemovalRequest, 'category'>;
 

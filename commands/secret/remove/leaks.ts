@@ -6,9 +6,9 @@ import { formatFullName } from '../../../src/core/names/locate.ts';
 import type { KeyName, VaultPath } from '../../../src/core/names/names.ts';
 import { count, listKeys } from '../../../src/core/text.ts';
 import { pathsOf } from '../../../src/engine/permissions/visible-secrets.ts';
-import { parseTarget } from '../../../src/features/proposals/plan/parse-target.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
 import { leakedPathsOf } from '../../../src/keys/records/leaked-paths.ts';
+import { parseTarget } from '../../../src/workflows/proposals/parse-target.ts';
 
 interface RemovedLeaks {
   /** Only for the card, because a pull request may be public. */

@@ -6,12 +6,12 @@ import { closeSurvey } from '../../../src/core/evidence.ts';
 import { isNameOf } from '../../../src/core/names/locate.ts';
 import { type KeyName, lowerCase, namespaceOf, type VaultPath } from '../../../src/core/names/names.ts';
 import { listKeys } from '../../../src/core/text.ts';
-import { readVisibleObjectWork } from '../../../src/features/overview/open-work.ts';
-import { nextActions } from '../../../src/features/todo/actions.ts';
-import { showAllWork, workLines } from '../../../src/features/todo/cards.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
 import { LeakedObjects, type LeakedPathRecord } from '../../../src/keys/records/leaked-objects.ts';
 import { leakedPathsOf, type OrphanedPath } from '../../../src/keys/records/leaked-paths.ts';
+import { nextActions } from '../../../src/workflows/todo/actions.ts';
+import { showAllWork, workLines } from '../../../src/workflows/todo/cards.ts';
+import { readVisibleObjectWork } from '../../../src/workflows/todo/open-work.ts';
 import { inEachMount } from '../each-mount.ts';
 import { assertNotFrozen, namesOfOrphan } from '../leaked/freeze.ts';
 

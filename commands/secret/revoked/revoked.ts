@@ -17,11 +17,6 @@ import type { MetadataChange, SecretMetadata } from '../../../src/core/ports/vau
 import type { ResultFacts } from '../../../src/core/result/schema.ts';
 import { listInProse } from '../../../src/core/text.ts';
 import { type Secret, singlePath } from '../../../src/engine/permissions/visible-secrets.ts';
-import { readVisibleObjectWork, readWorkOn } from '../../../src/features/overview/open-work.ts';
-import { mayWorkOn, nextActions } from '../../../src/features/todo/actions.ts';
-import { workLines } from '../../../src/features/todo/cards.ts';
-import type { WorkItem } from '../../../src/features/todo/items.ts';
-import { renewalLinks, workFacts } from '../../../src/features/todo/wording.ts';
 import {
   keyArguments,
   pathArgument,
@@ -50,6 +45,11 @@ import { serverOf } from '../../../src/keys/selection/login-checks.ts';
 import { hasNamesake, nameKeyIn } from '../../../src/keys/selection/sources.ts';
 import { keyStatesOf, setupOf } from '../../../src/keys/state/read.ts';
 import { findUnrevokedLeaks } from '../../../src/keys/state/unrevoked-leaks.ts';
+import { mayWorkOn, nextActions } from '../../../src/workflows/todo/actions.ts';
+import { workLines } from '../../../src/workflows/todo/cards.ts';
+import type { WorkItem } from '../../../src/workflows/todo/items.ts';
+import { readVisibleObjectWork, readWorkOn } from '../../../src/workflows/todo/open-work.ts';
+import { renewalLinks, workFacts } from '../../../src/workflows/todo/wording.ts';
 import {
   closeDestroyedPath,
   findRemovedSecret,

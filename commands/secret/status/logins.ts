@@ -10,12 +10,12 @@ import type { Field, Text } from '../../../src/core/cards/card.ts';
 import { appNameOf } from '../../../src/core/presets/app-names.ts';
 import { describeLoginDoubt } from '../../../src/core/reasons/login-checks.ts';
 import type { ResultFacts } from '../../../src/core/result/schema.ts';
-import type { WorkList } from '../../../src/features/todo/read.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
 import type { CatalogPath } from '../../../src/keys/catalog/catalog.ts';
 import type { LoginTest } from '../../../src/keys/metadata/login-tests.ts';
 import { loginChecksAt, serverOf } from '../../../src/keys/selection/login-checks.ts';
 import { keyStateOf, setupOf } from '../../../src/keys/state/read.ts';
+import type { WorkList } from '../../../src/workflows/todo/read.ts';
 
 export function loginFields(context: CommandContext, { path, facts }: CatalogPath): readonly Field[] {
   return loginChecksAt(context, path).map((check) => ({

@@ -37,9 +37,6 @@ import { describeUnsupportedKeys } from '../../../src/core/reasons/unsupported-n
 import type { ResultEntry } from '../../../src/core/result/schema.ts';
 import { describeDuration } from '../../../src/core/time.ts';
 import type { Secret } from '../../../src/engine/permissions/visible-secrets.ts';
-import { readMaxLifetimeMs } from '../../../src/features/rotation/kinds/dynamic-role.ts';
-import { describeExpiry } from '../../../src/features/rotation/kinds/dynamic-role-cards.ts';
-import { describePolicyStart } from '../../../src/features/rotation/schedule/policy-cards.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
 import { historyOf } from '../../../src/keys/metadata/history.ts';
 import { locationLabels, readLocations, type StoredLocation } from '../../../src/keys/metadata/locations.ts';
@@ -49,6 +46,9 @@ import { readVerifiedVersion, readVersionRecords } from '../../../src/keys/metad
 import { inputsAt } from '../../../src/keys/selection/missing.ts';
 import { findLeaves, readKeyTree } from '../../../src/keys/selection/nested.ts';
 import { keysNamedByReaders } from '../../../src/keys/selection/select.ts';
+import { readMaxLifetimeMs } from '../../../src/workflows/rotation/kinds/dynamic-role.ts';
+import { describeExpiry } from '../../../src/workflows/rotation/kinds/dynamic-role-cards.ts';
+import { describePolicyStart } from '../../../src/workflows/rotation/schedule/policy-cards.ts';
 
 export interface PathStatus {
   /** The full path, such as `kv/media/jellyfin`. */

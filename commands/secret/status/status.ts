@@ -3,15 +3,16 @@
 import { z } from 'zod';
 import { noteSyncOutages } from '../../../src/changes/delivery/plan/outages.ts';
 import { readActiveUser } from '../../../src/changes/holders/active-user.ts';
+import type { Answer, Card } from '../../../src/core/cards/card.ts';
 import { isKnownError } from '../../../src/core/errors.ts';
+import type { Certificate } from '../../../src/core/ports/certificates.ts';
 import { findSecretOrCertificate } from '../../../src/engine/permissions/visible-certificates.ts';
-import { showCertificate } from '../../../src/features/certificates/status-cards.ts';
-import { readWorkOn } from '../../../src/features/overview/open-work.ts';
-import { secretsAwaitingValues } from '../../../src/features/proposals/stored-proposals.ts';
-import { workFacts } from '../../../src/features/todo/wording.ts';
 import { secretTarget } from '../../../src/interfaces/dispatcher/arguments/schemas.ts';
-import { defineCommand } from '../../../src/interfaces/dispatcher/command.ts';
+import { commandPart, defineCommand } from '../../../src/interfaces/dispatcher/command.ts';
 import { uncheckedLines } from '../../../src/interfaces/dispatcher/signed-state.ts';
+import { secretsAwaitingValues } from '../../../src/workflows/proposals/stored-proposals.ts';
+import { readWorkOn } from '../../../src/workflows/todo/open-work.ts';
+import { workFacts } from '../../../src/workflows/todo/wording.ts';
 import { awaitingValueCard, jsonPartsOf, statusCard, visibleSecret } from './cards.ts';
 import { certificateFacts, statusFacts, unsignedSources } from './facts.ts';
 import { takeInventory } from './inventory.ts';
@@ -19,7 +20,6 @@ import { readLastCopies, withLastCopies } from './last-copies.ts';
 import { loginHolders, loginTestFacts } from './logins.ts';
 import { readDynamicRole, readPath, readStaticRole } from './reads.ts';
 import { findUnmetReferences } from './references.ts';
-import { unreadStatus } from './unread.ts';
 import { issuerFacts, whileBeingChecked, withWork } from './work.ts';
 
 const schema = z.object({ target: secretTarget() });
@@ -27,6 +27,14 @@ const schema = z.object({ target: secretTarget() });
 declare module '../../../src/core/cards/bot-command.ts' {
   interface CommandArguments {
     'secret status': z.input<typeof schema>;
+  }
+}
+
+declare module '../../../src/interfaces/dispatcher/command.ts' {
+  interface CommandParts {
+    showCertificate(context: CommandContext, certificate: Certificate): Promise<Card>;
+    /** Answers about a name that no secret has. `error` is what the search threw, and is rethrown if there is no answer. */
+    unreadStatus(context: CommandContext, target: string, error: unknown): Promise<Answer>;
   }
 }
 
@@ -49,11 +57,11 @@ export const status = defineCommand({
     const found = await findSecretOrCertificate(context, target, 'read', () =>
       context.secrets.find(target, 'read'),
     ).catch((error: unknown) => ({ error }));
-    if ('error' in found) return unreadStatus(context, target, found.error);
+    if ('error' in found) return commandPart(context, 'unreadStatus')(context, target, found.error);
     if ('certificate' in found) {
       const { certificate } = found;
       return {
-        card: await showCertificate(context, certificate),
+        card: await commandPart(context, 'showCertificate')(context, certificate),
         facts: () => certificateFacts(certificate),
       };
     }

@@ -5,18 +5,6 @@ import { describeExpiryDate } from '../../../src/core/expiry-date.ts';
 import type { IssuerEntry } from '../../../src/core/ports/issuers.ts';
 import type { ResultFacts } from '../../../src/core/result/schema.ts';
 import type { Secret } from '../../../src/engine/permissions/visible-secrets.ts';
-import {
-  dismissAction,
-  mayWorkOn,
-  nextActions,
-  stopReminderActions,
-} from '../../../src/features/todo/actions.ts';
-import { workLines } from '../../../src/features/todo/cards.ts';
-import type { WorkItem } from '../../../src/features/todo/items.ts';
-import { kindsOfWork, type WorkKind } from '../../../src/features/todo/kinds.ts';
-import { distinctProblems, findBlocker } from '../../../src/features/todo/problems.ts';
-import type { WorkList } from '../../../src/features/todo/read.ts';
-import { renewalLinks, workLabel, workSubject } from '../../../src/features/todo/wording.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
 import { type CatalogPath, gapLines } from '../../../src/keys/catalog/catalog.ts';
 import { historyOf } from '../../../src/keys/metadata/history.ts';
@@ -24,6 +12,18 @@ import { readValueRecords } from '../../../src/keys/metadata/values/records.ts';
 import { readRenewalLink } from '../../../src/keys/metadata/values/renewal-links.ts';
 import { issuerEntriesAt } from '../../../src/keys/selection/issuer-entries.ts';
 import { loginCheckAuthor } from '../../../src/keys/state/facts.ts';
+import {
+  dismissAction,
+  mayWorkOn,
+  nextActions,
+  stopReminderActions,
+} from '../../../src/workflows/todo/actions.ts';
+import { workLines } from '../../../src/workflows/todo/cards.ts';
+import type { WorkItem } from '../../../src/workflows/todo/items.ts';
+import { kindsOfWork, type WorkKind } from '../../../src/workflows/todo/kinds.ts';
+import { distinctProblems, findBlocker } from '../../../src/workflows/todo/problems.ts';
+import type { WorkList } from '../../../src/workflows/todo/read.ts';
+import { renewalLinks, workLabel, workSubject } from '../../../src/workflows/todo/wording.ts';
 import { loginFields } from './logins.ts';
 
 export function withWork(

@@ -11,12 +11,12 @@ import {
   scopeParts,
 } from '../../../src/engine/permissions/freeze-scope.ts';
 import type { RejectedRecord } from '../../../src/engine/records/rejected.ts';
-import { thawCommand, unreadableRemedy } from '../../../src/features/freeze/frozen-error.ts';
-import type { Freeze, FreezeStatus, Thawed } from '../../../src/features/freeze/state.ts';
-import { freezeLine } from '../../../src/features/freeze/status-lines.ts';
-import { unsignedFreezeLines } from '../../../src/features/freeze/unsigned-freezes.ts';
-import { visibleFreezes } from '../../../src/features/freeze/visible-freezes.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
+import { thawCommand, unreadableRemedy } from '../../../src/workflows/freeze/frozen-error.ts';
+import type { Freeze, FreezeStatus, Thawed } from '../../../src/workflows/freeze/state.ts';
+import { freezeLine } from '../../../src/workflows/freeze/status-lines.ts';
+import { unsignedFreezeLines } from '../../../src/workflows/freeze/unsigned-freezes.ts';
+import { visibleFreezes } from '../../../src/workflows/freeze/visible-freezes.ts';
 
 /** Whether two freezes may cover the same secret. Every scope starts with a namespace or a namespace pattern. */
 export function overlaps(one: FreezeScope, other: FreezeScope): boolean {

@@ -5,7 +5,7 @@ import type { Card } from '../../../src/core/cards/card.ts';
 import { commandExample } from '../../../src/core/cards/message.ts';
 import { isKnownError } from '../../../src/core/errors.ts';
 import { count } from '../../../src/core/text.ts';
-import { readinessSteps } from '../../../src/features/recovery/readiness.ts';
+import { readinessSteps } from '../../../src/features/snapshots/readiness.ts';
 import { defineCommand } from '../../../src/interfaces/dispatcher/command.ts';
 import { combineVaultCards, selectVaults, vaultArgument } from '../select-vaults.ts';
 import { readinessCard } from './cards.ts';

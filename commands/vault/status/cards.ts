@@ -14,16 +14,16 @@ import type { RaftPeer, RaftStatus, Replica, VaultSession } from '../../../src/c
 import { isLoginFault } from '../../../src/core/ports/vault-health.ts';
 import { count } from '../../../src/core/text.ts';
 import { describeDuration } from '../../../src/core/time.ts';
-import { joinNames } from '../../../src/features/incidents/incident.ts';
-import { expiryLine } from '../../../src/features/incidents/link/cards.ts';
-import { instructions, lastCheckLines } from '../../../src/features/incidents/seal/cards.ts';
-import { nextRefreshes } from '../../../src/features/incidents/seal/next-refreshes.ts';
-import { isWorking, needsUnsealKeys } from '../../../src/features/incidents/seal/state.ts';
+import { joinNames } from '../../../src/workflows/health/incident.ts';
+import { instructions, lastCheckLines } from '../../../src/workflows/health/instructions.ts';
+import { nextRefreshes } from '../../../src/workflows/health/next-refreshes.ts';
+import { isWorking, needsUnsealKeys } from '../../../src/workflows/health/seal-state.ts';
 import {
   describeImpact,
   describeOutage,
   describeProblem,
-} from '../../../src/features/incidents/seal/wording.ts';
+  expiryLine,
+} from '../../../src/workflows/health/wording.ts';
 import {
   areAllFailing,
   findRaftProblems,

@@ -12,8 +12,8 @@ import type {
   VaultSession,
 } from '../../../src/core/ports/vault.ts';
 import { isLoginFault } from '../../../src/core/ports/vault-health.ts';
-import { isWorking } from '../../../src/features/incidents/seal/state.ts';
-import { describeOutage } from '../../../src/features/incidents/seal/wording.ts';
+import { isWorking } from '../../../src/workflows/health/seal-state.ts';
+import { describeOutage } from '../../../src/workflows/health/wording.ts';
 
 export function isBroken({ ready }: Store): boolean {
   return ready.status !== 'True';

@@ -5,15 +5,15 @@ import type { Action, Card, Text } from '../../../src/core/cards/card.ts';
 import { type Replica, unsealCommand } from '../../../src/core/ports/vault.ts';
 import { migrationAdvice } from '../../../src/core/ports/vault-nodes.ts';
 import { plural } from '../../../src/core/text.ts';
-import { joinNames } from '../../../src/features/incidents/incident.ts';
-import { instructions } from '../../../src/features/incidents/seal/cards.ts';
-import { canBeUnsealed, needsUnsealKeys } from '../../../src/features/incidents/seal/state.ts';
+import { joinNames } from '../../../src/workflows/health/incident.ts';
+import { instructions } from '../../../src/workflows/health/instructions.ts';
+import { canBeUnsealed, needsUnsealKeys } from '../../../src/workflows/health/seal-state.ts';
 import {
   describeOutage,
   describeProblem,
   describeReplica,
   describeShares,
-} from '../../../src/features/incidents/seal/wording.ts';
+} from '../../../src/workflows/health/wording.ts';
 
 /** Red if Vault can't serve secrets, as in the alert. */
 function stateOf(all: readonly Replica[]): Card['state'] {

@@ -6,9 +6,9 @@ import { targetCommandsInCard } from '../../../src/core/cards/commands.ts';
 import { ChatelaineError } from '../../../src/core/errors.ts';
 import type { Replica } from '../../../src/core/ports/vault.ts';
 import { quote } from '../../../src/core/sanitize.ts';
-import { canBeUnsealed, needsUnsealKeys } from '../../../src/features/incidents/seal/state.ts';
-import { sealedNamespaceOf } from '../../../src/features/incidents/seal/wording.ts';
 import { defineCommand } from '../../../src/interfaces/dispatcher/command.ts';
+import { canBeUnsealed, needsUnsealKeys } from '../../../src/workflows/health/seal-state.ts';
+import { sealedNamespaceOf } from '../../../src/workflows/health/wording.ts';
 import { combineVaultCards, selectVaults, vaultArgument } from '../select-vaults.ts';
 import { autoUnsealCard, guideCard, namespaceCard, nothingToUnseal } from './cards.ts';
 

@@ -3,10 +3,11 @@
 import type { Call } from '../../core/async/call.ts';
 import { isRecoverable } from '../../core/async/interruption.ts';
 import { databaseKinds } from '../../core/ports/databases.ts';
-import type { Topology } from '../../core/ports/topology.ts';
+import type { OwnTopology, Topology } from '../../core/ports/topology.ts';
 import { describeSkippedPaths } from '../../core/reasons/unsupported-names.ts';
 import { count } from '../../core/text.ts';
 import { listIfInstalled } from '../clients/kubernetes/list.ts';
+import { readOnlySend } from '../clients/kubernetes/read-only.ts';
 import type { Send } from '../clients/kubernetes/request.ts';
 import { type ResourceKind, resources } from '../clients/kubernetes/resources.ts';
 import { configMapsOf, readConfigMap, readPodOwner, toApp } from './apps.ts';
@@ -68,4 +69,8 @@ export async function readTopology(send: Send, vault: VaultAccess, call: Call): 
     unseen: unseen.toSorted(),
     isClusterPartial,
   };
+}
+
+export function ownTopology(send: Send, vault: Omit<VaultAccess, 'listKeys'>, folder?: string): OwnTopology {
+  return { folder, read: (listKeys, call) => readTopology(readOnlySend(send), { ...vault, listKeys }, call) };
 }

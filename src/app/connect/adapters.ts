@@ -18,18 +18,10 @@ import type { OwnLoginRestore } from '../../changes/operations/restore/write.ts'
 import type { Clock } from '../../core/clock.ts';
 import { ChatelaineError } from '../../core/errors.ts';
 import type { Log } from '../../core/log.ts';
-import type { ClusterName } from '../../core/names/names.ts';
-import { defaultSecretPath, fillSecretPath } from '../../core/names/path-templates.ts';
-import { defaultView, type ViewName } from '../../core/ports/fleet.ts';
+import type { OwnTopology } from '../../core/ports/topology.ts';
 import { restoreCronJob } from '../../core/ports/worker-job.ts';
 import { isAppType } from '../../core/presets/changes.ts';
-import type { RecordStore } from '../../engine/records/records.ts';
-import type { Discover } from '../../features/discovery/discover.ts';
-import { deletedPathRecords } from '../../features/proposals/deleted-paths.ts';
-import { createManifests } from '../../features/proposals/manifests/plan/plan.ts';
-import { proposalRecords } from '../../features/proposals/proposal.ts';
-import type { ManifestServices, ProposalServices } from '../../features/proposals/services.ts';
-import { gitopsOf, layoutOf } from '../../setup/config/fleet-layout.ts';
+import type { ServiceSource } from '../../features/feature.ts';
 import type { LoadedConfiguration } from '../../setup/config/load.ts';
 import type { ClusterEntry } from '../../setup/config/schema/clusters.ts';
 import type { Configuration } from '../../setup/config/schema/schema.ts';
@@ -55,7 +47,7 @@ export interface StartOptions {
 export interface OwnAccess {
   readonly connection: Connection;
   readonly openVault: (section: VaultSection) => VaultAdapter;
-  readonly discover: Discover;
+  readonly topology: OwnTopology;
   /** Asked before each write. Without `--own-login` it is absent, and the credentials are only used to read. */
   readonly mayWrite?: (() => boolean) | undefined;
 }
@@ -177,90 +169,6 @@ function clusterAccess(kubernetes: Configuration['kubernetes'] | ClusterEntry): 
   };
 }
 
-/** The timeout for fetching the schema of one Kubernetes kind. */
-const schemaTimeoutMs = 15_000;
-
-/**
- * Creates the services that commands need to propose changes as pull requests. Returns undefined if no Git host is
- * configured.
- */
-export function createProposalServices(
-  { loaded, clock, version }: StartOptions,
-  { git, clusterOf, records }: ProposalParts,
-): ProposalServices | undefined {
-  const { configuration } = loaded;
-  if (git === undefined || configuration.git === undefined) return undefined;
-  const { people, approval, labels, expiryDays, graceDays } = configuration.git;
-  const fleet = layoutOf(configuration);
-  const shared = {
-    encrypter: createEncrypter({ random: randomBytes, clock }),
-    proposals: proposalRecords(records),
-    deletedPaths: deletedPathRecords(records),
-    people: new Map(Object.entries(people)),
-    groups: configuration.groups,
-    approval,
-    labels,
-    expiryDays,
-    graceDays,
-    generatedBy: `Chatelaine ${version}`,
-  };
-  const known = new Map<string, ProposalServices>();
-  function inView(view: ViewName): ProposalServices {
-    const { vault, mount, focus } = view;
-    const key = JSON.stringify([vault, mount, focus]);
-    const services = known.get(key) ?? {
-      ...shared,
-      ...createManifestServices(configuration, clusterOf, view),
-      inView,
-    };
-    known.set(key, services);
-    return services;
-  }
-  return inView(defaultView(fleet));
-}
-
-interface ProposalParts {
-  readonly git: GitAdapter | undefined;
-  readonly clusterOf: (name: ClusterName | undefined, mount: ViewName) => KubernetesAdapter;
-  readonly records: RecordStore;
-}
-
-/** The services that depend on a cluster's settings, stores and schemas. */
-export function createManifestServices(
-  configuration: Configuration,
-  clusterOf: ProposalParts['clusterOf'],
-  view: ViewName,
-): ManifestServices {
-  const { focus, mount } = view;
-  const gitops = gitopsOf(configuration, focus);
-  const layout = layoutOf(configuration);
-  const { store } = gitops;
-  const storesOf = (each: ViewName) => clusterOf(focus, each).secretSync.stores();
-  const mounts = layout.mounts.filter(({ clusters }) => focus === undefined || clusters.includes(focus));
-  const hasStore = (each: ViewName): boolean =>
-    storesOf(each).some(({ kind, name }) => kind === store.kind && name === store.name);
-  const settings = {
-    ...gitops,
-    mount,
-    stores: () => storesOf(view),
-    secretSync: () => clusterOf(focus, view).secretSync,
-    isStoreForOtherMount: () => mounts.length > 1 && !hasStore(view) && mounts.some(hasStore),
-  };
-  return {
-    manifests: createManifests(settings, (kind) =>
-      clusterOf(focus, view).schemaOf(kind, {
-        signal: AbortSignal.timeout(schemaTimeoutMs),
-        requestId: 'schema',
-      }),
-    ),
-    pathFor: (target) => fillSecretPath(gitops.secretPath ?? defaultSecretPath, target),
-    learnsPaths: gitops.secretPath === undefined,
-    store,
-    view,
-    fleet: layout,
-  };
-}
-
 /** Opens an entry of `vaults`, or the main Vault if `other` is undefined. Makes no call yet. Throws config-invalid. */
 export function openVault(
   { loaded, clock, log, own }: StartOptions,
@@ -285,4 +193,12 @@ export function openVault(
     namespace,
     caFile,
   });
+}
+
+export function serviceSourceOf(
+  { loaded, clock, version }: StartOptions,
+  parts: Pick<ServiceSource, 'records' | 'clusterOf'>,
+): ServiceSource {
+  const encrypter = createEncrypter({ random: randomBytes, clock });
+  return { ...parts, configuration: loaded.configuration, version, encrypter };
 }

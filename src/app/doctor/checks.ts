@@ -11,22 +11,22 @@ import { createStoredRecordInspector } from '../../engine/doctor.ts';
 import type { Operation } from '../../engine/operation.ts';
 import { permissionsFrom } from '../../engine/permissions/check-permission.ts';
 import type { RecordStore } from '../../engine/records/records.ts';
-import { createDataLossCheck } from '../../features/incidents/data/doctor.ts';
-import { proposalRecords } from '../../features/proposals/proposal.ts';
-import { secretsAwaitingValues } from '../../features/proposals/stored-proposals.ts';
+import type { DoctorSource } from '../../features/feature.ts';
 import { createSlackDoctorCheck } from '../../interfaces/slack/doctor.ts';
 import { isListening } from '../../interfaces/web/listen.ts';
 import { webhookPath } from '../../interfaces/web/webhook.ts';
 import { createConfigurationDoctorCheck } from '../../setup/config/doctor.ts';
-import { gitopsOf, layoutOf } from '../../setup/config/fleet-layout.ts';
+import { layoutOf } from '../../setup/config/fleet-layout.ts';
 import type { LoadedConfiguration } from '../../setup/config/load.ts';
 import type { SecretSource } from '../../setup/config/schema/fields.ts';
 import type { VaultSection } from '../../setup/config/schema/vault.ts';
-import { createOldRecordDoctorCheck } from '../../setup/migration/doctor.ts';
+import { createDataLossCheck } from '../../workflows/lost-data/doctor.ts';
+import { proposalRecords } from '../../workflows/proposals/proposal.ts';
+import { secretsAwaitingValues } from '../../workflows/proposals/stored-proposals.ts';
 import type { StartOptions } from '../connect/adapters.ts';
 import type { FleetConnections } from '../connect/fleet.ts';
 import { proxyFor, slackProxyOptions } from '../connect/proxy.ts';
-import { pathConventionCheck } from './conventions.ts';
+import { features } from '../features.ts';
 import { type AwaitingValues, fleetChecks, namespacesOfFleet, vaultLookups } from './fleet.ts';
 import { issuerChecks } from './issuers.ts';
 import { recordChecks } from './record-checks.ts';
@@ -87,14 +87,22 @@ export function createDoctorChecks(
           createStoredRecordInspector(records, recordChecks(parts.kinds)),
           createDataLossCheck(records, layout),
         ]),
-    ...(records === undefined || kubernetes === undefined
-      ? []
-      : [createOldRecordDoctorCheck(records, permissionsFrom(loaded.grants, kubernetes))]),
     ...(git === undefined ? [] : [git.inspector(webhookCheckOptions(loaded, connectionCount !== undefined))]),
-    ...(git === undefined || kubernetes === undefined
-      ? []
-      : [pathConventionCheck(kubernetes, git.gitHost, gitopsOf(configuration).secretPath)]),
+    ...features.flatMap(({ doctorChecks }) => doctorChecks?.(doctorSourceOf(loaded, parts)) ?? []),
   ];
+}
+
+function doctorSourceOf(
+  { configuration, grants }: LoadedConfiguration,
+  { kubernetes, records, git }: Adapters,
+): DoctorSource {
+  const ownCluster = kubernetes && {
+    cluster: kubernetes.cluster,
+    secretSync: kubernetes.secretSync,
+    permissions: permissionsFrom(grants, kubernetes),
+    waitForCaches: (call: Call) => kubernetes.objects.waitForCaches(call),
+  };
+  return { configuration, records, gitHost: git?.gitHost, ownCluster };
 }
 
 /** For a fleet of one, `chatelaine doctor` connects to the Vault and to the cluster separately. */

@@ -2,8 +2,8 @@
 
 import { Gauge, type Registry } from 'prom-client';
 import { vaultFaultCauses } from '../../core/ports/vault-health.ts';
-import type { ObservedReplica } from '../../features/incidents/seal/state.ts';
-import type { Readings } from '../watchers/watcher.ts';
+import type { Readings } from '../../features/tasks.ts';
+import type { ObservedReplica } from '../../workflows/health/seal-state.ts';
 
 export interface FleetState {
   readonly readings: Readings;

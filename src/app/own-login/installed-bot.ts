@@ -8,7 +8,7 @@ import { formatObjectName } from '../../core/names/names.ts';
 import type { DispatchRequest } from '../../interfaces/dispatcher/dispatcher-interface.ts';
 import { typedCommand } from '../../interfaces/dispatcher/help.ts';
 import { quoteForShell, splitMarkup } from '../../interfaces/terminal/shell-commands.ts';
-import { installedCli, releaseName } from '../../setup/init/release.ts';
+import { installedCli, releaseName } from '../../setup/release.ts';
 
 export interface BotSearch {
   readonly surveyor: Pick<Surveyor, 'installedBot'>;

@@ -2,8 +2,8 @@
 
 import { ChatelaineError } from '../../core/errors.ts';
 import type { PlanAction, PlanStep } from '../../core/plan.ts';
-import { isBatchTarget } from '../../features/rotation/rotate-target.ts';
 import { worksWithOwnLogin } from '../../interfaces/terminal/own-login.ts';
+import { isBatchTarget } from '../../workflows/rotation/rotate-target.ts';
 
 /** Those of a request, or of a button. */
 type Arguments = Readonly<Record<string, unknown>>;

@@ -11,7 +11,7 @@ import type { VaultStore } from '../../core/ports/survey.ts';
 import type { ResultFacts } from '../../core/result/schema.ts';
 import { oneLine } from '../../core/sanitize.ts';
 import { worksReadOnly } from '../../interfaces/terminal/read-only-commands.ts';
-import { installedCli } from '../../setup/init/release.ts';
+import { installedCli } from '../../setup/release.ts';
 import { describeIgnoredVariables } from '../connect/ignored-variables.ts';
 import { readOwnAddress } from '../connect/vault-cli.ts';
 import { isForOwnLogin } from '../own-login/supported.ts';

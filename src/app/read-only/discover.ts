@@ -7,7 +7,7 @@ import { trimSlashes } from '../../core/text.ts';
 import { permissionNames } from '../../engine/permissions/permissions.ts';
 import type { LoadedConfiguration } from '../../setup/config/load.ts';
 import { Configuration } from '../../setup/config/schema/schema.ts';
-import { countPaths, findOtherMounts, sharesVault } from '../../setup/init/stores/mounts.ts';
+import { countPaths, findOtherMounts, sharesVault } from '../../setup/store-mounts.ts';
 
 /** What the user's shell says about Vault. */
 export interface OwnVault {

@@ -5,6 +5,7 @@ import { absentVault } from '../../adapters/clients/vault/absent.ts';
 import type { OwnToken } from '../../adapters/clients/vault/auth.ts';
 import { connectVault, type VaultOptions } from '../../adapters/clients/vault/connect.ts';
 import { openSurveyor, type Surveyor } from '../../adapters/cluster/survey.ts';
+import { ownTopology } from '../../adapters/topology/topology.ts';
 import { ChatelaineError } from '../../core/errors.ts';
 import type { OperationSurface } from '../../core/ports/surface.ts';
 import { oneLine } from '../../core/sanitize.ts';
@@ -12,17 +13,16 @@ import type { Dispatcher } from '../../interfaces/dispatcher/dispatcher-interfac
 import type { CliOptions } from '../../interfaces/terminal/command-line.ts';
 import { mountsOf } from '../../setup/config/fleet-layout.ts';
 import { url } from '../../setup/config/schema/fields.ts';
-import { sharesVault } from '../../setup/init/stores/mounts.ts';
+import { sharesVault } from '../../setup/store-mounts.ts';
 import type { TerminalRunner } from '../assemble.ts';
 import type { OwnAccess, StartOptions } from '../connect/adapters.ts';
 import { withIgnoredVariables } from '../connect/ignored-variables.ts';
 import { findKubeconfig } from '../connect/own-kubeconfig.ts';
 import { readOwnAddress, readOwnSetting, readOwnToken } from '../connect/vault-cli.ts';
-import { discoverKeys } from '../discover-keys.ts';
+import { findInstallation } from '../features.ts';
 import { isForOwnLogin } from '../own-login/supported.ts';
 import { type Assumptions, withAssumptions } from './answers.ts';
 import { discover, needsReads } from './discover.ts';
-import { findBotNamespace } from './installed.ts';
 import { prepareNetwork } from './network.ts';
 
 export interface ReadOnlyOptions
@@ -107,7 +107,7 @@ export async function openOwnAccess(
     const assumed = {
       ...found,
       context,
-      botNamespace: () => findBotNamespace(options.folder),
+      botNamespace: () => findInstallation(options.folder),
       address,
       hasToken: token !== undefined,
       describeConnection,
@@ -118,14 +118,11 @@ export async function openOwnAccess(
         connection,
         openVault,
         mayWrite,
-        discover(listKeys, call) {
-          const ours = stores.filter((each) => sharesVault(each, found.store));
-          return discoverKeys(
-            surveyor.send,
-            { stores: ours, now: options.clock.now(), listKeys, folder: options.folder },
-            call,
-          );
-        },
+        topology: ownTopology(
+          surveyor.send,
+          { stores: stores.filter((each) => sharesVault(each, found.store)), now: options.clock.now() },
+          options.folder,
+        ),
       },
       surveyor,
       network,

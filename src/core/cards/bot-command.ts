@@ -11,7 +11,12 @@ export interface CommandArguments {
   'vault help': object;
 }
 
-export type CommandName = keyof CommandArguments;
+/** The commands of a feature that other code suggests. That code must also compile without the feature. */
+type FeatureCommand = 'secret classify' | 'secret remove' | 'vault readiness' | 'vault snapshot';
+
+export type CommandName = keyof CommandArguments | FeatureCommand;
+
+type ArgumentsOf<Name> = Name extends keyof CommandArguments ? CommandArguments[Name] : Arguments;
 
 /** The arguments that are written without a flag, in the order in which they appear on a command line. */
 export const positionalArguments = [
@@ -38,7 +43,7 @@ type Suggested<Value> = Value extends boolean | undefined
 
 /** Any argument can be left out, because Slack asks for a missing one in a form. */
 export type SuggestedArguments<Name extends CommandName> = {
-  readonly [Key in keyof CommandArguments[Name]]?: Suggested<CommandArguments[Name][Key]>;
+  readonly [Key in keyof ArgumentsOf<Name>]?: Suggested<ArgumentsOf<Name>[Key]>;
 } & { readonly help?: true; readonly dryRun?: boolean };
 
 /** A command with its slash, under its default name, which may differ from its name in Slack. */

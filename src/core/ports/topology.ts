@@ -1,5 +1,6 @@
 /** Which apps get which keys, and how the apps reach each other. Only the CLI reads this, with the user's kubeconfig. */
 
+import type { Call } from '../async/call.ts';
 import type { KeyName, VaultPath } from '../names/names.ts';
 
 export interface Topology {
@@ -136,4 +137,15 @@ export function markParts(parts: Parts): {
     partsOf: (piece) =>
       piece.split('\uE000').flatMap((each, at) => (at % 2 === 0 ? each || [] : (parts[Number(each)] ?? []))),
   };
+}
+
+/** Returns the names of a path's keys, or undefined if Vault doesn't say. */
+export type ListKeys = (mount: string, path: VaultPath) => Promise<readonly KeyName[] | undefined>;
+
+/** The cluster as a person sees it with their own kubeconfig. */
+export interface OwnTopology {
+  /** A directory in the clone of the cluster's repository. */
+  readonly folder?: string | undefined;
+  /** Throws the cluster's errors if the ExternalSecrets can't be listed. */
+  read(listKeys: ListKeys | undefined, call: Call): Promise<Topology>;
 }

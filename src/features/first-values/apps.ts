@@ -6,6 +6,7 @@ import type { SecretSync, SyncedSecret } from '../../core/ports/secret-sync.ts';
 import { runsPods, type Workloads } from '../../core/ports/workloads.ts';
 import { uniqueBy } from '../../core/unique-by.ts';
 import { pathsOf } from '../../engine/permissions/visible-secrets.ts';
+import { isFailingSecret } from '../../keys/selection/missing.ts';
 
 export interface AppPorts {
   readonly secretSync: Pick<SecretSync, 'externalSecrets' | 'readersOf'>;
@@ -17,15 +18,6 @@ export type AppSecrets = readonly [SyncedSecret, ...SyncedSecret[]];
 
 export function hasNeverSynced({ syncedResourceVersion, refreshTime }: SyncedSecret): boolean {
   return !syncedResourceVersion && refreshTime === undefined;
-}
-
-/** With `deletionPolicy: Delete`, External Secrets reports a missing value as a successful sync. */
-export function isFailingSecret({ ready }: SyncedSecret): boolean {
-  return ready.status === 'False' || ready.reason === 'SecretDeleted';
-}
-
-export function mayLackValues(secret: SyncedSecret): boolean {
-  return isFailingSecret(secret) || secret.skipsMissing === true;
 }
 
 /** An extract syncs whatever keys the path has, so only a workload shows that one is missing. */

@@ -15,8 +15,8 @@ import { type WalkGap, walkMount } from '../../keys/catalog/walk-mount.ts';
 import { issuerEntriesAt } from '../../keys/selection/issuer-entries.ts';
 import { loginChecksAt } from '../../keys/selection/login-checks.ts';
 import { readKeyTree } from '../../keys/selection/nested.ts';
-import { proposalRecords } from '../proposals/proposal.ts';
-import { mayBeInMount } from '../proposals/views.ts';
+import { proposalRecords } from '../../workflows/proposals/proposal.ts';
+import { mayBeInMount } from '../../workflows/proposals/views.ts';
 import { lastReadersOf, type PathMemory } from './last-readers.ts';
 
 export type UnreadSource = View & {

@@ -5,14 +5,14 @@ import { isRecoverable } from '../../core/async/interruption.ts';
 import { isKnownError } from '../../core/errors.ts';
 import { formatObjectName, type VaultPath } from '../../core/names/names.ts';
 import { dayMs } from '../../core/time.ts';
+import { weeklySlot } from '../../core/weekly-slot.ts';
 import { deletionOf } from '../../engine/gate.ts';
 import { everyWhileLeading, type Loop } from '../../engine/loops.ts';
 import type { PassGate, View } from '../../engine/operation.ts';
 import type { StoredRecord } from '../../engine/records/records.ts';
 import { cardInView } from '../../engine/views.ts';
-import { findBlockingFreeze } from '../freeze/state.ts';
-import { type ReminderOptions, reminderTimeoutMs } from '../todo/reminder/reminder.ts';
-import { weeklySlot } from '../todo/reminder/slot.ts';
+import { findBlockingFreeze } from '../../workflows/freeze/state.ts';
+import { type MountTaskOptions, mountTaskTimeoutMs } from '../../workflows/todo/task-options.ts';
 import { findReasonToKeep, vendorKeysOf } from './advice.ts';
 import { type AdvisedPath, unreadReminderCard } from './cards.ts';
 import {
@@ -26,7 +26,7 @@ import { lastReadersOf, type PathMemory, trackReaders, trimToRecord } from './la
 
 interface Options
   extends Pick<
-    ReminderOptions,
+    MountTaskOptions,
     'records' | 'freezes' | 'surface' | 'place' | 'weekly' | 'role' | 'clock' | 'log'
   > {
   readonly ports: View;
@@ -60,7 +60,7 @@ export class UnreadWatch {
     return everyWhileLeading(this.#options, {
       name: 'unread paths',
       everyMs: 10_000,
-      timeoutMs: reminderTimeoutMs,
+      timeoutMs: mountTaskTimeoutMs,
       isLeader: () => this.#options.role() === 'leader',
       forget: () => this.#forget(),
       work: (call) => this.check(call),

@@ -9,21 +9,39 @@ import type { PlanStep } from '../../core/plan.ts';
 import type { DoctorCheck } from '../../core/ports/doctor.ts';
 import type { Stage, ViewName } from '../../core/ports/fleet.ts';
 import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
+import type { OwnTopology } from '../../core/ports/topology.ts';
 import type { Fleet, PassedPlan, PlannedWork, RequestContext } from '../../engine/operation.ts';
 import type { Permission } from '../../engine/permissions/permissions.ts';
 import type { RecordStore } from '../../engine/records/records.ts';
-import type { Discover } from '../../features/discovery/discover.ts';
-import type { Freezes } from '../../features/freeze/store.ts';
-import type { VaultLosses } from '../../features/incidents/data/open-losses.ts';
-import type { ManifestServices, ProposalServices } from '../../features/proposals/services.ts';
-import type { Recovery } from '../../features/recovery/readiness.ts';
 import type { MetadataCache } from '../../keys/catalog/metadata-cache.ts';
 import type { ValueRequests } from '../../keys/values/request.ts';
+import type { Freezes } from '../../workflows/freeze/store.ts';
+import type { Guards } from '../../workflows/gate/guard.ts';
+import type { Recovery } from '../../workflows/health/confirmations.ts';
+import type { VaultLosses } from '../../workflows/lost-data/open-losses.ts';
+import type { ManifestServices, ProposalServices } from '../../workflows/proposals/services.ts';
+import type { TodoSource } from '../../workflows/todo/items.ts';
 import type { RawArguments } from './arguments/raw.ts';
 import { isDryRun, planFlags } from './plan/flags.ts';
 import { answerEachStage } from './routing/stage-answers.ts';
 
+/** What shared commands get from features. Each command declares its own entries, as for `CommandArguments`. */
+export interface CommandParts {}
+
+/** Throws if no feature has the part, which a complete build rules out. */
+export function commandPart<Name extends keyof CommandParts>(
+  { commandParts }: CommandContext,
+  name: Name,
+): CommandParts[Name] {
+  const part = commandParts[name];
+  if (part === undefined) throw new Error(`no feature has ${name}`);
+  return part;
+}
+
 export interface CommandContext extends RequestContext {
+  readonly commandParts: Partial<CommandParts>;
+  readonly guards: Guards;
+  readonly todoSources: readonly TodoSource[];
   /** Absent if the configuration names no Git host. */
   readonly gitops?: ProposalServices;
   /** Gives the conventions for new manifests if `gitops` is absent. */
@@ -39,7 +57,7 @@ export interface CommandContext extends RequestContext {
   readonly valueRequests?: ValueRequests;
   readonly valueFiles?: ValueFiles | undefined;
   /** Only in the CLI without a configuration file. */
-  readonly discover?: Discover | undefined;
+  readonly ownCluster?: OwnTopology | undefined;
   /** The Vault role name of each person, by Slack user ID. */
   readonly peopleInVault: Readonly<Record<string, RoleName>>;
   readonly inspectors: readonly DoctorCheck[];

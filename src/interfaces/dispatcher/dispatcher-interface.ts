@@ -7,7 +7,7 @@ import type { ErrorCode } from '../../core/errors.ts';
 import type { LinkState } from '../../core/link-state.ts';
 import type { Actor } from '../../core/names/names.ts';
 import type { ReplyTarget, StoredRequest } from '../../core/ports/surface.ts';
-import type { Homes } from '../../features/overview/home/home.ts';
+import type { Homes } from '../../workflows/review/home.ts';
 import type { RawArguments } from './arguments/raw.ts';
 import type { Command, FormContent } from './command.ts';
 
@@ -53,7 +53,7 @@ export interface Dispatcher {
   secretNamedIn(text: string, actor: Actor): string | undefined;
   /** Whether a one-time link still works. Throws if its Lease can't be read. */
   linkState(linkId: string, call: Call): Promise<LinkState>;
-  readonly homes: Homes;
+  readonly homes: Homes | undefined;
 }
 
 export type ParseResult =

@@ -24,8 +24,7 @@ import type { Operations } from '../../engine/operation.ts';
 import { type Secrets, secretsIn } from '../../engine/permissions/visible-secrets.ts';
 import { isFromTerminal } from '../../engine/records/signature.ts';
 import { requireSomewhere } from '../../engine/views.ts';
-import { HomePages } from '../../features/overview/home/home.ts';
-import { metadataCacheOf } from '../../keys/catalog/metadata-cache.ts';
+import type { HomeSection, Homes } from '../../workflows/review/home.ts';
 import { checkArguments } from './arguments/check.ts';
 import { findChoices } from './arguments/choices.ts';
 import { type ParseOptions, parseCommand, resolveArguments } from './arguments/parse.ts';
@@ -50,6 +49,8 @@ import { type BaseContext, contextFor } from './routing/request-views.ts';
 export interface DispatchOptions
   extends Omit<BaseContext, 'actor' | 'requestId' | 'replyTo' | 'call' | 'addNote' | 'confirmStart'> {
   readonly commands: readonly Command[];
+  readonly homeSections: readonly HomeSection[];
+  readonly openHomes?: ((options: DispatchOptions) => Homes) | undefined;
   /** The timeout for a command, in milliseconds. */
   readonly deadline?: number;
   readonly onEnd?: (ended: EndedCommand) => void;
@@ -100,10 +101,7 @@ export function createDispatcher(options: DispatchOptions): Dispatcher {
     },
     secretNamedIn: (text, actor) => findNamedSecret(text, secretsEverywhere(options, actor)),
     linkState: async (linkId, call) => (await options.valueRequests?.stateOf(linkId, call)) ?? 'expired',
-    homes: new HomePages({
-      ...options,
-      metadataCacheOf: (view) => metadataCacheOf({ ...options, ...view }),
-    }),
+    homes: options.openHomes?.(options),
     async receive({ command, rawArgs, actor, replyTo, deliveryId }) {
       const id = requestIdOf(deliveryId);
       const request = {

@@ -6,11 +6,15 @@ import { formatObjectName, KeyName, VaultPath } from '../../core/names/names.ts'
 import { everything, type Touched } from '../../engine/permissions/freeze-scope.ts';
 import type { Permission } from '../../engine/permissions/permissions.ts';
 import type { Secret } from '../../engine/permissions/visible-secrets.ts';
-import { frozenError } from '../../features/freeze/frozen-error.ts';
-import { findBlockingFreeze } from '../../features/freeze/state.ts';
-import type { Freezes } from '../../features/freeze/store.ts';
-import { type ChangeView, touchedInClusters, touchedInView } from '../../features/freeze/touched-clusters.ts';
 import { findSecretToChange, type PathContext } from '../../keys/selection/choose-path.ts';
+import { frozenError } from '../../workflows/freeze/frozen-error.ts';
+import { findBlockingFreeze } from '../../workflows/freeze/state.ts';
+import type { Freezes } from '../../workflows/freeze/store.ts';
+import {
+  type ChangeView,
+  touchedInClusters,
+  touchedInView,
+} from '../../workflows/freeze/touched-clusters.ts';
 import type { Command } from './command.ts';
 
 export interface FreezeCheckContext extends PathContext, ChangeView {

@@ -5,8 +5,8 @@
 
 import type { Text } from '../../core/cards/card.ts';
 import type { ResultFacts } from '../../core/result/schema.ts';
-import { freezeLines } from '../../features/freeze/status-lines.ts';
-import { type FreezeViewer, maySeeFreeze } from '../../features/freeze/visible-freezes.ts';
+import { freezeLines } from '../../workflows/freeze/status-lines.ts';
+import { type FreezeViewer, maySeeFreeze } from '../../workflows/freeze/visible-freezes.ts';
 import type { CommandContext } from './command.ts';
 
 const recordNames = {

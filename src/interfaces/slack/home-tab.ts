@@ -18,7 +18,7 @@ export async function openHome(
   acknowledger: Acknowledger,
 ): Promise<void> {
   const call: Call = { signal: context.signal, requestId: requestIdOf(person) };
-  await context.dispatcher.homes.opened(person, call).catch((error: unknown) => {
+  await context.dispatcher.homes?.opened(person, call).catch((error: unknown) => {
     context.log.warn({ reason: describeUnknown(error) }, 'an open home page is not kept up to date');
   });
   await acknowledger.acknowledge();
@@ -27,7 +27,7 @@ export async function openHome(
 
 /** Republishes the open pages whose content has changed. */
 export async function refreshHomes(context: SlackContext, call: Call): Promise<void> {
-  for (const home of await context.dispatcher.homes.recentlyOpened(call)) {
+  for (const home of (await context.dispatcher.homes?.recentlyOpened(call)) ?? []) {
     if (!call.signal.aborted) await publishHome(context, home, call);
   }
 }
@@ -58,7 +58,7 @@ async function publishHome(
 async function homeCards(context: SlackContext, person: string, call: Call): Promise<readonly Card[]> {
   try {
     const actor = await context.members.check({ user: person });
-    return await context.dispatcher.homes.cards(actor, { ...call, actor });
+    return (await context.dispatcher.homes?.cards(actor, { ...call, actor })) ?? [];
   } catch (error) {
     if (!isKnownError(error)) context.log.error({ reason: describeUnknown(error) }, 'home page not made');
     return [errorCard(isKnownError(error) ? error : internalError('building your Home tab'), call.requestId)];

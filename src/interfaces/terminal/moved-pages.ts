@@ -44,7 +44,7 @@ export const movedPages: ReadonlyMap<string, string> = new Map([
   ['login-checks.md#clients-of-a-server-that-runs-elsewhere', 'docs/login-checks.md#results'],
   ['own-login.md#if-the-command-is-interrupted', 'docs/own-login.md#change-a-secret'],
   ['repository-layout.md#a-central-argo-cd', 'docs/repository-layout.md#argo-cd'],
-  ['repository-layout.md#how-existing-files-are-found', 'src/features/proposals/README.md'],
+  ['repository-layout.md#how-existing-files-are-found', 'src/features/pull-requests/README.md'],
   ['repository-layout.md#how-the-bot-guesses', 'docs/repository-layout.md#where-new-files-go'],
   ['repository-layout.md#where-init-puts-the-bot', 'docs/init.md'],
   ['status.md#how-a-value-reaches-a-workload', 'docs/concepts.md'],

@@ -86,3 +86,12 @@ export async function findMissingKeys(
   }
   return listMissingKeys(secret, (path) => existing.get(path)) ?? (secret.hasUnknownInputs && []);
 }
+
+/** With `deletionPolicy: Delete`, External Secrets reports a missing value as a successful sync. */
+export function isFailingSecret({ ready }: SyncedSecret): boolean {
+  return ready.status === 'False' || ready.reason === 'SecretDeleted';
+}
+
+export function mayLackValues(secret: SyncedSecret): boolean {
+  return isFailingSecret(secret) || secret.skipsMissing === true;
+}

@@ -1,13 +1,13 @@
 /* Scores the conventions of a repository at two sizes, and counts the files that planning a new secret reads. */
 import { stringify } from 'yaml';
-import { learnVaultPaths } from '../../../src/features/proposals/conventions/vault-paths.ts';
+import { learnVaultPaths } from '../../../src/repository/naming/vault-paths.ts';
 import {
   type Files,
   jellyfin,
   manifests,
   requestFor,
   snapshotOf,
-} from '../../unit/features/proposals/manifests/repository.ts';
+} from '../../unit/features/pull-requests/manifests/repository.ts';
 import { milliseconds, type Row } from './report.ts';
 import { median } from './statistics.ts';
 

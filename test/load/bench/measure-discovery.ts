@@ -8,7 +8,7 @@ import {
   secret,
   service,
   workload,
-} from '../../unit/features/discovery/cluster.ts';
+} from '../../unit/features/init/discovery/cluster.ts';
 import { milliseconds, type Row } from './report.ts';
 import { sampleSize } from './sample-size.ts';
 import { median } from './statistics.ts';

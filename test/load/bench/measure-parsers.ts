@@ -2,7 +2,7 @@
 import { readDocument } from '../../../src/adapters/clients/sops/document.ts';
 import { parseYaml } from '../../../src/core/formats/yaml.ts';
 import { parseTypedDuration, parseTypedTime } from '../../../src/core/typed-time.ts';
-import { readDocuments } from '../../../src/features/proposals/manifests/yaml.ts';
+import { readDocuments } from '../../../src/repository/yaml.ts';
 import { checkFile } from '../../../src/setup/config/checked-file.ts';
 import { Configuration } from '../../../src/setup/config/schema/schema.ts';
 import { milliseconds, type Row } from './report.ts';

@@ -5,7 +5,7 @@ import { channels, people } from '../../../playground/slack/seed.ts';
 import { homelab } from '../../../playground/vault/seed.ts';
 import { errorCodes } from '../../../src/core/errors.ts';
 import { vaultFaultCauses } from '../../../src/core/ports/vault-health.ts';
-import { workKinds } from '../../../src/features/todo/kinds.ts';
+import { workKinds } from '../../../src/workflows/todo/kinds.ts';
 import { type BotWorld, startBotWorld, startReplicaOf } from '../../support/bot-world.ts';
 import { fastClock } from '../../support/fast-clock.ts';
 import { parseMetrics, type Sample } from '../../support/parse-metrics.ts';

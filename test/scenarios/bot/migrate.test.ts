@@ -2,9 +2,9 @@ import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { stringify } from 'yaml';
 import { channels, people } from '../../../playground/slack/seed.ts';
-import { runMigrate } from '../../../src/app/migrate.ts';
 import { systemClock } from '../../../src/core/clock.ts';
 import { silentLog } from '../../../src/core/log.ts';
+import { runMigrate } from '../../../src/features/migrate/cli.ts';
 import { exitCodes } from '../../../src/interfaces/terminal/result.ts';
 import { readConfiguration } from '../../../src/setup/config/load.ts';
 import { type BotWorld, startBotWorld } from '../../support/bot-world.ts';
@@ -16,7 +16,7 @@ import {
   oldLeases,
   oldPulls,
   scriptedTerminal,
-} from '../../unit/setup/migration/old-release.ts';
+} from '../../unit/features/migrate/old-release.ts';
 import { ask } from './ask.ts';
 
 /* An upgrade from d520297 with the whole bot: its records are migrated, and the running bot then acts on them. */

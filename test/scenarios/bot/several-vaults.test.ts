@@ -3,8 +3,8 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { people } from '../../../playground/slack/seed.ts';
 import { labelsFor } from '../../../src/engine/records/records.ts';
-import { dataRecord, updateData } from '../../../src/features/incidents/data/incidents.ts';
-import { confirmable } from '../../../src/features/recovery/confirmations.ts';
+import { confirmable } from '../../../src/workflows/health/confirmations.ts';
+import { dataRecord, updateData } from '../../../src/workflows/lost-data/record.ts';
 import { sealVault, startFleetWorld } from '../../support/fleet-world.ts';
 import { until } from '../../support/until.ts';
 import { ask, buttonsOf } from './ask.ts';

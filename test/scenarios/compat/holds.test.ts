@@ -1,7 +1,7 @@
 /* The current code obeys the leaks of one key, the answers, the holds and the confirmations that v0.5.0 stored. */
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { app as slackApp } from '../../../playground/slack/seed.ts';
-import { openLaptop } from '../../unit/setup/init/run-init.ts';
+import { openLaptop } from '../../unit/features/init/run-init.ts';
 import { buttonsOf, cardsOf } from '../bot/ask.ts';
 import { addApp, type HoldsWorld, holds, openHoldsWorld, startBot } from './support/holds.ts';
 import { ada, alertsChannel, robin } from './support/installation.ts';

@@ -34,7 +34,7 @@ describe('the table', () => {
   test('leaves compatibility, the gate, crashes and whole bots to every run', () => {
     const required = testsMatching([
       'scenarios/{bot,compat,crash}/**',
-      'unit/{features/gate/*,engine/crash-*}',
+      'unit/{workflows/gate/*,engine/crash-*}',
     ]);
     expect(required.length).toBeGreaterThan(100);
     expect(required.filter((each) => !alwaysRun.includes(each))).toEqual([]);
@@ -73,7 +73,7 @@ describe('the table', () => {
 
 describe('a changed file', () => {
   test.each([
-    ['src/features/incidents/seal/cards.ts', 'test/real/seals.test.ts'],
+    ['src/features/alerts/seal/cards.ts', 'test/real/seals.test.ts'],
     ['src/engine/locks.ts', 'test/load/storm/main.ts'],
     ['src/adapters/flux/doctor.ts', 'test/real/doctor.test.ts'],
     ['manifests/chart/values.yaml', 'test/real/chart.test.ts'],
@@ -94,7 +94,7 @@ describe('a changed file', () => {
 
   test.each([
     'package-lock.json',
-    'src/features/new/feature.ts',
+    'src/features/new/cards.ts',
     'test/real/servers/world.yaml',
     'test/new.ts',
   ])('%s is unknown, and adds every test', (file) => {

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { silentLog } from '../../../src/core/log.ts';
 import { Leadership } from '../../../src/engine/leader-election.ts';
-import { AbsentLeases } from '../features/incidents/watch-world.ts';
+import { AbsentLeases } from '../features/alerts/watch-world.ts';
 
 const signal = new AbortController().signal;
 

@@ -10,15 +10,10 @@ import type { ResultFacts } from '../../../core/result/schema.ts';
 import { defineOperation, type RequestContext, type StepContext } from '../../../engine/operation.ts';
 import { stepObject } from '../../../engine/plan-steps.ts';
 import { start } from '../../../engine/start.ts';
+import type { RenewalOptions } from '../../../workflows/rotation/rotate-target.ts';
 import { renewCard } from './cards.ts';
 import { planRenewal } from './plan.ts';
 import { RenewState } from './state.ts';
-
-export interface RenewalOptions {
-  readonly reason?: string | undefined;
-  /** Options that were given, but apply only to generated values. */
-  readonly notApplicable: readonly string[];
-}
 
 /** Handles the rotate command for a certificate. Throws bad-argument and the errors of `planRenewal`. */
 export async function renewCertificate(

@@ -5,7 +5,7 @@ import type { Action, Card, Inline } from '../../../core/cards/card.ts';
 import type { Actor } from '../../../core/names/names.ts';
 import { withRequestNotes } from '../../../core/request-notes.ts';
 import { count, listKeys, plural } from '../../../core/text.ts';
-import { listNames } from '../../incidents/failure/incidents.ts';
+import { listNames } from '../../alerts/exports.ts';
 import { withFormerAdvice } from '../move-in/cards.ts';
 import { offerCard } from '../offer/cards.ts';
 import type { OfferMessage } from './record.ts';

@@ -6,9 +6,9 @@ import { isRecoverable } from '../../../core/async/interruption.ts';
 import { KeyName } from '../../../core/names/names.ts';
 import type { MessageRef, ReplyTarget } from '../../../core/ports/surface.ts';
 import type { RecordStore } from '../../../engine/records/records.ts';
-import { incidentFields, timestamp } from '../../incidents/incident.ts';
+import { incidentFields, timestamp } from '../../../workflows/health/incident.ts';
+import { offerToken } from '../../../workflows/new-values/request.ts';
 import { Offer } from '../offer/offer.ts';
-import { offerToken } from '../offer/request.ts';
 
 export const messageLimits = {
   open: 12,

@@ -3,8 +3,8 @@
 import type { WorkSurvey } from '../../../core/evidence.ts';
 import { formatObjectName, type KeyName, type VaultPath } from '../../../core/names/names.ts';
 import { pathsOf } from '../../../engine/permissions/visible-secrets.ts';
-import { includesKey } from '../../../keys/selection/missing.ts';
-import { type AppPorts, isFailingSecret } from '../apps.ts';
+import { includesKey, isFailingSecret } from '../../../keys/selection/missing.ts';
+import type { AppPorts } from '../apps.ts';
 import type { OfferMessage } from './record.ts';
 
 /** Finds the keys that are still missing. A sync doesn't rule them out, because it can extract half of a path's keys. */

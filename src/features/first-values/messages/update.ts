@@ -2,7 +2,7 @@
 
 import { closeSurvey, type WorkSurvey } from '../../../core/evidence.ts';
 import { type KeyName, namespaceOf } from '../../../core/names/names.ts';
-import { isoTime, newIncident } from '../../incidents/incident.ts';
+import { isoTime, newIncident } from '../../../workflows/health/incident.ts';
 import { atOnceMs } from '../apps.ts';
 import type { Offer } from '../offer/offer.ts';
 import { messageLimits, type OfferMessage, type OfferMessages } from './record.ts';

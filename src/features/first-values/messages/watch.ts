@@ -14,10 +14,8 @@ import { journals } from '../../../engine/journal/entry.ts';
 import type { View } from '../../../engine/operation.ts';
 import { existingKeyNames, existingKeys } from '../../../keys/selection/existing.ts';
 import { findLeaves } from '../../../keys/selection/nested.ts';
-import { duplicateCard } from '../../incidents/cards.ts';
-import type { DataGuard } from '../../incidents/data/guard.ts';
-import { IncidentStore } from '../../incidents/incident-store.ts';
-import type { SharedMonitorOptions } from '../../incidents/monitor-options.ts';
+import { duplicateCard, IncidentStore, type SharedMonitorOptions } from '../../alerts/exports.ts';
+import type { TaskSignals } from '../../tasks.ts';
 import { type AppSecrets, failingSince, findCrowds, findWaitingApps, hasNeverSynced } from '../apps.ts';
 import { findFormerPaths, lacksOf, withFormerPaths } from '../move-in/former-paths.ts';
 import { hasEveryPath } from '../offer/needs.ts';
@@ -41,7 +39,7 @@ export interface OfferWatchOptions extends Omit<SharedMonitorOptions, 'rules' | 
   readonly mention: readonly Actor[];
   /** How long an ExternalSecret must fail before it gets a message. */
   readonly waitMs: number;
-  readonly data: () => Pick<DataGuard, 'isLost' | 'verify'> | undefined;
+  readonly data: () => ReturnType<NonNullable<TaskSignals['dataWatchOf']>>;
 }
 
 /** How long an offer is reused. Each lookup adds requests to Vault's audit log. */

@@ -15,7 +15,7 @@ import { keysInUse } from '../../../keys/records/path-record.ts';
 import { includesKey } from '../../../keys/selection/missing.ts';
 import { findLeaves } from '../../../keys/selection/nested.ts';
 import { findUnreplacedLeaks } from '../../../keys/state/leaks-in-use.ts';
-import { lastReadersOf } from '../../unread-paths/last-readers.ts';
+import { lastReadersOf } from '../../unread-paths/exports.ts';
 import { copiedLeakCard, leaksUncheckedCard } from './cards.ts';
 import { secretsMadeFrom } from './former-paths.ts';
 import type { MoveInState } from './state.ts';

@@ -6,15 +6,16 @@ import { dayMs } from '../../../core/time.ts';
 import { includesKey } from '../../../keys/selection/missing.ts';
 import { findLeaves } from '../../../keys/selection/nested.ts';
 import {
+  countSharedWords,
   findUnreadPaths,
   type ListOccasion,
   listMount,
+  type PathMemory,
+  resembles,
   type UnreadPath,
   type UnreadSource,
   type UnreadSurvey,
-} from '../../unread-paths/find.ts';
-import type { PathMemory } from '../../unread-paths/last-readers.ts';
-import { countSharedWords, resembles } from '../../unread-paths/same-app.ts';
+} from '../../unread-paths/exports.ts';
 import { hasNeverSynced } from '../apps.ts';
 import type { Offer } from '../offer/offer.ts';
 

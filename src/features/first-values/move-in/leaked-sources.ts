@@ -4,33 +4,15 @@ import { isRecoverable } from '../../../core/async/interruption.ts';
 import { mapConcurrently } from '../../../core/async/map-concurrently.ts';
 import { isKnownError } from '../../../core/errors.ts';
 import { formatObjectName, type KeyName, namespaceOf, type VaultPath } from '../../../core/names/names.ts';
-import type { ViewName } from '../../../core/ports/fleet.ts';
 import type { RequestContext } from '../../../engine/operation.ts';
 import { type CopyOrigin, readCopySources } from '../../../keys/metadata/copy-sources.ts';
 import { readLocations } from '../../../keys/metadata/locations.ts';
 import { type Versioned, versionsThatWrote } from '../../../keys/metadata/values/records.ts';
 import { findLeaves, readKeyTree } from '../../../keys/selection/nested.ts';
-import { maySeePath, type UnreadSource } from '../../unread-paths/find.ts';
-import { lastReadersOf } from '../../unread-paths/last-readers.ts';
+import type { Leak, LeakedSource } from '../../../workflows/rotation/leaks/sources.ts';
+import { lastReadersOf, maySeePath, type UnreadSource } from '../../unread-paths/exports.ts';
 
 type Context = RequestContext & UnreadSource;
-
-interface Leak {
-  readonly path: VaultPath;
-  readonly target: string;
-  readonly view?: ViewName | undefined;
-  /** Absent if every key has leaked. */
-  readonly keys?: readonly KeyName[] | undefined;
-}
-
-export interface LeakedSource extends Leak {
-  readonly keys: readonly KeyName[];
-  /** With its mount. Undefined if the actor may not see it. */
-  readonly name: string | undefined;
-  /** Whether the namespace of the copy was the last to sync it. Otherwise no channel may learn its name. */
-  readonly isOwn: boolean;
-  readonly mayReport: boolean;
-}
 
 /** Changes nothing. */
 export async function findLeakedSources(

@@ -10,7 +10,7 @@ import { formatObjectName, type VaultPath } from '../../../core/names/names.ts';
 import { describeRequestNote } from '../../../core/request-notes.ts';
 import { operationIdOf, start } from '../../../engine/start.ts';
 import { findLeaves } from '../../../keys/selection/nested.ts';
-import { maySeePath, type UnreadSource, type UnreadSurvey } from '../../unread-paths/find.ts';
+import { maySeePath, type UnreadSource, type UnreadSurvey } from '../../unread-paths/exports.ts';
 import { findOfferMessage } from '../messages/record.ts';
 import type { FoundOffer } from '../offer/request.ts';
 import type { ProvideContext } from '../write/start.ts';

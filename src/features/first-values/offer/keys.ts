@@ -10,7 +10,8 @@ import { clearRecipe, findObstruction, type KeyAnswer } from '../../../keys/answ
 import type { KeyReason } from '../../../keys/answer/reason.ts';
 import type { Location } from '../../../keys/metadata/locations.ts';
 import { namesAnotherSystem } from '../../../keys/selection/named-like-login.ts';
-import { createRecipe, StoredRecipe, type ValueKind, valueKinds } from '../../../keys/values/generate.ts';
+import { createRecipe, StoredRecipe, type ValueKind } from '../../../keys/values/generate.ts';
+import { chosenLocations, sourceChoices } from '../../../workflows/new-values/request.ts';
 
 export const OfferedKey = z.strictObject({
   name: KeyName,
@@ -23,7 +24,7 @@ export const OfferedKey = z.strictObject({
   /** Set if the source or the format isn't the one that a script gets by default. */
   isChosen: z.literal(true).optional(),
   /** The location that is recorded for a later rotation. */
-  location: z.enum(['vault-only', 'shared', 'external', 'encryption-key']).optional(),
+  location: chosenLocations.optional(),
   /** How good the guess is that a random value works, or that the key can be entered later. The offer's ID leaves it out. */
   hint: z.enum(['likely', 'weak', 'may-wait']).optional(),
   /** Set if the bot has guessed, or a person has chosen the location. The offer's ID leaves it out. */
@@ -33,16 +34,6 @@ export const OfferedKey = z.strictObject({
 });
 
 export type OfferedKey = z.infer<typeof OfferedKey>;
-
-const chosenLocations = OfferedKey.shape.location.unwrap();
-
-export const sourceChoices = [
-  'enter',
-  'generate',
-  'later',
-  ...valueKinds,
-  ...chosenLocations.options,
-] as const;
 
 type ChosenLocation = z.infer<typeof chosenLocations>;
 

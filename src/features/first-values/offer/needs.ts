@@ -7,9 +7,15 @@ import { KeyName, type VaultPath } from '../../../core/names/names.ts';
 import type { SecretRead, SyncedSecret } from '../../../core/ports/secret-sync.ts';
 import type { KeyTree, Vault } from '../../../core/ports/vault.ts';
 import { pathsOf } from '../../../engine/permissions/visible-secrets.ts';
-import { findMissingInputs, includesKey, type KeyAtPath } from '../../../keys/selection/missing.ts';
+import {
+  findMissingInputs,
+  includesKey,
+  isFailingSecret,
+  type KeyAtPath,
+  mayLackValues,
+} from '../../../keys/selection/missing.ts';
 import { findLeaves, readKeyTree } from '../../../keys/selection/nested.ts';
-import { type AppPorts, type AppSecrets, isFailingSecret, mayLackValues } from '../apps.ts';
+import type { AppPorts, AppSecrets } from '../apps.ts';
 
 export interface PathNeeds {
   readonly path: VaultPath;

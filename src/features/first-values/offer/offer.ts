@@ -16,16 +16,15 @@ import { answersAt } from '../../../keys/answer/read.ts';
 import { noEntries } from '../../../keys/metadata/lists.ts';
 import { assertNoRefusal } from '../../../keys/refusals/refusal-error.ts';
 import { issuerEntriesAt } from '../../../keys/selection/issuer-entries.ts';
-import { inputsAt } from '../../../keys/selection/missing.ts';
+import { inputsAt, isFailingSecret } from '../../../keys/selection/missing.ts';
 import { findLeaves } from '../../../keys/selection/nested.ts';
 import { readFormerKeys } from '../../../keys/selection/removed.ts';
 import { mayRead } from '../../../keys/selection/select.ts';
-import { type AppSecrets, hasNeverSynced, isFailingSecret } from '../apps.ts';
+import { maxOfferedKeys } from '../../../workflows/new-values/request.ts';
+import { type AppSecrets, hasNeverSynced } from '../apps.ts';
 import { findSign, secretOf } from '../move-in/signs.ts';
 import { needsNewApp, OfferedKey, offerKey, type SourceChoice } from './keys.ts';
 import { findNeeds, type KeyChoices, type PathNeeds } from './needs.ts';
-
-export const maxOfferedKeys = 50;
 
 const maxPaths = 20;
 

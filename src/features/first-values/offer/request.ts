@@ -1,44 +1,17 @@
 /** Finds the offer that a person's request is about. */
 
-import { z } from 'zod';
-import { KeyName } from '../../../core/names/names.ts';
 import type { RequestContext } from '../../../engine/operation.ts';
 import { pathsOf } from '../../../engine/permissions/visible-secrets.ts';
-import { type AppSecrets, findApp, mayLackNamedKeys, mayLackValues } from '../apps.ts';
-import { type SourceChoice, sourceChoices } from './keys.ts';
+import { mayLackValues } from '../../../keys/selection/missing.ts';
 import {
-  buildOffer,
-  keysOfOffer,
-  maxOfferedKeys,
-  type Offer,
-  type OfferContext,
-  type OfferedPath,
-} from './offer.ts';
-
-const sourceEntry = new RegExp(`^([\\w.-]{1,253})=(${sourceChoices.join('|')})(?::(\\d{1,3}))?$`);
-
-export const SourceEntry = z
-  .string()
-  .refine(
-    (text) => sourceEntry.test(text),
-    `must look like KEY=SOURCE, where SOURCE is one of ${sourceChoices.join(', ')}`,
-  );
-
-/** An offer's ID, followed by the number of its message if the button was in the alerts channel. */
-export const offerToken = /^([0-9a-f]{12})(?:-(\d{1,9}))?$/;
-
-/** The one-time page stores this until the values are entered. */
-export const FirstValuesRequest = z.strictObject({
-  target: z.string(),
-  provide: z.string(),
-  source: z.array(SourceEntry).max(maxOfferedKeys).optional(),
-  needs: z.array(KeyName).max(maxOfferedKeys).optional(),
-  into: z.array(z.string().max(800)).max(maxOfferedKeys).optional(),
-  oldData: z.boolean().optional(),
-  reason: z.string().optional(),
-});
-
-export type FirstValuesRequest = z.infer<typeof FirstValuesRequest>;
+  FirstValuesRequest,
+  offerToken,
+  sourceChoices,
+  sourceEntry,
+} from '../../../workflows/new-values/request.ts';
+import { type AppSecrets, findApp, mayLackNamedKeys } from '../apps.ts';
+import type { SourceChoice } from './keys.ts';
+import { buildOffer, keysOfOffer, type Offer, type OfferContext, type OfferedPath } from './offer.ts';
 
 type OfferRequestContext = OfferContext &
   Pick<RequestContext, 'secrets' | 'permissions' | 'actor' | 'addNote'> &

@@ -2,7 +2,7 @@
 
 import { type Call, within } from '../../../core/async/call.ts';
 import { botCommand } from '../../../core/cards/bot-command.ts';
-import type { Action, Card, Text } from '../../../core/cards/card.ts';
+import type { Action, Card } from '../../../core/cards/card.ts';
 import { errorCard } from '../../../core/cards/error-card.ts';
 import { quoted } from '../../../core/cards/message.ts';
 import { isKnownError } from '../../../core/errors.ts';
@@ -14,33 +14,39 @@ import type { Permission } from '../../../engine/permissions/permissions.ts';
 import { secretsIn } from '../../../engine/permissions/visible-secrets.ts';
 import type { RecordListing, RecordStore } from '../../../engine/records/records.ts';
 import { mountViews, requireSomewhere } from '../../../engine/views.ts';
-import { userProvidedNames } from '../../../keys/values/sources.ts';
-import type { Freezes } from '../../freeze/store.ts';
-import { type FreezeViewer, maySeeFreeze } from '../../freeze/visible-freezes.ts';
-import { type OpenLoss, readKnownLosses } from '../../incidents/data/open-losses.ts';
-import { describeOutage } from '../../incidents/seal/wording.ts';
-import type { ProposalRecord } from '../../proposals/proposal.ts';
-import { scanProposals } from '../../proposals/stored-proposals.ts';
-import { viewOfRecord, visibleProposals } from '../../proposals/views.ts';
-import { nothingChecked, showAllWork } from '../../todo/cards.ts';
-import { activityLine, listActivity, rejectedRecordsNote } from '../activity.ts';
+import type { Freezes } from '../../../workflows/freeze/store.ts';
+import { type FreezeViewer, maySeeFreeze } from '../../../workflows/freeze/visible-freezes.ts';
+import { describeOutage } from '../../../workflows/health/wording.ts';
+import { type OpenLoss, readKnownLosses } from '../../../workflows/lost-data/open-losses.ts';
+import type { ProposalRecord } from '../../../workflows/proposals/proposal.ts';
+import { scanProposals } from '../../../workflows/proposals/stored-proposals.ts';
+import { visibleProposals } from '../../../workflows/proposals/views.ts';
+import { activityLine, listActivity } from '../../../workflows/review/activity.ts';
+import {
+  type HomeSection,
+  type Homes,
+  type SharedRead,
+  type Task,
+  taskCard,
+} from '../../../workflows/review/home.ts';
+import { nothingChecked, showAllWork } from '../../../workflows/todo/cards.ts';
+import type { WorkSource } from '../../../workflows/todo/read.ts';
 import {
   type HomeMount,
   type HomeMountOptions,
   homeMounts,
   homeReadTimeoutMs,
-  type SharedRead,
   shareRead,
   syncCards,
   unavailableClusterCards,
   vaultCards,
 } from './mounts.ts';
 import { OpenHomePages } from './open-homes.ts';
-import { reviewTask, type Task, taskCard } from './tasks.ts';
 import { type HomeWork, qualifyHealthyVault, readHomeWork } from './work.ts';
 import { workloadCards } from './workloads.ts';
 
-export interface HomeOptions extends HomeMountOptions {
+export interface HomeOptions extends HomeMountOptions, Pick<WorkSource, 'todoSources'> {
+  readonly homeSections: readonly HomeSection[];
   readonly records: RecordStore;
   readonly freezes: Freezes;
 }
@@ -103,32 +109,19 @@ export class HomePages implements Homes {
   }
 
   /** Lists the user's tasks, the urgent ones first. `notes` say why the list may be incomplete. */
-  async #tasks(
-    actor: Actor,
-    work: HomeWork | undefined,
-  ): Promise<{ readonly tasks: readonly Task[]; readonly notes: readonly Text[] }> {
+  async #tasks(actor: Actor, work: HomeWork | undefined): ReturnType<HomeSection> {
     const { urgent = [], other = [] } = Object.groupBy(work?.tasks ?? [], ({ isUrgent }) =>
       isUrgent ? 'urgent' : 'other',
     );
     const gaps = work?.isComplete
       ? []
       : ['Couldn’t check every secret for leaked, expiring or overdue values.'];
-    try {
-      const { readable, rejected } = await this.#proposals();
-      const reviews = visibleProposals(this.#options, actor, readable).flatMap((record) =>
-        this.#taskOf(record, actor),
-      );
-      return {
-        tasks: [...urgent, ...reviews, ...other],
-        notes: [...gaps, ...(rejected.length === 0 ? [] : [rejectedRecordsNote(rejected.length)])],
-      };
-    } catch (error) {
-      if (!isKnownError(error)) throw error;
-      return {
-        tasks: [...urgent, ...other],
-        notes: [...gaps, `Couldn’t check the pull requests: ${error.problem}.`],
-      };
-    }
+    const source = { ...this.#options, proposals: this.#proposals };
+    const sections = await Promise.all(this.#options.homeSections.map((read) => read(source, actor)));
+    return {
+      tasks: [...urgent, ...sections.flatMap(({ tasks }) => tasks), ...other],
+      notes: [...gaps, ...sections.flatMap(({ notes }) => notes)],
+    };
   }
 
   /** `isCalm` means that the rest of the page has only good news. */
@@ -165,37 +158,6 @@ export class HomePages implements Homes {
     return buttons
       .filter(({ permission }) => views.some(({ permissions }) => permissions.allows(actor, permission, {})))
       .map(({ label, command }) => ({ label, command }));
-  }
-
-  #taskOf(record: ProposalRecord, actor: Actor): readonly Task[] {
-    const permissions = viewOfRecord(this.#options, record)?.permissions;
-    const scope = { namespace: record.object.namespace, path: record.path };
-    if (record.merged === undefined) return this.#reviewOf(record, actor);
-    const missing = userProvidedNames(record.sources);
-    if (missing.length === 0 || permissions?.allows(actor, 'set', scope) !== true) return [];
-    const { target } = record.progress;
-    return [
-      {
-        text: `Enter a value for ${missing.join(', ')} in ${target}.`,
-        action: {
-          label: `Set ${target}`,
-          command: botCommand('secret set', { target, properties: missing }),
-          style: 'primary',
-        },
-      },
-    ];
-  }
-
-  /**
-   * Returns the user's task for an open pull request. Someone other than the requester approves it, and the requester
-   * merges it.
-   */
-  #reviewOf({ progress, actor: requester }: ProposalRecord, actor: Actor): readonly Task[] {
-    const isOwn = requester.id === actor.id;
-    if (['done', 'skipped'].includes(progress.approval?.state ?? ''))
-      return isOwn ? reviewTask(progress, 'Merge') : [];
-    const mayApprove = !isOwn && this.#options.gitops?.people.has(actor.id) === true;
-    return mayApprove ? reviewTask(progress, 'Approve', [' Requested by ', { person: requester }, '.']) : [];
   }
 
   /** Shows the most recent changes by any user. */
@@ -287,19 +249,3 @@ const maxLatest = 10;
 
 /** The latest changes are shown only to users with at most this many secrets, because every version has to be sorted. */
 const maxSecretsToRead = 300;
-
-/** The personal home page of each user. */
-export interface Homes {
-  /**
-   * Builds the page: the user's tasks, failing secrets and the Vault status. Throws not-permitted if the user may not
-   * read anything. A section that can't be loaded becomes a warning card.
-   */
-  cards(actor: Actor, call: Call): Promise<readonly Card[]>;
-  /** Records that a user opened their home page. Throws if the Lease can't be accessed. */
-  opened(person: string, call: Call): Promise<void>;
-  /**
-   * Lists the users who recently opened their home page through any bot pod, and when. Throws if the Lease can't be
-   * accessed.
-   */
-  recentlyOpened(call: Call): Promise<readonly { readonly person: string; readonly since: string }[]>;
-}

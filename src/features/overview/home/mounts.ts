@@ -21,16 +21,21 @@ import type { View } from '../../../engine/operation.ts';
 import { secretsIn } from '../../../engine/permissions/visible-secrets.ts';
 import { mountViews } from '../../../engine/views.ts';
 import type { MetadataCache } from '../../../keys/catalog/metadata-cache.ts';
-import { unavailableClusters } from '../../incidents/cluster/observe.ts';
-import { lossTitles } from '../../incidents/data/cards.ts';
-import type { OpenLoss } from '../../incidents/data/open-losses.ts';
-import { expiryLine } from '../../incidents/link/cards.ts';
-import { aboutVault } from '../../incidents/named-vault.ts';
-import { describeImpact, describeOutage, describeProblem } from '../../incidents/seal/wording.ts';
-import type { ProposalServices } from '../../proposals/services.ts';
-import { secretsAwaitingValues } from '../../proposals/stored-proposals.ts';
-import { readUnexpectedFailures } from '../../todo/read.ts';
-import { surveyWorkloads, type WorkloadSurvey } from '../failing-workloads.ts';
+import { unavailableClusters } from '../../../workflows/health/clusters.ts';
+import { aboutVault } from '../../../workflows/health/named-vault.ts';
+import {
+  describeImpact,
+  describeOutage,
+  describeProblem,
+  expiryLine,
+} from '../../../workflows/health/wording.ts';
+import { lossTitles } from '../../../workflows/lost-data/cards.ts';
+import type { OpenLoss } from '../../../workflows/lost-data/open-losses.ts';
+import type { ProposalServices } from '../../../workflows/proposals/services.ts';
+import { secretsAwaitingValues } from '../../../workflows/proposals/stored-proposals.ts';
+import { surveyWorkloads, type WorkloadSurvey } from '../../../workflows/review/failing-workloads.ts';
+import type { SharedRead } from '../../../workflows/review/home.ts';
+import { readUnexpectedFailures } from '../../../workflows/todo/read.ts';
 
 export interface HomeMountOptions extends View {
   readonly gitops?: ProposalServices;
@@ -167,8 +172,6 @@ export function unavailableClusterCards(mounts: readonly HomeMount[]): readonly 
     actions,
   }));
 }
-
-export type SharedRead<T> = () => Promise<T>;
 
 /** A survey lists pods, which costs far more than the other reads. */
 const surveySharedMs = 15_000;

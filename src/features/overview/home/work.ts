@@ -5,17 +5,17 @@ import type { Card } from '../../../core/cards/card.ts';
 import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
 import { secretsIn } from '../../../engine/permissions/visible-secrets.ts';
 import { readUnrecordedWrites } from '../../../keys/catalog/unrecorded-writes.ts';
-import { describeOutage } from '../../incidents/seal/wording.ts';
-import { buttonsOf, mayWorkOn } from '../../todo/actions.ts';
-import { findOpenWork, type WorkItem } from '../../todo/items.ts';
-import { kindsOfWork } from '../../todo/kinds.ts';
-import { distinctProblems } from '../../todo/problems.ts';
-import { failingAmong, joinWork } from '../../todo/read.ts';
-import { describeWork, renewalLinks } from '../../todo/wording.ts';
-import { markChecksInProgress } from '../checks-in-progress.ts';
-import { readVisibleObjectWork } from '../open-work.ts';
+import { describeOutage } from '../../../workflows/health/wording.ts';
+import type { Task } from '../../../workflows/review/home.ts';
+import { buttonsOf, mayWorkOn } from '../../../workflows/todo/actions.ts';
+import { markChecksInProgress } from '../../../workflows/todo/checks-in-progress.ts';
+import { findOpenWork, type WorkItem } from '../../../workflows/todo/items.ts';
+import { kindsOfWork } from '../../../workflows/todo/kinds.ts';
+import { readVisibleObjectWork } from '../../../workflows/todo/open-work.ts';
+import { distinctProblems } from '../../../workflows/todo/problems.ts';
+import { failingAmong, joinWork, type WorkSource } from '../../../workflows/todo/read.ts';
+import { describeWork, renewalLinks } from '../../../workflows/todo/wording.ts';
 import { type HomeMount, homeReadTimeoutMs } from './mounts.ts';
-import type { Task } from './tasks.ts';
 
 export interface HomeWork {
   readonly tasks: readonly Task[];
@@ -26,12 +26,12 @@ export interface HomeWork {
 
 /** A warning is shown to everyone who can see the secret, and any other item only to those who can act on it. */
 export async function readHomeWork(
-  viewer: Parameters<typeof readVisibleObjectWork>[0],
+  viewer: Parameters<typeof readVisibleObjectWork>[0] & Pick<WorkSource, 'todoSources'>,
   mounts: readonly HomeMount[],
   now: number,
   call: Call,
 ): Promise<HomeWork> {
-  const { actor, records } = viewer;
+  const { actor, records, todoSources } = viewer;
   const reading = Promise.all(
     mounts.map(async ({ view, rotations, replicas, failures }) => {
       const secrets = secretsIn(view, actor).all();
@@ -48,7 +48,7 @@ export async function readHomeWork(
       const open = await markChecksInProgress(
         { records, vault: view.vault, call },
         findOpenWork(
-          { ...catalog, unrecorded, workloads: view.workloads, secretSync: view.secretSync },
+          { ...catalog, unrecorded, todoSources, workloads: view.workloads, secretSync: view.secretSync },
           now,
           failing,
         ),

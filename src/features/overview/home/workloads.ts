@@ -6,7 +6,11 @@ import type { Card } from '../../../core/cards/card.ts';
 import { type Actor, formatObjectName } from '../../../core/names/names.ts';
 import { nameOrCount, plural } from '../../../core/text.ts';
 import { secretsIn } from '../../../engine/permissions/visible-secrets.ts';
-import { coverageLines, distinctWorkloads, joinSurveys } from '../failing-workloads.ts';
+import {
+  coverageLines,
+  distinctWorkloads,
+  joinSurveys,
+} from '../../../workflows/review/failing-workloads.ts';
 import type { HomeMount } from './mounts.ts';
 
 const maxNamed = 5;

@@ -5,9 +5,9 @@ import { type Action, type Card, formatMarkup, storedMentions, type Text } from 
 import { guideLine } from '../../../core/cards/packaged-files.ts';
 import { noWayBack, type PlanAction, type PlanKey, type PlanStep, planActions } from '../../../core/plan.ts';
 import { count, listInProse, nameOrCount, plural, quoteIfWord } from '../../../core/text.ts';
-import type { GateFinding } from '../../../features/gate/gate.ts';
-import type { GuardFinding } from '../../../features/gate/guard.ts';
-import { describeFindings, questionAbout } from '../../../features/gate/wording.ts';
+import type { GateFinding } from '../../../workflows/gate/gate.ts';
+import type { GuardFinding } from '../../../workflows/gate/guard.ts';
+import { describeFindings, questionAbout } from '../../../workflows/gate/wording.ts';
 import type { ShownPlan, Surprise } from './summary.ts';
 
 const headings = {

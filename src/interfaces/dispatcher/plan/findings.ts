@@ -5,8 +5,13 @@ import type { PlanStep } from '../../../core/plan.ts';
 import { uniqueBy } from '../../../core/unique-by.ts';
 import type { GatedChange } from '../../../engine/gate.ts';
 import type { PlannedWork } from '../../../engine/operation.ts';
-import { assertScriptMayRun, bySeriousness, type GateFinding, inspect } from '../../../features/gate/gate.ts';
-import { isSettledByAnswer } from '../../../features/gate/rules.ts';
+import {
+  assertScriptMayRun,
+  bySeriousness,
+  type GateFinding,
+  inspect,
+} from '../../../workflows/gate/gate.ts';
+import { isSettledByAnswer } from '../../../workflows/gate/rules.ts';
 import type { CommandContext } from '../command.ts';
 import type { DispatchRequest } from '../dispatcher-interface.ts';
 import { hashOf, planId } from './summary.ts';

@@ -3,7 +3,7 @@
 import { findLastCopies } from '../../../changes/delivery/pods/last-copies.ts';
 import { isRecoverable } from '../../../core/async/interruption.ts';
 import type { Consumer } from '../../../engine/permissions/visible-secrets.ts';
-import { syncTimesIn } from '../../../features/incidents/data/synced.ts';
+import { syncTimesIn } from '../../../workflows/lost-data/synced.ts';
 import type { CommandContext } from '../command.ts';
 
 /** `listWorkloads` returns names like those of `nameUsersOf`. If the check fails, this adds a note, and returns undefined. */

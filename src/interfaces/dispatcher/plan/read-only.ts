@@ -2,7 +2,7 @@
 
 import { refuseWriteInDryRun } from '../../../core/plan.ts';
 import type { Fleet, View } from '../../../engine/operation.ts';
-import { readOnlyPorts } from '../../../features/freeze/check.ts';
+import { readOnlyPorts } from '../../../workflows/freeze/check.ts';
 import type { CommandContext } from '../command.ts';
 
 /**

@@ -4,9 +4,9 @@ import type { ChatelaineError } from '../../../core/errors.ts';
 import type { PlanStep } from '../../../core/plan.ts';
 import type { PlannedPart, PlannedWork, PlanStepsContext, PlanViewer } from '../../../engine/operation.ts';
 import type { Touched } from '../../../engine/permissions/freeze-scope.ts';
-import { frozenError } from '../../../features/freeze/frozen-error.ts';
-import { type FreezeStatus, findBlockingFreeze } from '../../../features/freeze/state.ts';
-import { touchedInClusters } from '../../../features/freeze/touched-clusters.ts';
+import { frozenError } from '../../../workflows/freeze/frozen-error.ts';
+import { type FreezeStatus, findBlockingFreeze } from '../../../workflows/freeze/state.ts';
+import { touchedInClusters } from '../../../workflows/freeze/touched-clusters.ts';
 import type { CommandContext } from '../command.ts';
 
 export function stepsOfWork(context: CommandContext, work: PlannedWork): Promise<readonly PlanStep[]> {

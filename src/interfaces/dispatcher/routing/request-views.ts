@@ -13,9 +13,9 @@ import {
   viewField,
 } from '../../../core/ports/fleet.ts';
 import { secretsIn } from '../../../engine/permissions/visible-secrets.ts';
-import { shareLosses } from '../../../features/incidents/data/open-losses.ts';
-import { servicesInView } from '../../../features/proposals/services.ts';
 import { metadataCacheOf } from '../../../keys/catalog/metadata-cache.ts';
+import { shareLosses } from '../../../workflows/lost-data/open-losses.ts';
+import { servicesInView } from '../../../workflows/proposals/services.ts';
 import { fieldsOf } from '../arguments/fields.ts';
 import type { Command, CommandContext } from '../command.ts';
 import { routeCertificate } from './certificates.ts';

@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import { Namespace, ResourceName } from '../../../core/names/names.ts';
-import { weekdays } from '../../../features/todo/reminder/slot.ts';
+import { weekdays } from '../../../core/weekly-slot.ts';
 import { channelId, timeZone } from './fields.ts';
 
 export const AlertsSection = z.strictObject({

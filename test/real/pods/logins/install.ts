@@ -1,9 +1,9 @@
 /** Creates the Vault role of the login checks, as `chatelaine init vault` does. */
 
 import { Namespace } from '../../../../src/core/names/names.ts';
+import { checkVaultSettings } from '../../../../src/features/init/vault/required-settings.ts';
+import { vaultTargetOf } from '../../../../src/features/init/vault/target.ts';
 import { Configuration } from '../../../../src/setup/config/schema/schema.ts';
-import { checkVaultSettings } from '../../../../src/setup/init/vault/required-settings.ts';
-import { vaultTargetOf } from '../../../../src/setup/init/vault/target.ts';
 import type { PodCluster } from '../../servers/pods/pod-cluster.ts';
 import { vaultCall } from '../../support.ts';
 

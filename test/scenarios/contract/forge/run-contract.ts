@@ -10,7 +10,7 @@ import {
   type GitHost,
   type Proposal,
 } from '../../../../src/core/ports/git-host.ts';
-import { readApproval, showApproval } from '../../../../src/features/proposals/approval.ts';
+import { readApproval, showApproval } from '../../../../src/features/pull-requests/approval.ts';
 import { until } from '../../../real/servers/until.ts';
 import type { ContractForge, Token } from './contract-forge.ts';
 

@@ -13,15 +13,15 @@ import type { Actor } from '../../../../src/core/names/names.ts';
 import { SecretValue } from '../../../../src/core/secret-value.ts';
 import { permissionsFrom } from '../../../../src/engine/permissions/check-permission.ts';
 import { permissionNames } from '../../../../src/engine/permissions/permissions.ts';
-import { Confirmations } from '../../../../src/features/recovery/confirmations.ts';
-import {
-  runScheduledRotations,
-  startDueRotations,
-} from '../../../../src/features/rotation/schedule/schedule.ts';
-import { updateLeakedPaths } from '../../../../src/features/todo/orphaned-leaks.ts';
 import { createDispatcher, requestIdOf } from '../../../../src/interfaces/dispatcher/dispatcher.ts';
 import { type Report, reportAnswer } from '../../../../src/interfaces/terminal/result.ts';
 import { metadataCacheOf } from '../../../../src/keys/catalog/metadata-cache.ts';
+import { Confirmations } from '../../../../src/workflows/health/confirmations.ts';
+import {
+  runScheduledRotations,
+  startDueRotations,
+} from '../../../../src/workflows/rotation/schedule/schedule.ts';
+import { updateLeakedPaths } from '../../../../src/workflows/todo/orphaned-leaks.ts';
 import { intercept } from '../../../support/crash-injector.ts';
 import { startEngine } from '../../../support/engine.ts';
 import { FakeCertificates } from '../../../support/fake-certificates.ts';

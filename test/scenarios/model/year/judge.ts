@@ -2,7 +2,7 @@
 
 import { type Action, type Card, findCommands, plainText } from '../../../../src/core/cards/card.ts';
 import { daysUntil, utcDate } from '../../../../src/core/expiry-date.ts';
-import { weeklySlot } from '../../../../src/features/todo/reminder/slot.ts';
+import { weeklySlot } from '../../../../src/core/weekly-slot.ts';
 import type { Report } from '../../../../src/interfaces/terminal/result.ts';
 import { clock } from '../explorer/time.ts';
 import { configuration } from './bot.ts';

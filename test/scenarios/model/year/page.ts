@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { buildSync } from 'esbuild';
-import { weeklySlot } from '../../../../src/features/todo/reminder/slot.ts';
+import { weeklySlot } from '../../../../src/core/weekly-slot.ts';
 import { renderCard } from '../../../../src/interfaces/slack/render/render.ts';
 import { admin } from '../../../support/harness.ts';
 import { events } from './calendar.ts';

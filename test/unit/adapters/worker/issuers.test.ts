@@ -6,7 +6,7 @@ import { createDoctorChecks } from '../../../../src/app/doctor/checks.ts';
 import { systemClock } from '../../../../src/core/clock.ts';
 import { silentLog } from '../../../../src/core/log.ts';
 import type { IssuerAction, IssuerEntry } from '../../../../src/core/ports/issuers.ts';
-import { readOnlyPorts } from '../../../../src/features/freeze/check.ts';
+import { readOnlyPorts } from '../../../../src/workflows/freeze/check.ts';
 import { startConnectProxy } from '../../../support/connect-proxy.ts';
 import { startSimulatedPostgresql } from '../../../support/simulated-postgresql.ts';
 import { call, codeOf, until } from '../cluster.ts';

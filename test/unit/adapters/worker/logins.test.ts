@@ -5,7 +5,7 @@ import { createDoctorChecks } from '../../../../src/app/doctor/checks.ts';
 import { systemClock } from '../../../../src/core/clock.ts';
 import { silentLog } from '../../../../src/core/log.ts';
 import type { LoginRequest } from '../../../../src/core/ports/login-checks.ts';
-import { readOnlyPorts } from '../../../../src/features/freeze/check.ts';
+import { readOnlyPorts } from '../../../../src/workflows/freeze/check.ts';
 import { call, codeOf, until } from '../cluster.ts';
 import { connect } from './connect.ts';
 

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { createMetrics, type ReplicaState } from '../../../../src/app/metrics/metrics.ts';
-import { type WorkCount, workReadings } from '../../../../src/features/todo/count.ts';
+import { type WorkCount, workReadings } from '../../../../src/workflows/todo/count.ts';
 import { parseMetrics } from '../../../support/parse-metrics.ts';
 
 const leader: ReplicaState = { isReady: true, isLeader: true, slackConnections: 2, readings: {} };

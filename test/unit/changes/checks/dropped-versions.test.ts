@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { startDueRotations } from '../../../../src/features/rotation/schedule/schedule.ts';
+import { startDueRotations } from '../../../../src/workflows/rotation/schedule/schedule.ts';
 import { externalSecret } from '../../../support/fake-cluster.ts';
 import { canary, nightContext, openHarness, shownText } from '../../../support/harness.ts';
 import { inSlack } from '../../../support/in-slack.ts';

@@ -3,7 +3,7 @@ import { DailyLoginTest } from '../../../../src/changes/login-checks/daily.ts';
 import type { Card } from '../../../../src/core/cards/card.ts';
 import { silentLog } from '../../../../src/core/log.ts';
 import { permissionsFrom } from '../../../../src/engine/permissions/check-permission.ts';
-import { createFreezeChecks } from '../../../../src/features/freeze/check.ts';
+import { createFreezeChecks } from '../../../../src/workflows/freeze/check.ts';
 import { clusterPorts } from '../../../support/fake-cluster.ts';
 import { enterValue, openWithLogins } from '../../../support/fake-logins.ts';
 import { fault } from '../../../support/fake-vault.ts';

@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { recordLeak } from '../../../../src/features/rotation/leaks/record.ts';
-import { startDueRotations } from '../../../../src/features/rotation/schedule/schedule.ts';
+import { recordLeak } from '../../../../src/workflows/rotation/leaks/record.ts';
+import { startDueRotations } from '../../../../src/workflows/rotation/schedule/schedule.ts';
 import { externalSecret, workload } from '../../../support/fake-cluster.ts';
 import { fault } from '../../../support/fake-vault.ts';
 import {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { vaultLockKey } from '../../../../src/changes/write/vault-lock.ts';
-import { dynamicRoleRotation } from '../../../../src/features/rotation/kinds/dynamic-role.ts';
+import { dynamicRoleRotation } from '../../../../src/workflows/rotation/kinds/dynamic-role.ts';
 
 test('all mounts of a Vault share the lock of a role, but not that of a path', () => {
   const team = { identity: '|team', mainIdentity: '|kv' };

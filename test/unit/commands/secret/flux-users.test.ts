@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { VaultPath } from '../../../../src/core/names/names.ts';
 import { SecretValue } from '../../../../src/core/secret-value.ts';
-import { adaptToFlux } from '../../../../src/features/proposals/substituted-values.ts';
+import { adaptToFlux } from '../../../../src/workflows/new-values/substituted-values.ts';
 import { externalSecret, fluxUser } from '../../../support/fake-cluster.ts';
 import { type Harness, openHarness, shownText } from '../../../support/harness.ts';
 

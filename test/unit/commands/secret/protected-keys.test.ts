@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { KeyName, VaultPath } from '../../../../src/core/names/names.ts';
 import { SecretValue } from '../../../../src/core/secret-value.ts';
-import { scheduledBatchState } from '../../../../src/features/rotation/schedule/schedule.ts';
+import { scheduledBatchState } from '../../../../src/workflows/rotation/schedule/schedule.ts';
 import { externalSecret, reads, workload } from '../../../support/fake-cluster.ts';
 import { admin, canary, type Harness, openHarness } from '../../../support/harness.ts';
 import { wordsOf, writesBesideLeakRecords } from '../../../support/read-card.ts';

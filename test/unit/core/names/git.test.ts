@@ -8,7 +8,7 @@ import {
   RepositoryName,
 } from '../../../../src/core/names/git.ts';
 import { CommitId } from '../../../../src/core/names/names.ts';
-import { withTrailers } from '../../../../src/features/proposals/manifests/trailers.ts';
+import { withTrailers } from '../../../../src/features/pull-requests/manifests/trailers.ts';
 
 describe('Git names', () => {
   test.each([

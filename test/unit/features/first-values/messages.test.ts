@@ -3,7 +3,7 @@ import { plainText } from '../../../../src/core/cards/card.ts';
 import { messageCard } from '../../../../src/features/first-values/messages/cards.ts';
 import { offerMessageRecord } from '../../../../src/features/first-values/messages/record.ts';
 import { OfferWatch } from '../../../../src/features/first-values/messages/watch.ts';
-import { markPublished } from '../../../../src/features/incidents/incident.ts';
+import { markPublished } from '../../../../src/workflows/health/incident.ts';
 import { externalSecret } from '../../../support/fake-cluster.ts';
 import { fault } from '../../../support/fake-vault.ts';
 import { admin, canary, clock } from '../../../support/harness.ts';

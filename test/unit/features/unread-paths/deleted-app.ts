@@ -1,9 +1,10 @@
 /** An app that the bot saw syncing, and that was then deleted. */
 
 import { onTestFinished } from 'vitest';
+import { featureParts } from '../../../../src/app/features.ts';
 import { dayMs } from '../../../../src/core/time.ts';
-import { createPassGate } from '../../../../src/features/gate/gate.ts';
 import { UnreadWatch } from '../../../../src/features/unread-paths/watch.ts';
+import { createPassGate } from '../../../../src/workflows/gate/gate.ts';
 import { externalSecret } from '../../../support/fake-cluster.ts';
 import { canary, clock, grant, openHarness, shownText } from '../../../support/harness.ts';
 import { recordsIn } from '../../../support/records.ts';
@@ -44,7 +45,7 @@ export async function openDeletedApp({
   async function check(day: number) {
     const weekly = { day: 'monday', hour: 9, zone: 'UTC' };
     const now = () => timeOf(day);
-    const passGate = createPassGate({ records });
+    const passGate = createPassGate({ ...featureParts, records });
     await new UnreadWatch({
       ports,
       records,

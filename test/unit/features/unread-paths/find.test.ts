@@ -1,9 +1,9 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { CommandResult } from '../../../../src/core/result/schema.ts';
-import { proposalRecords } from '../../../../src/features/proposals/proposal.ts';
 import { findUnreadPaths } from '../../../../src/features/unread-paths/find.ts';
 import { isFailing } from '../../../../src/interfaces/terminal/exit-code-flag.ts';
 import { reportAnswer } from '../../../../src/interfaces/terminal/result.ts';
+import { proposalRecords } from '../../../../src/workflows/proposals/proposal.ts';
 import { externalSecret, objectName, workload } from '../../../support/fake-cluster.ts';
 import { fault } from '../../../support/fake-vault.ts';
 import { openGitHarness } from '../../../support/git-harness.ts';

@@ -1,16 +1,17 @@
 import { describe, expect, test } from 'vitest';
 import { z } from 'zod';
+import { featureParts } from '../../../../src/app/features.ts';
 import { type Answer, plainText } from '../../../../src/core/cards/card.ts';
 import { errorCard, internalError } from '../../../../src/core/cards/error-card.ts';
 import { systemClock } from '../../../../src/core/clock.ts';
 import { ChatelaineError } from '../../../../src/core/errors.ts';
 import { silentLog } from '../../../../src/core/log.ts';
 import { permissionsFrom } from '../../../../src/engine/permissions/check-permission.ts';
-import { Freezes } from '../../../../src/features/freeze/store.ts';
-import { Confirmations } from '../../../../src/features/recovery/confirmations.ts';
 import { type Command, defineCommand } from '../../../../src/interfaces/dispatcher/command.ts';
 import { createDispatcher, requestIdOf } from '../../../../src/interfaces/dispatcher/dispatcher.ts';
 import type { DispatchRequest } from '../../../../src/interfaces/dispatcher/dispatcher-interface.ts';
+import { Freezes } from '../../../../src/workflows/freeze/store.ts';
+import { Confirmations } from '../../../../src/workflows/health/confirmations.ts';
 import { FakeCertificates } from '../../../support/fake-certificates.ts';
 import { clusterPorts, externalSecret, FakeCluster } from '../../../support/fake-cluster.ts';
 import { FakeFlux } from '../../../support/fake-flux.ts';
@@ -45,6 +46,7 @@ function commandThat(handler: (signal: AbortSignal) => Promise<Answer>): Command
 
 function dispatcherOf(command: Command, deadline?: number) {
   return createDispatcher({
+    ...featureParts,
     commands: [command],
     records: recordsIn(new FakeLeases()),
     ...onlyView({

@@ -114,7 +114,7 @@ test.each(['nonsense', ' ', 'package.json', 'docs/../package.json', '../README',
 test('every file that the bot mentions gets a command that prints it', () => {
   // `init` only runs in a terminal, which has its own footnote.
   const sources = globSync('{src,commands}/**/*.ts', { cwd: root }).filter(
-    (path) => !path.startsWith('src/setup/init/'),
+    (path) => !path.startsWith('src/features/init/'),
   );
   const mentioned = new Set(
     sources.flatMap((path) => {

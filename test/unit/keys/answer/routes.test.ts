@@ -1,9 +1,9 @@
 /** Every kind of key gets the same answer on every route. */
 
 import { describe, expect, test } from 'vitest';
-import { chooseSources } from '../../../../commands/secret/new/sources.ts';
 import { collectNotes } from '../../../../src/core/request-notes.ts';
-import { startDueRotations } from '../../../../src/features/rotation/schedule/schedule.ts';
+import { chooseSources } from '../../../../src/features/pull-requests/new-command/sources.ts';
+import { startDueRotations } from '../../../../src/workflows/rotation/schedule/schedule.ts';
 import { externalSecret, reads, workload } from '../../../support/fake-cluster.ts';
 import { admin, canary, nightContext, openHarness, shell, shownText } from '../../../support/harness.ts';
 import { wordsOf } from '../../../support/read-card.ts';

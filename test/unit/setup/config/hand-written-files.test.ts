@@ -6,18 +6,18 @@ import { PassThrough } from 'node:stream';
 import { generateIdentity, identityToRecipient } from 'age-encryption';
 import { expect, onTestFinished, test } from 'vitest';
 import { chooseRule } from '../../../../src/adapters/clients/sops/rules.ts';
-import { addResource } from '../../../../src/features/proposals/manifests/kustomization.ts';
-import { isSearchable } from '../../../../src/features/proposals/manifests/references.ts';
+import { readAnswers } from '../../../../src/features/init/interview/answers.ts';
+import { openPrompt } from '../../../../src/features/init/interview/prompt.ts';
+import { addResource } from '../../../../src/repository/kustomization.ts';
+import { isSearchable } from '../../../../src/repository/references.ts';
 import { loadConfiguration } from '../../../../src/setup/config/load.ts';
-import { readAnswers } from '../../../../src/setup/init/interview/answers.ts';
-import { openPrompt } from '../../../../src/setup/init/interview/prompt.ts';
 import {
   folder,
   manifests,
   repositoryOf,
   requestFor,
   snapshotOf,
-} from '../../features/proposals/manifests/repository.ts';
+} from '../../features/pull-requests/manifests/repository.ts';
 
 function save(content: string | Buffer): string {
   const directory = mkdtempSync(join(tmpdir(), 'chatelaine-files-'));

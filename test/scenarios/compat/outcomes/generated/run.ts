@@ -13,7 +13,7 @@ const setup = globSync(
   [
     'playground/**/*.ts',
     'manifests/{*.yaml,vault/*}',
-    'src/setup/init/vault/*.ts',
+    'src/features/init/vault/*.ts',
     'test/scenarios/compat/support/*.ts',
     'test/scenarios/compat/outcomes/{record,world}.ts',
     'test/scenarios/compat/outcomes/generated/{added-apps,builds,observe,records,values,worlds}.ts',

@@ -7,8 +7,8 @@ import { ServingCheck } from '../../../../../src/adapters/clients/vault/serving-
 import { plainText } from '../../../../../src/core/cards/card.ts';
 import { systemClock } from '../../../../../src/core/clock.ts';
 import type { Replica } from '../../../../../src/core/ports/vault.ts';
-import { instructions } from '../../../../../src/features/incidents/seal/cards.ts';
-import { describeOutage } from '../../../../../src/features/incidents/seal/wording.ts';
+import { instructions } from '../../../../../src/workflows/health/instructions.ts';
+import { describeOutage } from '../../../../../src/workflows/health/wording.ts';
 import { call } from './names.ts';
 import { openWorld } from './world.ts';
 

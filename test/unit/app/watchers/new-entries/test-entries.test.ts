@@ -3,7 +3,7 @@ import { isWorthRetrying } from '../../../../../src/app/watchers/new-entries/res
 import { testEntries } from '../../../../../src/app/watchers/new-entries/test-entries.ts';
 import { silentLog } from '../../../../../src/core/log.ts';
 import { permissionsFrom } from '../../../../../src/engine/permissions/check-permission.ts';
-import { createFreezeChecks } from '../../../../../src/features/freeze/check.ts';
+import { createFreezeChecks } from '../../../../../src/workflows/freeze/check.ts';
 import { clusterPorts } from '../../../../support/fake-cluster.ts';
 import { openWithIssuers } from '../../../../support/fake-issuers.ts';
 import { openWithLogins } from '../../../../support/fake-logins.ts';

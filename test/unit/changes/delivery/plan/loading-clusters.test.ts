@@ -2,9 +2,9 @@
 
 import { describe, expect, test } from 'vitest';
 import { checkRolloutOrder } from '../../../../../src/changes/checks/delivery-checks.ts';
-import { kvRotation } from '../../../../../src/features/rotation/kinds/kv.ts';
-import { staticRoleRotation } from '../../../../../src/features/rotation/kinds/static-role.ts';
-import { userPairRotation } from '../../../../../src/features/rotation/kinds/user-pair.ts';
+import { kvRotation } from '../../../../../src/workflows/rotation/kinds/kv.ts';
+import { staticRoleRotation } from '../../../../../src/workflows/rotation/kinds/static-role.ts';
+import { userPairRotation } from '../../../../../src/workflows/rotation/kinds/user-pair.ts';
 import { externalSecret, workload } from '../../../../support/fake-cluster.ts';
 import { canary, openHarness, shownText } from '../../../../support/harness.ts';
 

@@ -4,7 +4,7 @@ import { Peers } from '../../../../../src/changes/delivery/pods/peers.ts';
 import { recheckPods } from '../../../../../src/changes/delivery/pods/recheck.ts';
 import { watchPods } from '../../../../../src/changes/delivery/pods/watch.ts';
 import type { Container, Pod } from '../../../../../src/core/ports/pods.ts';
-import { findObstacleInPods } from '../../../../../src/features/rollback/conditions.ts';
+import { findObstacleInPods } from '../../../../../src/workflows/rollback/conditions.ts';
 import { container, pod } from '../../../../support/pods.ts';
 
 const second = 1_000;

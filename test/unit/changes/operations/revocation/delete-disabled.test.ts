@@ -2,7 +2,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { deleteDueCredentials } from '../../../../../src/changes/operations/revocation/delete-disabled.ts';
 import { silentLog } from '../../../../../src/core/log.ts';
 import { permissionsFrom } from '../../../../../src/engine/permissions/check-permission.ts';
-import { createFreezeChecks } from '../../../../../src/features/freeze/check.ts';
+import { createFreezeChecks } from '../../../../../src/workflows/freeze/check.ts';
 import { clusterPorts } from '../../../../support/fake-cluster.ts';
 import { openWithIssuers } from '../../../../support/fake-issuers.ts';
 import { fastClock } from '../../../../support/fast-clock.ts';

@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest';
-import { addToHistory } from '../../../../../src/features/incidents/history.ts';
-import { deletedPathRecords } from '../../../../../src/features/proposals/deleted-paths.ts';
+import { addToHistory } from '../../../../../src/features/alerts/history.ts';
+import { deletedPathRecords } from '../../../../../src/workflows/proposals/deleted-paths.ts';
 import { certificate } from '../../../../support/fake-certificates.ts';
 import { externalSecret } from '../../../../support/fake-cluster.ts';
 import { fault } from '../../../../support/fake-vault.ts';

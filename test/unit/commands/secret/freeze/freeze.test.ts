@@ -1,7 +1,7 @@
 import { describe, expect, test, vi } from 'vitest';
 import { freeze } from '../../../../../commands/secret/freeze/freeze.ts';
 import type { Actor } from '../../../../../src/core/names/names.ts';
-import { Announcements } from '../../../../../src/features/freeze/announced-freezes.ts';
+import { Announcements } from '../../../../../src/workflows/freeze/announced-freezes.ts';
 import { externalSecret } from '../../../../support/fake-cluster.ts';
 import { fault } from '../../../../support/fake-vault.ts';
 import { admin, grant, mediaPerson, openHarness, syncPerson } from '../../../../support/harness.ts';

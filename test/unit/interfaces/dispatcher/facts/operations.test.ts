@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { staged } from '../../../../../src/features/rotation/staged/staged.ts';
 import { operationFacts } from '../../../../../src/interfaces/dispatcher/facts/operations.ts';
+import { staged } from '../../../../../src/workflows/rotation/staged/staged.ts';
 
 test('a rotation of one value for each cluster has a machine-readable result', () => {
   const state = {

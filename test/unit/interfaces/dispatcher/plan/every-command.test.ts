@@ -106,7 +106,7 @@ const cases: readonly Case[] = [
 
 /**
  * `adopt` needs a database in Git, so test/scenarios/bot/plans.test.ts has its case. `accept` needs a commit, so
- * test/unit/features/proposals/revisions/approval.test.ts has its case.
+ * test/unit/features/pull-requests/revisions/approval.test.ts has its case.
  */
 const withoutCase = ['secret adopt', 'secret accept'];
 

@@ -1,5 +1,5 @@
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { scheduledBatchState } from '../../../../../src/features/rotation/schedule/schedule.ts';
+import { scheduledBatchState } from '../../../../../src/workflows/rotation/schedule/schedule.ts';
 import { externalSecret, objectName, workload } from '../../../../support/fake-cluster.ts';
 import { admin, canary, grant, openHarness, shell } from '../../../../support/harness.ts';
 import { wordsOf } from '../../../../support/read-card.ts';

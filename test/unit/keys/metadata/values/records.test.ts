@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest';
 import { KeyName } from '../../../../../src/core/names/names.ts';
 import type { SecretMetadata } from '../../../../../src/core/ports/vault.ts';
-import { findObstacleInVault } from '../../../../../src/features/rollback/conditions.ts';
 import { historyOf } from '../../../../../src/keys/metadata/history.ts';
 import { expiryPatch } from '../../../../../src/keys/metadata/values/expiry.ts';
 import {
@@ -12,6 +11,7 @@ import {
 } from '../../../../../src/keys/metadata/values/records.ts';
 import { readRenewalLink } from '../../../../../src/keys/metadata/values/renewal-links.ts';
 import { writtenValuesPatch } from '../../../../../src/keys/metadata/values/writes.ts';
+import { findObstacleInVault } from '../../../../../src/workflows/rollback/conditions.ts';
 
 const token = KeyName.parse('token');
 const values = (text: string) => ({ 'chatelaine-values': text });

@@ -6,7 +6,7 @@ import { text } from 'node:stream/consumers';
 import { parseDocument, stringify } from 'yaml';
 import { app } from '../../../../../../playground/slack/seed.ts';
 import type { World } from '../../../../../../playground/world.ts';
-import { type Laptop, openLaptop } from '../../../../../unit/setup/init/run-init.ts';
+import { type Laptop, openLaptop } from '../../../../../unit/features/init/run-init.ts';
 import type { Build } from '../builds.ts';
 import { changedFiles, type Outcome, type Stage, type Step } from '../observe.ts';
 

@@ -4,7 +4,7 @@ import { connectGit, type GitAdapter } from '../../../../../../src/adapters/clie
 import { headsAt } from '../../../../../../src/adapters/clients/git/github/approvals.ts';
 import { systemClock } from '../../../../../../src/core/clock.ts';
 import { BranchName, RepoPath, RepositoryName } from '../../../../../../src/core/names/git.ts';
-import { readApproval } from '../../../../../../src/features/proposals/approval.ts';
+import { readApproval } from '../../../../../../src/features/pull-requests/approval.ts';
 
 const call = { signal: new AbortController().signal, requestId: 'r' };
 

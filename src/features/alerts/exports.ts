@@ -1,0 +1,6 @@
+/** What the features that build on this one may use. */
+
+export { duplicateCard } from './cards.ts';
+export { listNames } from './failure/incidents.ts';
+export { IncidentStore } from './incident-store.ts';
+export type { SharedMonitorOptions } from './monitor-options.ts';

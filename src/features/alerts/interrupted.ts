@@ -1,0 +1,103 @@
+/** Adds the changes that an outage interrupted to its all-clear. */
+
+import type { Call } from '../../core/async/call.ts';
+import { botCommand } from '../../core/cards/bot-command.ts';
+import type { Action, Card } from '../../core/cards/card.ts';
+import { locate, noFocus } from '../../core/names/locate.ts';
+import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
+import { plural } from '../../core/text.ts';
+import type { SealIncident } from '../../workflows/health/seal-state.ts';
+import { listNames } from './failure/incidents.ts';
+import type { LinkIncident } from './link/incidents.ts';
+
+/** An outage that is over. Its times are in milliseconds since 1970. */
+interface PastOutage {
+  readonly from: number;
+  readonly to: number;
+  readonly affects: (secret: SyncedSecret) => boolean;
+}
+
+export interface ChangeSource {
+  /** Returns the secrets of one mount that need a sync. Throws only the call's abort reason. */
+  readonly interruptedBy: (
+    outage: PastOutage,
+    call: Call,
+  ) => Promise<{ readonly targets: readonly string[]; readonly isComplete: boolean }>;
+}
+
+export function pastSealOutage({
+  worst,
+  severity,
+  since,
+  calmSince,
+  resync,
+}: SealIncident): PastOutage | undefined {
+  const end = resync?.since ?? calmSince;
+  if (worst !== 'emergency' || severity === 'emergency' || end === undefined) return undefined;
+  return { from: Date.parse(since), to: Date.parse(end), affects: () => true };
+}
+
+export function pastLinkOutage({
+  link,
+  since,
+  calmSince,
+  unprovenSince,
+}: LinkIncident): PastOutage | undefined {
+  const { problem, otherStores, lastRefresh } = link;
+  const end = calmSince ?? unprovenSince;
+  if (end === undefined || problem.code === 'certificate-expiring') return undefined;
+  const affects = (secret: SyncedSecret): boolean => {
+    if (problem.code === 'unwatched') return true;
+    const { cluster, namespace } = locate(noFocus, secret);
+    if (cluster !== problem.cluster) return false;
+    if (problem.code !== 'store-not-ready') return true;
+    const { store } = problem;
+    const isNamed = secret.store.name === store.name && (store.namespace ?? namespace) === namespace;
+    return secret.store.kind === store.kind && (isNamed || otherStores !== undefined);
+  };
+  // A stuck controller is only noticed once a refresh is due.
+  const stuckSince = problem.code === 'overdue' && lastRefresh ? lastRefresh : Number.POSITIVE_INFINITY;
+  return { from: Math.min(Date.parse(since), stuckSince), to: Date.parse(end), affects };
+}
+
+const maxButtons = 4;
+
+/** Each button shows the plan of a sync first, which then runs with the grants of the user who pressed it. */
+export async function withInterruptedChanges(
+  card: Card,
+  outage: PastOutage | undefined,
+  mounts: readonly ChangeSource[],
+  call: Call,
+): Promise<Card> {
+  if (outage === undefined) return card;
+  const found = await Promise.all(mounts.map((mount) => mount.interruptedBy(outage, call)));
+  const targets = [...new Set(found.flatMap((each) => each.targets))].toSorted();
+  const { state, lines = [], actions = [] } = card;
+  const unchecked = [
+    'Couldn’t check every secret for interrupted changes. To find them, run ',
+    botCommand('secret todo'),
+  ];
+  const checked = found.every(({ isComplete }) => isComplete)
+    ? card
+    : { ...card, lines: [...lines, unchecked] };
+  if (targets.length === 0) return checked;
+  const finish = (target: string): Action => ({
+    label: targets.length === 1 ? 'Finish the change' : `Finish ${target}`,
+    command: botCommand('secret sync', { target }).with({ plan: 'ask' }),
+  });
+  return {
+    ...checked,
+    state: state === 'success' ? 'warning' : state,
+    lines: [
+      `The outage interrupted ${plural(targets.length, 'a change', 'changes')} to ${listNames(targets, 10)}. Some apps may have the new value while others still have the old one.`,
+      ...(checked.lines ?? []),
+    ],
+    actions: [
+      ...targets.slice(0, maxButtons).map(finish),
+      ...(targets.length > maxButtons
+        ? [{ label: 'Show to-do list', command: botCommand('secret todo') }]
+        : []),
+      ...actions,
+    ],
+  };
+}

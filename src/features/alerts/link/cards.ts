@@ -1,0 +1,123 @@
+/** The cards for an incident about a part of External Secrets, a store or Vault's certificate. */
+
+import { botCommand } from '../../../core/cards/bot-command.ts';
+import { type Action, type Card, capitalise } from '../../../core/cards/card.ts';
+import {
+  describePart,
+  describeSyncImpact,
+  describeSyncProblem,
+  type SyncProblem,
+  syncAdvice,
+} from '../../../core/ports/sync-health.ts';
+import { describeDuration } from '../../../core/time.ts';
+import { joinNames } from '../../../workflows/health/incident.ts';
+import { aboutVault } from '../../../workflows/health/named-vault.ts';
+import { expiryLine } from '../../../workflows/health/wording.ts';
+import { duplicateCard, lateLine } from '../cards.ts';
+import type { BrokenLink, LinkIncident } from './incidents.ts';
+
+/** Vault's status says nothing about External Secrets or the bot's watches. */
+function actionFor({ link: { problem } }: LinkIncident): Action {
+  return problem.code === 'certificate-expiring' || problem.code === 'store-not-ready'
+    ? { label: 'Vault status', command: botCommand('vault status') }
+    : { label: 'List failing secrets', command: botCommand('secret list', { failing: true }) };
+}
+
+/**
+ * Builds the alert. The result must depend only on the arguments, not on the current time, because the Slack message is
+ * edited whenever the result changes.
+ */
+export function linkCard(incident: LinkIncident, graceMs: number): Card {
+  const { problem } = incident.link;
+  const details = [`Incident ${incident.number}.`, ...lateLine(incident, graceMs)];
+  const card = { ...currentCard(incident), actions: [actionFor(incident)], details };
+  return problem.code === 'certificate-expiring' ? aboutVault(problem.vault, card) : card;
+}
+
+function currentCard({ link, since, unprovenSince, calmSince, removed }: LinkIncident): Card {
+  const { problem } = link;
+  if (calmSince !== undefined) {
+    const took = describeDuration(Math.max(0, Date.parse(calmSince) - Date.parse(since)));
+    return {
+      state: 'success',
+      title: describeLink(link, 'working'),
+      lines: [`The problem lasted ${took}.`],
+    };
+  }
+  if (removed === true)
+    return {
+      state: 'info',
+      title: 'No longer in use',
+      lines: [`The problem was: ${describeLink(link, 'broken')}.`],
+    };
+  if (problem.code === 'certificate-expiring')
+    return { state: 'warning', title: describeLink(link, 'broken'), lines: [expiryLine(problem)] };
+  if (problem.code === 'unwatched') return unwatchedCard(problem.why, since);
+  if (unprovenSince !== undefined) return unprovenCard(problem);
+  return {
+    state: 'warning',
+    title: describeLink(link, 'broken'),
+    lines: [
+      syncAdvice(problem),
+      `${describeSyncImpact(problem, link.total)} Running apps keep their current secrets.`,
+      ['First seen ', { time: since }, `. Affected: ${listAffected(link)}.`],
+    ],
+  };
+}
+
+function unwatchedCard(why: string, since: string): Card {
+  return {
+    state: 'warning',
+    title: unwatchedTitles.broken,
+    lines: [
+      [
+        'It has had no current data since ',
+        { time: since },
+        ` (${why}), so it can’t tell whether secrets sync.`,
+      ],
+      [
+        'The likely cause is a missing permission, an overloaded API server, or a conversion webhook that fails and stops External Secrets too. To narrow it down, run ',
+        botCommand('vault doctor'),
+      ],
+    ],
+  };
+}
+
+const unwatchedTitles = {
+  broken: 'Chatelaine can’t watch the cluster',
+  working: 'Chatelaine can watch the cluster again',
+};
+
+function unprovenCard(problem: SyncProblem): Card {
+  const part = capitalise(describePart(problem));
+  const sync = botCommand('secret sync', { target: 'NAME' });
+  return problem.code === 'store-not-ready'
+    ? {
+        state: 'waiting',
+        title: `${part} is Ready, but not every ExternalSecret has synced again`,
+        lines: [['External Secrets usually retries within seven minutes. To sync one now, run ', sync]],
+      }
+    : {
+        state: 'waiting',
+        title: `${part} hasn’t synced anything since it was down`,
+        lines: [['The next refresh will show whether it works. To find out now, run ', sync]],
+      };
+}
+
+function listAffected({ names, total }: BrokenLink): string {
+  return joinNames(total > names.length ? [...names, `${total - names.length} more`] : names);
+}
+
+export function describeLink({ problem, otherStores }: BrokenLink, state: 'broken' | 'working'): string {
+  if (problem.code === 'certificate-expiring')
+    return `Vault’s TLS certificate ${state === 'broken' ? 'expires soon' : 'was renewed'}`;
+  if (problem.code === 'unwatched') return unwatchedTitles[state];
+  if (otherStores !== undefined)
+    return `${describePart(problem)} and ${otherStores} more are ${state === 'broken' ? 'not Ready' : 'Ready again'}`;
+  if (state === 'broken') return capitalise(describeSyncProblem(problem));
+  return `${capitalise(describePart(problem))} is ${problem.code === 'store-not-ready' ? 'Ready' : 'working'} again`;
+}
+
+export function duplicateLinkCard(incident: LinkIncident): Card {
+  return duplicateCard(incident, actionFor(incident));
+}

@@ -1,0 +1,190 @@
+/** Keeps each incident's Slack message, and the thread of replies under it, up to date. */
+
+import { isDeepStrictEqual } from 'node:util';
+import { type Call, within } from '../../core/async/call.ts';
+import type { Card } from '../../core/cards/card.ts';
+import type { Clock } from '../../core/clock.ts';
+import { isKnownError } from '../../core/errors.ts';
+import type { CardChange, MessageRef, ReplyTarget, ThreadedSurface } from '../../core/ports/surface.ts';
+import type { RecordKind } from '../../engine/records/records.ts';
+import {
+  type Entry,
+  type Incidents,
+  markPublished,
+  removeIncident,
+  removePublishedEntry,
+} from '../../workflows/health/incident.ts';
+import { timelineCard } from './cards.ts';
+
+export interface PublishOptions<S extends Incidents> {
+  readonly record: Pick<RecordKind<S>, 'role' | 'instance'>;
+  readonly surface: ThreadedSurface;
+  readonly place: ReplyTarget;
+  readonly cards: IncidentCards<S>;
+  readonly clock: Clock;
+}
+
+/** The cards of one kind of incident. */
+export interface IncidentCards<S extends Incidents> {
+  /** Adds facts that must be looked up to a message that is already posted. Throws only the call's abort reason. */
+  readonly complete?: (card: Card, incident: S['incidents'][number], call: Call) => Promise<Card>;
+  /** The incident's message. `at` is in milliseconds since 1970. */
+  incident(state: S, incident: S['incidents'][number], at: number): Card;
+  /** An entry in its thread. Default: `timelineCard`. */
+  readonly entry?: (entry: Entry, state: S, at: number) => Card;
+  /** Replaces a message when another message covers the same incident. */
+  duplicate(incident: S['incidents'][number]): Card;
+}
+
+/** The publisher's access to the state. */
+export interface IncidentState<S> {
+  get(): S;
+  update(by: (state: S) => S): void;
+  /** Whether this pod is still the one that publishes. */
+  isActive(): boolean;
+}
+
+/** Long enough to wait for other posts and for Slack's rate limit. */
+const messageTimeoutMs = 70_000;
+
+/**
+ * Keeps one message per incident up to date, with its thread. The next call retries anything that failed, so after a
+ * Slack outage everything is posted late but in order.
+ */
+export class IncidentPublisher<S extends Incidents> {
+  readonly #options: PublishOptions<S>;
+  readonly #state: IncidentState<S>;
+  /** The last card of each message, by incident number. */
+  readonly #lastCards = new Map<number, string>();
+
+  constructor(options: PublishOptions<S>, state: IncidentState<S>) {
+    this.#options = options;
+    this.#state = state;
+  }
+
+  /** Posts or updates the message and thread of every incident. Throws slack-unreachable or slack-refused. */
+  async publish(signal: AbortSignal): Promise<void> {
+    for (const { number } of this.#state.get().incidents) await this.#publishOne(number, signal);
+  }
+
+  /**
+   * Forgets what each message last showed. Call this while another pod publishes, because that pod may edit the
+   * messages.
+   */
+  forget(): void {
+    this.#lastCards.clear();
+  }
+
+  /** Edits the incident's message to say that it is a duplicate. Never throws. */
+  async markDuplicate(incident: S['incidents'][number], signal: AbortSignal): Promise<void> {
+    if (incident.messageRef === undefined) return;
+    this.#lastCards.delete(incident.number);
+    const card = this.#options.cards.duplicate(incident);
+    await this.#change(incident.messageRef, card, { final: true }, signal).catch(() => undefined);
+  }
+
+  async #publishOne(number: number, signal: AbortSignal): Promise<void> {
+    await this.#postOnce(number, signal);
+    await this.#edit(number, false, signal);
+    for (let next = this.#find(number); next?.messageRef !== undefined; next = this.#find(number)) {
+      const [entry] = next.entries;
+      if (entry === undefined) break;
+      const { cards, clock } = this.#options;
+      const card = cards.entry?.(entry, this.#state.get(), clock.now()) ?? timelineCard(entry, clock.now());
+      const name = `${this.#nameOf(next)} ${entry.at} ${entry.title}`;
+      await this.#reply(next.messageRef, card, name, signal);
+      this.#state.update((state) => removePublishedEntry(state, number));
+    }
+    if (this.#find(number)?.endedAt === undefined) return;
+    await this.#edit(number, true, signal);
+    this.#lastCards.delete(number);
+    this.#state.update((state) => removeIncident(state, number));
+  }
+
+  async #postOnce(number: number, signal: AbortSignal): Promise<void> {
+    const incident = this.#find(number);
+    if (incident === undefined || incident.messageRef !== undefined) return;
+    const at = this.#options.clock.now();
+    const card = this.#cardOf({ ...incident, publishedAt: new Date(at).toISOString() });
+    const { surface, place } = this.#options;
+    const messageRef = await this.#withTimeout(signal, (call) =>
+      surface.show(place, card, call, this.#nameOf(incident)),
+    );
+    const current = this.#find(number);
+    if (isDeepStrictEqual(current?.messageRef, messageRef)) return;
+    // Another pod posted the message while this one was waiting for Slack.
+    if (current?.since !== incident.since || current.messageRef !== undefined)
+      return this.markDuplicate({ ...incident, messageRef }, signal);
+    this.#lastCards.set(number, JSON.stringify(card));
+    this.#state.update((state) => markPublished(state, number, messageRef, at));
+  }
+
+  /** Skips an entry that Slack refuses, so that it doesn't block the others. */
+  async #reply(messageRef: MessageRef, card: Card, name: string, signal: AbortSignal): Promise<void> {
+    const { surface } = this.#options;
+    await this.#withTimeout(signal, (call) => surface.reply(messageRef, card, call, name)).catch(
+      (error: unknown) => {
+        if (!isKnownError(error, 'slack-refused')) throw error;
+      },
+    );
+  }
+
+  /**
+   * Edits the incident's message if its card has changed. If `final` is true, it always edits, and waits until Slack
+   * has accepted the edit.
+   */
+  async #edit(number: number, final: boolean, signal: AbortSignal): Promise<void> {
+    const incident = this.#find(number);
+    if (incident?.messageRef === undefined) return;
+    const basic = this.#cardOf(incident);
+    const card =
+      (await this.#options.cards.complete?.(basic, incident, { signal, requestId: 'alert' })) ?? basic;
+    const text = JSON.stringify(card);
+    if (this.#lastCards.get(number) === text && !final) return;
+    await this.#change(
+      incident.messageRef,
+      card,
+      { final, isStillWanted: () => this.#isStillActive(number) },
+      signal,
+    ).catch((error: unknown) => {
+      if (!isKnownError(error, 'slack-refused')) throw error;
+    });
+    this.#lastCards.set(number, text);
+  }
+
+  /**
+   * Whether a queued edit should still be sent, which is only while this pod publishes. Threat: an edit that is still
+   * queued when another pod takes over would show a stale state.
+   */
+  #isStillActive(number: number): boolean {
+    const isActive = this.#state.isActive();
+    if (!isActive) this.#lastCards.delete(number);
+    return isActive;
+  }
+
+  #change(messageRef: MessageRef, card: Card, change: CardChange, signal: AbortSignal): Promise<void> {
+    return this.#withTimeout(signal, (call) => this.#options.surface.update(messageRef, card, change, call));
+  }
+
+  #withTimeout<T>(signal: AbortSignal, send: (call: Call) => Promise<T>): Promise<T> {
+    return within({ signal, requestId: 'alert' }, messageTimeoutMs, 'publishing an incident', send);
+  }
+
+  #cardOf(incident: S['incidents'][number]): Card {
+    const { clock, cards } = this.#options;
+    return cards.incident(this.#state.get(), incident, clock.now());
+  }
+
+  /**
+   * Returns the name that the incident's Slack message is tagged with. Every pod computes the same name, so the next
+   * leader can find the message even if its reference wasn't saved.
+   */
+  #nameOf({ number, since }: S['incidents'][number]): string {
+    const { role, instance } = this.#options.record;
+    return `${instance === undefined ? role : `${role}-${instance}`} ${number} ${since}`;
+  }
+
+  #find(number: number): S['incidents'][number] | undefined {
+    return this.#state.get().incidents.find((incident) => incident.number === number);
+  }
+}

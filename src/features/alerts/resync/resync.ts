@@ -1,0 +1,392 @@
+/** Resyncs the ExternalSecrets that failed while Vault was unavailable. */
+
+import pLimit from 'p-limit';
+import { type Call, within } from '../../../core/async/call.ts';
+import { isRecoverable } from '../../../core/async/interruption.ts';
+import { waitUntil } from '../../../core/async/poll.ts';
+import type { Clock } from '../../../core/clock.ts';
+import type { Log } from '../../../core/log.ts';
+import { formatObjectName } from '../../../core/names/names.ts';
+import { exemptPermit, permitted } from '../../../core/permit.ts';
+import type { Cluster } from '../../../core/ports/cluster.ts';
+import { describeGenerated, type Store, type SyncedSecret } from '../../../core/ports/secret-sync.ts';
+import { formatStoreName, readsFromStore } from '../../../core/ports/stores.ts';
+import { describeReason } from '../../../core/reasons/reason.ts';
+import type { Loop } from '../../../engine/loops.ts';
+import { isoTime } from '../../../workflows/health/incident.ts';
+import type { ResyncPort } from '../../../workflows/health/joined-mounts.ts';
+import {
+  earliestEffectOf,
+  type FailedResync,
+  findOpenIncident,
+  isResyncOutstanding,
+  type Resync,
+  type SealState,
+} from '../../../workflows/health/seal-state.ts';
+import { IncidentStore } from '../incident-store.ts';
+import { applyResync, updateResync } from './progress.ts';
+
+export interface ResyncOptions {
+  readonly cluster: Pick<Cluster, 'health'>;
+  readonly secretSync: ResyncPort;
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly pollMs: number;
+  /** A sync from a Vault with other data could overwrite the only copy of a value. */
+  readonly data: { readonly isIntact: boolean; readonly isLost: boolean };
+  readonly resyncTimings?: Partial<ResyncTimings>;
+}
+
+export interface ResyncTimings {
+  /** How long the outage can still cause new failures after Vault is unsealed. */
+  readonly settleMs: number;
+  /** How long to wait for a store to become Ready in one round. */
+  readonly storeTimeoutMs: number;
+  readonly pauseMs: number;
+}
+
+/**
+ * After an unseal, makes External Secrets revalidate the stores, then syncs the failed ExternalSecrets a few at a
+ * time and verifies each. It triggers both by setting annotations, whose values are derived from the incident. A pod
+ * that takes over therefore sets the same values, and triggers nothing twice.
+ *
+ * A resync stops when Vault is sealed again or another pod becomes the leader. It writes no secret, and doesn't need
+ * Slack.
+ */
+export class ResyncLoop {
+  readonly #options: ResyncOptions;
+  readonly #incidents: IncidentStore<SealState>;
+  /** The ExternalSecrets that have failed during the outage. Some may recover before the resync begins, and still count. */
+  readonly #failed = new Set<string>();
+
+  constructor(options: ResyncOptions, incidents: IncidentStore<SealState>) {
+    this.#options = options;
+    this.#incidents = incidents;
+  }
+
+  loop(): Loop {
+    return { name: 'resyncing after an unseal', run: (signal) => this.#run(signal) };
+  }
+
+  async #run(signal: AbortSignal): Promise<void> {
+    while (!signal.aborted) {
+      const seen = this.#incidents.state;
+      this.#noteFailures(seen);
+      const task = this.#nextTask();
+      if (task === undefined) await this.#incidents.waitForChange(seen, this.#options.pollMs, signal);
+      else await this.#resync(task, signal);
+    }
+  }
+
+  #noteFailures(state: SealState): void {
+    const { cluster, secretSync } = this.#options;
+    const open = findOpenIncident(state);
+    if (open === undefined || !isResyncOutstanding(state)) this.#failed.clear();
+    else if (cluster.health().ready)
+      for (const secret of failingSince(earliestEffectOf(open), secretSync.externalSecrets()))
+        this.#failed.add(formatObjectName(secret));
+  }
+
+  #nextTask(): ResyncTask | undefined {
+    const open = findOpenIncident(this.#incidents.state);
+    if (open?.resync === undefined || open.resync.endedAt !== undefined) return undefined;
+    if (!this.#incidents.isLeader() || !this.#options.cluster.health().ready) return undefined;
+    if (!this.#options.data.isIntact) return undefined;
+    const resync = updateResync(open.resync, { failing: [...this.#failed], failed: [] });
+    return { number: open.number, failedSince: earliestEffectOf(open), resync };
+  }
+
+  async #resync(task: ResyncTask, signal: AbortSignal): Promise<void> {
+    const obsolete = new AbortController();
+    const either = AbortSignal.any([signal, obsolete.signal]);
+    const watcher = this.#waitUntilObsolete(task, either).then(() => obsolete.abort(new Error('obsolete')));
+    try {
+      await new ResyncRun(this.#options, this.#incidents, task).run(either);
+    } catch (error) {
+      if (!either.aborted) throw error;
+    } finally {
+      obsolete.abort(new Error('done'));
+      await watcher;
+    }
+  }
+
+  async #waitUntilObsolete({ resync }: ResyncTask, signal: AbortSignal): Promise<void> {
+    while (!signal.aborted) {
+      const seen = this.#incidents.state;
+      if (!this.#incidents.isLeader() || findOpenIncident(seen)?.resync?.since !== resync.since) return;
+      if (this.#options.data.isLost) return;
+      await this.#incidents.waitForChange(seen, this.#options.pollMs, signal);
+    }
+  }
+}
+
+/** The resync to run for one incident. `resync` is its progress at the time this pod started it or took it over. */
+export interface ResyncTask {
+  readonly number: number;
+  readonly failedSince: number;
+  readonly resync: Resync;
+}
+
+const defaultTimings: ResyncTimings = { settleMs: 5_000, storeTimeoutMs: 5_000, pauseMs: 2_000 };
+
+const minTimeoutMs = 120_000;
+
+/** The time that a resync may take for each failed ExternalSecret. External Secrets needs about 85 ms for each. */
+const timeoutPerSecretMs = 250;
+
+const maxRounds = 3;
+
+/**
+ * A failure that began up to this long before the incident is still attributed to it. This allows for clock skew
+ * between the cluster and the bot, and for the bot noticing the outage late.
+ */
+const clockToleranceMs = 15_000;
+
+/** A higher limit wouldn't help, because External Secrets itself reconciles only a few ExternalSecrets at a time. */
+const maxConcurrentSyncs = 16;
+
+/** The interval between card updates. */
+const updateIntervalMs = 1_000;
+
+/** The timeout for a single ExternalSecret or store. */
+const callTimeoutMs = 30_000;
+
+export class ResyncRun {
+  readonly #options: ResyncOptions;
+  readonly #timings: ResyncTimings;
+  readonly #incidents: IncidentStore<SealState>;
+  readonly #task: ResyncTask;
+  readonly #started: number;
+  readonly #verified = new Set<string>();
+  readonly #reasons = new Map<string, string>();
+  /** Why stores could not be revalidated. */
+  readonly #storeErrors = new Map<string, string>();
+  #progress: Resync;
+
+  constructor(options: ResyncOptions, incidents: IncidentStore<SealState>, task: ResyncTask) {
+    this.#options = options;
+    this.#timings = { ...defaultTimings, ...options.resyncTimings };
+    this.#incidents = incidents;
+    this.#task = task;
+    this.#started = options.clock.monotonic();
+    this.#progress = task.resync;
+  }
+
+  async run(signal: AbortSignal): Promise<void> {
+    for (let round = 1; !signal.aborted; round += 1) {
+      const stores = await this.#revalidateStores(round, signal);
+      const failing = this.#failedSecrets();
+      if (failing.length > 0) {
+        // Save the list of failing ExternalSecrets before requesting any sync, so that the next leader knows what to
+        // resync.
+        this.#show(failing);
+        await this.#incidents.waitUntilSaved(signal);
+      }
+      await this.#syncAll(failing, stores, { round, signal });
+      signal.throwIfAborted();
+      const open = this.#failedSecrets();
+      if (this.#isFinished(open, round)) {
+        await this.#retryEarlierFailures(signal);
+        return this.#end(open);
+      }
+      this.#show(open);
+      const pause = open.length > 0 ? this.#timings.pauseMs : this.#timings.pauseMs / 4;
+      await this.#options.clock.sleep(pause, signal);
+    }
+  }
+
+  /**
+   * An ExternalSecret that failed before the outage reports the outage instead of its own error until it is retried. It
+   * isn't expected to recover, so it isn't counted.
+   */
+  async #retryEarlierFailures(signal: AbortSignal): Promise<void> {
+    const { secretSync, log } = this.#options;
+    const stores = secretSync.stores('any-mount').filter(({ ready }) => ready.status === 'False');
+    await this.#withTimeout(signal, async (call) => {
+      for (const { namespace, name, bySeal } of await secretSync.failures(call)) {
+        const secret = bySeal ? secretSync.externalSecret({ namespace, name }) : undefined;
+        if (secret === undefined || isSince(this.#task.failedSince, secret.ready.since)) continue;
+        if (reasonNotToSync(secret, stores) === undefined)
+          await secretSync.forceSync(
+            { namespace, name },
+            this.#mark(0),
+            permitted(exemptPermit('resync'), call),
+          );
+      }
+    }).catch((error: unknown) => {
+      if (!isRecoverable(error, { signal })) throw error;
+      log.info({ code: error.code }, 'earlier failures not retried');
+    });
+  }
+
+  #isFinished(open: readonly SyncedSecret[], round: number): boolean {
+    const passed = this.#options.clock.monotonic() - this.#started;
+    const stores = this.#failedStores();
+    if (open.length === 0 && stores.length === 0) return passed >= this.#timings.settleMs;
+    if (passed > Math.max(minTimeoutMs, timeoutPerSecretMs * this.#progress.total)) return true;
+    return stores.length === 0 && round >= maxRounds && passed >= this.#timings.settleMs;
+  }
+
+  /** Stores that stopped being Ready after the incident began. */
+  #failedStores(): readonly Store[] {
+    return failingSince(this.#task.failedSince, this.#options.secretSync.stores('any-mount'));
+  }
+
+  /** ExternalSecrets that have failed since the incident began, and aren't verified yet. */
+  #failedSecrets(): readonly SyncedSecret[] {
+    return failingSince(this.#task.failedSince, this.#options.secretSync.externalSecrets()).filter(
+      (secret) => !this.#verified.has(formatObjectName(secret)),
+    );
+  }
+
+  /** Triggers revalidation of the failed stores, waits briefly, and returns those that still aren't Ready. */
+  async #revalidateStores(round: number, signal: AbortSignal): Promise<readonly Store[]> {
+    const { clock } = this.#options;
+    const failedStores = this.#failedStores();
+    if (failedStores.length === 0) return [];
+    this.#show(this.#failedSecrets());
+    await Promise.all(failedStores.map((store) => this.#revalidateStore(store, round, signal)));
+    const timing = { intervalMs: 100, timeoutMs: this.#timings.storeTimeoutMs };
+    await waitUntil({ clock, call: { signal } }, timing, () => this.#failedStores().length === 0);
+    return this.#failedStores();
+  }
+
+  async #revalidateStore(store: Store, round: number, signal: AbortSignal): Promise<void> {
+    await this.#withTimeout(signal, (call) =>
+      this.#options.secretSync.revalidateStore(store, this.#mark(round), call),
+    )
+      .then(() => this.#storeErrors.delete(storeName(store)))
+      .catch((error: unknown) => {
+        if (!isRecoverable(error, { signal })) throw error;
+        this.#storeErrors.set(storeName(store), error.problem);
+      });
+  }
+
+  async #syncAll(
+    failing: readonly SyncedSecret[],
+    stores: readonly Store[],
+    { round, signal }: { readonly round: number; readonly signal: AbortSignal },
+  ): Promise<void> {
+    const limit = pLimit(maxConcurrentSyncs);
+    // Syncs that are requested with the same `Call` share one check of Vault's standbys. Each request has the HTTP
+    // client's timeout.
+    const roundCall = this.#callWith(signal);
+    const done = new AbortController();
+    const showing = this.#showProgress(AbortSignal.any([signal, done.signal]));
+    await Promise.all(
+      failing.map(async (secret) => {
+        const why = reasonNotToSync(secret, stores);
+        if (why !== undefined) this.#reasons.set(formatObjectName(secret), why);
+        else await limit(() => this.#syncSecret(secret, round, roundCall));
+      }),
+    ).finally(() => done.abort(new Error('done')));
+    await showing;
+  }
+
+  async #syncSecret({ namespace, name }: SyncedSecret, round: number, roundCall: Call): Promise<void> {
+    const { secretSync, log } = this.#options;
+    const { signal } = roundCall;
+    const fullName = formatObjectName({ namespace, name });
+    try {
+      // External Secrets retries too. Syncing an ExternalSecret that has recovered would delay those that haven't.
+      if (secretSync.externalSecret({ namespace, name })?.ready.status === 'True') return;
+      const ticket = await secretSync.forceSync(
+        { namespace, name },
+        this.#mark(round),
+        permitted(exemptPermit('resync'), roundCall),
+      );
+      const outcome = await this.#withTimeout(signal, (call) => secretSync.awaitSync(ticket, call));
+      if (outcome.state === 'failed' || outcome.state === 'late')
+        this.#reasons.set(fullName, describeReason(outcome.reason));
+      else this.#verified.add(fullName);
+    } catch (error) {
+      if (!isRecoverable(error, { signal })) throw error;
+      log.info({ name: fullName, code: error.code }, 'not healed yet');
+      this.#reasons.set(fullName, `${error.problem}. ${error.next}`);
+    }
+  }
+
+  async #showProgress(signal: AbortSignal): Promise<void> {
+    while (!signal.aborted) {
+      await this.#options.clock.sleep(updateIntervalMs, signal).catch(() => undefined);
+      if (!signal.aborted) this.#show(this.#failedSecrets());
+    }
+  }
+
+  #show(open: readonly SyncedSecret[], endedAt?: string): void {
+    const failing = open.map(formatObjectName);
+    const failed = failing.flatMap((name): FailedResync[] => {
+      const why = this.#reasons.get(name);
+      return why === undefined ? [] : [{ name, why }];
+    });
+    const stores = this.#failedStores().map((store) => this.#describe(store));
+    this.#progress = updateResync(this.#progress, {
+      failing,
+      gone: this.#deletedNames(),
+      failed,
+      ...(stores.length === 0 ? {} : { stores: stores.join(', ') }),
+      ...(endedAt === undefined ? {} : { endedAt }),
+    });
+    this.#incidents.update((state) => applyResync(state, this.#task.number, this.#progress));
+  }
+
+  /** Failed ExternalSecrets that have since been deleted. */
+  #deletedNames(): readonly string[] {
+    const { names } = this.#progress;
+    if (names.length === 0) return [];
+    const existing = new Set(this.#options.secretSync.externalSecrets().map(formatObjectName));
+    return names.filter((name) => !existing.has(name));
+  }
+
+  #end(open: readonly SyncedSecret[]): void {
+    this.#show(open, isoTime(this.#options.clock.now()));
+    const { total, live } = this.#progress;
+    const ms = Math.round(this.#options.clock.monotonic() - this.#started);
+    if (total > 0) this.#options.log.info({ count: live, ms }, 'healed after an unseal');
+    if (live < total) this.#options.log.warn({ count: total - live }, 'not healed after an unseal');
+  }
+
+  #describe(store: Store): string {
+    const name = storeName(store);
+    const why = this.#storeErrors.get(name);
+    return `${name} (${store.ready.reason || 'no reason given'}${why === undefined ? '' : `; not revalidated: ${why}`})`;
+  }
+
+  /**
+   * Returns the annotation value that requests a sync or a revalidation in this round. Every pod computes the same
+   * value, so a pod that takes over doesn't trigger a request again, and only waits for its result.
+   */
+  #mark(round: number): string {
+    const since = Date.parse(this.#task.resync.since).toString(36);
+    return `seal-${this.#task.number}-${since}-${round}`;
+  }
+
+  #withTimeout<T>(signal: AbortSignal, send: (call: Call) => Promise<T>): Promise<T> {
+    return within(this.#callWith(signal), callTimeoutMs, 'healing after an unseal', send);
+  }
+
+  #callWith(signal: AbortSignal): Call {
+    return { signal, requestId: `seal-${this.#task.number}` };
+  }
+}
+
+function failingSince<T extends Store | SyncedSecret>(start: number, objects: readonly T[]): readonly T[] {
+  return objects.filter(({ ready }) => ready.status === 'False' && isSince(start, ready.since));
+}
+
+function isSince(start: number, time: string | undefined): boolean {
+  return time === undefined || Date.parse(time) >= start - clockToleranceMs;
+}
+
+function storeName(store: Store): string {
+  return `${store.kind} ${formatStoreName(store)}`;
+}
+
+function reasonNotToSync(secret: SyncedSecret, failedStores: readonly Store[]): string | undefined {
+  const { unsyncable, generated } = secret;
+  if (unsyncable !== undefined) return describeReason(unsyncable);
+  if (generated !== undefined)
+    return `skipped, because a sync would also replace its generated values (${describeGenerated(generated)}). External Secrets will retry on its own`;
+  const failed = failedStores.find((each) => readsFromStore(secret, each));
+  return failed === undefined ? undefined : `its store ${failed.name} is not Ready`;
+}

@@ -1,0 +1,90 @@
+/** Creates the monitor that reports a sealed or failing Vault. */
+
+import type { Card } from '../../../core/cards/card.ts';
+import type { Actor } from '../../../core/names/names.ts';
+import type { Vault } from '../../../core/ports/vault.ts';
+import { findOpenIncident, type SealState, sealRecord } from '../../../workflows/health/seal-state.ts';
+import { scaleLines } from '../../../workflows/lost-data/cards.ts';
+import type { DataMount } from '../../../workflows/lost-data/observe.ts';
+import { noAllClearCard } from '../data/cards.ts';
+import type { DataGuard } from '../data/guard.ts';
+import { type ChangeSource, pastSealOutage, withInterruptedChanges } from '../interrupted.ts';
+import { Monitor } from '../monitor.ts';
+import { type SharedMonitorOptions, withVaultAndCluster } from '../monitor-options.ts';
+import { duplicateSealCard, type SealCardOptions, sealCard, sealEntryCard } from './cards.ts';
+import { type Observation, updateSeals } from './incidents.ts';
+import { VaultObserver, type VaultSources } from './observe.ts';
+import { reconcileSeals } from './reconcile.ts';
+import { hideFaultIncident, restoreFaultIncident } from './stored-faults.ts';
+
+export interface MonitoredVault extends VaultSources {
+  readonly vault: VaultSources['vault'] & Pick<Vault, 'expiringCertificate'>;
+  readonly name: string;
+  /** The Vault's name in alerts. Undefined if there is only one. */
+  readonly shownName: string | undefined;
+  /** Keeps this Vault's stored incidents apart from those of other Vaults. Undefined for the main Vault. */
+  readonly instance: string | undefined;
+  /** The unseal key holders. */
+  readonly mention: readonly Actor[];
+  readonly mounts: readonly (ChangeSource & DataMount)[];
+}
+
+export function monitorSeals(
+  options: SharedMonitorOptions,
+  vault: MonitoredVault,
+  data: DataGuard,
+  symptoms: () => readonly string[],
+): { readonly monitor: Monitor<SealState, Observation>; readonly observer: VaultObserver } {
+  const { mention, cluster } = vault;
+  const observer = new VaultObserver(vault);
+  const wording = (): SealCardOptions => ({
+    mention,
+    addresses: observer.addresses,
+    stopCommands: scaleLines(
+      vault.mounts.flatMap(({ secretSync }) => secretSync.syncHealth()),
+      0,
+    ),
+    stableMs: options.rules.stableMs,
+  });
+  const named = (card: Card): Card => withVaultAndCluster(card, vault.shownName, options);
+  const monitor = new Monitor<SealState, Observation>({
+    ...options,
+    subject: 'seal',
+    // A seal must be reported even while the API server is down.
+    runsAlone: true,
+    everyMs: options.pollMs,
+    isFixedRate: true,
+    timeoutMs: undefined,
+    observe: async (call, state) => data.review(await observer.observe(call, state, symptoms()), call),
+    // Vault is the first link of the chain, so nothing holds its alert back.
+    decide: ({ state, seen }) => ({ state: updateSeals(state, seen, options.rules) }),
+    forget: () => observer.forget(),
+    record: { ...sealRecord, instance: vault.instance },
+    reconcile: reconcileSeals,
+    storedForm: { write: hideFaultIncident, read: restoreFaultIncident },
+    cards: {
+      incident: (state, incident) =>
+        named(
+          data.isLost && incident.calmSince !== undefined
+            ? noAllClearCard
+            : sealCard(state, incident, { ...wording(), unreachable: cluster.health().unreachable }),
+        ),
+      complete: (card, incident, call) =>
+        withInterruptedChanges(card, data.isLost ? undefined : pastSealOutage(incident), vault.mounts, call),
+      entry: (entry, state, at) =>
+        named(
+          data.isLost && entry.state === 'success'
+            ? noAllClearCard
+            : sealEntryCard(entry, state, { ...wording(), at }),
+        ),
+      duplicate: (incident) => named(duplicateSealCard(incident)),
+    },
+    onDecided(...states) {
+      const [before, after] = states.map((state) => findOpenIncident(state)?.number);
+      if (before === after) return;
+      if (after === undefined) options.log.info({ count: before }, 'seal incident ended');
+      else options.log.warn({ count: after }, 'seal incident opened');
+    },
+  });
+  return { monitor, observer };
+}

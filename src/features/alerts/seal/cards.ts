@@ -1,0 +1,269 @@
+/** The cards for an incident about Vault or its nodes. */
+
+import { botCommand } from '../../../core/cards/bot-command.ts';
+import type { Action, Card, Inline, Text } from '../../../core/cards/card.ts';
+import type { Actor } from '../../../core/names/names.ts';
+import { isLoginFault } from '../../../core/ports/vault-health.ts';
+import { count, plural } from '../../../core/text.ts';
+import { describeDuration } from '../../../core/time.ts';
+import { type Entry, joinNames } from '../../../workflows/health/incident.ts';
+import { type AdviceOptions, instructions, lastCheckLines } from '../../../workflows/health/instructions.ts';
+import {
+  isWorking,
+  needsUnsealKeys,
+  type Resync,
+  type SealIncident,
+  type SealState,
+  type SecretsDue,
+} from '../../../workflows/health/seal-state.ts';
+import {
+  describeImpact,
+  describeOutage,
+  describeProblem,
+  describeReplica,
+  mayAffectOnlyBot,
+} from '../../../workflows/health/wording.ts';
+import { duplicateCard, lateLine, timelineCard } from '../cards.ts';
+import { isFullyResynced, isNothingToResync } from '../resync/progress.ts';
+import {
+  describeResyncProgress,
+  describeResyncResult,
+  stillFailingLines,
+  stillFailingTitle,
+} from '../resync/wording.ts';
+
+export interface SealCardOptions extends AdviceOptions {
+  /** The unseal key holders. */
+  readonly mention: readonly Actor[];
+  /** How long all Vault nodes must be healthy before the incident ends. */
+  readonly stableMs: number;
+  /** The clusters that use this Vault, but that the bot can't watch right now. */
+  readonly unreachable?: readonly string[] | undefined;
+}
+
+/**
+ * Builds the alert for sealed or unreachable Vault nodes. The result must depend only on the arguments, not on the
+ * current time, because the Slack message is edited whenever the result changes.
+ */
+export function sealCard(state: SealState, incident: SealIncident, options: SealCardOptions): Card {
+  const isOver = incident.endedAt !== undefined || incident.calmSince !== undefined;
+  const card = isOver
+    ? withUnreachable(recoveredCard(incident, options), options)
+    : openCard(state, incident, options);
+  return { ...card, details: [...(card.details ?? []), ...lateLine(incident)] };
+}
+
+function withUnreachable(card: Card, { unreachable = [] }: SealCardOptions): Card {
+  if (unreachable.length === 0) return card;
+  const line = `Couldn’t check or resync the ExternalSecrets in ${joinNames(unreachable)}, which Chatelaine can’t reach. External Secrets will retry on its own.`;
+  return {
+    ...card,
+    state: card.state === 'success' ? 'warning' : card.state,
+    lines: [...(card.lines ?? []), line],
+  };
+}
+
+const statusAction: Action = { label: 'Vault status', command: botCommand('vault status') };
+
+const restoreAction: Action = { label: 'How to restore', command: botCommand('vault readiness') };
+
+const unsealGuideAction: Action = { label: 'How to unseal', command: botCommand('vault unseal') };
+
+/** The unseal is the last moment at which the Secrets still have the newer values. */
+const justRestoredLine =
+  'If you have just restored Vault’s volumes, stop External Secrets before you unseal: see docs/runbooks/revert-volumes.md.';
+
+function openCard(state: SealState, incident: SealIncident, options: SealCardOptions): Card {
+  const { replicas, fault } = state;
+  const { number, severity, suppressed, changes, due, resync } = incident;
+  const isDown = severity === 'emergency';
+  return {
+    ...headingOf(state, isDown),
+    lines: [
+      describeConsequences(state, incident),
+      ...(replicas.length > 0 && replicas.every(needsUnsealKeys) ? [justRestoredLine] : []),
+      ...instructions(replicas, isDown ? options.mention : [], { ...options, fault }),
+      ...(resync === undefined || isNothingToResync(resync) ? [] : [describeResyncProgress(resync)]),
+    ],
+    actions: [
+      ...(replicas.some(needsUnsealKeys) ? [unsealGuideAction] : []),
+      ...(replicas.every(({ state }) => state === 'uninitialised') ? [restoreAction] : []),
+      statusAction,
+    ],
+    details: [
+      ...lastCheckLines(fault),
+      ...replicas.map((replica) => `${describeReplica(replica)}.`),
+      ...(isDown ? dueLines(due) : []),
+      `Incident ${number}.`,
+      ...(suppressed === 0
+        ? []
+        : [
+            `The status changed ${count(changes, 'time')}; ${suppressed} of those changes were not posted individually.`,
+          ]),
+    ],
+  };
+}
+
+function headingOf(state: SealState, isDown: boolean): Pick<Card, 'state' | 'title' | 'isLoud'> {
+  if (isDown) {
+    const title = describeOutage(state.replicas, state.fault) ?? 'Vault has no leader';
+    return { state: isLoginFault(state.fault) ? 'warning' : 'failure', title, isLoud: true };
+  }
+  return { state: 'warning', title: describeProblem(state) || 'Vault is electing a new leader' };
+}
+
+function describeConsequences(state: SealState, { since, severity, due }: SealIncident): Text {
+  if (severity === 'warning')
+    return ['The problem began ', { time: problemStart(state, since) }, `. ${describeRedundancy(state)}`];
+  const { replicas, fault, leaderlessSince = since } = state;
+  return [
+    fault === undefined ? 'The outage began ' : 'The first check failed ',
+    { time: fault?.since ?? leaderlessSince },
+    `. ${describeImpact(replicas, fault)}`,
+    ...(due?.failing
+      ? [
+          ` ${count(due.failing, 'ExternalSecret')} ${plural(due.failing, 'is', 'are')} failing, likely as a result.`,
+        ]
+      : []),
+    ...nextToFail(due, mayAffectOnlyBot(replicas, fault)),
+  ];
+}
+
+/** A node that fails soon after a recovery continues the incident, but its problem is newer. */
+function problemStart({ replicas, leaderlessSince }: SealState, incidentStart: string): string {
+  const starts = replicas
+    .filter((node) => !isWorking(node))
+    .map(({ downSince }) => downSince ?? incidentStart);
+  const [first = incidentStart] = starts.concat(leaderlessSince ?? []).toSorted();
+  return first > incidentStart ? first : incidentStart;
+}
+
+function describeRedundancy({ replicas, leaderlessSince }: SealState): string {
+  if (leaderlessSince !== undefined)
+    return 'The other nodes are likely electing a leader, which usually takes seconds.';
+  const up = replicas.filter(isWorking).length;
+  const spare = up - Math.floor(replicas.length / 2) - 1;
+  if (spare < 0) return 'Vault is still serving secrets.';
+  // A standby that can't forward requests may still have its vote.
+  const cannot = replicas.some(({ isCutOff }) => isCutOff) ? 'may not' : 'can’t';
+  return spare === 0
+    ? `Vault is still serving secrets, but ${cannot} tolerate another node failure.`
+    : `Vault is still serving secrets, and can tolerate the loss of ${spare} more of its nodes.`;
+}
+
+function nextToFail(due: SecretsDue | undefined, isUncertain: boolean): readonly Inline[] {
+  const [next] = due?.next ?? [];
+  return next === undefined
+    ? []
+    : [
+        ` ExternalSecrets ${isUncertain ? 'may' : 'will'} fail as they refresh. The next refresh is for ${next.name}, `,
+        { time: next.at },
+        '.',
+      ];
+}
+
+function dueLines(due: SecretsDue | undefined): readonly string[] {
+  if (due === undefined) return [];
+  const { next, more } = due;
+  return [
+    ...(more === 0 ? [] : [`${next.length + more} ExternalSecrets need Vault within the hour.`]),
+    ...(due.past === 0
+      ? []
+      : [`${count(due.past, 'ExternalSecret')} ${plural(due.past, 'is', 'are')} overdue for a sync.`]),
+  ];
+}
+
+/**
+ * Builds the card for a Vault that is healthy again, including any ExternalSecrets that failed during the outage and
+ * haven't recovered.
+ */
+function recoveredCard(incident: SealIncident, options: SealCardOptions): Card {
+  const { resync } = incident;
+  const details = recoveryDetails(incident, options);
+  const lines = [describeRecovery(incident), ...resyncLines(incident)];
+  const recovered = { title: 'Vault has recovered', lines, actions: [statusAction], details };
+  if (resync === undefined) return { ...recovered, state: 'success' };
+  if (resync.endedAt === undefined && incident.endedAt !== undefined) {
+    return {
+      state: 'warning',
+      title: 'Vault has recovered, but the resync didn’t finish',
+      lines: ['Some ExternalSecrets may still be failing.', describeRecovery(incident)],
+      actions: [
+        { label: 'List failing secrets', command: botCommand('secret list', { failing: true }) },
+        statusAction,
+      ],
+      details,
+    };
+  }
+  if (isFullyResynced(resync)) return { ...recovered, state: 'success' };
+  if (resync.endedAt === undefined) return { ...recovered, state: 'waiting' };
+  return {
+    state: 'warning',
+    title: `Vault has recovered, but ${stillFailingTitle(resync)}`,
+    lines: [...repairLines(resync), ...lines],
+    actions: [...syncActions(resync), statusAction],
+    details: [...stillFailingLines(resync).slice(1), ...details],
+  };
+}
+
+function describeRecovery({ worst, since, calmSince = since, endedAt }: SealIncident): string {
+  const impact =
+    worst === 'emergency'
+      ? 'Vault was temporarily unavailable'
+      : 'Vault kept serving secrets, apart from a possible brief pause to elect a leader';
+  if (endedAt === undefined) return `${impact}.`;
+  const took = describeDuration(Math.max(0, Date.parse(calmSince) - Date.parse(since)));
+  return `${impact}. Recovery took ${took}.`;
+}
+
+function recoveryDetails(
+  { number, since, calmSince = since, endedAt, changes }: SealIncident,
+  { stableMs }: SealCardOptions,
+): readonly Text[] {
+  const ends = new Date(Date.parse(calmSince) + stableMs).toISOString();
+  return [
+    [`Incident ${number}: from `, { time: since }, ' to ', { time: calmSince }, '.'],
+    ...(endedAt === undefined
+      ? [['This incident will close ', { time: ends }, ' if nothing else fails.']]
+      : []),
+    ...(changes < 3 ? [] : [`The status changed ${changes} times.`]),
+  ];
+}
+
+/** Describes the progress or result of the resync. */
+function resyncLines({ resync, worst }: SealIncident): readonly Text[] {
+  if (resync === undefined || (worst === 'warning' && isNothingToResync(resync))) return [];
+  return [resync.endedAt === undefined ? describeResyncProgress(resync) : `${describeResyncResult(resync)}.`];
+}
+
+/** Names the first ExternalSecret that still fails, and what to do. The details list the others. */
+function repairLines(resync: Resync): readonly Text[] {
+  const [first] = resync.failed;
+  return [
+    ...stillFailingLines(resync).slice(0, 1),
+    first === undefined
+      ? 'Once that is fixed, External Secrets will retry automatically within a few minutes.'
+      : ['Then run ', botCommand('secret sync', { target: first.name })],
+  ];
+}
+
+function syncActions({ failed }: Resync): readonly Action[] {
+  const [first, ...others] = failed;
+  if (first === undefined) return [];
+  return others.length === 0
+    ? [{ label: 'Sync', command: botCommand('secret sync', { target: first.name }), style: 'primary' }]
+    : [{ label: 'List failing secrets', command: botCommand('secret list', { failing: true }) }];
+}
+
+/** Builds a reply for the Slack thread under the incident's alert. If things got worse, it includes instructions. */
+export function sealEntryCard(
+  entry: Entry,
+  { replicas, fault }: SealState,
+  { at, mention, ...options }: AdviceOptions & Pick<SealCardOptions, 'mention'> & { readonly at: number },
+): Card {
+  return timelineCard(entry, at, entry.mention ? instructions(replicas, mention, { ...options, fault }) : []);
+}
+
+export function duplicateSealCard(incident: SealIncident): Card {
+  return duplicateCard(incident, statusAction);
+}

@@ -1,0 +1,324 @@
+/**
+ * The state machine for incidents about Vault and its nodes, as pure functions from one state to the
+ * next.
+ */
+
+import type { Replica } from '../../../core/ports/vault.ts';
+import { describeFault, isLoginFault } from '../../../core/ports/vault-health.ts';
+import { describeAge } from '../../../core/time.ts';
+import {
+  addEntry,
+  addRateLimitedEntry,
+  earliest,
+  isoTime,
+  newIncident,
+} from '../../../workflows/health/incident.ts';
+import {
+  findOpenIncident,
+  isWorking,
+  ObservedReplica,
+  SealIncident,
+  SealState,
+  SecretsDue,
+} from '../../../workflows/health/seal-state.ts';
+import {
+  describeChange,
+  describeOutage,
+  describeProblem,
+  describeShares,
+  servedAgain,
+} from '../../../workflows/health/wording.ts';
+import { newResync } from '../resync/progress.ts';
+import type { ServiceEvidence } from './evidence.ts';
+import { isRoutine } from './routine.ts';
+import { restoreFaultIncident } from './stored-faults.ts';
+
+/** The result of one poll, with the nodes from `debounceReplicas`. */
+export interface Observation {
+  /** Milliseconds since 1970. */
+  readonly at: number;
+  readonly replicas: readonly Replica[];
+  /** The names of nodes that haven't answered yet. They keep their previous state. */
+  readonly unconfirmed?: readonly string[];
+  /** True if Vault hasn't been seen healthy yet, so a problem may have begun long ago. */
+  readonly found?: boolean;
+  readonly due?: SecretsDue;
+  /** Whether Vault serves requests. Default: it does if a node is active. */
+  readonly evidence?: ServiceEvidence;
+}
+
+export interface SealRules {
+  /** How long all nodes must be healthy before an incident ends. */
+  readonly stableMs: number;
+}
+
+interface Transition {
+  readonly open: SealIncident;
+  readonly before: SealState;
+  readonly state: SealState;
+  readonly at: number;
+}
+
+/**
+ * Returns the state after a poll. An incident opens when something is wrong, and ends when all nodes have been
+ * healthy for a while. A problem that returns before then belongs to the same incident.
+ */
+export function updateSeals(stored: SealState, observation: Observation, rules: SealRules): SealState {
+  const before = restoreFaultIncident(stored);
+  const state = observeVault(before, observation);
+  if (state.replicas.length === 0) return before;
+  const open = findOpenIncident(before);
+  const severity = severityOf(before, state, observation.at);
+  if (open === undefined) {
+    const isQuiet = severity === undefined || isRoutine(state, observation.at);
+    return isQuiet ? state : startIncident(state, severity, observation);
+  }
+  // An active node is no proof of a recovery. The evidence follows within seconds.
+  if (observation.evidence === 'unknown' && isImprovement(open, severity)) return before;
+  const transition: Transition = { open, before, state, at: observation.at };
+  const next =
+    severity === undefined
+      ? updateRecovering(transition, rules)
+      : updateOngoing({ ...transition, open: withDue(open, observation) }, severity);
+  return { ...state, incidents: [...state.incidents.slice(0, -1), withResync(next, transition)] };
+}
+
+function isImprovement(open: SealIncident, severity: Severity | undefined): boolean {
+  return open.severity === 'emergency' ? severity !== 'emergency' : severity === undefined && !open.calmSince;
+}
+
+function observeVault(before: SealState, observation: Observation): SealState {
+  const at = isoTime(observation.at);
+  const unconfirmed = before.replicas.filter(({ name }) => observation.unconfirmed?.includes(name));
+  const replicas = [
+    ...observation.replicas.map((replica) => observeReplica(before, replica, at)),
+    ...unconfirmed,
+  ].toSorted((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }));
+  const { leaderlessSince, fault: known, ...rest } = before;
+  if (!replicas.some(({ state }) => state === 'active'))
+    return { ...rest, replicas, leaderlessSince: earliest(leaderlessSince, at) };
+  const { evidence = 'working' } = observation;
+  if (evidence === 'working') return { ...rest, replicas };
+  const fault =
+    evidence === 'unknown' ? known : { ...evidence, since: earliest(known?.since, evidence.since) };
+  return { ...rest, replicas, ...(fault && { fault }) };
+}
+
+function observeReplica({ replicas }: SealState, replica: Replica, at: string): ObservedReplica {
+  const { name, state, unseal, unsealKey } = replica;
+  const before = replicas.find((each) => each.name === name);
+  // Keep the last known auto-unseal key. A node that can't reach that key doesn't start, and so can't report which key
+  // it uses.
+  const key = state === 'unreachable' ? (unsealKey ?? before?.unsealKey) : unsealKey;
+  return {
+    name,
+    state,
+    since: before?.state === state ? before.since : at,
+    unseal,
+    unsealKey: key,
+    ...downtimeOf(replica, before, at),
+    ...causesOf(replica),
+  };
+}
+
+function causesOf({
+  isMigrating,
+  isRemoved,
+  isCutOff,
+  certificate,
+  sealedNamespace,
+  why,
+}: Replica): Partial<ObservedReplica> {
+  return {
+    ...(isMigrating && { isMigrating }),
+    ...(isRemoved && { isRemoved }),
+    ...(isCutOff && { isCutOff }),
+    ...(certificate && { certificate }),
+    ...(sealedNamespace === undefined ? {} : { sealedNamespace: sealedNamespace.slice(0, 300) }),
+    ...(why === undefined ? {} : { why: why.slice(0, 300) }),
+  };
+}
+
+function downtimeOf(
+  replica: Replica,
+  before: ObservedReplica | undefined,
+  at: string,
+): Pick<ObservedReplica, 'downSince'> {
+  if (isWorking(replica)) return {};
+  // Earlier releases only stored `downSince` for a node with auto-unseal.
+  const known = before === undefined || isWorking(before) ? undefined : (before.downSince ?? before.since);
+  return { downSince: earliest(known, at) };
+}
+
+type Severity = SealIncident['severity'];
+
+/**
+ * How long Vault may have no leader before that is an emergency. Raft takes a few seconds to elect a leader, which
+ * isn't worth waking anyone for.
+ */
+const electionMs = 10_000;
+
+function severityOf(
+  before: SealState,
+  { replicas, leaderlessSince, fault }: SealState,
+  at: number,
+): Severity | undefined {
+  if (fault !== undefined) return 'emergency';
+  const unsealed = replicas.filter(({ state }) => state === 'active' || state === 'standby').length;
+  const allWork = replicas.every(isWorking);
+  if (leaderlessSince === undefined) return allWork ? undefined : 'warning';
+  const open = findOpenIncident(before);
+  // Vault has no quorum, or is still without a leader after an outage.
+  if (unsealed <= replicas.length / 2 || open?.severity === 'emergency') return 'emergency';
+  if (at - Date.parse(leaderlessSince) >= electionMs) return 'emergency';
+  // If all nodes are unsealed, ignore the first poll that finds no leader: it may have run in the middle of a leader
+  // change. An open warning stays open, because a poll without a leader doesn't show a recovery.
+  return allWork && isHealthy(before) ? undefined : 'warning';
+}
+
+function isHealthy(state: SealState): boolean {
+  const open = findOpenIncident(state);
+  return state.leaderlessSince === undefined && (open === undefined || open.calmSince !== undefined);
+}
+
+function startIncident(
+  state: SealState,
+  severity: Severity,
+  { at, due, found = false }: Observation,
+): SealState {
+  const incident: SealIncident = {
+    ...newIncident(state.last + 1, state.fault ? Date.parse(state.fault.since) : at),
+    severity,
+    worst: severity,
+    reminders: 0,
+    remindAt: isoTime(at + reminderDelayMs(0)),
+    ...(severity === 'emergency' ? { mentionedAt: isoTime(at) } : {}),
+    ...(found ? { found } : {}),
+    ...(state.fault && { hadFault: true }),
+    ...(due === undefined ? {} : { due }),
+  };
+  return { ...state, last: incident.number, incidents: [...state.incidents.slice(-19), incident] };
+}
+
+/** The delay before each reminder. The last one repeats. */
+const reminderDelaysMs = [10, 30, 60, 120].map((minutes) => minutes * 60_000);
+
+function reminderDelayMs(reminders: number): number {
+  return reminderDelaysMs[Math.min(reminders, reminderDelaysMs.length - 1)] ?? 0;
+}
+
+/**
+ * How much longer an incident stays open while its resync hasn't finished. The resync needs the API server, which may
+ * be unavailable too.
+ */
+const resyncGraceMs = 15 * 60_000;
+
+function updateRecovering({ open, before, state, at }: Transition, { stableMs }: SealRules): SealIncident {
+  const since = earliest(open.calmSince, isoTime(at));
+  const outcome = open.severity === 'emergency' ? describeReturn(before) : 'All Vault nodes are up again';
+  const change = describeChange(before, state, open.calmSince === undefined ? outcome : undefined);
+  const changed =
+    change === undefined
+      ? open
+      : addRateLimitedEntry(open, { at: isoTime(at), ...change, state: 'success', mention: false });
+  const next = { ...changed, severity: 'warning' as const, calmSince: since };
+  const awaitsResync =
+    open.resync?.endedAt === undefined && at - Date.parse(since) < stableMs + resyncGraceMs;
+  return at - Date.parse(since) < stableMs || awaitsResync ? next : { ...next, endedAt: isoTime(at) };
+}
+
+function updateOngoing({ open, before, state, at }: Transition, severity: Severity): SealIncident {
+  const incident: SealIncident = {
+    ...open,
+    severity,
+    worst: severity === 'emergency' ? severity : open.worst,
+    ...(state.fault && { hadFault: true }),
+  };
+  delete incident.calmSince;
+  const change = describeChange(before, state, changeOutcome(open, severity, before, state));
+  const isBetter = countDownNodes(state) < countDownNodes(before);
+  const entryState = severity === 'emergency' && !isBetter ? 'failure' : 'warning';
+  if (change !== undefined)
+    return addRateLimitedEntry(incident, {
+      at: isoTime(at),
+      ...change,
+      state: entryState,
+      mention: shouldMention({ open, before, state, at }, severity),
+    });
+  return isReminderDue(open, at) ? addReminder(incident, state, at) : incident;
+}
+
+function describeReturn({ fault }: SealState): string {
+  return isLoginFault(fault) ? 'Chatelaine can log in to Vault again' : servedAgain;
+}
+
+function countDownNodes({ replicas }: SealState): number {
+  return replicas.filter((node) => !isWorking(node)).length;
+}
+
+function changeOutcome(
+  open: SealIncident,
+  severity: Severity,
+  before: SealState,
+  { replicas, fault }: SealState,
+): string | undefined {
+  if (severity === open.severity && fault?.cause === before.fault?.cause) return undefined;
+  return severity === 'emergency' ? describeOutage(replicas, fault) : describeReturn(before);
+}
+
+/** Minimum time between two mentions of the unseal key holders for emergencies in the same incident. */
+const minMentionIntervalMs = 30 * 60_000;
+
+function shouldMention({ open, before, state, at }: Transition, severity: Severity): boolean {
+  const wasServing =
+    open.severity !== 'emergency' || (isLoginFault(before.fault) && !isLoginFault(state.fault));
+  if (severity !== 'emergency' || !wasServing) return false;
+  return Math.abs(at - Date.parse(open.mentionedAt ?? isoTime(0))) >= minMentionIntervalMs;
+}
+
+function isReminderDue({ remindAt, reminders }: SealIncident, at: number): boolean {
+  const left = Date.parse(remindAt) - at;
+  // If more than the whole delay is left, the clock was set back. The reminder then counts as due.
+  return left <= 0 || left > reminderDelayMs(reminders);
+}
+
+/**
+ * Queues a thread reply that says that the incident is still unresolved. It mentions nobody, because Slack already
+ * notifies the people who were mentioned earlier in the same thread.
+ */
+function addReminder(incident: SealIncident, state: SealState, at: number): SealIncident {
+  const reminders = incident.reminders + 1;
+  const age = describeAge(at - Date.parse(incident.since));
+  const problem = state.fault ? describeFault(state.fault) : describeProblem(state) || 'Vault has no leader';
+  const progress = state.replicas.flatMap((replica) => {
+    const shares = describeShares(replica);
+    return shares === '' ? [] : [`${replica.name}: ${shares}`];
+  });
+  return addEntry(
+    { ...incident, reminders, remindAt: isoTime(at + reminderDelayMs(reminders)) },
+    {
+      at: isoTime(at),
+      title: `Still not resolved after ${age}: ${problem}`.slice(0, 300),
+      ...(progress.length === 0 ? {} : { line: `${progress.join('; ')}.`.slice(0, 300) }),
+      state: incident.severity === 'emergency' ? 'failure' : 'warning',
+      mention: false,
+    },
+  );
+}
+
+function withDue(open: SealIncident, { due }: Observation): SealIncident {
+  return due === undefined ? open : { ...open, due };
+}
+
+/**
+ * Starts or abandons the incident's resync of failed ExternalSecrets. The resync starts when Vault works again, or when all
+ * nodes are healthy and no resync has started yet. It is abandoned if Vault stops serving requests.
+ */
+function withResync(next: SealIncident, { before, state, at }: Transition): SealIncident {
+  const { resync, ...rest } = next;
+  // External Secrets may still be able to log in if the bot can't.
+  if (state.leaderlessSince !== undefined || (state.fault && !isLoginFault(state.fault))) return rest;
+  const isBack = before.leaderlessSince !== undefined || (before.fault !== undefined && !state.fault);
+  const shouldResync = isBack || (resync === undefined && next.calmSince !== undefined);
+  return shouldResync && next.endedAt === undefined ? { ...next, resync: newResync(isoTime(at)) } : next;
+}

@@ -1,0 +1,193 @@
+/** The part of `secret new` that shows an offer of first values, asks its questions, and starts the write. */
+
+import { type FirstValueArguments, showOnly } from '../../../commands/secret/new/first-values.ts';
+import type { Call } from '../../core/async/call.ts';
+import { botCommand } from '../../core/cards/bot-command.ts';
+import { type Action, type Answer, type Card, capitalise } from '../../core/cards/card.ts';
+import { say, suggest } from '../../core/cards/message.ts';
+import { ChatelaineError } from '../../core/errors.ts';
+import { visibleNamespaces } from '../../engine/permissions/permissions.ts';
+import type { RawArguments } from '../../interfaces/dispatcher/arguments/raw.ts';
+import type { CommandContext, FormContent } from '../../interfaces/dispatcher/command.ts';
+import { choiceLabels } from '../../keys/answer/choices.ts';
+import { FirstValuesRequest } from '../../workflows/new-values/request.ts';
+import { approvedValues } from '../../workflows/proposals/approved-values.ts';
+import { maySeePath } from '../unread-paths/exports.ts';
+import { findCrowds, findWaitingApps } from './apps.ts';
+import { isInSummary } from './messages/record.ts';
+import { withFormerAdvice } from './move-in/cards.ts';
+import { findFormerPaths, lacksOf, withFormerPaths } from './move-in/former-paths.ts';
+import type { CopySource } from './move-in/sources.ts';
+import { startMoveIn, startPathCopy } from './move-in/start.ts';
+import { describeSource, isDoubtful, offerCard, oldDataQuestion, ownershipQuestion } from './offer/cards.ts';
+import { needsNewApp, type OfferedKey } from './offer/keys.ts';
+import { keysOfOffer, type Offer } from './offer/offer.ts';
+import { type FoundOffer, findOffer } from './offer/request.ts';
+import { provideValues } from './write/start.ts';
+
+type Arguments = FirstValueArguments & FirstValuesRequest;
+
+export async function provideFirstValues(
+  context: CommandContext,
+  given: FirstValueArguments,
+): Promise<Answer> {
+  const {
+    checked: _checked,
+    confirm: _confirm,
+    copy,
+    from,
+    fromSecret: _fromSecret,
+    ...request
+  } = { ...given, provide: given.provide ?? showOnly };
+  const named = namedSource(context, given);
+  const found = await findOffer(context, request);
+  if (found === undefined) throw nothingMissing(given.target);
+  // A copy takes nothing from the offer, but an answer about its readers only holds for that offer.
+  const isTypedCopy = copy === true && request.provide === showOnly;
+  if (!found.isShown && !isTypedCopy) return { card: await showOffer(context, found.offer, request) };
+  const question = await findQuestion(context, found, {
+    ...given,
+    ...request,
+    ...(isTypedCopy && { provide: found.offer.id }),
+  });
+  if (question !== undefined) return question;
+  const planning = { ...context, approved: (call: Call) => approvedValues(context, call) };
+  if (from)
+    return startPathCopy(planning, found, request.provide, {
+      from,
+      confirmation: confirmationOf(context, given),
+    });
+  return copy
+    ? startMoveIn(planning, found, request.provide, named)
+    : provideValues(planning, found, request);
+}
+
+/** A script has typed the path, so it only gets a warning. `--confirm` would also answer the gate's questions. */
+function confirmationOf({ actor }: CommandContext, args: FirstValueArguments): Action['command'] | undefined {
+  const isAsked = actor.surface === 'slack' && args.oldData !== true;
+  return isAsked ? botCommand('secret new', { ...args, oldData: true }) : undefined;
+}
+
+function namedSource(
+  { secrets }: CommandContext,
+  { target, copy, from, fromSecret }: FirstValueArguments,
+): CopySource | undefined {
+  if (fromSecret === undefined) return undefined;
+  if (copy === true && from === undefined)
+    return { reader: secrets.find(target, 'read').target, name: fromSecret };
+  throw new ChatelaineError({
+    code: 'bad-argument',
+    activity: 'reading the arguments',
+    problem: '`--from-secret` needs `--copy`, and can’t be combined with `--from`',
+    state: 'Nothing was changed.',
+    next: say`To copy that Secret, run ${suggest('secret new', { target, copy: true, fromSecret })}.`,
+  });
+}
+
+/** The answers to earlier questions are dropped, because they were about another plan. */
+async function showOffer(context: CommandContext, offer: Offer, request: FirstValuesRequest): Promise<Card> {
+  const { permissions, actor } = context;
+  const { provide, source = [], needs, into, reason } = request;
+  const chosen = keysOfOffer(offer).flatMap(({ id, isChosen, hint }) =>
+    isChosen || hint ? source.filter((entry) => entry.startsWith(`${id}=`)).slice(-1) : [],
+  );
+  const args = { provide: offer.id, source: chosen, needs, into, reason };
+  const { found, gaps } = await findFormerPaths(context, lacksOf(offer), 'change');
+  if (gaps.length > 0) context.addNote?.('former-paths-unchecked');
+  const card = withFormerAdvice(
+    offerCard(offer, args, visibleNamespaces(permissions, actor)),
+    withFormerPaths(offer, found, (each) => maySeePath(context, each)),
+    args,
+    actor.surface === 'slack' ? 'person' : 'script',
+  );
+  const changed = 'The plan has changed since you saw it, so nothing was written.';
+  return provide === showOnly ? card : { ...card, lines: [changed, ...(card.lines ?? [])] };
+}
+
+/** Each question has its own flag, so that one answer lifts only one guard. */
+async function findQuestion(
+  context: CommandContext,
+  found: FoundOffer,
+  args: Arguments,
+): Promise<Answer | undefined> {
+  const { offer } = found;
+  const isInCrowd =
+    args.copy !== true &&
+    (findCrowds(context, findWaitingApps(context)).has(offer.target) ||
+      (await isInSummary(context, offer.target)));
+  if (args.checked !== true && (isInCrowd || isDoubtful(offer))) {
+    const maySee = visibleNamespaces(context.permissions, context.actor);
+    return { card: ownershipQuestion(offer, args, { maySee, isInCrowd }) };
+  }
+  if (args.copy !== true && args.oldData === undefined && keysOfOffer(offer).some(needsNewApp))
+    return { card: oldDataQuestion(offer, args) };
+  return undefined;
+}
+
+const choices = {
+  generate: 'Generate',
+  enter: 'Enter it myself',
+  hex: 'Generate: hex',
+  base64: 'Generate: base64',
+  base64url: 'Generate: URL-safe base64',
+  digits: 'Generate: digits',
+  uuid: 'Generate: UUID',
+  'vault-only': capitalise(choiceLabels.any),
+  shared: capitalise(choiceLabels.elsewhere),
+  external: 'It comes from a vendor',
+  'encryption-key': capitalise(choiceLabels.data),
+};
+
+function choiceOf({ kind, recipe, isChosen, guess, location }: OfferedKey): string {
+  if (guess === 'answered' && location !== undefined) return location;
+  if (kind === 'placeholder') return 'later';
+  if (recipe === undefined) return 'enter';
+  return isChosen && recipe.kind !== 'password' ? recipe.kind : 'generate';
+}
+
+export async function firstValuesForm(
+  context: CommandContext,
+  target: string,
+  rawArgs: RawArguments,
+): Promise<FormContent> {
+  const request = FirstValuesRequest.strip().parse({ ...rawArgs, target, provide: showOnly });
+  const found = await findOffer(context, request);
+  if (found === undefined) throw nothingMissing(target);
+  const { offer } = found;
+  const takesNames =
+    (request.needs ?? []).length > 0 ||
+    offer.paths.some(({ isOpenEnded, keys }) => isOpenEnded || keys.length === 0);
+  const rows = keysOfOffer(offer).map((key) => ({
+    id: key.id,
+    label: `${key.id}: ${describeSource(key)}`,
+    suggestion: choiceOf(key),
+  }));
+  const mayWait = keysOfOffer(offer).some(({ kind, hint }) => kind === 'placeholder' || hint === 'may-wait');
+  const offered = { ...choices, ...(mayWait && { later: 'Enter it later' }) };
+  return {
+    notes: ['You will see the plan before anything is written. Never type a value here.'],
+    hidden: [
+      'provide',
+      'source',
+      'oldData',
+      'checked',
+      'confirm',
+      'copy',
+      'from',
+      'fromSecret',
+      ...(takesNames ? [] : ['needs']),
+    ],
+    checklist: { field: 'source', choices: offered, rows, isPreview: true },
+    submitLabel: 'Show plan',
+  };
+}
+
+function nothingMissing(target: string): ChatelaineError {
+  return new ChatelaineError({
+    code: 'no-such-property',
+    activity: `providing the values of ${target}`,
+    problem: `Chatelaine found no missing key for ${target}`,
+    state: 'Nothing was changed.',
+    next: say`To add a key, run ${suggest('secret new', { target, category: 'application' })}.`,
+  });
+}

@@ -1,0 +1,100 @@
+/** Verifies the Slack and Git credentials that a user gives to `chatelaine init`. */
+
+import { connectGit, type GitAuth } from '../../../adapters/clients/git/connect.ts';
+import { proxyFromVariables } from '../../../adapters/clients/proxy-variables.ts';
+import { slackProxyOptions } from '../../../app/connect/proxy.ts';
+import { isRecoverable } from '../../../core/async/interruption.ts';
+import { plainText } from '../../../core/cards/card.ts';
+import type { Clock } from '../../../core/clock.ts';
+import type { Log } from '../../../core/log.ts';
+import type { BranchName } from '../../../core/names/git.ts';
+import type { Finding } from '../../../core/ports/doctor.ts';
+import { createSlackDoctorCheck } from '../../../interfaces/slack/doctor.ts';
+import { listMembers } from '../../../interfaces/slack/list-members.ts';
+import type { CredentialChecks } from '../interview/questions.ts';
+
+export interface CheckOptions {
+  readonly clock: Clock;
+  readonly log: Log;
+  /** The source of the proxy variables. */
+  readonly env?: NodeJS.ProcessEnv;
+  readonly version: string;
+  readonly signal: AbortSignal;
+  /** Override the URLs of Slack's Web API and of the Git host, for tests. */
+  readonly slackApiUrl?: string | undefined;
+  readonly gitAddress?: string | undefined;
+}
+
+/** Describes the first error among the doctor's findings. */
+function firstError(findings: readonly Finding[]): string | undefined {
+  const error = findings.find(({ state }) => state === 'error');
+  return error && `${error.what} (${error.evidence}). ${plainText(error.fix ?? '')}`;
+}
+
+export function createChecks(options: CheckOptions): CredentialChecks {
+  const { log, slackApiUrl, clock, version, gitAddress, env = {} } = options;
+  const { fetch } = slackProxyOptions(proxyFromVariables(slackApiUrl ?? 'https://slack.com', env));
+  const problemOf = async (tokens: { bot?: string; app?: string }): Promise<string | undefined> => {
+    const mode = tokens.app === undefined ? 'http' : 'socket';
+    const people = new Map<string, string>();
+    const inspector = createSlackDoctorCheck({
+      botToken: tokens.bot,
+      appToken: tokens.app,
+      mode,
+      slackApiUrl,
+      fetch,
+      people,
+      log,
+    });
+    return firstError(await inspector.inspect({ signal: options.signal, requestId: 'init' }));
+  };
+  let botToken: (() => string) | undefined;
+  return {
+    async slackMembers(token) {
+      const problem = await problemOf({ bot: token() });
+      if (problem !== undefined) return { problem };
+      botToken = token;
+      return {
+        answer: await listMembers({ token: token(), apiUrl: slackApiUrl, fetch, log }).catch(() => []),
+      };
+    },
+    async appToken(token) {
+      const problem = await problemOf({ bot: botToken?.(), app: token() });
+      return problem === undefined ? { answer: true } : { problem };
+    },
+    async git({ base, ...place }, credentials, call) {
+      const auth: GitAuth =
+        'token' in credentials
+          ? { kind: 'token', read: credentials.token }
+          : {
+              kind: 'app',
+              appId: credentials.app.id,
+              installationId: credentials.app.installation,
+              privateKey: credentials.privateKey,
+            };
+      const address = gitAddress ?? place.address;
+      const adapter = connectGit({
+        ...place,
+        address,
+        auth,
+        proxy: proxyFromVariables(address, env),
+        base: base as BranchName,
+        label: 'chatelaine',
+        people: new Map(),
+        clock,
+        version,
+      });
+      try {
+        const problem = firstError(await adapter.inspector().inspect(call));
+        return problem === undefined
+          ? { answer: { canProtect: await adapter.canProtect(call) } }
+          : { problem };
+      } catch (error) {
+        if (!isRecoverable(error, call)) throw error;
+        return { problem: `${error.problem}. ${error.next}` };
+      } finally {
+        await adapter.close();
+      }
+    },
+  };
+}

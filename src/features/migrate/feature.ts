@@ -1,0 +1,13 @@
+/** `chatelaine migrate`, which signs the records of old releases. */
+
+import type { Feature } from '../feature.ts';
+import { pullRequestsFeature } from '../pull-requests/feature.ts';
+import { createOldRecordDoctorCheck } from './doctor.ts';
+
+export const migrateFeature: Feature = {
+  name: 'migrate',
+  uses: [pullRequestsFeature],
+  doctorChecks: ({ records, ownCluster }) =>
+    records && ownCluster ? [createOldRecordDoctorCheck(records, ownCluster.permissions)] : [],
+  terminalCommands: { migrate: async (session) => (await import('./cli.ts')).migrateRecords(session) },
+};

@@ -1,0 +1,181 @@
+/** The operation that takes a merged proposal live. `startApply` in `../watch/lifecycle.ts` starts it. */
+
+import type { DeliveringOperation } from '../../../changes/delivery/deliveries.ts';
+import { recordVerifiedVersion } from '../../../changes/write/record-version.ts';
+import { isRecoverable } from '../../../core/async/interruption.ts';
+import { retryWhileUnavailable } from '../../../core/async/retry.ts';
+import { type Card, replyFor } from '../../../core/cards/card.ts';
+import { CommitId, type VaultPath } from '../../../core/names/names.ts';
+import type { Random } from '../../../core/secret-value.ts';
+import { defineOperation } from '../../../engine/operation.ts';
+import { type StartContext, start } from '../../../engine/start.ts';
+import { readChanges } from '../../../keys/metadata/changes.ts';
+import { readVerifiedVersion, readVersionRecords } from '../../../keys/metadata/versions.ts';
+import { keyNamesOf, userProvidedNames } from '../../../keys/values/sources.ts';
+import {
+  type ApplyContext,
+  ApplyState,
+  defaultApplyTimeoutMs,
+  ProposalRecord,
+  type ProposeState,
+} from '../../../workflows/proposals/proposal.ts';
+import { changeOfProposal, checkProposer, touchedByProposal } from '../../../workflows/proposals/scope.ts';
+import {
+  type ProposalContext,
+  type ProposalServices,
+  requireProposalServices,
+  servicesInView,
+} from '../../../workflows/proposals/services.ts';
+import { valueMissing } from '../plan/addition.ts';
+import { stepsOfApply } from '../plan-steps.ts';
+import { applyCard } from './cards.ts';
+import { deployCommit } from './deploy-commit.ts';
+import { verifyInOtherClusters } from './live/other-clusters.ts';
+import { waitForObject } from './live/wait.ts';
+import { softDelete } from './soft-delete.ts';
+import { checkWithdrawn, saveWithdrawal, wasWithdrawn } from './withdrawal.ts';
+import { recordApproved, writeApproved } from './write-values.ts';
+
+export const applyType = { kind: 'apply', state: ApplyState };
+
+export interface ApplyOptions {
+  readonly random: Random;
+  readonly gitops: ProposalServices | undefined;
+}
+
+/**
+ * The operation that runs after a proposal is merged. It generates the values and writes them to Vault before it asks
+ * the deployer to apply the commit, because the cluster reads them as soon as the commit is applied. Safe to repeat.
+ */
+export function applyOperation({ random, gitops }: ApplyOptions): DeliveringOperation {
+  return defineOperation({
+    ...applyType,
+    card: applyCard,
+    check: checkProposer,
+    // Keys that are new or removed have no earlier value to go back to.
+    deliveries: () => [],
+    planSteps: stepsOfApply,
+    change: (state) => changeOfProposal(state.progress.proposal === undefined ? 'new-key' : 'merge', state),
+    touches: touchedByProposal,
+    // Notify the requester at the end only if there was a pull request. Without one, the change is applied right
+    // after their command.
+    repliesAtEnd: ({ progress }, { actor, card }) =>
+      progress.proposal === undefined ? [] : [replyFor(actor, card)],
+    steps: [
+      { name: 'write', run: (context) => writeApproved(context, random) },
+      { name: 'record', run: recordApproved },
+      { name: 'apply', run: deployCommit },
+      { name: 'see', run: (context) => verifyChange(context, gitops) },
+      { name: 'end', run: (context) => finishInVault(context, gitops) },
+    ],
+  });
+}
+
+async function verifyChange(context: ApplyContext, gitops: ProposalServices | undefined): Promise<void> {
+  if (wasWithdrawn(context.state.progress)) return;
+  await waitForObject(context);
+  const isMissing = context.state.progress.live?.state === 'failed';
+  if (isMissing && (await checkWithdrawn(context, context.within(context.state.applyMs))))
+    return saveWithdrawal(context);
+  await verifyInOtherClusters(context, gitops);
+}
+
+/** Once the change is live, soft-deletes a removed path or marks the written version as verified. */
+async function finishInVault(context: ApplyContext, gitops: ProposalServices | undefined): Promise<void> {
+  const { progress, path } = context.state;
+  if (path === undefined || progress.live?.state !== 'done') return;
+  if (progress.change === 'remove') {
+    const deleted = await softDelete(
+      context,
+      requireProposalServices(servicesInView(gitops, context.view)),
+      path,
+    );
+    await context.save({ progress: { ...context.state.progress, deleted } });
+  } else if (progress.version !== undefined && areAllReadersVerified(context, path)) {
+    if (await mayMarkVerified(context, path, progress.version))
+      await recordVerifiedVersion(context, path, progress.version);
+  }
+}
+
+/** Adding a key restarts nothing, so it doesn't finish the delivery of an earlier version. */
+async function mayMarkVerified(context: ApplyContext, path: VaultPath, version: number): Promise<boolean> {
+  try {
+    const metadata = await retryWhileUnavailable(
+      context.clock,
+      context.call,
+      () => context.vault.metadata(path, context.call),
+      { timeoutMs: 30_000 },
+    );
+    // The path isn't locked while the deployer is delayed.
+    if (metadata.currentVersion > version) return false;
+    const verified = readVerifiedVersion(metadata) ?? 0;
+    // The values that a person enters for this proposal are written first, and may not sync without the others.
+    const [changes, added] = [readChanges(metadata), keyNamesOf(context.state.sources)];
+    const isFirstValue = (earlier: number): boolean => {
+      const change = changes.get(earlier);
+      return (
+        change?.action === 'set' &&
+        change.keys.filter((key) => added.includes(key)).length === change.keyCount
+      );
+    };
+    return readVersionRecords(metadata).every(
+      (each) => each.version <= verified || each.version >= version || isFirstValue(each.version),
+    );
+  } catch (error) {
+    if (!isRecoverable(error, context.call)) throw error;
+    return false;
+  }
+}
+
+/**
+ * Whether this operation saw every ExternalSecret that reads the path sync successfully. If the path existed before
+ * the proposal, it may be read by other ExternalSecrets, which the operation didn't check.
+ */
+function areAllReadersVerified({ state, secretSync }: ApplyContext, path: VaultPath): boolean {
+  const { progress, readers } = state;
+  if (!readers.every((each) => each.state === 'live')) return false;
+  if (progress.otherClusters?.some((each) => each.state !== 'done') === true) return false;
+  return progress.change === 'new' || secretSync.readersOf(path).length <= readers.length;
+}
+
+/** The state in which the operation starts for a change that is in Git at `commit`. */
+export function stateAfterMerge(
+  proposal: ProposalRecord | ProposeState,
+  commit: CommitId,
+  { applyMs, syncMs, settleMs }: Pick<ApplyState, 'applyMs' | 'syncMs' | 'settleMs'>,
+): ApplyState {
+  const { progress, object, path, sources } = proposal;
+  const removal = progress.change === 'remove' &&
+    'openedAt' in proposal && { requestedAt: proposal.openedAt };
+  const limits = { syncMs, rolloutMs: 0, settleMs, applyMs };
+  return { progress, object, path, sources, commit, readers: [], consumers: [], ...limits, ...removal };
+}
+
+type ApplyRequest = StartContext & Pick<ProposalContext, 'settings' | 'permissions'>;
+
+/**
+ * Generates and writes the values for keys that are already in Git, but still missing in Vault. Git doesn't change,
+ * so no pull request is opened. Returns the final card, or undefined if another bot pod is handling the request.
+ * Throws bad-argument if a missing value can't be generated and a person must enter it.
+ *
+ * Threat: a user with the `propose` permission merges an ExternalSecret that reads someone else's path, and then uses
+ * this function to write to that path. Without a pull request, no second person would approve the write. So the user
+ * needs the `rotate` permission for the path, which allows writing there without approval anyway.
+ */
+export async function applyWithoutPullRequest(
+  request: ApplyRequest,
+  planned: ProposeState,
+): Promise<Card | undefined> {
+  const { actor, settings, permissions } = request;
+  const { progress, object, path, sources, base } = planned;
+  const userProvided = userProvidedNames(sources);
+  if (userProvided.length > 0) throw valueMissing(progress.target, userProvided);
+  if (path !== undefined) permissions.require(actor, 'rotate', { namespace: object.namespace, path });
+  const merged = { state: 'done' as const, text: `already merged in ${base.slice(0, 7)}` };
+  const state = stateAfterMerge({ ...planned, progress: { ...progress, merged } }, base, {
+    syncMs: settings.syncSeconds * 1000,
+    settleMs: settings.settleSeconds * 1000,
+    applyMs: defaultApplyTimeoutMs,
+  });
+  return start(request, applyType, state);
+}

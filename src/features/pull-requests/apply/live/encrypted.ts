@@ -1,0 +1,54 @@
+/** Checks that a change to a SOPS-encrypted file is live. */
+
+import type { Call } from '../../../../core/async/call.ts';
+import { formatObjectName } from '../../../../core/names/names.ts';
+import type { Applier } from '../../../../core/ports/deployer.ts';
+import type { ApplyContext } from '../../../../workflows/proposals/proposal.ts';
+import { type CheckResult, type LiveCheck, removalCheck } from './check.ts';
+
+export const appliedSecret: LiveCheck = {
+  checkArrival: async () => 'invisible',
+  checkLive: checkEncryptedSecret,
+};
+
+export const removedSecret = removalCheck(async (context, name, call) => {
+  if ((await findSecretApplier(context, call)) !== undefined) return 'not-yet';
+  const text = `Secret ${formatObjectName(name)} is no longer in any ${context.deployer.name} inventory`;
+  return { state: 'done', text };
+});
+
+/** A file that isn't a Kubernetes object, such as Talos secrets. */
+export const encryptedFile: LiveCheck = {
+  checkArrival: async () => 'invisible',
+  checkLive: async ({ state }) => ({
+    state: 'unverifiable',
+    text: `${state.object.path} can’t be verified from the cluster`,
+  }),
+};
+
+/**
+ * Verifies a SOPS-encrypted Secret. The bot can't read Secrets, so it only checks that Flux or Argo CD lists this one
+ * among the objects that it has applied (its inventory).
+ */
+async function checkEncryptedSecret(context: ApplyContext, call: Call): Promise<CheckResult> {
+  const appliedBy = await findSecretApplier(context, call);
+  const { progress, object } = context.state;
+  if (appliedBy === undefined && progress.applied?.state === 'skipped')
+    return {
+      state: 'unverifiable',
+      text: `${context.deployer.name} doesn’t apply ${object.path}, so it must be applied manually`,
+    };
+  if (appliedBy === undefined) return 'not-yet';
+  if (progress.change === 'edit' && progress.applied?.state !== 'done') {
+    // The inventory listed the Secret before the edit too, so it proves nothing.
+    const text = `can’t confirm that ${context.deployer.name} applied the change to Secret ${formatObjectName(context.state.object)}`;
+    return { state: 'unverifiable', text };
+  }
+  const text = `Secret ${formatObjectName(context.state.object)} is in the inventory of ${formatObjectName(appliedBy)}, but Chatelaine can’t read the Secret itself`;
+  return { state: 'done', text };
+}
+
+async function findSecretApplier(context: ApplyContext, call: Call): Promise<Applier | undefined> {
+  const { namespace, name } = context.state.object;
+  return (await context.deployer.deployments(call)).applierOf({ namespace, name, group: '', kind: 'Secret' });
+}

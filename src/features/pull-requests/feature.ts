@@ -1,0 +1,31 @@
+/** Pull requests for new and removed secrets, until they are live. */
+
+import { gitopsOf } from '../../setup/config/fleet-layout.ts';
+import type { Feature } from '../feature.ts';
+import { applyOperation } from './apply/apply.ts';
+import { createManifestServices, createProposalServices } from './create-services.ts';
+import { pathConventionCheck } from './doctor.ts';
+import { approval } from './guard.ts';
+import { pullRequestTasks } from './home-tasks.ts';
+import { proposeSecret } from './new-command/handler.ts';
+import { bootstrapValueHandler } from './plan/bootstrap-values.ts';
+import { proposeOperation } from './propose/propose.ts';
+import { pullRequestWatchers } from './watch/tasks.ts';
+
+export const pullRequestsFeature: Feature = {
+  name: 'pull-requests',
+  services: (source) => ({
+    gitops: createProposalServices(source),
+    manifestServices: (view) => createManifestServices(source.configuration, source.clusterOf, view),
+  }),
+  operations: (sources) => [proposeOperation(sources.gitops), applyOperation(sources)],
+  valueHandlers: { new: bootstrapValueHandler },
+  guards: { approval },
+  tasks: pullRequestWatchers,
+  homeSections: [pullRequestTasks],
+  doctorChecks: ({ configuration, gitHost, ownCluster }) =>
+    gitHost && ownCluster
+      ? [pathConventionCheck(ownCluster, gitHost, gitopsOf(configuration).secretPath)]
+      : [],
+  commandParts: { proposeSecret },
+};

@@ -1,0 +1,119 @@
+/** The guard against a first value whose pull request isn’t approved. */
+
+import type { Call } from '../../core/async/call.ts';
+import { isRecoverable } from '../../core/async/interruption.ts';
+import { ChatelaineError } from '../../core/errors.ts';
+import { locate } from '../../core/names/locate.ts';
+import type { KeyName, VaultPath } from '../../core/names/names.ts';
+import type { GitHost, Proposal } from '../../core/ports/git-host.ts';
+import { listInProse } from '../../core/text.ts';
+import type { View } from '../../engine/operation.ts';
+import { rejectedError } from '../../engine/records/rejected.ts';
+import { existingKeyNames } from '../../keys/selection/existing.ts';
+import type { Guard } from '../../workflows/gate/guard.ts';
+import type { ProposalProgress, ProposalRecord } from '../../workflows/proposals/proposal.ts';
+import type { ProposalServices } from '../../workflows/proposals/services.ts';
+import { mayBeInMount } from '../../workflows/proposals/views.ts';
+import { mayConcernPath } from './rejected-proposals.ts';
+import { isRevisable, revisedCommit, revisedProgress } from './revisions/revision.ts';
+
+/** Refuses a key whose pull request is waiting for its approval. */
+export const approval: Guard = async ({ creations }, context) => {
+  for (const { path, keys } of creations) await createFirstValueCheck(context)(path, keys, context.call);
+  return [];
+};
+
+/** Without these, an error from the Git host blocks every first value. */
+type PathPorts = Partial<Pick<View, 'vault' | 'secretSync' | 'view'>>;
+
+/**
+ * Returns a check to run before the first value of a new key is written to Vault. The check throws not-permitted
+ * while a proposal for these keys is waiting for approval. Threat: the requester merges the pull request without
+ * approval, waits until the change is in the cluster, and writes the value with another command.
+ *
+ * The check throws record-rejected if an unreadable proposal may concern the path, even if no approval is required. A
+ * value that a person enters must not appear in the text that its proposal published on the Git host, and that can't
+ * be verified without reading the proposal.
+ */
+export function createFirstValueCheck({
+  gitops,
+  gitHost,
+  ...ports
+}: PathPorts & {
+  readonly gitops?: Pick<ProposalServices, 'proposals' | 'approval' | 'view' | 'fleet'> | undefined;
+  readonly gitHost?: GitHost | undefined;
+}): (path: VaultPath, names: readonly KeyName[], call: Call) => Promise<void> {
+  return async (path, names, call) => {
+    if (gitops === undefined) return;
+    const { readable, rejected } = await gitops.proposals.scan(call);
+    const unknown = rejected.find((each) => mayConcernPath(each, path));
+    if (unknown !== undefined)
+      throw rejectedError(unknown, `checking whether the first value of ${names.join(', ')} was approved`);
+    if (gitops.approval === 'anybody') return;
+    const unapproved = readable.map(({ record }) => record).filter(({ merged }) => merged === undefined);
+    const isFor = (place: Pick<ProposalRecord, 'path' | 'view'>, keys: readonly string[] = []): boolean =>
+      place.path === path && mayBeInMount(gitops, place) && names.some((name) => keys.includes(name));
+    const waiting = unapproved.find(
+      (record) =>
+        isFor(record, record.progress.properties) ||
+        isFor(record.revised ?? {}, record.revised?.shown?.properties),
+    );
+    if (waiting !== undefined) throw notApprovedYet(revisedProgress(waiting));
+    if (gitHost === undefined) return;
+    const check = async (record: ProposalRecord): Promise<void> => {
+      const { proposal } = record.progress;
+      if (proposal === undefined) return;
+      const pull = await gitHost.proposal(proposal.number, call).catch(async (error: unknown) => {
+        if (!isRecoverable(error, call) || (await mayBeRedirectedTo(ports, record, path, call))) throw error;
+        return undefined;
+      });
+      if (pull !== undefined) assertEditIsKnown(record, pull);
+    };
+    await Promise.all(unapproved.filter(isRevisable).map(check));
+  };
+}
+
+/**
+ * Whether a pull request that can't be read may be the reason for a write to this path. An edit can give its
+ * ExternalSecret any name, so a path without values always counts.
+ */
+async function mayBeRedirectedTo(
+  { vault, secretSync, view }: PathPorts,
+  { object }: ProposalRecord,
+  path: VaultPath,
+  call: Call,
+): Promise<boolean> {
+  if (vault === undefined || secretSync === undefined || view === undefined) return true;
+  const isRead = secretSync
+    .readersOf(path)
+    .some((each) => each.name === object.name || locate(view, each).namespace === object.namespace);
+  return isRead || (await existingKeyNames(vault, path, call)).length === 0;
+}
+
+/**
+ * Throws if an edited pull request was merged, and it is unknown which path it reads. Threat: the requester edits it,
+ * merges it, and writes the value before the bot's next poll, or hides the path in a template.
+ */
+function assertEditIsKnown(record: ProposalRecord, pull: Proposal): void {
+  const { revised } = record;
+  const commit = revisedCommit(record, pull);
+  if (pull.state !== 'merged' || commit === undefined) return;
+  if (revised?.commit === commit && revised.problem === undefined) return;
+  throw new ChatelaineError({
+    code: 'not-permitted',
+    activity: 'checking the approval',
+    problem: `no initial value can be written yet, because pull request #${pull.number} was edited and merged, and Chatelaine hasn’t confirmed its approval`,
+    state: 'Nothing was changed.',
+    next: `Try again in a minute. If it has no approval, someone must approve it first. See ${pull.url}`,
+  });
+}
+
+function notApprovedYet({ properties: keys, proposal, target }: ProposalProgress): ChatelaineError {
+  return new ChatelaineError({
+    code: 'not-permitted',
+    activity: 'checking the approval',
+    problem: `the initial value for ${listInProse(keys)} can’t be written until someone else approves pull request #${proposal?.number ?? 0}`,
+    state: 'Nothing was changed.',
+    next: `The value will be written automatically once the pull request is approved. See ${proposal?.url ?? target}`,
+  });
+}

@@ -1,0 +1,113 @@
+/** The part of `secret new` that opens a pull request. */
+
+import {
+  inMountOfStore,
+  targetOfChange,
+  unusedMountLines,
+} from '../../../../commands/secret/choose-cluster.ts';
+import type { NewArguments } from '../../../../commands/secret/new/new.ts';
+import type { Answer } from '../../../core/cards/card.ts';
+import { isKnownError } from '../../../core/errors.ts';
+import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
+import { unusedFlagLines } from '../../../core/unused-flags.ts';
+import type { CommandContext } from '../../../interfaces/dispatcher/command.ts';
+import { keyNamesOf, userProvidedNames, type ValueSourceOptions } from '../../../keys/values/sources.ts';
+import type { NewSecretRequest } from '../../../workflows/proposals/request.ts';
+import { applyWithoutPullRequest } from '../apply/apply.ts';
+import { planAddition, secretToExtend } from '../plan/addition.ts';
+import { askForValues } from '../plan/bootstrap-values.ts';
+import { planEdit } from '../plan/edit.ts';
+import { planWithGuess } from '../plan/new.ts';
+import { withCardNotes } from '../plan/state.ts';
+import { startProposal } from '../propose/propose.ts';
+import { generateAddedKeys } from '../revisions/added-keys.ts';
+import { choosePathCard, confirmGuessCard } from './cards.ts';
+import { withOwnCommit } from './own-commit.ts';
+import { chooseSources } from './sources.ts';
+
+export async function proposeSecret(routed: CommandContext, args: NewArguments): Promise<Answer> {
+  const {
+    target: _typed,
+    mount: _mount,
+    properties: keys,
+    category,
+    dns,
+    path,
+    directory,
+    store,
+    database,
+    location,
+    reason,
+    confirm: _confirm,
+    ...sourceOptions
+  } = args;
+  const target = targetOfChange(routed, args);
+  const request: NewSecretRequest = {
+    target,
+    category,
+    sources: chooseSources(routed, keys, sourceOptions, { target, category, location, database }),
+    dnsNames: dns,
+    path,
+    directory,
+    store,
+    database,
+    reason,
+  };
+  const secret = secretToExtend(routed, request);
+  const context = secret === undefined ? inMountOfStore(routed, args) : routed;
+  const notes = unusedMountLines(args);
+  try {
+    if (secret !== undefined) return await addToExisting(context, request, secret);
+    // A bootstrap secret's values are encrypted into the pull request, so they are needed now. Other values are
+    // entered after the merge.
+    if (category === 'bootstrap' && userProvidedNames(request.sources).length > 0)
+      return await askForValues(context, request, notes);
+    return await proposeOrAsk(context, request, { ...args, target });
+  } catch (error) {
+    if (isKnownError(error, 'path-unclear')) return { card: choosePathCard(error, { ...args, target }) };
+    if (category !== 'bootstrap' || !isKnownError(error, 'manifest-exists'))
+      throw await withOwnCommit(context, error, { request, secret, args });
+    // The bot can't change an existing encrypted file, so the requester edits it.
+    const edit = await planEdit(context, { target, keys: keyNamesOf(request.sources), reason });
+    if (edit === undefined) throw error;
+    const state = withCardNotes(edit, [...notes, ...unusedFormatLines(sourceOptions)]);
+    return { operationCard: await startProposal(context, state) };
+  }
+}
+
+async function proposeOrAsk(
+  context: CommandContext,
+  request: NewSecretRequest,
+  args: NewArguments,
+): Promise<Answer> {
+  const { state, guess } = await planWithGuess(context, request);
+  // Scripts and agents can't answer a question, so they get the best guess with a warning.
+  if (guess !== undefined && context.actor.surface === 'slack')
+    return { card: confirmGuessCard(guess, args) };
+  return { operationCard: await startProposal(context, withCardNotes(state, unusedMountLines(args))) };
+}
+
+function unusedFormatLines({ kind, length, alphabet, comment, user }: ValueSourceOptions): readonly string[] {
+  return unusedFlagLines('edited-by-hand', {
+    kind: kind !== 'password' && kind !== 'typed',
+    length: length !== undefined,
+    alphabet: alphabet !== undefined,
+    comment: comment !== undefined,
+    user: user !== undefined,
+  });
+}
+
+/** Adds keys to an existing secret. Their values are written after the merge, or now if Git already has the keys. */
+async function addToExisting(
+  context: CommandContext,
+  request: NewSecretRequest,
+  secret: SyncedSecret,
+): Promise<Answer> {
+  if (request.directory !== undefined) context.addNote?.('existing-file', '--directory');
+  if (request.store !== undefined) context.addNote?.('existing-file', '--store');
+  const card = await generateAddedKeys(context, request);
+  if (card !== undefined) return { card };
+  const state = await planAddition(context, request, secret);
+  const start = state.files.length === 0 ? applyWithoutPullRequest : startProposal;
+  return { operationCard: await start(context, state) };
+}

@@ -1,0 +1,336 @@
+/** Plans a pull request that creates a secret. */
+
+import { randomBytes } from 'node:crypto';
+import { assertIssuedKeysEntered } from '../../../changes/checks/path-checks.ts';
+import { storedCommand } from '../../../core/cards/message.ts';
+import { ChatelaineError, isKnownError } from '../../../core/errors.ts';
+import { formatObjectName, type PlainObjectName, VaultPath } from '../../../core/names/names.ts';
+import type { SecretValues } from '../../../core/ports/vault.ts';
+import { SecretValue } from '../../../core/secret-value.ts';
+import type { Operations } from '../../../engine/operation.ts';
+import {
+  createValues,
+  describeValueSources,
+  keyNamesOf,
+  type NewValues,
+  userProvidedNames,
+} from '../../../keys/values/sources.ts';
+import {
+  kindByCategory,
+  type ManifestChange,
+  type NewObject,
+  type RepositorySnapshot,
+} from '../../../repository/manifests.ts';
+import { adaptToFlux } from '../../../workflows/new-values/substituted-values.ts';
+import { assertNothingLeaks } from '../../../workflows/proposals/leak-check.ts';
+import { parseTarget } from '../../../workflows/proposals/parse-target.ts';
+import type { ProposeState } from '../../../workflows/proposals/proposal.ts';
+import { isStoredInVault, NewSecretRequest } from '../../../workflows/proposals/request.ts';
+import {
+  type ProposalContext,
+  type ProposalServices,
+  requireProposalServices,
+} from '../../../workflows/proposals/services.ts';
+import { plannedWrite, withKeys } from '../apply/write-values.ts';
+import { destroyCommand } from '../cards.ts';
+import { assertCanDecrypt } from './bootstrap-support.ts';
+import {
+  assertNameIsFree,
+  assertNamespaceExists,
+  assertNoFileDefinesSecret,
+  assertSecretIsFree,
+  overwriteWarnings,
+} from './collisions.ts';
+import { type PlannedUser, planDatabaseUser, userForNewPassword } from './database-user.ts';
+import { doubtsAbout, type Guess } from './doubts.ts';
+import { chooseNewPath } from './new-path.ts';
+import { isRepeatedRequest, type RepeatableRequest, withExistingValues } from './repeated-request.ts';
+import { readBase } from './repository.ts';
+import { reservedWarnings } from './reserved-paths.ts';
+import { type Facts, stateForChange } from './state.ts';
+
+/**
+ * Plans a new secret from the current state of Git, Vault and the cluster, without changing anything. Throws if the
+ * secret can't be proposed. For an encrypted file, `provided` must contain the values that a person enters.
+ */
+export async function planNewSecret(
+  context: PlanningContext,
+  request: NewSecretRequest,
+  provided?: SecretValues,
+): Promise<ProposeState> {
+  return (await planWithGuess(context, request, provided)).state;
+}
+
+/** Like `planNewSecret`. Also returns where the secret would go, if the bot isn't sure and the user hasn't said. */
+export async function planWithGuess(
+  context: PlanningContext,
+  request: NewSecretRequest,
+  provided?: SecretValues,
+): Promise<{ readonly state: ProposeState; readonly guess?: Guess | undefined }> {
+  const gitops = requireProposalServices(context.gitops);
+  const target = parseTarget(request.target, context.view);
+  const { category, directory } = request;
+  assertMayRequest(context, request, target);
+  const { commit: base, snapshot } = await readBase(context, gitops, target);
+  const newPath = isStoredInVault(category)
+    ? await chooseNewPath(context, gitops, {
+        target,
+        chosen: request.path,
+        sources: request.sources,
+        repository: snapshot.repository,
+      })
+    : undefined;
+  const path = newPath?.path;
+  context.permissions.require(context.actor, 'propose', { namespace: target.namespace, path });
+  assertIssuedKeysEntered(context, path, request);
+  if (category === 'bootstrap') {
+    await assertCanDecrypt(context, target);
+    await assertNoFileDefinesSecret(gitops, snapshot, target);
+  }
+  await assertNamespaceExists(context, gitops, snapshot, { target, category, directory });
+  await assertNameIsFree(context, snapshot, { kind: kindByCategory[category], target });
+  const keys = keyNamesOf(request.sources);
+  const finish = await checkPath(context, { target, path, sources: request.sources });
+  // Check this before choosing a directory, which can fail too. If Flux already uses a Secret with this name, the
+  // error should say that it exists.
+  if (category === 'bootstrap')
+    await assertSecretIsFree(context, snapshot, { kind: 'Secret', target, secret: target.name });
+  // Values for an encrypted file are generated now, and are kept only until they are encrypted.
+  const newValues =
+    request.category === 'bootstrap'
+      ? await createValues(adaptToFlux(context, request.sources, [target]), randomBytes, provided)
+      : undefined;
+  const login = await userForNewPassword(context, request.database, { target, path, keys });
+  const files = await planFiles(gitops, snapshot, {
+    request,
+    target,
+    path,
+    newValues,
+    siblings: siblingsOf(context, target),
+  });
+  await assertSecretIsFree(context, snapshot, files.object);
+  const all = login === undefined ? files : await planDatabaseUser(context, snapshot, login, files);
+  const { guess, doubts } = doubtsAbout(newPath, files);
+  const warnings = [...overwriteWarnings(context, files.object), ...reservedWarnings(newPath), ...doubts];
+  const plan = { ...all, notes: [...warnings, ...all.notes] };
+  const sources = adaptToFlux(context, request.sources, [
+    { namespace: target.namespace, name: files.object.secret },
+  ]);
+  const state = stateForNewSecret(context, {
+    request: { ...request, sources },
+    target,
+    path,
+    base,
+    plan,
+    login,
+  });
+  if (newValues === undefined) return { state: finish(state), guess };
+  assertNothingLeaks(state, newValues, gitops.labels);
+  return { state: { ...state, progress: withKeys(state.progress, newValues.publicKeys) } };
+}
+
+function assertMayRequest(
+  { actor, permissions }: PlanningContext,
+  { category, sources }: NewSecretRequest,
+  { namespace }: PlainObjectName,
+): void {
+  permissions.require(actor, 'propose', { namespace });
+  // The requester will be asked to enter these values after the merge, so check now that they have permission to.
+  if (isStoredInVault(category) && userProvidedNames(sources).length > 0)
+    permissions.require(actor, 'set', { namespace });
+}
+
+function siblingsOf(
+  { cluster, secretSync }: PlanningContext,
+  { namespace }: PlainObjectName,
+): readonly PlainObjectName[] {
+  return cluster.health().ready
+    ? secretSync.secretOwners(namespace).map(({ name }) => ({ namespace, name }))
+    : [];
+}
+
+export type PlanningContext = Pick<
+  ProposalContext,
+  | 'actor'
+  | 'call'
+  | 'requestId'
+  | 'permissions'
+  | 'vault'
+  | 'worker'
+  | 'cluster'
+  | 'addNote'
+  | 'operations'
+  | 'secretSync'
+  | 'workloads'
+  | 'databases'
+  | 'deployer'
+  | 'certificates'
+  | 'gitHost'
+  | 'gitops'
+  | 'view'
+  | 'fleet'
+>;
+
+/**
+ * Plans with random placeholder values, which are then discarded. An invalid request is therefore refused before a
+ * person enters anything, and the page can show where the values will go.
+ */
+export async function previewNewSecret(
+  context: PlanningContext,
+  request: NewSecretRequest,
+): Promise<ProposeState> {
+  const placeholders = userProvidedNames(request.sources).map(
+    (name) => [name, new SecretValue(randomBytes(24).toString('base64url'))] as const,
+  );
+  return planNewSecret(context, request, new Map(placeholders));
+}
+
+const otherClusterAdvice =
+  ' If another cluster uses this path, you can share its values by copying its ExternalSecret in your own pull request. To use separate values, set a different `gitops.secretPath` for this cluster.';
+
+/** Throws if the path is taken. Returns a function that adapts the plan if an earlier, reverted request took it. */
+async function checkPath(
+  context: PlanningContext,
+  { path, ...request }: Omit<RepeatableRequest, 'path'> & { readonly path: VaultPath | undefined },
+): Promise<(state: ProposeState) => ProposeState> {
+  if (path !== undefined) {
+    if (await isRepeatedRequest(context, { ...request, path })) return withExistingValues;
+    await assertPathIsFree(context, path);
+  }
+  return (state) => state;
+}
+
+/** Throws manifest-exists if the path exists in Vault, even if it was deleted. */
+export async function assertPathIsFree(
+  {
+    vault,
+    call,
+    view,
+    operations,
+  }: Pick<PlanningContext, 'vault' | 'call' | 'view'> & {
+    readonly operations: Pick<Operations, 'permitDeletion'>;
+  },
+  path: VaultPath,
+): Promise<void> {
+  const where = `${vault.mount}/${path}`;
+  try {
+    const { versions, currentVersion } = await vault.metadata(path, call);
+    const isLive = versions.find(({ version }) => version === currentVersion)?.state === 'live';
+    const permit = isLive ? undefined : await operations.permitDeletion(path, view, call);
+    const destroy = permit
+      ? `delete it permanently: ${storedCommand(destroyCommand(vault.mount, path, permit))}`
+      : 'choose another name.';
+    throw new ChatelaineError({
+      code: 'manifest-exists',
+      activity: 'planning a new secret',
+      problem: `${where} already exists in Vault (version ${currentVersion}${isLive ? '' : ', deleted'})`,
+      state: 'Nothing was changed.',
+      next: isLive
+        ? `Choose another name, or update the existing secret.${view.focus === undefined ? '' : otherClusterAdvice}`
+        : `Chatelaine can’t overwrite a deleted secret. Restore it, or ${destroy}`,
+    });
+  } catch (error) {
+    if (!isKnownError(error, 'vault-missing')) throw error;
+  }
+}
+
+interface ParsedRequest {
+  readonly request: NewSecretRequest;
+  readonly target: PlainObjectName;
+  readonly path: VaultPath | undefined;
+}
+
+function planFiles(
+  gitops: ProposalServices,
+  snapshot: RepositorySnapshot,
+  {
+    request,
+    target,
+    path,
+    newValues,
+    siblings,
+  }: ParsedRequest & Pick<NewObject, 'siblings'> & { readonly newValues: NewValues | undefined },
+): Promise<ManifestChange> {
+  const { category, sources, dnsNames, directory, store } = request;
+  if (path !== undefined) {
+    const entered = userProvidedNames(sources);
+    const requested = keyNamesOf(sources).map((key) => ({
+      key,
+      isValuePending: entered.includes(key),
+    }));
+    return gitops.manifests.newExternalSecret(snapshot, {
+      target,
+      category,
+      directory,
+      store,
+      siblings,
+      path,
+      keys: requested,
+    });
+  }
+  if (newValues !== undefined)
+    return planEncryptedFile(gitops, snapshot, { target, values: newValues.values });
+  return gitops.manifests.newCertificate(snapshot, {
+    target,
+    category,
+    dnsNames,
+  });
+}
+
+/** The SOPS rules that choose the recipients of each file. */
+const rulesFile = '.sops.yaml';
+
+/**
+ * Plans a Secret manifest that is encrypted for the cluster's key. Only the encrypted text is planned, journaled and
+ * pushed. Throws if the SOPS rules don't allow the file.
+ */
+export async function planEncryptedFile(
+  { manifests, encrypter }: Pick<ProposalServices, 'manifests' | 'encrypter'>,
+  snapshot: RepositorySnapshot,
+  request: {
+    readonly target: PlainObjectName;
+    readonly values: SecretValues;
+  },
+): Promise<ManifestChange> {
+  const { target, values } = request;
+  const text = await snapshot.repository.readFile(rulesFile);
+  if (text === undefined) throw noSopsRules();
+  return manifests.newEncryptedSecret(snapshot, {
+    target,
+    category: 'bootstrap',
+    encrypted: (path, object) =>
+      encrypter.encryptSecret(
+        { ...object, type: 'Opaque', labels: {}, values },
+        encrypter.ruleFor({ path: rulesFile, text }, path),
+      ),
+  });
+}
+
+function noSopsRules(): ChatelaineError {
+  return new ChatelaineError({
+    code: 'sops-no-rule',
+    activity: 'planning an encrypted Secret',
+    problem: `the repository has no ${rulesFile} at its root`,
+    state: 'Nothing was changed.',
+    next: 'If you use SOPS, add that file with a creation rule for the cluster’s age recipient. Otherwise store the secret in Vault with --category infrastructure.',
+  });
+}
+
+function stateForNewSecret(
+  context: PlanningContext,
+  planned: ParsedRequest & {
+    readonly base: ProposeState['base'];
+    readonly plan: ManifestChange;
+    readonly login: PlannedUser | undefined;
+  },
+): ProposeState {
+  const { request, target, path, base, plan, login } = planned;
+  const { category, sources, reason, dnsNames } = request;
+  const keys = describeValueSources(sources);
+  const facts: Facts = { change: 'new', target, category, plan, keys, path, reason };
+  const state = stateForChange(context, category === 'certificate' ? { ...facts, dnsNames } : facts, base, {
+    database: login && formatObjectName(login.database),
+    written: path && plannedWrite(sources, `${context.vault.mount}/${path}`),
+  });
+  return { ...state, sources: [...sources] };
+}

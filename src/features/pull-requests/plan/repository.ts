@@ -1,0 +1,169 @@
+/** Reads the base branch that a proposal is planned on. */
+
+import pLimit from 'p-limit';
+import type { Call } from '../../../core/async/call.ts';
+import { ChatelaineError } from '../../../core/errors.ts';
+import { RepoPath } from '../../../core/names/git.ts';
+import { formatFullName } from '../../../core/names/locate.ts';
+import { type CommitId, formatObjectName, type PlainObjectName } from '../../../core/names/names.ts';
+import type { Deployer, Deployments, GitBranch } from '../../../core/ports/deployer.ts';
+import type { GitHost } from '../../../core/ports/git-host.ts';
+import type { Context } from '../../../engine/operation.ts';
+import { rejectedError } from '../../../engine/records/rejected.ts';
+import type { RepositoryReader, RepositorySnapshot } from '../../../repository/manifests.ts';
+import { type ProposalServices, requireGitHost } from '../../../workflows/proposals/services.ts';
+import { qualifiedTarget } from '../../../workflows/proposals/views.ts';
+import { pullRequestFor } from '../rejected-proposals.ts';
+
+/**
+ * Returns a snapshot of the base branch's head. Throws manifest-exists if the target already has an open proposal,
+ * and forge-missing if the branch doesn't exist.
+ */
+export async function readBase(
+  context: Pick<Context, 'call' | 'deployer' | 'gitHost'>,
+  gitops: Pick<ProposalServices, 'proposals' | 'view' | 'fleet'>,
+  target: PlainObjectName,
+): Promise<{ readonly commit: CommitId; readonly snapshot: RepositorySnapshot }> {
+  const { call, deployer } = context;
+  const host = requireGitHost(context);
+  await assertNotProposed(context, gitops, formatFullName(gitops.view, target));
+  const commit = await host.head(host.base, call);
+  if (commit !== undefined) return { commit, snapshot: snapshotAt(host, deployer, commit, call) };
+  throw new ChatelaineError({
+    code: 'forge-missing',
+    activity: `reading ${host.repository}`,
+    problem: `the repository has no branch ${host.base}`,
+    state: 'Nothing was changed.',
+    next: 'Check `git.base` in the configuration.',
+  });
+}
+
+/**
+ * Throws manifest-exists if a secret has an open proposal, or record-rejected if that proposal can't be read. The
+ * proposal with the ID `ownId` is ignored.
+ */
+export async function assertNotProposed(
+  context: Pick<Context, 'call' | 'gitHost'>,
+  gitops: Pick<ProposalServices, 'proposals' | 'fleet'>,
+  target: string,
+  ownId?: string,
+): Promise<void> {
+  const host = requireGitHost(context);
+  const name = qualifiedTarget(gitops, {}, target);
+  const { readable, rejected } = await gitops.proposals.scan(context.call);
+  for (const each of rejected) {
+    const number = pullRequestFor(each, name, gitops.fleet.home);
+    if (number !== undefined && (await host.proposal(number, context.call)).state === 'open')
+      throw rejectedError(each, `checking pull request #${number}, which also changes ${name}`);
+  }
+  const same = readable.filter(
+    ({ record }) => qualifiedTarget(gitops, record, record.progress.target) === name,
+  );
+  for (const { record } of same) {
+    const { proposal } = record.progress;
+    // Skip proposals that are already merged, and manual edits that have no pull request yet.
+    if (record.merged !== undefined || proposal === undefined) continue;
+    // The record lags behind the Git host, so check whether the pull request is still open.
+    if (record.id === ownId || (await host.proposal(proposal.number, context.call)).state !== 'open')
+      continue;
+    throw new ChatelaineError({
+      code: 'manifest-exists',
+      activity: `planning a change to ${name}`,
+      problem: `@${record.actor.name} has already requested a change to ${name} in pull request #${proposal.number}`,
+      state: 'Nothing was changed.',
+      next: `See ${proposal.url}`,
+    });
+  }
+}
+
+/**
+ * Returns access to the repository at one commit, and to the Flux Kustomizations and Argo CD Applications that deploy
+ * it. Those are fetched from the cluster once, when first needed.
+ */
+export function snapshotAt(
+  host: GitHost,
+  deployer: Pick<Deployer, 'deployments'>,
+  commit: CommitId,
+  call: Call,
+): RepositorySnapshot {
+  let requested: Promise<[Deployments, GitBranch]> | undefined;
+  const read = async () => {
+    requested ??= Promise.all([deployer.deployments(call), baseBranch(host, call)]);
+    const [deployments, base] = await requested;
+    return { deployments, base };
+  };
+  return {
+    repository: repositoryReader(host, commit, call),
+    async covering(path) {
+      const { deployments, base } = await read();
+      const coverage = deployments.coverageOf({ ...base, path });
+      return coverage.state === 'covered' ? coverage.unit : undefined;
+    },
+    async whyUncovered(path) {
+      const { deployments, base } = await read();
+      const coverage = deployments.coverageOf({ ...base, path });
+      return coverage.state === 'covered' ? undefined : coverage.why;
+    },
+    async deployedElsewhere(path) {
+      const { deployments, base } = await read();
+      return deployments.deployedElsewhere?.({ ...base, path }) ?? [];
+    },
+    async units() {
+      const { deployments, base } = await read();
+      return deployments.unitsFollowing(base);
+    },
+    async hasUnit(unit) {
+      return (await read()).deployments.hasUnit(unit);
+    },
+    async buildersOf(path) {
+      const { deployments, base } = await read();
+      return deployments.unitsBuilding({ ...base, path }).map(({ id }) => formatObjectName(id));
+    },
+    async neededBy(secret, which) {
+      return (await read()).deployments.usersOfSecret(secret, which);
+    },
+    async appliedBy(object) {
+      const { deployments, base } = await read();
+      return deployments.applierOf(object, base);
+    },
+  };
+}
+
+export async function baseBranch(host: GitHost, call: Call): Promise<GitBranch> {
+  const { url, defaultBranch = host.base } = await host.info(call);
+  return { url, branch: host.base, isDefault: defaultBranch === host.base };
+}
+
+const maxConcurrentRequests = 8;
+
+/**
+ * Reads files and directories at one commit, each only once and with limited concurrency. A path that is unsafe in a
+ * Git host URL, such as one with a space, is treated as missing instead of failing the plan.
+ */
+export function repositoryReader(host: GitHost, commit: CommitId, call: Call): RepositoryReader {
+  const limit = pLimit(maxConcurrentRequests);
+  const oneAtATime = pLimit(1);
+  const readOnce = <Found>(read: (path: string) => Promise<Found>): ((path: string) => Promise<Found>) => {
+    const known = new Map<string, Promise<Found>>();
+    return (path) => {
+      const found = known.get(path) ?? limit(() => read(path));
+      known.set(path, found);
+      return found;
+    };
+  };
+  return {
+    readFile: readOnce(async (path) => {
+      const parsed = RepoPath.safeParse(path);
+      return parsed.success ? host.readFile(parsed.data, commit, call) : undefined;
+    }),
+    async readLargeFile(path) {
+      const parsed = RepoPath.safeParse(path).data;
+      return parsed && oneAtATime(() => host.readFile(parsed, commit, call, 'large'));
+    },
+    listFolder: readOnce(async (path) => {
+      const parsed = RepoPath.safeParse(path);
+      if (path !== '' && !parsed.success) return undefined;
+      return host.listFolder(parsed.data ?? '', commit, call);
+    }),
+  };
+}

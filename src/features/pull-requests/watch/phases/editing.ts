@@ -1,0 +1,88 @@
+/** Follows a branch on which a person edits an encrypted file. */
+
+import { isKnownError } from '../../../../core/errors.ts';
+import { RepoPath } from '../../../../core/names/git.ts';
+import type { CommitId } from '../../../../core/names/names.ts';
+import { approvalContext, type Proposal } from '../../../../core/ports/git-host.ts';
+import { storedText } from '../../../../repository/notes.ts';
+import type { StoredProposal } from '../../../../workflows/proposals/proposal.ts';
+import { showApproval } from '../../approval.ts';
+import { editCard, notPushedCard } from '../../edit-cards.ts';
+import { waitingCard } from '../waiting-cards.ts';
+import type { PhaseContext } from './context.ts';
+
+/** Returns the updated proposal once the person has opened its pull request. */
+export async function awaitPullRequest(context: PhaseContext): Promise<StoredProposal | undefined> {
+  const { stored, gitHost, gitops, messages, clock, call } = context;
+  const { record } = stored;
+  const { expiresAt: expires, branch, progress } = record;
+  if (Date.parse(expires) <= clock.now()) {
+    await messages.showFinal(record, notPushedCard(progress), call);
+    await gitops.proposals.forget(stored, call);
+    return undefined;
+  }
+  const pull = await gitHost.newestProposal(branch, call);
+  if (pull !== undefined) {
+    const proposal = { number: pull.number, url: pull.url };
+    return gitops.proposals.change(stored, { ...record, progress: { ...progress, proposal } }, call);
+  }
+  const head = await gitHost.head(branch, call);
+  const problem = head && (await findPushedFileProblem(context, head));
+  await messages.show(record, editCard(record, { expires, isPushed: head !== undefined, problem }), call);
+  if (problem !== undefined) await saveNote(context, problem);
+  return undefined;
+}
+
+/**
+ * Checks the file in a person's pull request. If it is missing or not fully encrypted, sets the approval status to
+ * pending, explains why on the card, and returns true.
+ */
+export async function blockIfExposed(context: PhaseContext, { head }: Proposal): Promise<boolean> {
+  const { stored, gitHost, messages, call } = context;
+  const { record } = stored;
+  const problem = record.edit && (await findPushedFileProblem(context, head));
+  if (problem === undefined) return false;
+  const description = 'the encrypted file failed validation';
+  await showApproval(gitHost, head, { context: approvalContext, state: 'pending', description }, call);
+  const { approval: _outdated, ...progress } = record.progress;
+  await messages.show(record, waitingCard(progress, { problem }), call);
+  await saveNote(context, problem);
+  return true;
+}
+
+/**
+ * Saves a problem with the pushed file as a note, so that all later cards show it too. A leaked value stays in the
+ * Git history even after the person pushes a fix.
+ */
+async function saveNote({ stored, gitops, call }: PhaseContext, problem: string): Promise<void> {
+  const { approval: _outdated, ...progress } = stored.record.progress;
+  const note = storedText(problem);
+  if (progress.notes.includes(note)) return;
+  const notes = [...progress.notes, note].slice(-10);
+  await gitops.proposals.change(stored, { ...stored.record, progress: { ...progress, notes } }, call);
+}
+
+/**
+ * Returns a warning if the file on the person's branch is missing, unreadable or not fully encrypted. Threat: they
+ * commit the file in plaintext, and its values stay in the Git history even after another push.
+ */
+async function findPushedFileProblem(
+  { stored, gitHost, gitops, memory, call }: PhaseContext,
+  head: CommitId,
+): Promise<string | undefined> {
+  if (memory.encryptedAt === head) return undefined;
+  const { kind, path, ...target } = stored.record.object;
+  try {
+    const text = await gitHost.readFile(RepoPath.parse(path), head, call);
+    if (text === undefined)
+      return `${path} is missing from the branch. Restore the file, or close the pull request.`;
+    const problem = gitops.manifests.encryptionProblem(text, { kind, target });
+    if (problem !== undefined)
+      return `The pushed version of ${path} is invalid, because ${problem}. If a value was pushed in plaintext, treat it as leaked. Replace it, encrypt the file with sops, and push again.`;
+    memory.encryptedAt = head;
+    return undefined;
+  } catch (error) {
+    if (!isKnownError(error, 'forge-unexpected')) throw error;
+    return `Can’t read ${path} on the branch: ${error.problem}.`;
+  }
+}

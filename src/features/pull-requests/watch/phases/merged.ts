@@ -1,0 +1,238 @@
+/**
+ * Checks a merge before anything changes in Vault. The base branch must contain the change, and a second person must
+ * have approved it.
+ */
+
+import type { ShellCommand } from '../../../../core/cards/shell-command.ts';
+import { isSameLogin, RepoPath } from '../../../../core/names/git.ts';
+import type { Proposal } from '../../../../core/ports/git-host.ts';
+import { dayMs } from '../../../../core/time.ts';
+import type {
+  ProposalProgress,
+  ProposalRecord,
+  RevisionSummary,
+  StepProgress,
+  StoredProposal,
+} from '../../../../workflows/proposals/proposal.ts';
+import type { ProposalServices } from '../../../../workflows/proposals/services.ts';
+import { type ApprovalStatus, firstApproval, readApproval } from '../../approval.ts';
+import { destroyCommand } from '../../cards.ts';
+import type { ProposalPhase } from '../../phase.ts';
+import { findUnapprovedEdit } from '../../revisions/approval.ts';
+import { readRevision } from '../../revisions/follow.ts';
+import {
+  type Revision,
+  revisedCommit,
+  revisedProgress,
+  summarizeRevision,
+} from '../../revisions/revision.ts';
+import { describeUnapprovedEdit } from '../edit-wording.ts';
+import {
+  abandonedMergeCard,
+  heldMergeCard,
+  heldMergeNotice,
+  type MergeProblem,
+  unapprovedEditMerge,
+  unapprovedMerge,
+  unfollowedEdit,
+} from '../merge-cards.ts';
+import { isDueToExpire } from '../options.ts';
+import { discardRebase } from '../rebase.ts';
+import type { PhaseContext } from './context.ts';
+
+type Merge = ProposalPhase<'merged'>;
+
+/**
+ * Returns the proposal with the merge recorded as approved. Returns undefined if the proposal is held until people fix
+ * a problem, if it was abandoned, or if someone else changed the record in the meantime.
+ */
+export async function awaitApprovedMerge(
+  context: PhaseContext,
+  merge: Merge,
+): Promise<StoredProposal | undefined> {
+  const { stored, clock, gitops, call } = context;
+  const { pull, commit } = merge;
+  const { record } = stored;
+  const merged = {
+    state: 'done' as const,
+    text: `merged${mergedBy(pull, gitops)} as ${commit.slice(0, 7)}`,
+  };
+  const { approval, revision, revised, problem: reviewProblem } = await readReview(context, merge);
+  const progress: ProposalProgress = { ...record.progress, approval, merged };
+  const expiresAt = new Date(clock.now() + gitops.expiryDays * dayMs).toISOString();
+  const problem =
+    (await findBaseProblem(context, merge)) ?? (await findRevert(context, merge, revised)) ?? reviewProblem;
+  if (problem !== undefined) {
+    const held = { ...record, progress, revised, expiresAt: merge.isHeld ? record.expiresAt : expiresAt };
+    await holdMerge(context, merge, held, problem);
+    return undefined;
+  }
+  if (record.edit === undefined) await discardRebase(context);
+  const { revised: _summary, ...final } = revision?.state === 'followed' ? revision.record : record;
+  // Saving `merged` frees the secret's name for another proposal, and lets people enter the missing values.
+  const accepted = { ...final, progress: { ...final.progress, approval, merged }, merged: commit, expiresAt };
+  return gitops.proposals.change(stored, accepted, call);
+}
+
+interface MergedEdit {
+  readonly revision?: Revision;
+  readonly revised?: RevisionSummary | undefined;
+}
+
+/** Reads the approval and the edit. `problem` is set unless the edit can be followed, and the approval covers it. */
+async function readReview(
+  context: PhaseContext,
+  merge: Merge,
+): Promise<MergedEdit & { readonly approval: StepProgress; readonly problem: MergeProblem | undefined }> {
+  const { record } = context.stored;
+  const { pull } = merge;
+  const { step, blocksVault, approved } = await readMergeApproval(context, merge);
+  const edit = await readMergedEdit(context, merge, blocksVault);
+  if (blocksVault) return { ...edit, approval: step, problem: unapprovedMerge(record.progress, pull.head) };
+  const { revised } = edit;
+  const unapproved =
+    approved &&
+    (await findUnapprovedEdit(context, { ...record, revised }, { pull, approval: approved }, context.call));
+  if (unapproved === undefined) return { ...edit, approval: step, problem: unfollowedEdit(edit.revision) };
+  const approval = { state: 'working' as const, text: describeUnapprovedEdit(unapproved) };
+  return { ...edit, approval, problem: unapprovedEditMerge(unapproved, revised) };
+}
+
+/** An unapproved merge can be held for days, so its summary is reused. Writes to Vault never rely on a summary. */
+async function readMergedEdit(
+  context: PhaseContext,
+  { pull, commit }: Merge,
+  isUnapproved: boolean,
+): Promise<MergedEdit> {
+  const { record } = context.stored;
+  if (revisedCommit(record, pull) === undefined) return {};
+  if (isUnapproved && record.revised?.commit === commit) return { revised: record.revised };
+  const revision = await readRevision(context, record, pull, context.call);
+  return { revision, revised: summarizeRevision(revision, commit) };
+}
+
+interface MergeApproval {
+  /** The approval as the card shows it. */
+  readonly step: StepProgress;
+  /** Whether the change in Vault must wait for a second person. */
+  readonly blocksVault: boolean;
+  /** Set if a second person has approved the head commit. */
+  readonly approved?: ApprovalStatus;
+}
+
+async function readMergeApproval(
+  { stored, gitHost, gitops, call }: PhaseContext,
+  { pull }: Merge,
+): Promise<MergeApproval> {
+  if (gitops.approval === 'anybody') return { step: firstApproval(gitops), blocksVault: false };
+  const { path, commit: pushed, actor, object } = stored.record;
+  const file = RepoPath.parse(object.path);
+  const source = { proposal: pull, pushed, file, requester: actor, people: gitops.people };
+  const status = await readApproval(gitHost, source, call);
+  const { state, description } = status;
+  if (state === 'success')
+    return { step: { state: 'done', text: description }, blocksVault: false, approved: status };
+  if (path !== undefined) return { step: { state: 'working', text: description }, blocksVault: true };
+  // This proposal changes nothing in Vault, so there is nothing left to block after the merge.
+  return {
+    step: { state: 'unverifiable', text: 'merged without approval from a second person' },
+    blocksVault: false,
+  };
+}
+
+/**
+ * Checks that the base branch contains the change. Threat: anyone with write access can retarget a pull request to an
+ * unprotected branch, and merge it there.
+ */
+async function findBaseProblem(
+  { gitHost, call }: PhaseContext,
+  { pull, commit }: Merge,
+): Promise<MergeProblem | undefined> {
+  const { base } = gitHost;
+  const head = await gitHost.head(base, call);
+  if (head === undefined || !(await gitHost.isDescendant({ ancestor: commit, of: head }, call))) {
+    return {
+      what: `not into ${base}`,
+      next: `It was merged into ${pull.base} as ${commit.slice(0, 7)}, but that commit is not in ${base}. Merge the change into ${base} as well.`,
+    };
+  }
+  return undefined;
+}
+
+/** Checks that the file on the base branch still has the change. */
+async function findRevert(
+  { stored, gitHost, call }: PhaseContext,
+  { pull, commit }: Merge,
+  revised: RevisionSummary | undefined,
+): Promise<MergeProblem | undefined> {
+  const { base } = gitHost;
+  const record = { ...stored.record, revised };
+  if (record.path === undefined || !isFileKnown(record, pull)) return undefined;
+  const shown = revised?.shown;
+  const file = RepoPath.parse(shown?.file ?? record.object.path);
+  const head = await gitHost.head(base, call);
+  const text = head && (await gitHost.readFile(file, head, call));
+  if (containsChange(text, revisedProgress(record))) return undefined;
+  // An edited ExternalSecret may read the keys without naming them.
+  if (shown !== undefined && text === (await gitHost.readFile(file, commit, call))) return undefined;
+  return {
+    what: `the change is no longer in ${base}`,
+    next: 'Someone reverted it. Run the command again if you still need this change.',
+    isFinal: true,
+  };
+}
+
+/** An edit that wasn't followed may have moved the ExternalSecret to any file. */
+function isFileKnown(record: ProposalRecord, pull: Proposal): boolean {
+  const { revised } = record;
+  return revised === undefined ? revisedCommit(record, pull) === undefined : revised.problem === undefined;
+}
+
+/** Whether the file's text on the base branch still contains the proposed change. */
+function containsChange(text: string | undefined, { change, properties: keys }: ProposalProgress): boolean {
+  if (change === 'new') return text !== undefined;
+  return change !== 'add' || keys.every((each) => text?.includes(each) === true);
+}
+
+async function destroyAdvice(
+  { operations, ports, call }: PhaseContext,
+  { path, progress }: ProposalRecord,
+): Promise<ShellCommand | undefined> {
+  if (progress.change !== 'remove' || path === undefined) return undefined;
+  const permit = await operations.permitDeletion(path, ports.view, call);
+  return permit && destroyCommand(ports.vault.mount, path, permit);
+}
+
+/** Saves `held`, and waits for people to fix the problem. Abandons the proposal if they can't, or if it expires. */
+async function holdMerge(
+  context: PhaseContext,
+  { isHeld }: Merge,
+  held: ProposalRecord,
+  problem: MergeProblem,
+): Promise<void> {
+  const { stored, gitops, messages, call } = context;
+  const { expiresAt } = held;
+  const progress = revisedProgress(held);
+  if ((isHeld && isDueToExpire(context, held)) || problem.isFinal === true) {
+    await messages.showFinal(
+      held,
+      abandonedMergeCard(progress, problem, await destroyAdvice(context, held)),
+      call,
+    );
+    return gitops.proposals.forget(stored, call);
+  }
+  await messages.show(held, heldMergeCard(progress, problem, expiresAt), call);
+  if (!isHeld) await messages.post(held, heldMergeNotice(progress, problem), 'is held', call);
+  if (JSON.stringify(held) !== JSON.stringify(stored.record))
+    await gitops.proposals.change(stored, held, call);
+}
+
+/**
+ * Names who merged the pull request. Many people read the same card, so it says "by you" only if the configuration
+ * lists a single person.
+ */
+function mergedBy({ mergedBy: login }: Proposal, { people }: Pick<ProposalServices, 'people'>): string {
+  if (login === undefined) return '';
+  const [logins = []] = people.size === 1 ? people.values() : [];
+  return logins.some((each) => isSameLogin(each, login)) ? ' by you' : ` by ${login}`;
+}

@@ -1,0 +1,13 @@
+/** What the features that build on this one may use. */
+
+export {
+  findUnreadPaths,
+  type ListOccasion,
+  listMount,
+  maySeePath,
+  type UnreadPath,
+  type UnreadSource,
+  type UnreadSurvey,
+} from './find.ts';
+export { lastReadersOf, type PathMemory } from './last-readers.ts';
+export { countSharedWords, resembles } from './same-app.ts';

@@ -1,0 +1,111 @@
+/** Stops work that nobody has confirmed for a Vault that may have lost data, in any process. */
+
+import { type Call, within } from '../../core/async/call.ts';
+import { isRecoverable } from '../../core/async/interruption.ts';
+import { commandExample } from '../../core/cards/message.ts';
+import type { Clock } from '../../core/clock.ts';
+import { ChatelaineError } from '../../core/errors.ts';
+import { otherVaultName, shownVaultName } from '../../core/ports/fleet.ts';
+import { findingId } from '../../engine/gate.ts';
+import type { CreateDataCheck, View } from '../../engine/operation.ts';
+import type { RecordStore } from '../../engine/records/records.ts';
+import { mountViews } from '../../engine/views.ts';
+import { confirmDataCommand } from './cards.ts';
+import { type DataMount, DataObserver } from './observe.ts';
+import { lossId, readConfirmation } from './open-losses.ts';
+import { type DataState, dataRecord, findOpenLoss, stateOfRecord } from './record.ts';
+
+interface HoldOptions {
+  readonly records: RecordStore;
+  readonly clock: Clock;
+}
+
+/** How long a read of the stored incident, and an answer from Vault, are relied on. */
+const trustMs = { record: 1_000, probe: 30_000 };
+
+const probeTimeoutMs = 8_000;
+
+/**
+ * Work that has waited or was resumed can reach a restored Vault before the monitor does, so it asks Vault too. Only
+ * an operation whose requester was warned about this incident passes.
+ */
+export function createDataChecks(options: HoldOptions): CreateDataCheck {
+  const { records, clock } = options;
+  return (view, journal) => {
+    const instance = otherVaultName(view.fleet, view.view);
+    const warnedAbout = journal?.notes?.find(({ code }) => code === 'data-lost')?.names ?? [];
+    const isAnswered = (id: string): boolean =>
+      warnedAbout.includes(id) || journal?.answers?.includes(findingId('data-lost', id)) === true;
+    const checkedAt = checkedByRequestAt(clock, journal);
+    let [readAt, probeAt] = [checkedAt + trustMs.record, checkedAt + trustMs.probe];
+    let isHeld = false;
+
+    async function mustHold(call: Call): Promise<boolean> {
+      const stored = await records.of({ ...dataRecord, instance }).get(call);
+      const record = stored && stateOfRecord(stored);
+      const incident = record && findOpenLoss(record);
+      if (incident !== undefined) {
+        if (isAnswered(lossId({ instance, incident }))) return false;
+        return (await readConfirmation(records, { instance, incident }, call)) === undefined;
+      }
+      const began = clock.monotonic();
+      if (record === undefined || began < probeAt) return false;
+      const isLost = await probe(options, view, record, call);
+      // A Vault that hangs mustn't use up the time of work that doesn't need it.
+      probeAt = began + (isLost === undefined ? 4 * (clock.monotonic() - began) : trustMs.probe);
+      return isLost === true;
+    }
+
+    return async (call) => {
+      if (!isHeld && clock.monotonic() >= readAt) {
+        if (await mustHold(call)) isHeld = true;
+        readAt = clock.monotonic() + trustMs.record;
+      }
+      if (isHeld) throw dataLostError(shownVaultName(view.fleet, view.view.vault));
+    };
+  };
+}
+
+/** When the request of an operation read the stored incident in this process, on the monotonic clock. */
+function checkedByRequestAt(clock: Clock, journal: Parameters<CreateDataCheck>[1]): number {
+  if (journal?.takenOver !== 0 || journal.notes?.some(({ code }) => code === 'last-copies-unchecked'))
+    return Number.NEGATIVE_INFINITY;
+  return clock.monotonic() - (clock.now() - Date.parse(journal.startedAt));
+}
+
+interface UncachedMount extends DataMount {
+  readonly vault: View['vault'];
+  readonly cachedPaths: () => Promise<readonly never[]>;
+}
+
+/** The mounts of a view's Vault, without the metadata cache. */
+export function dataMountsOf({ fleet, view }: View): readonly UncachedMount[] {
+  return mountViews(fleet)
+    .filter((each) => each.view.vault === view.vault)
+    .map(({ vault, cluster, secretSync }) => ({ vault, cluster, secretSync, cachedPaths: async () => [] }));
+}
+
+/** Returns undefined during an outage, which the work reports itself. */
+function probe(options: HoldOptions, view: View, state: DataState, call: Call): Promise<boolean | undefined> {
+  const instance = otherVaultName(view.fleet, view.view);
+  const observer = new DataObserver({ ...options, instance, mounts: dataMountsOf(view) });
+  return within(call, probeTimeoutMs, 'comparing Vault’s data', async (limited) =>
+    observer.probe(await view.vault.replicas(limited), state, limited),
+  ).then(
+    (seen) => seen && seen.code !== 'intact',
+    (error: unknown) => {
+      if (!isRecoverable(error, call)) throw error;
+      return undefined;
+    },
+  );
+}
+
+export function dataLostError(vault: string | undefined): ChatelaineError {
+  return new ChatelaineError({
+    code: 'data-lost',
+    activity: 'checking Vault’s data',
+    problem: 'Vault may have lost data',
+    state: 'Chatelaine stopped, because the Kubernetes Secrets may have the only copies.',
+    next: `Follow docs/runbooks/restore.md, then run ${commandExample(confirmDataCommand(vault))}.`,
+  });
+}

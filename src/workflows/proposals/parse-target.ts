@@ -1,0 +1,26 @@
+/** Reads the name of the secret that a pull request is for. */
+
+import { ChatelaineError } from '../../core/errors.ts';
+import { locateName, nameInView, noFocus } from '../../core/names/locate.ts';
+import { Namespace, type PlainObjectName, ResourceName } from '../../core/names/names.ts';
+import type { ViewName } from '../../core/ports/fleet.ts';
+
+/**
+ * Parses a name such as `media/jellyfin`. A cluster prefix (`staging:`) is accepted and removed if it names the
+ * cluster that the pull request is for. Throws bad-argument.
+ */
+export function parseTarget(text: string, view?: ViewName): PlainObjectName {
+  const plain = nameInView(view ?? noFocus, locateName(noFocus, text));
+  const [namespace = '', name = '', ...rest] = plain.split('/');
+  const parsed = { namespace: Namespace.safeParse(namespace), name: ResourceName.safeParse(name) };
+  if (rest.length === 0 && parsed.namespace.success && parsed.name.success) {
+    return { namespace: parsed.namespace.data, name: parsed.name.data };
+  }
+  throw new ChatelaineError({
+    code: 'bad-argument',
+    activity: 'planning a new secret',
+    problem: 'a new secret needs a namespace and a name',
+    state: 'Nothing was changed.',
+    next: 'Use a name such as `media/jellyseerr`, with only lowercase letters, digits and hyphens.',
+  });
+}

@@ -1,0 +1,207 @@
+/** Finds the open work that Vault's metadata shows for one path. */
+
+import { removedAmong } from '../../changes/lost/removed-keys.ts';
+import { formatObjectName, type VaultPath } from '../../core/names/names.ts';
+import { fetchesKey } from '../../keys/catalog/catalog.ts';
+import { readChanges, type VersionChange } from '../../keys/metadata/changes.ts';
+import type { Dated } from '../../keys/metadata/dates.ts';
+import { noEntries } from '../../keys/metadata/lists.ts';
+import { modeOf, type RotationPolicy } from '../../keys/metadata/rotation-policy.ts';
+import { findUndoneRotations } from '../../keys/metadata/undone-rotations.ts';
+import { unreadableValueRecords } from '../../keys/metadata/values/records.ts';
+import { readVersionRecords } from '../../keys/metadata/versions.ts';
+import type { KeyState } from '../../keys/state/assess.ts';
+import { type KeyStep, type KeyWork, stepToReplace } from '../../keys/state/open-work.ts';
+import { pathStateOf } from '../../keys/state/path.ts';
+import { keyStateOf } from '../../keys/state/read.ts';
+import type { FindWork, Subject, WorkFinding } from './item.ts';
+import { isFutilePolicy, withWorkingStep } from './obstacles.ts';
+
+/** Finds the work of one kind that the states of the path's keys list. */
+export function keyWorkOf(kind: KeyWork['kind']): FindWork {
+  return (subject) =>
+    subject.keyWork.filter((each) => each.kind === kind).map((each) => withWorkingStep(subject, each));
+}
+
+/** Finds the bot's last write, unless that version or a later one was verified. */
+export function findUndelivered(subject: Subject): readonly WorkFinding[] {
+  const { facts, keyWork, unrecordedVersions = [] } = subject;
+  if (facts === undefined) return [];
+  const { metadata } = facts;
+  const verified = pathStateOf(metadata).delivered ?? metadata.partlyVerified?.version ?? 0;
+  const written = readVersionRecords(metadata)
+    .map((each) => each.version)
+    // A restore of Vault may have taken a version away.
+    .concat(unrecordedVersions.filter((each) => each <= metadata.currentVersion))
+    .filter((each) => each > verified);
+  const ofKeys = keyWork.filter(({ kind }) => kind === 'undelivered');
+  if (written.every((each) => isUnread(subject, readChanges(metadata).get(each)))) return ofKeys;
+  const version = Math.max(...written);
+  const needsUndo = version === metadata.currentVersion && wouldUndoHelp(metadata, subject);
+  return [
+    { occurrence: String(version), version, next: 'sync', ...(needsUndo && { needsUndo }) },
+    ...ofKeys.filter(({ doubt }) => doubt !== 'untested'),
+  ];
+}
+
+/** Whether a change was seen to reach nothing, and still has no reader. */
+function isUnread({ path = '', readers }: Subject, change: VersionChange | undefined): boolean {
+  if (change?.unused === undefined || change.keys.length < change.keyCount) return false;
+  const { keys, unused } = change;
+  return keys.every(
+    (key) =>
+      (unused === 'all' || unused.includes(key)) && !readers.some((each) => fetchesKey(each, { path, key })),
+  );
+}
+
+/** Whether the current version broke an app, and the last healthy one is readable and safe to go back to. */
+function wouldUndoHelp(metadata: Dated, subject: Subject): boolean {
+  const change = readChanges(metadata).get(metadata.currentVersion);
+  if (change?.outcome !== 'failing' || change.restores !== undefined) return false;
+  const state = pathStateOf(metadata);
+  const healthy = metadata.versions.find(({ version }) => version === state.lastHealthy());
+  if (healthy === undefined || mayIssuerRefuse(subject, change, metadata.currentVersion - healthy.version))
+    return false;
+  const isDead = subject.keyWork.some(
+    ({ kind, isReplaced }) => isReplaced && ['revoked', 'expired'].includes(kind),
+  );
+  return healthy.state === 'live' && !state.hasLeaked(healthy.version) && !isDead;
+}
+
+/** An issuer with the method `replace` only takes a password that the worker has just generated. */
+function mayIssuerRefuse({ surroundings }: Subject, last: VersionChange, revertedVersions: number): boolean {
+  return (surroundings?.issuers ?? []).some(
+    ({ method, secretKey }) =>
+      method === 'replace' && (revertedVersions > 1 || last.keys.includes(secretKey)),
+  );
+}
+
+export function findLostEncryptionKeys({
+  path,
+  facts,
+  readers,
+  surroundings,
+}: Subject): readonly WorkFinding[] {
+  if (facts?.formerKeys === undefined || surroundings === undefined) return [];
+  const ports = { workloads: surroundings.workloads, secretSync: { readersOf: () => readers } };
+  return removedAmong(ports, { path: path as VaultPath, metadata: facts.metadata }, readers, facts.formerKeys)
+    .filter(({ protectsData }) => protectsData)
+    .map(({ key, version }) => ({ key, version, occurrence: String(version), next: 'inspect' }));
+}
+
+export function findLeakedVersionsToDelete({ facts, keys = [] }: Subject): readonly WorkFinding[] {
+  const leaked = facts === undefined ? [] : pathStateOf(facts.metadata).leakedVersions();
+  if (facts?.keys.length && facts.keys.every(({ location }) => location === 'not-secret')) return [];
+  const version = leaked.findLast((each) => keys.every((key) => mayGo(key, each)));
+  return version === undefined ? [] : [{ occurrence: String(version), version, next: 'delete' }];
+}
+
+/** The sync that deletes a version first runs the test that may show it to be unneeded. */
+function mayGo({ reasonToKeep, needsTest, unapplied }: KeyState, version: number): boolean {
+  const reason = reasonToKeep(version);
+  const isUntilTested = reason === 'may-be-working' || (reason === 'last-working' && unapplied === undefined);
+  return reason === undefined || (isUntilTested && needsTest);
+}
+
+/** More wouldn't fit into a button. */
+const maxDueKeys = 10;
+
+export function findOverdueKeys(subject: Subject, now: number): readonly WorkFinding[] {
+  const { policies, surroundings } = subject;
+  const found = policies
+    .filter(({ due }) => Date.parse(due) <= now)
+    .map((policy) => overdueFinding(subject, policy));
+  const dueKeys = found.flatMap(({ key, next, policy = {}, obstacle }) =>
+    next === 'rotate' && !obstacle && modeOf(policy) !== 'reminder' && !surroundings?.issuers.length
+      ? (key ?? [])
+      : [],
+  );
+  return found.map((each) =>
+    dueKeys.length <= maxDueKeys && dueKeys.includes(each.key ?? '') ? { dueKeys, ...each } : each,
+  );
+}
+
+/** Removing the policy of the whole secret would also silence its other keys. */
+function withoutStop(found: WorkFinding): WorkFinding {
+  const isStuck = isFutilePolicy(found) && found.obstacle?.code !== 'suspected-encryption-key';
+  return isStuck ? { ...found, next: 'rotate' } : found;
+}
+
+function overdueFinding(subject: Subject, policy: RotationPolicy): WorkFinding {
+  const { key, due, countsFrom } = policy;
+  const withStepFor = (name: string | undefined): WorkFinding =>
+    withWorkingStep(
+      subject,
+      { key, occurrence: due, date: due, policy, ...stepForRotatedKey(subject, name) },
+      name,
+    );
+  if (key !== undefined) return withStepFor(key);
+  // The policy is for the whole secret, but a command has to name one of several keys.
+  const all = subject.facts?.keys ?? [];
+  const choices = all
+    .filter((each) =>
+      countsFrom?.type === 'oldest-key' ? each.key === countsFrom.key : each.location !== 'not-secret',
+    )
+    .map((each) =>
+      all.length > 1 ? { ...withoutStop(withStepFor(each.key)), dueKeys: [each.key] } : withStepFor(each.key),
+    );
+  const possible = choices.filter(({ obstacle }) => obstacle === undefined);
+  return (
+    possible.find(({ next }) => next === 'rotate') ?? possible[0] ?? choices[0] ?? withStepFor(undefined)
+  );
+}
+
+/** Leaves out a key that is gone, or that another item already asks to replace. */
+export function findUndoneKeys(subject: Subject): readonly WorkFinding[] {
+  const { facts, keyWork } = subject;
+  if (facts === undefined) return [];
+  const isOpen = (name: string): boolean =>
+    facts.keys.some(({ key, location }) => key === name && location !== 'not-secret') &&
+    !keyWork.some(({ key, next }) => key === name && (next === 'rotate' || next === 'set'));
+  return [...findUndoneRotations(facts.metadata)]
+    .filter(([key]) => isOpen(key))
+    .map(([key, version]) =>
+      withWorkingStep(subject, {
+        key,
+        version,
+        occurrence: String(version),
+        ...stepForRotatedKey(subject, key),
+      }),
+    );
+}
+
+function stepForRotatedKey({ facts, keys = [] }: Subject, name = ''): KeyStep {
+  const { key, location } = facts?.keys.find((each) => each.key === name) ?? {};
+  const atIssuer =
+    facts !== undefined && key !== undefined && keyStateOf({}, facts.metadata, key).wasRotatedAtIssuer;
+  const isSetInApp = keys.some((each) => each.key === name && each.isSetInApp);
+  return stepToReplace({ location, wasRotatedAtIssuer: atIssuer }, isSetInApp, true);
+}
+
+export function findPaused(subject: Subject): readonly WorkFinding[] {
+  return subject.policies
+    .filter(({ isPaused }) => isPaused)
+    .map((policy) => {
+      const found = { key: policy.key, occurrence: policy.last, policy };
+      const rotation = withWorkingStep(subject, { ...found, next: 'rotate' });
+      return isFutilePolicy(rotation) ? rotation : { ...found, next: 'resume' };
+    });
+}
+
+export function findFailingSync({
+  failure,
+  missingKeys,
+  loss,
+  goneVersion,
+}: Subject): readonly WorkFinding[] {
+  if (loss !== undefined && goneVersion !== undefined)
+    return [{ occurrence: `${formatObjectName(loss.reader)} v${goneVersion}`, next: 'inspect', loss }];
+  if (failure === undefined) return [];
+  const { namespace, name, since } = failure;
+  return [{ occurrence: `${namespace}/${name} ${since}`, date: since, next: 'inspect', missingKeys, loss }];
+}
+
+export function findUnreadableRecords({ facts }: Subject): readonly WorkFinding[] {
+  const items = unreadableValueRecords(facts?.metadata ?? noEntries);
+  return items.length === 0 ? [] : [{ occurrence: items.join(), next: 'inspect' }];
+}

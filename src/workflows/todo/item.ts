@@ -1,0 +1,114 @@
+/** Defines an item of the to-do list, and what a kind of item has to provide. */
+
+import type { Loss } from '../../changes/lost/find.ts';
+import type { MissingReference } from '../../changes/references/compare.ts';
+import type { Text } from '../../core/cards/card.ts';
+import type { SyncedSecret, SyncFailure } from '../../core/ports/secret-sync.ts';
+import type { StaticRole } from '../../core/ports/vault.ts';
+import type { PathSurroundings } from '../../keys/answer/read.ts';
+import type { Catalog } from '../../keys/catalog/catalog.ts';
+import type { PathFacts } from '../../keys/catalog/path-facts.ts';
+import type { RotationPolicy } from '../../keys/metadata/rotation-policy.ts';
+import type { RenewalLink } from '../../keys/metadata/values/renewal-links.ts';
+import type { LeakedObject } from '../../keys/records/leaked-objects.ts';
+import type { Refusal } from '../../keys/refusals/refusal.ts';
+import type { KeyState } from '../../keys/state/assess.ts';
+import type { KeyWork } from '../../keys/state/open-work.ts';
+
+/** Something that can need work: a KV path, a static role, or a failing ExternalSecret. */
+export interface Subject {
+  /** A KV path, or a role's credentials path. A failing ExternalSecret has its first path that exists, if any. */
+  readonly path: string | undefined;
+  readonly mount?: string | undefined;
+  readonly role?: StaticRole;
+  readonly readers: readonly SyncedSecret[];
+  readonly policies: readonly RotationPolicy[];
+  readonly facts?: PathFacts;
+  /** The bot's writes that the metadata doesn't show. */
+  readonly unrecordedVersions?: readonly number[] | undefined;
+  readonly keys?: readonly KeyState[];
+  readonly keyWork: readonly KeyWork[];
+  readonly failure?: SyncFailure;
+  /** The keys that a failing ExternalSecret lacks. Empty if it extracts a missing path, and nothing names them. */
+  readonly missingKeys?: readonly string[] | undefined;
+  /** Set instead if its Secret has the last copy of a value. */
+  readonly loss?: Loss | undefined;
+  /** Set instead of `failure` if the ExternalSecret stays Ready although this version, the newest, is gone. */
+  readonly goneVersion?: number | undefined;
+  /** The keys that an ExternalSecret's running workloads would lack at their next start. */
+  readonly unmet?: readonly MissingReference[];
+  /** Set if a static role has a leaked password. */
+  readonly leakedAt?: string | undefined;
+  readonly dailyLimit?:
+    | (Pick<Catalog, 'vault'> & { readonly rotationsPerDay: number; readonly now: number })
+    | undefined;
+  /** Set for a KV path. */
+  readonly surroundings?: Omit<PathSurroundings, 'readers'>;
+}
+
+/** What a kind of item has found. */
+export interface WorkFinding
+  extends Pick<KeyWork, 'doubt' | 'isSetInApp' | 'isByHand' | 'isUntested'>,
+    Pick<Subject, 'missingKeys' | 'loss' | 'unmet'> {
+  readonly key?: string | undefined;
+  /** Set if `key` is the secret of a credential, and the finding also applies to its ID. */
+  readonly idKey?: string | undefined;
+  /** Identifies this occurrence, so that dismissing it doesn't also dismiss the next one. */
+  readonly occurrence: string;
+  /** When the value expires, was due or was reported as leaked, or when the problem began (ISO 8601). */
+  readonly date?: string | undefined;
+  /** The KV version with the value that the item is about. */
+  readonly version?: number;
+  /** Set if the secret was changed outside the bot, so the item may no longer apply. */
+  readonly isUncertain?: boolean;
+  readonly next: 'revoke' | 'set' | 'rotate' | 'sync' | 'resume' | 'inspect' | 'confirm' | 'delete';
+  /** Why the bot would refuse to replace the value, until a person changes something. */
+  readonly obstacle?: Refusal;
+  readonly policy?: RotationPolicy;
+  /** The keys that the next step changes: all that the schedule would, or one that stands for the whole secret. */
+  readonly dueKeys?: readonly string[];
+  /** Set if the key already has another value in Vault. */
+  readonly isReplaced?: boolean;
+  /** Set if the key's last rotation broke its app, so that the next one starts with a question. */
+  readonly isRetry?: boolean;
+  /** Set if the version made a workload fail, so that a sync only helps once that has recovered. */
+  readonly needsUndo?: boolean;
+  /** Set if an operation is still delivering the version. */
+  readonly isBeingChecked?: boolean;
+}
+
+export interface LocatedFinding extends WorkFinding, Pick<Subject, 'path' | 'role' | 'readers' | 'failure'> {
+  /** The ExternalSecret to name in messages and commands. */
+  readonly target: string;
+  /** Set if the leaked value is neither a KV key nor a static role's password. */
+  readonly object?: LeakedObject;
+  /** Set if no ExternalSecret reads the path any more, or its metadata is gone. `target` is one that read it. */
+  readonly isOrphaned?: boolean;
+  /** Set if someone may have copied a leaked value into the path, whose metadata doesn't show that. */
+  readonly isCopy?: boolean;
+  /** Set if the key and the target alone don't say which value is meant. */
+  readonly showsPath?: boolean | undefined;
+  /** The workloads of `target` in which to watch a value that `isUntested`. */
+  readonly toWatch?: readonly string[];
+  /** Those among them that mount the value, and that the bot can't restart. */
+  readonly toRestart?: readonly string[];
+  readonly link?: RenewalLink | undefined;
+  /** Set if another system also stores the key's value. */
+  readonly isShared?: boolean | undefined;
+  /** Set if a third party issued it. */
+  readonly isExternal?: boolean | undefined;
+  readonly issuer?: string | undefined;
+}
+
+export type FindWork = (subject: Subject, now: number) => readonly WorkFinding[];
+
+export interface KindOfWork {
+  /** For a table cell. */
+  readonly label: string;
+  /** Set if a secret with such an item must not be shown as green, even if every workload has its newest value. */
+  readonly isWarning?: true;
+  /** Absent if only a feature finds such items. */
+  readonly find?: FindWork;
+  /** Says what is wrong and what to do. `what` names the key and its secret. */
+  readonly describe: (what: string, item: LocatedFinding, now: number) => Text;
+}

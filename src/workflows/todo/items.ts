@@ -1,0 +1,268 @@
+/** Derives the to-do list from Vault's metadata and the failing syncs. The list itself is never stored. */
+
+import { isReadable, type Loss, likelyLossOf } from '../../changes/lost/find.ts';
+import { findMissingReferences, type ReferencePorts } from '../../changes/references/compare.ts';
+import type { KeysAt, SyncedSecret, SyncFailure } from '../../core/ports/secret-sync.ts';
+import { pathsOf } from '../../engine/permissions/visible-secrets.ts';
+import type { PathSurroundings } from '../../keys/answer/read.ts';
+import type { Catalog, CatalogPath } from '../../keys/catalog/catalog.ts';
+import type { UnrecordedWrites } from '../../keys/catalog/unrecorded-writes.ts';
+import { type Dismissal, findDismissal } from '../../keys/metadata/dismissals.ts';
+import { noEntries, type StoredEntries } from '../../keys/metadata/lists.ts';
+import { readRenewalLink } from '../../keys/metadata/values/renewal-links.ts';
+import { listMissingKeys } from '../../keys/selection/missing.ts';
+import { hasNamesake } from '../../keys/selection/sources.ts';
+import type { KeyWork } from '../../keys/state/open-work.ts';
+import { keyStatesOf } from '../../keys/state/read.ts';
+import type { PathSetup } from '../../keys/state/read-evidence.ts';
+import { joinCredentials } from './credentials.ts';
+import type { FindWork, KindOfWork, LocatedFinding, Subject, WorkFinding } from './item.ts';
+import { kindsOfWork, type WorkKind, workKinds } from './kinds.ts';
+import { issuerOfLeak } from './obstacles.ts';
+import { byUrgency, type SortKey, sortKeyAmong } from './order.ts';
+import { isPartOfAnother } from './problems.ts';
+import { targetOf, workloadsOf } from './target.ts';
+
+export interface WorkItem extends LocatedFinding {
+  readonly kind: WorkKind;
+  readonly dismissal?: Dismissal | undefined;
+  /** Set if other items of its path may change its place on the list. */
+  readonly sortKey?: SortKey;
+  readonly describe?: TodoSource['describe'];
+}
+
+/** Finds a feature's items. The kinds are one table, because `--kind`, JSON and the metrics list them. */
+export interface TodoSource {
+  readonly kind: WorkKind;
+  readonly find: FindWork;
+  /** Replaces the kind's own text. */
+  readonly describe?: KindOfWork['describe'] | undefined;
+}
+
+const trunkSources = workKinds.flatMap((kind): readonly TodoSource[] => {
+  const { find } = kindsOfWork[kind];
+  return find === undefined ? [] : [{ kind, find }];
+});
+
+export interface FailingSecret {
+  readonly secret: SyncedSecret;
+  readonly failure: SyncFailure;
+}
+
+type Entries = Pick<
+  Catalog,
+  'paths' | 'roles' | 'mount' | 'issuers' | 'loginChecks' | 'rotationsPerDay' | 'vault'
+> &
+  Partial<
+    Pick<Catalog, 'unread'> & Pick<UnrecordedWrites, 'unrecorded'> & Pick<ReferencePorts, 'secretSync'>
+  > &
+  Pick<PathSurroundings, 'workloads'> & { readonly todoSources: readonly TodoSource[] };
+
+/** Lists the items that nobody has dismissed, most urgent first. */
+export function findOpenWork(
+  catalog: Entries,
+  now: number,
+  failing: readonly FailingSecret[] = [],
+): readonly WorkItem[] {
+  return findWork(catalog, now, failing).filter(({ dismissal }) => dismissal === undefined);
+}
+
+/** Like `findOpenWork`, but includes the dismissed items. */
+export function findWork(
+  {
+    paths,
+    roles,
+    mount,
+    issuers = [],
+    loginChecks = [],
+    unread,
+    unrecorded,
+    workloads,
+    secretSync,
+    rotationsPerDay,
+    vault,
+    todoSources,
+  }: Entries,
+  now: number,
+  failing: readonly FailingSecret[],
+): readonly WorkItem[] {
+  const itemsOf = listerOf(todoSources, now);
+  const checksByPath = Map.groupBy(loginChecks, ({ path }) => path);
+  const factsByPath = new Map(failing.length === 0 ? [] : paths.map(({ path, facts }) => [path, facts]));
+  const dailyLimit = rotationsPerDay === undefined ? undefined : { rotationsPerDay, vault, now };
+  const ofPaths = paths.flatMap((each) => {
+    const setup = {
+      issuers: issuers.filter(({ path }) => path === each.path),
+      loginChecks: checksByPath.get(each.path),
+    };
+    const surroundings = { workloads, issuers: setup.issuers, loginChecks: setup.loginChecks ?? [] };
+    const unrecordedVersions = unrecorded?.flatMap(({ record }) =>
+      record.path === each.path ? record.version : [],
+    );
+    return itemsOf(
+      { mount, unrecordedVersions, surroundings, dailyLimit, ...pathSubject(each, setup, now) },
+      each.facts.metadata,
+    );
+  });
+  return [
+    ...withPathsShown(ofPaths),
+    ...roles.flatMap(({ path, role, readers, policy, leakedAt }) =>
+      itemsOf({ path, role, readers, leakedAt, policies: policy ? [policy] : [], keyWork: [] }),
+    ),
+    ...failing.flatMap(({ secret, failure }) => {
+      const path = pathsOf(secret).find((each) => factsByPath.has(each));
+      const loss = lossAmong(secret, factsByPath, unread);
+      const missingKeys = loss
+        ? undefined
+        : failure.lacksValue && missingKeysAmong(secret, factsByPath, unread);
+      const subject = { path, readers: [secret], policies: [], keyWork: [], failure, missingKeys, loss };
+      return itemsOf(subject, path === undefined ? noEntries : factsByPath.get(path)?.metadata);
+    }),
+    ...paths.flatMap((each) => retainedItems(each, itemsOf)),
+    ...unmetItems({ paths, workloads, secretSync }, itemsOf),
+  ].toSorted(byUrgency);
+}
+
+/** Lists each ExternalSecret under its first path. A workload without a ready pod has an alert instead. */
+function unmetItems(
+  { paths, workloads, secretSync }: Pick<Entries, 'paths' | 'workloads' | 'secretSync'>,
+  itemsOf: Lister,
+): readonly WorkItem[] {
+  if (secretSync === undefined) return [];
+  const factsByPath = new Map(paths.map(({ path, facts }) => [path, facts]));
+  const keysAt: KeysAt = (path) => topKeysOf(factsByPath.get(path));
+  return paths.flatMap(({ path, readers, facts }) =>
+    readers
+      .filter((reader) => reader.ready.status === 'True' && pathsOf(reader)[0] === path)
+      .flatMap((reader) => {
+        const unmet = findMissingReferences({ workloads, secretSync }, reader, keysAt).filter(
+          ({ workload }) => workload.ready > 0,
+        );
+        const subject = { path, readers: [reader], policies: [], keyWork: [], unmet };
+        return unmet.length === 0 ? [] : itemsOf(subject, facts.metadata);
+      }),
+  );
+}
+
+/** The catalog doesn't tell `tls.crt` from a key that is nested in `tls`, so this lists both. */
+function topKeysOf(facts: CatalogPath['facts'] | undefined): readonly string[] | undefined {
+  if (!facts?.keys.length || facts.unsupportedKeys !== undefined) return undefined;
+  return facts.keys.flatMap(({ key }) =>
+    key.split('.').map((_, at, parts) => parts.slice(0, at + 1).join('.')),
+  );
+}
+
+/** The `openBao` provider reads a deleted version as empty. The sync then succeeds, but leaves the Secret as it was. */
+function retainedItems({ path, readers, facts }: CatalogPath, itemsOf: Lister): readonly WorkItem[] {
+  return readers
+    .filter(({ unverifiable }) => unverifiable.some(({ code }) => code === 'target-retained'))
+    .flatMap((reader) => {
+      const { metadata } = facts;
+      const loss = isReadable(metadata) ? undefined : likelyLossOf(reader, path, undefined);
+      const subject = { path, readers: [reader], policies: [], keyWork: [], loss };
+      return itemsOf({ ...subject, goneVersion: metadata.currentVersion }, metadata);
+    });
+}
+
+function lossAmong(
+  secret: SyncedSecret,
+  factsByPath: ReadonlyMap<string, CatalogPath['facts']>,
+  unread: Entries['unread'],
+): Loss | undefined {
+  const isKnown = (path: string): boolean =>
+    unread?.has(path) === false && factsByPath.get(path)?.keysProblem === undefined;
+  const keysAt = (path: string): Loss['keys'] | undefined => {
+    const facts = factsByPath.get(path);
+    return isKnown(path) && isReadable(facts?.metadata) ? facts?.keys.map(({ key }) => key) : undefined;
+  };
+  return pathsOf(secret)
+    .filter(isKnown)
+    .map((path) => likelyLossOf(secret, path, keysAt(path), keysAt))
+    .find((loss) => loss !== undefined);
+}
+
+/** Undefined if the keys of a path are unknown, because generating a key that exists would replace its value. */
+function missingKeysAmong(
+  secret: SyncedSecret,
+  factsByPath: ReadonlyMap<string, CatalogPath['facts']>,
+  unread: Entries['unread'],
+): readonly string[] | undefined {
+  const isKnown = (path: string): boolean =>
+    unread?.has(path) === false && factsByPath.get(path)?.keys.length !== 0;
+  if (!pathsOf(secret).every(isKnown)) return undefined;
+  return listMissingKeys(secret, (path) => factsByPath.get(path)?.keys.map(({ key }) => key));
+}
+
+/** Makes an item name its path if another path of its secret has the same key, or the same item. */
+function withPathsShown(items: readonly WorkItem[]): readonly WorkItem[] {
+  const nameOf = ({ target, key }: WorkItem): string => `${target} ${key}`;
+  const mayBeUnclear = new Set(
+    items.filter(({ readers, path }) =>
+      readers.some(({ reads }) => reads.some((read) => read.path !== path)),
+    ),
+  );
+  const byName = Map.groupBy(mayBeUnclear, nameOf);
+  return items.map((item) => {
+    if (!mayBeUnclear.has(item)) return item;
+    const { readers, path, key } = item;
+    const isUnclear =
+      byName.get(nameOf(item))?.some((other) => other.path !== path) ||
+      (key !== undefined && hasNamesake(readers, path, key));
+    return isUnclear ? { ...item, showsPath: true } : item;
+  });
+}
+
+/** These kinds are about a server or an issuer, whatever the key is classified as. */
+const serverKinds: readonly KeyWork['kind'][] = ['login-refused', 'old-credential', 'password-not-set'];
+
+function pathSubject({ path, readers, facts }: CatalogPath, setup: PathSetup, now: number): Subject {
+  const keys = keyStatesOf(setup, facts.metadata);
+  const keyWork = keys
+    .flatMap((state) => state.openWork(now))
+    .filter(({ kind, key, isReplaced }) => {
+      if (serverKinds.includes(kind)) return true;
+      const found = facts.keys.find((each) => each.key === key);
+      // Removing a key ends its expiry, but doesn't revoke its value.
+      if (found === undefined) return facts.keysProblem !== undefined || kind === 'leaked' || isReplaced;
+      return found.location !== 'not-secret';
+    });
+  return { path, readers, facts, policies: facts.policies, keys, keyWork };
+}
+
+type Lister = (subject: Subject, metadata?: StoredEntries) => readonly WorkItem[];
+
+function listerOf(ofFeatures: readonly TodoSource[], now: number): Lister {
+  const sources = [...trunkSources, ...ofFeatures].toSorted(
+    (a, b) => workKinds.indexOf(a.kind) - workKinds.indexOf(b.kind),
+  );
+  return (subject, metadata = noEntries) => {
+    const items: WorkItem[] = [];
+    for (const { kind, find, describe } of sources)
+      for (const each of joinCredentials(find(subject, now), subject.surroundings?.issuers ?? []))
+        items.push({ ...itemOf(subject, metadata, kind, each), ...(describe && { describe }) });
+    if (items.length < 2) return items;
+    const listed = items.filter((each) => !isPartOfAnother(each, items));
+    return listed.map((each) => ({ ...each, sortKey: sortKeyAmong(listed, each) }));
+  };
+}
+
+function itemOf(subject: Subject, metadata: StoredEntries, kind: WorkKind, found: WorkFinding): WorkItem {
+  const { path, role, readers, failure, facts } = subject;
+  const location = facts?.keys.find(({ key }) => key === found.key)?.location;
+  const target = targetOf(subject, found.key);
+  return {
+    kind,
+    path,
+    role,
+    readers,
+    failure,
+    target,
+    ...(found.isUntested && workloadsOf(subject, target)),
+    link: found.key === undefined ? undefined : readRenewalLink(metadata, found.key),
+    isShared: location === 'shared',
+    isExternal: location === 'external',
+    ...(kind === 'leaked' && issuerOfLeak(subject, found.key)),
+    dismissal: findDismissal(metadata, kind, found),
+    ...found,
+  };
+}

@@ -1,0 +1,121 @@
+/** Reads the to-do list for a command. */
+
+import type { Call } from '../../core/async/call.ts';
+import { formatPlainName } from '../../core/names/locate.ts';
+import type { Context, View } from '../../engine/operation.ts';
+import type { FreezeScope } from '../../engine/permissions/freeze-scope.ts';
+import { pathsOf, type Secret } from '../../engine/permissions/visible-secrets.ts';
+import type { RecordStore } from '../../engine/records/records.ts';
+import { mountViews } from '../../engine/views.ts';
+import type { MetadataCache } from '../../keys/catalog/metadata-cache.ts';
+import type { LeakedPathRecord } from '../../keys/records/leaked-objects.ts';
+import { leakedPathsOf } from '../../keys/records/leaked-paths.ts';
+import type { ProposalServices } from '../proposals/services.ts';
+import { secretsAwaitingValues } from '../proposals/stored-proposals.ts';
+import { findOrphanedRoles } from '../rotation/leaks/orphaned-roles.ts';
+import { isObjectInScope } from '../rotation/leaks/scope.ts';
+import { mayWorkOn } from './actions.ts';
+import { markChecksInProgress } from './checks-in-progress.ts';
+import type { WorkItem } from './items.ts';
+import { itemOfObject, readObjectWork } from './leaked-objects.ts';
+import { readOrphanedWork } from './orphaned-leaks.ts';
+import { joinWork, readWork, type WorkList, type WorkSource } from './read.ts';
+
+interface WorkContext extends Context, Pick<WorkSource, 'todoSources'> {
+  readonly rotations: MetadataCache;
+  readonly records: RecordStore;
+  readonly gitops?: ProposalServices;
+}
+
+export function workSourceOf({
+  todoSources,
+  rotations,
+  secretSync,
+  workloads,
+  gitops,
+  records,
+  clock,
+}: WorkContext): WorkSource {
+  return {
+    todoSources,
+    metadataCache: rotations,
+    secretSync,
+    workloads,
+    records,
+    clock,
+    awaitingValues: (call) => secretsAwaitingValues(gitops, call),
+  };
+}
+
+/** Reads Vault again. The items carry the name that the user typed, so that their commands cover the same clusters. */
+export async function readWorkOn(context: WorkContext, { target, name }: Secret): Promise<WorkList> {
+  const [{ open, dismissed, catalog }, copies] = await Promise.all([
+    readWork(workSourceOf(context), [target], context.call, { maxAgeMs: 0 }),
+    readCopies(context, target),
+  ]);
+  const named = (item: WorkItem): WorkItem => ({ ...item, target: name });
+  return {
+    open: await markChecksInProgress(context, joinWork([open, copies.open]).map(named)),
+    dismissed: [...dismissed, ...copies.dismissed].map(named),
+    catalog,
+  };
+}
+
+/** The leaks that someone may have copied into the paths of a secret. */
+async function readCopies(
+  context: WorkContext,
+  secret: Secret['target'],
+): Promise<Omit<WorkList, 'catalog'>> {
+  const { records, secretSync, call } = context;
+  const own: readonly (string | undefined)[] = pathsOf(secret);
+  const isAbout = ({
+    path,
+    target,
+  }: Pick<LeakedPathRecord, 'target'> & { path?: string | undefined }): boolean =>
+    own.includes(path) || target.endsWith(formatPlainName(secret));
+  const { paths } = await readObjectWork(records, isAbout, call);
+  const { items, dismissed } = await readOrphanedWork(
+    leakedPathsOf(context, records),
+    paths,
+    secretSync,
+    call,
+  );
+  const isOwnCopy = ({ isCopy, path }: WorkItem): boolean => isCopy === true && own.includes(path);
+  return { open: items.filter(isOwnCopy), dismissed: dismissed.filter(isOwnCopy) };
+}
+
+interface VisibleObjectWork {
+  readonly items: readonly (WorkItem & { readonly mayAct: boolean })[];
+  readonly gaps: readonly string[];
+}
+
+/** Lists the leaked certificates, files and removed secrets that the actor may see. */
+export async function readVisibleObjectWork(
+  { records, fleet, actor }: Pick<WorkContext, 'records' | 'fleet' | 'actor'>,
+  call: Call,
+  scopes?: readonly FreezeScope[],
+): Promise<VisibleObjectWork> {
+  const { items, gaps, paths, roles } = await readObjectWork(
+    records,
+    (leak) => scopes?.some((scope) => isObjectInScope(leak, scope)) ?? true,
+    call,
+  );
+  const ofRoles = (await findOrphanedRoles(fleet, roles, call)).map(itemOfObject);
+  const views = mountViews(fleet);
+  const visibleIn = (some: readonly View[], all: readonly WorkItem[]): VisibleObjectWork['items'] => {
+    const viewers = some.map(({ permissions }) => ({ permissions, actor }));
+    return all
+      .filter((item) => viewers.some((viewer) => mayWorkOn(viewer, item, 'read')))
+      .map((item) => ({ ...item, mayAct: viewers.some((viewer) => mayWorkOn(viewer, item)) }));
+  };
+  const orphaned = await Promise.all(
+    views.map(async (view) => {
+      const work = await readOrphanedWork(leakedPathsOf(view, records), paths, view.secretSync, call);
+      return { ...work, items: visibleIn([view], work.items) };
+    }),
+  );
+  return {
+    items: [...visibleIn(views, [...items, ...ofRoles]), ...orphaned.flatMap((each) => each.items)],
+    gaps: [...gaps, ...orphaned.flatMap((each) => each.gaps)],
+  };
+}

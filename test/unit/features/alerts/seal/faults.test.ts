@@ -1,0 +1,174 @@
+import { describe, expect, test } from 'vitest';
+import type { Replica } from '../../../../../src/core/ports/vault.ts';
+import type { ServiceEvidence } from '../../../../../src/features/alerts/seal/evidence.ts';
+import { updateSeals } from '../../../../../src/features/alerts/seal/incidents.ts';
+import {
+  hideFaultIncident,
+  restoreFaultIncident,
+} from '../../../../../src/features/alerts/seal/stored-faults.ts';
+import {
+  findOpenIncident,
+  initialSealState,
+  SealState,
+} from '../../../../../src/workflows/health/seal-state.ts';
+
+const start = Date.parse('2026-11-24T02:14:00.000Z');
+const failing = {
+  cause: 'requests-failing',
+  why: 'Vault answered with HTTP 500',
+  since: new Date(start).toISOString(),
+} as const;
+const states: Record<string, Replica['state']> = { A: 'active', S: 'standby', E: 'sealed', U: 'unreachable' };
+
+/** The seconds, a letter for each node (Active, Standby, sEaled, Unreachable), and the evidence. */
+type Poll = readonly [seconds: number, letters: string, evidence?: ServiceEvidence];
+
+function after(polls: readonly Poll[], unsealKey?: string, from = initialSealState): SealState {
+  return polls.reduce((state, [seconds, letters, evidence]) => {
+    const replicas = letters.split('').map((letter, index) => ({
+      name: `vault-${index}`,
+      address: '',
+      state: states[letter] ?? 'active',
+      unsealKey,
+    }));
+    return updateSeals(state, { at: start + seconds * 1000, replicas, evidence }, { stableMs: 60_000 });
+  }, from);
+}
+
+const thread = (state: SealState): readonly string[] =>
+  state.incidents.flatMap(({ entries }) => entries.map(({ title }) => title));
+
+describe('the all-clear', () => {
+  test('isn’t given for unsealed nodes without a leader', () => {
+    const state = after([
+      [0, 'ASS'],
+      [1, 'EEE'],
+      [3, 'SSS'],
+      [4, 'SSS'],
+    ]);
+    expect(findOpenIncident(state)?.severity).toBe('emergency');
+    expect(thread(state)).not.toContain('Vault is serving secrets again');
+  });
+
+  test('waits for a served request', () => {
+    const unproven = after([
+      [0, 'EEE'],
+      [3, 'ASS', 'unknown'],
+    ]);
+    expect(thread(unproven)).toEqual([]);
+    expect(thread(after([[4, 'ASS', 'working']], undefined, unproven))).toEqual([
+      'Vault is serving secrets again',
+    ]);
+  });
+
+  test('isn’t given by a new leader that has no evidence yet', () => {
+    const state = after([
+      [0, 'ASS', failing],
+      [30, 'ASS', 'unknown'],
+    ]);
+    expect(state.fault?.cause).toBe('requests-failing');
+    expect(findOpenIncident(state)?.calmSince).toBeUndefined();
+  });
+});
+
+test('a Vault that fails requests after its unseal stays in one incident, whose thread names the new cause', () => {
+  const state = after([
+    [0, 'EEE'],
+    [3, 'ASS', 'unknown'],
+    [20, 'ASS', failing],
+  ]);
+  expect(state.incidents).toHaveLength(1);
+  expect(thread(state)).toEqual(['Vault is failing requests and can’t serve secrets']);
+  expect(findOpenIncident(state)?.resync).toBeUndefined();
+});
+
+test('a seal mentions the key holders, although the bot’s login was already broken', () => {
+  const state = after([
+    [0, 'ASS', { ...failing, cause: 'login-refused' }],
+    [3_600, 'EEE'],
+  ]);
+  expect(state.incidents[0]?.entries).toMatchObject([
+    { title: 'Vault is sealed and can’t serve secrets', mention: true },
+  ]);
+});
+
+describe('with auto-unseal', () => {
+  const key = 'transit key';
+
+  test('a rolling restart opens no incident', () => {
+    const polls: Poll[] = [
+      [0, 'ASS'],
+      [1, 'ASU'],
+      [80, 'ASE'],
+      [85, 'AUS'],
+      [170, 'ASS'],
+      [171, 'USS'],
+      [190, 'UAS'],
+      [250, 'SAS'],
+    ];
+    expect(after(polls, key).incidents).toEqual([]);
+  });
+
+  test.each<[string, Poll[]]>([
+    [
+      'a node that doesn’t return',
+      [
+        [0, 'ASU'],
+        [91, 'ASU'],
+      ],
+    ],
+    [
+      'a node that keeps restarting',
+      [
+        [0, 'ASU'],
+        [50, 'ASE'],
+        [51, 'ASU'],
+        [91, 'ASU'],
+      ],
+    ],
+    [
+      'a node that stays sealed',
+      [
+        [0, 'ASE'],
+        [16, 'ASE'],
+      ],
+    ],
+    ['a sealed majority, at once', [[0, 'SEE']]],
+    [
+      'half a minute without a leader',
+      [
+        [0, 'UUU'],
+        [30, 'UUU'],
+      ],
+    ],
+  ])('%s opens one', (_, polls) => {
+    expect(after(polls, key).incidents).toHaveLength(1);
+  });
+});
+
+describe('the stored form of an incident about a fault', () => {
+  const state = after([[0, 'ASS', failing]]);
+  const stored = SealState.parse(hideFaultIncident(state));
+
+  test('shows an earlier release no incident that it could close', () => {
+    expect(stored.incidents).toEqual([]);
+    expect(restoreFaultIncident(stored)).toEqual(state);
+  });
+
+  test('is continued after an incident that an earlier release opened', () => {
+    const { faultIncidents, fault, ...known } = stored;
+    const theirs = { ...after([[10, 'ASE']], undefined, known), faultIncidents, fault };
+    expect(findOpenIncident(restoreFaultIncident(theirs))?.number).toBe(2);
+    const later = after(
+      [
+        [20, 'ASS'],
+        [2_000, 'ASS'],
+        [2_001, 'ASS'],
+      ],
+      undefined,
+      theirs,
+    );
+    expect(findOpenIncident(later)).toMatchObject({ number: 1, calmSince: expect.any(String) });
+    expect(later.faultIncidents).toBeUndefined();
+  });
+});

@@ -1,0 +1,23 @@
+import { expect, test } from 'vitest';
+import { collectNotes } from '../../../../../src/core/request-notes.ts';
+import { chooseSources } from '../../../../../src/features/pull-requests/new-command/sources.ts';
+
+test.each([
+  ['slack', 'OPENAI_API_KEY', {}, 'person', ['entered-instead']],
+  ['slack', 'OPENAI_API_KEY', { location: 'vault-only' }, 'recipe', []],
+  ['slack', 'OPENAI_API_KEY', { category: 'bootstrap' }, 'recipe', ['generated-anyway']],
+  ['terminal', 'OPENAI_API_KEY', {}, 'recipe', ['generated-anyway']],
+  ['slack', 'DB_USER', {}, 'recipe', ['generated-anyway']],
+  ['slack', 'JWT_SECRET', {}, 'recipe', []],
+])('in %s, %s with %o gets its value by %s', (surface, key, more, by, codes) => {
+  const notes = collectNotes();
+  const request = { target: 'home/notebook', category: 'application', ...more };
+  const [source] = chooseSources(
+    { actor: { surface }, addNote: notes.add },
+    [key],
+    { kind: 'password' },
+    request,
+  );
+  expect(source.by).toBe(by);
+  expect(notes.list().map(({ code }) => code)).toEqual(codes);
+});

@@ -49,6 +49,7 @@ const rareFlags: ReadonlySet<string> = new Set([
   'regenerate',
   'replace-encryption-key',
   'shared-database',
+  'source',
 ]);
 
 export function helpFor(command: Command): Card {

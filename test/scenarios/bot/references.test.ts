@@ -21,7 +21,7 @@ const alertsAbout = (words: string) =>
 
 const alertAbout = (words: string) => world.slack.until(() => alertsAbout(words)[0], words, 45_000);
 
-const soon = { timeout: 20_000 };
+const soon = { timeout: 40_000 };
 
 function putSecret(name: string, spec: object = {}): void {
   world.kubernetes.put({

@@ -104,7 +104,7 @@ If the bot manages [several clusters or Vault servers](clusters.md):
 - \`chatelaine_vault_serving\`, \`chatelaine_vault_replica_sealed\` and the snapshot metrics describe only the server in the \`vault\` section of the configuration.
   For additional servers, use the \`chatelaine_other_vault_*\` metrics.
 - \`chatelaine_externalsecrets_failing\` and \`chatelaine_secrets_overdue\` are totals across all the clusters and Vault servers that the bot can currently reach.
-- An outage in another cluster doesn't affect \`chatelaine_ready\` or the \`/readyz\` endpoint. They depend only on the cluster that the bot runs in.
+- An outage in another cluster doesn't affect \`chatelaine_ready\` or the \`/readyz\` endpoint. They depend only on Slack, and on the cluster that the bot runs in.
 
 ## Alerts
 The Helm chart provides the following Prometheus alert rules. The bot normally reports a problem in Slack before the corresponding rule fires.

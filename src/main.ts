@@ -287,7 +287,9 @@ function sessionOf(command: string, options: CliOptions): TerminalSession {
     ownFolder,
     version,
     clock: systemClock,
-    log: terminalLog(),
+    get log() {
+      return terminalLog();
+    },
     recordChecks: recordChecks(undefined),
     abortOnStop: (reason = interrupted) => abortOnStop(reason),
     usageError: (problem) => printUsageError(problem, command),

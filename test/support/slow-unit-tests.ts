@@ -104,6 +104,7 @@ export const slowUnitTests = [
   'interfaces/terminal/moved-pages',
   'interfaces/terminal/result',
   'interfaces/terminal/run-doctor',
+  'keys/answer/agreement',
   'keys/answer/routes',
   'keys/catalog/read-cache',
   'keys/metadata/changes',

@@ -1,28 +1,41 @@
 /** Keeps a result from calling a version live after someone has written a newer one. */
 
 import { isRecoverable } from '../../core/async/interruption.ts';
+import { retryWhileUnavailable } from '../../core/async/retry.ts';
+import type { VaultPath } from '../../core/names/names.ts';
+import type { Reason } from '../../core/reasons/reason.ts';
 import type { StepContext } from '../../engine/operation.ts';
 import { isVerifiedEverywhere } from '../delivery/inventory.ts';
-import { unverifiableHolder } from '../delivery/state.ts';
+import { type TargetedDelivery, unverifiableHolder } from '../delivery/state.ts';
 import type { VersionState } from './state.ts';
 
-const timeoutMs = 5_000;
+const timeoutMs = 20_000;
 
-/** The Secrets may have either version. If Vault doesn't answer, the result says that it couldn't record the version. */
+/** For a result that names its version, and so isn't verified unless Vault answers. */
 export async function noteNewerVersion(context: StepContext<VersionState>): Promise<void> {
-  const { mount, path, target, write, others = [] } = context.state;
-  if (write.version === undefined || !isVerifiedEverywhere(context.state)) return;
+  const { path, write } = context.state;
+  if (write.version !== undefined) await checkNewest(context, { path, version: write.version }, true);
+}
+
+/** Adds an unverifiable holder if the version isn't the newest, because the Secrets may then have either. */
+export async function checkNewest(
+  context: StepContext<TargetedDelivery>,
+  { path, version }: { readonly path: VaultPath; readonly version: number },
+  needsAnswer: boolean,
+): Promise<void> {
+  const { vault, clock, state } = context;
+  if (!isVerifiedEverywhere(state)) return;
+  const { target, others = [] } = state;
+  const note = (reason: Extract<Reason, { code: 'newer-version' | 'newest-unchecked' }>): void => {
+    const name = `${version} of ${vault.mount}/${path}`;
+    context.update({ others: [...others, unverifiableHolder({ kind: 'Version', name, reason })] });
+  };
+  const call = context.within(timeoutMs);
   try {
-    const { currentVersion: newest } = await context.vault.metadata(path, context.within(timeoutMs));
-    if (newest <= write.version) return;
-    const reason = { code: 'newer-version', newest, target } as const;
-    const holder = unverifiableHolder({
-      kind: 'Version',
-      name: `${write.version} of ${mount}/${path}`,
-      reason,
-    });
-    context.update({ others: [...others, holder] });
+    const { currentVersion } = await retryWhileUnavailable(clock, call, () => vault.metadata(path, call));
+    if (currentVersion > version) note({ code: 'newer-version', newest: currentVersion, target });
   } catch (error) {
     if (!isRecoverable(error, context.call)) throw error;
+    if (needsAnswer) note({ code: 'newest-unchecked', error: error.problem, target });
   }
 }

@@ -5,6 +5,7 @@ import { retryWhileUnavailable } from '../../core/async/retry.ts';
 import { describeUnknown, isKnownError, isTransient, transientCodes } from '../../core/errors.ts';
 import { type KeyName, VaultPath } from '../../core/names/names.ts';
 import type { MetadataChange, MetadataPatch, SecretMetadata } from '../../core/ports/vault.ts';
+import { isInLaterPod } from '../../core/reasons/pods.ts';
 import type { StepContext } from '../../engine/operation.ts';
 import { unrecordedWrites } from '../../keys/catalog/unrecorded-writes.ts';
 import {
@@ -32,6 +33,7 @@ import { isValueSuspect } from '../delivery/blame.ts';
 import {
   type ConsumerProgress,
   type DeliveryState,
+  isFailingConsumer,
   isUpToDate,
   mayHaveReadStandby,
 } from '../delivery/state.ts';
@@ -217,13 +219,20 @@ export async function retractVerifiedVersion(
 ): Promise<void> {
   if (version === undefined) return;
   const outcomePatch = isValueSuspect(delivery) ? failedChangePatch : unverifiedChangePatch;
+  // A pod that was created after the check may have started with a newer version.
+  const failing = delivery.consumers.filter(isFailingConsumer);
+  const isOnlyLater = failing.length > 0 && failing.every(({ reason }) => isInLaterPod(reason));
   const call = context.within(retractTimeoutMs);
   try {
-    await updateHistory({ vault: context.vault, call }, path, (metadata) => ({
-      ...retractedVersionPatch(metadata, version),
-      ...retractedKeysPatch(metadata, version),
-      ...outcomePatch(metadata, version),
-    }));
+    await updateHistory({ vault: context.vault, call }, path, (metadata) =>
+      isOnlyLater && metadata.currentVersion > version
+        ? {}
+        : {
+            ...retractedVersionPatch(metadata, version),
+            ...retractedKeysPatch(metadata, version),
+            ...outcomePatch(metadata, version),
+          },
+    );
   } catch (error) {
     if (!isRecoverableOrFrozen(error, context.call)) throw error;
     context.log.warn({ path, reason: describeUnknown(error) }, 'verified version not retracted');

@@ -174,6 +174,9 @@ export const otherHolderReasons = {
   'newer-version': withParameters({ newest: z.int(), target: text }, ({ newest, target }) => ({
     it: `is no longer the newest, because someone else has written v${newest}. To deliver that version, run ${commandExample('secret sync', { target })}`,
   })),
+  'newest-unchecked': withParameters({ error: text, target: text }, ({ error, target }) => ({
+    it: `may no longer be the newest, because Chatelaine couldn’t check (${error}). To verify it, run ${commandExample('secret sync', { target })}`,
+  })),
   'rollback-unchecked': withParameters(
     { restores: z.int(), error: text },
     ({ restores, error }) => `couldn’t compare its keys with those of v${restores}: ${error}`,

@@ -20,6 +20,10 @@ const causes = {
   'secret-not-synced': { its: 'Secret has not synced the new version' },
   'database-not-updated': { its: 'database may still have the old password' },
   'server-not-restarted': { its: 'server may still have the old value' },
+  'budget-used-up': withParameters(
+    { workload: z.string() },
+    ({ workload }) => `${workload} is down, and they share a PodDisruptionBudget`,
+  ),
   'restart-would-revert': 'Argo CD’s self-heal would revert the restart',
   /** `key` is absent if the requester may not read its path. */
   'other-key-unapplied': withParameters(

@@ -62,6 +62,7 @@ export interface FollowedRestart {
   readonly cancellation: Pick<WaitCancellation, 'isRequested'>;
   /** Tells the requester that the workload needs attention now. Each kind of warning is only posted once. */
   readonly warn: (reason: Reason) => Promise<void>;
+  readonly onStall?: () => void;
 }
 
 /** How the wait ended. `outcome` is the controller's account, for when the pods give no reason. */
@@ -269,12 +270,17 @@ export class PodFollower {
     this.#problemMs = this.#lastedMs(`${problem.pod} ${problem.cause}`);
     const pod = pods.find(({ name }) => name === problem.pod);
     const starting: Reason = { code: 'pod-starting', problem, serving };
-    const share = pod === undefined ? 0 : this.#start.observe(pod, problem, serving);
+    const share = pod === undefined ? 0 : this.#observe(pod, problem, serving);
     if (share >= warnAfterShare) this.#warning = starting;
     const isDown = share >= 1 && endsOutagesEarly(this.#context.state);
     return isDown || isFailing(problem, this.#problemMs, Number.POSITIVE_INFINITY)
       ? failureReason(this.#restart.consumer, problem, serving)
       : starting;
+  }
+
+  #observe(pod: Pod, problem: PodProblem, serving: number): number {
+    if (this.#start.hasStalled(pod, problem, this.#context.state.rolloutMs)) this.#restart.onStall?.();
+    return this.#start.observe(pod, problem, serving);
   }
 
   /** Judges the pods of a rollout that the controller reports as finished. Returns undefined if there are none. */

@@ -56,6 +56,13 @@ export class StartProgress {
     return isUnready && serving === 0 ? this.#shareOfLimit(pod) : 0;
   }
 
+  /** Whether a pod has met the value, and has been unready for so long that it may be waiting for another workload. */
+  hasStalled(pod: Pod, { cause, excuse }: PodProblem, rolloutMs: number): boolean {
+    if (cause !== 'not-ready' || excuse !== undefined) return false;
+    const limitMs = Math.max(startLimitMs(pod, this.#usualMs ?? 0), peerWaitMs);
+    return this.#lastedMs(`${pod.name} stalled`) >= Math.min(limitMs, rolloutMs) / 2;
+  }
+
   /** The time to schedule a pod, pull its image and run its init containers doesn't count. */
   #shareOfLimit(pod: Pod): number {
     if (this.#usualMs === undefined || runningSinceOf(pod) === undefined) return 0;

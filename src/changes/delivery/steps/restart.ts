@@ -21,6 +21,7 @@ import {
   skipIfLockedOut,
   skipIfSecretIsStale,
   skipIfServerIsStale,
+  skipRestart,
 } from '../plan/restart-decision.ts';
 import { WaitCancellation } from '../pods/cancellation.ts';
 import { withReason } from '../pods/evidence.ts';
@@ -28,7 +29,7 @@ import { awaitFirstStart, hasStartedSince } from '../pods/first-start.ts';
 import { PodFollower, type PodResult } from '../pods/follow.ts';
 import { Peers } from '../pods/peers.ts';
 import { ServerRestarts } from '../pods/servers.ts';
-import { planTurns } from '../pods/turns.ts';
+import { planTurns, type Turn } from '../pods/turns.ts';
 import {
   areOldPodsLockedOut,
   type ConsumerProgress,
@@ -54,8 +55,7 @@ interface Restart {
   readonly show: (consumer: ConsumerProgress) => void;
   readonly peers: Peers;
   readonly cancellation: WaitCancellation;
-  /** Lets the next workload under the same PodDisruptionBudget restart. */
-  readonly endTurn: () => void;
+  readonly turn: Turn;
 }
 
 /** Finishes a restart after its rollout. It only watches, so it doesn't count towards the concurrent restarts. */
@@ -116,12 +116,12 @@ export async function restartConsumers(
         if (outcome === 'interrupted' || !isUnfinished(next)) return show(next);
         peers.report(name, { phase: 'starting' });
       }
-      const endTurn = await takeTurn(consumer);
+      const turn = await takeTurn(consumer);
       try {
         const verify = await limit(() => {
           show({ ...consumer, state: 'working' });
-          return restartOrWatch({ context, passGate, since, show, peers, cancellation, endTurn }, consumer);
-        }).finally(endTurn);
+          return restartOrWatch({ context, passGate, since, show, peers, cancellation, turn }, consumer);
+        }).finally(turn.end);
         const result = await verify();
         if (result.state !== 'ready') peers.report(name, undefined);
         show(result);
@@ -161,9 +161,11 @@ function watchIfMounted(
 const reloaderTimeoutMs = 15_000;
 
 async function restartOrWatch(restart: Restart, planned: ConsumerProgress): Promise<Verification> {
-  const { context } = restart;
+  const { context, turn } = restart;
   if (restart.cancellation.wasSeen)
     return async () => withReason(planned, 'late', { code: 'wait-cancelled' });
+  const workload = turn.blockedBy;
+  if (workload !== undefined) return async () => skipRestart(planned, { code: 'budget-used-up', workload });
   const started = context.clock.monotonic();
   const timed = (consumer: ConsumerProgress): ConsumerProgress => ({
     ...consumer,
@@ -217,7 +219,7 @@ async function awaitReloader({ context }: Restart, consumer: ConsumerProgress): 
 }
 
 async function rollOut(
-  { context, passGate, since, show, peers, cancellation, endTurn }: Restart,
+  { context, passGate, since, show, peers, cancellation, turn }: Restart,
   consumer: ConsumerProgress,
 ): Promise<Verification> {
   // Each workload has its own timeout, so that a stuck rollout doesn't use up the time of queued ones.
@@ -246,9 +248,9 @@ async function rollOut(
     show: (reason) => show(withReason(working, 'working', reason)),
     peers,
     cancellation,
+    // The members of a cluster may only become ready once the others have the value too.
+    onStall: turn.end,
     warn(reason) {
-      // The members of a cluster may only become ready once the others have the value too.
-      if (reason.code === 'pod-starting') endTurn();
       return context.reply(
         outageWarning(context, withReason(working, 'working', reason)),
         `${reason.code} ${formatWorkload(consumer)}`,
@@ -257,7 +259,8 @@ async function rollOut(
   });
   const rollout = follower.untilRolledOut(call);
   // A workload that waits for another mustn't keep that one in the queue.
-  await Promise.race([rollout, follower.needsPeers]);
+  const ended = await Promise.race([rollout, follower.needsPeers]);
+  if (ended?.state === 'failed') turn.end(ended.reason);
   return async () => {
     const rolledOut = await rollout;
     return withResult(working, 'replicas' in rolledOut ? await follower.untilVerified(rolledOut) : rolledOut);

@@ -28,6 +28,7 @@ import { takeOverFromReloader } from '../../delivery/steps/prepare.ts';
 import { restartConsumers } from '../../delivery/steps/restart.ts';
 import { finishLeaks } from '../../leaks/finish.ts';
 import { findDeliveredKeys } from '../../write/delivered-keys.ts';
+import { checkNewest } from '../../write/newer-version.ts';
 import { recordVerifiedSwitch } from '../../write/record-user-pair.ts';
 import { clearStaleRead, recordStaleRead, recordVerifiedVersion } from '../../write/record-version.ts';
 import { findUnusedKeys } from '../../write/unused-keys.ts';
@@ -140,6 +141,9 @@ async function recordVerified(context: StepContext<SyncState>): Promise<void> {
   await checkKeptWorkloads(context);
   const { versions, login, unknown } = context.state;
   if (unhealthyWorkloads(context.state).length > 0) return;
+  // A sync's result names no version, so it doesn't depend on Vault's answer.
+  for (const each of versions) await checkNewest(context, each, false);
+  if (!isVerifiedEverywhere(context.state)) return;
   if (unknown.length > 0) return recordKeys(context);
   for (const { path, version, confirms, undelivered = [], unused = [] } of versions)
     await recordVerifiedVersion(context, path, version, {

@@ -3,6 +3,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { DeliveringOperation } from '../../../changes/delivery/deliveries.ts';
 import { planContextOf } from '../../../changes/delivery/plan/context.ts';
+import { findBudgets } from '../../../changes/delivery/pods/turns.ts';
 import { ChatelaineError, isKnownError } from '../../../core/errors.ts';
 import type { Actor } from '../../../core/names/names.ts';
 import { type DailyHours, isWithin } from '../../../core/time.ts';
@@ -151,12 +152,11 @@ async function planWave(context: StepContext<BatchState>, size: number): Promise
     try {
       const earlier = await findEarlierResult(planning, item, batch);
       const planner = isScheduled(batch) ? planScheduledItem : planItem;
-      if (earlier === undefined)
-        return {
-          ...(await planner({ ...planning, settings: settingsFor(item, batch) }, item, batch)),
-          item,
-          index,
-        };
+      if (earlier === undefined) {
+        const planned = await planner({ ...planning, settings: settingsFor(item, batch) }, item, batch);
+        const budgets = await findBudgets(context, size > 1 ? planned.state.consumers : []);
+        return { ...planned, item, index, budgets: [...budgets.values()].flat() };
+      }
       rotations[index] = withResult(item, earlier);
     } catch (error) {
       rotations[index] = withResult(item, skipOrRethrow(context, error));

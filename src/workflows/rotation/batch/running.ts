@@ -9,6 +9,8 @@ import type { BatchState, ItemRotation, StoredRotation } from './state.ts';
 export interface PlannedRotation {
   readonly kind: BatchKind;
   readonly state: SingleDeliveryState;
+  /** The PodDisruptionBudgets of its workloads. Only known while a wave is chosen. */
+  readonly budgets?: readonly string[];
 }
 
 export interface IndexedItem {

@@ -60,14 +60,15 @@ function reconcilesManifests({ state }: PlannedRotation): boolean {
   );
 }
 
-/** Names the Vault paths, ExternalSecrets, workloads and databases that a rotation affects. */
-function objectsOf({ kind, state }: PlannedRotation): readonly string[] {
+/** Names the Vault paths, ExternalSecrets, workloads, budgets and databases that a rotation affects. */
+function objectsOf({ kind, state, budgets = [] }: PlannedRotation): readonly string[] {
   const { readers, consumers, databaseUsers } = state;
   return [
     ...kind.locks(state).map((path) => `Path ${path}`),
     ...(kind.sharedInBatch?.(state) ?? []),
     ...readers.map((each) => `ExternalSecret ${formatObjectName(each)}`),
     ...consumers.map(formatWorkload),
+    ...budgets.map((each) => `PodDisruptionBudget ${each}`),
     // Some operators have an object for each user, whose name doesn't identify the database. So an operator's
     // databases in one namespace count as one.
     ...databaseUsers.map(({ operator, namespace }) => `Database ${operator} ${namespace}`),

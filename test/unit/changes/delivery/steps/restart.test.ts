@@ -5,7 +5,7 @@ import { readWorkload } from '../../../../../src/adapters/workloads/workload.ts'
 import { restartConsumers } from '../../../../../src/changes/delivery/steps/restart.ts';
 import { workload } from '../../../../support/fake-cluster.ts';
 import { admin, openHarness, shownText } from '../../../../support/harness.ts';
-import { pod } from '../../../../support/pods.ts';
+import { container, pod } from '../../../../support/pods.ts';
 
 test.each([
   [{ 'deployment.reloader.stakater.com/paused-at': '2026-01-01T00:00:00Z' }, 'is paused by Reloader'],
@@ -57,11 +57,37 @@ describe('two workloads in a namespace', () => {
   });
 });
 
+const unready = pod({ isReady: false, restartMark: 'op' });
+const oldPod = pod({ name: 'old', createdAt: -1_000 });
+const withContainer = (more: object) => ({ ...unready, containers: [container(more)] });
+const noImage = withContainer({ runningSince: undefined, startError: 'image-pull' });
+
 test.each([
   ['once the first has stalled, because it may need the second', {}, 30],
+  ['once the first has stalled, although an old pod serves', { pods: [unready, oldPod] }, 30],
+  ['once the first has stalled, without a usual start', { before: {} }, 30],
+  ['in time, although a probe allows an hour', { pods: [withContainer({ allowedStartMs: 3_600_000 })] }, 150],
   ['at once if the old pods are locked out', { locksOutOldPods: true }, 0],
+  ['if the first lacks its image, but serves', { pods: [noImage, oldPod] }, 15],
+  ['if the first is down, and it was failing too', { pods: [noImage], before: { health: 'failing' } }, 15],
 ])('the second workload under a budget restarts %s', async (_when, more, seconds) => {
+  const { restartedAt } = await restartUnderBudget(more);
+  expect(Math.abs(restartedAt[1] / 1_000 - seconds)).toBeLessThan(5);
+});
+
+test('no other workload under a budget restarts while the first is down without its image', async () => {
+  const { restartedAt, results } = await restartUnderBudget({ pods: [noImage] }, ['a', 'b', 'c']);
+  const why = expect.stringContaining('StatefulSet media/a is down, and they share a PodDisruptionBudget');
+  expect(restartedAt).toHaveLength(1);
+  expect(results).toMatchObject([{ state: 'failed' }, { state: 'skipped', why }, { state: 'skipped', why }]);
+});
+
+async function restartUnderBudget(
+  { pods = [unready], before = { startMs: 0 }, ...more },
+  names = ['a', 'b'],
+) {
   let now = 0;
+  let results: unknown;
   const restartedAt: number[] = [];
   const both = Promise.withResolvers<object>();
   const call = { signal: new AbortController().signal };
@@ -78,7 +104,7 @@ test.each([
     uses: ['env'],
     readers: [],
   };
-  const consumers = ['a', 'b'].map((name) => ({ ...planned, name, before: { startMs: 0 } }));
+  const consumers = names.map((name) => ({ ...planned, name, before }));
   await restartConsumers({
     actor: admin,
     id: 'op',
@@ -88,7 +114,9 @@ test.each([
     state: { readers: [], databaseUsers: [], consumers, rolloutMs: 300_000, ...more },
     permissions: { allows: () => true },
     passGate: async () => ({}),
-    update() {},
+    update(change) {
+      results = change.consumers;
+    },
     async reply() {},
     workloads: {
       budgetsOf: async () => ['shared'],
@@ -97,8 +125,8 @@ test.each([
         return { workload: name };
       },
       awaitRollout: () => both.promise,
-      pods: async () => [pod({ isReady: false, restartMark: 'op' })],
+      pods: async () => pods,
     },
   });
-  expect(restartedAt[1] / 1_000).toBeCloseTo(seconds, -1);
-});
+  return { restartedAt, results };
+}

@@ -36,7 +36,7 @@ const rows: Readonly<Record<WorkKind, readonly Row[]>> = {
   ],
   'key-missing': [
     [
-      'A running workload needs a key that its Secret lacks, so it can’t start another pod.',
+      'A running workload or a CronJob needs a key that its Secret lacks, so it can’t start another pod.',
       'The Secret gets the key, or the workload stops naming it.',
     ],
   ],

@@ -117,7 +117,9 @@ export function impliesFirstValues(rawArgs: RawArguments, findTarget: FindTarget
   if (Object.keys(firstValueFlags).some((key) => key in rawArgs))
     return { provide: showOnly, ...(('from' in rawArgs || 'fromSecret' in rawArgs) && { copy: true }) };
   const secret = String(rawArgs['target']).includes('/') ? findTarget('rotate') : undefined;
-  return secret !== undefined && isFailingSecret(secret) ? { provide: showOnly } : {};
+  if (secret === undefined) return {};
+  const mayLackKey = secret.mayHoldUpPod && secret.reads.some(({ how }) => how === 'extract');
+  return mayLackKey || isFailingSecret(secret) ? { provide: showOnly } : {};
 }
 
 export const firstValues = defineCommand({

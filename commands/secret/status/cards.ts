@@ -12,7 +12,8 @@ import {
 import { cardStateOf, type Verdict, verdictOf } from '../../../src/changes/verdict/verdict.ts';
 import { botCommand } from '../../../src/core/cards/bot-command.ts';
 import type { Action, Card, Field, Text } from '../../../src/core/cards/card.ts';
-import { formatObjectName } from '../../../src/core/names/names.ts';
+import { closestMatch } from '../../../src/core/closest-match.ts';
+import { formatObjectName, KeyName } from '../../../src/core/names/names.ts';
 import {
   isFullyVisible,
   staleCacheLines,
@@ -26,7 +27,7 @@ import { visibleNamespaces } from '../../../src/engine/permissions/permissions.t
 import type { Secret } from '../../../src/engine/permissions/visible-secrets.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
 import { enterValueAction } from '../../../src/keys/answer/cards.ts';
-import { isFailingSecret, mayLackValues } from '../../../src/keys/selection/missing.ts';
+import { describeSimilarKey, isFailingSecret, mayLackValues } from '../../../src/keys/selection/missing.ts';
 import { joinNames } from '../../../src/workflows/health/incident.ts';
 import { allHolders, type StatusInventory } from './inventory.ts';
 import type { PathStatus } from './reads.ts';
@@ -77,13 +78,14 @@ export function jsonPartsOf(
  * The card for a new secret whose value hasn't been written to Vault yet. External Secrets reports an error in this
  * state, but nothing is broken.
  */
-export function awaitingValueCard({ name }: Secret, paths: readonly PathStatus[]): Card {
+export function awaitingValueCard(secret: Secret, paths: readonly PathStatus[]): Card {
+  const { name } = secret;
   // If the value were meant to be generated, the bot would have written it already.
   const enter = ({ missing }: PathStatus): Action => enterValueAction({ target: name, properties: missing });
   return {
     state: 'waiting',
     title: `${name} is waiting for its first value`,
-    lines: paths.flatMap((each) => missingLines(name, each, enter(each))),
+    lines: paths.flatMap((each) => missingLines(secret, each, enter(each))),
     fields: shownFields(paths),
     actions: paths.filter(lacksValues).map(enter),
   };
@@ -94,17 +96,32 @@ function lacksValues({ missing, lost }: PathStatus): boolean {
 }
 
 /** Names the missing keys, because External Secrets only reports that it couldn't read everything. */
-function missingLines(name: string, status: PathStatus, { command }: Action): readonly Text[] {
+function missingLines({ name, target }: Secret, status: PathStatus, { command }: Action): readonly Text[] {
   const { where, missing, lost } = status;
   if (!lacksValues(status)) return lost?.lines ?? [];
   const { length } = missing;
   return [
-    ...(lost?.lines ?? []),
+    ...(lost?.lines ?? similarLines(target, status)),
     [
       `${name} needs ${listKeys(missing)}, which ${plural(length, 'is', 'are')} missing from ${where}. To provide ${plural(length, 'it', 'them')}, run `,
       command,
     ],
   ];
+}
+
+/** A key that the ExternalSecret names too is no sign of a typo. */
+function similarLines(
+  { reads, templateInputs = [] }: SyncedSecret,
+  { missing, topKeys = [] }: PathStatus,
+): readonly Text[] {
+  const named = new Set<string | undefined>([...reads.map(({ property }) => property), ...templateInputs]);
+  const unnamed = topKeys.filter((key) => !named.has(key) && KeyName.safeParse(key).success);
+  return missing
+    .flatMap((key) => {
+      const existing = closestMatch(key, unnamed);
+      return existing === undefined ? [] : describeSimilarKey(key, existing);
+    })
+    .slice(0, 3);
 }
 
 /** Without `--provide`, `secret new` adds a key to an ExternalSecret that syncs. */
@@ -275,7 +292,7 @@ export function statusCard(
   const { name, target, readers } = visibleSecret(context, secret);
   const verdict = verdictOf(allHolders(inventory));
   const notReady = readers.filter(({ ready }) => ready.status !== 'True');
-  const missing = paths.flatMap((each) => missingLines(name, each, provideAction(secret, each)));
+  const missing = paths.flatMap((each) => missingLines(secret, each, provideAction(secret, each)));
   const isBroken =
     isStuck(verdict) ||
     inventory.sources.length > 0 ||

@@ -21,6 +21,9 @@ import type { PathStatus } from './reads.ts';
 /** Limits the lists of pods. */
 const maxUnready = 20;
 
+/** Every pod takes a while to mount its volumes. */
+const mountingMs = 60_000;
+
 /** Only covers the named ExternalSecret in each cluster. One that fails has a cause of its own. */
 export async function findUnmetReferences(
   context: CommandContext,
@@ -67,16 +70,26 @@ async function findStuck(
     );
     return stuck
       .filter(({ reader }) => names.includes(formatObjectName(reader)))
+      .filter(({ reason, since }) => !('isGuess' in reason) || context.clock.now() - since >= mountingMs)
       .map(({ reason }) => ({ kind, namespace, name, reason }));
   });
   return (await Promise.all(found)).flat();
+}
+
+/** Puts `unmet` first, in place of the entries that it repeats. */
+export function withUnmet(unmet: Inventory, others: Inventory): Inventory {
+  const idOf = ({ name, reason }: Holder): string | undefined =>
+    reason?.code === 'key-not-delivered' ? `${name} ${reason.target}` : undefined;
+  const repeated = new Set(unmet.map(idOf).filter(Boolean));
+  return [...unmet, ...others.filter((each) => !repeated.has(idOf(each)))];
 }
 
 export function unmetTitle(name: string, [first]: Inventory): string | undefined {
   const reason = first?.reason;
   if (reason?.code === 'key-not-delivered')
     return `${name}: ${first?.name} doesn’t get ${listKeys(reason.keys)}`;
-  if (reason?.code === 'secret-misnamed') return `${name}: ${first?.name} is waiting for another Secret`;
+  if (reason?.code === 'secret-misnamed')
+    return `${name}: ${first?.name} ${reason.isGuess ? 'may be' : 'is'} waiting for another Secret`;
   return first && `${name}: no value from Vault reaches its Secret`;
 }
 

@@ -19,7 +19,7 @@ import { takeInventory } from './inventory.ts';
 import { readLastCopies, withLastCopies } from './last-copies.ts';
 import { loginHolders, loginTestFacts } from './logins.ts';
 import { readDynamicRole, readPath, readStaticRole } from './reads.ts';
-import { findUnmetReferences } from './references.ts';
+import { findUnmetReferences, withUnmet } from './references.ts';
 import { issuerFacts, whileBeingChecked, withWork } from './work.ts';
 
 const schema = z.object({ target: secretTarget() });
@@ -88,11 +88,7 @@ export const status = defineCommand({
     ]);
     const inventory = {
       ...inCluster,
-      others: [
-        ...unmet,
-        ...inCluster.others.filter(({ reason }) => reason?.code !== 'key-not-delivered'),
-        ...loginHolders(context, secret.name, work),
-      ],
+      others: [...withUnmet(unmet, inCluster.others), ...loginHolders(context, secret.name, work)],
     };
     const card = isWaiting
       ? awaitingValueCard(secret, paths)

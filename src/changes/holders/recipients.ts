@@ -38,6 +38,6 @@ export async function recipientsOfKeys(
     possibleChanges(await secretSync.predictEffects({ ...write, keys: [key] }, vault, call));
   const changesByKey = async () => (keys.length === 1 ? [changes] : Promise.all(keys.map(changesOf)));
   const overrides = await findOverrideHolders(context, { path, changes, changesByKey });
-  const unreached = findUnreachedHolders(context, write);
+  const unreached = await findUnreachedHolders(context, write);
   return { ...recipients, others: [...(recipients.others ?? []), ...overrides, ...unreached] };
 }

@@ -45,7 +45,7 @@ export function findMissingReferences(
   });
 }
 
-/** Says why the Secret would lack a key. */
+/** Says why the Secret lacks a key. The spec or the kubelet must have shown that it does. */
 export function explainKey(
   secretSync: ReferencePorts['secretSync'],
   reader: SyncedSecret,
@@ -53,9 +53,8 @@ export function explainKey(
   keysAt: KeysAt,
 ): MissingKeyCause {
   const contents = secretSync.secretContents(reader, keysAt);
-  const answer = compareReference(key, contents);
-  if (answer !== 'missing') return answer === 'delivered' ? 'not-synced' : 'unknown';
-  if (contents.readKeys.includes(key) || reader.templateKeys !== undefined) return 'not-in-template';
+  if (reader.updateBlocker !== undefined) return 'not-updated';
+  if (contents.keys.includes(key)) return 'not-synced';
   const names = [KeyName.safeParse(key).data ?? []].flat();
   const wouldHelp = findMissingInputs(reader, () => false, names)
     .flat()
@@ -63,5 +62,8 @@ export function explainKey(
       const withKey: KeysAt = (path) => (path === place.path ? [place.key] : keysAt(path));
       return secretSync.secretContents(reader, withKey).keys.includes(key);
     });
-  return wouldHelp ? 'not-in-vault' : 'not-read';
+  if (wouldHelp) return 'not-in-vault';
+  if (!contents.isComplete) return 'unknown';
+  if (contents.readKeys.includes(key) || reader.templateKeys !== undefined) return 'not-in-template';
+  return reader.reads.some(({ how }) => how === 'extract') ? 'renamed' : 'not-read';
 }

@@ -1,13 +1,21 @@
 /** Turns the keys that workloads lack into entries of an inventory. */
 
+import type { Call } from '../../core/async/call.ts';
+import { isRecoverable } from '../../core/async/interruption.ts';
 import { formatObjectName } from '../../core/names/names.ts';
 import type { SecretSync, VaultWrite } from '../../core/ports/secret-sync.ts';
+import type { Vault } from '../../core/ports/vault.ts';
 import type { Reason } from '../../core/reasons/reason.ts';
 import { maySupply } from '../../engine/permissions/visible-secrets.ts';
+import { existingKeys } from '../../keys/selection/existing.ts';
 import { type OtherHolder, unverifiableHolder } from '../delivery/state.ts';
 import { findMissingReferences, type MissingReference, type ReferencePorts } from './compare.ts';
 
-type Ports = ReferencePorts & { readonly secretSync: Pick<SecretSync, 'readersOf'> };
+type Ports = ReferencePorts & {
+  readonly secretSync: Pick<SecretSync, 'readersOf'>;
+  readonly vault: Pick<Vault, 'versionKeys'>;
+  readonly call: Call;
+};
 
 /** Limits the list, because it is saved in the operation's journal. */
 const maxWorkloads = 10;
@@ -21,13 +29,24 @@ export function missingKeyReason({
   return { code: 'key-not-delivered', secret: reader.targetSecret, target, keys: keys.slice(0, 10), cause };
 }
 
-/** The workloads that name a written key, but don't get it. It makes no request, so only the spec counts. */
-export function findUnreached(
+/** The workloads that name a written key, but don't get it. It only asks Vault if the path's other keys could supply one. */
+export async function findUnreached(ports: Ports, write: VaultWrite): Promise<readonly MissingReference[]> {
+  const found = unreachedWith(ports, { ...write, tree: write.tree ?? new Map() });
+  if (write.tree !== undefined || found.length === 0) return found;
+  const tree = await existingKeys(ports.vault, write.path, ports.call).catch((error: unknown) => {
+    if (!isRecoverable(error, ports.call)) throw error;
+    return undefined;
+  });
+  return unreachedWith(ports, { ...write, tree });
+}
+
+function unreachedWith(
   ports: Ports,
-  { path, keys: written = [] }: VaultWrite,
+  { path, keys: written = [], tree }: VaultWrite,
 ): readonly MissingReference[] {
+  const after = tree && [...tree.keys(), ...written];
   return ports.secretSync.readersOf(path).flatMap((reader) =>
-    findMissingReferences(ports, reader, () => undefined).flatMap((found) => {
+    findMissingReferences(ports, reader, (each) => (each === path ? after : undefined)).flatMap((found) => {
       const names = written.flatMap((key) => [
         key,
         ...reader.reads
@@ -41,8 +60,8 @@ export function findUnreached(
 }
 
 /** Their pods may have the old value, from an earlier spec. */
-export function findUnreachedHolders(ports: Ports, write: VaultWrite): readonly OtherHolder[] {
-  return findUnreached(ports, write)
+export async function findUnreachedHolders(ports: Ports, write: VaultWrite): Promise<readonly OtherHolder[]> {
+  return (await findUnreached(ports, write))
     .slice(0, maxWorkloads)
     .map(({ workload: { kind, namespace, name }, ...found }) =>
       unverifiableHolder({ kind, namespace, name, reason: missingKeyReason(found) }),

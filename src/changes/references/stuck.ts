@@ -37,10 +37,13 @@ export async function findStuckReferences(
   ports: StuckPorts,
   { requires, ...workload }: UnreadyWorkload,
 ): Promise<readonly StuckReference[]> {
-  const readers = ports.secretSync.externalSecrets().filter((each) => each.namespace === workload.namespace);
+  const readers = readersIn(ports, workload.namespace);
   const suspects = requires.flatMap((required) => {
+    const writers = readers.filter(({ targetSecret }) => targetSecret === required.secret);
+    // One that fails may be the one that supplies the key.
     const reader =
-      readers.find(({ targetSecret }) => targetSecret === required.secret) ??
+      writers.find(({ ready }) => ready.status !== 'True') ??
+      writers[0] ??
       findSimilar(ports, readers, required.secret);
     return reader === undefined ? [] : { required, reader };
   });
@@ -49,9 +52,18 @@ export async function findStuckReferences(
   const found = suspects.map(async ({ required, reader }) =>
     reader.targetSecret === required.secret
       ? findStuckOnKeys(ports, reader, required, pods)
-      : findStuckOnName(reader, required, pods),
+      : findStuckOnName(ports, reader, required, pods),
   );
   return (await Promise.all(found)).flat();
+}
+
+const byNamespace = new WeakMap<readonly SyncedSecret[], ReadonlyMap<string, readonly SyncedSecret[]>>();
+
+function readersIn({ secretSync }: StuckPorts, namespace: string): readonly SyncedSecret[] {
+  const all = secretSync.externalSecrets();
+  const groups = byNamespace.get(all) ?? Map.groupBy(all, (each): string => each.namespace);
+  byNamespace.set(all, groups);
+  return groups.get(namespace) ?? [];
 }
 
 /** A name that only extends another may be a Secret of its own, such as `shop-tls`, so the other must be unused. */
@@ -78,14 +90,25 @@ function findSimilar(
   return isMade ? undefined : similar;
 }
 
+/** Much else can hold up a volume, so that only counts if no workload uses the similar Secret. */
 function findStuckOnName(
+  { workloads }: StuckPorts,
   reader: SyncedSecret,
   { secret }: RequiredSecret,
   pods: readonly Pod[],
 ): readonly StuckReference[] {
-  const stuck = pods.filter((pod) => lackedBy(pod, secret).includes(undefined));
+  const lacking = pods.filter((pod) => lackedBy(pod, secret).includes(undefined));
+  const isGuess =
+    lacking.length === 0 && workloads.workloadsUsing(reader.namespace, reader.targetSecret).length === 0;
+  const stuck = isGuess ? pods.filter((pod) => isMounting(pod, secret)) : lacking;
   const target = formatObjectName(reader);
-  const reason = { code: 'secret-misnamed', secret, target, similar: reader.targetSecret } as const;
+  const reason = {
+    code: 'secret-misnamed',
+    secret,
+    target,
+    similar: reader.targetSecret,
+    ...(isGuess && { isGuess }),
+  } as const;
   return stuck.length === 0 ? [] : [{ secret, reader, reason, since: oldestOf(stuck) }];
 }
 
@@ -115,8 +138,12 @@ async function findStuckOnKeys(
   return [{ secret, reader, reason: missingKeyReason({ reader, keys, cause }), since }];
 }
 
+export function mayWaitFor(pod: Pod, secret: string): boolean {
+  return pod.phase === 'active' && (lackedBy(pod, secret).length > 0 || isMounting(pod, secret));
+}
+
 /** The keys that the kubelet reports as missing. Undefined stands for the whole Secret. */
-function lackedBy({ containers }: Pod, secret: string): readonly (string | undefined)[] {
+export function lackedBy({ containers }: Pod, secret: string): readonly (string | undefined)[] {
   return containers.flatMap(({ lacks }) => (lacks?.secret === secret ? [lacks.key] : []));
 }
 

@@ -13,6 +13,10 @@ const causes = {
     `the template of ${target} leaves ${it} out. Add ${it} to the template in Git, or correct the workload`,
   'not-read': (target: string, it: string) =>
     `${target} doesn’t read ${it}. Add ${it} to the ExternalSecret in Git, or correct the workload`,
+  renamed: (target: string, it: string) =>
+    `no key from Vault has that name after the rewrite in ${target}. Correct the rewrite or the workload in Git, or add a key for ${it} to Vault`,
+  'not-updated': (target: string, it: string) =>
+    `${target} never updates that Secret, so a sync can’t add ${it}. Check its refreshPolicy, refreshInterval and target in Git`,
   'not-synced': (target: string, it: string) => `${target} hasn’t synced ${it} yet`,
   unknown: (target: string, it: string) =>
     `the Secret lacks ${it}. Check ${target}, and anything else that writes to the Secret`,
@@ -30,9 +34,9 @@ export const referenceReasons = {
     }),
   ),
   'secret-misnamed': withParameters(
-    { secret: text, target: text, similar: text },
-    ({ secret, target, similar }) => ({
-      it: `is waiting for Secret ${secret}, which doesn’t exist. The ExternalSecret ${target} makes Secret ${similar}. If that is the one, correct the name in Git`,
+    { secret: text, target: text, similar: text, isGuess: z.literal(true).optional() },
+    ({ secret, target, similar, isGuess }) => ({
+      it: `${isGuess ? `may be waiting to mount Secret ${secret}` : `is waiting for Secret ${secret}, which doesn’t exist`}. The ExternalSecret ${target} makes Secret ${similar}. If that is the one, correct the name in Git`,
     }),
   ),
   'template-ignores-values': {

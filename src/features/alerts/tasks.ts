@@ -2,8 +2,8 @@
 
 import { hasLostValue } from '../../changes/lost/find.ts';
 import { locate, noFocus } from '../../core/names/locate.ts';
+import type { ObjectName } from '../../core/names/names.ts';
 import { type FleetMount, viewOfMount } from '../../core/ports/fleet.ts';
-import type { SyncFailure } from '../../core/ports/secret-sync.ts';
 import type { Fleet } from '../../engine/operation.ts';
 import { findMissingKeys } from '../../keys/selection/missing.ts';
 import { maxSnapshotAge } from '../../setup/config/load.ts';
@@ -67,7 +67,7 @@ function mountOptions({
  * of several mounts can see the same failure: an ExternalSecret may read several mounts, and one whose store is
  * missing can't be assigned to any mount.
  */
-function reportingMount(fleet: Fleet, failure: SyncFailure): FleetMount | undefined {
+function reportingMount(fleet: Fleet, failure: ObjectName): FleetMount | undefined {
   const { cluster } = locate(noFocus, failure);
   const used = fleet.mounts.filter(({ clusters }) => cluster === undefined || clusters.includes(cluster));
   if (used.length < 2) return used[0];

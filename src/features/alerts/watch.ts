@@ -141,7 +141,10 @@ function createMonitors(options: AlertOptions, mounts: readonly MonitoredMount[]
   const all = [
     ...[...seals, ...failures].map(({ monitor }) => monitor),
     ...seals.map(({ data }) => data.monitor),
-    ...mounts.map(({ ports, instance }) => ports && monitorReferences(shared, ports, instance)),
+    ...mounts.map(
+      ({ ports, reportsFailure, instance }) =>
+        ports && monitorReferences(shared, { ...ports, reportsFailure }, instance),
+    ),
     sync,
     certificates,
     snapshots,

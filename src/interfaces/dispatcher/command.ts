@@ -244,4 +244,9 @@ export function isJournaled({
 }
 
 /** Returns the secret that a command names, if the actor has this permission for it. The default is `read`. */
-export type FindTarget = (permission?: Permission) => SyncedSecret | undefined;
+export type FindTarget = (permission?: Permission) => FoundTarget | undefined;
+
+export interface FoundTarget extends SyncedSecret {
+  /** Whether a workload that names keys of its Secret has a pod that isn't ready. */
+  readonly mayHoldUpPod: boolean;
+}

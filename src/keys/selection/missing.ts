@@ -5,6 +5,7 @@ import { isKnownError } from '../../core/errors.ts';
 import { KeyName, type VaultPath } from '../../core/names/names.ts';
 import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
 import type { Vault } from '../../core/ports/vault.ts';
+import { listKeys } from '../../core/text.ts';
 import { uniqueBy } from '../../core/unique-by.ts';
 import { pathsOf } from '../../engine/permissions/visible-secrets.ts';
 
@@ -85,6 +86,10 @@ export async function findMissingKeys(
     }
   }
   return listMissingKeys(secret, (path) => existing.get(path)) ?? (secret.hasUnknownInputs && []);
+}
+
+export function describeSimilarKey(key: string, existing: string): string {
+  return `Vault has ${listKeys([existing])}, but no ${listKeys([key])}. If that is a typo, correct it in Git instead of providing a value.`;
 }
 
 /** With `deletionPolicy: Delete`, External Secrets reports a missing value as a successful sync. */

@@ -3,6 +3,7 @@
 import { isReadable, type Loss, likelyLossOf } from '../../changes/lost/find.ts';
 import { findMissingReferences, type ReferencePorts } from '../../changes/references/compare.ts';
 import type { KeysAt, SyncedSecret, SyncFailure } from '../../core/ports/secret-sync.ts';
+import { runsPods } from '../../core/ports/workloads.ts';
 import { pathsOf } from '../../engine/permissions/visible-secrets.ts';
 import type { PathSurroundings } from '../../keys/answer/read.ts';
 import type { Catalog, CatalogPath } from '../../keys/catalog/catalog.ts';
@@ -123,7 +124,7 @@ export function findWork(
   ].toSorted(byUrgency);
 }
 
-/** Lists each ExternalSecret under its first path. A workload without a ready pod has an alert instead. */
+/** Lists each ExternalSecret under its first path. A workload without a ready pod has an alert instead, unless it is a CronJob. */
 function unmetItems(
   { paths, workloads, secretSync }: Pick<Entries, 'paths' | 'workloads' | 'secretSync'>,
   itemsOf: Lister,
@@ -136,7 +137,7 @@ function unmetItems(
       .filter((reader) => reader.ready.status === 'True' && pathsOf(reader)[0] === path)
       .flatMap((reader) => {
         const unmet = findMissingReferences({ workloads, secretSync }, reader, keysAt).filter(
-          ({ workload }) => workload.ready > 0,
+          ({ workload }) => workload.ready > 0 || !runsPods(workload.kind),
         );
         const subject = { path, readers: [reader], policies: [], keyWork: [], unmet };
         return unmet.length === 0 ? [] : itemsOf(subject, facts.metadata);

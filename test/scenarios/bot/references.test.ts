@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { channels, people } from '../../../playground/slack/seed.ts';
 import { namesOf, showEntry } from '../../../playground/text-client.ts';
 import { type BotWorld, startBotWorld } from '../../support/bot-world.ts';
-import { ask, pressAndSee } from './ask.ts';
+import { ask, cardsOf, press, pressAndSee } from './ask.ts';
 
 let world: BotWorld;
 
@@ -117,6 +117,7 @@ test('a mistyped property is shown the similar key, but the channel isn’t', as
   });
   expect(textOf(await alertAbout('this may be a typo'))).not.toContain('api_token');
   expect((await ask(world, '/secret new media/typo')).text).toContain('Vault has api_token, but no api-tokn');
+  expect(await statusOf('typo')()).toContain('Vault has api_token, but no api-tokn');
 });
 
 test('a wrong store is named', async () => {
@@ -124,4 +125,62 @@ test('a wrong store is named', async () => {
   await expect
     .poll(statusOf('lost'), soon)
     .toMatch(/names the ClusterSecretStore .valut., which doesn’t exist/);
+});
+
+test('the kubelet names the key that a shared Secret lacks, and the name alone gets the offer', async () => {
+  await deploy('orphan', 'SESSION_SECRET');
+  putSecret('orphan', { target: { creationPolicy: 'Orphan' } });
+  putWorkload('orphan', ['SESSION_SECRET', 'JWT_SECRET']);
+  await expect.poll(statusOf('orphan'), soon).toContain('Vault has no value for it');
+  expect((await ask(world, '/secret new media/orphan', { about: 'media/orphan needs 1' })).text).toContain(
+    'needs 1 value',
+  );
+});
+
+test('a key that running pods got from another Secret isn’t generated unasked', async () => {
+  await deploy('sops', 'JWT_SECRET');
+  world.vault.write('media/moved', { hash: 'old-hash' }, 'ada');
+  putSecret('moved');
+  await expect.poll(() => world.kubernetes.object('Secret', 'media', 'moved'), soon).toBeDefined();
+  putWorkload('sops', ['JWT_SECRET'], 'moved');
+  await expect.poll(statusOf('moved'), soon).toContain('Vault has no value for it');
+  const offer = await ask(world, '/secret new media/moved --provide ask', { about: 'media/moved needs 1' });
+  expect(offer.text).toContain('Pods have already started with the Secret media/sops');
+  const question = await pressAndSee(world, offer.entry, 'Provide the values', { about: 'Continue?' });
+  expect(world.vault.read('media/moved').data['JWT_SECRET']).toBeUndefined();
+  await press(world, question.entry, 'Copy its values into Vault');
+  await expect
+    .poll(() => cardsOf(world).map(textOf).join(), soon)
+    .toContain('Compare its spec with the Secret media/sops');
+});
+
+test('nor is one whose entry was dropped', async () => {
+  await deploy('dropped', 'JWT_SECRET');
+  world.vault.write('media/dropped-new', { hash: 'old-hash' }, 'ada');
+  putSecret('dropped', { dataFrom: [{ extract: { key: 'media/dropped-new' } }] });
+  await expect.poll(statusOf('dropped'), soon).toContain('Vault has no value for it');
+  const offer = await ask(world, '/secret new media/dropped --provide ask', {
+    about: 'media/dropped needs 1',
+  });
+  const question = await pressAndSee(world, offer.entry, 'Provide the values', {
+    about: 'Pods have started',
+  });
+  expect(question.text).toContain('the Secret media/dropped');
+  expect(world.vault.read('media/dropped-new').data['JWT_SECRET']).toBeUndefined();
+});
+
+test('a CronJob that lacks a key is on the to-do list', async () => {
+  world.vault.write('media/nightly', { hash: 'old-hash' }, 'ada');
+  putSecret('nightly');
+  const env = [{ name: 'TOKEN', valueFrom: { secretKeyRef: { name: 'nightly', key: 'API_TOKEN' } } }];
+  const template = { spec: { containers: [{ name: 'app', image: 'registry.example/app:1', env }] } };
+  world.kubernetes.put({
+    apiVersion: 'batch/v1',
+    kind: 'CronJob',
+    metadata: { name: 'nightly', namespace: 'media' },
+    spec: { schedule: '0 3 * * *', jobTemplate: { spec: { template } } },
+  });
+  const words = 'CronJob media/nightly needs API_TOKEN';
+  await expect.poll(statusOf('nightly'), soon).toContain(words);
+  expect((await ask(world, '/secret todo media --kind key-missing')).text).toContain(words);
 });

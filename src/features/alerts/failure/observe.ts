@@ -27,7 +27,7 @@ export interface FailureSources {
   /** The bot's own cluster, if several are configured. */
   readonly home?: ClusterName | undefined;
   /** Returns false for a failure that the observer of another mount reports. Default: this one reports all. */
-  readonly reportsFailure?: ((failure: SyncFailure) => boolean) | undefined;
+  readonly reportsFailure?: ((failure: ObjectName) => boolean) | undefined;
 }
 
 export interface ObservedFailures extends Pick<FailureSources, 'home'> {

@@ -18,7 +18,12 @@ export function monitorReferences(
     ...withClusterTiming(options),
     subject: 'workload',
     observe: (call) =>
-      observeReferences(sources, monitor.seen, { at: clock.now(), graceMs: rules.graceMs, call }),
+      observeReferences(sources, monitor.seen, {
+        at: clock.now(),
+        graceMs: rules.graceMs,
+        call,
+        alerted: monitor.store.state.incidents.flatMap(({ secret, endedAt }) => (endedAt ? [] : secret)),
+      }),
     // If Vault has lost data, its own alert explains the missing keys, and new values would do harm.
     decide: ({ state, seen }) => ({
       state: updateReferences(state, chain().hasDataLoss ? { ...seen, stuck: [] } : seen, rules),

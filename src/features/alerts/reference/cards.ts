@@ -10,9 +10,10 @@ export function referenceCard({ secret, workload, reason, since, calmSince }: Re
   const lacking = reason?.code === 'key-not-delivered' ? listKeys(reason.keys) : `Secret ${secret}`;
   if (calmSince !== undefined)
     return { state: 'info', title: `${workload} is no longer waiting for ${lacking}` };
+  const isGuess = reason?.code === 'secret-misnamed' && reason.isGuess;
   return {
     state: 'failure',
-    title: `${workload} can’t start a pod without ${lacking}`,
+    title: `${workload} ${isGuess ? 'may be waiting for' : 'can’t start a pod without'} ${lacking}`,
     lines: [describeHolder({ name: workload, reason }), ['Waiting since ', { time: since }, '.']],
     actions: referenceActions(reason),
   };

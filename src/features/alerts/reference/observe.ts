@@ -3,12 +3,14 @@
 import { formatWorkload } from '../../../changes/delivery/state.ts';
 import {
   findStuckReferences,
+  mayWaitFor,
   type StuckPorts,
   type StuckReference,
 } from '../../../changes/references/stuck.ts';
 import type { Call } from '../../../core/async/call.ts';
 import { isRecoverable } from '../../../core/async/interruption.ts';
 import { locateName, noFocus } from '../../../core/names/locate.ts';
+import type { ObjectName } from '../../../core/names/names.ts';
 import type { Cluster } from '../../../core/ports/cluster.ts';
 import type { UnreadyWorkload, Workloads } from '../../../core/ports/workloads.ts';
 import type { ReferenceObservation } from './incidents.ts';
@@ -16,7 +18,17 @@ import type { ReferenceObservation } from './incidents.ts';
 export type ReferenceSources = Omit<StuckPorts, 'call'> & {
   readonly cluster: Pick<Cluster, 'health'>;
   readonly workloads: Pick<Workloads, 'unreadyWorkloads'>;
+  /** False if another mount's watcher reports on the ExternalSecret. */
+  readonly reportsFailure?: ((reader: ObjectName) => boolean) | undefined;
 };
+
+interface Round {
+  readonly at: number;
+  readonly graceMs: number;
+  readonly call: Call;
+  /** The Secrets that have an open alert. */
+  readonly alerted: readonly string[];
+}
 
 interface Look {
   /** When to list the workload's pods next. */
@@ -42,19 +54,19 @@ const longestPauseMs = 5 * 60_000;
 export async function observeReferences(
   sources: ReferenceSources,
   previous: ObservedReferences | undefined,
-  { at, graceMs, call }: { readonly at: number; readonly graceMs: number; readonly call: Call },
+  round: Round,
 ): Promise<ObservedReferences | undefined> {
+  const { at, graceMs } = round;
   const { ready, unreachable = [] } = sources.cluster.health();
   if (!ready) return undefined;
-  const looks = new Map<string, Look>();
-  let left = maxLooks;
-  for (const workload of sources.workloads.unreadyWorkloads()) {
+  const all = sources.workloads.unreadyWorkloads().map((workload) => {
     const name = formatWorkload(workload);
-    const next = currentLook(previous?.looks.get(name), workload, at + graceMs);
-    const isDue = next.dueAt <= at && left > 0;
-    if (isDue) left -= 1;
-    looks.set(name, isDue ? await lookAt({ ...sources, call }, workload, at, graceMs) : next);
-  }
+    return { name, workload, look: currentLook(previous?.looks.get(name), workload, at + graceMs) };
+  });
+  const looks = new Map(all.map(({ name, look }) => [name, look]));
+  const due = all.filter(({ look }) => look.dueAt <= at).toSorted((a, b) => a.look.dueAt - b.look.dueAt);
+  for (const { name, workload } of due.slice(0, maxLooks))
+    looks.set(name, await lookAt(sources, workload, round));
   const suspects = new Set([...looks.values()].flatMap((each) => each.suspects));
   return {
     at,
@@ -83,23 +95,32 @@ function secretsOf({ namespace, requires }: UnreadyWorkload): readonly string[] 
 }
 
 async function lookAt(
-  ports: StuckPorts,
+  sources: ReferenceSources,
   workload: UnreadyWorkload,
-  at: number,
-  graceMs: number,
+  { at, graceMs, call, alerted }: Round,
 ): Promise<Look> {
-  const { namespace, revision } = workload;
+  const { namespace, revision, requires } = workload;
+  const { workloads, reportsFailure = () => true } = sources;
+  const named = ({ secret }: { readonly secret: string }): string => `${namespace}/${secret}`;
   try {
-    const found = await findStuckReferences(ports, workload);
+    const found = (await findStuckReferences({ ...sources, call }, workload)).filter(({ reader }) =>
+      reportsFailure(reader),
+    );
     // A failing ExternalSecret has its own alert.
     const stuck = found.filter(
       ({ reader, since }) => reader.ready.status === 'True' && at - since >= graceMs,
     );
     const pauseMs = stuck.length < found.length ? graceMs : Math.max(graceMs, longestPauseMs);
-    const suspects = found.map(({ secret }) => `${namespace}/${secret}`);
+    // A pod still waits if its ExternalSecret is gone.
+    const unexplained = requires.filter(
+      (each) => alerted.includes(named(each)) && !found.some(({ secret }) => secret === each.secret),
+    );
+    const pods = unexplained.length === 0 ? [] : await workloads.pods(workload, call);
+    const awaited = unexplained.filter(({ secret }) => pods.some((pod) => mayWaitFor(pod, secret)));
+    const suspects = [...found, ...awaited].map(named);
     return { dueAt: at + pauseMs, revision, stuck, suspects };
   } catch (error) {
-    if (!isRecoverable(error, ports.call)) throw error;
+    if (!isRecoverable(error, call)) throw error;
     return { dueAt: at + graceMs, revision, suspects: secretsOf(workload) };
   }
 }

@@ -16,6 +16,7 @@ const codes: Readonly<Record<Sign, FindingCode>> = {
   'in-use': 'running-values',
   'only-in-pods': 'running-values',
   replaces: 'replaced-secret',
+  'key-in-pods': 'running-values',
   merges: 'merged-secret',
   'older-workload': 'older-workload',
   'no-workload': 'secret-without-workload',
@@ -40,11 +41,14 @@ export const runningSecret: Guard = async ({ creations, writes }, context) => {
   return (await Promise.all(found)).flat();
 };
 
-async function codeForRunning(
+async function codeOf(
   context: GuardContext,
   { generated, writes }: CreationInChange,
   reader: SyncedSecret | undefined,
+  sign: Sign,
 ): Promise<FindingCode> {
+  // Release 0.7.0 let a script add a key to a Secret that syncs, so `key-in-pods` can't need `--confirm`.
+  if (sign !== 'in-use' && sign !== 'only-in-pods') return codes[sign];
   if (reader !== undefined && (await areUsedKeysStored(context, reader, writes)))
     return 'running-keys-stored';
   return generated.length > 0 ? 'generated-over-running' : 'running-values';
@@ -79,13 +83,13 @@ async function inspectSecret(
   secret: ObjectName,
   reader?: SyncedSecret,
 ): Promise<readonly GuardFinding[]> {
-  const found = await findSign(context, secret, reader);
+  const madeUp = creation.hasPlaceholder ? creation.keys : creation.generated;
+  const found = await findSign(context, secret, reader, [{ path: creation.path, keys: madeUp }]);
   if (found === undefined) return [];
   const { sign } = found;
   if (sign === 'no-workload' && (await needsNoWorkload(context, creation))) return [];
   const atRisk = secretsAtRisk(found, secret, creation);
-  const code =
-    codes[sign] === 'running-values' ? await codeForRunning(context, creation, reader) : codes[sign];
+  const code = await codeOf(context, creation, reader, sign);
   const isVisible = context.permissions.allows(context.actor, 'read', { namespace: secret.namespace });
   const target = isVisible && reader ? formatFullName(context.view, reader) : undefined;
   return atRisk.map((each) => ({
@@ -93,7 +97,7 @@ async function inspectSecret(
     subject: formatFullName(context.view, each),
     names: [isVisible ? `the Secret ${formatObjectName(each)}` : 'a Secret in another namespace'],
     instead:
-      target === undefined
+      target === undefined || sign === 'key-in-pods'
         ? undefined
         : {
             label: 'Copy its values into Vault',

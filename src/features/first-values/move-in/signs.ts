@@ -2,21 +2,24 @@
 
 import type { Call } from '../../../core/async/call.ts';
 import { isRecoverable } from '../../../core/async/interruption.ts';
-import { type ObjectName, ResourceName } from '../../../core/names/names.ts';
+import { type KeyName, type ObjectName, ResourceName, type VaultPath } from '../../../core/names/names.ts';
 import type { Container, Pod } from '../../../core/ports/pods.ts';
 import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
 import type { WorkloadName } from '../../../core/ports/workloads.ts';
 import type { View } from '../../../engine/operation.ts';
+import { isFailingSecret } from '../../../keys/selection/missing.ts';
 import { hasNeverSynced } from '../apps.ts';
 
 /**
  * in-use: a container has started with the Secret. only-in-pods: so it has, but the Secret is gone. replaces: one has
- * started with another Secret, which its workload has given up. The others leave room for doubt.
+ * started with another Secret, which its workload has given up. key-in-pods: one has started with a key that the Secret
+ * has lost since. The others leave room for doubt.
  */
 export type Sign =
   | 'in-use'
   | 'only-in-pods'
   | 'replaces'
+  | 'key-in-pods'
   | 'merges'
   | 'older-workload'
   | 'no-workload'
@@ -24,7 +27,7 @@ export type Sign =
 
 export interface FoundSign {
   readonly sign: Sign;
-  /** The Secrets from which the pods got their values. Empty if the sign leaves room for doubt. */
+  /** The Secrets from which the pods got their values. Empty if there may be nothing to copy. */
   readonly sources: readonly ObjectName[];
 }
 
@@ -32,19 +35,22 @@ type Ports = Pick<View, 'workloads' | 'secretSync'>;
 
 type Context = Ports & { readonly call: Call };
 
+type AddedKeys = readonly { readonly path: VaultPath; readonly keys: readonly KeyName[] }[];
+
 /** One commit's objects can be applied hours apart, for example while a dependency isn't ready. */
 const muchOlderMs = 24 * 60 * 60_000;
 
-/** `reader` is undefined if the ExternalSecret doesn't exist yet. Makes no request if its Secret came from Vault. */
+/** `reader` is undefined if the ExternalSecret doesn't exist yet. If its Secret came from Vault, only the `added` keys count. */
 export async function findSign(
   context: Context,
   secret: ObjectName,
   reader: SyncedSecret | undefined,
+  added?: AddedKeys,
 ): Promise<FoundSign | undefined> {
   if (reader === undefined) return findInPods(context, secret, 'in-use');
   if (reader.secretHolds === 'nothing')
     return reader.merges ? undefined : findInPods(context, secret, 'only-in-pods');
-  if (!hasNeverSynced(reader)) return undefined;
+  if (!hasNeverSynced(reader)) return findKeysInPods(context, reader, added);
   // Pods are expected to run with the keys that the Secret already has.
   if (reader.merges) return { sign: 'merges', sources: [] };
   const found = await findInPods(context, secret, 'in-use');
@@ -64,12 +70,56 @@ async function findInPods(context: Context, secret: ObjectName, sign: Sign): Pro
     const dropped = workloads
       .workloadsUsing(namespace, name)
       .flatMap((each) => findDroppedSecrets(context, each, pods));
-    const sources = [...new Set(dropped)].toSorted().map((each) => ({ namespace, name: each }));
-    return sources.length === 0 ? undefined : { sign: 'replaces', sources };
+    return replacing(secret, dropped);
   } catch (error) {
-    if (!isRecoverable(error, call)) throw error;
-    return { sign: 'pods-unlisted', sources: [] };
+    return unlisted(error, call);
   }
+}
+
+/** A workload may name a new key of an extracted path, while its running pods got the value from elsewhere. */
+async function findKeysInPods(
+  context: Context,
+  reader: SyncedSecret,
+  added: AddedKeys = [],
+): Promise<FoundSign | undefined> {
+  const { workloads, call } = context;
+  const { namespace, targetSecret, reads } = reader;
+  const names = reads.flatMap(({ how, path, prefix = '' }) =>
+    added.flatMap((each) =>
+      how === 'extract' && each.path === path ? each.keys.map((key) => prefix + key) : [],
+    ),
+  );
+  const hasName = (keys: readonly string[] = []): boolean => keys.some((key) => names.includes(key));
+  const users = workloads
+    .workloadsUsing(namespace, targetSecret)
+    .filter(({ requiredKeys }) => hasName(requiredKeys));
+  if (users.length === 0 || isFailingSecret(reader)) return undefined;
+  try {
+    const pods = await workloads.pods({ namespace }, call);
+    const holders = users
+      .flatMap((each) => startedReferences(each, pods))
+      .filter(({ keys }) => hasName(keys));
+    const others = holders.flatMap(({ secret }) =>
+      secret === targetSecret ? [] : (ResourceName.safeParse(secret).data ?? []),
+    );
+    const dropped = users.flatMap((each) => findDroppedSecrets(context, each, pods));
+    return (
+      replacing(reader, [...others, ...dropped]) ??
+      (holders.length === 0 ? undefined : { sign: 'key-in-pods', sources: [] })
+    );
+  } catch (error) {
+    return unlisted(error, call);
+  }
+}
+
+function replacing({ namespace }: ObjectName, names: readonly ResourceName[]): FoundSign | undefined {
+  const sources = [...new Set(names)].toSorted().map((name) => ({ namespace, name }));
+  return sources.length === 0 ? undefined : { sign: 'replaces', sources };
+}
+
+function unlisted(error: unknown, call: Call): FoundSign {
+  if (!isRecoverable(error, call)) throw error;
+  return { sign: 'pods-unlisted', sources: [] };
 }
 
 /** The Secrets that a workload's pods have started with, and that neither their replacements nor Vault will have. */
@@ -83,12 +133,16 @@ function findDroppedSecrets(
     secretSync
       .externalSecrets()
       .some((each) => each.namespace === namespace && each.targetSecret === secret && !hasNeverSynced(each));
+  return startedReferences({ kind, namespace, name }, pods)
+    .flatMap(({ secret }) => ResourceName.safeParse(secret).data ?? [])
+    .filter((secret) => !isKept(secret));
+}
+
+function startedReferences({ kind, name }: WorkloadName, pods: readonly Pod[]): Container['references'] {
   return pods
     .filter(({ owner, phase }) => owner?.kind === kind && owner.name === name && phase !== 'evicted')
     .flatMap(({ containers }) => containers.filter(hasStarted))
-    .flatMap(({ references }) => references.filter(({ isOptional }) => isOptional !== true))
-    .flatMap(({ secret }) => ResourceName.safeParse(secret).data ?? [])
-    .filter((secret) => !isKept(secret));
+    .flatMap(({ references }) => references.filter(({ isOptional }) => isOptional !== true));
 }
 
 /** An ExternalSecret that has never synced has been failing since it was created. */

@@ -33,12 +33,13 @@ import type { MoveInState } from './state.ts';
 /** Without a sign of where the values are, each ExternalSecret's own Secret is copied. */
 async function findSources(
   context: ProvideContext,
-  { app, offer: { running } }: FoundOffer,
+  { app, offer: { running, paths } }: FoundOffer,
   named: CopySource | undefined,
 ): Promise<readonly CopySource[]> {
+  const added = paths.map(({ path, keys }) => ({ path, keys: namesOfKeys(keys) }));
   const inPods = app.map(async (reader) => {
     if (running === undefined || reader.uid === named?.reader.uid) return [];
-    const { sources = [] } = (await findSign(context, secretOf(reader), reader)) ?? {};
+    const { sources = [] } = (await findSign(context, secretOf(reader), reader, added)) ?? {};
     return (sources.length > 0 ? sources : [secretOf(reader)])
       .filter((each) => running.secrets.includes(formatObjectName(each)))
       .map(({ name }) => ({ reader, name }));

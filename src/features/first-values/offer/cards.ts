@@ -6,6 +6,7 @@ import { guideLine } from '../../../core/cards/packaged-files.ts';
 import { namespaceOf } from '../../../core/names/names.ts';
 import { count, listInProse, listKeys, nameKeys, plural } from '../../../core/text.ts';
 import { choiceLabels, choicesAfter, locationOfChoice } from '../../../keys/answer/choices.ts';
+import { describeSimilarKey } from '../../../keys/selection/missing.ts';
 import { needsNewApp, type OfferedKey } from './keys.ts';
 import { keysOfOffer, type Offer, type OfferedPath } from './offer.ts';
 
@@ -160,7 +161,7 @@ function similarLines({ similar = [], target }: Offer): readonly Text[] {
             `Vault has a key with a name like ${listKeys([key])}, so this may be a typo. To see it, run `,
             botCommand('secret status', { target }),
           ]
-        : `Vault has ${listKeys([existing])}, but no ${listKeys([key])}. If that is a typo, correct it in Git instead of providing a value.`,
+        : describeSimilarKey(key, existing),
     );
 }
 

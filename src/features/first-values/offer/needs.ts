@@ -1,11 +1,17 @@
 /** Finds the keys that an app reads, and that Vault lacks. */
 
-import { findMissingReferences, type ReferencePorts } from '../../../changes/references/compare.ts';
+import {
+  explainKey,
+  findMissingReferences,
+  type ReferencePorts,
+} from '../../../changes/references/compare.ts';
+import { lackedBy } from '../../../changes/references/stuck.ts';
 import type { Call } from '../../../core/async/call.ts';
 import { isKnownError } from '../../../core/errors.ts';
 import { KeyName, type VaultPath } from '../../../core/names/names.ts';
-import type { SecretRead, SyncedSecret } from '../../../core/ports/secret-sync.ts';
+import type { KeysAt, SecretRead, SyncedSecret } from '../../../core/ports/secret-sync.ts';
 import type { KeyTree, Vault } from '../../../core/ports/vault.ts';
+import type { Workloads } from '../../../core/ports/workloads.ts';
 import { pathsOf } from '../../../engine/permissions/visible-secrets.ts';
 import {
   findMissingInputs,
@@ -15,7 +21,7 @@ import {
   mayLackValues,
 } from '../../../keys/selection/missing.ts';
 import { findLeaves, readKeyTree } from '../../../keys/selection/nested.ts';
-import type { AppPorts, AppSecrets } from '../apps.ts';
+import { type AppPorts, type AppSecrets, mayLackNamedKeys } from '../apps.ts';
 
 export interface PathNeeds {
   readonly path: VaultPath;
@@ -35,7 +41,12 @@ export interface KeyChoices {
   readonly into?: readonly string[] | undefined;
 }
 
-type Ports = AppPorts & ReferencePorts & { readonly vault: Pick<Vault, 'versionKeys'>; readonly call: Call };
+type Ports = AppPorts &
+  ReferencePorts & {
+    readonly vault: Pick<Vault, 'versionKeys'>;
+    readonly workloads: Pick<Workloads, 'pods'>;
+    readonly call: Call;
+  };
 
 /** Undefined for a path that doesn't exist. */
 type Trees = ReadonlyMap<VaultPath, KeyTree | undefined>;
@@ -62,7 +73,9 @@ export async function findNeeds(
     choosePlace(ports, app, places, { trees, into });
   const has = (path: VaultPath, key: KeyName): boolean =>
     includesKey(findLeaves(trees.get(path) ?? new Map()).names, key);
-  const found = app.flatMap((secret) => wantedBy(ports, secret, trees, has)).flatMap(place);
+  const found = (await Promise.all(app.map((secret) => wantedBy(ports, secret, trees, has))))
+    .flat()
+    .flatMap(place);
   const gone = paths.filter((path) => trees.get(path) === undefined);
   const empty = gone.filter((path) => !found.some((each) => each.path === path));
   const open = gone.filter((path) => app.some((secret) => takesAnyKey(secret, path)));
@@ -121,17 +134,17 @@ function extractsOf({ reads }: SyncedSecret): readonly VaultPath[] {
 }
 
 /** Returns the possible places of each missing value. */
-function wantedBy(
+async function wantedBy(
   ports: Ports,
   secret: SyncedSecret,
   trees: Trees,
   has: (path: VaultPath, key: KeyName) => boolean,
-): readonly (readonly KeyAtPath[])[] {
+): Promise<readonly (readonly KeyAtPath[])[]> {
   const named = secret.reads.flatMap(({ path, property: key, version }) =>
     key === undefined || version !== undefined || has(path, key) ? [] : [[{ path, key }]],
   );
   const isNew = extractsOf(secret).some((path) => trees.get(path) === undefined);
-  const inWorkloads = isNew ? keysInWorkloads(ports, secret) : keysNotInVault(ports, secret, trees);
+  const inWorkloads = isNew ? keysInWorkloads(ports, secret) : await keysNotInVault(ports, secret, trees);
   // While the sync works, a name that the template doesn't find is optional.
   const ofSpec = mayLackValues(secret) ? [...named, ...findMissingInputs(secret, has)] : [];
   return [...ofSpec, ...findMissingInputs(secret, has, inWorkloads)];
@@ -163,12 +176,18 @@ function choosePlace(
 }
 
 /** The keys that the workloads of a working ExternalSecret need, and would get if Vault had them. */
-function keysNotInVault(ports: Ports, secret: SyncedSecret, trees: Trees): readonly KeyName[] {
-  if (isFailingSecret(secret)) return [];
-  return findMissingReferences(ports, secret, (path) =>
-    trees.has(path) ? [...(trees.get(path)?.keys() ?? [])] : undefined,
-  )
-    .flatMap(({ cause, keys }) => (cause === 'not-in-vault' ? keys : []))
+async function keysNotInVault(ports: Ports, secret: SyncedSecret, trees: Trees): Promise<readonly KeyName[]> {
+  if (isFailingSecret(secret) || !mayLackNamedKeys(ports, secret)) return [];
+  const { secretSync, workloads, call } = ports;
+  const keysAt: KeysAt = (path) => (trees.has(path) ? [...(trees.get(path)?.keys() ?? [])] : undefined);
+  // If the spec doesn't give every key, only the kubelet knows that one is missing.
+  const missing = secretSync.secretContents(secret, keysAt).isComplete
+    ? findMissingReferences(ports, secret, keysAt).flatMap(({ keys }) => keys)
+    : (await workloads.pods({ namespace: secret.namespace }, call))
+        .filter(({ phase }) => phase === 'active')
+        .flatMap((pod) => lackedBy(pod, secret.targetSecret).flatMap((key) => key ?? []));
+  return missing
+    .filter((key) => explainKey(secretSync, secret, key, keysAt) === 'not-in-vault')
     .flatMap((key) => KeyName.safeParse(key).data ?? [])
     .toSorted();
 }

@@ -164,7 +164,7 @@ async function findRunning(
   const lacking = app.filter(({ reads }) =>
     reads.some(({ path }) => needs.some((each) => each.path === path)),
   );
-  const signs = await Promise.all(lacking.map((each) => findSign(context, secretOf(each), each)));
+  const signs = await Promise.all(lacking.map((each) => findSign(context, secretOf(each), each, needs)));
   const sources = signs.map((each) => each?.sources.map(formatObjectName) ?? []);
   const used = lacking.filter((_, index) => sources[index]?.length);
   const isPartlyInVault = needs.some(({ tree }) =>
@@ -295,7 +295,7 @@ function assertAllUsed(
     activity: `providing the values of ${target}`,
     problem: 'one of the keys that you named isn’t missing, or wouldn’t be read',
     state: 'Nothing was changed.',
-    next: say`To see what is missing, run ${suggest('secret new', { target })}.`,
+    next: say`To see what is missing, run ${suggest('secret new', { target, provide: 'ask' })}.`,
   });
 }
 

@@ -212,6 +212,6 @@ export function offerChanged(target: string): ChatelaineError {
     activity: `providing the values of ${target}`,
     problem: `the keys or paths that ${target} needs changed in the meantime`,
     state: 'Nothing was written.',
-    next: say`To see what it needs now, run ${suggest('secret new', { target })}.`,
+    next: say`To see what it needs now, run ${suggest('secret new', { target, provide: 'ask' })}.`,
   });
 }

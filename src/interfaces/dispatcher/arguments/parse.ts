@@ -8,10 +8,9 @@ import { closestMatch } from '../../../core/closest-match.ts';
 import { isKnownError } from '../../../core/errors.ts';
 import { type Actor, lowerCase } from '../../../core/names/names.ts';
 import { pastedKeyRefusal } from '../../../core/pasted-keys.ts';
-import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
 import { quote } from '../../../core/sanitize.ts';
 import type { Permission } from '../../../engine/permissions/permissions.ts';
-import { type Command, isReadOnly } from '../command.ts';
+import { type Command, type FoundTarget, isReadOnly } from '../command.ts';
 import type { ParseResult } from '../dispatcher-interface.ts';
 import { secretChoiceCard } from '../error-cards.ts';
 import { fullHelpOverview, helpCommand, helpFor, helpOverview, typedCommand, usageOf } from '../help.ts';
@@ -51,7 +50,7 @@ export interface ParseOptions extends Omit<Requester, 'actor'> {
   /** Set if several clusters or mounts are configured. The target is then looked up when the command runs (src/interfaces/dispatcher/routing/route.ts). */
   readonly isRouted?: boolean;
   /** Returns the secret with this name in any mount. Undefined unless the actor can see exactly one. */
-  readonly findSecret?: (actor: Actor, target: string, permission?: Permission) => SyncedSecret | undefined;
+  readonly findSecret?: (actor: Actor, target: string, permission?: Permission) => FoundTarget | undefined;
   /** Set for JSON output, in which the help leaves out no command. */
   readonly isForScript?: boolean;
   /** For quoting a command as the user typed it. */
@@ -237,7 +236,7 @@ function withImplied(
   actor: Actor,
 ): RawArguments {
   const target = typedName(1).safeParse(rawArgs['target']).data;
-  const findTarget = (permission?: Permission): SyncedSecret | undefined =>
+  const findTarget = (permission?: Permission): FoundTarget | undefined =>
     target === undefined ? undefined : findSecret?.(actor, target, permission);
   return { ...command.implies?.(rawArgs, findTarget), ...rawArgs };
 }

@@ -7,6 +7,7 @@ import type { View } from '../../../engine/operation.ts';
 import type { Permission } from '../../../engine/permissions/permissions.ts';
 import { secretsIn } from '../../../engine/permissions/visible-secrets.ts';
 import { mountViews } from '../../../engine/views.ts';
+import type { FoundTarget } from '../command.ts';
 import { routeTarget } from './route.ts';
 
 /** The secrets that the actor may read, in every mount whose clusters are loaded. Throws cache-not-ready if none is. */
@@ -37,9 +38,17 @@ export function findEverywhere(
   actor: Actor,
   target: string,
   permission: Permission = 'read',
-): SyncedSecret | undefined {
+): FoundTarget | undefined {
   try {
-    return secretsIn(viewOfTarget(home, actor, target), actor).identify(target, permission).target;
+    const view = viewOfTarget(home, actor, target);
+    const found = secretsIn(view, actor).identify(target, permission).target;
+    const mayHoldUpPod = view.workloads
+      .unreadyWorkloads()
+      .filter(({ namespace }) => namespace === found.namespace)
+      .some(({ requires }) =>
+        requires.some(({ secret, keys }) => secret === found.targetSecret && keys.length > 0),
+      );
+    return { ...found, mayHoldUpPod };
   } catch (error) {
     if (!isKnownError(error)) throw error;
     return undefined;

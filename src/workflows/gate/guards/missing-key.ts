@@ -7,15 +7,16 @@ import { findUnreached, missingKeyReason } from '../../../changes/references/hol
 import { describeHolder } from '../../../changes/verdict/inventory-cards.ts';
 import type { Guard } from '../guard.ts';
 
-/** Makes no request. `removedKey` covers the keys that have left an extracted path. */
+/** `removedKey` covers the keys that have left an extracted path. */
 export const missingKey: Guard = async ({ writes, restarts }, context) => {
   const restarted = new Set(restarts.map(formatWorkload));
+  const unreached = writes
+    .filter(({ isDone, how }) => !isDone && how !== 'restore')
+    .map(({ path, generated, entered }) =>
+      findUnreached(context, { path, keys: [...generated, ...entered] }),
+    );
   const found = [
-    ...writes
-      .filter(({ isDone, how }) => !isDone && how !== 'restore')
-      .flatMap(({ path, generated, entered }) =>
-        findUnreached(context, { path, keys: [...generated, ...entered] }),
-      ),
+    ...(await Promise.all(unreached)).flat(),
     ...readersUsedBy(context, restarts)
       .flatMap((reader) => findMissingReferences(context, reader, () => undefined))
       .filter(({ workload }) => restarted.has(formatWorkload(workload))),

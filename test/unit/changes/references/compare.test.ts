@@ -1,9 +1,11 @@
 import { expect, test } from 'vitest';
+import { withUnmet } from '../../../../commands/secret/status/references.ts';
 import { findContents } from '../../../../src/adapters/external-secrets/effects/contents.ts';
 import { SecretIndex } from '../../../../src/adapters/external-secrets/secret-index.ts';
 import { PodSpec, requiredSecretsOf } from '../../../../src/adapters/workloads/pod-spec.ts';
 import { compareReference, explainKey } from '../../../../src/changes/references/compare.ts';
-import { objectName } from '../../../support/fake-cluster.ts';
+import { findUnreached } from '../../../../src/changes/references/holders.ts';
+import { objectName, workload } from '../../../support/fake-cluster.ts';
 import { identity, secretSummary, store } from '../../adapters/manifests.ts';
 
 const name = objectName('app/app');
@@ -76,7 +78,11 @@ test('a Secret that another ExternalSecret merges into may have any key', () => 
 test.each<[object, string, string]>([
   [extract(), 'NEW', 'not-in-vault'],
   [rewrite('(.+)', 'my_$1'), 'my_NEW', 'not-in-vault'],
-  [rewrite('NEW', 'OTHER'), 'NEW', 'not-read'],
+  [rewrite('NEW', 'OTHER'), 'NEW', 'renamed'],
+  [target({ creationPolicy: 'Orphan' }), 'NEW', 'not-in-vault'],
+  [{ dataFrom: [...extract().dataFrom, { find: { path: 'other' } }] }, 'NEW', 'not-in-vault'],
+  [{ ...data, target: { creationPolicy: 'Merge' } }, 'NEW', 'unknown'],
+  [{ ...extract(), refreshPolicy: 'CreatedOnce' }, 'OLD', 'not-updated'],
   [data, 'NEW', 'not-read'],
   [target({ template }), 'OLD', 'not-in-template'],
   [extract(), 'OLD', 'not-synced'],
@@ -124,4 +130,25 @@ test('a pod only requires what the kubelet waits for', () => {
     { secret: 'app', keys: ['A', 'file'] },
     { secret: 'tls', keys: [] },
   ]);
+});
+
+test.each([
+  [[['TOKEN']], 1],
+  [[['TOKEN'], ['old_TOKEN']], 0],
+])('a rewrite takes a written key from its workload, if Vault has %j', async (keys, count) => {
+  const { index, secretContents } = open(rewrite('^old_(.*)|^TOKEN', '$1'));
+  const ports = {
+    secretSync: { secretContents, readersOf: (path) => index.readersOf(path) },
+    workloads: { workloadsUsing: () => [workload('app/app', { requiredKeys: ['TOKEN'] })] },
+    vault: { versionKeys: async () => keys },
+  };
+  expect(await findUnreached(ports, { path: 'app/app', keys: ['TOKEN'] })).toHaveLength(count);
+});
+
+test('status keeps the workloads that another ExternalSecret leaves without a key', () => {
+  const holder = (target: string) => ({
+    name: 'Deployment a/a',
+    reason: { code: 'key-not-delivered', target },
+  });
+  expect(withUnmet([holder('a/a')], [holder('a/a'), holder('a/b')])).toEqual([holder('a/a'), holder('a/b')]);
 });

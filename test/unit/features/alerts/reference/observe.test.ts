@@ -17,12 +17,18 @@ function open(state: object = waiting('shop', 'KEY'), secret = 'shop') {
   const unready = [{ ...workload('home/shop'), requires: [{ secret, keys: ['KEY'] }] }];
   const pods = vi.fn(async () => [pod({ createdAt: 0, containers: [container(state)] })]);
   Object.assign(cluster, { pods, unreadyWorkloads: () => unready });
-  const world = { cluster, unready, pods, seen: undefined, state: referenceRecord.empty, at: 0 };
+  const world = { cluster, unready, pods, seen: undefined, state: referenceRecord.empty, at: 0, more: {} };
   async function after(...minutes: number[]) {
     for (const each of minutes) {
       world.at += each * 60_000;
-      const sources = { cluster, secretSync: cluster, workloads: cluster, vault: {} };
-      world.seen = await observeReferences(sources, world.seen, { ...rules, at: world.at, call: {} });
+      const sources = { cluster, secretSync: cluster, workloads: cluster, vault: {}, ...world.more };
+      const alerted = world.state.incidents.map((each) => each.secret);
+      world.seen = await observeReferences(sources, world.seen, {
+        ...rules,
+        at: world.at,
+        call: {},
+        alerted,
+      });
       world.state = updateReferences(world.state, world.seen, rules);
     }
     return world.state.incidents;
@@ -93,4 +99,42 @@ test('one namespace can’t flood the channel', () => {
   const stuck = ['a/1', 'a/2', 'a/3', 'a/4', 'b/1'].map((secret) => ({ secret, workload: '', since: 0 }));
   const { incidents } = updateReferences(referenceRecord.empty, { at: 0, stuck }, rules);
   expect(incidents.map(({ secret }) => secret)).toEqual(['a/1', 'a/2', 'a/3', 'b/1']);
+});
+
+test('an alert stays open while the pod waits for a deleted ExternalSecret', async () => {
+  const { after, cluster, pods } = open();
+  await after(0, 1);
+  cluster.external.clear();
+  expect(await after(10, 10)).toEqual([expect.not.objectContaining({ calmSince: expect.anything() })]);
+  pods.mockResolvedValue([pod()]);
+  expect(await after(10)).toMatchObject([{ calmSince: expect.any(String) }]);
+});
+
+test.each([
+  [false, [{ reason: { code: 'secret-misnamed', isGuess: true } }]],
+  [true, []],
+])('a volume may wait for a similar name, unless that is in use: %s', async (isUsed, alerts) => {
+  const references = [{ secret: 'shpp', readAt: 'always' }];
+  const { after, cluster } = open({ runningSince: undefined, references }, 'shpp');
+  if (isUsed) cluster.run(workload('home/worker'), 'shop');
+  expect(await after(0, 1)).toMatchObject(alerts);
+});
+
+test('a second writer that fails keeps its own alert', async () => {
+  const { after, cluster } = open();
+  const ready = { status: 'False', reason: '', message: '' };
+  cluster.add(externalSecret('home/shop-extra', ['home/shop#KEY'], { targetSecret: 'shop', ready }));
+  expect(await after(0, 1)).toEqual([]);
+});
+
+test('only one mount reports an ExternalSecret', async () => {
+  const world = open();
+  world.more = { reportsFailure: () => false };
+  expect(await world.after(0, 1)).toEqual([]);
+});
+
+test('workloads that stay unready don’t hide a later one', async () => {
+  const { after, unready } = open();
+  unready.unshift(...[1, 2, 3, 4, 5].map((each) => ({ ...workload(`other/app-${each}`), requires: [] })));
+  expect(await after(0, 10, 10)).toHaveLength(1);
 });

@@ -137,13 +137,16 @@ async function checkKeptWorkloads(context: StepContext<SyncState>): Promise<void
     await context.save({ kept: checked });
 }
 
+/** A sync's result names no version, so it doesn't depend on Vault's answer. */
+async function isSuperseded(context: StepContext<SyncState>): Promise<boolean> {
+  for (const each of context.state.versions) await checkNewest(context, each, false);
+  return !isVerifiedEverywhere(context.state);
+}
+
 async function recordVerified(context: StepContext<SyncState>): Promise<void> {
   await checkKeptWorkloads(context);
   const { versions, login, unknown } = context.state;
-  if (unhealthyWorkloads(context.state).length > 0) return;
-  // A sync's result names no version, so it doesn't depend on Vault's answer.
-  for (const each of versions) await checkNewest(context, each, false);
-  if (!isVerifiedEverywhere(context.state)) return;
+  if (unhealthyWorkloads(context.state).length > 0 || (await isSuperseded(context))) return;
   if (unknown.length > 0) return recordKeys(context);
   for (const { path, version, confirms, undelivered = [], unused = [] } of versions)
     await recordVerifiedVersion(context, path, version, {

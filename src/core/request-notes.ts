@@ -79,6 +79,8 @@ const wording = {
   'format-breaks-url': safeFormat('a template puts the value into a URL without escaping it'),
   'format-unfit': (keys) =>
     `The app may refuse the requested format for ${listInProse(keys)}. To get the format that it needs, use --kind and --length.`,
+  'answer-unsaved': (keys) =>
+    `Chatelaine won’t save your answer about ${listInProse(keys)}, because that requires the policy permission.`,
   'format-corrected': (keys) =>
     `Chatelaine uses the format that the app needs for ${listInProse(keys)}, because the saved format doesn’t fit it. To choose another, use --kind and --length.`,
   'same-login': (keys) =>

@@ -41,9 +41,6 @@ const byReason = {
     'src/workflows/rotation/leaks/record.ts',
   ],
   keepAnEncryptionKeyFromBeingLost: [
-    'src/changes/leaks/missing-proofs.ts',
-    'src/changes/lost/removed-keys.ts',
-    'src/workflows/gate/guards/last-copy.ts',
     'src/features/unread-paths/advice.ts',
     'src/keys/catalog/path-facts.ts',
     'src/keys/selection/removed.ts',
@@ -52,7 +49,6 @@ const byReason = {
     'src/changes/checks/known-refusals.ts',
     'src/changes/holders/first-start.ts',
     'src/changes/holders/hashes.ts',
-    'src/changes/leaks/finish.ts',
     'src/changes/operations/set/issued-values.ts',
     'src/changes/operations/set/plan.ts',
   ],

@@ -120,6 +120,7 @@ const tasksByCause: Readonly<Record<ManualCause, string>> = {
   'location-unknown': 'say where else it is stored',
   'key-pair': 'create a new key pair',
   protected: 'check that it is safe to replace',
+  'encryption-key': 're-encrypt the app’s data with a new key',
   missing: 'enter a new value',
   'dynamic-role': 'get new ones, and revoke the old lease',
   certificate: 'renew it with a new key',

@@ -19,6 +19,7 @@ import { plural, quoteIfWord } from '../../../src/core/text.ts';
 import type { Secret } from '../../../src/engine/permissions/visible-secrets.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
 import { encryptionKeyQuestion } from '../../../src/keys/answer/cards.ts';
+import { answersAt } from '../../../src/keys/answer/read.ts';
 import { locationsPatch, secretKeysAmong } from '../../../src/keys/metadata/locations.ts';
 import { parseDays, rotationPolicyPatch } from '../../../src/keys/metadata/rotation-policy.ts';
 import { type SharedDatabases, sharedDatabasesPatch } from '../../../src/keys/metadata/shared-databases.ts';
@@ -72,6 +73,7 @@ export async function planLocation(
           properties: names,
           path: confirmCommand.args['path'] === undefined ? undefined : path,
         },
+        answers: answersAt(context, { ...change, target }, names),
         isMarked,
         confirmCommand,
       }),

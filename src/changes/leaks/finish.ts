@@ -4,9 +4,11 @@ import { isRecoverable } from '../../core/async/interruption.ts';
 import { KeyName, VaultPath } from '../../core/names/names.ts';
 import type { StepContext } from '../../engine/operation.ts';
 import { visibleNamespaces } from '../../engine/permissions/permissions.ts';
+import { isIssuedElsewhere } from '../../keys/answer/answer.ts';
+import { type AnswerPorts, answersAt } from '../../keys/answer/read.ts';
 import type { Dated } from '../../keys/metadata/dates.ts';
-import { readLocations } from '../../keys/metadata/locations.ts';
 import type { WorkerPort } from '../../keys/selection/issuer-entries.ts';
+import { flatTree } from '../../keys/selection/nested.ts';
 import { findUnreplacedLeaks } from '../../keys/state/leaks-in-use.ts';
 import { pathStateOf } from '../../keys/state/path.ts';
 import { keyStatesOf, setupOf } from '../../keys/state/read.ts';
@@ -39,7 +41,7 @@ interface PlannedPath {
 type DeletionPlan = Pick<DeliveryState, 'leakedVersions' | 'openLeak'>;
 
 /** Plans the deletion that a leak's report promised, if this command leaves no leaked value in use. */
-export function planLeakedVersions(ports: WorkerPort, paths: readonly PlannedPath[]): DeletionPlan {
+export function planLeakedVersions(ports: AnswerPorts, paths: readonly PlannedPath[]): DeletionPlan {
   const leakedVersions = paths.flatMap(({ path, metadata, written }) => {
     if (!pathStateOf(metadata).awaitsDeletion()) return [];
     const newest = metadata.currentVersion + (written === undefined ? 0 : 1);
@@ -51,14 +53,16 @@ export function planLeakedVersions(ports: WorkerPort, paths: readonly PlannedPat
   return { ...(leakedVersions.length > 0 && { leakedVersions }), ...findOpenLeak(ports, paths) };
 }
 
-function findOpenLeak(ports: WorkerPort, paths: readonly PlannedPath[]): Pick<DeletionPlan, 'openLeak'> {
+function findOpenLeak(ports: AnswerPorts, paths: readonly PlannedPath[]): Pick<DeletionPlan, 'openLeak'> {
   const [leak] = paths
     .flatMap(({ path, metadata, written = [] }) =>
       findUnreplacedLeaks(setupOf(ports, path), metadata)
         .filter(({ key }) => !written.includes(key))
         .map((each) => ({
           ...each,
-          isExternal: readLocations(metadata, [each.key]).get(each.key) === 'external',
+          isExternal: answersAt(ports, { target: path, path, metadata, tree: flatTree([each.key]) }, [
+            each.key,
+          ]).some(isIssuedElsewhere),
         })),
     )
     // Someone else's write may have replaced the value, and the to-do list says so.

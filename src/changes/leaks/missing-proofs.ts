@@ -2,10 +2,9 @@
 
 import { KeyName, type VaultPath } from '../../core/names/names.ts';
 import type { KeyPath } from '../../core/ports/vault.ts';
+import { findDataKeys } from '../../keys/answer/data-keys.ts';
 import { isSetInDatabase } from '../../keys/answer/password-usage.ts';
 import type { Dated } from '../../keys/metadata/dates.ts';
-import { isConfirmedRotatable } from '../../keys/metadata/locations.ts';
-import { findSuspectedEncryptionKeys } from '../../keys/selection/recognise.ts';
 import type { MissingProof } from '../../keys/state/proof.ts';
 import { keyStateOf, setupOf } from '../../keys/state/read.ts';
 import type { PlanContext } from '../delivery/plan/context.ts';
@@ -27,13 +26,13 @@ export async function findMissingProofsOfPath(
   );
   const isIn = (version: number, key: KeyName): boolean => namesByVersion.get(version)?.has(key) === true;
   const names = [...new Set([...namesByVersion.values()].flatMap((each) => [...each]))];
-  const suspected = findSuspectedEncryptionKeys(context, path, names);
+  const { suspected } = findDataKeys(context, { path, metadata }, names);
   const setup = setupOf(context, path);
   const find = (key: KeyName, isSet = false): readonly MissingProof[] =>
     keyStateOf(setup, metadata, key)
       .missingProofs({
         isSetInDatabase: isSet,
-        isSuspectedEncryptionKey: suspected.includes(key) && !isConfirmedRotatable(metadata, key),
+        isSuspectedEncryptionKey: suspected.includes(key),
       })
       .filter(
         // A key that was removed has no new value to test.

@@ -6,13 +6,12 @@ import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
 import type { Vault } from '../../core/ports/vault.ts';
 import type { Workloads } from '../../core/ports/workloads.ts';
 import type { AddNote } from '../../core/request-notes.ts';
+import { findDataKeys } from '../../keys/answer/data-keys.ts';
 import { workloadsOfKey } from '../../keys/catalog/catalog.ts';
 import type { Dated } from '../../keys/metadata/dates.ts';
-import { isConfirmedRotatable, markedEncryptionKeys } from '../../keys/metadata/locations.ts';
 import { hasOutsideWrites } from '../../keys/metadata/values/records.ts';
 import { includesKey } from '../../keys/selection/missing.ts';
 import type { UsagePorts } from '../../keys/selection/names-in-use.ts';
-import { findSuspectedEncryptionKeys } from '../../keys/selection/recognise.ts';
 import { type FormerKey, readFormerKeys } from '../../keys/selection/removed.ts';
 import { type ObservedConsumer, observeConsumers } from '../delivery/observe-pods.ts';
 import { newestVersion } from '../holders/newest-value.ts';
@@ -74,14 +73,12 @@ export function removedAmong(
       (each) => takesWhole(each, path) && (!each.template || includesKey(each.template.takes, key)),
     ),
   );
-  const suspected = findSuspectedEncryptionKeys(
+  const { mayBeMarked, suspected } = findDataKeys(
     ports,
-    path,
+    { path, metadata },
     taken.map(({ key }) => key),
   );
-  const protectsData = (key: KeyName): boolean =>
-    includesKey(markedEncryptionKeys(metadata), key) ||
-    (suspected.includes(key) && !isConfirmedRotatable(metadata, key));
+  const protectsData = (key: KeyName): boolean => mayBeMarked.includes(key) || suspected.includes(key);
   return taken.map((each) => ({ ...each, path, protectsData: protectsData(each.key) }));
 }
 

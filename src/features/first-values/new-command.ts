@@ -10,7 +10,7 @@ import { visibleNamespaces } from '../../engine/permissions/permissions.ts';
 import type { RawArguments } from '../../interfaces/dispatcher/arguments/raw.ts';
 import type { CommandContext, FormContent } from '../../interfaces/dispatcher/command.ts';
 import { choiceLabels } from '../../keys/answer/choices.ts';
-import { FirstValuesRequest } from '../../workflows/new-values/request.ts';
+import { chosenLocations, FirstValuesRequest } from '../../workflows/new-values/request.ts';
 import { approvedValues } from '../../workflows/proposals/approved-values.ts';
 import { maySeePath } from '../unread-paths/exports.ts';
 import { findCrowds, findWaitingApps } from './apps.ts';
@@ -138,11 +138,11 @@ const choices = {
   'encryption-key': capitalise(choiceLabels.data),
 };
 
-function choiceOf({ kind, recipe, isChosen, guess, location }: OfferedKey): string {
+function choiceOf({ kind, recipe, isFormatChosen, guess, location }: OfferedKey): string {
   if (guess === 'answered' && location !== undefined) return location;
   if (kind === 'placeholder') return 'later';
   if (recipe === undefined) return 'enter';
-  return isChosen && recipe.kind !== 'password' ? recipe.kind : 'generate';
+  return isFormatChosen && recipe.kind !== 'password' ? recipe.kind : 'generate';
 }
 
 export async function firstValuesForm(
@@ -161,6 +161,7 @@ export async function firstValuesForm(
     id: key.id,
     label: `${key.id}: ${describeSource(key)}`,
     suggestion: choiceOf(key),
+    without: key.guess === undefined ? chosenLocations.options : [],
   }));
   const mayWait = keysOfOffer(offer).some(({ kind, hint }) => kind === 'placeholder' || hint === 'may-wait');
   const offered = { ...choices, ...(mayWait && { later: 'Enter it later' }) };

@@ -197,6 +197,8 @@ export interface Checklist {
     readonly id: string;
     readonly label: string;
     readonly suggestion: string | undefined;
+    /** The choices that this row doesn't offer. */
+    readonly without?: readonly string[];
   }[];
 }
 

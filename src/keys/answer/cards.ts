@@ -69,12 +69,30 @@ function withLabel(choice: GuessChoice, action: Omit<Action, 'label'>, index: nu
   return { ...action, label: capitalise(choiceLabels[choice]), ...(index === 0 && { style: 'primary' }) };
 }
 
+function naming(named: NamedKeys, answers: readonly KeyAnswer[]) {
+  return { ...named, properties: answers.map(({ key }) => key) };
+}
+
+/** One command saves one location, so the vendors' keys come first. */
+function markElsewhere(named: NamedKeys, answers: readonly KeyAnswer[]): Action {
+  const { external, shared = [] } = Object.groupBy(answers, ({ appearance }) =>
+    locationOfChoice('elsewhere', appearance.kind),
+  );
+  return markAction(naming(named, external ?? shared), external ? 'external' : 'shared');
+}
+
+/** The answer about one key mustn't mark a vendor's key, a login or a setting that was asked about with it. */
+function mayBeData(answers: readonly KeyAnswer[]): readonly KeyAnswer[] {
+  const open = answers.filter(({ appearance }) => !['issued', 'login', 'setting'].includes(appearance.kind));
+  return open.length > 0 ? open : answers.slice(0, 1);
+}
+
 /**
  * Offers the three choices. `rotate` is the command that the user typed. If the guesses differ, the first button records
  * the most cautious one, and only for its own keys.
  */
 export function locationQuestion(named: NamedKeys, asked: readonly AskedKey[], rotate: BotCommand): Card {
-  const all = { ...named, properties: asked.map(({ key }) => key) };
+  const all = naming(named, asked);
   const guess = asked.some((each) => likelyChoice(each) !== 'any') ? 'elsewhere' : 'any';
   const suggestion = asked
     .flatMap((each) => each.suggestion ?? [])
@@ -82,12 +100,11 @@ export function locationQuestion(named: NamedKeys, asked: readonly AskedKey[], r
   const suggested = asked.filter((each) =>
     suggestion === 'vault-only' ? likelyChoice(each) === guess : each.suggestion === suggestion,
   );
-  const own = { ...named, properties: suggested.map(({ key }) => key) };
   const isSetting = suggestion === 'not-secret';
   const commands = {
     any: { command: botCommand('secret rotate', { ...rotate.args, location: 'vault-only' }) },
-    elsewhere: markAction(isSetting ? all : own, locationOfChoice('elsewhere', suggestion === 'external')),
-    data: markAction(all, 'encryption-key'),
+    elsewhere: markElsewhere(named, isSetting ? asked : suggested),
+    data: markAction(naming(named, mayBeData(asked)), 'encryption-key'),
   };
   const choices = choicesAfter(guess).map((choice, index) =>
     withLabel(choice, commands[choice], index + Number(isSetting)),
@@ -99,12 +116,14 @@ export function locationQuestion(named: NamedKeys, asked: readonly AskedKey[], r
     title: `Can ${listKeys(all.properties)} in ${named.target} be safely rotated?`,
     lines: [
       ...sentencesAbout([...new Set([...suggested, ...asked])]),
-      'If any value works, it is rotated now.',
+      'If you answer that any new value works, the rotation starts right away.',
       ...(mayGenerate ? formats : []),
     ],
     details: [saved, ...locationWarnings, ...(mayGenerate ? [] : formats)],
     actions: [
-      ...(isSetting ? [{ ...markAction(own, suggestion), style: 'primary' as const }] : []),
+      ...(isSetting
+        ? [{ ...markAction(naming(named, suggested), suggestion), style: 'primary' as const }]
+        : []),
       ...choices,
       otherAction(all),
     ],
@@ -113,6 +132,7 @@ export function locationQuestion(named: NamedKeys, asked: readonly AskedKey[], r
 
 interface EncryptionKeyQuestion {
   readonly named: NamedKeys & { readonly properties: readonly string[] };
+  readonly answers: readonly KeyAnswer[];
   /** Whether the keys are marked as encryption keys, rather than suspected. */
   readonly isMarked: boolean;
   /** The command that confirms that they are not encryption keys. */
@@ -123,7 +143,12 @@ function confirmAction(command: BotCommand): Action {
   return { label: 'Confirm that no data depends on it', command, confirms: true };
 }
 
-export function encryptionKeyQuestion({ named, isMarked, confirmCommand }: EncryptionKeyQuestion): Card {
+export function encryptionKeyQuestion({
+  named,
+  answers,
+  isMarked,
+  confirmCommand,
+}: EncryptionKeyQuestion): Card {
   return {
     state: 'warning',
     title: `Does ${named.target} encrypt stored data with ${named.properties.join(', ')}?`,
@@ -138,19 +163,34 @@ export function encryptionKeyQuestion({ named, isMarked, confirmCommand }: Encry
           confirmAction(confirmCommand),
           otherAction(named),
         ]
-      : choicesAboutData('data', named, confirmCommand),
+      : choicesAboutData('data', named, answers, confirmCommand),
   };
 }
 
-/** Only a third party's key is known to protect nothing, so `shared` would leave the question open. */
-function choicesAboutData(guess: GuessChoice, named: NamedKeys, confirm: BotCommand): readonly Action[] {
+/**
+ * Only a vendor's key is known to protect nothing. An encryption key from an old server also "comes from elsewhere", so
+ * that choice has a narrower label here, and a known app's key doesn't get it.
+ */
+function choicesAboutData(
+  guess: GuessChoice,
+  named: NamedKeys,
+  answers: readonly KeyAnswer[],
+  confirm: BotCommand,
+): readonly Action[] {
+  const isKnown = answers.some(
+    ({ appearance }) => appearance.kind === 'data' && appearance.app !== undefined,
+  );
   const commands = {
     any: { command: confirm, confirms: true },
     elsewhere: markAction(named, 'external'),
     data: markAction(named, 'encryption-key'),
   } as const;
   return [
-    ...choicesAfter(guess).map((choice, index) => withLabel(choice, commands[choice], index)),
+    ...choicesAfter(guess).flatMap((choice, index) => {
+      const action = withLabel(choice, commands[choice], index);
+      if (choice !== 'elsewhere') return action;
+      return isKnown ? [] : { ...action, label: 'A vendor issued it' };
+    }),
     otherAction(named),
   ];
 }
@@ -166,7 +206,7 @@ export function privateKeyQuestion(
     return {
       ...card,
       lines: sentencesAbout(answers),
-      actions: choicesAboutData('elsewhere', named, confirm),
+      actions: choicesAboutData('elsewhere', named, answers, confirm),
     };
   return {
     ...card,

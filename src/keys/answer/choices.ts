@@ -22,10 +22,11 @@ export function likelyChoice({ appearance: { kind } }: KeyAnswer): GuessChoice {
   return kind === 'own' || kind === 'served' ? 'any' : 'elsewhere';
 }
 
-export function locationOfChoice(choice: GuessChoice, isIssued: boolean) {
+/** An unknown key may be a vendor's, and only `external` keeps a leak open until the value is revoked. */
+export function locationOfChoice(choice: GuessChoice, kind: string) {
   const locations = {
     any: 'vault-only',
-    elsewhere: isIssued ? 'external' : 'shared',
+    elsewhere: kind === 'issued' || kind === 'unknown' ? 'external' : 'shared',
     data: 'encryption-key',
   } as const;
   return locations[choice];

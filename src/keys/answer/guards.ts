@@ -170,15 +170,15 @@ const guards = {
         caution: { kind: 'superuser-label' },
       },
   },
+  // The chart is only inferred, so a saved schedule keeps running.
   'chart-password': {
-    stops: 'unattended',
-    find: ({ target, key, isChartPassword, isNew }) =>
+    stops: 'nothing',
+    find: ({ isChartPassword, isNew }) =>
       isChartPassword === true &&
       isNew !== true && {
         how: 'enter',
         reason: { kind: 'database' },
-        refusal: { code: 'password-read-once', target, key },
-        caution: { kind: 'first-start', app: 'The chart’s database' },
+        caution: { kind: 'chart-password' },
       },
   },
   // No confirmation turns a private key into a password. Only a rotation that a person insisted on does.

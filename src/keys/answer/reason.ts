@@ -35,6 +35,7 @@ export const KeyCaution = z.strictObject({
     'superuser-label',
     'beside-hash',
     'pattern',
+    'chart-password',
   ]),
   app: z.string().optional(),
 });
@@ -49,6 +50,8 @@ const sentences: Readonly<Record<KeyReason['kind'], (key: string, app: string | 
     `${key} looks like a value from ${app ?? 'a vendor'}, which wouldn’t accept a generated one.`,
   'first-start': (key, app) =>
     `${app ?? 'The app'} reads ${key} only at its first start, so it may keep the old value and refuse the new one.`,
+  'chart-password': (key) =>
+    `A HelmRelease may pass ${key} to a database that reads it only at its first start, and would then refuse the new value.`,
   login: (key, app) =>
     `${key} looks like a login for ${app ?? 'another system'}, so a new value could lock the app out.`,
   file: (key) => `${key} looks like a file or a connection string, which a random value can’t replace.`,

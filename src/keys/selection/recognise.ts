@@ -53,12 +53,3 @@ export function mayProtectData({ identity, hasRefusedName = false }: Partial<Rec
   const isVendors = identity?.kind === 'issued' && identity.product?.isVendor && !identity.isGuess;
   return identity?.kind === 'data' || (hasRefusedName && !isVendors);
 }
-
-/** Returns the keys that look like encryption keys, whatever is recorded about them. */
-export function findSuspectedEncryptionKeys(
-  ports: UsagePorts,
-  path: VaultPath,
-  keys: readonly KeyName[],
-): readonly KeyName[] {
-  return [...recogniseKeys(ports, path, keys)].flatMap(([key, each]) => (mayProtectData(each) ? key : []));
-}

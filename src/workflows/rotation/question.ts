@@ -69,7 +69,7 @@ async function questionFor(
     const confirmCommand = botCommand('secret policy', { ...own, location: 'vault-only', confirm: true });
     const card = suspected.every(({ how }) => how === 'enter')
       ? privateKeyQuestion(own, suspected, confirmCommand)
-      : encryptionKeyQuestion({ named: own, isMarked: false, confirmCommand });
+      : encryptionKeyQuestion({ named: own, answers: suspected, isMarked: false, confirmCommand });
     return { card };
   }
   const asked = answers.map((answer) => ({

@@ -9,22 +9,18 @@ import type { SecretValues } from '../../../core/ports/vault.ts';
 import { listKeys } from '../../../core/text.ts';
 import type { StepContext } from '../../../engine/operation.ts';
 import { type Secret, singlePath } from '../../../engine/permissions/visible-secrets.ts';
+import { findDataKeys } from '../../../keys/answer/data-keys.ts';
 import { passwordKeys } from '../../../keys/answer/password-usage.ts';
 import { answersAt, type KeysOfPath } from '../../../keys/answer/read.ts';
 import { describeKeyReason } from '../../../keys/answer/reason.ts';
 import type { Dated } from '../../../keys/metadata/dates.ts';
 import type { StoredEntries } from '../../../keys/metadata/lists.ts';
-import {
-  isConfirmedRotatable,
-  readLocations,
-  locations as validLocations,
-} from '../../../keys/metadata/locations.ts';
+import { readLocations, locations as validLocations } from '../../../keys/metadata/locations.ts';
 import type { Refusal } from '../../../keys/refusals/refusal.ts';
 import { assertNoRefusal } from '../../../keys/refusals/refusal-error.ts';
 import { findSecretToChange } from '../../../keys/selection/choose-path.ts';
 import { managedKeysAt } from '../../../keys/selection/issuer-entries.ts';
 import { chooseKey, findLeaves, type SecretStructure } from '../../../keys/selection/nested.ts';
-import { findSuspectedEncryptionKeys } from '../../../keys/selection/recognise.ts';
 import { checkValueFitsUrls } from '../../../keys/selection/template-uses.ts';
 import { assertValueArrives, decodingsOf, decodingWarnings } from '../../../keys/values/decoding.ts';
 import { findParsingReleases, substitutionWarnings } from '../../checks/substitution.ts';
@@ -143,7 +139,7 @@ function keyWarnings(
   const explained = [...managedKeysAt(context, path), ...externalKeysOf(state)];
   const others = changedAmong(replaced, options).filter((key) => !explained.includes(key));
   const warnings = [
-    ...encryptionWarnings(metadata, changed, findSuspectedEncryptionKeys(context, path, changed)),
+    ...encryptionWarnings(changed, findDataKeys(context, { path, metadata }, changed)),
     ...locationWarnings(context, { target, path, metadata, tree }, others),
     ...superuserWarnings(databases, others),
   ];
@@ -249,14 +245,12 @@ function assertNoQuotes(target: string, { atStart }: DatabaseUsage, values: Secr
 }
 
 function encryptionWarnings(
-  metadata: StoredEntries,
   names: readonly KeyName[],
-  suspected: readonly KeyName[],
+  { marked, suspected }: ReturnType<typeof findDataKeys>,
 ): string[] {
-  const locations = readLocations(metadata, names);
   return names.flatMap((name) => {
-    const isMarked = locations.get(name) === 'encryption-key';
-    if (!isMarked && (!suspected.includes(name) || isConfirmedRotatable(metadata, name))) return [];
+    const isMarked = marked.includes(name);
+    if (!isMarked && !suspected.includes(name)) return [];
     return `${name} ${isMarked ? 'is' : 'looks like'} an encryption key. If its value changes, the app can’t read data that was encrypted with the current one.`;
   });
 }

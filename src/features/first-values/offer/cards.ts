@@ -230,24 +230,27 @@ function otherSources(keys: readonly OfferedKey[], args: OfferArguments): readon
     .toSorted((a, b) => Number(a.recipe === undefined) - Number(b.recipe === undefined))
     .slice(0, maxKeysWithButtons);
   return unsure.flatMap((key) =>
-    sourceButtons(key, unsure.length === 1).map(([label, source]) => ({
+    sourceButtons(key).map(([label, source]) => ({
       label,
       command: botCommand('secret new', { ...args, source: [...(args.source ?? []), `${key.id}=${source}`] }),
     })),
   );
 }
 
-/** With several keys, the first button of the offer stands for all the guesses. */
-function sourceButtons(
-  { id, kind, recipe, hint, guess }: OfferedKey,
-  isAlone: boolean,
-): readonly (readonly [label: string, source: string])[] {
+function sourceButtons({
+  id,
+  kind,
+  recipe,
+  hint,
+  guess,
+}: OfferedKey): readonly (readonly [label: string, source: string])[] {
   if (hint === 'may-wait' && recipe === undefined) return [[`Enter ${id} later`, 'later']];
   if (guess !== 'open')
     return [recipe ? [`Enter ${id} instead`, 'enter'] : [`Generate ${id} instead`, 'generate']];
-  return choicesAfter(recipe ? 'any' : 'elsewhere')
-    .slice(isAlone ? 0 : 1)
-    .map((choice) => [`${id}: ${choiceLabels[choice]}`, locationOfChoice(choice, kind === 'issued')]);
+  return choicesAfter(recipe ? 'any' : 'elsewhere').map((choice) => [
+    `${id}: ${choiceLabels[choice]}`,
+    locationOfChoice(choice, kind),
+  ]);
 }
 
 /** `isInCrowd` is set if so many apps began to wait together with this one that Vault may be empty. */

@@ -23,6 +23,8 @@ export const OfferedKey = z.strictObject({
   recipe: StoredRecipe.optional(),
   /** Set if the source or the format isn't the one that a script gets by default. */
   isChosen: z.literal(true).optional(),
+  /** Set if a person has named the kind or the length. The offer's ID leaves it out. */
+  isFormatChosen: z.literal(true).optional(),
   /** The location that is recorded for a later rotation. */
   location: chosenLocations.optional(),
   /** How good the guess is that a random value works, or that the key can be entered later. The offer's ID leaves it out. */
@@ -107,10 +109,28 @@ function withGuess(missing: MissingKey, line: OfferedKey): OfferedKey {
 }
 
 function answeredLine(missing: MissingKey, location: ChosenLocation, length: number | undefined): OfferedKey {
+  assertKeepsMark(missing, location);
   const source = location === 'shared' || location === 'external' ? 'enter' : 'generate';
   const line = lineFor(missing, source, length, source);
   const kind = line.kind === 'unknown' ? 'own' : line.kind;
   return { ...line, kind, location, isChosen: true, guess: 'answered' };
+}
+
+/** Only `policy` asks the question that takes the mark from an encryption key. */
+function assertKeepsMark({ id, answer }: MissingKey, location: ChosenLocation): void {
+  if (answer.appearance.kind !== 'data' || answer.isGuess || location === 'encryption-key') return;
+  throw new ChatelaineError({
+    code: 'bad-argument',
+    activity: `providing the values of ${answer.target}`,
+    problem: `${id} looks like an encryption key, so it can’t be saved as ${location} here`,
+    state: 'Nothing was changed.',
+    next: 'Generate or enter it. If it protects no data, change its location afterwards.',
+  });
+}
+
+/** As in `rotate`, saving a person's answer requires the `policy` permission. */
+export function needsPolicy({ guess }: OfferedKey): boolean {
+  return guess === 'answered';
 }
 
 function lineFor(missing: MissingKey, source: Source, length: number | undefined, usual: Source): OfferedKey {
@@ -124,7 +144,15 @@ function lineFor(missing: MissingKey, source: Source, length: number | undefined
     recipe: recipe && clearRecipe(answer, 'command', recipe),
     isChosen: source !== usual || length !== undefined || undefined,
   };
-  return { ...line, location: locationFor(line, answer), pattern: recipe ? undefined : answer.pattern };
+  return {
+    ...line,
+    ...(recipe ? formatChoiceOf(source, length) : { pattern: answer.pattern }),
+    location: locationFor(line, answer),
+  };
+}
+
+function formatChoiceOf(source: Source, length: number | undefined): Pick<OfferedKey, 'isFormatChosen'> {
+  return source === 'generate' && length === undefined ? {} : { isFormatChosen: true };
 }
 
 /** Scripts get the opposite, as in release 0.6.0. */

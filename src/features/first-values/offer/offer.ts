@@ -110,7 +110,7 @@ export async function buildOffer(
   // The UIDs keep a button from applying to an ExternalSecret that someone has created again under the same name.
   const shown = [app.map(({ uid }) => uid), target, vault.mount, paths];
   const text = JSON.stringify(shown, (field, value: unknown) =>
-    field === 'hint' || field === 'guess' ? undefined : value,
+    ['hint', 'guess', 'isFormatChosen'].includes(field) ? undefined : value,
   );
   const id = createHash('sha256').update(text).digest('hex').slice(0, 12);
   return {

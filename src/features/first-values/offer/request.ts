@@ -10,7 +10,7 @@ import {
   sourceEntry,
 } from '../../../workflows/new-values/request.ts';
 import { type AppSecrets, findApp, mayLackNamedKeys } from '../apps.ts';
-import type { SourceChoice } from './keys.ts';
+import { needsPolicy, type SourceChoice } from './keys.ts';
 import { buildOffer, keysOfOffer, type Offer, type OfferContext, type OfferedPath } from './offer.ts';
 
 type OfferRequestContext = OfferContext &
@@ -43,17 +43,32 @@ export async function findOffer(
     isScript: isScript(context),
   });
   if (offer === undefined) return undefined;
-  for (const { path } of offer.paths.filter(savesAnswer))
-    permissions.require(actor, 'policy', { namespace: secret.namespace, path });
+  const paths = offer.paths.map((each) => withPermittedAnswers(context, secret, each));
   const guessed = keysOfOffer(offer).filter(
     ({ id, hint, recipe }) => hint === 'weak' && recipe && !sources.has(id),
   );
   for (const { id } of guessed) context.addNote?.('generated-on-guess', id);
-  return { app, offer: settlePaths(context, offer), isShown: offerToken.exec(provide)?.[1] === offer.id };
+  return {
+    app,
+    offer: settlePaths(context, { ...offer, paths }),
+    isShown: offerToken.exec(provide)?.[1] === offer.id,
+  };
 }
 
-function savesAnswer({ keys }: OfferedPath): boolean {
-  return keys.some(({ guess }) => guess === 'answered');
+/** Without the `policy` permission, an answer only decides the source. An encryption key mustn't be left unmarked. */
+function withPermittedAnswers(
+  { permissions, actor, addNote }: OfferRequestContext,
+  { namespace }: AppSecrets[0],
+  offered: OfferedPath,
+): OfferedPath {
+  const scope = { namespace, path: offered.path };
+  const keys = offered.keys.map((key) => {
+    if (!needsPolicy(key) || permissions.allows(actor, 'policy', scope)) return key;
+    if (key.location === 'encryption-key') permissions.require(actor, 'policy', scope);
+    addNote?.('answer-unsaved', key.id);
+    return { ...key, location: undefined, guess: undefined };
+  });
+  return { ...offered, keys };
 }
 
 function isScript({ actor, replyTo }: OfferRequestContext): boolean {

@@ -30,7 +30,7 @@ import {
   type StepContext,
 } from '../../../engine/operation.ts';
 import type { StoredEntries } from '../../../keys/metadata/lists.ts';
-import { locationsPatch, readLocations } from '../../../keys/metadata/locations.ts';
+import { isStricter, locationsPatch, readLocations } from '../../../keys/metadata/locations.ts';
 import { placeholdersPatch } from '../../../keys/metadata/placeholders.ts';
 import { createValues, valueSourcesPatch } from '../../../keys/values/sources.ts';
 import { isPlaceholder, type OfferedKey } from '../offer/keys.ts';
@@ -132,12 +132,15 @@ async function valuesOfPath(
   return (await createValues(sourcesOfKeys(open), random, entered)).values;
 }
 
-/** A location that someone has recorded stays. */
+/** A location that someone has recorded stays, unless a person has now chosen a stricter one. */
 function keysPatch(metadata: StoredEntries, keys: readonly OfferedKey[]): MetadataPatch {
   const recorded = readLocations(metadata, namesOfKeys(keys));
-  const located = keys.flatMap(({ name, location }) =>
-    location === undefined || recorded.has(name) ? [] : [[name, location] as const],
-  );
+  const located = keys.flatMap(({ name, location, guess }) => {
+    if (location === undefined) return [];
+    const stored = recorded.get(name);
+    const isSaved = stored === undefined || (guess === 'answered' && isStricter(location, stored));
+    return isSaved ? [[name, location] as const] : [];
+  });
   return {
     ...valueSourcesPatch(metadata, sourcesOfKeys(keys.filter((key) => !isPlaceholder(key)))),
     ...placeholdersPatch(metadata, namesOfKeys(keys.filter(isPlaceholder)), 'open'),

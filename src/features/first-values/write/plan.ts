@@ -26,7 +26,7 @@ import type { ValueSource } from '../../../keys/values/sources.ts';
 import { adaptToDecoding } from '../../../workflows/new-values/decoded-values.ts';
 import { adaptToFlux, secretsOf } from '../../../workflows/new-values/substituted-values.ts';
 import type { AppSecrets } from '../apps.ts';
-import type { OfferedKey } from '../offer/keys.ts';
+import { needsPolicy, type OfferedKey } from '../offer/keys.ts';
 import type { Offer, OfferedPath } from '../offer/offer.ts';
 import { enteredKeys, FirstValuesState, namesOfKeys, PathVersion, type PathWrite } from './state.ts';
 
@@ -125,7 +125,7 @@ export function valuesAt(keys: readonly OfferedKey[], values: SecretValues): Sec
 }
 
 export function sourcesOfKeys(keys: readonly OfferedKey[]): readonly ValueSource[] {
-  return keys.map(({ name, recipe, isChosen }) =>
+  return keys.map(({ name, recipe, isFormatChosen: isChosen }) =>
     recipe ? { by: 'recipe', name, recipe, isChosen } : { by: 'person', name },
   );
 }
@@ -202,8 +202,10 @@ export function checkFirstValues({
   actor,
 }: Pick<Context, 'permissions' | 'actor'> & { readonly state: FirstValuesState }): void {
   const scope = { namespace: namespaceOf(state.target), holders: otherHoldersOf(state) };
-  for (const { path, keys } of state.paths)
+  for (const { path, keys } of state.paths) {
     for (const permission of permissionsFor(keys)) permissions.require(actor, permission, { ...scope, path });
+    if (keys.some(needsPolicy)) permissions.require(actor, 'policy', { namespace: scope.namespace, path });
+  }
 }
 
 export function offerChanged(target: string): ChatelaineError {

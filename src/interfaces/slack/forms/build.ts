@@ -206,11 +206,13 @@ export const noAnswer = 'later';
 function checklistBlocks(checklist: Checklist | undefined): readonly InputBlock[] {
   if (checklist === undefined) return [];
   const { choices, isPreview = false } = checklist;
-  const rows = checklist.rows.map(({ id, label, suggestion }, index): InputBlock => {
-    const options = Object.entries(isPreview ? choices : { ...choices, [noAnswer]: 'Decide later' }).flatMap(
-      ([value, text]) =>
-        toOption(value, value === suggestion && !isPreview ? `${text} (suggested)` : text) ?? [],
-    );
+  const rows = checklist.rows.map(({ id, label, suggestion, without = [] }, index): InputBlock => {
+    const options = Object.entries(isPreview ? choices : { ...choices, [noAnswer]: 'Decide later' })
+      .filter(([value]) => !without.includes(value))
+      .flatMap(
+        ([value, text]) =>
+          toOption(value, value === suggestion && !isPreview ? `${text} (suggested)` : text) ?? [],
+      );
     const initial = initialOption(options.find(({ value }) => value === (suggestion ?? noAnswer)));
     const [blockId, actionId] = rowIds(`${rowPrefix}${checklist.field}:`, id, index);
     return {

@@ -4,8 +4,7 @@ import { findLosses, type Loss } from '../../../changes/lost/find.ts';
 import { describeLastCopy, recoveryLines } from '../../../changes/lost/wording.ts';
 import { botCommand } from '../../../core/cards/bot-command.ts';
 import { formatFullName } from '../../../core/names/locate.ts';
-import { isConfirmedRotatable, readLocations } from '../../../keys/metadata/locations.ts';
-import { findSuspectedEncryptionKeys } from '../../../keys/selection/recognise.ts';
+import { findDataKeys } from '../../../keys/answer/data-keys.ts';
 import type { Creation, Guard, GuardContext, GuardFinding } from '../guard.ts';
 
 export const lastCopy: Guard = async ({ creations, target }, context) =>
@@ -44,9 +43,8 @@ function mayLoseEncryptionKey(
 ): boolean {
   const lost = isWholePath ? [...keys, ...created] : keys.filter((key) => created.includes(key));
   const users = isWholePath ? context.workloads.workloadsUsing(reader.namespace, reader.targetSecret) : [];
+  const { marked, suspected } = findDataKeys(context, { path, metadata }, lost);
   return (
-    [...readLocations(metadata, lost).values()].includes('encryption-key') ||
-    findSuspectedEncryptionKeys(context, path, lost).some((key) => !isConfirmedRotatable(metadata, key)) ||
-    users.some(({ encryptionKeys }) => encryptionKeys !== undefined)
+    marked.length + suspected.length > 0 || users.some(({ encryptionKeys }) => encryptionKeys !== undefined)
   );
 }

@@ -204,7 +204,7 @@ function adviceFor(
     case 'key-pair':
       return `${what} is part of a key pair. Create a new pair under another name, then update everything that uses either key.`;
     default:
-      return `This value might also be stored outside Vault. If it isn’t, allow it to be rotated by running ${commandExample('secret policy', { target, properties: [name], location: 'vault-only' })}.${isLeak ? ' If a third party issued it, revoke it there first.' : ''}`;
+      return `Another system or stored data might depend on this value. Run ${commandExample('secret rotate', { target, properties: [name] })}, which asks you first.${isLeak ? ' If a third party issued it, revoke it there first.' : ''}`;
   }
 }
 

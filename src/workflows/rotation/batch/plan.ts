@@ -342,7 +342,7 @@ async function planPath(
           const protection = found.protections.get(name);
           if (protection !== undefined && !(answer.how === 'enter' && isIssuedElsewhere(answer)))
             return {
-              cause: 'protected',
+              cause: protection.code === 'encryption-key' ? protection.code : 'protected',
               what,
               next: explainFailure(context, new RefusalError(protection, `rotating ${target}`)),
             };

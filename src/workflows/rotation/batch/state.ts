@@ -103,6 +103,7 @@ export type ManualCause =
   | 'location-unknown'
   | 'key-pair'
   | 'protected'
+  | 'encryption-key'
   | 'missing'
   | 'dynamic-role'
   | 'certificate'

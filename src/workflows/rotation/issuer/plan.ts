@@ -18,7 +18,7 @@ import { chooseKeys } from '../../../keys/selection/select.ts';
 import { keyStateOf, setupOf } from '../../../keys/state/read.ts';
 import type { RotationRequest } from '../kinds/definition.ts';
 import { checkRotatePermission } from '../kinds/kv.ts';
-import { chooseRecipe } from '../kinds/kv-recipes.ts';
+import { chooseRecipe, choosesFormat } from '../kinds/kv-recipes.ts';
 import type { CredentialRotationState } from './state.ts';
 
 /** Throws if the rotation is refused. Changes nothing. */
@@ -66,6 +66,7 @@ export async function planCredentialRotation(
     ...plan.state,
     properties: generated ?? keys,
     rollback,
+    ...(choosesFormat(recipeOptions) && { isFormatChosen: true }),
     credentials: [
       method === 'replace'
         ? { ...credential, fallback }

@@ -70,7 +70,8 @@ export const credentialRotation = defineRotation({
     steps: [
       ...versionSteps<CredentialRotationState>(
         { name: 'write', action: 'rotate', run: replace },
-        (state, metadata) => recipesPatch(metadata, recipesOf(state)),
+        (state, metadata) =>
+          recipesPatch(metadata, recipesOf(state), state.isFormatChosen && [...recipesOf(state).keys()]),
       ),
       finishAtIssuers,
     ],

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { randomFunction } from '../../../../src/adapters/external-secrets/generated-values.ts';
 import { SecretIndex } from '../../../../src/adapters/external-secrets/secret-index.ts';
 import { readGenerator } from '../../../../src/adapters/external-secrets/stores/stores.ts';
-import { findSuspectedEncryptionKeys } from '../../../../src/keys/selection/recognise.ts';
+import { findDataKeys } from '../../../../src/keys/answer/data-keys.ts';
 import { decodingsOf } from '../../../../src/keys/values/decoding.ts';
 import { call, codeOf, manifest, name, startCluster } from '../cluster.ts';
 import { data, identity, secretSummary, store } from '../manifests.ts';
@@ -130,7 +130,9 @@ test('a key that a template renames to an encryption key is suspected', () => {
     template({ data: { N8N_ENCRYPTION_KEY: '{{ .k0 | quote }}', URL: '{{ .host }}:{{ .port }}' } }),
   );
   const ports = { secretSync: { readersOf: () => [secret] }, workloads: { workloadsUsing: () => [] } };
-  expect(findSuspectedEncryptionKeys(ports, 'forum/app', ['token', 'host'])).toEqual(['token']);
+  expect(
+    findDataKeys(ports, { path: 'forum/app', metadata: { custom: {} } }, ['token', 'host']).suspected,
+  ).toEqual(['token']);
 });
 
 describe('a forced sync', () => {

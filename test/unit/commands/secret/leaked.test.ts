@@ -50,9 +50,9 @@ describe('secret leaked', () => {
         • home/search: handle it directly in Vault
         Needs manual action:
         • db-password in home/paperless: Another system also stores this value. Change it there first, then run /secret set home/paperless db-password.
-        • secret-key in home/paperless: This value might also be stored outside Vault. If it isn’t, allow it to be rotated by running /secret policy home/paperless secret-key --location vault-only. If a third party issued it, revoke it there first.
+        • secret-key in home/paperless: Another system or stored data might depend on this value. Run /secret rotate home/paperless secret-key, which asks you first. If a third party issued it, revoke it there first.
         • smtp-password in home/paperless: Revoke it at your mail provider now. Get a new one from them, then run /secret set home/paperless smtp-password.
-        • “token” in home/sonarr: This value might also be stored outside Vault. If it isn’t, allow it to be rotated by running /secret policy home/sonarr token --location vault-only. If a third party issued it, revoke it there first.
+        • “token” in home/sonarr: Another system or stored data might depend on this value. Run /secret rotate home/sonarr token, which asks you first. If a third party issued it, revoke it there first.
         • home/search uses dataFrom.find, so Chatelaine can’t tell which paths it reads. Check those paths in Vault.
         It is safe to rotate a value that is stored only in Vault, such as an app’s own API key. But if a database or another system also stores the value, a rotation would lock the app out.
         Never rotate a value that the app uses to encrypt data, or that it only reads during setup. The app’s data could become unreadable.
@@ -116,7 +116,7 @@ describe('secret leaked', () => {
       • “token” in media/radarr: Replaced with a new value (v2). The old versions were confirmed deleted at TIME UTC.
       The old versions of the replaced values were deleted from Vault. They can still be recovered until a Vault admin permanently destroys them.
       Needs manual action:
-      • “token” in media/sonarr: This value might also be stored outside Vault. If it isn’t, allow it to be rotated by running /secret policy media/sonarr token --location vault-only. If a third party issued it, revoke it there first. Ask @platform-admins for help.
+      • “token” in media/sonarr: Another system or stored data might depend on this value. Run /secret rotate media/sonarr token, which asks you first. If a third party issued it, revoke it there first. Ask @platform-admins for help.
       • The private key of Certificate media/web: Check that its privateKey.rotationPolicy is Always, then run /secret rotate media/web. The old certificate stays valid until it expires or is revoked.
       • media/jellyfin: Couldn’t fully verify the new value. This value is also used by 2 resources in namespaces that you don’t have access to. Chatelaine couldn’t verify 1 of them, so ask an admin to check the secret’s status. The old versions are still readable.
       Can’t be updated or verified:

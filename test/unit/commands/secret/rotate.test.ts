@@ -128,12 +128,12 @@ describe('secret rotate', () => {
     expect(shownText(asked)).toMatchInlineSnapshot(`
       "· Can “token” in media/sonarr be safely rotated?
         Chatelaine can’t tell what token is, and a new value could break the app if another system or stored data depends on the old one.
-        If any value works, it is rotated now.
+        If you answer that any new value works, the rotation starts right away.
         Chatelaine doesn’t know the current format of “token”, so it will generate: password, 32 characters, alphanumeric (190 bits). For another format, add flags such as --kind hex --length 64.
         Nothing has changed yet. Your answer will be saved with the secret.
         It is safe to rotate a value that is stored only in Vault, such as an app’s own API key. But if a database or another system also stores the value, a rotation would lock the app out.
         Never rotate a value that the app uses to encrypt data, or that it only reads during setup. The app’s data could become unreadable.
-        It comes from elsewhere: /secret policy media/sonarr token --location shared
+        It comes from elsewhere: /secret policy media/sonarr token --location external
         Any new value works, even with old data: /secret rotate media/sonarr token --location vault-only
         It protects stored data: /secret policy media/sonarr token --location encryption-key
         Other…: /secret policy media/sonarr token --location LOCATION

@@ -1,4 +1,5 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
+import { checkFirstValues } from '../../../../src/features/first-values/write/plan.ts';
 import { externalSecret, workload } from '../../../support/fake-cluster.ts';
 import { grant, mediaPerson, shell } from '../../../support/harness.ts';
 import { expectUntouched, wordsOf } from '../../../support/read-card.ts';
@@ -172,12 +173,39 @@ describe('a guess', () => {
     expect(wordsOf(await harness.ask(`secret classify ${app}`))).toContain('APP_SECRET: never rotate');
   });
 
-  test('is only answered by someone with the policy permission', async () => {
+  test('is only saved for someone with the policy permission', async () => {
     const grants = [grant(7, mediaPerson.id, ['read', 'rotate'], ['home'], ['home/**'])];
-    const { harness } = open('APP_SECRET', 'shop', { grants });
+    const { harness, press, metadata } = open('APP_SECRET', 'shop', { grants });
     const ask = (source) => harness.ask(`secret new ${app} --source APP_SECRET=${source}`, mediaPerson);
-    expect((await ask('generate')).state).toBe('waiting');
-    expect((await ask('vault-only')).state).toBe('failure');
+    expect((await ask('encryption-key')).state).toBe('failure');
+    expect(wordsOf(await ask('external'))).toMatch(/you enter it.*won’t save your answer/s);
+    await press(await ask('vault-only'), 'Provide', mediaPerson);
+    expect((await metadata()).custom['chatelaine-locations']).toBeUndefined();
+  });
+
+  test('needs that permission again for the write', () => {
+    const require = vi.fn();
+    const state = { target: app, paths: [{ path: app, keys: [{ guess: 'answered' }] }] };
+    checkFirstValues({ state, permissions: { require }, actor: mediaPerson });
+    expect(require).toHaveBeenCalledWith(mediaPerson, 'policy', { namespace: 'home', path: app });
+  });
+
+  test('can be confirmed beside another one', async () => {
+    const { offer, press, metadata } = open('APP_SECRET JWT_SECRET');
+    await press(await press(await offer(), 'APP_SECRET: any'), 'Provide');
+    expect((await metadata()).custom['chatelaine-locations']).toContain('APP_SECRET=vault-only');
+  });
+
+  test('replaces a weaker location that is recorded', async () => {
+    const { provide, press, harness, metadata } = open('APP_SECRET');
+    harness.vault.put(app, {}, { 'chatelaine-locations': 'APP_SECRET=vault-only' }, 1);
+    await press(await provide('--source APP_SECRET=encryption-key'), 'No, it is new');
+    expect((await metadata()).custom['chatelaine-encryption-keys']).toBe('APP_SECRET=yes');
+  });
+
+  test('can’t take the mark from a known encryption key', async () => {
+    const card = await open('N8N_ENCRYPTION_KEY').offer('--source N8N_ENCRYPTION_KEY=vault-only');
+    expect(wordsOf(card)).toContain('can’t be saved as vault-only');
   });
 });
 
@@ -201,4 +229,15 @@ test.each([
 test('a value is generated if a template adds its fixed part', async () => {
   const secret = renamed('NEO4J_AUTH', 'NEO4J_AUTH', { isDerived: true });
   expect(generatesFirst(await open('NEO4J_AUTH', 'neo4j', { secret }).offer())).toBe(true);
+});
+
+test.each([
+  ['generate', false],
+  ['vault-only', false],
+  ['hex', true],
+  ['generate:40', true],
+])('the source %s records its format as a person’s choice: %s', async (source, isChosen) => {
+  const { provide, metadata } = open('WIDGET');
+  await provide(`--source WIDGET=${source}`);
+  expect('chatelaine-chosen-recipes' in (await metadata()).custom).toBe(isChosen);
 });

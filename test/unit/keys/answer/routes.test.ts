@@ -471,16 +471,16 @@ describe('a password that probably goes to a database’s chart', () => {
 
   test('is asked about in Slack, and rotated by a script with a warning', async () => {
     const { harness, inSlack, value } = openChart();
-    expect(wordsOf(await inSlack(rotate))).toContain('only at its first start');
+    expect(wordsOf(await inSlack(rotate))).toContain('A HelmRelease may pass');
     expect(value()).toBe(canary);
     expect(wordsOf(await harness.ask(rotate, shell))).toContain('only at its first start');
     expect(value()).not.toBe(canary);
   });
 
-  test.each(Object.entries(unattended))('is skipped by %s', async (_route, run) => {
+  test.each(Object.entries(unattended))('is still rotated by %s', async (_route, run) => {
     const world = openChart();
     await run(world);
-    expect(world.value()).toBe(canary);
+    expect(world.value()).not.toBe(canary);
   });
 });
 
@@ -491,15 +491,66 @@ test('a password beside its hash is only rotated in Slack after a question', asy
   expect(value()).toBe(canary);
 });
 
-test.each(['JWT_SECRET', 'flavour', 'LLDAP_KEY_SEED'])(
-  'every choice for %s ends the question',
-  async (key) => {
-    const rotate = `secret rotate ${app} ${key}`;
-    for (const index of [0, 1, 2]) {
-      const { inSlack } = open(key);
-      const question = await inSlack(rotate);
-      await inSlack(question.actions![index]!.command.line);
-      expect((await inSlack(rotate)).title).not.toContain('?');
-    }
+test.each(['JWT_SECRET', 'flavour', 'APP_KEY'])('every choice for %s ends the question', async (key) => {
+  const rotate = `secret rotate ${app} ${key}`;
+  for (const index of [0, 1, 2]) {
+    const { inSlack } = open(key);
+    const question = await inSlack(rotate);
+    await inSlack(question.actions![index]!.command.line);
+    expect((await inSlack(rotate)).title).not.toContain('?');
+  }
+});
+
+const commandOf = ({ actions }, label: string) => actions.find((each) => each.label === label)?.command.line;
+
+test('a leak of an unknown key that comes from elsewhere stays open until it is revoked', async () => {
+  const { harness, inSlack } = open('flavour');
+  await inSlack(commandOf(await inSlack(`secret rotate ${app} flavour`), 'It comes from elsewhere'));
+  await harness.ask(`secret leaked ${app} --confirm`);
+  const { facts } = await harness.run(harness.read(`secret todo ${app}`));
+  expect(facts().todo.find(({ kind }) => kind === 'leaked').next).toBe('revoke');
+});
+
+test.each(['leaked home/shelf', 'rotate home/sh*'])(
+  '%s leads a guess to the three choices',
+  async (words) => {
+    const card = await open('APP_SECRET').harness.ask(`secret ${words}`);
+    expect(shownText(card)).toContain(`/secret rotate ${app} APP_SECRET, which asks`);
   },
 );
+
+test.each([
+  ['APP_SECRET', 'twentycrm/twenty', []],
+  ['SHOP_ENCRYPTION_KEY', 'shop', ['A vendor issued it']],
+])('%s in %s can’t be said to come from elsewhere', async (key, image, labels) => {
+  const { actions } = await open(key, {}, [image]).inSlack(`secret rotate ${app} ${key}`);
+  const lifting = actions!.filter(({ command }) => command.line.endsWith('external'));
+  expect(lifting.map(({ label }) => label)).toEqual(labels);
+});
+
+test('an answer about several keys only marks those that it can be true of', async () => {
+  const keys = ['APP_SECRET', 'RATES_API_TOKEN', 'MQTT_PASSWORD', 'DB_USER'];
+  const { harness, inSlack } = open('APP_SECRET');
+  harness.vault.overwrite(app, Object.fromEntries(keys.map((key) => [key, canary])));
+  harness.cluster.add(externalSecret(app, [app]));
+  const question = await inSlack(`secret rotate ${app} ${keys.join(' ')}`);
+  expect(commandOf(question, 'It protects stored data')).toBe(
+    `secret policy ${app} APP_SECRET --location encryption-key`,
+  );
+  expect(commandOf(question, 'It comes from elsewhere')).toBe(
+    `secret policy ${app} APP_SECRET RATES_API_TOKEN --location external`,
+  );
+});
+
+test('a leak doesn’t ask whether a marked encryption key is safe to replace', async () => {
+  const { harness } = open('key', { 'chatelaine-encryption-keys': 'key=yes' });
+  expect(wordsOf(await harness.ask(`secret leaked ${app}`))).toContain('re-encrypt the app’s data');
+});
+
+test('a result names a vendor’s leaked key before an unknown one', async () => {
+  const { harness } = open('ALPHA');
+  harness.vault.overwrite(app, { ALPHA: canary, OPENAI_API_KEY: canary });
+  harness.cluster.add(externalSecret(app, [app]));
+  await harness.ask(`secret leaked ${app} --confirm`);
+  expect(wordsOf(await harness.ask(`secret sync ${app}`))).toContain('still has the leaked OPENAI_API_KEY');
+});

@@ -286,6 +286,19 @@ describe('a form', () => {
     await expect.poll(() => parse.mock.lastCall?.[0].join(' ')).toBe(command.line);
   });
 
+  test('leaves out the choices that a row doesn’t offer', () => {
+    const rows = [{ id: 'key', label: 'key', without: ['shared'] }];
+    const checklist = {
+      field: 'properties',
+      choices: { enter: 'Enter', shared: 'Shared' },
+      rows,
+      isPreview: true,
+    };
+    const view = buildForm({ command: rotate, rawArgs: {}, why: '', problems: {}, content: { checklist } });
+    const { element } = view.blocks.find((block) => block.block_id?.startsWith('row:'));
+    expect(element.options.map(({ value }) => value)).toEqual(['enter']);
+  });
+
   test('reads back a row whose name is too long for a block ID', () => {
     const ids = ['short', 'K'.repeat(250), `${'p'.repeat(100)}/${'K'.repeat(253)}`];
     const checklist = {

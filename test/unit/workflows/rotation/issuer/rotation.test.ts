@@ -729,3 +729,12 @@ describe('after a write outside the bot', () => {
     expect(records).toEqual(['chatelaine-old-v7-s3-key', 'chatelaine-old-v10-s3-key']);
   });
 });
+
+test.each([
+  ['', false],
+  ['--kind hex', true],
+])('a password’s format with "%s" is recorded as a person’s choice: %s', async (flags, isChosen) => {
+  const { run, harness } = open();
+  await run(`secret rotate ${wiki} db-password ${flags}`);
+  expect('chatelaine-chosen-recipes' in harness.vault.secrets.get(wiki)!.custom).toBe(isChosen);
+});

@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import { botCommand } from '../../src/core/cards/bot-command.ts';
-import { type Answer, type Inline, mentionActor, type Text } from '../../src/core/cards/card.ts';
+import { type CommandReply, type Inline, mentionActor, type Text } from '../../src/core/cards/card.ts';
 import { quoted } from '../../src/core/cards/message.ts';
 import type { SecretMetadata } from '../../src/core/ports/vault.ts';
 import type { ResultEntry } from '../../src/core/result/schema.ts';
@@ -30,7 +30,7 @@ declare module '../../src/core/cards/bot-command.ts' {
 declare module '../../src/interfaces/dispatcher/command.ts' {
   interface CommandParts {
     /** Like `unreadStatus`. */
-    unreadHistory(context: CommandContext, target: string, error: unknown): Promise<Answer>;
+    unreadHistory(context: CommandContext, target: string, error: unknown): Promise<CommandReply>;
   }
 }
 

@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import type { BotCommand } from '../../src/core/cards/bot-command.ts';
-import type { Answer } from '../../src/core/cards/card.ts';
+import type { CommandReply } from '../../src/core/cards/card.ts';
 import type { Certificate } from '../../src/core/ports/certificates.ts';
 import { defaultView } from '../../src/core/ports/fleet.ts';
 import { regenerateArgument } from '../../src/interfaces/dispatcher/arguments/regenerate.ts';
@@ -96,7 +96,7 @@ declare module '../../src/interfaces/dispatcher/command.ts' {
       context: CommandContext,
       certificate: Certificate,
       options: RenewalOptions,
-    ): Promise<Answer>;
+    ): Promise<CommandReply>;
   }
 }
 
@@ -131,7 +131,7 @@ export const rotate = defineCommand({
   // Skip the dispatcher's permission check for one mount, because planning checks the permission for each secret.
   spansMounts: true,
   viewFor: (fleet, { target }) => (isBatchTarget(target) ? defaultView(fleet) : undefined),
-  handler: (context, values): Promise<Answer> =>
+  handler: (context, values): Promise<CommandReply> =>
     rotateTarget(
       {
         ...context,

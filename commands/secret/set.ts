@@ -14,7 +14,7 @@ import { type SetByHandState, type SetState, setType } from '../../src/changes/o
 import { describeSubject } from '../../src/changes/write/state.ts';
 import { vaultLockKey } from '../../src/changes/write/vault-lock.ts';
 import type { Call } from '../../src/core/async/call.ts';
-import { type Answer, plainText } from '../../src/core/cards/card.ts';
+import { type CommandReply, plainText } from '../../src/core/cards/card.ts';
 import { renderShellCommand } from '../../src/core/cards/shell-command.ts';
 import { ChatelaineError } from '../../src/core/errors.ts';
 import { parseFutureExpiry } from '../../src/core/expiry-date.ts';
@@ -152,7 +152,7 @@ async function enterOnPage(
     state,
     requests,
   }: { readonly state: SetState; readonly requests: NonNullable<CommandContext['valueRequests']> },
-): Promise<Answer> {
+): Promise<CommandReply> {
   const { actor, replyTo, requestId, call, targetVault } = context;
   const fields = state.properties.map(({ name }) => name);
   const subject: ValueSubject = {
@@ -194,7 +194,7 @@ export async function byHand(
   state: SetState,
   more: Partial<Pick<SetByHandState, 'restores' | 'effects' | 'choices'>> = {},
   beforeStart?: (work: PlannedWork) => Promise<void>,
-): Promise<Answer> {
+): Promise<CommandReply> {
   const { vault, clock } = context;
   const planned = {
     ...state,

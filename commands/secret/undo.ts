@@ -15,7 +15,7 @@ import { endWaitOfHolder } from '../../src/changes/operations/restore/take-over.
 import { planSet, type SetContext } from '../../src/changes/operations/set/plan.ts';
 import type { SetState } from '../../src/changes/operations/set/state.ts';
 import { vaultLock } from '../../src/changes/write/vault-lock.ts';
-import { type Answer, formatMarkup } from '../../src/core/cards/card.ts';
+import { type CommandReply, formatMarkup } from '../../src/core/cards/card.ts';
 import { say, suggest } from '../../src/core/cards/message.ts';
 import { ChatelaineError } from '../../src/core/errors.ts';
 import { formatPlainName } from '../../src/core/names/locate.ts';
@@ -130,7 +130,7 @@ interface UndoRequest {
 
 type Planning = CommandContext & SetContext;
 
-async function startUndo(context: CommandContext, request: UndoRequest): Promise<Answer> {
+async function startUndo(context: CommandContext, request: UndoRequest): Promise<CommandReply> {
   const { target, version, overlap, path } = request;
   assertOwnLoginApplies(context, request);
   // An undo writes no key of a merged pull request.
@@ -151,7 +151,7 @@ async function startUndo(context: CommandContext, request: UndoRequest): Promise
   return restoreVersion(context, await planRestore(planning, secret, request, chosen), request);
 }
 
-function switchUserBack(context: Planning, secret: Secret, request: UndoRequest): Promise<Answer> {
+function switchUserBack(context: Planning, secret: Secret, request: UndoRequest): Promise<CommandReply> {
   const { version, from, ownLogin, reason, regenerate } = request;
   if ((version ?? from) !== undefined || ownLogin === true) throw pairHasNoVersionsError(secret.name);
   return startRotation(context, {
@@ -180,7 +180,7 @@ async function rotateAgain(
   secret: Secret,
   request: UndoRequest,
   chosen: ChosenRestore,
-): Promise<Answer> {
+): Promise<CommandReply> {
   const { name: target } = secret;
   const { issuers = [], effects, restores } = chosen;
   const keys = workerChosenKeys(chosen);
@@ -253,7 +253,7 @@ async function restoreVersion(
   context: CommandContext,
   state: RestoreState,
   request: UndoRequest,
-): Promise<Answer> {
+): Promise<CommandReply> {
   const { confirm, from } = request;
   const { target, path, before, restores, writer, effects, ...planned } = state;
   const lock = vaultLock(context.vault, path, `undoing the change to ${target}`);
@@ -301,7 +301,7 @@ async function cancelUndo(
   context: CommandContext,
   { target: typed, ...flags }: UndoRequest,
   requestId: string,
-): Promise<Answer> {
+): Promise<CommandReply> {
   const { name: target, target: reader } = context.secrets.identify(typed, 'set');
   // The rollback may know its secret with or without the cluster, for example if it started before a second cluster
   // was added. It only notices a cancellation under that name.

@@ -69,8 +69,8 @@ export type Parts = CommandRunner & {
   readonly connections: FleetConnections;
   readonly records: RecordStore;
   readonly freezes: Freezes;
-  /** Identifies this process as the holder of Leases. */
-  readonly holder: string;
+  /** Identifies this process as the owner of Leases. */
+  readonly owner: string;
   readonly requestStore: RequestStore | undefined;
   /** The handlers for values that users enter on the one-time page, by kind of request. */
   readonly valueHandlers: ReadonlyMap<string, ValueHandler>;
@@ -114,7 +114,7 @@ export async function assemble(
   const fleet = openFleet({ loaded, connections, gitHost: git?.gitHost });
   const home = fleet.viewOf(defaultView(fleet));
   const shared = { ...home, ...featureParts, freezes, clock, log, gitops };
-  const holder = `${hostname()}-${randomUUID().slice(0, 8)}`;
+  const owner = `${hostname()}-${randomUUID().slice(0, 8)}`;
   const pendingValues = new PendingValues();
   const { kinds, rollback } = operationKinds({
     pendingValues,
@@ -138,7 +138,7 @@ export async function assemble(
     surface: surfaceWithVaultCli(surface, connections.productOf),
     kinds,
     rollback,
-    holder,
+    owner,
     leaseSeconds: configuration.operations.leaseSeconds,
     takesOver: signer === 'bot',
     answer,
@@ -196,7 +196,7 @@ export async function assemble(
     kubernetes,
     records,
     freezes,
-    holder,
+    owner,
     requestStore,
     home,
     connections,

@@ -3,7 +3,7 @@
  * or `vault`), and if several Vaults are configured, the message names the Vault.
  */
 
-import type { Answer, Card } from '../core/cards/card.ts';
+import type { Card, CommandReply } from '../core/cards/card.ts';
 import { hasVaultCommand, type KnownProduct, renderShellCommandsInCard } from '../core/cards/commands.ts';
 import { vaultHint } from '../core/cards/shell-command.ts';
 import type { OperationSurface } from '../core/ports/surface.ts';
@@ -33,7 +33,7 @@ export function surfaceWithVaultCli(surface: OperationSurface, product: KnownPro
 
 export function dispatcherWithVaultCli(dispatcher: Dispatcher, product: KnownProduct): Dispatcher {
   const translate = (card: Card): Card => adaptCard(product, card);
-  const translateAnswer = (answer: Answer): Answer => ({
+  const translateAnswer = (answer: CommandReply): CommandReply => ({
     ...answer,
     ...(answer.card && { card: translate(answer.card) }),
     ...(answer.operationCard && { operationCard: translate(answer.operationCard) }),

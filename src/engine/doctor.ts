@@ -5,7 +5,7 @@ import { type DoctorCheck, type Finding, findingsFor, listSome } from '../core/p
 import type { Lease } from '../core/ports/leases.ts';
 import { journals } from './journal/entry.ts';
 import { type Operation, whyNotResumable } from './operation.ts';
-import { isOptionalRole, type RecordKind, type RecordStore } from './records/records.ts';
+import { isOptionalKind, type RecordKind, type RecordStore } from './records/records.ts';
 import type { RejectedRecord } from './records/rejected.ts';
 
 interface Problem extends Pick<RejectedRecord, 'lease' | 'reason'> {
@@ -14,7 +14,7 @@ interface Problem extends Pick<RejectedRecord, 'lease' | 'reason'> {
 
 /** A kind of record, with its type erased so that all kinds fit in one list. */
 export interface RecordCheck {
-  readonly role: string;
+  readonly name: string;
   /** See `RecordKind`. */
   readonly replacesUnsigned?: boolean | undefined;
   check(records: RecordStore, lease: Lease): Problem | undefined;
@@ -22,7 +22,7 @@ export interface RecordCheck {
 
 export function checkOf<T>(kind: RecordKind<T>): RecordCheck {
   return {
-    role: kind.role,
+    name: kind.name,
     replacesUnsigned: kind.replacesUnsigned,
     check: (records, lease) => records.read(kind, lease).rejected,
   };
@@ -34,7 +34,7 @@ export function checkOf<T>(kind: RecordKind<T>): RecordCheck {
  */
 export function checkOfJournals(operations: readonly Operation[] | undefined): RecordCheck {
   return {
-    role: journals.role,
+    name: journals.name,
     check(records, lease) {
       const { record, rejected } = records.read(journals, lease);
       if (record === undefined || record.phase === 'closed' || operations === undefined) return rejected;
@@ -54,9 +54,9 @@ export function createStoredRecordInspector(
   checks: readonly RecordCheck[],
 ): DoctorCheck {
   function problemOf(lease: Lease): Problem | undefined {
-    const known = checks.find(({ role }) => role === records.roleOf(lease));
+    const known = checks.find(({ name }) => name === records.kindOf(lease));
     if (known !== undefined) return known.check(records, lease);
-    const ifSigned = isOptionalRole(records.roleOf(lease)) ? 'ignored' : 'unreadable';
+    const ifSigned = isOptionalKind(records.kindOf(lease)) ? 'ignored' : 'unreadable';
     const problem = records.isSigned(lease) ? ifSigned : 'unsigned';
     return { lease, problem, reason: 'contains a record type that this release doesn’t support' };
   }

@@ -85,9 +85,9 @@ export function effectsOf({ writes, syncs, restarts, more = [] }: GatedChange): 
 }
 
 /** The IDs of the findings that a person has confirmed, or that a script was warned of. */
-export const Answers = z.array(z.string().max(12)).readonly();
+export const ConfirmedFindings = z.array(z.string().max(12)).readonly();
 
-export type Answers = z.infer<typeof Answers>;
+export type ConfirmedFindings = z.infer<typeof ConfirmedFindings>;
 
 /** It covers what was found, so an answer is no use for another finding of the same kind. */
 export function findingId(code: string, subject: string): string {

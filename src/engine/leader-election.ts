@@ -11,7 +11,7 @@ export interface LeadershipOptions {
   readonly clock: Clock;
   readonly log: Log;
   /** Identifies this process. No later process uses the same value. */
-  readonly holder: string;
+  readonly owner: string;
   readonly durationSeconds: number;
   /** How long the API server may be unavailable before followers start monitoring too. */
   readonly graceMs: number;
@@ -72,7 +72,7 @@ export class Leadership {
     }
   }
 
-  /** Acquires the Lease, renews it, or follows its holder. Returns whether the API server answered. Never throws. */
+  /** Acquires the Lease, renews it, or follows its owner. Returns whether the API server answered. Never throws. */
   async campaign(signal: AbortSignal): Promise<boolean> {
     try {
       await within({ signal, requestId: 'leader' }, this.#durationMs() / 3, 'electing a leader', (call) =>
@@ -97,7 +97,7 @@ export class Leadership {
     this.#wasLastLeader = false;
     if (lease === undefined) return;
     await within({ signal, requestId: 'leader' }, 2_000, 'handing over', (call) =>
-      this.#options.leases.replace({ ...lease, holder: '' }, call),
+      this.#options.leases.replace({ ...lease, owner: '' }, call),
     ).catch(() => undefined);
   }
 
@@ -117,14 +117,14 @@ export class Leadership {
   }
 
   async #takeOrFollow(call: Call): Promise<void> {
-    const { leases, holder, clock } = this.#options;
+    const { leases, owner, clock } = this.#options;
     const at = clock.monotonic();
     const current = await leases.get(leaseName, call);
     if (current === undefined) {
       this.#setLease(await leases.create(this.#newLease(0), call), at);
-    } else if (current.holder === holder) {
+    } else if (current.owner === owner) {
       await this.#write(current, current.transitions, call);
-    } else if (current.holder === '' || this.#unchangedMs(current) >= this.#durationOf(current)) {
+    } else if (current.owner === '' || this.#unchangedMs(current) >= this.#durationOf(current)) {
       await this.#write(current, current.transitions + 1, call);
     } else {
       this.#wasLastLeader = false;
@@ -170,12 +170,12 @@ export class Leadership {
   }
 
   #newLease(transitions: number): NewLease {
-    const { holder, durationSeconds, clock } = this.#options;
+    const { owner, durationSeconds, clock } = this.#options;
     return {
       name: leaseName,
       labels: { 'chatelaine.dev/role': 'leader' },
       annotations: {},
-      holder,
+      owner,
       durationSeconds,
       renewTime: new Date(clock.now()).toISOString().replace('Z', '000Z'),
       transitions,

@@ -19,22 +19,22 @@ export interface LockOptions {
 /** The Leases of the locks that an operation acquired, by lock key. They can be released without reading them. */
 export type AcquiredLocks = Map<string, Lease>;
 
-interface Holder {
+interface LockOwner {
   readonly id: string;
   readonly entry: JournalEntry;
   readonly acquired: AcquiredLocks;
 }
 
-/** Acquires all locks of an operation, or throws already-at-work (naming the holder) and keeps none. Safe to repeat. */
-export async function acquireLocks(options: LockOptions, holder: Holder, call: Call): Promise<void> {
+/** Acquires all locks of an operation, or throws already-at-work (naming the owner) and keeps none. Safe to repeat. */
+export async function acquireLocks(options: LockOptions, owner: LockOwner, call: Call): Promise<void> {
   try {
-    for (const lock of holder.entry.locks)
-      holder.acquired.set(lock.key, await acquireLock(options, lock, holder, call));
+    for (const lock of owner.entry.locks)
+      owner.acquired.set(lock.key, await acquireLock(options, lock, owner, call));
   } catch (error) {
     // Release the locks only if another operation holds one of them. Other errors are retried, and an operation that
     // was taken over halfway must keep its locks in the meantime.
     if (isKnownError(error, 'already-at-work'))
-      await releaseLocks(options, holder, call).catch(() => undefined);
+      await releaseLocks(options, owner, call).catch(() => undefined);
     throw error;
   }
 }
@@ -45,19 +45,19 @@ interface Lock {
 }
 
 /*
- * Each secret is locked with a Lease. The holder is an operation, not a pod, so a pod that takes over the operation
+ * Each secret is locked with a Lease. The owner is an operation, not a pod, so a pod that takes over the operation
  * already has the lock. The lock therefore needs no renewal, and counts as free once the operation's journal has
  * ended or is gone.
  */
 
 export const lockRole = 'lock';
 
-async function acquireLock(options: LockOptions, lock: Lock, holder: Holder, call: Call): Promise<Lease> {
+async function acquireLock(options: LockOptions, lock: Lock, owner: LockOwner, call: Call): Promise<Lease> {
   const wanted = {
     name: lockName(lock.key),
     labels: labelsFor(lockRole),
     annotations: {},
-    holder: holder.id,
+    owner: owner.id,
     durationSeconds: 3600,
     renewTime: options.records.timestamp(),
     transitions: 0,
@@ -70,7 +70,7 @@ async function acquireLock(options: LockOptions, lock: Lock, holder: Holder, cal
     }
     const current = await options.records.leases.get(wanted.name, call);
     if (current === undefined) continue;
-    if (current.holder === holder.id) return current;
+    if (current.owner === owner.id) return current;
     await assertFree(options, lock, current, call);
     try {
       return await options.records.leases.replace(
@@ -102,7 +102,7 @@ async function assertFree(
   current: Lease,
   call: Call,
 ): Promise<void> {
-  const journal = await records.leases.get(journalName(current.holder), call);
+  const journal = await records.leases.get(journalName(current.owner), call);
   if (journal === undefined) return;
   const read = records.read(journals, journal);
   if (read.record?.phase === 'working') throw lockedError(lock, read.record, staleHolderHint(journal, clock));
@@ -157,8 +157,8 @@ export async function findLockHolder(
   call: Call,
 ): Promise<string | undefined> {
   const lock = await records.leases.get(lockName(key), call);
-  const journal = lock && (await records.leases.get(journalName(lock.holder), call));
-  return journal && records.read(journals, journal).record?.phase === 'working' ? lock?.holder : undefined;
+  const journal = lock && (await records.leases.get(journalName(lock.owner), call));
+  return journal && records.read(journals, journal).record?.phase === 'working' ? lock?.owner : undefined;
 }
 
 /** Returns those of the keys that a running operation has locked, with one request. Throws Kubernetes errors. */
@@ -170,7 +170,7 @@ export async function findLockedKeys(
   const leases = new Map((await records.listActive(call)).map((lease) => [lease.name, lease]));
   const isLocked = (key: string): boolean => {
     const lock = leases.get(lockName(key));
-    const journal = lock && leases.get(journalName(lock.holder));
+    const journal = lock && leases.get(journalName(lock.owner));
     return journal !== undefined && records.read(journals, journal).record?.phase === 'working';
   };
   return new Set(keys.filter(isLocked));
@@ -179,7 +179,7 @@ export async function findLockedKeys(
 /** Releases the locks that this operation holds, and no others. Safe to repeat. */
 export async function releaseLocks(
   { records: { leases } }: LockOptions,
-  { id, entry, acquired }: Holder,
+  { id, entry, acquired }: LockOwner,
   call: Call,
 ): Promise<void> {
   for (const { key } of entry.locks) {
@@ -187,7 +187,7 @@ export async function releaseLocks(
     acquired.delete(key);
     if (known !== undefined && (await removeIfUnchanged(leases, known, call))) continue;
     const current = await leases.get(lockName(key), call);
-    if (current?.holder === id) await removeIfUnchanged(leases, current, call);
+    if (current?.owner === id) await removeIfUnchanged(leases, current, call);
   }
 }
 

@@ -23,7 +23,7 @@ import type { Vault } from '../core/ports/vault.ts';
 import type { Workloads } from '../core/ports/workloads.ts';
 import type { AddNote, StoredNote } from '../core/request-notes.ts';
 import type { ResultFacts } from '../core/result/schema.ts';
-import type { Answers, GatedChange } from './gate.ts';
+import type { ConfirmedFindings, GatedChange } from './gate.ts';
 import type { JournalEntry, JournalState } from './journal/entry.ts';
 import type { Touched } from './permissions/freeze-scope.ts';
 import type { Permissions } from './permissions/permissions.ts';
@@ -215,7 +215,7 @@ export interface StepContext<State> extends Context {
   readonly passGate: StepGate;
   /** Returns `passGate` for a child's change, or for a deletion. */
   gateFor(change: () => GatedChange): StepGate;
-  readonly answers: Answers;
+  readonly answers: ConfirmedFindings;
   /** Returns ports whose freeze check covers `touches` instead of everything that the operation changes. */
   portsFor(touches: () => Touched, view?: ViewName): Ports;
   /** Changes the state and shows it, without saving it. Use it for progress that can be read again after a crash. */
@@ -311,7 +311,7 @@ export interface StartRequest {
   readonly locks: readonly Lock[];
   /** Shown on every card of the operation. */
   readonly notes?: readonly StoredNote[];
-  readonly answers?: Answers | undefined;
+  readonly answers?: ConfirmedFindings | undefined;
   /** Receives the final state, if the operation ends in this process. */
   readonly onFinalState?: (final: FinalState) => void;
 }
@@ -378,7 +378,7 @@ export interface Operations {
   ): Promise<StoredRequest | undefined>;
   /**
    * Runs an operation to its end, and shows its card at `replyTo`. Resolves with the final card, or with undefined if
-   * another pod already has this request. Throws already-at-work (naming the holder and start time) if another
+   * another pod already has this request. Throws already-at-work (naming the owner and start time) if another
    * operation holds one of the locks. Nothing was changed in that case.
    */
   start(request: StartRequest): Promise<Card | undefined>;
@@ -412,7 +412,7 @@ export type StepGate = (options?: { readonly ignoresVersions?: boolean }) => Pro
 export interface PassedPlan {
   readonly permit: Permit;
   /** Work that starts later has to keep them. */
-  readonly answers: Answers;
+  readonly answers: ConfirmedFindings;
 }
 
 /** workflows/gate implements this. */
@@ -502,7 +502,7 @@ export interface FreezeCheck {
   /** Starts reading the freezes, so that the next `pass` is faster. Reuses a read that is newer than `reuseMs`. */
   prefetch(reuseMs?: number): void;
   /** Wraps the ports so that every change first calls `pass`, which throws if a freeze stops the operation. */
-  guard(ports: Ports): Ports;
+  restrict(ports: Ports): Ports;
 }
 
 /**
@@ -532,5 +532,5 @@ export type CreateDataCheck = (
 export const noFreezeCheck: FreezeCheck = {
   pass: async () => undefined,
   prefetch: () => undefined,
-  guard: (ports) => ports,
+  restrict: (ports) => ports,
 };

@@ -26,7 +26,7 @@ import { toStoredError } from './stored-error.ts';
 
 export interface OperationsOptions extends RunOptions {
   /** Identifies this process. No later process uses the same value. */
-  readonly holder: string;
+  readonly owner: string;
   /** A pod that doesn't renew its lease for this long counts as gone. */
   readonly leaseSeconds: number;
   /** Answers a request whose pod is gone. */
@@ -47,7 +47,7 @@ export function createOperations(options: OperationsOptions): RunningOperations 
   const journalOptions: JournalOptions = {
     records: options.records,
     clock: options.clock,
-    holder: options.holder,
+    owner: options.owner,
     durationSeconds: options.leaseSeconds,
   };
 
@@ -239,9 +239,9 @@ export function createOperations(options: OperationsOptions): RunningOperations 
   async function lock(journal: Journal, entry: JournalEntry, call: Call): Promise<void> {
     journal.startRenewing(call);
     const held = { ...call, signal: AbortSignal.any([call.signal, journal.signal]) };
-    const holder = { id: journal.id, entry, acquired: journal.acquired };
+    const owner = { id: journal.id, entry, acquired: journal.acquired };
     try {
-      await retryWhileUnavailable(options.clock, held, () => acquireLocks(options, holder, held), {
+      await retryWhileUnavailable(options.clock, held, () => acquireLocks(options, owner, held), {
         timeoutMs: startTimeoutMs,
       });
     } catch (error) {

@@ -66,7 +66,7 @@ export class Resumer {
     const { records, clock } = this.#options;
     const isFull = clock.monotonic() >= this.#nextFullList;
     const all = await (isFull ? records.listAll(call) : records.listActive(call));
-    const leases = all.filter((lease) => records.roleOf(lease) === journals.role);
+    const leases = all.filter((lease) => records.kindOf(lease) === journals.name);
     await this.#removeStaleLocks(all, call);
     if (isFull) {
       this.#nextFullList = clock.monotonic() + fullListMs;
@@ -99,8 +99,8 @@ export class Resumer {
   async #removeStaleLocks(all: readonly Lease[], call: Call): Promise<void> {
     const { records } = this.#options;
     const byName = new Map(all.map((lease) => [lease.name, lease]));
-    for (const lock of all.filter((lease) => records.roleOf(lease) === lockRole)) {
-      const name = journalName(lock.holder);
+    for (const lock of all.filter((lease) => records.kindOf(lease) === lockRole)) {
+      const name = journalName(lock.owner);
       // If the journal isn't in the list, fetch it by name. The list omits journals with the "closed" label, and
       // anyone who can write Leases could add that label to an open one.
       const journal = byName.get(name) ?? (await records.leases.get(name, call));
@@ -128,7 +128,7 @@ export class Resumer {
     // Use this pod's own setting if the Lease's duration is 0. Threat: that duration would let this pod take the
     // journal from a healthy one.
     const seconds = lease.durationSeconds > 0 ? lease.durationSeconds : this.#options.durationSeconds;
-    const isAbandoned = lease.holder === '' || unchangedMs >= seconds * 1000;
+    const isAbandoned = lease.owner === '' || unchangedMs >= seconds * 1000;
     if (!isAbandoned || this.#takenOver.has(lease.name)) return;
     await this.#takeOver(lease, call);
   }

@@ -129,7 +129,7 @@ class OperationRun {
    */
   #view: View;
   /** The same view without the freeze check. */
-  #unguardedView: View;
+  #unrestrictedView: View;
   /** The saved state, plus progress that is only shown. */
   #state: State;
   /** Whether a newer release has added fields to the stored state. */
@@ -155,7 +155,7 @@ class OperationRun {
     this.#state = parseStored(operation.state, state);
     this.#hasUnknownFields = hasUnknownFields(operation.state, state);
     this.#view = options;
-    this.#unguardedView = options;
+    this.#unrestrictedView = options;
     this.message = new RunMessage(options, operation, journal, {
       call: this.#call,
       shutdownCall: this.#shutdownCall,
@@ -174,18 +174,18 @@ class OperationRun {
     const view = openStoredView(this.#options.fleet, name, () =>
       touches === 'no secret' ? [] : touches(this.#state),
     );
-    this.#unguardedView = view;
+    this.#unrestrictedView = view;
     this.#freezeCheck =
       touches === 'no secret' ? noFreezeCheck : this.#createFreezeCheck(() => touches(this.#state));
     this.#view = {
-      ...portsOf(this.#freezeCheck.guard(view)),
+      ...portsOf(this.#freezeCheck.restrict(view)),
       permissions: view.permissions,
       view: view.view,
       fleet: view.fleet,
     };
   }
 
-  #createFreezeCheck(touches: () => Touched, view = this.#unguardedView): FreezeCheck {
+  #createFreezeCheck(touches: () => Touched, view = this.#unrestrictedView): FreezeCheck {
     const { vault } = view.view;
     if (!this.#dataChecks.has(vault) && this.#operation.ignoresLostData !== true)
       this.#dataChecks.set(vault, this.#options.createDataCheck?.(view, this.#journal.entry));
@@ -473,8 +473,8 @@ class OperationRun {
         return this.#passGate(options);
       },
       portsFor: (touches, name) => {
-        const view = name === undefined ? this.#unguardedView : this.#options.fleet.viewOf(name);
-        return portsOf(this.#createFreezeCheck(touches, view).guard(view));
+        const view = name === undefined ? this.#unrestrictedView : this.#options.fleet.viewOf(name);
+        return portsOf(this.#createFreezeCheck(touches, view).restrict(view));
       },
       update: (change) => {
         this.#state = { ...this.#state, ...change };

@@ -8,7 +8,7 @@ import type { Clock } from '../core/clock.ts';
 import { isKnownError } from '../core/errors.ts';
 import type { Lease, Leases, NewLease, ShortLock } from '../core/ports/leases.ts';
 
-/** The holder's requests are aborted this long after it asked for the lock. */
+/** The owner's requests are aborted this long after it asked for the lock. */
 const holdMs = 10_000;
 
 /** A Lease that hasn't changed for this long was left by a process that died. */
@@ -25,7 +25,7 @@ export function shortLock(leases: Leases, clock: Clock): ShortLock {
       name: `metadata-${createHash('sha256').update(key).digest('hex').slice(0, 32)}`,
       labels: {},
       annotations: {},
-      holder: randomUUID(),
+      owner: randomUUID(),
       durationSeconds: takeoverMs / 1000,
       renewTime: new Date(clock.now()).toISOString().replace('Z', '000Z'),
       transitions: 0,
@@ -61,7 +61,7 @@ function acquirer(
     if (seen?.resourceVersion !== current.resourceVersion)
       seen = { resourceVersion: current.resourceVersion, at: clock.monotonic() };
     // The Lease is this caller's own if the answer to its request was lost.
-    if (current.holder !== wanted.holder && clock.monotonic() - seen.at < takeoverMs) return undefined;
+    if (current.owner !== wanted.owner && clock.monotonic() - seen.at < takeoverMs) return undefined;
     const transitions = current.transitions + 1;
     return leases.replace({ ...current, ...wanted, transitions }, call).catch(ignoreConflict);
   };

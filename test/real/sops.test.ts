@@ -4,7 +4,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { encryptDocument } from '../../src/adapters/clients/sops/encrypt-document.ts';
 import { chooseRule } from '../../src/adapters/clients/sops/rules.ts';
 import { createEncrypter } from '../../src/adapters/clients/sops/write-secret.ts';
 import { systemClock } from '../../src/core/clock.ts';
@@ -12,6 +11,7 @@ import { KeyName, Namespace, ResourceName } from '../../src/core/names/names.ts'
 import { SecretValue } from '../../src/core/secret-value.ts';
 import { findLeaks } from '../scenarios/bot/find-leaks.ts';
 import { isFullRun } from '../support/sample.ts';
+import { encryptDocument } from '../support/sops-document.ts';
 import { casesOf, selections } from '../unit/adapters/clients/sops/arbitrary-document.ts';
 import { byValue, readPlain } from '../unit/adapters/clients/sops/compare-documents.ts';
 import { makeKey, makeRule } from '../unit/adapters/clients/sops/make-rule.ts';

@@ -4,12 +4,12 @@ import type { Card } from '../../src/core/cards/card.ts';
 import { type Actor, KeyName, VaultPath } from '../../src/core/names/names.ts';
 import type { Issuers } from '../../src/core/ports/issuers.ts';
 import type {
-  LoginAnswer,
   LoginCheck,
   LoginChecks,
   LoginOutcome,
   LoginRequest,
   LoginResult,
+  LoginStatus,
 } from '../../src/core/ports/login-checks.ts';
 import { SecretValue } from '../../src/core/secret-value.ts';
 import type { FakeVault } from './fake-vault.ts';
@@ -31,10 +31,10 @@ export class FakeLogins implements LoginChecks {
   /** The values that the server accepts. */
   valid = new Set<string | undefined>([canary]);
   /** Replaces the server's next answers. */
-  readonly nextAnswers: LoginAnswer[] = [];
+  readonly nextAnswers: LoginStatus[] = [];
   acceptsAnything = false;
   /** The answer to each login, in order. */
-  readonly answers: LoginAnswer[] = [];
+  readonly answers: LoginStatus[] = [];
   readonly jobs = new Map<string, LoginOutcome>();
   vault!: FakeVault;
 
@@ -70,7 +70,7 @@ export class FakeLogins implements LoginChecks {
     return [{ path, key, answer: isControlled ? answer : 'accepts-anything', old }];
   }
 
-  logIn(path: string, key: string, version: number | 'made-up' | undefined): LoginAnswer {
+  logIn(path: string, key: string, version: number | 'made-up' | undefined): LoginStatus {
     const stored = version === 'made-up' ? undefined : this.vault.store.read(path, version);
     if (version !== 'made-up' && (stored?.data === undefined || stored.deleted)) return 'no-value';
     const isValid = this.acceptsAnything || this.valid.has(String(stored?.data?.[key]));

@@ -9,7 +9,7 @@ import type { OwnLoginRestore } from '../../src/changes/operations/restore/write
 import { handleSetValues } from '../../src/changes/operations/set/set.ts';
 import { PendingValues } from '../../src/changes/write/pending-values.ts';
 import type { BotCommand } from '../../src/core/cards/bot-command.ts';
-import type { Answer, Card } from '../../src/core/cards/card.ts';
+import type { Card, CommandReply } from '../../src/core/cards/card.ts';
 import type { Log, LogFields } from '../../src/core/log.ts';
 import type { Actor, RoleName } from '../../src/core/names/names.ts';
 import type { DoctorCheck } from '../../src/core/ports/doctor.ts';
@@ -130,7 +130,11 @@ export interface Harness {
   read(line: string, actor?: Actor): ParseResult;
   /** Parses and runs a command line. Returns the error card if the line can't be parsed. */
   ask(line: string | BotCommand, actor?: Actor): Promise<Card>;
-  run(parsed: ParseResult & { readonly kind: 'ready' }, actor?: Actor, deliveryId?: string): Promise<Answer>;
+  run(
+    parsed: ParseResult & { readonly kind: 'ready' },
+    actor?: Actor,
+    deliveryId?: string,
+  ): Promise<CommandReply>;
 }
 
 export function openHarness(
@@ -222,7 +226,7 @@ export function openHarness(
           ownLogin: options.ownLogin,
           rollback,
         })),
-    holder: over === undefined ? 'test' : 'other',
+    owner: over === undefined ? 'test' : 'other',
     leaseSeconds: (options.leaseSeconds ?? 15) * haste,
     takesOver: options.watches ?? over !== undefined,
   });

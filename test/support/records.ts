@@ -43,7 +43,7 @@ export function contentOf({ annotations }: Lease): Record<string, unknown> {
 export function putSigned(leases: FakeLeases, name: string, role: string, value: unknown): Lease {
   const time = '2026-01-01T00:00:00.000000Z';
   const identity = { name, uid: leases.nextRevision(), resourceVersion: leases.nextRevision() };
-  const spec = { holder: '', durationSeconds: 1, renewTime: time, transitions: 0 };
+  const spec = { owner: '', durationSeconds: 1, renewTime: time, transitions: 0 };
   const lease = signed({ ...identity, ...spec, labels: {}, annotations: {}, createdAt: time }, role, value);
   leases.stored.set(name, lease);
   return lease;

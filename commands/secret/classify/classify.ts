@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import { botCommand } from '../../../src/core/cards/bot-command.ts';
-import type { Answer, Text } from '../../../src/core/cards/card.ts';
+import type { CommandReply, Text } from '../../../src/core/cards/card.ts';
 import { commandExample } from '../../../src/core/cards/message.ts';
 import { ChatelaineError, isKnownError } from '../../../src/core/errors.ts';
 import { quote } from '../../../src/core/sanitize.ts';
@@ -58,7 +58,7 @@ const schema = z.object({
     .default([])
     .meta({
       title: 'Answers',
-      description: `Answer for one key, in the form PATH/KEY=LOCATION. Locations are ${locations.join(', ')}`,
+      description: `CommandReply for one key, in the form PATH/KEY=LOCATION. Locations are ${locations.join(', ')}`,
       isAskedLater: true,
     }),
 });
@@ -135,7 +135,7 @@ export const classify = defineCommand({
   },
 });
 
-async function answerViewer(target: string, scope: Scope): Promise<Answer> {
+async function answerViewer(target: string, scope: Scope): Promise<CommandReply> {
   const keys = (await judgeKeysIn(scope)).map(overviewByName);
   const card = overviewCard(target, keys, [
     ...gapsIn(scope),
@@ -170,7 +170,11 @@ function matchAnswers(scope: Scope, typed: readonly string[]): readonly Answered
   });
 }
 
-async function saveAnswers(target: string, scope: Scope, answers: readonly AnsweredKey[]): Promise<Answer> {
+async function saveAnswers(
+  target: string,
+  scope: Scope,
+  answers: readonly AnsweredKey[],
+): Promise<CommandReply> {
   const byPath = Map.groupBy(answers, ({ item }) => item);
   const conflicts = new Set<AnsweredKey>();
   const failures = await tryEach([...byPath.keys()], async (item) => {

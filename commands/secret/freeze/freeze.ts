@@ -1,7 +1,7 @@
 /** `secret freeze`: blocks the bot's writes in a scope. */
 
 import { z } from 'zod';
-import type { Answer } from '../../../src/core/cards/card.ts';
+import type { CommandReply } from '../../../src/core/cards/card.ts';
 import { commandExample } from '../../../src/core/cards/message.ts';
 import { parseDuration } from '../../../src/core/time.ts';
 import type { Parsed } from '../../../src/core/typed-time.ts';
@@ -99,7 +99,7 @@ async function reportFreeze(
   context: CommandContext,
   created: Freeze,
   covered: string | undefined,
-): Promise<Answer> {
+): Promise<CommandReply> {
   const { scope } = created;
   const card = frozenCard(context, created, covered);
   if (covered === undefined && scope !== everything)

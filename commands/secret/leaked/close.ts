@@ -1,7 +1,7 @@
 /** Takes leaks off the to-do list because a person confirms that they are dealt with. */
 
 import { botCommand } from '../../../src/core/cards/bot-command.ts';
-import type { Answer } from '../../../src/core/cards/card.ts';
+import type { CommandReply } from '../../../src/core/cards/card.ts';
 import { ChatelaineError } from '../../../src/core/errors.ts';
 import { count, listInProse } from '../../../src/core/text.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
@@ -39,7 +39,7 @@ const maxListed = 25;
 export async function closeLeaks(
   context: CommandContext,
   { way, scopes, keys, confirm }: CloseRequest,
-): Promise<Answer> {
+): Promise<CommandReply> {
   const { find, nothing, question, caution, label, done } = ways[way];
   const leaks = await find(context, { scopes, keys });
   if (leaks.length === 0)

@@ -1,6 +1,6 @@
 /** Previews a leak. Once the user has confirmed, records it and starts the rotations. */
 
-import type { Answer } from '../../../src/core/cards/card.ts';
+import type { CommandReply } from '../../../src/core/cards/card.ts';
 import { start } from '../../../src/engine/start.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
 import { stepsOfWork } from '../../../src/interfaces/dispatcher/plan/steps.ts';
@@ -19,7 +19,7 @@ import { findSources, noteSource, reportAtSources } from './sources.ts';
 export async function reportLeak(
   context: CommandContext,
   { confirm = false, ...request }: Omit<BatchRequest, 'isLeak'> & { readonly confirm?: boolean | undefined },
-): Promise<Answer> {
+): Promise<CommandReply> {
   const { plan, before, outline } = await planTypedBatch(context, { ...request, isLeak: true });
   const { state } = plan;
   const planned = { kind: batchType.kind, state, ...outline };

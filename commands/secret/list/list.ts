@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import { botCommand } from '../../../src/core/cards/bot-command.ts';
-import type { Action, Answer } from '../../../src/core/cards/card.ts';
+import type { Action, CommandReply } from '../../../src/core/cards/card.ts';
 import { ChatelaineError } from '../../../src/core/errors.ts';
 import { secretTargets } from '../../../src/interfaces/dispatcher/arguments/schemas.ts';
 import { commandPart, defineCommand, type WiredTo } from '../../../src/interfaces/dispatcher/command.ts';
@@ -63,7 +63,7 @@ declare module '../../../src/core/cards/bot-command.ts' {
 
 declare module '../../../src/interfaces/dispatcher/command.ts' {
   interface CommandParts {
-    listUnread(context: CommandContext, filter?: string): Promise<Answer>;
+    listUnread(context: CommandContext, filter?: string): Promise<CommandReply>;
   }
 }
 
@@ -89,7 +89,7 @@ export const list = defineCommand({
   spansMounts: true,
   args: schema satisfies WiredTo<typeof schema, ListRequest, 'unread'>,
   positional: ['namespace'],
-  async handler(context, { unread, ...request }): Promise<Answer> {
+  async handler(context, { unread, ...request }): Promise<CommandReply> {
     if (unread) return commandPart(context, 'listUnread')(context, onlyName(request));
     const listing = await readListing(context, request);
     const { cluster, health, coverage, shown } = listing;

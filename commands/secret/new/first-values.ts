@@ -1,7 +1,7 @@
 /** `secret new NAME` without keys: provides the values that an ExternalSecret in the cluster is waiting for. */
 
 import { z } from 'zod';
-import type { Answer } from '../../../src/core/cards/card.ts';
+import type { CommandReply } from '../../../src/core/cards/card.ts';
 import { ChatelaineError } from '../../../src/core/errors.ts';
 import { KeyName, ResourceName, VaultPath } from '../../../src/core/names/names.ts';
 import type { RawArguments } from '../../../src/interfaces/dispatcher/arguments/raw.ts';
@@ -102,7 +102,7 @@ export type FirstValueArguments = z.infer<typeof schema>;
 
 declare module '../../../src/interfaces/dispatcher/command.ts' {
   interface CommandParts {
-    provideFirstValues(context: CommandContext, args: FirstValueArguments): Promise<Answer>;
+    provideFirstValues(context: CommandContext, args: FirstValueArguments): Promise<CommandReply>;
     readonly firstValuesForm: NonNullable<Command['prepareForm']>;
   }
 }

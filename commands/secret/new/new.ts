@@ -1,7 +1,7 @@
 /** `secret new`: opens a pull request that creates a secret, or adds keys to an existing one. */
 
 import { z } from 'zod';
-import type { Answer } from '../../../src/core/cards/card.ts';
+import type { CommandReply } from '../../../src/core/cards/card.ts';
 import { KeyName, ResourceName, VaultPath } from '../../../src/core/names/names.ts';
 import { ManifestDirectory } from '../../../src/core/names/path-templates.ts';
 import type { RawArguments } from '../../../src/interfaces/dispatcher/arguments/raw.ts';
@@ -201,7 +201,7 @@ declare module '../../../src/core/cards/bot-command.ts' {
 
 declare module '../../../src/interfaces/dispatcher/command.ts' {
   interface CommandParts {
-    proposeSecret(context: CommandContext, args: NewArguments): Promise<Answer>;
+    proposeSecret(context: CommandContext, args: NewArguments): Promise<CommandReply>;
   }
 }
 

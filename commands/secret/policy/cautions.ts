@@ -8,8 +8,10 @@ import { describeKeyReason } from '../../../src/keys/answer/reason.ts';
 
 /** The schedule skips a key with a stronger objection, and an undo pauses it. */
 export function cautionSteps({ key, target, objections, isKeptByClients }: KeyAnswer): readonly PlanStep[] {
-  const cautions = objections.flatMap(({ stops, guard, caution }) =>
-    caution && stops === 'nothing' && guard !== 'broke-app' ? describeKeyReason({ key, ...caution }) : [],
+  const cautions = objections.flatMap(({ stops, protection, caution }) =>
+    caution && stops === 'nothing' && protection !== 'broke-app'
+      ? describeKeyReason({ key, ...caution })
+      : [],
   );
   return [...cautions, ...(isKeptByClients ? [describeClients(key, target)] : [])].map((message) => ({
     action: 'note',

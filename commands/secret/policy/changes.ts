@@ -2,7 +2,7 @@
 
 import { findConfirmableClusters } from '../../../src/changes/delivery/plan/cluster-databases.ts';
 import type { BotCommand } from '../../../src/core/cards/bot-command.ts';
-import type { Answer, Card } from '../../../src/core/cards/card.ts';
+import type { Card, CommandReply } from '../../../src/core/cards/card.ts';
 import { say, suggest } from '../../../src/core/cards/message.ts';
 import { ChatelaineError } from '../../../src/core/errors.ts';
 import { resolveExpiry } from '../../../src/core/expiry-date.ts';
@@ -118,7 +118,7 @@ export async function saveRolePolicy(
   { name, target: { namespace } }: Secret,
   roles: readonly StaticRole[],
   { location, every = 'never', auto = false, expires, renewUrl }: Policy,
-): Promise<Answer> {
+): Promise<CommandReply> {
   const { permissions, actor, rotations, call } = context;
   const [flag] = Object.keys(planSettings({ location, expires, 'renew-url': renewUrl }));
   if (flag !== undefined) {

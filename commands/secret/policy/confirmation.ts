@@ -59,7 +59,7 @@ export function planConfirmation(context: Context, request: Request): Confirmati
   const hashes = findHashKeys(context, path, answered);
   const isPassword = (key: KeyName): boolean => passwords.some((each) => each.key === key);
   const cautioned = answersAt(context, request, answered).flatMap(({ key, objections }) =>
-    objections.some(({ guard }) => ['table', 'file', 'beside-hash'].includes(guard)) ? key : [],
+    objections.some(({ protection }) => ['table', 'file', 'beside-hash'].includes(protection)) ? key : [],
   );
   const hasOwnQuestion = (key: KeyName): boolean =>
     hashes.includes(key) || isPassword(key) || cautioned.includes(key);

@@ -1,7 +1,7 @@
 /** Sets one rotation interval for all the keys and roles that a pattern selects. */
 
 import { mapConcurrently } from '../../../src/core/async/map-concurrently.ts';
-import type { Answer } from '../../../src/core/cards/card.ts';
+import type { CommandReply } from '../../../src/core/cards/card.ts';
 import type { KeyName } from '../../../src/core/names/names.ts';
 import { type PlanStep, planSettings } from '../../../src/core/plan.ts';
 import type { MetadataPatch, SecretMetadata } from '../../../src/core/ports/vault.ts';
@@ -31,7 +31,10 @@ import {
  * Each key gets a policy of its own. A policy for the whole path would count the rotation of one key for all the
  * others.
  */
-export async function changeManySecrets(context: CommandContext, request: PolicyRequest): Promise<Answer> {
+export async function changeManySecrets(
+  context: CommandContext,
+  request: PolicyRequest,
+): Promise<CommandReply> {
   const { target, every = 'never', auto = false } = request;
   const days = parseDays(every);
   const scope = await readScope(context, target, { maxAgeMs: 0 });

@@ -6,7 +6,7 @@ import { formatWorkload } from '../../../src/changes/delivery/state.ts';
 import { recipientsOfKeys } from '../../../src/changes/holders/recipients.ts';
 import { followsAnswer, mayRereadFile, mountsValue } from '../../../src/changes/reading/reading.ts';
 import { botCommand } from '../../../src/core/cards/bot-command.ts';
-import type { Answer, Card } from '../../../src/core/cards/card.ts';
+import type { Card, CommandReply } from '../../../src/core/cards/card.ts';
 import { commandExample } from '../../../src/core/cards/message.ts';
 import { ChatelaineError } from '../../../src/core/errors.ts';
 import { formatPlainName, isOutsideRequest } from '../../../src/core/names/locate.ts';
@@ -27,7 +27,10 @@ export interface RereadsRequest extends AnswerTarget {
   readonly workload?: string | undefined;
 }
 
-export async function changeMountAnswer(context: CommandContext, request: RereadsRequest): Promise<Answer> {
+export async function changeMountAnswer(
+  context: CommandContext,
+  request: RereadsRequest,
+): Promise<CommandReply> {
   const { vault, call, view } = context;
   const { rereads } = request;
   const { secret, path } = await findAnsweredPath(context, request, 'rereads');

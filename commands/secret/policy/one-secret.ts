@@ -1,6 +1,6 @@
 /** Changes the policy of one secret, in a single write. */
 
-import type { Answer, Card, Text } from '../../../src/core/cards/card.ts';
+import type { Card, CommandReply, Text } from '../../../src/core/cards/card.ts';
 import type { VaultPath } from '../../../src/core/names/names.ts';
 import { planSettings } from '../../../src/core/plan.ts';
 import type { SecretMetadata } from '../../../src/core/ports/vault.ts';
@@ -46,7 +46,10 @@ export interface PolicyRequest extends Omit<PathChange, 'path' | 'tree' | 'metad
   readonly path?: VaultPath | undefined;
 }
 
-export async function changeOneSecret(context: CommandContext, request: PolicyRequest): Promise<Answer> {
+export async function changeOneSecret(
+  context: CommandContext,
+  request: PolicyRequest,
+): Promise<CommandReply> {
   const { vault, call } = context;
   const { target, keys, location, every, auto, expires, renewUrl, sharedDatabase, independent } = request;
   const secret = await findSecretToChange(context, {
@@ -139,7 +142,7 @@ function describeChange(
     readonly obstacles: readonly Obstacle[];
   },
   shared: SharedDatabases | undefined,
-): Card & Pick<Answer, 'outcome'> {
+): Card & Pick<CommandReply, 'outcome'> {
   const { vault, clock } = context;
   const { path, tree, metadata, keys, every, auto, obstacles } = change;
   const unknown = keys.filter((key) => !hasKey(tree, key));
@@ -178,7 +181,7 @@ function describeChange(
 function stateOfPolicy(
   warnings: readonly Text[],
   shared: SharedDatabases | undefined,
-): Pick<Answer, 'outcome'> & Pick<Card, 'state'> {
+): Pick<CommandReply, 'outcome'> & Pick<Card, 'state'> {
   const areAllConfirmed = [...(shared?.values() ?? [])].every((clusters) => clusters.length > 0);
   if (!areAllConfirmed) return { state: 'warning', outcome: 'partial' };
   return warnings.length === 0 ? { state: 'success' } : { state: 'warning', outcome: 'warning' };

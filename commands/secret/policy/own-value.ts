@@ -3,7 +3,7 @@
 import { possibleChanges } from '../../../src/changes/delivery/plan/recipients.ts';
 import { findOverriddenKeys, toOwnValue } from '../../../src/changes/overrides/find.ts';
 import { botCommand } from '../../../src/core/cards/bot-command.ts';
-import type { Answer } from '../../../src/core/cards/card.ts';
+import type { CommandReply } from '../../../src/core/cards/card.ts';
 import { commandExample } from '../../../src/core/cards/message.ts';
 import { ChatelaineError } from '../../../src/core/errors.ts';
 import { isOutsideRequest, locate, qualifiedNamespace } from '../../../src/core/names/locate.ts';
@@ -30,7 +30,10 @@ export interface OwnValueRequest extends AnswerTarget {
   readonly variable: string;
 }
 
-export async function changeOwnValue(context: CommandContext, request: OwnValueRequest): Promise<Answer> {
+export async function changeOwnValue(
+  context: CommandContext,
+  request: OwnValueRequest,
+): Promise<CommandReply> {
   const { vault, call } = context;
   const { target, ownValue, workload, variable } = request;
   const { secret, path } = await findAnsweredPath(context, request, 'own-value');

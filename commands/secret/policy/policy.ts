@@ -1,7 +1,7 @@
 /** `secret policy`: sets the rotation policy of a secret. */
 
 import { z } from 'zod';
-import type { Answer } from '../../../src/core/cards/card.ts';
+import type { CommandReply } from '../../../src/core/cards/card.ts';
 import { commandExample } from '../../../src/core/cards/message.ts';
 import { isKnownError } from '../../../src/core/errors.ts';
 import { planSettings } from '../../../src/core/plan.ts';
@@ -207,7 +207,7 @@ export const policy = defineCommand({
   spansMounts: true,
   viewFor: (fleet, { target }) => (isBatchTarget(target) ? defaultView(fleet) : undefined),
   prepareForm: describeCurrentPolicy,
-  async handler(context, values): Promise<Answer> {
+  async handler(context, values): Promise<CommandReply> {
     try {
       return await changePolicy(context, values);
     } catch (error) {
@@ -223,7 +223,7 @@ export const policy = defineCommand({
 async function changePolicy(
   context: CommandContext,
   { rereads, ...values }: z.infer<typeof args>,
-): Promise<Answer> {
+): Promise<CommandReply> {
   const { ownValue, workload, variable } = values;
   if (rereads !== undefined && values.auto !== true)
     return changeMountAnswer(context, { ...values, keys: values.properties, rereads });
@@ -235,7 +235,7 @@ async function changePolicy(
 async function changeSettings(
   context: CommandContext,
   values: Omit<z.infer<typeof args>, 'rereads'>,
-): Promise<Answer> {
+): Promise<CommandReply> {
   const change = isBatchTarget(values.target) ? changeManySecrets : changeOneSecret;
   const isAutoUnused = values.auto === false && values.every === undefined;
   noteUnusedFlags(context, 'no-interval', { 'no-auto': isAutoUnused });
@@ -250,7 +250,7 @@ async function changeSettings(
 }
 
 /** A scheduled rotation runs with the permissions of a Slack user, so a terminal can only set a reminder. */
-function withoutAutomaticRotation({ card, ...answer }: Answer): Answer {
+function withoutAutomaticRotation({ card, ...answer }: CommandReply): CommandReply {
   if (card === undefined) return answer;
   const lines = [
     '--auto only works in Slack, because automatic rotations run on behalf of a Slack user. From a terminal, you can only set a reminder.',

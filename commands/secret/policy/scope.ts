@@ -4,7 +4,7 @@ import { otherHolder } from '../../../src/changes/delivery/inventory.ts';
 import { describeHolder } from '../../../src/changes/verdict/inventory-cards.ts';
 import { isRecoverableOrFrozen } from '../../../src/core/async/interruption.ts';
 import { mapConcurrently } from '../../../src/core/async/map-concurrently.ts';
-import { type Answer, type Card, formatMarkup, type Text } from '../../../src/core/cards/card.ts';
+import { type Card, type CommandReply, formatMarkup, type Text } from '../../../src/core/cards/card.ts';
 import { ChatelaineError, type ErrorCode } from '../../../src/core/errors.ts';
 import { formatObjectName } from '../../../src/core/names/names.ts';
 import { shownVaultName } from '../../../src/core/ports/fleet.ts';
@@ -234,7 +234,7 @@ export function failureLines(verb: string, failures: ReadonlyMap<InScope, Chatel
 export function stateOfChanges(
   saved: number,
   problems: readonly Text[],
-): Pick<Card, 'state'> & Pick<Answer, 'outcome'> {
+): Pick<Card, 'state'> & Pick<CommandReply, 'outcome'> {
   if (problems.length === 0) return { state: 'success' };
   return saved === 0 ? { state: 'failure' } : { state: 'warning', outcome: 'partial' };
 }

@@ -1,6 +1,6 @@
 /** Finds the leak of a secret that was removed, and closes it if Vault no longer has its path either. */
 
-import type { Answer, Text } from '../../../src/core/cards/card.ts';
+import type { CommandReply, Text } from '../../../src/core/cards/card.ts';
 import { ChatelaineError, isKnownError } from '../../../src/core/errors.ts';
 import { closeSurvey } from '../../../src/core/evidence.ts';
 import { isNameOf } from '../../../src/core/names/locate.ts';
@@ -91,7 +91,7 @@ function severalPaths(target: string, all: readonly RemovedSecret[]): Chatelaine
 export async function closeDestroyedPath(
   { context, record }: RemovedSecret,
   { keys: named, withdraw }: RevocationRequest,
-): Promise<Answer> {
+): Promise<CommandReply> {
   const { actor, records } = context;
   const { target, path, mount } = record;
   const keys = named.length === 0 && record.keys.length === 1 ? record.keys : named;
@@ -122,7 +122,7 @@ export async function confirmationAnswer(
   context: CommandContext,
   { target, keys }: Pick<RevocationRequest, 'target' | 'keys'>,
   { said, caveat }: { readonly said: string; readonly caveat: Text },
-): Promise<Answer> {
+): Promise<CommandReply> {
   const { actor, clock, call } = context;
   const { items, gaps } = await readVisibleObjectWork(context, call);
   const rest = items.filter((each) => each.target === target && keys.some((key) => key === each.key));

@@ -7,7 +7,13 @@ import {
   testRevocation,
 } from '../../../src/changes/login-checks/revoked.ts';
 import { botCommand } from '../../../src/core/cards/bot-command.ts';
-import { type Action, type Answer, type Card, capitalise, type Text } from '../../../src/core/cards/card.ts';
+import {
+  type Action,
+  type Card,
+  type CommandReply,
+  capitalise,
+  type Text,
+} from '../../../src/core/cards/card.ts';
 import { commandExample, say, suggest } from '../../../src/core/cards/message.ts';
 import { ChatelaineError, isKnownError } from '../../../src/core/errors.ts';
 import { utcDate } from '../../../src/core/expiry-date.ts';
@@ -179,7 +185,11 @@ function removedSubject({ context, record: { target, path } }: RemovedSecret): S
   };
 }
 
-async function recordConfirmation(context: CommandContext, secret: Subject, choice: Choice): Promise<Answer> {
+async function recordConfirmation(
+  context: CommandContext,
+  secret: Subject,
+  choice: Choice,
+): Promise<CommandReply> {
   const { vault, secretSync, records, call, actor, clock } = context;
   const { path } = secret;
   const { withdraw } = choice;

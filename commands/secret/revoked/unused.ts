@@ -1,6 +1,6 @@
 /** Closes the leak of a revoked value that the bot can't trace, because a person confirms that no app has it. */
 
-import type { Answer } from '../../../src/core/cards/card.ts';
+import type { CommandReply } from '../../../src/core/cards/card.ts';
 import { ChatelaineError } from '../../../src/core/errors.ts';
 import { formatObjectName, type KeyName, namespaceOf } from '../../../src/core/names/names.ts';
 import { listKeys } from '../../../src/core/text.ts';
@@ -17,7 +17,10 @@ interface Question extends Pick<LeakedPathRecord, 'target' | 'mount' | 'path'> {
   readonly context: CommandContext;
 }
 
-export async function confirmUnused(context: CommandContext, request: RevocationRequest): Promise<Answer> {
+export async function confirmUnused(
+  context: CommandContext,
+  request: RevocationRequest,
+): Promise<CommandReply> {
   const { actor, records } = context;
   const all = await findQuestions(context, request);
   const keys = [...new Set(all.map(({ key }) => key))];

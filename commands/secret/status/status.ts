@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import { noteSyncOutages } from '../../../src/changes/delivery/plan/outages.ts';
 import { readActiveUser } from '../../../src/changes/holders/active-user.ts';
-import type { Answer, Card } from '../../../src/core/cards/card.ts';
+import type { Card, CommandReply } from '../../../src/core/cards/card.ts';
 import { isKnownError } from '../../../src/core/errors.ts';
 import type { Certificate } from '../../../src/core/ports/certificates.ts';
 import { findSecretOrCertificate } from '../../../src/engine/permissions/visible-certificates.ts';
@@ -34,7 +34,7 @@ declare module '../../../src/interfaces/dispatcher/command.ts' {
   interface CommandParts {
     showCertificate(context: CommandContext, certificate: Certificate): Promise<Card>;
     /** Answers about a name that no secret has. `error` is what the search threw, and is rethrown if there is no answer. */
-    unreadStatus(context: CommandContext, target: string, error: unknown): Promise<Answer>;
+    unreadStatus(context: CommandContext, target: string, error: unknown): Promise<CommandReply>;
   }
 }
 

@@ -1,7 +1,7 @@
 /** `vault doctor`: checks the installation. */
 
 import { z } from 'zod';
-import type { Answer } from '../../../src/core/cards/card.ts';
+import type { CommandReply } from '../../../src/core/cards/card.ts';
 import { targetCommandsInCard } from '../../../src/core/cards/commands.ts';
 import type { ClusterName } from '../../../src/core/names/names.ts';
 import type { Finding } from '../../../src/core/ports/doctor.ts';
@@ -48,7 +48,7 @@ export function doctorAnswer(
   all: boolean,
   home?: ClusterName,
   showsDetails = false,
-): Answer {
+): CommandReply {
   return {
     card: targetCommandsInCard(doctorCard(found, all, showsDetails), { cluster: home }),
     facts: () => ({

@@ -2,16 +2,16 @@
 
 import type { Call } from '../../core/async/call.ts';
 import type { Text } from '../../core/cards/card.ts';
-import type { GuardedKind } from '../../core/ports/cluster.ts';
+import type { AnnotatedKind } from '../../core/ports/cluster.ts';
 import { type Finding, findingsFor } from '../../core/ports/doctor.ts';
 import type { StoreName } from '../../core/ports/secret-sync.ts';
-import { type GuardOptions, PolicyGuard, type ProtectedKind } from './policy-guard.ts';
+import { PolicyCheck, type PolicyOptions, type ProtectedKind } from './policy-check.ts';
 
 const findings = findingsFor('Kubernetes');
 
 const storeKinds = ['ClusterSecretStore', 'SecretStore'] as const;
 
-const requiredKinds: readonly GuardedKind[] = ['ExternalSecret', 'Deployment', 'StatefulSet', 'DaemonSet'];
+const requiredKinds: readonly AnnotatedKind[] = ['ExternalSecret', 'Deployment', 'StatefulSet', 'DaemonSet'];
 
 /**
  * Kinds of which a cluster may have no objects. The doctor doesn't report it if the policy can't be tested on one of
@@ -27,29 +27,29 @@ const optionalKinds: readonly ProtectedKind[] = [
 ];
 
 /**
- * Checks whether the admission policy is enforced for each kind. It creates a new `PolicyGuard`, so that no cached
+ * Checks whether the admission policy is enforced for each kind. It creates a new `PolicyCheck`, so that no cached
  * result is reused.
  */
 export async function inspectPolicy(
-  options: GuardOptions,
+  options: PolicyOptions,
   stores: readonly StoreName[],
   fix: Text,
   call: Call,
 ): Promise<readonly Finding[]> {
-  const guard = new PolicyGuard(options);
+  const admission = new PolicyCheck(options);
   const used = storeKinds.filter((kind) => stores.some((store) => store.kind === kind));
   const results = await Promise.all(
     [...requiredKinds, ...used, ...optionalKinds].map(async (kind) => ({
       kind,
-      guard: await guard.check(kind, call),
+      status: await admission.check(kind, call),
     })),
   );
   const inState = (state: string): readonly ProtectedKind[] =>
-    results.filter((each) => each.guard.state === state).map(({ kind }) => kind);
+    results.filter((each) => each.status.state === state).map(({ kind }) => kind);
   const [enforced, unenforced] = [inState('enforced'), inState('not-enforced')];
   return [
     ...(unenforced.length === 0 ? [] : [notEnforced(unenforced, options.policy, fix)]),
-    ...results.flatMap(({ kind, guard: status }) =>
+    ...results.flatMap(({ kind, status }) =>
       status.state === 'unknown' && !optionalKinds.includes(kind)
         ? [
             (status.hasNone ? findings.unknown : findings.notRun)(

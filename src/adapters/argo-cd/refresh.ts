@@ -3,7 +3,7 @@
 import type { Call } from '../../core/async/call.ts';
 import type { Clock } from '../../core/clock.ts';
 import { isKnownError } from '../../core/errors.ts';
-import type { AdmissionGuard } from '../../core/ports/admission.ts';
+import type { AdmissionCheck } from '../../core/ports/admission.ts';
 import type { KubernetesApi } from '../clients/kubernetes/api.ts';
 import type { Application, ApplicationSet } from './objects.ts';
 
@@ -11,7 +11,7 @@ export type ArgoKind = 'Application' | 'ApplicationSet';
 
 export interface RefreshOptions {
   readonly api: KubernetesApi;
-  readonly guard: AdmissionGuard<ArgoKind>;
+  readonly admission: AdmissionCheck<ArgoKind>;
   readonly clock: Clock;
   /** The pause before the second request. A Git host may take a moment to serve a merge that it has reported. */
   readonly refetchAfterMs: number;
@@ -54,13 +54,13 @@ export class Refresher {
    * admission policy check prevents the request, the reason is stored in `refusal` instead of being thrown.
    */
   async request(object: Application | ApplicationSet, call: Call): Promise<void> {
-    const { api, guard, clock, refetchAfterMs } = this.#options;
+    const { api, admission, clock, refetchAfterMs } = this.#options;
     if (object.isRefreshing || this.#requests >= maxRequests || clock.monotonic() < this.#nextAt) return;
     const { namespace, name, resourceVersion } = object;
     const { kind, ...annotation } = annotations[this.#target];
     const activity = `asking Argo CD to refresh ${kind} ${namespace}/${name}`;
     try {
-      await guard.require(kind, activity, call);
+      await admission.require(kind, activity, call);
       await api.annotate(
         { where: { kind, namespace, name }, ...annotation, resourceVersion, activity },
         call,

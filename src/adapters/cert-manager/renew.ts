@@ -6,7 +6,7 @@ import { pollUntilDeadline } from '../../core/async/poll.ts';
 import type { Clock } from '../../core/clock.ts';
 import { isKnownError, isTransient } from '../../core/errors.ts';
 import { formatObjectName, type ObjectName } from '../../core/names/names.ts';
-import type { AdmissionGuard } from '../../core/ports/admission.ts';
+import type { AdmissionCheck } from '../../core/ports/admission.ts';
 import type { Certificate, RenewalOutcome, RenewalTicket } from '../../core/ports/certificates.ts';
 import type { KubernetesApi } from '../clients/kubernetes/api.ts';
 import type { Send } from '../clients/kubernetes/request.ts';
@@ -15,7 +15,7 @@ import { fetchCertificate, parseCertificate } from './objects.ts';
 export interface CertificatesContext {
   readonly api: KubernetesApi;
   readonly send: Send;
-  readonly guard: AdmissionGuard<'Certificate'>;
+  readonly admission: AdmissionCheck<'Certificate'>;
   readonly clock: Clock;
   readonly pollMs: number;
 }
@@ -33,14 +33,14 @@ const maxAttempts = 3;
  * object in between, the patch is rejected and retried instead of overwriting their change.
  */
 export async function renew(
-  { api, guard, clock }: CertificatesContext,
+  { api, admission, clock }: CertificatesContext,
   ticket: RenewalTicket,
   call: Call,
 ): Promise<void> {
   const { name } = ticket;
   const activity = `asking cert-manager to renew ${formatObjectName(name)}`;
   const where = { kind: 'Certificate', namespace: name.namespace, name: name.name } as const;
-  await guard.require('Certificate', activity, call);
+  await admission.require('Certificate', activity, call);
   for (let attempt = 1; ; attempt += 1) {
     const object = await api.get(where, activity, call);
     const certificate = parseCertificate(name, object);

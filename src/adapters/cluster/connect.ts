@@ -17,7 +17,7 @@ import type { Snapshots } from '../../core/ports/snapshots.ts';
 import type { Replication } from '../../core/ports/vault.ts';
 import type { Workloads } from '../../core/ports/workloads.ts';
 import { headerSafe } from '../../core/sanitize.ts';
-import { type GuardOptions, PolicyGuard } from '../admission/policy-guard.ts';
+import { PolicyCheck, type PolicyOptions } from '../admission/policy-check.ts';
 import { createCertificates } from '../cert-manager/certificates.ts';
 import { createCertificatesCheck } from '../cert-manager/doctor.ts';
 import { createApi } from '../clients/kubernetes/api.ts';
@@ -175,7 +175,7 @@ export function connectCluster(
 }
 
 /** The admission policy only limits the bot's ServiceAccount, so a person's credentials have none to test. */
-const noPolicy: Pick<PolicyGuard, 'check' | 'require'> = {
+const noPolicy: Pick<PolicyCheck, 'check' | 'require'> = {
   check: async () => ({ state: 'enforced' }),
   require: async () => undefined,
 };
@@ -191,7 +191,7 @@ function openCluster(options: ClusterOptions, mounts: CacheOptions['mounts']) {
   const connection = personal ?? openConnection(loadConfig(), clock, userAgent);
   const serverClock = new ServerClock(clock, log);
   const sendAny = createSend({ connection, clock, serverClock, log, random, userAgent });
-  const send = usability.guard(personal === undefined ? sendAny : readOnlySend(sendAny, options.mayWrite));
+  const send = usability.restrict(personal === undefined ? sendAny : readOnlySend(sendAny, options.mayWrite));
   const api = createApi(send);
   const sharedApi = withSharedLists(api, clock);
   const limit = remote && cacheLimitOf(remote, usability);
@@ -199,15 +199,15 @@ function openCluster(options: ClusterOptions, mounts: CacheOptions['mounts']) {
     { connection, send, clock, log, random, limit },
     { ...options, mounts, usability },
   );
-  const guardOptions: GuardOptions = {
+  const policyOptions: PolicyOptions = {
     api,
     clock,
     policy,
     probes: (kind, call) => findProbes(api, cache, kind, call),
     isCacheReady: () => cache.health().ready,
   };
-  const guard = personal === undefined ? new PolicyGuard(guardOptions) : noPolicy;
-  return { connection, clock, serverClock, send, api, sharedApi, cache, guardOptions, guard, usability };
+  const admission = personal === undefined ? new PolicyCheck(policyOptions) : noPolicy;
+  return { connection, clock, serverClock, send, api, sharedApi, cache, policyOptions, admission, usability };
 }
 
 function createAdapter(
@@ -215,8 +215,16 @@ function createAdapter(
   shared: ReturnType<typeof openCluster>,
   secrets: SecretIndex,
 ): KubernetesAdapter {
-  const { connection, clock, serverClock, send, api, sharedApi, cache, guardOptions, guard } = shared;
-  const context = { api, send, changes: cache.changes, guard, clock, ...defaultTiming, ...options.timing };
+  const { connection, clock, serverClock, send, api, sharedApi, cache, policyOptions, admission } = shared;
+  const context = {
+    api,
+    send,
+    changes: cache.changes,
+    admission,
+    clock,
+    ...defaultTiming,
+    ...options.timing,
+  };
   const secretSync = createSecretSync({
     ...context,
     index: secrets,
@@ -266,7 +274,7 @@ function createAdapter(
       health: () => cache.health(),
       reconnect: () => cache.reconnect(),
       namespaces: (call) => objects.namespaces(call),
-      policyStatus: (kind, call) => guard.check(kind, call),
+      policyStatus: (kind, call) => admission.check(kind, call),
     },
     secretSync,
     workloads,
@@ -285,7 +293,7 @@ function createAdapter(
     },
     inspectors: ({ awaitingValues, staticRole, dynamicRole, ...inspection }) => [
       createClusterCheck({
-        ...guardOptions,
+        ...policyOptions,
         stores: () => cache.indexes.flatMap((index) => index.stores()),
         namespace,
         namespaces: (call) => objects.namespaces(call),

@@ -11,7 +11,7 @@ import { inspectLeases } from '../account/leases.ts';
 import { inspectMissingPermissions } from '../account/missing-permissions.ts';
 import { reinstallCommand, reinstallRemote } from '../account/reinstall.ts';
 import { inspectPolicy } from '../admission/doctor.ts';
-import type { GuardOptions } from '../admission/policy-guard.ts';
+import type { PolicyOptions } from '../admission/policy-check.ts';
 import type { JobContext } from '../jobs/cron-job.ts';
 import { inspectSnapshots } from '../snapshots/doctor.ts';
 import { inspectWorker } from '../worker/doctor.ts';
@@ -19,7 +19,7 @@ import { botPermissions, remotePermissions } from './permissions.ts';
 
 const findings = findingsFor('Kubernetes');
 
-export interface ClusterCheckOptions extends GuardOptions {
+export interface ClusterCheckOptions extends PolicyOptions {
   /** The bot's own namespace. */
   readonly namespace: string;
   /** The stores that point at the bot's Vault mount. */

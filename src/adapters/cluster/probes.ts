@@ -1,7 +1,7 @@
 /** Asks the integration that owns a kind for the probes that test the admission policy on it. */
 
 import type { Call } from '../../core/async/call.ts';
-import type { ProtectedKind } from '../admission/policy-guard.ts';
+import type { ProtectedKind } from '../admission/policy-check.ts';
 import { argoProbes } from '../argo-cd/probes.ts';
 import { certificateProbes } from '../cert-manager/probes.ts';
 import type { KubernetesApi } from '../clients/kubernetes/api.ts';

@@ -50,7 +50,7 @@ export class ClusterUsability {
   }
 
   /** Wraps `send` so that a disabled cluster gets no request. */
-  guard(send: Send): Send {
+  restrict(send: Send): Send {
     return async (request, call) => {
       this.assertUsable(request.activity);
       return send(request, call);

@@ -8,7 +8,7 @@ import type { Clock } from '../../core/clock.ts';
 import { commitMatcher } from '../../core/commit-matcher.ts';
 import { isKnownError, isTransient } from '../../core/errors.ts';
 import { type CommitId, formatObjectName, type ObjectName } from '../../core/names/names.ts';
-import type { AdmissionGuard } from '../../core/ports/admission.ts';
+import type { AdmissionCheck } from '../../core/ports/admission.ts';
 import { resumeCommand } from '../../core/ports/cluster.ts';
 import type { ApplyOutcome, CommitToApply } from '../../core/ports/deployer.ts';
 import type { ReadyCondition } from '../../core/ports/secret-sync.ts';
@@ -20,7 +20,7 @@ import { type Kustomization, readGitSource, readKustomization } from './objects.
 
 export interface ApplyWatchOptions {
   readonly api: KubernetesApi;
-  readonly guard: AdmissionGuard<'GitRepository' | 'Kustomization'>;
+  readonly admission: AdmissionCheck<'GitRepository' | 'Kustomization'>;
   readonly clock: Clock;
   /** How long Flux may retry before a failure is reported. */
   readonly failureGraceMs: number;
@@ -206,7 +206,7 @@ export class ApplyWatch {
   async #requestReconcile(kind: FluxKind, { namespace, name }: ObjectName, mark: string): Promise<void> {
     const activity = `asking Flux to reconcile ${kind} ${namespace}/${name}`;
     const where = { kind, namespace, name };
-    await this.#options.guard.require(kind, activity, this.#call);
+    await this.#options.admission.require(kind, activity, this.#call);
     await annotateOnce(
       this.#options.api,
       { where, what: 'reconcile', mark, activity },

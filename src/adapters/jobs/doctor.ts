@@ -7,7 +7,7 @@ import { isTransient } from '../../core/errors.ts';
 import { type Finding, findingsFor } from '../../core/ports/doctor.ts';
 import { tryJobCopy } from './copy.ts';
 import type { CronJob, JobContext } from './cron-job.ts';
-import { JobGuard } from './guard.ts';
+import { JobPolicyCheck } from './policy-check.ts';
 
 const findings = findingsFor('Kubernetes');
 
@@ -19,11 +19,11 @@ export async function checkJobPolicy(
   call: Call,
 ): Promise<Finding> {
   const { policy, purpose, title = purpose } = context;
-  // Create a new `JobGuard`, so that the doctor doesn't reuse a result that a command has cached.
-  const guard = await new JobGuard(context).check(call);
-  if (guard.state === 'enforced') return checkCopyIsAllowed(context, cronJob, call);
-  if (guard.state === 'unknown')
-    return findings.notRun(`whether the admission policy is enforced for ${title} Jobs`, guard.why, fix);
+  // Create a new `JobPolicyCheck`, so that the doctor doesn't reuse a result that a command has cached.
+  const status = await new JobPolicyCheck(context).check(call);
+  if (status.state === 'enforced') return checkCopyIsAllowed(context, cronJob, call);
+  if (status.state === 'unknown')
+    return findings.notRun(`whether the admission policy is enforced for ${title} Jobs`, status.why, fix);
   return findings.error(
     `the admission policy is not enforced for Jobs, so the bot could run any Job in the ${purpose} namespace`,
     `a test Job that ${policy} should have denied was accepted. The policy, its binding or its Deny action is missing`,

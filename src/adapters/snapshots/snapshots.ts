@@ -7,14 +7,14 @@ import { formatObjectName } from '../../core/names/names.ts';
 import type { SnapshotOutcome, Snapshots, SnapshotTicket } from '../../core/ports/snapshots.ts';
 import { createJob } from '../jobs/copy.ts';
 import { fetchJob, findCronJob, type Job, type JobContext, listJobs } from '../jobs/cron-job.ts';
-import { JobGuard } from '../jobs/guard.ts';
+import { JobPolicyCheck } from '../jobs/policy-check.ts';
 import { readRun, summariseSnapshots } from './jobs.ts';
 
 export function createSnapshots(context: JobContext): Snapshots {
-  const guard = new JobGuard(context);
+  const admission = new JobPolicyCheck(context);
   return {
     cronJob: context.cronJob,
-    policyStatus: (call) => guard.check(call),
+    policyStatus: (call) => admission.check(call),
     async status(call) {
       const cronJob = await findCronJob(context, call);
       return cronJob === undefined
@@ -23,7 +23,7 @@ export function createSnapshots(context: JobContext): Snapshots {
     },
     async start(mark, call) {
       const activity = `starting a snapshot from ${formatObjectName(context.cronJob)}`;
-      await guard.require(activity, call);
+      await admission.require(activity, call);
       const cronJob = await findCronJob(context, call);
       if (cronJob === undefined) throw noCronJobError(context, activity);
       const { metadata } = await createJob(context, cronJob, { mark }, call);

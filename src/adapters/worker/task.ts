@@ -14,7 +14,7 @@ import type { RestoreRequest, WorkerFailure } from '../../core/ports/worker.ts';
 import { undefinedIfMissing } from '../clients/kubernetes/api.ts';
 import { createJob, type JobRequest, jobName } from '../jobs/copy.ts';
 import { fetchJob, findCondition, findCronJob, type Job, type JobContext } from '../jobs/cron-job.ts';
-import { JobGuard } from '../jobs/guard.ts';
+import { JobPolicyCheck } from '../jobs/policy-check.ts';
 import { type Attempts, readAttempts } from './pods.ts';
 
 export interface WorkerTarget {
@@ -42,12 +42,12 @@ export function installHint(issuer?: string): InstallHint {
 export const selfTestMark = 'test';
 
 export class WorkerTask {
-  readonly guard: JobGuard;
+  readonly admission: JobPolicyCheck;
   readonly #context: JobContext;
   readonly #hint: InstallHint;
 
   constructor(context: JobContext, hint: InstallHint = installHint()) {
-    this.guard = new JobGuard(context);
+    this.admission = new JobPolicyCheck(context);
     this.#context = context;
     this.#hint = hint;
   }
@@ -71,7 +71,7 @@ export class WorkerTask {
         next: this.#hint.next,
       });
     }
-    await this.guard.require(activity, call);
+    await this.admission.require(activity, call);
     await createJob(context, cronJob, job, call);
   }
 

@@ -1,8 +1,8 @@
 /** The dependencies for restarting a workload and following its rollout. */
 
 import type { Clock } from '../../core/clock.ts';
-import type { AdmissionGuard } from '../../core/ports/admission.ts';
-import type { GuardedKind } from '../../core/ports/cluster.ts';
+import type { AdmissionCheck } from '../../core/ports/admission.ts';
+import type { AnnotatedKind } from '../../core/ports/cluster.ts';
 import type { WorkloadKind } from '../../core/ports/workloads.ts';
 import type { KubernetesApi } from '../clients/kubernetes/api.ts';
 import { Changes } from '../clients/kubernetes/changes.ts';
@@ -12,7 +12,7 @@ export interface RolloutContext {
   readonly api: KubernetesApi;
   readonly index: WorkloadIndex;
   readonly changes: Changes;
-  readonly guard: AdmissionGuard<Extract<GuardedKind, WorkloadKind>>;
+  readonly admission: AdmissionCheck<Extract<AnnotatedKind, WorkloadKind>>;
   readonly clock: Clock;
   /** How often the API server is polled while the watch is silent. */
   readonly fallbackPollMs: number;

@@ -17,11 +17,11 @@ export async function restart(
   mark: string,
   call: Call,
 ): Promise<RolloutBaseline> {
-  const { api, index, guard } = context;
+  const { api, index, admission } = context;
   const { kind, namespace, name } = workload;
   const activity = `${kind === 'Kustomization' ? 'asking Flux to reconcile' : 'restarting'} ${kind} ${formatObjectName(workload)}`;
   if (kind === 'CronJob' || kind === 'HelmRelease') throw notRestartable(kind, activity);
-  await guard.require(kind, activity, call);
+  await admission.require(kind, activity, call);
   if (kind === 'Rollout')
     return restartArgoRollout(context, { kind, namespace, name }, { mark, activity }, call);
   const what = kind === 'Kustomization' ? 'reconcile' : 'restart';

@@ -3,7 +3,7 @@
 import type { Call } from '../../core/async/call.ts';
 import { mapConcurrently } from '../../core/async/map-concurrently.ts';
 import { type Finding, findingsFor, listSome } from '../../core/ports/doctor.ts';
-import type { LoginAnswer, LoginCheck } from '../../core/ports/login-checks.ts';
+import type { LoginCheck, LoginStatus } from '../../core/ports/login-checks.ts';
 import type { Vault } from '../../core/ports/vault.ts';
 import { adviceForLogin } from '../../core/ports/worker-advice.ts';
 import { describeLoginDoubt } from '../../core/reasons/login-checks.ts';
@@ -35,7 +35,7 @@ export async function checkLastLogins(
 
 const testAgain = 'The daily test, and `secret sync`, run a check again.';
 
-function findingFor(answer: LoginAnswer | undefined, checks: string, names: string): Finding {
+function findingFor(answer: LoginStatus | undefined, checks: string, names: string): Finding {
   if (answer === 'accepted') return findings.ok(`the last test succeeded for ${checks}`, names);
   const question = `whether the server accepts the value, for ${checks}`;
   if (answer === undefined)

@@ -1,6 +1,6 @@
 /** The wording of `--own-login` without a configuration file. */
 
-import type { Answer, Card, KeyAssumption, Text } from '../../core/cards/card.ts';
+import type { Card, CommandReply, KeyAssumption, Text } from '../../core/cards/card.ts';
 import { errorCard } from '../../core/cards/error-card.ts';
 import { say, suggest } from '../../core/cards/message.ts';
 import { ChatelaineError } from '../../core/errors.ts';
@@ -155,12 +155,12 @@ function withoutLogin(server: string): string {
   return pathname === '/' ? origin : `${origin}${pathname}`;
 }
 
-export function refusedAnswer(request: Typed, error: ChatelaineError): Answer {
+export function refusedAnswer(request: Typed, error: ChatelaineError): CommandReply {
   const { requestId: _id, ...card } = refusedCard(request, error, '');
   return { card, facts: () => errorFacts(error) };
 }
 
-export function declinedAnswer({ command, rawArgs }: Typed): Answer {
+export function declinedAnswer({ command, rawArgs }: Typed): CommandReply {
   return { card: { state: 'info', title: command.notDone(String(rawArgs['target'])) } };
 }
 
@@ -176,7 +176,7 @@ export function stoppedEarly(): ChatelaineError {
 }
 
 /** The engine's own message promises that a bot pod will finish the work. */
-export function interruptedAnswer({ command, rawArgs }: Typed, hasWritten: boolean): Answer {
+export function interruptedAnswer({ command, rawArgs }: Typed, hasWritten: boolean): CommandReply {
   const target = String(rawArgs['target']);
   const [status, sync, undo] = [
     suggest('secret status', { target }),

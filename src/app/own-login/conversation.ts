@@ -1,7 +1,7 @@
 /** Takes a request to its end as Slack's buttons do: through its questions, and then its plan. */
 
 import { randomUUID } from 'node:crypto';
-import type { Action, Answer, Card, KeyAssumption } from '../../core/cards/card.ts';
+import type { Action, Card, CommandReply, KeyAssumption } from '../../core/cards/card.ts';
 import { isKnownError } from '../../core/errors.ts';
 import type { PlanStep } from '../../core/plan.ts';
 import type { RawArguments } from '../../interfaces/dispatcher/arguments/raw.ts';
@@ -47,10 +47,10 @@ export interface Conversation {
   beforeChange(request: DispatchRequest): Promise<void>;
 }
 
-type Shown = Answer & { readonly card: Card };
+type Shown = CommandReply & { readonly card: Card };
 
 /** Every request first stops at its plan, while nothing can be written. Throws the errors of the checks. */
-export async function converse(conversation: Conversation, request: DispatchRequest): Promise<Answer> {
+export async function converse(conversation: Conversation, request: DispatchRequest): Promise<CommandReply> {
   const { command, rawArgs } = request;
   if (isReadOnly(command)) return send(conversation, request);
   assertParsedNeedsNoBot(command.name, rawArgs);
@@ -68,7 +68,7 @@ export async function converse(conversation: Conversation, request: DispatchRequ
   return isDryRun(rawArgs) ? shown : confirmPlan(conversation, request, shown, plan.id);
 }
 
-function send({ dispatcher, isGuided }: Conversation, request: DispatchRequest): Promise<Answer> {
+function send({ dispatcher, isGuided }: Conversation, request: DispatchRequest): Promise<CommandReply> {
   const replyTo = { ...request.replyTo, ...(isGuided && { prompts: 'true' }) };
   return dispatcher.run({ ...request, replyTo, rawArgs: adaptArguments(request), deliveryId: randomUUID() });
 }
@@ -130,7 +130,7 @@ async function askQuestion(
   conversation: Conversation,
   request: DispatchRequest,
   answer: Shown,
-): Promise<Answer> {
+): Promise<CommandReply> {
   const { questions, isGuided } = conversation;
   const assumed = isGuided && !isDryRun(request.rawArgs) && findAssumed(request, answer);
   if (assumed)
@@ -151,7 +151,11 @@ async function askQuestion(
 }
 
 /** A query or a saved answer doesn't finish the request, so the request is repeated afterwards. */
-async function follow(conversation: Conversation, request: DispatchRequest, action: Action): Promise<Answer> {
+async function follow(
+  conversation: Conversation,
+  request: DispatchRequest,
+  action: Action,
+): Promise<CommandReply> {
   const next = requestOf(conversation, request, action);
   const answer = await converse({ ...conversation, assumption: undefined, isOffer: false }, next);
   const { card, outcome } = answer;
@@ -172,7 +176,7 @@ function requestOf(
 }
 
 /** A command's own preview is what `--confirm` skips, so `--yes` doesn't answer it. */
-function isPreview({ planned, plan }: Answer): boolean {
+function isPreview({ planned, plan }: CommandReply): boolean {
   return (planned ?? plan) !== undefined;
 }
 
@@ -181,7 +185,7 @@ async function confirmPlan(
   request: DispatchRequest,
   answer: Shown,
   id: string,
-): Promise<Answer> {
+): Promise<CommandReply> {
   const { questions, yes } = conversation;
   if (yes && !isPreview(answer)) {
     showWithoutChoices(conversation, { ...answer.card, title: 'Running this plan, because of --yes' });
@@ -201,7 +205,7 @@ async function askAboutPlan(
   request: DispatchRequest,
   answer: Shown,
   id: string,
-): Promise<Answer> {
+): Promise<CommandReply> {
   const { questions, assumption, isGuided } = conversation;
   const card = isGuided && !isPreview(answer) ? guidedPlan(request, answer.card, assumption) : answer.card;
   await conversation.confirmVault();
@@ -249,7 +253,7 @@ async function runPlan(
   conversation: Conversation,
   request: DispatchRequest,
   confirmed: DispatchRequest,
-): Promise<Answer> {
+): Promise<CommandReply> {
   const { gate, yes } = conversation;
   await conversation.beforeChange(request);
   const answer = await gate.whileOpen(() => send(conversation, confirmed));
@@ -263,7 +267,7 @@ async function runPlan(
   return plan === undefined || yes ? answer : showChangedPlan(conversation, request);
 }
 
-function showChangedPlan(conversation: Conversation, request: DispatchRequest): Promise<Answer> {
+function showChangedPlan(conversation: Conversation, request: DispatchRequest): Promise<CommandReply> {
   const { questions, assumption } = conversation;
   questions.show({ state: 'warning', title: 'The plan has changed since you saw it' });
   const { plan: _plan, ...rawArgs } = request.rawArgs;
@@ -273,7 +277,7 @@ function showChangedPlan(conversation: Conversation, request: DispatchRequest): 
 }
 
 /** The result only has this advice, with a to-do item, if the key's metadata says that a vendor issues it. */
-function adviseRevocation({ questions, assumption }: Conversation, { operationCard }: Answer): void {
+function adviseRevocation({ questions, assumption }: Conversation, { operationCard }: CommandReply): void {
   if (assumption?.how !== 'enter' || operationCard?.state !== 'success') return;
   if (!operationCard.actions?.some(({ command }) => command.name === 'secret revoked'))
     questions.show(revocationCard(assumption));
@@ -283,7 +287,7 @@ function adviseRevocation({ questions, assumption }: Conversation, { operationCa
 async function offerUndo(
   conversation: Conversation,
   request: DispatchRequest,
-  failed: Answer,
+  failed: CommandReply,
 ): Promise<void> {
   const command = conversation.isGuided && findUndo(request, failed);
   if (!command) return;

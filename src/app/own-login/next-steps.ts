@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import { RestoreEffects } from '../../changes/operations/restore/effects.ts';
 import { type BotCommand, botCommand } from '../../core/cards/bot-command.ts';
-import type { Answer, KeyAssumption } from '../../core/cards/card.ts';
+import type { CommandReply, KeyAssumption } from '../../core/cards/card.ts';
 import type { DispatchRequest } from '../../interfaces/dispatcher/dispatcher-interface.ts';
 import { typedCommand } from '../../interfaces/dispatcher/help.ts';
 import { vendorAssumption } from '../../keys/answer/assumption.ts';
@@ -15,7 +15,7 @@ const flagsOfSet = ['target', 'properties', 'path', 'restart', 'rereads', 'reaso
 /** Returns the command that replaces a rotation's question, if it covers the whole request. */
 export function findAssumed(
   { command, rawArgs }: DispatchRequest,
-  answer: Answer,
+  answer: CommandReply,
 ): { readonly assumption: KeyAssumption; readonly command: BotCommand } | undefined {
   const assumption = assumptionIn(answer);
   if (assumption === undefined || command.name !== 'secret rotate' || 'location' in rawArgs) return undefined;
@@ -27,7 +27,7 @@ export function findAssumed(
   return { assumption, command: botCommand('secret set', { ...rawArgs, properties: keys }) };
 }
 
-function assumptionIn({ assumption, refusal: error }: Answer): KeyAssumption | undefined {
+function assumptionIn({ assumption, refusal: error }: CommandReply): KeyAssumption | undefined {
   if (!(error instanceof RefusalError) || error.refusal.code !== 'issued-elsewhere') return assumption;
   return vendorAssumption(error.refusal.key, error.refusal.origin);
 }
@@ -35,7 +35,7 @@ function assumptionIn({ assumption, refusal: error }: Answer): KeyAssumption | u
 /** Returns the undo of exactly this write, if an entered value broke an app. Its card then has Undo as the first button. */
 export function findUndo(
   { command }: DispatchRequest,
-  { operationCard, facts }: Answer,
+  { operationCard, facts }: CommandReply,
 ): BotCommand | undefined {
   if (command.name !== 'secret set' || operationCard?.state !== 'failure') return undefined;
   const [first] = operationCard.actions ?? [];
@@ -49,7 +49,7 @@ export function findUndo(
 }
 
 /** Whether the previewed undo would bring back a leaked, revoked or expired value. */
-export function restoresBadValue({ planned }: Answer): boolean {
+export function restoresBadValue({ planned }: CommandReply): boolean {
   const { effects } = z.object({ effects: RestoreEffects }).parse(planned?.state);
   return (effects.isLeaked ?? effects.dead) !== undefined;
 }

@@ -1,7 +1,7 @@
 /** Starts the CLI with `--own-login` and no configuration file: the bot's engine, with the user's own credentials. */
 
 import type { FileValue, ValueFiles } from '../../changes/entry/terminal.ts';
-import type { Answer } from '../../core/cards/card.ts';
+import type { CommandReply } from '../../core/cards/card.ts';
 import { isKnownError } from '../../core/errors.ts';
 import { isSameVault } from '../../core/names/vault-address.ts';
 import type { DispatchRequest } from '../../interfaces/dispatcher/dispatcher-interface.ts';
@@ -88,7 +88,7 @@ export async function openOwnLoginMode(options: OwnLoginOptions): Promise<CliMod
     // A prompt can stay open for hours.
     beforeChange: (request) => assertNoBot(search, request, call),
   });
-  async function run(runner: TerminalRunner, request: DispatchRequest): Promise<Answer> {
+  async function run(runner: TerminalRunner, request: DispatchRequest): Promise<CommandReply> {
     running = request;
     try {
       await assertNoBot(search, request, call);

@@ -2,7 +2,7 @@
 
 import type { Network } from '../../adapters/clients/pool.ts';
 import type { ConnectionFailure } from '../../adapters/clients/tls.ts';
-import type { Action, Answer, Card } from '../../core/cards/card.ts';
+import type { Action, Card, CommandReply } from '../../core/cards/card.ts';
 import { ChatelaineError } from '../../core/errors.ts';
 import type { Namespace } from '../../core/names/names.ts';
 import { isSameVault } from '../../core/names/vault-address.ts';
@@ -53,11 +53,11 @@ export interface Assumptions extends Pick<Discovery, 'store' | 'otherVaults'> {
 }
 
 export function withAssumptions(
-  answer: Answer,
+  answer: CommandReply,
   assumed: Assumptions,
   offersOwnLogin = false,
   hasOwnLogin = false,
-): Answer {
+): CommandReply {
   const { card, facts, outcome } = answer;
   if (card === undefined) return answer;
   const hasLogin = assumed.address !== undefined && assumed.hasToken;

@@ -33,7 +33,7 @@ import { type WelcomeOptions, welcomeAdmins } from './welcome.ts';
 interface WatchParts extends Pick<TaskContext, 'operations' | 'gitops' | 'records' | 'freezes'> {
   readonly dispatcher: Dispatcher;
   readonly kubernetes: KubernetesAdapter;
-  readonly holder: string;
+  readonly owner: string;
   readonly home: View;
 }
 
@@ -86,7 +86,7 @@ export function startConfiguredWatch(
   return startWatch({
     leases: records.leases,
     records,
-    holder: parts.holder,
+    owner: parts.owner,
     durationSeconds: configuration.operations.leaseSeconds,
     graceMs: leaderlessGraceMs,
     clock,

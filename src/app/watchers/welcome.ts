@@ -28,7 +28,7 @@ export interface WelcomeOptions {
 
 /** The Slack users who have been greeted. */
 export const welcomedUsers: RecordKind<string[]> = {
-  role: 'welcome',
+  name: 'welcome',
   schema: z.array(z.string().max(30)),
   replacesUnsigned: true,
 };

@@ -25,11 +25,11 @@ export function answersForWrite(context: AnswerPorts, target: string, source: Kv
 export async function checkKeys(change: KeyRotation, context: PlanContext): Promise<Refusal | undefined> {
   const { target, source } = change;
   const found = findObstruction(answersForWrite(context, target, source), source.attendance ?? 'command');
-  const { refusal, guard } = found ?? {};
+  const { refusal, protection } = found ?? {};
   // An issuer settles where else a value is stored.
   if (source.issuers !== undefined) return refusal;
   // Nobody can say where a value is stored while a cluster that may have its database is missing.
-  const isAboutLocation = guard === 'elsewhere' || guard === 'no-location';
+  const isAboutLocation = protection === 'elsewhere' || protection === 'no-location';
   if (refusal !== undefined && !isAboutLocation) return refusal;
   return (await checkRequest(change, context)) ?? refusal;
 }

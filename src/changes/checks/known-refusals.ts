@@ -5,7 +5,7 @@ import type { SecretRead } from '../../core/ports/secret-sync.ts';
 import type { UpdateBlocker } from '../../core/reasons/update-blockers.ts';
 import { maySupply } from '../../engine/permissions/visible-secrets.ts';
 import { findObstruction, type KeyAnswer } from '../../keys/answer/answer.ts';
-import { checkNotMarked } from '../../keys/answer/guards.ts';
+import { checkNotMarked } from '../../keys/answer/protections.ts';
 import { answersIn, type PathSurroundings } from '../../keys/answer/read.ts';
 import { readLocations } from '../../keys/metadata/locations.ts';
 import type { Refusal, WriteAction } from '../../keys/refusals/refusal.ts';

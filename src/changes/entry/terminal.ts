@@ -1,7 +1,7 @@
 /** Writes values that the CLI reads from a file, from standard input or at a hidden prompt. */
 
 import type { Call } from '../../core/async/call.ts';
-import type { Answer } from '../../core/cards/card.ts';
+import type { CommandReply } from '../../core/cards/card.ts';
 import { ChatelaineError } from '../../core/errors.ts';
 import type { KeyName } from '../../core/names/names.ts';
 import type { SecretValues } from '../../core/ports/vault.ts';
@@ -59,7 +59,7 @@ export async function enterAtPrompt(
   context: TerminalContext,
   { shown, ...asked }: Omit<ValuePrompt, 'review'> & { readonly shown: PlannedWork },
   plan: PlanWithValues,
-): Promise<Answer | undefined> {
+): Promise<CommandReply | undefined> {
   const { valueFiles, call } = context;
   if (valueFiles?.prompt === undefined) return undefined;
   const review = async (): Promise<void> => void (await context.reviewWork?.(shown));
@@ -71,7 +71,7 @@ export async function writeEntered(
   { pendingValues }: ValueFiles,
   entered: ReadonlyMap<KeyName, FileValue>,
   plan: PlanWithValues,
-): Promise<Answer> {
+): Promise<CommandReply> {
   const values = new Map([...entered].map(([key, { value }]) => [key, value]));
   const warnings = new Set(
     [...entered.values()].flatMap(({ notes }) => notes.map((note) => fileNotes[note])),

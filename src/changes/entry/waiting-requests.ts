@@ -33,7 +33,7 @@ export async function findWaitingRequests(
   { records, view, call }: Pick<View, 'view'> & { readonly records: RecordStore; readonly call: Call },
   paths: readonly VaultPath[],
 ): Promise<readonly WaitingRequest[]> {
-  const leases = (await records.listActive(call)).filter((each) => records.roleOf(each) === journals.role);
+  const leases = (await records.listActive(call)).filter((each) => records.kindOf(each) === journals.name);
   return leases.flatMap((lease) => {
     const { record } = records.read(journals, lease);
     if (record?.phase !== 'working') return [];

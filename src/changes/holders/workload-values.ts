@@ -17,7 +17,7 @@ import { mayRereadFile } from '../reading/reading.ts';
 import { type ReadsValue, valueReadAt } from '../verdict/pod-values.ts';
 import { hasRead, inSecretSince, isMarkedVerified, type NewestValue, wasVerified } from './newest-value.ts';
 
-type Answer = 'yes' | 'no' | 'unknown';
+type Certainty = 'yes' | 'no' | 'unknown';
 
 /** Whether a workload lacks the newest version: certainly (`no`) or possibly (`unknown`). */
 export function isBehind(consumer: ObservedConsumer, newest: NewestValue, answer: 'no' | 'unknown'): boolean {
@@ -57,7 +57,7 @@ export function isRestartedByHand({ workload }: Consumer): boolean {
 }
 
 /** Whether a workload has the newest value of every key that it uses. */
-function hasUsedKeys(consumer: ObservedConsumer, newest: NewestValue): Answer {
+function hasUsedKeys(consumer: ObservedConsumer, newest: NewestValue): Certainty {
   const whole = hasVersion(consumer, newest);
   if (whole === 'yes' || newest.partial === undefined) return whole;
   const affected = newest.partial.affectedUses(consumer);
@@ -65,7 +65,7 @@ function hasUsedKeys(consumer: ObservedConsumer, newest: NewestValue): Answer {
   return hasVersion(consumer, newest.partial.base);
 }
 
-function hasVersion(consumer: ObservedConsumer, newest: NewestValue): Answer {
+function hasVersion(consumer: ObservedConsumer, newest: NewestValue): Certainty {
   const { workload, reader, pods } = consumer;
   if (isUnverifiable(workload)) return 'unknown';
   if (isCoveredByVerification(consumer, newest) || !keepsPreviousValue(workload, newest)) return 'yes';
@@ -89,7 +89,7 @@ function isCoveredByVerification(consumer: ObservedConsumer, newest: NewestValue
 }
 
 /** After a stale read, a restart shows nothing. A HelmRelease is the exception, because only changed values upgrade it. */
-function unlessStale(answer: Answer, { kind }: Workload, { hadStaleRead }: NewestValue): Answer {
+function unlessStale(answer: Certainty, { kind }: Workload, { hadStaleRead }: NewestValue): Certainty {
   return answer === 'yes' && hadStaleRead && reconcilerOf(kind)?.updates !== 'on-change' ? 'unknown' : answer;
 }
 
@@ -103,7 +103,7 @@ function isMarked(object: Pod | Workload, { mark }: NewestValue): boolean {
 }
 
 /** Whether Flux has applied a Kustomization or HelmRelease with the value. */
-function hasApplied(consumer: Consumer, newest: NewestValue): Answer {
+function hasApplied(consumer: Consumer, newest: NewestValue): Certainty {
   const { workload } = consumer;
   if (isMarked(workload, newest)) return 'yes';
   const appliedAt = Date.parse(workload.appliedAt ?? '');
@@ -118,7 +118,7 @@ function markedObjectOf(pod: Pod, workload: Workload): Pod | Workload {
   return workload.kind === 'Rollout' && pod.phase === 'active' ? workload : pod;
 }
 
-function podHasVersion(pod: Pod, consumer: Consumer, newest: NewestValue): Answer {
+function podHasVersion(pod: Pod, consumer: Consumer, newest: NewestValue): Certainty {
   const { workload, reader } = consumer;
   if (isMarked(markedObjectOf(pod, workload), newest)) return 'yes';
   const reads = selectReferences(consumer, newest);
@@ -164,7 +164,7 @@ function wasReadInTime(
   followsSecret: boolean,
   { reader }: Consumer,
   newest: NewestValue,
-): Answer {
+): Certainty {
   if (!hasRead(reader, newest)) return 'no';
   if (readAt >= inSecretSince(reader, newest)) return 'yes';
   const afterWriteMs = readAt - Date.parse(newest.writtenAt);

@@ -10,7 +10,7 @@ import { isKnownError } from '../../core/errors.ts';
 import { utcDate } from '../../core/expiry-date.ts';
 import type { Log } from '../../core/log.ts';
 import { viewOfMount } from '../../core/ports/fleet.ts';
-import type { LoginAnswer, LoginCheck, LoginTask } from '../../core/ports/login-checks.ts';
+import type { LoginCheck, LoginStatus, LoginTask } from '../../core/ports/login-checks.ts';
 import type { SecretMetadata } from '../../core/ports/vault.ts';
 import { appNameOf } from '../../core/presets/app-names.ts';
 import { lockoutOf } from '../../core/presets/presets.ts';
@@ -90,7 +90,7 @@ export class DailyLoginTest {
     checks: readonly LoginCheck[],
     attempt: string,
     call: Call,
-  ): Promise<ReadonlyMap<LoginCheck, LoginAnswer>> {
+  ): Promise<ReadonlyMap<LoginCheck, LoginStatus>> {
     const all = await this.#read(checks, call);
     const due = all.filter((each) => this.#mayTest(each) && !mayLackValue(each.key));
     const current = await this.#test(due, call, attempt);

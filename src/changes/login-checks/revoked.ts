@@ -2,7 +2,7 @@
 
 import { type Call, withDeadline } from '../../core/async/call.ts';
 import { VaultPath } from '../../core/names/names.ts';
-import { LoginAnswer, type LoginCheck } from '../../core/ports/login-checks.ts';
+import { type LoginCheck, LoginStatus } from '../../core/ports/login-checks.ts';
 import { lockoutOf } from '../../core/presets/presets.ts';
 import type { Context } from '../../engine/operation.ts';
 import type { Dated } from '../../keys/metadata/dates.ts';
@@ -63,8 +63,8 @@ export async function testRevocation(
 
 /** `own` is the answer to the revoked value, which may be the current one. */
 function judge(
-  answer: LoginAnswer | undefined,
-  own: LoginAnswer | undefined,
+  answer: LoginStatus | undefined,
+  own: LoginStatus | undefined,
 ): 'accepted' | 'refused' | undefined {
   if (answer === 'accepts-anything') return undefined;
   // A refusal counts only beside an accepted login, because a locked account refuses everything.

@@ -6,10 +6,10 @@ import { runsPods, type Workload, type Workloads } from '../../core/ports/worklo
 import type { MissingKeyCause } from '../../core/reasons/references.ts';
 import { findMissingInputs } from '../../keys/selection/missing.ts';
 
-export type ReferenceAnswer = 'delivered' | 'missing' | 'unknown';
+export type ReferenceStatus = 'delivered' | 'missing' | 'unknown';
 
 /** `missing` needs certainty, because the bot can't read the Secret. */
-export function compareReference(key: string, { keys, isComplete }: SecretContents): ReferenceAnswer {
+export function compareReference(key: string, { keys, isComplete }: SecretContents): ReferenceStatus {
   if (keys.includes(key)) return 'delivered';
   return isComplete ? 'missing' : 'unknown';
 }

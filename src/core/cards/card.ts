@@ -325,7 +325,7 @@ export interface KeyAssumption {
   readonly revokeAt?: string;
 }
 
-export interface Answer {
+export interface CommandReply {
   readonly assumption?: KeyAssumption | undefined;
   /** Shown only to the requester. */
   readonly card?: Card;

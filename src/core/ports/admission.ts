@@ -16,7 +16,7 @@ export type PolicyStatus =
     };
 
 /** Stops an integration from patching objects of these kinds while the admission policy isn't enforced. */
-export interface AdmissionGuard<Kind extends string> {
+export interface AdmissionCheck<Kind extends string> {
   /**
    * Returns if the admission policy is enforced for this kind, and throws policy-not-enforced otherwise. If the dry
    * run that tests the policy fails with a transient error, that error is thrown instead.

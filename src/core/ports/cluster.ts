@@ -29,7 +29,7 @@ export interface Cluster {
    * annotations. Tested with a dry run; the result is cached briefly. If there are several clusters, `namespace`
    * selects the one to test.
    */
-  policyStatus(kind: GuardedKind, call: Call, namespace?: QualifiedNamespace): Promise<PolicyStatus>;
+  policyStatus(kind: AnnotatedKind, call: Call, namespace?: QualifiedNamespace): Promise<PolicyStatus>;
 }
 
 export interface ClusterHealth {
@@ -77,7 +77,7 @@ export interface UnsupportedSync {
   readonly next: string;
 }
 
-export type GuardedKind =
+export type AnnotatedKind =
   | 'ExternalSecret'
   | StoreName['kind']
   | Exclude<WorkloadKind, 'CronJob' | 'HelmRelease'>;

@@ -4,6 +4,11 @@ import type { Call } from '../async/call.ts';
 import type { BranchName, RepoPath, RepositoryName } from '../names/git.ts';
 import type { CommitId } from '../names/names.ts';
 
+/** Forgejo counts as `gitea`. */
+export const gitHostKinds = ['github', 'gitea'] as const;
+
+export type GitHostKind = (typeof gitHostKinds)[number];
+
 /**
  * One repository on one Git host (GitHub, Gitea or Forgejo). The bot can open pull requests ("proposals"), but
  * deliberately has no method to merge them.
@@ -119,7 +124,7 @@ export const ownBranchPrefix = 'chatelaine/';
 export type Tristate = 'yes' | 'no' | 'unknown';
 
 export interface RepositoryInfo {
-  readonly host: 'github' | 'gitea';
+  readonly host: GitHostKind;
   readonly repository: RepositoryName;
   /** The web page's URL. */
   readonly url: string;

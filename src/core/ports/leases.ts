@@ -36,7 +36,7 @@ export interface NewLease {
   readonly name: string;
   readonly labels: Readonly<Record<string, string>>;
   readonly annotations: Readonly<Record<string, string>>;
-  readonly holder: string;
+  readonly owner: string;
   readonly durationSeconds: number;
   /**
    * ISO 8601 with microseconds. It is written for people and other tools. To decide whether a Lease has expired,

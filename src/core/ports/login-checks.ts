@@ -63,14 +63,14 @@ export type LoginTask =
   /** Logs in once with the current value of every check in the mount, except those in `skip`. */
   | { readonly action: 'test-all'; readonly skip: readonly Pick<LoginCheck, 'path' | 'key'>[] };
 
-export const LoginAnswer = z.enum(['accepted', 'refused', ...LoginDoubt.options]);
-export type LoginAnswer = z.infer<typeof LoginAnswer>;
+export const LoginStatus = z.enum(['accepted', 'refused', ...LoginDoubt.options]);
+export type LoginStatus = z.infer<typeof LoginStatus>;
 
 export interface LoginResult extends Pick<LoginCheck, 'path' | 'key'> {
   /** For the requested or current version. With a `control`, `accepted` also means that another value was refused. */
-  readonly answer: LoginAnswer;
+  readonly answer: LoginStatus;
   /** For the older version, if the worker got that far. */
-  readonly old?: LoginAnswer | undefined;
+  readonly old?: LoginStatus | undefined;
 }
 
 export type LoginOutcome =

@@ -5,7 +5,7 @@
 
 import { hash } from 'node:crypto';
 import type { ResourceName } from '../names/names.ts';
-import type { LoginAnswer, LoginCheck } from './login-checks.ts';
+import type { LoginCheck, LoginStatus } from './login-checks.ts';
 
 /** The name of the CronJob that is the template for all checks, and of its ServiceAccount. */
 export const checksCronJob = 'login-checks' as ResourceName;
@@ -21,7 +21,7 @@ export function checkId({ path, key, idKey, type, url, user }: Omit<LoginCheck, 
   return hash('sha256', JSON.stringify([path, key, idKey, type, url, user]), 'base64url').slice(0, 8);
 }
 
-const letters: Readonly<Record<LoginAnswer, string>> = {
+const letters: Readonly<Record<LoginStatus, string>> = {
   accepted: 'A',
   refused: 'R',
   unreachable: 'U',
@@ -37,12 +37,12 @@ const letters: Readonly<Record<LoginAnswer, string>> = {
   'not-run': 'N',
 };
 
-const answers = new Map(Object.entries(letters).map(([answer, letter]) => [letter, answer as LoginAnswer]));
+const answers = new Map(Object.entries(letters).map(([answer, letter]) => [letter, answer as LoginStatus]));
 
 /** Takes the place of an ID, for the answer to the older version. */
 export const oldVersionId = 'previous';
 
-export type LoginReport = ReadonlyMap<string, LoginAnswer>;
+export type LoginReport = ReadonlyMap<string, LoginStatus>;
 
 export function writeReport(report: LoginReport): string {
   return `1:${[...report].map(([id, answer]) => id + letters[answer]).join('')}.`;

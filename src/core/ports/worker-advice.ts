@@ -1,6 +1,6 @@
 /** Says how to repair the setup of an issuer or a login check. Backticks mark code. */
 
-import type { LoginAnswer } from './login-checks.ts';
+import type { LoginStatus } from './login-checks.ts';
 import type { WorkerFailure } from './worker.ts';
 
 const setUpVault = 'Run `chatelaine init vault` in your repository.';
@@ -27,7 +27,7 @@ export function adviceForWorker(reason: WorkerFailure): string | undefined {
   return workerAdvice[reason];
 }
 
-const loginAdvice: Partial<Readonly<Record<LoginAnswer, string>>> = {
+const loginAdvice: Partial<Readonly<Record<LoginStatus, string>>> = {
   refused: 'Check its `url` and `user`. If they are right, store the working value with `secret set`.',
   locked: 'Check its `user`, and the value in Vault.',
   unreachable: 'Check the network policies of the server’s namespace.',
@@ -38,6 +38,6 @@ const loginAdvice: Partial<Readonly<Record<LoginAnswer, string>>> = {
 };
 
 /** Undefined if the answer's own description says what to do. */
-export function adviceForLogin(answer: LoginAnswer): string | undefined {
+export function adviceForLogin(answer: LoginStatus): string | undefined {
   return loginAdvice[answer];
 }

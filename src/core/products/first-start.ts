@@ -28,7 +28,7 @@ export function findAppWithAdmin(
   const has = (pattern: RegExp | undefined): boolean => variables.some((each) => pattern?.test(each));
   if (!has(/PASS(?:WORD)?$/)) return undefined;
   const running = images.flatMap((image) => findProductByImage(image) ?? []);
-  // A database's other logins have a guard of their own.
+  // A database's other logins have a protection of their own.
   const apps = running.filter(({ adminPassword, database }) => adminPassword && !database);
   const named =
     apps.find(({ server }) => server?.logins?.some(({ password }) => has(password))) ??

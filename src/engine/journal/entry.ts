@@ -6,7 +6,7 @@ import { StoredActor } from '../../core/names/names.ts';
 import { ViewName } from '../../core/ports/fleet.ts';
 import type { NewLease } from '../../core/ports/leases.ts';
 import { StoredNote } from '../../core/request-notes.ts';
-import { Answers } from '../gate.ts';
+import { ConfirmedFindings } from '../gate.ts';
 import { closedLabel, type ReadRecord, type RecordKind, type RecordStore } from '../records/records.ts';
 import { isFromTerminal } from '../records/signature.ts';
 import { StoredError } from '../stored-error.ts';
@@ -49,14 +49,14 @@ export const JournalEntry = z.strictObject({
   /** Where the operation differs from what the requester typed. */
   notes: z.array(StoredNote).optional(),
   /** Release 0.6.0 leaves them out. */
-  answers: Answers.optional(),
+  answers: ConfirmedFindings.optional(),
   state: z.record(z.string(), z.unknown()),
 });
 
 export type JournalEntry = z.infer<typeof JournalEntry>;
 
 export const journals: RecordKind<JournalEntry> = {
-  role: 'journal',
+  name: 'journal',
   schema: JournalEntry,
   formats: viewFormats,
   terminalMaySign: isFromTerminal,

@@ -14,7 +14,7 @@ export interface JournalOptions {
   readonly records: RecordStore;
   readonly clock: Clock;
   /** Identifies this process. No later process uses the same value. */
-  readonly holder: string;
+  readonly owner: string;
   readonly durationSeconds: number;
   /** How long to retry creating a journal while the API server is unavailable. */
   readonly createTimeoutMs?: number;
@@ -67,12 +67,12 @@ export class Journal {
    */
   static async begin(options: JournalOptions, id: string, entry: JournalEntry, call: Call): Promise<Journal> {
     const at = options.clock.monotonic();
-    const { records, holder, durationSeconds } = options;
+    const { records, owner, durationSeconds } = options;
     const lease = {
       name: journalName(id),
       labels: {},
       annotations: {},
-      holder,
+      owner,
       durationSeconds,
       renewTime: records.timestamp(),
       transitions: 0,
@@ -87,13 +87,13 @@ export class Journal {
 
   /** Takes over the journal of a pod that is gone. Throws kubernetes-conflict if another pod was faster. */
   static async takeOver(options: JournalOptions, lease: Lease, call: Call): Promise<Journal> {
-    const { records, holder, durationSeconds } = options;
+    const { records, owner, durationSeconds } = options;
     const before = records.decode(journals, lease);
     const entry = { ...before, takenOver: before.takenOver + 1 };
     const at = options.clock.monotonic();
     const held = {
       ...lease,
-      holder,
+      owner,
       durationSeconds,
       renewTime: records.timestamp(),
       transitions: lease.transitions + 1,
@@ -239,11 +239,11 @@ export class Journal {
     return result;
   }
 
-  async #write(entry: JournalEntry, call: Call, holder = this.#lease.holder): Promise<void> {
+  async #write(entry: JournalEntry, call: Call, owner = this.#lease.owner): Promise<void> {
     const signal = AbortSignal.any([call.signal, this.signal]);
     for (let retry = 0; ; retry += 1) {
       this.assertHeld();
-      if (await this.#tryToWrite(entry, holder, { ...call, signal })) return;
+      if (await this.#tryToWrite(entry, owner, { ...call, signal })) return;
       await this.#options.clock.sleep(backoff(writeBackoff, retry), signal);
     }
   }
@@ -252,11 +252,11 @@ export class Journal {
    * Returns false if the write has to be retried. API server errors are retried, because the operation can't continue
    * without its journal.
    */
-  async #tryToWrite(entry: JournalEntry, holder: string, call: Call): Promise<boolean> {
+  async #tryToWrite(entry: JournalEntry, owner: string, call: Call): Promise<boolean> {
     const { clock, records } = this.#options;
     const at = clock.monotonic();
     this.#unansweredSince ??= at;
-    const lease = withPhaseLabel({ ...this.#lease, holder, renewTime: records.timestamp() }, entry);
+    const lease = withPhaseLabel({ ...this.#lease, owner, renewTime: records.timestamp() }, entry);
     // If the journal was taken over, a pod of a newer release may have added fields to it. Pass the stored Lease in
     // that case, so that they are kept.
     const wanted = records.encode(journals, lease, entry, entry.takenOver > 0 ? this.#lease : undefined);
@@ -296,13 +296,13 @@ export class Journal {
     const isRenewed = current.renewTime !== this.#lease.renewTime;
     const isSame = isDeepStrictEqual(current.annotations, wanted.annotations);
     this.#lease = current;
-    if (!isRenewed || !isSame || current.holder !== wanted.holder) return false;
+    if (!isRenewed || !isSame || current.owner !== wanted.owner) return false;
     this.#setRenewed(this.#unansweredSince ?? this.#renewedAt);
     return true;
   }
 
   #isOurs(current: Lease, wanted: Lease): boolean {
-    const isHeld = current.holder === wanted.holder || current.holder === this.#options.holder;
+    const isHeld = current.owner === wanted.owner || current.owner === this.#options.owner;
     return isHeld && current.uid === wanted.uid && current.transitions === wanted.transitions;
   }
 
@@ -388,7 +388,7 @@ async function createOrFind(
 }
 
 /**
- * Returns the stored Lease if an earlier attempt of this request created it. The same holder shows that this process
+ * Returns the stored Lease if an earlier attempt of this request created it. The same owner shows that this process
  * wrote it, and the same annotations show that it was for this request.
  */
 async function findOwnLease(
@@ -397,6 +397,6 @@ async function findOwnLease(
   call: Call,
 ): Promise<Lease | undefined> {
   const found = await leases.get(lease.name, call);
-  const isOurs = found?.holder === lease.holder && isDeepStrictEqual(found.annotations, lease.annotations);
+  const isOurs = found?.owner === lease.owner && isDeepStrictEqual(found.annotations, lease.annotations);
   return isOurs ? found : undefined;
 }

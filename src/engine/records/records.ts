@@ -4,7 +4,7 @@
  *
  * Threat: bot pods carry out the work that they find in Leases. Anyone who can write Leases in the bot's namespace
  * (the bot's ServiceAccount token is enough) could make them push a file or write a value. So a record is only
- * trusted if it is signed with a key that this token can't read. A signature is valid for one Lease and one role, so
+ * trusted if it is signed with a key that this token can't read. A signature is valid for one Lease and one kind of record, so
  * a record can't be copied elsewhere. An old version can still be restored in the same Lease, which is why operations
  * check the current state before they act.
  */
@@ -18,15 +18,15 @@ import { refuseWriteInDryRun } from '../../core/plan.ts';
 import type { Lease, Leases, NewLease } from '../../core/ports/leases.ts';
 import { type RejectedRecord, rejectedError } from './rejected.ts';
 import { type Signer, type SigningKeys, signers, type TerminalSigner } from './signature.ts';
-import { beforeRestore, LeaseSignatures, recordAnnotation, roleLabel } from './signed-lease.ts';
+import { beforeRestore, kindLabel, LeaseSignatures, recordAnnotation } from './signed-lease.ts';
 import { toStored } from './stored-names.ts';
 import { firstFormat, formatRecordText, parseRecordText, type RecordText } from './text.ts';
 import { keepUnknownFields, safeParseStored } from './unknown-fields.ts';
 
 /** One kind of record. */
 export interface RecordKind<T> {
-  /** The value of the role label on its Leases, and the prefix of their names. See also `isOptionalRole`. */
-  readonly role: string;
+  /** The value of `kindLabel` on its Leases, and the prefix of their names. See also `isOptionalKind`. */
+  readonly name: string;
   readonly schema: z.ZodType<T>;
   /** Absent if there is only one record of this kind. */
   readonly id?: (record: T) => string;
@@ -73,25 +73,25 @@ const restored = 'was recreated, for example from a backup, and an admin hasn’
 const signedByTerminal = 'was signed with a terminal key on behalf of another user';
 
 /** Returns the labels for a Lease that holds no record. */
-export function labelsFor(role: string): Readonly<Record<string, string>> {
-  return { [roleLabel]: role };
+export function labelsFor(kind: string): Readonly<Record<string, string>> {
+  return { [kindLabel]: kind };
 }
 
 /**
- * Whether a release that doesn't know this kind of record may ignore it. The role says so because it is signed, and
- * can't change later. A record of an open leak, a freeze or a hold must never have such a role.
+ * Whether a release that doesn't know this kind of record may ignore it. Its name says so because it is signed, and
+ * can't change later. A record of an open leak, a freeze or a hold must never have such a name.
  */
-export function isOptionalRole(role: string | undefined): boolean {
-  return role?.startsWith('optional-') === true;
+export function isOptionalKind(kind: string | undefined): boolean {
+  return kind?.startsWith('optional-') === true;
 }
 
-const rolesWithoutRecord: readonly (string | undefined)[] = ['leader', 'lock'];
+const kindsWithoutRecord: readonly (string | undefined)[] = ['leader', 'lock'];
 
 function needsRecord({ labels }: Lease): boolean {
-  return !rolesWithoutRecord.includes(labels[roleLabel]);
+  return !kindsWithoutRecord.includes(labels[kindLabel]);
 }
 
-function guardDryRuns(leases: Leases): Leases {
+function readOnlyInDryRuns(leases: Leases): Leases {
   return {
     get: (name, call) => leases.get(name, call),
     list: (label, call) => leases.list(label, call),
@@ -110,7 +110,7 @@ export class RecordStore {
   readonly #logged = new Set<string>();
 
   constructor(options: RecordStoreOptions) {
-    this.leases = guardDryRuns(options.leases);
+    this.leases = readOnlyInDryRuns(options.leases);
     this.#options = options;
     this.#signatures = new LeaseSignatures(options.keys);
   }
@@ -120,22 +120,22 @@ export class RecordStore {
   }
 
   /** Lists all Leases of a kind, whether or not they hold a valid record. */
-  list({ role }: Pick<RecordKind<unknown>, 'role'>, call: Call): Promise<readonly Lease[]> {
-    return this.leases.list({ key: roleLabel, value: role }, call);
+  list({ name }: Pick<RecordKind<unknown>, 'name'>, call: Call): Promise<readonly Lease[]> {
+    return this.leases.list({ key: kindLabel, value: name }, call);
   }
 
   /** Lists the Leases of all kinds in one consistent snapshot. */
   listAll(call: Call): Promise<readonly Lease[]> {
-    return this.leases.list({ key: roleLabel }, call);
+    return this.leases.list({ key: kindLabel }, call);
   }
 
   /** Like `listAll`, without the journals that are labelled as closed. There may be thousands of those. */
   listActive(call: Call): Promise<readonly Lease[]> {
-    return this.leases.list({ key: roleLabel, without: closedLabel }, call);
+    return this.leases.list({ key: kindLabel, without: closedLabel }, call);
   }
 
-  roleOf({ labels }: Lease): string | undefined {
-    return labels[roleLabel];
+  kindOf({ labels }: Lease): string | undefined {
+    return labels[kindLabel];
   }
 
   /** Returns the current time in the MicroTime format that Leases use. */
@@ -154,7 +154,7 @@ export class RecordStore {
     const needed = kind.formats?.of(record) ?? firstFormat;
     const format = content === record ? needed : Math.max(needed, stored?.format ?? firstFormat);
     const text = formatRecordText({ format, content: toStored(kind.schema, content) });
-    return this.#signatures.sign({ ...lease, labels: { ...lease.labels, [roleLabel]: kind.role } }, text);
+    return this.#signatures.sign({ ...lease, labels: { ...lease.labels, [kindLabel]: kind.name } }, text);
   }
 
   /** Returns the record in a Lease, or the reason why it can't be used. */
@@ -165,7 +165,7 @@ export class RecordStore {
     };
     const text = lease.annotations[recordAnnotation] ?? '';
     // The signature is verified before anything is parsed.
-    const signer = this.#signatures.verify(kind.role, lease, text);
+    const signer = this.#signatures.verify(kind.name, lease, text);
     if (signer === undefined) return reject('unsigned', this.#whyUnsigned(lease));
     // Trust a signature from this process's own key, or from a more trusted one. A terminal can't verify the bot's
     // key, but it accepts the bot's records this way, because the bot also signs them with the terminal's key.
@@ -235,7 +235,7 @@ export class RecordStore {
       if (signer === undefined) this.#logOnce(lease, this.#whyUnsigned(lease));
       if (
         signer !== 'bot' ||
-        lease.labels[roleLabel] === 'journal' ||
+        lease.labels[kindLabel] === 'journal' ||
         this.#signatures.isSignedWithCurrentKey(lease)
       )
         continue;
@@ -354,7 +354,7 @@ export class Records<T> {
       name: this.#nameOf(this.#kind.id?.(record)),
       labels: {},
       annotations: {},
-      holder: '',
+      owner: '',
       durationSeconds: 1,
       renewTime: this.#store.timestamp(),
       transitions: 0,
@@ -431,7 +431,7 @@ export class Records<T> {
   }
 
   #nameOf(id: string | undefined = this.#kind.instance): string {
-    return id === undefined ? this.#kind.role : `${this.#kind.role}-${id}`;
+    return id === undefined ? this.#kind.name : `${this.#kind.name}-${id}`;
   }
 }
 

@@ -35,10 +35,10 @@ export type SigningKeys = Readonly<Record<Signer, readonly string[]>>;
  * A new Lease has no uid until the API server has created it. Its first signature therefore covers `renewTime`
  * instead, and is only valid in a Lease created at about that time. The next save covers the uid.
  */
-export function signedText(role: string, lease: NewLease, uid: string | undefined, text: string): string {
+export function signedText(kind: string, lease: NewLease, uid: string | undefined, text: string): string {
   const { name, renewTime } = lease;
   // JSON escapes line breaks, so the first line can't run into the text.
-  return `${JSON.stringify(uid === undefined ? [role, name, 'created', renewTime] : [role, name, uid])}\n${text}`;
+  return `${JSON.stringify(uid === undefined ? [kind, name, 'created', renewTime] : [kind, name, uid])}\n${text}`;
 }
 
 /** Allows for the difference between the clocks of the bot and the API server. */

@@ -11,7 +11,7 @@ import {
   signers,
 } from './signature.ts';
 
-export const roleLabel = 'chatelaine.dev/role';
+export const kindLabel = 'chatelaine.dev/role';
 
 export const recordAnnotation = 'chatelaine.dev/record';
 
@@ -37,7 +37,7 @@ export class LeaseSignatures {
   }
 
   signerOf(lease: Lease): Signer | undefined {
-    return this.verify(lease.labels[roleLabel] ?? '', lease, lease.annotations[recordAnnotation] ?? '');
+    return this.verify(lease.labels[kindLabel] ?? '', lease, lease.annotations[recordAnnotation] ?? '');
   }
 
   isSignedWithCurrentKey(lease: Lease): boolean {
@@ -52,7 +52,7 @@ export class LeaseSignatures {
    * doesn't have the bot's key, but must be able to verify records such as freezes.
    */
   sign<L extends NewLease & Partial<Lease>>(lease: L, text: string): L {
-    const signed = signedText(lease.labels[roleLabel] ?? '', lease, lease.uid, text);
+    const signed = signedText(lease.labels[kindLabel] ?? '', lease, lease.uid, text);
     const signatures = signers.flatMap((signer) =>
       this.#keys[signer].slice(0, 1).map((key) => signature(key, signed)),
     );
@@ -65,10 +65,10 @@ export class LeaseSignatures {
     return { ...lease, annotations };
   }
 
-  verify(role: string, lease: Lease, text: string): Signer | undefined {
+  verify(kind: string, lease: Lease, text: string): Signer | undefined {
     const stored = (lease.annotations[signatureAnnotation] ?? '').split(' ', signers.length);
-    const possible = [signedText(role, lease, lease.uid, text)];
-    if (isNewlyCreated(lease)) possible.push(signedText(role, lease, undefined, text));
+    const possible = [signedText(kind, lease, lease.uid, text)];
+    if (isNewlyCreated(lease)) possible.push(signedText(kind, lease, undefined, text));
     const isSignedBy = (key: string): boolean =>
       possible.some((signed) => stored.some((each) => isEqualInConstantTime(each, signature(key, signed))));
     return signers.find((signer) => this.#keys[signer].some(isSignedBy));

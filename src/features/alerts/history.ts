@@ -26,7 +26,7 @@ export const maxPastIncidents = 100;
 
 /** The most recently ended incidents, oldest first. */
 export const incidentHistory: RecordKind<PastIncident[]> = {
-  role: 'incident-history',
+  name: 'incident-history',
   schema: z.array(PastIncident).max(maxPastIncidents),
   replacesUnsigned: true,
 };

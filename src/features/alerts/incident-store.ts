@@ -121,11 +121,11 @@ export class IncidentStore<S extends Incidents> {
 
   #noteEnded({ incidents }: S): void {
     const known = new Set(this.#state.incidents.filter((each) => each.endedAt).map(({ number }) => number));
-    const { role, instance } = this.#options.record;
+    const { name, instance } = this.#options.record;
     const ended = incidents
       .filter(({ number, endedAt }) => endedAt !== undefined && !known.has(number))
       .map(({ number, since, endedAt }) => ({
-        kind: role,
+        kind: name,
         ...(instance && { instance }),
         number,
         since,

@@ -17,7 +17,7 @@ import {
 import { timelineCard } from './cards.ts';
 
 export interface PublishOptions<S extends Incidents> {
-  readonly record: Pick<RecordKind<S>, 'role' | 'instance'>;
+  readonly record: Pick<RecordKind<S>, 'name' | 'instance'>;
   readonly surface: ThreadedSurface;
   readonly place: ReplyTarget;
   readonly cards: IncidentCards<S>;
@@ -180,8 +180,8 @@ export class IncidentPublisher<S extends Incidents> {
    * leader can find the message even if its reference wasn't saved.
    */
   #nameOf({ number, since }: S['incidents'][number]): string {
-    const { role, instance } = this.#options.record;
-    return `${instance === undefined ? role : `${role}-${instance}`} ${number} ${since}`;
+    const { name, instance } = this.#options.record;
+    return `${instance === undefined ? name : `${name}-${instance}`} ${number} ${since}`;
   }
 
   #find(number: number): S['incidents'][number] | undefined {

@@ -24,11 +24,11 @@ export async function readRecentIncidents(store: RecordStore, call: Call): Promi
     store.of(incidentHistory).get(call),
     Promise.all(incidentRecords.map(({ record }) => store.of(record).scan(call))),
   ]);
-  const open = incidentRecords.flatMap(({ record: { role } }, index) =>
+  const open = incidentRecords.flatMap(({ record: { name } }, index) =>
     (current[index]?.readable ?? []).flatMap(({ record, lease }) => {
-      const instance = lease.name.slice(role.length + 1) || undefined;
+      const instance = lease.name.slice(name.length + 1) || undefined;
       return [...record.incidents, ...(record.faultIncidents ?? [])].map(({ number, since, endedAt }) => ({
-        kind: role,
+        kind: name,
         instance,
         number,
         since,
@@ -40,7 +40,7 @@ export async function readRecentIncidents(store: RecordStore, call: Call): Promi
     incidents: uniqueIncidents([...open, ...(history?.record ?? [])]).map(({ kind, since, endedAt }) => ({
       since,
       endedAt,
-      subject: incidentRecords.find(({ record }) => record.role === kind)?.subject ?? 'another problem',
+      subject: incidentRecords.find(({ record }) => record.name === kind)?.subject ?? 'another problem',
     })),
     rejected: current.flatMap((each) => each.rejected).length + (history?.rejected === undefined ? 0 : 1),
   };

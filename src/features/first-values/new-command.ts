@@ -3,7 +3,7 @@
 import { type FirstValueArguments, showOnly } from '../../../commands/secret/new/first-values.ts';
 import type { Call } from '../../core/async/call.ts';
 import { botCommand } from '../../core/cards/bot-command.ts';
-import { type Action, type Answer, type Card, capitalise } from '../../core/cards/card.ts';
+import { type Action, type Card, type CommandReply, capitalise } from '../../core/cards/card.ts';
 import { say, suggest } from '../../core/cards/message.ts';
 import { ChatelaineError } from '../../core/errors.ts';
 import { visibleNamespaces } from '../../engine/permissions/permissions.ts';
@@ -30,7 +30,7 @@ type Arguments = FirstValueArguments & FirstValuesRequest;
 export async function provideFirstValues(
   context: CommandContext,
   given: FirstValueArguments,
-): Promise<Answer> {
+): Promise<CommandReply> {
   const {
     checked: _checked,
     confirm: _confirm,
@@ -109,7 +109,7 @@ async function findQuestion(
   context: CommandContext,
   found: FoundOffer,
   args: Arguments,
-): Promise<Answer | undefined> {
+): Promise<CommandReply | undefined> {
   const { offer } = found;
   const isInCrowd =
     args.copy !== true &&

@@ -5,6 +5,7 @@ import { ChatelaineError } from '../../core/errors.ts';
 import { RepositoryName } from '../../core/names/git.ts';
 import { PathTemplate } from '../../core/names/path-templates.ts';
 import { isGithubCloud, webHostname } from '../../core/names/repository-url.ts';
+import type { GitHostKind } from '../../core/ports/git-host.ts';
 import type { ClusterSurvey, VaultPod, VaultStore } from '../../core/ports/survey.ts';
 import { trimEndSlashes, trimSlashes } from '../../core/text.ts';
 import { isRecord } from '../../repository/yaml.ts';
@@ -14,7 +15,7 @@ import { inferKeyFormat } from './stores/conventions.ts';
 
 /** A repository on a Git host, as inferred from a remote URL. */
 export interface GitRemote {
-  readonly host: 'github' | 'gitea';
+  readonly host: GitHostKind;
   readonly address: string;
   readonly repository: RepositoryName;
 }

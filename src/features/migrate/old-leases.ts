@@ -50,7 +50,7 @@ type Reader = (lease: Lease, now: number) => readonly OldRecord[];
 const bookkeeping: Reader = () => [];
 
 /**
- * The parser for each role label. Journals come first, because an old journal must be gone before its proposal can be
+ * The parser for each kind of record. Journals come first, because an old journal must be gone before its proposal can be
  * signed.
  */
 const readers: ReadonlyMap<string, Reader> = new Map([
@@ -72,12 +72,13 @@ const readers: ReadonlyMap<string, Reader> = new Map([
 export async function findOldLeases(store: RecordStore, call: Call): Promise<readonly OldLease[]> {
   const all = await store.listAll(call);
   const now = Date.parse(store.timestamp());
-  const withRole = (role: string): readonly Lease[] => all.filter((lease) => store.roleOf(lease) === role);
-  return [...readers].flatMap(([role, read]) =>
-    withRole(role).flatMap((lease): readonly OldLease[] => {
+  const withKind = (kindName: string): readonly Lease[] =>
+    all.filter((lease) => store.kindOf(lease) === kindName);
+  return [...readers].flatMap(([kindName, read]) =>
+    withKind(kindName).flatMap((lease): readonly OldLease[] => {
       const hasSignedFreezes = isSignedOverOldFreezes(store, lease);
       if (!hasSignedFreezes && !isOldFormat(lease)) return [];
-      const locks = withRole('lock').filter(({ holder }) => journalName(holder) === lease.name);
+      const locks = withKind('lock').filter(({ owner }) => journalName(owner) === lease.name);
       return [{ lease, records: read(lease, now), locks, hasSignedFreezes }];
     }),
   );
@@ -85,7 +86,7 @@ export async function findOldLeases(store: RecordStore, call: Call): Promise<rea
 
 /** Names of the unverifiable Leases that the old release did not write. The migration leaves them alone. */
 export async function findForeignLeases(store: RecordStore, call: Call): Promise<readonly string[]> {
-  const isOld = (lease: Lease): boolean => isOldFormat(lease) && readers.has(store.roleOf(lease) ?? '');
+  const isOld = (lease: Lease): boolean => isOldFormat(lease) && readers.has(store.kindOf(lease) ?? '');
   const all = await store.listRecords(call);
   return all
     .filter((lease) => !store.isSigned(lease) && !store.isRestored(lease) && !isOld(lease))
@@ -108,7 +109,7 @@ function isSignedOverOldFreezes(store: RecordStore, lease: Lease): boolean {
   return (
     lease.annotations[oldFreezesAnnotation] !== undefined &&
     !isOldFormat(lease) &&
-    store.roleOf(lease) === freezeRecord.role &&
+    store.kindOf(lease) === freezeRecord.name &&
     store.read(freezeRecord, lease).rejected === undefined
   );
 }
@@ -123,7 +124,7 @@ function parseAnnotation<T>(schema: z.ZodType<T>, lease: Lease, annotation: stri
 
 function readFreezes(lease: Lease): readonly OldRecord[] {
   const state = parseAnnotation(OldFreezes, lease, oldFreezesAnnotation);
-  if (state === undefined || lease.name !== freezeRecord.role) return [invalid];
+  if (state === undefined || lease.name !== freezeRecord.name) return [invalid];
   return state.freezes.map((freeze) => ({ kind: 'freeze', freeze }));
 }
 

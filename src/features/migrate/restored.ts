@@ -39,22 +39,22 @@ export async function findRestored(
   call: Call,
 ): Promise<readonly RestoredLease[]> {
   const all = await store.listAll(call);
-  const locks = all.filter((lease) => store.roleOf(lease) === 'lock');
+  const locks = all.filter((lease) => store.kindOf(lease) === 'lock');
   return all
     .filter((lease) => store.isRestored(lease))
     .map((lease) => ({
       lease,
-      locks: locks.filter(({ holder }) => journalName(holder) === lease.name),
+      locks: locks.filter(({ owner }) => journalName(owner) === lease.name),
       kind: kindOf(store, checks, beforeRestore(lease) ?? lease),
     }));
 }
 
 function kindOf(store: RecordStore, checks: readonly RecordCheck[], original: Lease): RestoredLease['kind'] {
-  const known = checks.find(({ role }) => role === store.roleOf(original));
+  const known = checks.find(({ name }) => name === store.kindOf(original));
   // Threat: a record that the CLI's key wasn't allowed to sign gets the bot's own signature.
   if (known === undefined || known.check(store, original) !== undefined) return 'rejected';
-  if (known.role === 'value-request') return 'link';
-  if (known.role === journals.role)
+  if (known.name === 'value-request') return 'link';
+  if (known.name === journals.name)
     return store.decode(journals, original).phase === 'closed' ? 'bookkeeping' : 'unfinished';
   return known.replacesUnsigned === true ? 'bookkeeping' : 'record';
 }

@@ -33,7 +33,7 @@ const PathMemory = z.strictObject({
 export type PathMemory = z.infer<typeof PathMemory>;
 
 export const lastReaders: RecordKind<PathMemory[]> = {
-  role: 'optional-last-readers',
+  name: 'optional-last-readers',
   schema: z.array(PathMemory).max(maxStored),
   replacesUnsigned: true,
 };

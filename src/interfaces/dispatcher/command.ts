@@ -2,7 +2,7 @@
 
 import type { z } from 'zod';
 import type { ValueFiles } from '../../changes/entry/terminal.ts';
-import type { Answer, Text } from '../../core/cards/card.ts';
+import type { CommandReply, Text } from '../../core/cards/card.ts';
 import type { ChatelaineError } from '../../core/errors.ts';
 import type { Actor, RoleName } from '../../core/names/names.ts';
 import type { PlanStep } from '../../core/plan.ts';
@@ -86,7 +86,7 @@ interface CommandDefinition<Args extends z.ZodObject>
   readonly positional: readonly (keyof z.infer<Args> & string)[];
   readonly keywordFlags?: readonly (keyof z.infer<Args> & string)[];
   readonly moreOptions?: readonly (keyof z.infer<Args> & string)[];
-  readonly handler: (context: CommandContext, args: z.infer<Args>) => Promise<Answer>;
+  readonly handler: (context: CommandContext, args: z.infer<Args>) => Promise<CommandReply>;
 }
 
 /**
@@ -172,7 +172,7 @@ export interface Command {
     target: string,
     rawArgs: RawArguments,
   ) => Promise<FormContent>;
-  run(context: CommandContext, args: unknown): Promise<Answer>;
+  run(context: CommandContext, args: unknown): Promise<CommandReply>;
 }
 
 export interface FormContent {

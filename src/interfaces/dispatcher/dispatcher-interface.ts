@@ -1,7 +1,7 @@
 /** The interface through which Slack, the terminal and coding agents run commands. */
 
 import type { Call } from '../../core/async/call.ts';
-import type { Answer, Card, Text } from '../../core/cards/card.ts';
+import type { Card, CommandReply, Text } from '../../core/cards/card.ts';
 import type { CommandNames } from '../../core/cards/command-names.ts';
 import type { ErrorCode } from '../../core/errors.ts';
 import type { LinkState } from '../../core/link-state.ts';
@@ -37,12 +37,12 @@ export interface Dispatcher {
    */
   refuse(request: Pick<DispatchRequest, 'actor' | 'replyTo' | 'deliveryId'>): Promise<boolean>;
   /** Like `run`, for a request that another bot pod received. */
-  resume(request: StoredRequest, signal: AbortSignal): Promise<Answer>;
+  resume(request: StoredRequest, signal: AbortSignal): Promise<CommandReply>;
   /**
    * Runs a request. Never throws, because errors become cards. Resolves with the card for the requester, or with an
    * empty answer if the same request has already run.
    */
-  run(request: DispatchRequest): Promise<Answer>;
+  run(request: DispatchRequest): Promise<CommandReply>;
   /** Returns the suggestions for a field that match the typed text, limited to what the actor may see. */
   choices(request: ChoicesRequest): Promise<readonly Choice[]>;
   /** Runs the command's `prepareForm` with the actor's permissions. Undefined if no target is given. Throws its errors. */

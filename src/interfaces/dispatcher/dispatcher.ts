@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto';
 import { LRUCache } from 'lru-cache';
 import { z } from 'zod';
 import { withDeadline } from '../../core/async/call.ts';
-import { type Answer, type CardState, withVault } from '../../core/cards/card.ts';
+import { type CardState, type CommandReply, withVault } from '../../core/cards/card.ts';
 import { errorCard, internalError } from '../../core/cards/error-card.ts';
 import { say, suggest } from '../../core/cards/message.ts';
 import type { Clock } from '../../core/clock.ts';
@@ -209,7 +209,7 @@ const defaultTimeoutMs = 15 * 60_000;
 async function runCommand(
   options: DispatchOptions,
   request: DispatchRequest & { readonly isCheckStarted?: boolean },
-): Promise<Answer> {
+): Promise<CommandReply> {
   const { command, actor, replyTo, isCheckStarted } = request;
   const { commands: _, deadline: timeoutMs = defaultTimeoutMs, ...shared } = options;
   const { log, clock, operations } = shared;
@@ -297,7 +297,7 @@ function typedValueFacts(): ResultFacts {
 }
 
 /** An operation shows the notes on its own card. */
-function withNotes(answer: Answer, notes: readonly StoredNote[], hasOperation: boolean): Answer {
+function withNotes(answer: CommandReply, notes: readonly StoredNote[], hasOperation: boolean): CommandReply {
   const card = answer.card ?? (hasOperation ? undefined : answer.operationCard);
   return card === undefined || notes.length === 0
     ? answer
@@ -319,7 +319,7 @@ async function claimIfNeeded(
  * entries that the caller may not see.
  */
 function withFacts(
-  answer: Answer,
+  answer: CommandReply,
   {
     ended,
     view,
@@ -330,7 +330,7 @@ function withFacts(
     readonly operations: Operations;
   },
   secrets: Pick<Secrets, 'all'>,
-): Answer {
+): CommandReply {
   const operation = ended ?? answer.planned;
   if (answer.facts === undefined && operation === undefined) return answer;
   const facts = (): ResultFacts =>
@@ -372,7 +372,7 @@ type CommandFields = LogFields & { readonly command: string };
 function reportAnswer(
   { log, onEnd }: Reporting,
   fields: CommandFields,
-  { card, operationCard }: Answer,
+  { card, operationCard }: CommandReply,
 ): void {
   const outcome = (card ?? operationCard)?.state;
   log.info({ ...fields, outcome }, 'command ended');

@@ -8,7 +8,7 @@ import type { Dispatcher } from '../dispatcher/dispatcher-interface.ts';
 import type { SlackCall } from './api/client.ts';
 import type { ClaimedUser, MemberCheck } from './membership-check.ts';
 import type { NotifyPerson } from './messages/notify-person.ts';
-import type { FormView } from './payloads.ts';
+import type { FormPayload } from './payloads.ts';
 import type { AcknowledgementOutcome, Acknowledger } from './receive/acknowledge.ts';
 import type { SeenRequests } from './receive/deduplicate.ts';
 import type { WaitForTurn } from './receive/turn-queue.ts';
@@ -80,13 +80,13 @@ export interface Interaction {
   /** Whether the user is on the Home tab, or in a modal above it. Messages can't be shown there. */
   readonly isAtHome?: boolean;
   /** The modal in which the user pressed a button. */
-  readonly modal?: Pick<FormView, 'id' | 'hash'> | undefined;
+  readonly modal?: Pick<FormPayload, 'id' | 'hash'> | undefined;
   readonly responseUrl: string | undefined;
   /** Stays the same if Slack delivers the interaction again. */
   readonly deliveryId: string;
   readonly acknowledger: Pick<Acknowledger, 'acknowledge' | 'recordAnswer'>;
   /** The form that was submitted. */
-  readonly form?: FormView;
+  readonly form?: FormPayload;
   /** When a submitted form arrived, on the monotonic clock. */
   readonly receivedAt?: number;
   /** When a message was sent, if it arrived too late to run without confirmation. */

@@ -46,9 +46,9 @@ async function publishHome(
   const shown = JSON.stringify([since, cards]);
   if (since !== undefined && context.shownHomes.get(person) === shown) return;
   const renamed = cards.map((card) => renameCommandsInCard(card, context.commandNames));
-  const view = renderHome(renamed, new Date(context.clock.now()).toISOString());
+  const page = renderHome(renamed, new Date(context.clock.now()).toISOString());
   try {
-    await context.call('views.publish', { user_id: person, view });
+    await context.call('views.publish', { user_id: person, view: page });
     context.shownHomes.set(person, shown);
   } catch (error) {
     context.log.info({ actor: person, code: toSlackError(error).code }, 'home page not shown');

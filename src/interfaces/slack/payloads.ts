@@ -42,7 +42,7 @@ const Person = z.object({ id: UserId, team_id: TeamId.optional() });
 /** The current values of a form, by block id and action id. */
 const StateValues = z.record(z.string(), z.record(z.string(), z.unknown()));
 
-export const FormView = z.object({
+export const FormPayload = z.object({
   id: OpaqueId,
   type: z.string().optional(),
   callback_id: z.string().max(255).default(''),
@@ -52,7 +52,7 @@ export const FormView = z.object({
   blocks: z.array(z.unknown()).default([]),
 });
 
-export type FormView = z.infer<typeof FormView>;
+export type FormPayload = z.infer<typeof FormPayload>;
 
 export const BlockActions = z.object({
   type: z.literal('block_actions'),
@@ -71,7 +71,7 @@ export const BlockActions = z.object({
       }),
     )
     .min(1),
-  view: FormView.optional(),
+  view: FormPayload.optional(),
 });
 
 export type BlockActions = z.infer<typeof BlockActions>;
@@ -81,7 +81,7 @@ export const BlockSuggestion = z.object({
   user: Person,
   action_id: z.string().max(255),
   value: z.string().max(3_000).default(''),
-  view: FormView,
+  view: FormPayload,
 });
 
 export type BlockSuggestion = z.infer<typeof BlockSuggestion>;
@@ -90,7 +90,7 @@ export const ViewSubmission = z.object({
   type: z.literal('view_submission'),
   user: Person,
   trigger_id: OpaqueId.optional(),
-  view: FormView,
+  view: FormPayload,
 });
 
 export type ViewSubmission = z.infer<typeof ViewSubmission>;

@@ -2,7 +2,13 @@
 
 import { isHandover } from '../../core/async/interruption.ts';
 import { waitAtMost } from '../../core/async/promises.ts';
-import { type Answer, type Card, formatMarkup, sentence, textWithCommands } from '../../core/cards/card.ts';
+import {
+  type Card,
+  type CommandReply,
+  formatMarkup,
+  sentence,
+  textWithCommands,
+} from '../../core/cards/card.ts';
 import type { CommandNames } from '../../core/cards/command-names.ts';
 import { errorCard } from '../../core/cards/error-card.ts';
 import { ChatelaineError, isKnownError } from '../../core/errors.ts';
@@ -16,7 +22,7 @@ import { typedCommand } from '../dispatcher/help.ts';
 import { channelUserKey, type Interaction, type SlackContext } from './context.ts';
 import { errorsAt } from './forms/errors.ts';
 import { replyPrivately } from './messages/reply.ts';
-import type { FormView } from './payloads.ts';
+import type { FormPayload } from './payloads.ts';
 import { type Acknowledgement, replaceForm } from './receive/acknowledge.ts';
 
 type Ready = Extract<ParseResult, { kind: 'ready' }>;
@@ -113,7 +119,7 @@ function timeLeftMs({ clock }: SlackContext, { receivedAt }: Interaction): numbe
  */
 async function runSubmitted(
   context: SlackContext,
-  interaction: Interaction & { readonly form: FormView },
+  interaction: Interaction & { readonly form: FormPayload },
   request: DispatchRequest,
   stored: StoredRequest,
 ): Promise<void> {
@@ -144,14 +150,14 @@ async function runSubmitted(
 }
 
 /** A form can't show a snippet, so a refusal that has one is sent as a message. */
-function refusalForForm(answer: Answer | undefined): ChatelaineError | undefined {
+function refusalForForm(answer: CommandReply | undefined): ChatelaineError | undefined {
   return answer?.refusal?.snippet === undefined ? answer?.refusal : undefined;
 }
 
 /** Returns the card to send as a message after the form has closed. */
 function lateCard(
   request: DispatchRequest,
-  { card, refusal }: Answer,
+  { card, refusal }: CommandReply,
   isAcknowledged: boolean,
 ): Card | undefined {
   if (card === undefined || refusal === undefined) return card;
@@ -162,7 +168,7 @@ function lateCard(
 
 /** Keeps the form open, and shows the refusal at the field that caused it. */
 function showRefusalInForm(
-  form: FormView,
+  form: FormPayload,
   { command }: DispatchRequest,
   error: ChatelaineError,
   names: CommandNames,

@@ -1,7 +1,7 @@
 /** Turns the text that a user typed in Slack into the words of a command. */
 
 import { ChatelaineError } from '../../core/errors.ts';
-import { doubleQuotes, quoteWord } from '../../core/sanitize.ts';
+import { doubleQuotes } from '../../core/sanitize.ts';
 
 export type SplitResult =
   | {
@@ -142,9 +142,4 @@ function unwrap(inside: string): string {
 
 function decode(text: string): string {
   return text.replace(/&(amp|lt|gt);/g, (_, entity: string) => entities[entity] ?? '');
-}
-
-/** The inverse of `splitMarkup`. */
-export function joinWords(words: readonly string[]): string {
-  return words.map(quoteWord).join(' ');
 }

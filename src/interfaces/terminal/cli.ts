@@ -1,7 +1,7 @@
 /** Runs one command from a terminal. */
 
 import { randomUUID } from 'node:crypto';
-import { type Answer, type Card, type Inline, plainText } from '../../core/cards/card.ts';
+import { type Card, type CommandReply, type Inline, plainText } from '../../core/cards/card.ts';
 import { toStoredCard } from '../../core/cards/stored-card.ts';
 import type { Command } from '../dispatcher/command.ts';
 import type { Dispatcher } from '../dispatcher/dispatcher-interface.ts';
@@ -91,7 +91,7 @@ function isCommandPart(part: unknown): part is Inline {
 }
 
 /** Prints the answer and returns the exit code. In text output, an operation has already printed its own result. */
-function finish(context: CliContext, command: Command, answer: Answer): number {
+function finish(context: CliContext, command: Command, answer: CommandReply): number {
   const report = reportAnswer(command, answer);
   if (context.output === 'csv' && report.result.keys !== undefined) return exportKeys(context, report);
   if (context.output === 'json') print(context, { ...report, ...answer.jsonParts?.() });

@@ -1,6 +1,6 @@
 /** Builds the `result` object that scripts and coding agents read. */
 
-import type { Answer, Card } from '../../core/cards/card.ts';
+import type { Card, CommandReply } from '../../core/cards/card.ts';
 import type { ErrorCode } from '../../core/errors.ts';
 import { resultVersion } from '../../core/result/format.ts';
 import type { CommandResult, ResultFacts } from '../../core/result/schema.ts';
@@ -17,7 +17,7 @@ const takenOver: Card = {
   lines: ['It will continue in the background. Run /secret status to check its progress.'],
 };
 
-export function reportAnswer(command: Command, answer: Answer): Report {
+export function reportAnswer(command: Command, answer: CommandReply): Report {
   const card = answer.card ?? answer.operationCard;
   if (card === undefined) return reportInProgress(command, takenOver);
   const facts = answer.facts?.() ?? {};
@@ -45,7 +45,7 @@ export function reportError(card: Card, code: ErrorCode): Report {
 /** Only a green card, an open pull request or the command's own word can make a change count as done. */
 function outcomeOf(
   command: Command,
-  answer: Answer,
+  answer: CommandReply,
   { state }: Card,
   facts: ResultFacts,
 ): CommandResult['outcome'] {

@@ -8,7 +8,7 @@ import type { ValueOutcome } from '../../keys/values/request.ts';
 import { pageScript, pageStyle } from './assets.ts';
 import type { FoundRequest } from './one-time-links.ts';
 
-export interface FormView {
+export interface FormPayload {
   readonly token: string;
   readonly found: FoundRequest;
   readonly problems: ReadonlyMap<KeyName, string>;
@@ -19,7 +19,7 @@ export interface FormView {
  * Renders the form: a summary of what will be written, and a field for each value. It never echoes anything that the
  * user entered.
  */
-export function renderForm({ token, found, problems, now }: FormView): string {
+export function renderForm({ token, found, problems, now }: FormPayload): string {
   const { request, check, expires } = found;
   const { subject, actor, fields } = request;
   const isFile = subject.into === 'git';

@@ -13,7 +13,7 @@ import type { Clock } from '../../core/clock.ts';
 import type { LinkState } from '../../core/link-state.ts';
 import { KeyName, StoredActor } from '../../core/names/names.ts';
 import { ViewName } from '../../core/ports/fleet.ts';
-import { Answers } from '../../engine/gate.ts';
+import { ConfirmedFindings } from '../../engine/gate.ts';
 import type { RecordKind, RecordStore, Records, StoredRecord } from '../../engine/records/records.ts';
 import { isFromTerminal } from '../../engine/records/signature.ts';
 import { viewFormats } from '../../engine/view-formats.ts';
@@ -66,14 +66,14 @@ const StoredRequest = z.strictObject({
   state: z.record(z.string(), z.unknown()),
   expires: z.iso.datetime(),
   spent: z.boolean(),
-  answers: Answers.optional(),
+  answers: ConfirmedFindings.optional(),
   view: ViewName.optional(),
 });
 
 type StoredRequest = z.infer<typeof StoredRequest>;
 
 export const valueRequests: RecordKind<StoredRequest> = {
-  role: 'value-request',
+  name: 'value-request',
   schema: StoredRequest,
   id: ({ hash }) => requestId(hash),
   formats: viewFormats,
@@ -94,7 +94,7 @@ export function createRequestStore({
     if (!/^[A-Za-z0-9_-]{43}$/.test(token)) return undefined;
     const hash = hashToken(token);
     const id = requestId(hash);
-    if (!(await names.has(`${valueRequests.role}-${id}`, call))) return undefined;
+    if (!(await names.has(`${valueRequests.name}-${id}`, call))) return undefined;
     const stored = await requests.get(call, id);
     if (stored?.record === undefined || !sameHash(stored.record.hash, hash)) return undefined;
     return { ...stored, record: stored.record };

@@ -14,12 +14,12 @@ import { isAppliedToDatabase, type KnownFacts, locationOf } from './facts.ts';
 import {
   appearanceOf,
   findObjections,
-  guardOrder,
   type How,
   type Objection,
   originOf,
+  protectionOrder,
   requiredPatternOf,
-} from './guards.ts';
+} from './protections.ts';
 import type { KeyCaution, KeyReason } from './reason.ts';
 import { fitsFormat } from './unfit-format.ts';
 
@@ -159,10 +159,12 @@ export function findObstruction(
       refusal && (each.stops === 'everything' || each.stops === attendance) ? { ...each, refusal, key } : [],
     ),
   );
-  const [first] = all.toSorted((a, b) => guardOrder.indexOf(a.guard) - guardOrder.indexOf(b.guard));
-  const keys = all.flatMap(({ guard, key }) => (guard === 'no-location' ? key : []));
+  const [first] = all.toSorted(
+    (a, b) => protectionOrder.indexOf(a.protection) - protectionOrder.indexOf(b.protection),
+  );
+  const keys = all.flatMap(({ protection, key }) => (protection === 'no-location' ? key : []));
   // One question covers all the keys.
-  return first?.guard === 'no-location' && keys.length > 1
+  return first?.protection === 'no-location' && keys.length > 1
     ? { ...first, refusal: { code: 'location-unknown', keys } }
     : first;
 }

@@ -21,7 +21,7 @@ const UnrecordedWrite = z.strictObject({
 type UnrecordedWrite = z.infer<typeof UnrecordedWrite>;
 
 export const unrecordedWrites: RecordKind<UnrecordedWrite> = {
-  role: 'optional-write',
+  name: 'optional-write',
   schema: UnrecordedWrite,
   id: ({ vault, path, version }) =>
     createHash('sha256').update(`${vault} ${path} ${version}`).digest('hex').slice(0, 32),

@@ -3,7 +3,7 @@
 import { createHash } from 'node:crypto';
 import { z } from 'zod';
 import type { IssuerEntry } from '../../core/ports/issuers.ts';
-import { LoginAnswer, type LoginCheck } from '../../core/ports/login-checks.ts';
+import { type LoginCheck, LoginStatus } from '../../core/ports/login-checks.ts';
 import type { MetadataPatch } from '../../core/ports/vault.ts';
 import { boundedListPatch } from './bounded-lists.ts';
 import { readEntries, readList, type StoredEntries, splitEntry } from './lists.ts';
@@ -16,9 +16,9 @@ const list = { key: 'chatelaine-login-tests', maxParts: 12 };
 
 const LoginTest = z.object({
   version: z.coerce.number().int().positive(),
-  answer: LoginAnswer,
+  answer: LoginStatus,
   /** The answer to the value that this one replaced, if that was tested. */
-  old: LoginAnswer.optional().catch(undefined),
+  old: LoginStatus.optional().catch(undefined),
   at: z.iso.datetime(),
 });
 export type LoginTest = z.infer<typeof LoginTest>;

@@ -47,7 +47,7 @@ type LeakMemory = z.infer<typeof LeakMemory>;
 
 /** It isn't a `leak` record, which releases up to 0.6.0 delete once the metadata lacks the leak. */
 export const leakMemory: RecordKind<LeakMemory> = {
-  role: 'past-leaks',
+  name: 'past-leaks',
   schema: LeakMemory,
   terminalMaySign: ({ by }, signer) => by !== undefined && isFromTerminal({ actor: by }, signer),
 };

@@ -71,7 +71,7 @@ export type LeakedObjectName = Pick<LeakedObject, 'kind' | 'target' | 'role' | '
 export type LeakedPathName = Pick<LeakedPathRecord, 'kind' | 'vault' | 'mount' | 'path'>;
 
 export const leakedObjects: RecordKind<StoredLeak> = {
-  role: 'leak',
+  name: 'leak',
   schema: StoredLeak,
   id: idOf,
   terminalMaySign: ({ by }, signer) => isFromTerminal({ actor: by }, signer),
@@ -121,7 +121,7 @@ export class LeakedObjects {
       leaks: all.filter(isObject),
       paths: all.filter(isPath),
       rejectedRecordOf: (name) =>
-        rejected.find(({ lease }) => lease.name === `${leakedObjects.role}-${idOf(name)}`),
+        rejected.find(({ lease }) => lease.name === `${leakedObjects.name}-${idOf(name)}`),
       ...(first && { problem: rejectedError(first).problem }),
     };
   }

@@ -31,7 +31,7 @@ export const RolePolicy = z.strictObject({
 export type RolePolicy = z.infer<typeof RolePolicy>;
 
 export const rolePolicies: RecordKind<RolePolicy> = {
-  role: 'role-policy',
+  name: 'role-policy',
   schema: RolePolicy,
   id: ({ role, vault }) => idOf(credentialsPath(role), vault),
   // Format 2 adds `vault`. An older release would apply the policy to the main Vault's role.
@@ -71,7 +71,7 @@ export class RolePolicies {
     const byPath = new Map(own.map(({ record }) => [credentialsPath(record.role), record]));
     return (path) =>
       byPath.get(path) ??
-      rejected.find(({ lease }) => lease.name === `${rolePolicies.role}-${idOf(path, this.#vault)}`);
+      rejected.find(({ lease }) => lease.name === `${rolePolicies.name}-${idOf(path, this.#vault)}`);
   }
 
   /** Saves a policy. Safe to repeat. Throws API server errors. */

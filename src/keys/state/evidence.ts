@@ -1,14 +1,14 @@
 /** Decides what a write or a login shows about the values of one key. */
 
-import { LoginAnswer } from '../../core/ports/login-checks.ts';
+import { LoginStatus } from '../../core/ports/login-checks.ts';
 import type { Evidence, ValueEvidence } from '../metadata/values/evidence.ts';
 import type { FirstVersionOf } from '../metadata/values/first-versions.ts';
 
 export interface LoginObservation {
   readonly version: number;
-  readonly answer: LoginAnswer;
+  readonly answer: LoginStatus;
   /** The older version that was tried next to it, and its answer. */
-  readonly control?: { readonly version: number; readonly answer: LoginAnswer } | undefined;
+  readonly control?: { readonly version: number; readonly answer: LoginStatus } | undefined;
   /** Whether the test showed that the server has switched to this value. */
   readonly isConfirmed?: boolean;
 }

@@ -3,7 +3,7 @@
 import type { Call } from '../../core/async/call.ts';
 import { KeyName, VaultPath } from '../../core/names/names.ts';
 import type { IssuerEntry } from '../../core/ports/issuers.ts';
-import { LoginAnswer, type LoginCheck } from '../../core/ports/login-checks.ts';
+import { type LoginCheck, LoginStatus } from '../../core/ports/login-checks.ts';
 import type { MetadataChange, MetadataPatch, SecretMetadata, Vault } from '../../core/ports/vault.ts';
 import { unusedKeysPatch } from '../metadata/changes.ts';
 import { credentialRecordsPatch, readCredentialRecords } from '../metadata/credentials.ts';
@@ -37,7 +37,7 @@ export interface KeyWrite {
   /** The keys without a check whose app may ignore a new value. */
   readonly mayBeIgnored: readonly string[];
   /** The answers to the replaced values, just before the write. */
-  readonly tested: readonly { readonly key: KeyName; readonly before?: LoginAnswer | undefined }[];
+  readonly tested: readonly { readonly key: KeyName; readonly before?: LoginStatus | undefined }[];
   /** The keys that had no value before. */
   readonly created: readonly KeyName[];
 }
@@ -283,7 +283,7 @@ function observationsOf(tested: TestedLogin): readonly LoginObservation[] {
 function oldAnswerToStore(
   { version, old, isConfirmed }: TestedLogin,
   { firstVersionOf, evidence, test: last }: KeyEvidence,
-): LoginAnswer | undefined {
+): LoginStatus | undefined {
   const isSameValue = last !== undefined && firstVersionOf(last.version) === firstVersionOf(version);
   const earlier = isSameValue && !isConfirmed ? last.old : undefined;
   const isPreviousOpen = findValue(evidence, firstVersionOf, firstVersionOf(version) - 1) !== undefined;

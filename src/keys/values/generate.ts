@@ -23,7 +23,7 @@ export type Alphabet = (typeof alphabets)[number];
  */
 export const alphabets = ['alphanumeric', 'url-safe', 'symbols'] as const;
 
-/** A format that `clearRecipe` has allowed for its key. Only such a format can be generated, so no route can skip the guards. */
+/** A format that `clearRecipe` has allowed for its key. Only such a format can be generated, so no route can skip its protections. */
 export type Cleared<Format> = Format & z.core.$brand<'Cleared'>;
 
 /** A recipe in a journal, which was cleared when the operation was planned. */

@@ -6,7 +6,7 @@ import type { Actor, KeyName } from '../../core/names/names.ts';
 import type { ViewName } from '../../core/ports/fleet.ts';
 import type { ReplyTarget } from '../../core/ports/surface.ts';
 import type { SecretValues } from '../../core/ports/vault.ts';
-import type { Answers } from '../../engine/gate.ts';
+import type { ConfirmedFindings } from '../../engine/gate.ts';
 
 /** Asks a person for values through a one-time page. */
 export interface ValueRequests {
@@ -29,7 +29,7 @@ export interface ValueRequest {
   /** Where to show the card of the operation that writes the values. */
   readonly replyTo: ReplyTarget;
   readonly requestId: string;
-  readonly answers?: Answers | undefined;
+  readonly answers?: ConfirmedFindings | undefined;
   /** For the handler. Plain data, never a value. */
   readonly state: Readonly<Record<string, unknown>>;
   /** The Vault mount that the values are written to, with its clusters (default: the main mount). */

@@ -9,7 +9,7 @@
 
 import { randomInt } from 'node:crypto';
 import { issueReceipt, receiptKey } from '../../core/ports/issuer-job.ts';
-import type { LoginAnswer } from '../../core/ports/login-checks.ts';
+import type { LoginStatus } from '../../core/ports/login-checks.ts';
 import type { ReportedFailure } from '../../core/ports/worker-job.ts';
 import { SecretValue } from '../../core/secret-value.ts';
 import { WorkerError } from '../error.ts';
@@ -67,7 +67,7 @@ function fallbackOf({ current, version }: Task, newest: number): number {
   return newest === current && version !== undefined && version < newest ? version : newest - 1;
 }
 
-const failures: Partial<Record<LoginAnswer, ReportedFailure>> = {
+const failures: Partial<Record<LoginStatus, ReportedFailure>> = {
   refused: 'stored-invalid',
   'no-value': 'stored-invalid',
   unreachable: 'issuer-unreachable',
@@ -76,7 +76,7 @@ const failures: Partial<Record<LoginAnswer, ReportedFailure>> = {
   'not-allowed': 'login-not-allowed',
 };
 
-function requireAnswer(answer: LoginAnswer, wanted: LoginAnswer): void {
+function requireAnswer(answer: LoginStatus, wanted: LoginStatus): void {
   if (answer === wanted) return;
   throw new WorkerError(
     answer === 'accepted' ? 'accepts-anything' : (failures[answer] ?? 'issuer-unexpected'),

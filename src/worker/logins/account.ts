@@ -1,7 +1,7 @@
 /** Logs in to one account, in a way that can't lock it. */
 
 import { randomBytes } from 'node:crypto';
-import type { LoginAnswer, LoginResult } from '../../core/ports/login-checks.ts';
+import type { LoginResult, LoginStatus } from '../../core/ports/login-checks.ts';
 import { type LoginProtocol, loginPresets } from '../../core/presets/presets.ts';
 import type { LoginDoubt } from '../../core/reasons/login-checks.ts';
 import { SecretValue } from '../../core/secret-value.ts';
@@ -32,13 +32,13 @@ export class Account {
    * Never throws. Answers `not-run` once two logins have been refused. A credential of another kind is a wrong value
    * only if it `isNew`. Otherwise, its refusal would be taken for its revocation.
    */
-  async logIn(target: LoginTarget, candidate: Candidate, isNew = false): Promise<LoginAnswer> {
+  async logIn(target: LoginTarget, candidate: Candidate, isNew = false): Promise<LoginStatus> {
     if (typeof candidate === 'string') return candidate;
     const isOther = loginPresets[target.type].otherCredentials?.test(candidate.secret.open());
     return isOther && !isNew ? 'not-allowed' : this.#send(target, candidate);
   }
 
-  async #send(target: LoginTarget, candidate: IssuerCredential): Promise<LoginAnswer> {
+  async #send(target: LoginTarget, candidate: IssuerCredential): Promise<LoginStatus> {
     if (this.#refusals >= maxRefusals) return 'not-run';
     if (this.#pauseMs > 0) await target.clock.sleep(this.#pauseMs, target.signal).catch(() => undefined);
     if (target.signal.aborted) return 'not-run';

@@ -7,7 +7,7 @@ import { Transport } from '../../adapters/clients/http.ts';
 import type { Clock } from '../../core/clock.ts';
 import { isKnownError } from '../../core/errors.ts';
 import { VaultMount } from '../../core/names/names.ts';
-import type { LoginAnswer } from '../../core/ports/login-checks.ts';
+import type { LoginStatus } from '../../core/ports/login-checks.ts';
 import { checkId, type LoginReport, oldVersionId, writeReport } from '../../core/ports/login-job.ts';
 import { loginPresets } from '../../core/presets/presets.ts';
 import { checkSchema } from '../../core/presets/settings.ts';
@@ -112,7 +112,7 @@ async function testAll({ vault, targetOf }: Job, checks: readonly Check[]): Prom
     check,
     value: await readCandidate(vault, check),
   }));
-  const report = new Map<string, LoginAnswer>();
+  const report = new Map<string, LoginStatus>();
   // Each login at a server that doesn't respond would use up time that the other servers need.
   const timeouts = new Map<string, number>();
   await limit.map(Map.groupBy(read, ({ check }) => accountOf(check)).values(), async (shared) => {

@@ -9,7 +9,7 @@ const Announced = z.array(z.strictObject({ key: z.string(), shown: z.record(z.st
 type Announced = z.infer<typeof Announced>;
 
 export const announcedFreezes: RecordKind<Announced> = {
-  role: 'announced-freezes',
+  name: 'announced-freezes',
   schema: Announced,
   replacesUnsigned: true,
 };

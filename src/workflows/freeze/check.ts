@@ -62,7 +62,7 @@ export function createFreezeChecks({ freezes, permissions, clock }: FreezeCheckO
     return {
       pass,
       prefetch: (reuseMs) => freezes.prefetch(reuseMs),
-      guard: (ports) => guardPorts(ports, allowedWhileFrozen, pass),
+      restrict: (ports) => restrictPorts(ports, allowedWhileFrozen, pass),
     };
   };
 }
@@ -169,11 +169,15 @@ const allowedWhileFrozen: PortMethods = {
 
 /** Returns the ports for a dry run: behind a check that never passes. */
 export function readOnlyPorts(ports: Ports): Ports {
-  return guardPorts(ports, reads, refuseWriteInDryRun);
+  return restrictPorts(ports, reads, refuseWriteInDryRun);
 }
 
-function guardPorts(ports: Ports, allowed: PortMethods, pass: (call: Call) => Promise<void>): Ports {
-  const guard = <Port extends object>(port: Port, methods: Methods<Port>, nested: Partial<Port> = {}): Port =>
+function restrictPorts(ports: Ports, allowed: PortMethods, pass: (call: Call) => Promise<void>): Ports {
+  const restrict = <Port extends object>(
+    port: Port,
+    methods: Methods<Port>,
+    nested: Partial<Port> = {},
+  ): Port =>
     new Proxy(port, {
       get(target, name) {
         const member: unknown = Reflect.get(Object.hasOwn(nested, name) ? nested : target, name);
@@ -189,18 +193,18 @@ function guardPorts(ports: Ports, allowed: PortMethods, pass: (call: Call) => Pr
     });
   const { vault, cluster, secretSync, workloads, databases, snapshots, deployer, certificates, gitHost } =
     ports;
-  const issuers = ports.worker?.issuers && guard(ports.worker.issuers, ['policyStatus', 'awaitOutcome']);
-  const logins = ports.worker?.logins && guard(ports.worker.logins, allowed.logins);
+  const issuers = ports.worker?.issuers && restrict(ports.worker.issuers, ['policyStatus', 'awaitOutcome']);
+  const logins = ports.worker?.logins && restrict(ports.worker.logins, allowed.logins);
   return {
-    vault: guard(vault, allowed.vault),
-    cluster: guard(cluster, allowed.cluster),
-    secretSync: guard(secretSync, allowed.secretSync),
-    workloads: guard(workloads, allowed.workloads),
-    databases: guard(databases, allowed.databases),
-    snapshots: snapshots && guard(snapshots, allowed.snapshots),
-    worker: ports.worker && guard(ports.worker, allowed.worker, { issuers, logins }),
-    deployer: guard(deployer, allowed.deployer),
-    certificates: guard(certificates, allowed.certificates),
-    gitHost: gitHost && guard(gitHost, allowed.gitHost),
+    vault: restrict(vault, allowed.vault),
+    cluster: restrict(cluster, allowed.cluster),
+    secretSync: restrict(secretSync, allowed.secretSync),
+    workloads: restrict(workloads, allowed.workloads),
+    databases: restrict(databases, allowed.databases),
+    snapshots: snapshots && restrict(snapshots, allowed.snapshots),
+    worker: ports.worker && restrict(ports.worker, allowed.worker, { issuers, logins }),
+    deployer: restrict(deployer, allowed.deployer),
+    certificates: restrict(certificates, allowed.certificates),
+    gitHost: gitHost && restrict(gitHost, allowed.gitHost),
   };
 }

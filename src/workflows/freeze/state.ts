@@ -59,7 +59,7 @@ export const FreezeState = z.strictObject({
 export type FreezeState = z.infer<typeof FreezeState>;
 
 export const freezeRecord: RecordKind<FreezeState> = {
-  role: 'freeze',
+  name: 'freeze',
   schema: FreezeState,
   // Format 2 adds scopes with a cluster.
   formats: { newest: 2, of: ({ freezes }) => (freezes.some(hasCluster) ? 2 : 1) },

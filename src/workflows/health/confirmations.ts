@@ -24,7 +24,7 @@ export const Confirmation = z.strictObject({
 export type Confirmation = z.infer<typeof Confirmation>;
 
 export const confirmationRecords: RecordKind<Confirmation> = {
-  role: 'confirmation',
+  name: 'confirmation',
   schema: Confirmation,
   id: ({ item, by, vault }) =>
     `${item}-${by.surface}-${by.id.toLowerCase()}${vault === undefined ? '' : `-${vault}`}`,

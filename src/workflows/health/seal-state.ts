@@ -114,7 +114,7 @@ export type ReplicaState = ObservedReplica['state'];
 
 export const initialSealState: SealState = { last: 0, replicas: [], incidents: [] };
 
-export const sealRecord = { role: 'incident-seals', schema: SealState, empty: initialSealState };
+export const sealRecord = { name: 'incident-seals', schema: SealState, empty: initialSealState };
 
 /** Whether the node is unsealed, and not known to be cut off from the leader. */
 export function isWorking({ state, isCutOff }: Pick<Replica, 'state' | 'isCutOff'>): boolean {

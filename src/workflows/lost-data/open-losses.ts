@@ -22,7 +22,7 @@ type DataConfirmation = z.infer<typeof DataConfirmation>;
 
 /** It is apart from the incident, which only the leader writes, and which the CLI can't sign. */
 export const dataConfirmation: RecordKind<DataConfirmation> = {
-  role: 'data-confirmation',
+  name: 'data-confirmation',
   schema: DataConfirmation,
   replacesUnsigned: true,
   terminalMaySign: ({ by }, signer) => isFromTerminal({ actor: by }, signer),
@@ -82,7 +82,7 @@ async function scanLosses(records: RecordStore, call: Call): Promise<readonly Va
     ...readable.map((each) => ({ lease: each.lease, state: withLossEnded(each.record) })),
     ...rejected.map((each) => ({ lease: each.lease, state: dataRecord.salvage(each) })),
   ].map(async ({ lease, state }) => {
-    const instance = lease.name.slice(dataRecord.role.length + 1) || undefined;
+    const instance = lease.name.slice(dataRecord.name.length + 1) || undefined;
     const incident = findOpenLoss(state);
     const confirmation = incident && (await readConfirmation(records, { instance, incident }, call));
     return { instance, state, confirmation };

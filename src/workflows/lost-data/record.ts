@@ -87,7 +87,7 @@ function salvage(rejected: RejectedRecord): DataState {
   return { ...state, ...lastLoss, last: incidents.length, incidents };
 }
 
-export const dataRecord = { role: 'incident-data', schema: DataState, empty, salvage };
+export const dataRecord = { name: 'incident-data', schema: DataState, empty, salvage };
 
 export function stateOfRecord(stored: ReadRecord<DataState>): DataState {
   return stored.rejected ? salvage(stored.rejected) : withLossEnded(stored.record);

@@ -35,7 +35,7 @@ export type DeletedPath = z.infer<typeof DeletedPath>;
 export type DeletedPaths = Records<DeletedPath>;
 
 export const deletedPathKind: RecordKind<DeletedPath> = {
-  role: 'deleted-path',
+  name: 'deleted-path',
   schema: DeletedPath,
   formats: viewFormats,
   id: ({ id }) => id,

@@ -25,7 +25,7 @@ import {
 import { ViewName } from '../../core/ports/fleet.ts';
 import { describeReason, type Reason, StoredReason } from '../../core/reasons/reason.ts';
 import { listKeys } from '../../core/text.ts';
-import { Answers } from '../../engine/gate.ts';
+import { ConfirmedFindings } from '../../engine/gate.ts';
 import type { StepContext } from '../../engine/operation.ts';
 import {
   KeptPlace,
@@ -226,7 +226,7 @@ export const ProposalRecord = z.strictObject({
   view: ViewName.optional(),
   branch: BranchName,
   ...changeFields,
-  answers: Answers.optional(),
+  answers: ConfirmedFindings.optional(),
   /** The commit that the bot pushed to the branch. Absent for a manual edit. */
   commit: CommitId.optional(),
   /** The base branch's head when the change was last proposed again because of a conflict. */
@@ -272,7 +272,7 @@ export type Proposals = Records<ProposalRecord>;
 export type StoredProposal = StoredRecord<ProposalRecord>;
 
 export const proposalKind: RecordKind<ProposalRecord> = {
-  role: 'proposal',
+  name: 'proposal',
   schema: ProposalRecord,
   formats: viewFormats,
   id: ({ id }) => id,

@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import type { PlanContext } from '../../changes/delivery/plan/context.ts';
 import { type BotCommand, botCommand } from '../../core/cards/bot-command.ts';
-import type { Answer } from '../../core/cards/card.ts';
+import type { CommandReply } from '../../core/cards/card.ts';
 import { errorCard } from '../../core/cards/error-card.ts';
 import type { ChatelaineError } from '../../core/errors.ts';
 import { KeyName, type VaultPath } from '../../core/names/names.ts';
@@ -38,7 +38,7 @@ export async function askAboutKeys(
   secret: Secret,
   error: ChatelaineError,
   request: Request,
-): Promise<Answer> {
+): Promise<CommandReply> {
   return { ...(await questionFor(context, secret, error, request)), facts: () => errorFacts(error) };
 }
 
@@ -47,7 +47,7 @@ async function questionFor(
   secret: Secret,
   error: ChatelaineError,
   { keys, path: chosen, recipeOptions, command }: Request,
-): Promise<Answer> {
+): Promise<CommandReply> {
   const { vault, secretSync, call } = context;
   const target = secret.name;
   const unknown = z.array(KeyName).parse(error.candidates ?? keys);
@@ -63,7 +63,9 @@ async function questionFor(
   const [metadata, tree] = await Promise.all([vault.metadata(path, call), readKeyTree(vault, path, call)]);
   const structure = { target, path, tree, metadata, readers: secretSync.readersOf(path) };
   const answers = answersAt(context, structure, unknown);
-  const suspected = answers.filter(({ objections }) => objections.some(({ guard }) => guard === 'data'));
+  const suspected = answers.filter(({ objections }) =>
+    objections.some(({ protection }) => protection === 'data'),
+  );
   if (suspected.length > 0) {
     const own = { ...named, properties: suspected.map(({ key }) => key) };
     const confirmCommand = botCommand('secret policy', { ...own, location: 'vault-only', confirm: true });

@@ -8,7 +8,7 @@ import {
   restartModeOf,
 } from '../../changes/delivery/plan/choices.ts';
 import type { BotCommand } from '../../core/cards/bot-command.ts';
-import type { Answer } from '../../core/cards/card.ts';
+import type { CommandReply } from '../../core/cards/card.ts';
 import { ChatelaineError, isKnownError } from '../../core/errors.ts';
 import { KeyName, type VaultPath } from '../../core/names/names.ts';
 import type { Certificate } from '../../core/ports/certificates.ts';
@@ -46,7 +46,7 @@ interface RotateContext extends StagedContext {
   readonly stages?: readonly Stage[] | undefined;
   /** Builds the command that a button runs to rotate with these arguments. */
   formatCommand(args: RotateArguments): BotCommand;
-  renewCertificate(certificate: Certificate, options: RenewalOptions): Promise<Answer>;
+  renewCertificate(certificate: Certificate, options: RenewalOptions): Promise<CommandReply>;
 }
 
 /** Whether a target is a pattern or a list. */
@@ -54,7 +54,7 @@ export function isBatchTarget(target: string): boolean {
   return /[*,]/.test(target);
 }
 
-export async function rotateTarget(context: RotateContext, args: RotateArguments): Promise<Answer> {
+export async function rotateTarget(context: RotateContext, args: RotateArguments): Promise<CommandReply> {
   if (args.rollback === true && context.worker === undefined) throw rollbackNeedsWorker(args.target);
   if (isBatchTarget(args.target)) return rotateAsBatch(context, args);
   const { before, ...forOne } = args;
@@ -65,7 +65,11 @@ export async function rotateTarget(context: RotateContext, args: RotateArguments
 }
 
 /** A user may name a key as their app sees it. A Vault key with that name takes precedence. */
-function retryWithVaultKeys(context: RotateContext, args: SingleArguments, error: unknown): Promise<Answer> {
+function retryWithVaultKeys(
+  context: RotateContext,
+  args: SingleArguments,
+  error: unknown,
+): Promise<CommandReply> {
   if (!isKnownError(error, 'no-such-property')) throw error;
   const { target } = context.secrets.identify(args.target, 'rotate', args.properties);
   const exists = (key: KeyName): boolean =>
@@ -104,7 +108,7 @@ function rotateStages(
   context: RotateContext,
   stages: readonly Stage[],
   args: SingleArguments,
-): Promise<Answer> {
+): Promise<CommandReply> {
   const { confirm: _confirm, ...withoutConfirm } = args;
   const { properties: keys, path } = args;
   const request = { action: 'rotate' as const, properties: [...keys], ...rotationOptions(args) };
@@ -151,7 +155,7 @@ function rollbackNeedsWorker(target: string): ChatelaineError {
 async function rotateAsBatch(
   context: RequestContext,
   { target, properties: keys, reason, location, confirm, before, ...flags }: RotateArguments,
-): Promise<Answer> {
+): Promise<CommandReply> {
   const scopes = z.array(FreezeScope).max(20).safeParse(target.split(','));
   const unusable = [...keys, ...givenFlags(flags).filter((name) => !(name in BatchChoices.shape))];
   if (!scopes.success || unusable.length > 0 || (location !== undefined && location !== 'vault-only'))
@@ -167,7 +171,7 @@ async function rotateAsBatch(
   });
 }
 
-async function rotateOne(context: RotateContext, args: SingleArguments): Promise<Answer> {
+async function rotateOne(context: RotateContext, args: SingleArguments): Promise<CommandReply> {
   const { target, properties: keys, reason, confirm: _confirm, ...flags } = args;
   const options = rotationOptions(args);
   const { recipeOptions, path } = options;

@@ -1,7 +1,7 @@
 /** Starts the rotation of one secret, of whichever kind applies. */
 
 import type { PlanContext } from '../../changes/delivery/plan/context.ts';
-import type { Answer } from '../../core/cards/card.ts';
+import type { CommandReply } from '../../core/cards/card.ts';
 import { type StartContext, start } from '../../engine/start.ts';
 import type { RotationRequest } from './kinds/definition.ts';
 import { kindFor, rotationLocks } from './kinds/kinds.ts';
@@ -10,7 +10,7 @@ import { kindFor, rotationLocks } from './kinds/kinds.ts';
 export async function startRotation(
   context: PlanContext & StartContext,
   request: RotationRequest,
-): Promise<Answer> {
+): Promise<CommandReply> {
   const kind = kindFor(request, context);
   const state = await kind.plan(context, { ...request, finishesLeak: true });
   const locks = rotationLocks(context.vault, request.secret.name, kind.locks(state));

@@ -56,7 +56,7 @@ function withAnswer(known: KnownKey, found: WorkFinding, answer: KeyAnswer): Wor
     return { ...found, obstacle: refusal, ...(found.policy && { next: 'inspect' }) };
   if (found.next === 'set') return withRefusal(known, found, findKnownRefusal(known, 'set'));
   if (isSuspected) return withOtherCommand(known, found);
-  const isRetry = answer.objections.some(({ guard }) => guard === 'broke-app');
+  const isRetry = answer.objections.some(({ protection }) => protection === 'broke-app');
   return withRefusal(known, isRetry ? { ...found, isRetry } : found, refusal ?? checkPath(known));
 }
 

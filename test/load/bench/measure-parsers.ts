@@ -1,10 +1,10 @@
 /* Times each parser at a large input and at ten times that size. Linear parsing takes about ten times as long. */
-import { readDocument } from '../../../src/adapters/clients/sops/document.ts';
 import { parseYaml } from '../../../src/core/formats/yaml.ts';
 import { parseTypedDuration, parseTypedTime } from '../../../src/core/typed-time.ts';
 import { readDocuments } from '../../../src/repository/yaml.ts';
 import { checkFile } from '../../../src/setup/config/checked-file.ts';
 import { Configuration } from '../../../src/setup/config/schema/schema.ts';
+import { readDocument } from '../../support/sops-document.ts';
 import { milliseconds, type Row } from './report.ts';
 import { median } from './statistics.ts';
 

@@ -51,7 +51,7 @@ test('confirming the data of the main Vault names another Vault that is on hold'
     metadata: {
       namespace: 'chatelaine',
       name: 'incident-data-staging',
-      labels: labelsFor(dataRecord.role),
+      labels: labelsFor(dataRecord.name),
       annotations: { 'chatelaine.dev/record': record },
     },
     spec: {},

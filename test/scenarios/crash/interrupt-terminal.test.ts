@@ -15,7 +15,7 @@ test('Ctrl-C in a terminal immediately hands the operation to a bot pod, and rep
     const journal = world.kubernetes
       .objects('Lease')
       .find(({ metadata }) => metadata.name?.startsWith('op-'));
-    // The Lease has no holder, so the first pod to see it resumes the operation.
+    // The Lease has no owner, so the first pod to see it resumes the operation.
     expect(journal).toMatchObject({ spec: { holderIdentity: '' } });
     expect(world.vault.read('media/jellyfin')?.version).toBe(8);
   } finally {

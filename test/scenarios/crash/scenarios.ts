@@ -98,7 +98,7 @@ export async function play(
 /** Simulate the expiry of every Lease that the dead pod held. */
 export function expire(leases: FakeLeases): void {
   for (const lease of leases.stored.values()) {
-    if (lease.name.startsWith('op-')) leases.stored.set(lease.name, { ...lease, holder: '' });
+    if (lease.name.startsWith('op-')) leases.stored.set(lease.name, { ...lease, owner: '' });
   }
 }
 

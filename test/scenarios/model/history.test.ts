@@ -1,7 +1,7 @@
 /** Runs random commands, faults and outside writes, and judges the bot's history against the real values. */
 
 import { afterEach, expect, test, vi } from 'vitest';
-import type { Answer } from '../../../src/core/cards/card.ts';
+import type { CommandReply } from '../../../src/core/cards/card.ts';
 import { createDice, type Dice } from '../../load/storm/dice.ts';
 import { shownText } from '../../support/harness.ts';
 import { type Fact, judgeHistory, type Report } from '../../support/history-judge.ts';
@@ -37,11 +37,11 @@ interface Play {
   readonly reference: Reference;
   readonly dice: Dice;
   /** Runs a command, and adds it to the transcript. */
-  run(line: string): Promise<Answer | undefined>;
+  run(line: string): Promise<CommandReply | undefined>;
   note(line: string): void;
 }
 
-const cardOf = (answer: Answer | undefined) => answer?.card ?? answer?.operationCard;
+const cardOf = (answer: CommandReply | undefined) => answer?.card ?? answer?.operationCard;
 
 const earlierVersion = ({ world, dice }: Play) => Math.max(1, world.version - Math.floor(dice.between(1, 4)));
 

@@ -1,7 +1,7 @@
 /** One app with a bot that can crash, and a record of what really happened to the app's values. */
 
 import { isDeepStrictEqual } from 'node:util';
-import type { Answer, Card } from '../../../src/core/cards/card.ts';
+import type { Card, CommandReply } from '../../../src/core/cards/card.ts';
 import { SecretValue } from '../../../src/core/secret-value.ts';
 import { requestIdOf } from '../../../src/interfaces/dispatcher/dispatcher.ts';
 import type { Dice } from '../../load/storm/dice.ts';
@@ -139,7 +139,7 @@ export class World {
   }
 
   /** Resolves with undefined if the bot dies first. */
-  async run(line: string): Promise<Answer | undefined> {
+  async run(line: string): Promise<CommandReply | undefined> {
     const parsed = this.#bot.read(line);
     if (parsed.kind !== 'ready') throw new Error(shownText(parsed.card));
     const id = this.#newValue();

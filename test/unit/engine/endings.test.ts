@@ -104,7 +104,7 @@ describe('the final message', () => {
     });
     await until('a tries', () => a.calls.includes('update'));
     await a.operations.close();
-    expect(world.leases.get('op-request1')?.holder).toBe('');
+    expect(world.leases.get('op-request1')?.owner).toBe('');
     replica(world, 'b');
     await until('b has shown it', () => phaseOf(world) === 'closed');
     expect(world.lastCards().map(({ state }) => state)).toEqual(['success']);

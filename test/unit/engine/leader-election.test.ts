@@ -8,14 +8,14 @@ const signal = new AbortController().signal;
 /** Candidates for one Lease of 10 s, each with a clock that the test moves. */
 function election(graceMs = 60_000) {
   const leases = new AbsentLeases();
-  const candidate = (holder: string) => {
+  const candidate = (owner: string) => {
     const time = { now: 1_000 };
     const clock = { now: () => time.now, monotonic: () => time.now, sleep: async () => undefined };
     const leadership = new Leadership({
       leases,
       clock,
       log: silentLog,
-      holder,
+      owner,
       durationSeconds: 10,
       graceMs,
     });
@@ -69,7 +69,7 @@ describe('a leader', () => {
     expect(first.role()).toBe('follower');
     await first.look();
     expect(first.role()).toBe('follower');
-    expect(leases.real.stored.get('leader')).toMatchObject({ holder: 'second', transitions: 1 });
+    expect(leases.real.stored.get('leader')).toMatchObject({ owner: 'second', transitions: 1 });
   });
 
   test('steps down at 70 % of the duration, and watches alone while nobody can be elected', async () => {
@@ -127,7 +127,7 @@ describe('a leader', () => {
     leases.real.stored.delete('leader');
     await first.look();
     expect(first.role()).toBe('leader');
-    expect(leases.real.stored.get('leader')?.holder).toBe('first');
+    expect(leases.real.stored.get('leader')?.owner).toBe('first');
   });
 
   test('is not replaced because of a duration of 0', async () => {

@@ -192,7 +192,7 @@ describe('a journal', () => {
     const options = {
       records: recordsIn(leases as unknown as Leases),
       clock,
-      holder: 'a',
+      owner: 'a',
       durationSeconds: 6,
     };
     const call = { signal: new AbortController().signal, requestId: 'r' };

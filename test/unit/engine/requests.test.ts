@@ -102,7 +102,7 @@ test('a pod that loses a request is notified, and doesn’t run it in parallel w
   expect(kept?.signal.aborted).toBe(false);
   const lease = world.leases.get('op-request1');
   if (lease === undefined) throw new Error('it was not kept');
-  await world.leasesInCluster.replace({ ...lease, holder: 'b', transitions: 1 });
+  await world.leasesInCluster.replace({ ...lease, owner: 'b', transitions: 1 });
   await until('it has noticed', () => kept?.signal.aborted === true);
   await expect(kept?.keepAnswer(refusal)).rejects.toMatchObject({ code: 'lease-lost' });
 });

@@ -15,7 +15,7 @@ async function startResumer(world: World) {
   const sleep = vi.spyOn(clock, 'sleep');
   const resume = vi.fn(async () => undefined);
   const records = recordsIn(world.leasesInCluster);
-  const options = { records, clock, holder: 'b', durationSeconds: 180, log: silentLog, stop: stop.signal };
+  const options = { records, clock, owner: 'b', durationSeconds: 180, log: silentLog, stop: stop.signal };
   new Resumer({ ...options, assertKnown: () => undefined, resume }).start();
   const isIdle = () => sleep.mock.calls.length === list.mock.calls.length;
   await until('the first search has ended', isIdle);
@@ -44,7 +44,7 @@ test('an open journal that someone labelled as closed keeps its lock, and is sti
   const { nextSearch, resume } = await startResumer(world);
   leaveJournal(world, {});
   Object.assign(world.leases.get('op-request1')?.labels ?? {}, { [closedLabel]: 'true' });
-  leaveLease(world, 'lock-1', {}, { labels: labelsFor('lock'), holder: 'request1' });
+  leaveLease(world, 'lock-1', {}, { labels: labelsFor('lock'), owner: 'request1' });
   for (let minute = 1; minute < 5; minute += 1) expect(await nextSearch()).toEqual(['lock-1']);
   await nextSearch();
   expect(resume).toHaveBeenCalledOnce();

@@ -27,7 +27,7 @@ const call = { signal: new AbortController().signal, requestId: 'r' };
 async function beginJournal() {
   const leases = new FakeLeases();
   const clock = manualClock();
-  const options = { records: recordsIn(leases, { clock }), clock, holder: 'a', durationSeconds: 15 };
+  const options = { records: recordsIn(leases, { clock }), clock, owner: 'a', durationSeconds: 15 };
   const journal = await Journal.begin(options, 'r', entry, call);
   return { leases, options, journal, stored: () => contentOf(leases.stored.get('op-r')!) };
 }
@@ -88,12 +88,12 @@ describe('releasing a lock without reading it first', () => {
   test.each([
     ['removes it although someone has edited it', 'r', []],
     ['keeps it if another operation has acquired it', 'other', ['other']],
-  ])('%s', async (_, holder, remaining) => {
+  ])('%s', async (_, owner, remaining) => {
     const { leases, options, journal } = await beginJournal();
     const locks = () => [...leases.stored.values()].filter(({ name }) => name.startsWith('lock-'));
     await acquireLocks(options, journal, call);
-    await leases.replace({ ...locks()[0]!, holder });
+    await leases.replace({ ...locks()[0]!, owner });
     await releaseLocks(options, journal, call);
-    expect(locks().map((lock) => lock.holder)).toEqual(remaining);
+    expect(locks().map((lock) => lock.owner)).toEqual(remaining);
   });
 });

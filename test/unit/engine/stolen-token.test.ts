@@ -58,7 +58,7 @@ describe.each([
   const takenOver = async (change: (lease: Lease, entry: Entry) => Lease) => {
     const { lease, entry } = await forge();
     const harness = openGitHarness();
-    harness.leases.stored.set(lease.name, { ...change(lease, entry), holder: '', uid: 'anew' });
+    harness.leases.stored.set(lease.name, { ...change(lease, entry), owner: '', uid: 'anew' });
     const other = openGitHarness({ over: harness, leaseSeconds: 1 });
     return { harness, other, name: lease.name };
   };

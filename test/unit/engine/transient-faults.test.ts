@@ -69,5 +69,5 @@ test('an operation keeps its lock if the API server fails while another pod take
   await acquire();
   vi.spyOn(leases, 'create').mockRejectedValueOnce(fault('kubernetes-unreachable'));
   await expect(acquire()).rejects.toMatchObject({ code: 'kubernetes-unreachable' });
-  expect([...leases.stored.values()].map(({ holder }) => holder)).toEqual(['one']);
+  expect([...leases.stored.values()].map(({ owner }) => owner)).toEqual(['one']);
 });

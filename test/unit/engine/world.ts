@@ -157,7 +157,7 @@ export class Replica {
       clock: fastClock(haste),
       log: options.log,
       kinds: options.kinds ?? [...rotationOperations, renew, sync],
-      holder: name,
+      owner: name,
       leaseSeconds: (options.leaseSeconds ?? 0.3) * haste,
       takesOver: options.resumes ?? true,
       answer: options.answer,
@@ -319,7 +319,7 @@ export function startRotation(
 
 const lock = { key: 'vault/media/jellyfin', what: 'rotating media/jellyfin' };
 
-/** A journal without a holder, left by a replica. */
+/** A journal without a owner, left by a replica. */
 export function leaveJournal(world: World, change: Record<string, unknown>, id = 'request1'): void {
   const entry = {
     kind: 'rotate',
@@ -350,7 +350,7 @@ export function leaveLease(
     name,
     labels: { 'chatelaine.dev/role': 'journal' },
     annotations,
-    holder: '',
+    owner: '',
     durationSeconds: 15,
     renewTime: '2026-01-01T00:00:00.000000Z',
     transitions: 0,

@@ -4,7 +4,7 @@ import type { Call } from '../../../core/async/call.ts';
 import type { Clock } from '../../../core/clock.ts';
 import type { BranchName, RepositoryName } from '../../../core/names/git.ts';
 import type { DoctorCheck } from '../../../core/ports/doctor.ts';
-import type { GitHost, LoginsByPerson } from '../../../core/ports/git-host.ts';
+import type { GitHost, GitHostKind, LoginsByPerson } from '../../../core/ports/git-host.ts';
 import { trimEndSlashes } from '../../../core/text.ts';
 import { Transport } from '../http.ts';
 import type { OutboundProxy } from '../proxy.ts';
@@ -20,7 +20,7 @@ import { staticToken } from './static-token.ts';
 import type { WebhookDoctorOptions } from './webhook-doctor.ts';
 
 export interface GitOptions {
-  readonly host: 'github' | 'gitea';
+  readonly host: GitHostKind;
   /** The host's web URL (`https://github.com`, `https://git.example.org`), or the URL of its API. */
   readonly address: string;
   readonly repository: RepositoryName;

@@ -6,7 +6,7 @@ import { z } from 'zod';
 import type { Clock } from '../../../core/clock.ts';
 import type { Log } from '../../../core/log.ts';
 import type { RepositoryName } from '../../../core/names/git.ts';
-import type { WebhookReceiver } from '../../../core/ports/git-host.ts';
+import type { GitHostKind, WebhookReceiver } from '../../../core/ports/git-host.ts';
 
 export interface ReceiverOptions {
   readonly host: Delivery['host'];
@@ -21,7 +21,7 @@ export interface ReceiverOptions {
 
 /** A webhook request. `body` holds the exact bytes that were signed. */
 export interface Delivery {
-  readonly host: 'github' | 'gitea';
+  readonly host: GitHostKind;
   /** Keyed by lowercase header name. */
   readonly headers: Readonly<Record<string, string | undefined>>;
   readonly body: Uint8Array;

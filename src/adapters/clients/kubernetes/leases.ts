@@ -94,7 +94,7 @@ function toLease({ metadata, spec }: z.infer<typeof LeaseObject>): Lease {
   return {
     ...identity,
     createdAt,
-    holder: spec.holderIdentity,
+    owner: spec.holderIdentity,
     durationSeconds: spec.leaseDurationSeconds,
     renewTime: spec.renewTime,
     transitions: spec.leaseTransitions,
@@ -108,7 +108,7 @@ function buildManifest(lease: NewLease, namespace: string) {
     kind: 'Lease',
     metadata: { name, namespace, labels, annotations },
     spec: {
-      holderIdentity: lease.holder,
+      holderIdentity: lease.owner,
       leaseDurationSeconds: lease.durationSeconds,
       renewTime: lease.renewTime,
       leaseTransitions: lease.transitions,

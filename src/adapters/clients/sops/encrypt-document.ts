@@ -12,7 +12,6 @@ import {
   type Leaf,
   type LeafType,
   type List,
-  readDocument,
   type Tree,
   text,
 } from './document.ts';
@@ -22,18 +21,6 @@ import { compilePattern, oneLine, sopsError } from './rules.ts';
 export interface EncryptionContext {
   readonly random: Random;
   readonly clock: Clock;
-}
-
-/**
- * Encrypts any YAML document. Values that the rule doesn't select stay in plaintext, as the rule's author intended.
- * Throws sops-document if an encrypted file can't represent the document.
- */
-export async function encryptDocument(
-  document: string,
-  rule: EncryptionRule,
-  context: EncryptionContext,
-): Promise<string> {
-  return buildEncryptedFile(readDocument(document), rule, context);
 }
 
 /** The SOPS format version, which `sops` requires in every file. */

@@ -8,7 +8,7 @@ import { isFromVault, isNamespaceSealed, isSealed } from './errors.ts';
 import { replicaTimeoutMs } from './replicas.ts';
 import type { VaultConnection } from './request.ts';
 
-type Answer = 'served' | 'namespace-sealed' | 'node-sealed' | 'not-served';
+type Serving = 'served' | 'namespace-sealed' | 'node-sealed' | 'not-served';
 
 /** How long a served probe is trusted. Unlike a status request, each probe is written to Vault's audit log. */
 const trustMs = 30_000;
@@ -65,7 +65,7 @@ export class ServingCheck {
     );
   }
 
-  async #answer(mayReuse: boolean, caller: AbortSignal): Promise<Answer> {
+  async #answer(mayReuse: boolean, caller: AbortSignal): Promise<Serving> {
     const { clock, transport } = this.#options;
     if (mayReuse && clock.monotonic() - this.#servedAt < trustMs) return 'served';
     const answer = await withTimeout(clock, caller, replicaTimeoutMs, async (signal) => {
@@ -80,7 +80,7 @@ export class ServingCheck {
     return answer;
   }
 
-  async #probe(signal: AbortSignal): Promise<Answer> {
+  async #probe(signal: AbortSignal): Promise<Serving> {
     const response = await sendAnonymousRequest(this.#options, signal);
     if (response instanceof NoResponse) return 'not-served';
     if (isNamespaceSealed(response)) return 'namespace-sealed';

@@ -8,13 +8,13 @@ import type { SyncContext } from '../sync/context.ts';
 import { storeResource } from './stores.ts';
 
 export async function revalidateStore(
-  { api, guard }: SyncContext,
+  { api, admission }: SyncContext,
   store: StoreName,
   mark: string,
   call: Call,
 ): Promise<void> {
   const where = storeResource(store);
   const activity = `asking External Secrets to revalidate ${describeResource(where)}`;
-  await guard.require(store.kind, activity, call);
+  await admission.require(store.kind, activity, call);
   await annotateOnce(api, { where, what: 'revalidate', mark, activity }, undefined, call);
 }

@@ -1,7 +1,7 @@
 /** The dependencies for forcing a sync and following it. */
 
 import type { Clock } from '../../../core/clock.ts';
-import type { AdmissionGuard } from '../../../core/ports/admission.ts';
+import type { AdmissionCheck } from '../../../core/ports/admission.ts';
 import type { StoreName } from '../../../core/ports/secret-sync.ts';
 import type { Replication } from '../../../core/ports/vault.ts';
 import type { KubernetesApi } from '../../clients/kubernetes/api.ts';
@@ -12,7 +12,7 @@ export interface SyncContext {
   readonly api: KubernetesApi;
   readonly index: SecretIndex;
   readonly changes: Changes;
-  readonly guard: AdmissionGuard<'ExternalSecret' | StoreName['kind']>;
+  readonly admission: AdmissionCheck<'ExternalSecret' | StoreName['kind']>;
   readonly clock: Clock;
   readonly replication?: Replication | undefined;
   /** How long External Secrets may retry before a failure that isn't transient is reported. */

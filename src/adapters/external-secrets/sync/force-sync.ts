@@ -27,9 +27,9 @@ export async function forceSync(
   mark: string,
   call: Call,
 ): Promise<SyncTicket> {
-  const { api, index, guard } = context;
+  const { api, index, admission } = context;
   const activity = `asking External Secrets to sync ${formatObjectName(name)}`;
-  await guard.require('ExternalSecret', activity, call);
+  await admission.require('ExternalSecret', activity, call);
   const lostBySync = (secret: SecretSummary): readonly GeneratedValue[] =>
     index
       .generatedValues(secret)

@@ -1,7 +1,7 @@
 /** The facts of a test of new checks and issuer entries. */
 
 import type { IssuerEntry } from '../../../core/ports/issuers.ts';
-import type { LoginAnswer, LoginCheck } from '../../../core/ports/login-checks.ts';
+import type { LoginCheck, LoginStatus } from '../../../core/ports/login-checks.ts';
 import type { WorkerFailure } from '../../../core/ports/worker.ts';
 import type { View } from '../../../engine/operation.ts';
 
@@ -13,7 +13,7 @@ export type ConfiguredEntry = { readonly id: string; readonly view: View } & (
 
 export type EntryResult =
   | { readonly code: 'works' }
-  | { readonly code: 'login'; readonly answer: Exclude<LoginAnswer, 'accepted'> }
+  | { readonly code: 'login'; readonly answer: Exclude<LoginStatus, 'accepted'> }
   | { readonly code: 'worker'; readonly reason: WorkerFailure }
   /** The Job couldn't be started, or Vault couldn't be asked. */
   | { readonly code: 'error'; readonly problem: string; readonly next: string }
@@ -22,7 +22,7 @@ export type EntryResult =
   | { readonly code: 'postponed' };
 
 /** These are repaired outside the chart's values, and no login with a stored value was refused. */
-const repairable: ReadonlySet<WorkerFailure | LoginAnswer> = new Set([
+const repairable: ReadonlySet<WorkerFailure | LoginStatus> = new Set([
   'admin-missing',
   'image-pull',
   'issuer-denied',

@@ -6,7 +6,7 @@ import { isRecoverable } from '../../../core/async/interruption.ts';
 import { mapConcurrently } from '../../../core/async/map-concurrently.ts';
 import { exemptPermit, permitted } from '../../../core/permit.ts';
 import type { IssuerEntry, WorkerTaskName } from '../../../core/ports/issuers.ts';
-import type { LoginAnswer } from '../../../core/ports/login-checks.ts';
+import type { LoginStatus } from '../../../core/ports/login-checks.ts';
 import { type WorkerFailure, workerDeadlineMs } from '../../../core/ports/worker.ts';
 import type { View } from '../../../engine/operation.ts';
 import type { ConfiguredEntry, EntryResult } from './results.ts';
@@ -53,7 +53,7 @@ async function testChecks(attempt: Attempt, entries: readonly ConfiguredEntry[])
   return results.flat();
 }
 
-function resultOf(answer: LoginAnswer): EntryResult {
+function resultOf(answer: LoginStatus): EntryResult {
   return answer === 'accepted' ? works : { code: 'login', answer };
 }
 

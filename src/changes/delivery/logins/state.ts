@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import { KeyName, VaultPath } from '../../../core/names/names.ts';
-import { LoginAnswer } from '../../../core/ports/login-checks.ts';
+import { LoginStatus } from '../../../core/ports/login-checks.ts';
 
 export const LoginCheckProgress = z.strictObject({
   path: VaultPath,
@@ -33,7 +33,7 @@ export const LoginCheckProgress = z.strictObject({
   isExternal: z.literal(true).optional(),
   /** Set if the replaced value is tested before the write. `before` is then its answer. */
   testsBefore: z.literal(true).optional(),
-  before: LoginAnswer.optional(),
+  before: LoginStatus.optional(),
   /** Set if the value is tested before it is synced, and isn't delivered if it is refused. */
   testsFirst: z.literal(true).optional(),
   /** Set if the value is tested after its sync, and the workloads only restart once it is accepted. */
@@ -43,8 +43,8 @@ export const LoginCheckProgress = z.strictObject({
   /** Set if the value was already delivered and no leak depends on the test, so that a server that is down only gets a warning. */
   isOptional: z.literal(true).optional(),
   state: z.enum(['waiting', 'working', 'done', 'skipped']),
-  answer: LoginAnswer.optional(),
-  old: LoginAnswer.optional(),
+  answer: LoginStatus.optional(),
+  old: LoginStatus.optional(),
   /** Why the worker gave no answer. */
   error: z.string().optional(),
   /** Set if the server may get the value by a route that the bot can't follow, such as a mounted file. */

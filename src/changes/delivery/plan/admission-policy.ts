@@ -3,13 +3,13 @@
 import { locate } from '../../../core/names/locate.ts';
 import type { ObjectName, QualifiedNamespace } from '../../../core/names/names.ts';
 import type { PolicyStatus } from '../../../core/ports/admission.ts';
-import type { GuardedKind } from '../../../core/ports/cluster.ts';
+import type { AnnotatedKind } from '../../../core/ports/cluster.ts';
 import { reconcilerOf, type WorkloadKind } from '../../../core/ports/workloads.ts';
 import type { Consumer } from '../../../engine/permissions/visible-secrets.ts';
 import type { PlanContext } from './context.ts';
 
 /** Returns the status of the admission policy for a kind, in the cluster that the namespace is in. */
-export type PolicyLookup = (kind: GuardedKind, namespace: QualifiedNamespace) => PolicyStatus;
+export type PolicyLookup = (kind: AnnotatedKind, namespace: QualifiedNamespace) => PolicyStatus;
 
 /** Fetches the admission policy's status for these ExternalSecrets and workloads, once per kind and cluster. */
 export async function fetchPolicyStatuses(
@@ -17,11 +17,13 @@ export async function fetchPolicyStatuses(
   readers: readonly ObjectName[],
   consumers: readonly Consumer[],
 ): Promise<PolicyLookup> {
-  const keyOf = (kind: GuardedKind, namespace: QualifiedNamespace): string =>
+  const keyOf = (kind: AnnotatedKind, namespace: QualifiedNamespace): string =>
     `${kind} ${locate(view, { namespace }).cluster}`;
   const objects = [
     ...readers.map(({ namespace }) => ({ kind: 'ExternalSecret' as const, namespace })),
-    ...consumers.flatMap(({ workload: { kind, namespace } }) => (isGuarded(kind) ? { kind, namespace } : [])),
+    ...consumers.flatMap(({ workload: { kind, namespace } }) =>
+      isAnnotated(kind) ? { kind, namespace } : [],
+    ),
   ];
   const samples = new Map(objects.map((each) => [keyOf(each.kind, each.namespace), each]));
   const statuses = new Map(
@@ -36,7 +38,7 @@ export async function fetchPolicyStatuses(
     statuses.get(keyOf(kind, namespace)) ?? { state: 'unknown', why: 'the admission policy was not checked' };
 }
 
-export function isGuarded(kind: WorkloadKind): kind is WorkloadKind & GuardedKind {
+export function isAnnotated(kind: WorkloadKind): kind is WorkloadKind & AnnotatedKind {
   return kind !== 'CronJob' && reconcilerOf(kind)?.updates !== 'on-change';
 }
 

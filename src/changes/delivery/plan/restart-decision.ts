@@ -23,7 +23,7 @@ import type { Permissions } from '../../../engine/permissions/permissions.ts';
 import type { Consumer } from '../../../engine/permissions/visible-secrets.ts';
 import { ConsumerProgress, type DeliveryState, formatWorkload, isUnfinished } from '../state.ts';
 import { canLogIn } from '../steps/await-databases.ts';
-import { isGuarded, type PolicyLookup, policyProblem } from './admission-policy.ts';
+import { isAnnotated, type PolicyLookup, policyProblem } from './admission-policy.ts';
 import { type DeliveryChoices, RestartHold } from './choices.ts';
 
 export interface RestartRules extends DeliveryChoices {
@@ -147,7 +147,7 @@ function reasonNotToRestart(
     return reasonToKeepRunning(workload);
   if (!allowed(workload.namespace))
     return skippedBecause(workload, { code: 'not-permitted', namespace: workload.namespace });
-  if (!isGuarded(workload.kind)) return { code: 'reads-on-next-run' };
+  if (!isAnnotated(workload.kind)) return { code: 'reads-on-next-run' };
   const problem = policyProblem(policyStatusOf(workload.kind, workload.namespace));
   return problem === undefined
     ? undefined

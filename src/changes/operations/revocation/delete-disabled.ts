@@ -66,7 +66,7 @@ async function deleteDue(
 ): Promise<void> {
   const { path, secretKey } = entry;
   const touches = (): readonly string[] => touchedByPath(view, path);
-  const { vault, worker } = createFreezeCheck(view)(touches, () => undefined, view).guard(view);
+  const { vault, worker } = createFreezeCheck(view)(touches, () => undefined, view).restrict(view);
   const issuers = worker?.issuers;
   // Taken before the records are read, because an undo can take a credential off the schedule until it is due.
   const now = clock.now();

@@ -1,6 +1,6 @@
 /** Runs `secret set` with values that the CLI reads itself. */
 
-import type { Answer } from '../../../core/cards/card.ts';
+import type { CommandReply } from '../../../core/cards/card.ts';
 import { enterAtPrompt, type TerminalContext, valueFileError, writeEntered } from '../../entry/terminal.ts';
 import { planSet, type SetContext, type SetOptions } from './plan.ts';
 import { planSetWrite } from './set.ts';
@@ -10,7 +10,7 @@ export async function setFromFile(
   context: TerminalContext & SetContext,
   options: SetOptions,
   file: string,
-): Promise<Answer> {
+): Promise<CommandReply> {
   const { valueFiles, call } = context;
   if (valueFiles === undefined)
     throw valueFileError('--from-file only works in the CLI', 'Run the command without it.');
@@ -28,7 +28,7 @@ export function setAtPrompt(
   context: TerminalContext & SetContext,
   options: SetOptions,
   state: SetState,
-): Promise<Answer | undefined> {
+): Promise<CommandReply | undefined> {
   const { mount, path, properties } = state;
   const keys = properties.map(({ name }) => name);
   const asked = { where: `${mount}/${path}`, keys, shown: { kind: setType.kind, state } };

@@ -37,7 +37,7 @@ export type ClusterState = z.infer<typeof ClusterState>;
 
 const initialClusterState: ClusterState = { last: 0, incidents: [] };
 
-export const clusterRecord = { role: 'incident-clusters', schema: ClusterState, empty: initialClusterState };
+export const clusterRecord = { name: 'incident-clusters', schema: ClusterState, empty: initialClusterState };
 
 /** `since` is in milliseconds since 1970. */
 export interface ClusterOutage {

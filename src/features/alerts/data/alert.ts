@@ -15,7 +15,7 @@ import { Monitor, type MonitorOptions } from '../monitor.ts';
 import { type SharedMonitorOptions, withClusterTiming } from '../monitor-options.ts';
 import { Aftermath } from './aftermath.ts';
 import { dataCard, duplicateDataCard } from './cards.ts';
-import { DataGuard, dataCheckTimeoutMs } from './guard.ts';
+import { DataWatch, dataCheckTimeoutMs } from './data-watch.ts';
 
 /** Pass `nodes` if no seal monitor polls them. */
 export function monitorData(
@@ -28,7 +28,7 @@ export function monitorData(
     readonly pastLeaks: PastLeaks;
   },
   nodes?: Pick<Vault, 'replicas'>,
-): DataGuard {
+): DataWatch {
   const { mounts, instance, shownName } = vault;
   const observer = new DataObserver({ ...options, mounts, instance });
   const aftermath = new Aftermath({ ...options, mounts, pastLeaks: vault.pastLeaks }, observer);
@@ -56,5 +56,5 @@ export function monitorData(
       duplicate: duplicateDataCard,
     },
   });
-  return new DataGuard(monitor, observer, options.clock);
+  return new DataWatch(monitor, observer, options.clock);
 }

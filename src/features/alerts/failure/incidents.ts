@@ -68,7 +68,7 @@ export type FailureState = z.infer<typeof FailureState>;
 
 export const initialFailureState: FailureState = { last: 0, incidents: [] };
 
-export const failureRecord = { role: 'incident-failures', schema: FailureState, empty: initialFailureState };
+export const failureRecord = { name: 'incident-failures', schema: FailureState, empty: initialFailureState };
 
 /** The keys that Vault lacks, or `lost` if it once had them. */
 export type MissingValues = readonly string[] | 'lost';

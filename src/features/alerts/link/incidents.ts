@@ -45,8 +45,6 @@ const BrokenLink = z.strictObject({
 
 export type BrokenLink = z.infer<typeof BrokenLink>;
 
-export type LinkProblem = BrokenLink['problem'];
-
 const LinkIncident = z.strictObject({
   ...incidentFields,
   link: BrokenLink,
@@ -70,7 +68,7 @@ export type LinkIncidents = z.infer<typeof LinkIncidents>;
 
 const empty: LinkIncidents = { last: 0, incidents: [] };
 
-export const linkRecord = { role: 'incident-links', schema: LinkIncidents, empty };
+export const linkRecord = { name: 'incident-links', schema: LinkIncidents, empty };
 
 /** What is known about a link that isn't seen to be broken. `unknown` leaves its incident as it is. */
 export type LinkVerdict = 'working' | 'unproven' | 'unknown' | 'removed';

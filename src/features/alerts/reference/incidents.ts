@@ -39,7 +39,7 @@ export type ReferenceState = z.infer<typeof ReferenceState>;
 
 const empty: ReferenceState = { last: 0, incidents: [] };
 
-export const referenceRecord = { role: 'optional-incident-references', schema: ReferenceState, empty };
+export const referenceRecord = { name: 'optional-incident-references', schema: ReferenceState, empty };
 
 export interface ReferenceObservation {
   readonly at: number;

@@ -7,7 +7,7 @@ import { findOpenIncident, type SealState, sealRecord } from '../../../workflows
 import { scaleLines } from '../../../workflows/lost-data/cards.ts';
 import type { DataMount } from '../../../workflows/lost-data/observe.ts';
 import { noAllClearCard } from '../data/cards.ts';
-import type { DataGuard } from '../data/guard.ts';
+import type { DataWatch } from '../data/data-watch.ts';
 import { type ChangeSource, pastSealOutage, withInterruptedChanges } from '../interrupted.ts';
 import { Monitor } from '../monitor.ts';
 import { type SharedMonitorOptions, withVaultAndCluster } from '../monitor-options.ts';
@@ -32,7 +32,7 @@ export interface MonitoredVault extends VaultSources {
 export function monitorSeals(
   options: SharedMonitorOptions,
   vault: MonitoredVault,
-  data: DataGuard,
+  data: DataWatch,
   symptoms: () => readonly string[],
 ): { readonly monitor: Monitor<SealState, Observation>; readonly observer: VaultObserver } {
   const { mention, cluster } = vault;

@@ -49,7 +49,7 @@ export type SnapshotState = z.infer<typeof SnapshotState>;
 export const initialSnapshotState: SnapshotState = { last: 0, incidents: [] };
 
 export const snapshotRecord = {
-  role: 'incident-snapshots',
+  name: 'incident-snapshots',
   schema: SnapshotState,
   empty: initialSnapshotState,
 };

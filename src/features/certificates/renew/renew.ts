@@ -1,7 +1,7 @@
 /** The operation that renews a certificate through cert-manager. */
 
 import { retryWhileUnavailable } from '../../../core/async/retry.ts';
-import type { Answer } from '../../../core/cards/card.ts';
+import type { CommandReply } from '../../../core/cards/card.ts';
 import { say, suggest } from '../../../core/cards/message.ts';
 import { ChatelaineError } from '../../../core/errors.ts';
 import { formatObjectName } from '../../../core/names/names.ts';
@@ -20,7 +20,7 @@ export async function renewCertificate(
   context: RequestContext,
   certificate: Certificate,
   { reason, notApplicable }: RenewalOptions,
-): Promise<Answer> {
+): Promise<CommandReply> {
   const name = formatObjectName(certificate);
   if (notApplicable.length > 0) {
     throw new ChatelaineError({

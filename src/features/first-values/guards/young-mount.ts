@@ -14,7 +14,7 @@ const maxRemembered = 50;
 
 /** The mounts that a person has called new, each with the cluster ID of its Vault, which a rebuild changes. */
 export const newInstallations: RecordKind<string[]> = {
-  role: 'optional-new-mounts',
+  name: 'optional-new-mounts',
   schema: z.array(z.string().max(400)).max(maxRemembered),
   replacesUnsigned: true,
 };

@@ -50,7 +50,7 @@ export type OfferMessages = z.infer<typeof OfferMessages>;
 const empty: OfferMessages = { last: 0, incidents: [], quiet: [], recent: [] };
 
 export const offerMessageRecord = {
-  role: 'first-value-offers',
+  name: 'first-value-offers',
   schema: OfferMessages,
   empty,
   replacesUnsigned: true,

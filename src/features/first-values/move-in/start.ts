@@ -2,7 +2,7 @@
 
 import { commandDeadline } from '../../../changes/entry/wait.ts';
 import { readPath } from '../../../changes/operations/version/plan.ts';
-import type { Action, Answer } from '../../../core/cards/card.ts';
+import type { Action, CommandReply } from '../../../core/cards/card.ts';
 import { say, suggest } from '../../../core/cards/message.ts';
 import { ChatelaineError } from '../../../core/errors.ts';
 import { locate } from '../../../core/names/locate.ts';
@@ -53,7 +53,7 @@ export async function startMoveIn(
   found: FoundOffer,
   token: string,
   named?: CopySource,
-): Promise<Answer> {
+): Promise<CommandReply> {
   const { app, offer } = found;
   const { running } = offer;
   const sources = await findSources(context, found, named);
@@ -92,7 +92,11 @@ function commonState(
   };
 }
 
-async function startInMessage(context: ProvideContext, state: MoveInState, token: string): Promise<Answer> {
+async function startInMessage(
+  context: ProvideContext,
+  state: MoveInState,
+  token: string,
+): Promise<CommandReply> {
   const messageRef = await findOfferMessage(context, token);
   const starter = { ...context, ...(messageRef && { replaces: { messageRef } }) };
   return { operationCard: await start(starter, moveIn, state) };
@@ -109,7 +113,7 @@ export async function startPathCopy(
   found: FoundOffer,
   token: string,
   { from, confirmation }: PathChoice,
-): Promise<Answer> {
+): Promise<CommandReply> {
   const all = await findFormerPaths(context, lacksOf(found.offer), 'change');
   const former = all.found.find((each) => each.path === from && maySeePath(context, each));
   const paths = former ? await planPathCopy(context, found, former) : [];
@@ -139,7 +143,11 @@ function replacedSecrets({ view }: ProvideContext, { app, offer }: FoundOffer, f
   return made.filter((each) => offer.running?.secrets.includes(each) && !own.includes(each));
 }
 
-async function startInPrivate(context: ProvideContext, state: MoveInState, token: string): Promise<Answer> {
+async function startInPrivate(
+  context: ProvideContext,
+  state: MoveInState,
+  token: string,
+): Promise<CommandReply> {
   if (context.replyTo['surface'] !== 'slack') return startInMessage(context, state, token);
   // Without a channel, the card is a direct message.
   const replyTo = { surface: 'slack', user: context.actor.id };

@@ -4,7 +4,7 @@ import { handlePage, type PageOptions } from '../../../changes/entry/page.ts';
 import { enterAtPrompt, type ValueFiles } from '../../../changes/entry/terminal.ts';
 import type { EntryWrite } from '../../../changes/entry/write.ts';
 import type { SetContext } from '../../../changes/operations/set/plan.ts';
-import type { Answer, Card } from '../../../core/cards/card.ts';
+import type { Card, CommandReply } from '../../../core/cards/card.ts';
 import type { PassedPlan, PlannedWork } from '../../../engine/operation.ts';
 import type { RecordStore } from '../../../engine/records/records.ts';
 import { parseStored } from '../../../engine/records/unknown-fields.ts';
@@ -40,7 +40,7 @@ export async function provideValues(
   context: ProvideContext,
   found: FoundOffer,
   request: FirstValuesRequest,
-): Promise<Answer> {
+): Promise<CommandReply> {
   const { valueRequests, actor, replyTo, requestId, call } = context;
   const state = await planFirstValues(context, acceptOffer(found, request));
   const entered = state.paths.flatMap(({ keys }) => enteredKeys(keys));

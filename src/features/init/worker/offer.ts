@@ -125,7 +125,7 @@ async function draftEntries(
     const what = `the incomplete ${draft.entry} for ${finding.key} in ${finding.path}`;
     const values = await offer.variables.hideOrSkip(draft.values, what);
     if (values !== undefined)
-      drafts.push({ ...draft, values: draft.entry === 'issuer' ? withLoginGuard(values) : values });
+      drafts.push({ ...draft, values: draft.entry === 'issuer' ? withLoginLimit(values) : values });
   }
   return drafts.length === 0 && incomplete.length > 0 ? undefined : drafts;
 }
@@ -226,18 +226,18 @@ function withEntries(current: PlainMap, added: Omit<NewEntries, 'leftOut'>): Pla
     ...known.map((issuer) => {
       const more = added.issuers.find(({ name }) => name === issuer['name'])?.entries ?? [];
       const entries = [...mapsIn(issuer['entries']), ...more];
-      return more.length === 0 ? issuer : withLoginGuard({ ...issuer, entries });
+      return more.length === 0 ? issuer : withLoginLimit({ ...issuer, entries });
     }),
     ...added.issuers
       .filter(({ name }) => known.every((each) => each['name'] !== name))
-      .map((each) => withLoginGuard({ ...each })),
+      .map((each) => withLoginLimit({ ...each })),
   ];
   const checks = [...mapsIn(current['checks']), ...added.checks];
   return withoutUndefined({ ...(checks.length > 0 && { checks }), ...(issuers.length > 0 && { issuers }) });
 }
 
 /** Threat: the user came from a team's own variables, and may be someone else's. */
-function withLoginGuard({ entries, ...issuer }: PlainMap): PlainMap {
+function withLoginLimit({ entries, ...issuer }: PlainMap): PlainMap {
   const isDatabase = Object.entries(issuerTypes).some(
     ([type, { method }]) => type === issuer['type'] && method === 'apply',
   );

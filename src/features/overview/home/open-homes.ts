@@ -27,7 +27,7 @@ type OpenHomes = z.infer<typeof OpenHomes>;
  * all.
  */
 export const openHomes: RecordKind<OpenHomes> = {
-  role: 'open-homes',
+  name: 'open-homes',
   schema: OpenHomes,
   replacesUnsigned: true,
 };

@@ -51,7 +51,7 @@ export function remindOfOpenWork(options: MountTaskOptions): Loop {
 
 /** The slot (a date) of the last reminder, or an empty string. */
 export const lastReminder: RecordKind<string> = {
-  role: 'reminders',
+  name: 'reminders',
   schema: z.string().max(10),
   replacesUnsigned: true,
 };

@@ -6,7 +6,7 @@ import {
   unusedMountLines,
 } from '../../../../commands/secret/choose-cluster.ts';
 import type { NewArguments } from '../../../../commands/secret/new/new.ts';
-import type { Answer } from '../../../core/cards/card.ts';
+import type { CommandReply } from '../../../core/cards/card.ts';
 import { isKnownError } from '../../../core/errors.ts';
 import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
 import { unusedFlagLines } from '../../../core/unused-flags.ts';
@@ -25,7 +25,7 @@ import { choosePathCard, confirmGuessCard } from './cards.ts';
 import { withOwnCommit } from './own-commit.ts';
 import { chooseSources } from './sources.ts';
 
-export async function proposeSecret(routed: CommandContext, args: NewArguments): Promise<Answer> {
+export async function proposeSecret(routed: CommandContext, args: NewArguments): Promise<CommandReply> {
   const {
     target: _typed,
     mount: _mount,
@@ -79,7 +79,7 @@ async function proposeOrAsk(
   context: CommandContext,
   request: NewSecretRequest,
   args: NewArguments,
-): Promise<Answer> {
+): Promise<CommandReply> {
   const { state, guess } = await planWithGuess(context, request);
   // Scripts and agents can't answer a question, so they get the best guess with a warning.
   if (guess !== undefined && context.actor.surface === 'slack')
@@ -102,7 +102,7 @@ async function addToExisting(
   context: CommandContext,
   request: NewSecretRequest,
   secret: SyncedSecret,
-): Promise<Answer> {
+): Promise<CommandReply> {
   if (request.directory !== undefined) context.addNote?.('existing-file', '--directory');
   if (request.store !== undefined) context.addNote?.('existing-file', '--store');
   const card = await generateAddedKeys(context, request);

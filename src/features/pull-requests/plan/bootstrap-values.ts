@@ -6,7 +6,7 @@ import {
   refusedOutcome,
   writtenOutcome,
 } from '../../../changes/write/entry-outcome.ts';
-import type { Answer, Card } from '../../../core/cards/card.ts';
+import type { Card, CommandReply } from '../../../core/cards/card.ts';
 import { ChatelaineError } from '../../../core/errors.ts';
 import type { PassedPlan, PlannedWork } from '../../../engine/operation.ts';
 import { parseStored } from '../../../engine/records/unknown-fields.ts';
@@ -37,7 +37,7 @@ export async function askForValues(
   },
   request: NewSecretRequest,
   moreNotes: readonly string[],
-): Promise<Answer> {
+): Promise<CommandReply> {
   const { actor, replyTo, requestId, call, valueRequests } = context;
   if (valueRequests === undefined) throw pageNotConfigured();
   const state = withCardNotes(await previewNewSecret(context, request), moreNotes);

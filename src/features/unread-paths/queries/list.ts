@@ -2,7 +2,7 @@
 
 import { inEachMount } from '../../../../commands/secret/each-mount.ts';
 import { formatWorkload } from '../../../changes/delivery/state.ts';
-import type { Answer } from '../../../core/cards/card.ts';
+import type { CommandReply } from '../../../core/cards/card.ts';
 import { isKnownError } from '../../../core/errors.ts';
 import { isNameOf, locateName, noFocus } from '../../../core/names/locate.ts';
 import { formatObjectName, lowerCase, VaultPath } from '../../../core/names/names.ts';
@@ -39,7 +39,7 @@ function nameInMount({ fleet, view }: CommandContext, typed: string): string | u
 }
 
 /** `filter` has parts of paths or of their last readers' names, or patterns, separated by commas. */
-export async function listUnread(routed: CommandContext, filter = ''): Promise<Answer> {
+export async function listUnread(routed: CommandContext, filter = ''): Promise<CommandReply> {
   const all = await inEachMount(routed, async (context) => {
     const words = filter.split(',').flatMap((each) => nameInMount(context, each) ?? []);
     if (words.length === 0) return [];
@@ -146,7 +146,9 @@ const sourcesOfGaps: Partial<Record<UnreadGap, ResultEntry<'unchecked'>>> = {
   records: 'proposals',
 };
 
-export function describeUnread(all: readonly UnreadInMount[]): Required<Pick<Answer, 'card' | 'facts'>> {
+export function describeUnread(
+  all: readonly UnreadInMount[],
+): Required<Pick<CommandReply, 'card' | 'facts'>> {
   const gaps = all.flatMap((each) => each.gaps);
   const paths = all
     .flatMap(({ context, found }) =>

@@ -4,7 +4,7 @@ import { otherHolderFacts } from '../../../changes/delivery/facts.ts';
 import { isVisible } from '../../../changes/verdict/inventory.ts';
 import { describeHidden, reasonsOf } from '../../../changes/verdict/inventory-cards.ts';
 import { botCommand } from '../../../core/cards/bot-command.ts';
-import { type Answer, type Card, plainText, type Text } from '../../../core/cards/card.ts';
+import { type Card, type CommandReply, plainText, type Text } from '../../../core/cards/card.ts';
 import { formatObjectName } from '../../../core/names/names.ts';
 import type { ResultFacts } from '../../../core/result/schema.ts';
 import { listInProse, plural } from '../../../core/text.ts';
@@ -18,7 +18,11 @@ import { describeUnread, findUnreadInstead, type UnreadInMount, visibleReaders }
  * The command fails unless it was asked about a path, or the secret was removed and nothing needs it. Rethrows `error`,
  * which the search for a secret has thrown, if no such path matches.
  */
-export async function unreadStatus(routed: CommandContext, target: string, error: unknown): Promise<Answer> {
+export async function unreadStatus(
+  routed: CommandContext,
+  target: string,
+  error: unknown,
+): Promise<CommandReply> {
   const mounts = await findUnreadInstead(routed, target, error);
   if (isStillDeployed(mounts, target)) throw error;
   const { card, facts } = describeUnread(mounts);

@@ -15,9 +15,9 @@ export function readOnlyContext(context: CommandContext): CommandContext {
     ...context.fleet,
     viewOf(name) {
       const view = context.fleet.viewOf(name);
-      const guarded = views.get(view) ?? { ...view, ...readOnlyPorts(view), fleet };
-      views.set(view, guarded);
-      return guarded;
+      const readOnly = views.get(view) ?? { ...view, ...readOnlyPorts(view), fleet };
+      views.set(view, readOnly);
+      return readOnly;
     },
   };
   const { call, operations, valueRequests } = context;

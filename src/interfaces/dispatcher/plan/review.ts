@@ -2,7 +2,7 @@
 
 import type { FileValue } from '../../../changes/entry/terminal.ts';
 import { type BotCommand, type CommandLine, commandFromLine } from '../../../core/cards/bot-command.ts';
-import type { Action, Answer, Card } from '../../../core/cards/card.ts';
+import type { Action, Card, CommandReply } from '../../../core/cards/card.ts';
 import { mapBotCommands, mapTexts } from '../../../core/cards/commands.ts';
 import { ChatelaineError } from '../../../core/errors.ts';
 import type { PlanStep } from '../../../core/plan.ts';
@@ -25,9 +25,9 @@ import { findSurprises, planId, shownPlan } from './summary.ts';
 
 /** Ends a handler early. It isn't a `ChatelaineError`, so no handler catches it. */
 class PlanShown extends Error {
-  readonly answer: Answer;
+  readonly answer: CommandReply;
 
-  constructor(answer: Answer) {
+  constructor(answer: CommandReply) {
     super('the plan is shown instead of run');
     this.answer = answer;
   }
@@ -56,7 +56,7 @@ export async function runReviewed(
   given: CommandContext,
   typed: Omit<Request, 'findings'>,
   parsed: unknown,
-): Promise<Answer> {
+): Promise<CommandReply> {
   if (isReadOnly(typed.command)) return typed.command.run(given, parsed);
   // The gate needs this record, so it is read while the command plans.
   if (mayForceSync(typed.command)) given.losses().catch(() => undefined);
@@ -273,7 +273,7 @@ function planAnswer(
     readonly command: BotCommand | undefined;
     readonly answers?: readonly Action[];
   },
-): Answer {
+): CommandReply {
   const plan = shownPlan(steps);
   const id = request.findings.confirmationId(steps);
   const command = confirmation?.with({ plan: id });
@@ -291,7 +291,11 @@ function planAnswer(
 }
 
 /** Ties the confirmation button of a command's own preview to its plan. A dry run shows the whole plan instead. */
-async function completePreview(context: CommandContext, request: Request, answer: Answer): Promise<Answer> {
+async function completePreview(
+  context: CommandContext,
+  request: Request,
+  answer: CommandReply,
+): Promise<CommandReply> {
   const { rawArgs } = request;
   const { card } = answer;
   if (card === undefined) return answer;
@@ -310,7 +314,7 @@ async function completePreview(context: CommandContext, request: Request, answer
 async function inspectPreview(
   context: CommandContext,
   { findings }: Request,
-  { plan, planned }: Answer,
+  { plan, planned }: CommandReply,
 ): Promise<readonly PlanStep[] | undefined> {
   if (planned === undefined) return plan;
   await findings.inspect(context, planned);
@@ -318,11 +322,11 @@ async function inspectPreview(
 }
 
 function withPlanId(
-  answer: Answer & { readonly card: Card },
+  answer: CommandReply & { readonly card: Card },
   steps: readonly PlanStep[],
   context: CommandContext,
   request: Request,
-): Answer {
+): CommandReply {
   const { card } = answer;
   const { actions = [], lines = [] } = card;
   const plan = shownPlan(steps);

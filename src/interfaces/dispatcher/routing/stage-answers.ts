@@ -1,6 +1,6 @@
 /** Joins the answers of a read-only command for a secret that has its own value in each cluster. */
 
-import type { Answer, Card, CardState, Text } from '../../../core/cards/card.ts';
+import type { Card, CardState, CommandReply, Text } from '../../../core/cards/card.ts';
 import { targetCommandsInCard } from '../../../core/cards/commands.ts';
 import { errorCard } from '../../../core/cards/error-card.ts';
 import { isKnownError, isTransient } from '../../../core/errors.ts';
@@ -8,7 +8,7 @@ import type { Stage } from '../../../core/ports/fleet.ts';
 import { factsInVault, joinFacts } from '../../../core/result/facts.ts';
 import type { ResultFacts } from '../../../core/result/schema.ts';
 
-interface StageAnswer extends Pick<Answer, 'facts'> {
+interface StageReply extends Pick<CommandReply, 'facts'> {
   readonly stage: Stage;
   readonly card: Card;
 }
@@ -22,10 +22,10 @@ const statesByConcern: readonly CardState[] = ['failure', 'warning', 'waiting', 
  */
 export async function answerEachStage(
   stages: readonly Stage[],
-  run: (stage: Stage) => Promise<Answer>,
-): Promise<Answer> {
+  run: (stage: Stage) => Promise<CommandReply>,
+): Promise<CommandReply> {
   const answers = await Promise.all(
-    stages.map(async (stage): Promise<StageAnswer> => {
+    stages.map(async (stage): Promise<StageReply> => {
       try {
         const { card = { state: 'info', title: stage.target }, facts } = await run(stage);
         return { stage, card: markCommands(stage, card), facts };
@@ -50,7 +50,7 @@ function markCommands({ view }: Stage, card: Card): Card {
 }
 
 /** Joins the clusters' cards into one. It gets the worst of their states, so it is green only if all of them are. */
-function joinCards(name: string, answers: readonly StageAnswer[]): Card {
+function joinCards(name: string, answers: readonly StageReply[]): Card {
   const states = answers.map(({ card }) => card.state);
   return {
     state: statesByConcern.find((state) => states.includes(state)) ?? states[0] ?? 'info',
@@ -63,12 +63,12 @@ function joinCards(name: string, answers: readonly StageAnswer[]): Card {
   };
 }
 
-function detailsOfStage({ stage, card: { fields = [], details = [] } }: StageAnswer): readonly Text[] {
+function detailsOfStage({ stage, card: { fields = [], details = [] } }: StageReply): readonly Text[] {
   const lines = [...fields.map(({ label, value }): Text => [`${label}: `, ...[value].flat()]), ...details];
   return lines.length === 0 ? [] : [`In ${stage.cluster}:`, ...lines];
 }
 
-function joinStageFacts(secret: string, answers: readonly StageAnswer[]): ResultFacts {
+function joinStageFacts(secret: string, answers: readonly StageReply[]): ResultFacts {
   const all = answers.map(({ stage, facts }) => factsInVault(stage.view.vault, facts?.() ?? {}));
   const hasVerdict =
     all.some(({ upToDate }) => upToDate === true) || all.every(({ upToDate }) => upToDate === false);

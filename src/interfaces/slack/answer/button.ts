@@ -13,7 +13,7 @@ import { isCollapsed, parseFieldKey } from '../forms/read.ts';
 import { showModal } from '../forms/show-modal.ts';
 import { removeLinkAfterUse } from '../messages/remove-used-link.ts';
 import { reportErrors } from '../messages/reply.ts';
-import type { BlockActions, FormView } from '../payloads.ts';
+import type { BlockActions, FormPayload } from '../payloads.ts';
 import { Acknowledger } from '../receive/acknowledge.ts';
 import { createDeliveryId } from '../receive/deduplicate.ts';
 import { unpackCommand } from '../render/button-value.ts';
@@ -104,9 +104,9 @@ async function showDetails(context: SlackContext, interaction: Interaction, valu
   await interaction.acknowledger.acknowledge();
   const text = unpackDetails(value);
   if (text === undefined) return;
-  const view = renderDetails(text);
+  const details = renderDetails(text);
   await reportErrors(context, interaction, async () => {
-    await showModal(context, interaction, view, 'cover').catch((error: unknown) => {
+    await showModal(context, interaction, details, 'cover').catch((error: unknown) => {
       throw describeSlackFailure(toSlackError(error), 'showing the details', 'Nothing was changed.');
     });
   });
@@ -119,22 +119,22 @@ async function showDetails(context: SlackContext, interaction: Interaction, valu
 async function updateForm(
   context: SlackContext,
   interaction: Omit<Interaction, 'acknowledger'>,
-  view: FormView,
+  form: FormPayload,
   actionId: string,
 ): Promise<void> {
-  const found = commandFromForm(context, view);
+  const found = commandFromForm(context, form);
   if (found === undefined) return;
   const { command, rawArgs, channel, thread } = found;
   // If the form contains a pasted key or value, don't update it, because the update would send that to Slack again.
   if (containsSecret(rawArgs)) return;
   const chosen = fieldsOf(command).find(({ key }) => key === parseFieldKey(actionId));
   const why = chosen?.kind === 'target' ? 'The list shows the keys of the selected secret.' : '';
-  const isExpanded = actionId === moreOptionsId || !isCollapsed(view);
+  const isExpanded = actionId === moreOptionsId || !isCollapsed(form);
   const content = await loadFormContent(context, interaction, found);
   await context
     .call('views.update', {
-      view_id: view.id,
-      hash: view.hash,
+      view_id: form.id,
+      hash: form.hash,
       view: buildForm(
         { command, rawArgs, why, problems: {}, content, isExpanded, channel, thread },
         context.commandNames,

@@ -14,7 +14,7 @@ import { type Form, formCallbackId } from '../forms/build.ts';
 import { errorsAt } from '../forms/errors.ts';
 import { readForm, readMetadata } from '../forms/read.ts';
 import { reportErrors } from '../messages/reply.ts';
-import type { FormView, ViewSubmission } from '../payloads.ts';
+import type { FormPayload, ViewSubmission } from '../payloads.ts';
 import { type Acknowledgement, Acknowledger, replaceForm } from '../receive/acknowledge.ts';
 import { createDeliveryId } from '../receive/deduplicate.ts';
 import { runCommand } from '../run-command.ts';
@@ -29,15 +29,15 @@ export async function answerSubmission(
   submission: ViewSubmission,
   acknowledger: Acknowledger,
 ): Promise<void> {
-  const { view, user } = submission;
+  const { view: form, user } = submission;
   const receivedAt = context.clock.monotonic();
   const claimedUser = { user: user.id, team: user.team_id };
-  const triggerId = submission.trigger_id ?? `${view.id} ${view.hash ?? ''}`;
+  const triggerId = submission.trigger_id ?? `${form.id} ${form.hash ?? ''}`;
   const deliveryId = createDeliveryId({ trigger: triggerId, team: user.team_id ?? '', user: user.id });
   const read = await readSubmission(context, submission, deliveryId);
   const { parsed, actor } = read;
   if (parsed.kind !== 'ready') {
-    await acknowledger.acknowledge(acknowledgementFor(parsed, view, context.commandNames));
+    await acknowledger.acknowledge(acknowledgementFor(parsed, form, context.commandNames));
     return;
   }
   if (actor === undefined || !(await isFirstDelivery(context, deliveryId, acknowledger))) return;
@@ -46,10 +46,10 @@ export async function answerSubmission(
     channel: read.channel,
     thread: read.thread,
     triggerId: submission.trigger_id,
-    responseUrl: context.responseUrls.get(view.id),
+    responseUrl: context.responseUrls.get(form.id),
     deliveryId,
     acknowledger,
-    form: view,
+    form,
     receivedAt,
   };
   await reportErrors(context, interaction, () => runCommand(context, interaction, parsed, actor));
@@ -94,14 +94,14 @@ async function readSubmission(
 /** The command that a form belongs to, and the values of its fields. */
 export function commandFromForm(
   context: SlackContext,
-  view: FormView,
+  form: FormPayload,
 ): Pick<Form, 'command' | 'rawArgs' | 'channel' | 'thread'> | undefined {
-  const metadata = readMetadata(view);
+  const metadata = readMetadata(form);
   const { name, implied } = readCommandName(metadata?.command ?? '');
   const command = context.dispatcher.commands.find((each) => each.name === name);
   if (metadata === undefined || command === undefined) return undefined;
   const { channel, thread } = metadata;
-  return { command, rawArgs: { ...readForm(command, view), ...implied }, channel, thread };
+  return { command, rawArgs: { ...readForm(command, form), ...implied }, channel, thread };
 }
 
 export function unknownForm(): ChatelaineError {
@@ -126,14 +126,14 @@ function memberCheckTimeout(): ChatelaineError {
 
 function acknowledgementFor(
   parsed: Exclude<ParseResult, { kind: 'ready' }>,
-  view: FormView,
+  form: FormPayload,
   names: CommandNames,
 ): Acknowledgement {
   if (parsed.kind === 'answer') return replaceForm(parsed.card, names);
   const { problems, why } = parsed;
   const hasProblems = Object.keys(problems).length > 0;
   return (
-    errorsAt(view, hasProblems ? problems : { '': textWithCommands(why) }, names) ??
+    errorsAt(form, hasProblems ? problems : { '': textWithCommands(why) }, names) ??
     replaceForm(parsed.card, names)
   );
 }

@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import { type CommandNames, renameCommands } from '../../../core/cards/command-names.ts';
-import type { FormView } from '../payloads.ts';
+import type { FormPayload } from '../payloads.ts';
 import type { Acknowledgement } from '../receive/acknowledge.ts';
 import { renderPlain } from '../render/mrkdwn.ts';
 import { parseFieldKey } from './read.ts';
@@ -12,11 +12,11 @@ import { parseFieldKey } from './read.ts';
  * the entered values, so they aren't sent or stored again. Returns undefined if the form has no fields.
  */
 export function errorsAt(
-  view: FormView,
+  form: FormPayload,
   problems: Readonly<Record<string, string>>,
   names: CommandNames,
 ): Acknowledgement | undefined {
-  const blocks = inputBlockIds(view);
+  const blocks = inputBlockIds(form);
   const errors: Record<string, string> = {};
   for (const [key, problem] of Object.entries(problems)) {
     const block = blocks.find((id) => parseFieldKey(id) === key) ?? blocks[0];
@@ -31,8 +31,8 @@ const InputBlock = z.object({ type: z.literal('input'), block_id: z.string() });
  * Lists the IDs of a form's input blocks. Errors may only be attached to these: Slack rejects any other ID, and shows
  * the user an error of its own.
  */
-function inputBlockIds(view: FormView): readonly string[] {
-  return view.blocks
+function inputBlockIds(form: FormPayload): readonly string[] {
+  return form.blocks
     .map((block) => InputBlock.safeParse(block))
     .filter((read) => read.success)
     .map(({ data }) => data.block_id);

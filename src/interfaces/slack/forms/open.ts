@@ -46,7 +46,7 @@ function formCommand({ command, rawArgs, problems }: FormRequest): BotCommand {
 /** If its content takes longer, the form opens empty before the trigger ID expires, and is filled in later. */
 const contentWaitMs = 1_000;
 
-const OpenedView = z.object({ view: z.object({ id: z.string() }) });
+const OpenedModal = z.object({ view: z.object({ id: z.string() }) });
 
 /**
  * Opens a form for the missing arguments. Slack requires a trigger ID for that, which works only once and for three
@@ -60,7 +60,7 @@ export async function openForm(
 ): Promise<void> {
   const { command, why, problems } = ask;
   const { channel, thread } = interaction;
-  const viewOf = (content: FormContent | undefined): ModalView => {
+  const modalOf = (content: FormContent | undefined): ModalView => {
     const rawArgs = { ...content?.defaults, ...ask.rawArgs };
     return buildForm({ command, rawArgs, why, problems, content, channel, thread }, context.commandNames);
   };
@@ -70,11 +70,11 @@ export async function openForm(
   const placeholder = { notes: ['Loading…'], hidden: fieldsOf(command).map(({ key }) => key) };
   const content = await untilAborted(loading, AbortSignal.timeout(contentWaitMs)).catch(() => placeholder);
   try {
-    const id = OpenedView.safeParse(await showModal(context, interaction, viewOf(content))).data?.view.id;
+    const id = OpenedModal.safeParse(await showModal(context, interaction, modalOf(content))).data?.view.id;
     if (id === undefined) return;
     if (interaction.responseUrl !== undefined) context.responseUrls.set(id, interaction.responseUrl);
     if (content !== placeholder) return;
-    await context.call('views.update', { view_id: id, view: viewOf(await loading) });
+    await context.call('views.update', { view_id: id, view: modalOf(await loading) });
   } catch (error) {
     context.log.info({ code: toSlackError(error).code, command: command.name }, 'form not opened');
     const actions = [{ label: 'Fill in the form', command: formCommand(ask), opensForm: true }];

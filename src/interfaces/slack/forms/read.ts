@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { type FormField, fieldsOf } from '../../dispatcher/arguments/fields.ts';
 import type { RawArguments, RawValue } from '../../dispatcher/arguments/raw.ts';
 import type { Command } from '../../dispatcher/command.ts';
-import type { FormView } from '../payloads.ts';
+import type { FormPayload } from '../payloads.ts';
 import { type FormMetadata, fieldPrefix, moreOptionsId, noAnswer, rowPrefix } from './build.ts';
 
 /** The values of a yes-or-no field. Its third choice, "Automatic", leaves the argument unset. */
@@ -23,10 +23,10 @@ const ElementState = z.object({
 });
 
 /** The current values of a form. Anything that isn't a field of the command is ignored. */
-export function readForm(command: Command, view: FormView): RawArguments {
+export function readForm(command: Command, form: FormPayload): RawArguments {
   const fields = fieldsOf(command);
-  const rawArgs: Record<string, RawValue> = { ...initialTarget(fields, view) };
-  for (const [blockId, elements] of Object.entries(view.state.values)) {
+  const rawArgs: Record<string, RawValue> = { ...initialTarget(fields, form) };
+  for (const [blockId, elements] of Object.entries(form.state.values)) {
     const field = fields.find(({ key }) => key === parseFieldKey(blockId));
     const state = ElementState.safeParse(Object.values(elements)[0]);
     if (field === undefined || !state.success) continue;
@@ -34,15 +34,15 @@ export function readForm(command: Command, view: FormView): RawArguments {
     if (value === undefined) delete rawArgs[field.key];
     else rawArgs[field.key] = value;
   }
-  return { ...rawArgs, ...readChecklists(fields, view) };
+  return { ...rawArgs, ...readChecklists(fields, form) };
 }
 
-function readChecklists(fields: readonly FormField[], view: FormView): RawArguments {
+function readChecklists(fields: readonly FormField[], form: FormPayload): RawArguments {
   const lists = fields
     .filter(({ isList }) => isList)
     .flatMap(({ key }) => {
       const prefix = `${rowPrefix}${key}:`;
-      const answers = Object.entries(view.state.values).flatMap(([blockId, elements]) => {
+      const answers = Object.entries(form.state.values).flatMap(([blockId, elements]) => {
         if (!blockId.startsWith(prefix)) return [];
         const choice =
           ElementState.safeParse(Object.values(elements)[0]).data?.selected_option?.value ?? noAnswer;
@@ -64,9 +64,9 @@ const InitialBlock = z.object({
  * Reads the preselected secret from the form's blocks. When Slack asks for a menu's options, it may leave that value
  * out of the form's state if the user hasn't touched it.
  */
-function initialTarget(fields: readonly FormField[], view: FormView): Record<string, RawValue> {
+function initialTarget(fields: readonly FormField[], form: FormPayload): Record<string, RawValue> {
   const target = fields.find(({ kind }) => kind === 'target');
-  for (const sent of view.blocks) {
+  for (const sent of form.blocks) {
     const block = InitialBlock.safeParse(sent);
     const chosen = block.success ? block.data.element.initial_option?.value : undefined;
     if (chosen === undefined || !block.success || target === undefined) continue;
@@ -76,7 +76,7 @@ function initialTarget(fields: readonly FormField[], view: FormView): Record<str
 }
 
 /** Whether the form still has its "More options" button. */
-export function isCollapsed({ blocks }: FormView): boolean {
+export function isCollapsed({ blocks }: FormPayload): boolean {
   const Button = z.object({ block_id: z.literal(moreOptionsId) });
   return blocks.some((block) => Button.safeParse(block).success);
 }
@@ -114,9 +114,9 @@ const Metadata = z.object({
 });
 
 /** Returns undefined if the bot didn't build this form. */
-export function readMetadata(view: FormView): FormMetadata | undefined {
+export function readMetadata(form: FormPayload): FormMetadata | undefined {
   try {
-    return Metadata.parse(JSON.parse(view.private_metadata));
+    return Metadata.parse(JSON.parse(form.private_metadata));
   } catch {
     return undefined;
   }

@@ -13,13 +13,13 @@ import type { Interaction, SlackContext } from '../context.ts';
 export async function showModal(
   { call }: Pick<SlackContext, 'call'>,
   { triggerId, modal }: Pick<Interaction, 'triggerId' | 'modal'>,
-  view: ModalView,
+  content: ModalView,
   ifOpen: 'replace' | 'cover' = 'replace',
 ): Promise<unknown> {
   // The hash stops a slow answer from replacing a form that the user has opened in the meantime.
   if (modal !== undefined && ifOpen === 'replace')
-    return call('views.update', { view_id: modal.id, hash: modal.hash, view });
+    return call('views.update', { view_id: modal.id, hash: modal.hash, view: content });
   if (triggerId === undefined) throw new Error('no trigger ID');
-  const args = { trigger_id: triggerId, view };
+  const args = { trigger_id: triggerId, view: content };
   return modal === undefined ? call('views.open', args) : call('views.push', args);
 }

@@ -2,6 +2,7 @@
 
 import { z } from 'zod';
 import { BranchName, GitLogin, RepositoryName } from '../../../core/names/git.ts';
+import { gitHostKinds } from '../../../core/ports/git-host.ts';
 import { secretSource, slackUserId, url } from './fields.ts';
 
 const numericId = z
@@ -19,7 +20,7 @@ const label = z
 
 export const Git = z
   .strictObject({
-    host: z.enum(['github', 'gitea']).default('github').meta({
+    host: z.enum(gitHostKinds).default('github').meta({
       description:
         'Type of Git host. Use `github` for GitHub or GitHub Enterprise Server, and `gitea` for Gitea or Forgejo.',
     }),

@@ -1,6 +1,6 @@
 /** Logs in to PostgreSQL or MariaDB, with the connections of their issuers. */
 
-import type { LoginAnswer } from '../../../core/ports/login-checks.ts';
+import type { LoginStatus } from '../../../core/ports/login-checks.ts';
 import type { ReportedFailure } from '../../../core/ports/worker-job.ts';
 import { WorkerError } from '../../error.ts';
 import { type DatabaseAddress, databaseAddress } from '../../issuers/database.ts';
@@ -9,13 +9,13 @@ import { withClient } from '../../issuers/types/postgresql.ts';
 import type { LogIn } from '../login.ts';
 import type { LoginTarget } from '../target.ts';
 
-const answers: Partial<Record<ReportedFailure, LoginAnswer>> = {
+const answers: Partial<Record<ReportedFailure, LoginStatus>> = {
   'stored-invalid': 'refused',
   'issuer-unreachable': 'unreachable',
   'issuer-tls': 'tls',
 };
 
-function answerOf(error: unknown): LoginAnswer {
+function answerOf(error: unknown): LoginStatus {
   return (error instanceof WorkerError ? answers[error.reason] : undefined) ?? 'unexpected';
 }
 
@@ -24,7 +24,7 @@ function addressOf({ url, options, caCertificates }: LoginTarget): DatabaseAddre
 }
 
 export const logInToPostgresql: LogIn = (target, { secret: password }) =>
-  withClient<LoginAnswer>(
+  withClient<LoginStatus>(
     addressOf(target),
     { user: target.user ?? '', password },
     (_, usedPassword) => Promise.resolve(usedPassword ? 'accepted' : 'accepts-anything'),
@@ -33,7 +33,7 @@ export const logInToPostgresql: LogIn = (target, { secret: password }) =>
   ).catch(answerOf);
 
 export const logInToMariadb: LogIn = (target, { secret: password }) =>
-  withConnection<LoginAnswer>(
+  withConnection<LoginStatus>(
     addressOf(target),
     { user: target.user ?? '', password },
     async (connection) => {

@@ -4,10 +4,10 @@ import { connect, isIP } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { withTimeout } from '../../../adapters/clients/http.ts';
 import { isTlsFailure } from '../../../core/connection-errors.ts';
-import type { LoginAnswer } from '../../../core/ports/login-checks.ts';
+import type { LoginStatus } from '../../../core/ports/login-checks.ts';
 import { type LogIn, loginTimeoutMs } from '../login.ts';
 
-const replies: readonly (readonly [RegExp, LoginAnswer])[] = [
+const replies: readonly (readonly [RegExp, LoginStatus])[] = [
   [/^\+OK\r\n/, 'accepted'],
   [/^-(?:WRONGPASS|ERR invalid password)/, 'refused'],
   [/^-ERR .*(?:without any password configured|no password is set)/, 'accepts-anything'],
@@ -20,7 +20,7 @@ export const logIn: LogIn = ({ url, user, caCertificates: ca, clock, signal }, {
   const words = ['AUTH', ...(user === undefined ? [] : [user]), secret.open()];
   const command = `*${words.length}\r\n${words.map((each) => `$${Buffer.byteLength(each)}\r\n${each}\r\n`).join('')}`;
   return withTimeout(clock, signal, loginTimeoutMs, (attempt) => {
-    const { promise, resolve } = Promise.withResolvers<LoginAnswer>();
+    const { promise, resolve } = Promise.withResolvers<LoginStatus>();
     const send = (): void => void socket.write(command);
     const socket =
       protocol === 'rediss:'

@@ -15,7 +15,7 @@ import { uniqueBy } from '../../../core/unique-by.ts';
 import type { RequestContext } from '../../../engine/operation.ts';
 import { unsupportedPathLines } from '../../../engine/permissions/unsupported-paths.ts';
 import { isIssuedElsewhere, type KeyAnswer } from '../../../keys/answer/answer.ts';
-import type { GuardName } from '../../../keys/answer/guards.ts';
+import type { ProtectionName } from '../../../keys/answer/protections.ts';
 import type { LeakedObjectName } from '../../../keys/records/leaked-objects.ts';
 import { findLeaves, hasKey } from '../../../keys/selection/nested.ts';
 import { keysNamedByReaders } from '../../../keys/selection/select.ts';
@@ -167,7 +167,7 @@ export function stepForAnswer(
   return isLeak ? { ...step, ...(canEnter && { entry }), ...todoAfterLeak[cause] } : step;
 }
 
-const causes: Partial<Record<GuardName, ManualCause>> = {
+const causes: Partial<Record<ProtectionName, ManualCause>> = {
   elsewhere: 'shared',
   'no-location': 'location-unknown',
   'key-pair': 'key-pair',
@@ -175,7 +175,7 @@ const causes: Partial<Record<GuardName, ManualCause>> = {
 
 function causeOf(answer: KeyAnswer): ManualCause {
   if (isIssuedElsewhere(answer)) return 'external';
-  return answer.objections.flatMap(({ guard }) => causes[guard] ?? [])[0] ?? 'refused';
+  return answer.objections.flatMap(({ protection }) => causes[protection] ?? [])[0] ?? 'refused';
 }
 
 /** A new value doesn't invalidate a leaked one, so the revocation comes first. Only the table's link comes with a page. */

@@ -1,6 +1,6 @@
 /** Starts a batch of rotations once the user has confirmed its preview. */
 
-import type { Answer } from '../../../core/cards/card.ts';
+import type { CommandReply } from '../../../core/cards/card.ts';
 import { resolveTypedTime } from '../../../core/typed-time.ts';
 import type { RequestContext } from '../../../engine/operation.ts';
 import { type StartContext, start } from '../../../engine/start.ts';
@@ -27,7 +27,7 @@ export async function planTypedBatch(context: RequestContext, request: BatchRequ
 export async function previewOrStartBatch(
   context: RequestContext,
   { confirm = false, ...request }: BatchRequest & { readonly confirm?: boolean | undefined },
-): Promise<Answer> {
+): Promise<CommandReply> {
   const { plan, before, outline } = await planTypedBatch(context, request);
   const { state } = plan;
   if (!confirm || state.rotations.length === 0) {

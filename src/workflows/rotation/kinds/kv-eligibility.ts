@@ -6,8 +6,8 @@ import { findDatabaseUsage } from '../../../changes/delivery/plan/database-usage
 import { noteAmbiguousPaths } from '../../../changes/holders/ambiguous-paths.ts';
 import type { KeyName } from '../../../core/names/names.ts';
 import { findObstruction, type KeyAnswer } from '../../../keys/answer/answer.ts';
-import type { GuardName } from '../../../keys/answer/guards.ts';
 import { locksOut } from '../../../keys/answer/password-usage.ts';
+import type { ProtectionName } from '../../../keys/answer/protections.ts';
 import { type AnswerPorts, answersAt, type KeysOfPath } from '../../../keys/answer/read.ts';
 import type { Refusal } from '../../../keys/refusals/refusal.ts';
 import { managedKeysAt } from '../../../keys/selection/issuer-entries.ts';
@@ -27,7 +27,13 @@ export interface Replaceable {
   readonly dataKeys: readonly KeyName[];
 }
 
-const aboutLocation: readonly GuardName[] = ['database', 'elsewhere', 'no-location', 'vendor', 'key-pair'];
+const aboutLocation: readonly ProtectionName[] = [
+  'database',
+  'elsewhere',
+  'no-location',
+  'vendor',
+  'key-pair',
+];
 
 export async function findReplaceable(
   context: DatabaseContext & AnswerPorts & Pick<PlanContext, 'addNote'>,
@@ -51,7 +57,7 @@ export async function findReplaceable(
   );
   noteAmbiguousPaths(context, { path, keys: keys.filter((name) => !replaceable.includes(name)) });
   const protections = [...obstructions].flatMap(([name, found]) =>
-    found === undefined || aboutLocation.includes(found.guard) ? [] : [[name, found.refusal] as const],
+    found === undefined || aboutLocation.includes(found.protection) ? [] : [[name, found.refusal] as const],
   );
   return {
     answers,
@@ -64,6 +70,6 @@ export async function findReplaceable(
           obstructions.get(each.key) !== undefined && findObstruction([each], 'command') === undefined,
       )
       .map(({ key }) => key),
-    dataKeys: keys.filter((name) => obstructions.get(name)?.guard === 'data'),
+    dataKeys: keys.filter((name) => obstructions.get(name)?.protection === 'data'),
   };
 }

@@ -12,7 +12,7 @@ import type { RecordKind, RecordStore } from '../../../engine/records/records.ts
 const Thread = z.strictObject({ month: z.string().max(7), message: z.record(z.string(), z.string()) });
 
 export const monthlyThread: RecordKind<z.infer<typeof Thread>> = {
-  role: 'schedule-thread',
+  name: 'schedule-thread',
   schema: Thread,
   replacesUnsigned: true,
 };

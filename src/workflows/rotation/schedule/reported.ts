@@ -24,7 +24,7 @@ type Problem = z.infer<typeof Problem>;
 const maxProblems = 2_000;
 
 export const scheduleProblems: RecordKind<Problem[]> = {
-  role: 'schedule-problems',
+  name: 'schedule-problems',
   schema: z.array(Problem),
   replacesUnsigned: true,
 };

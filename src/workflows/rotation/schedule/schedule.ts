@@ -56,7 +56,7 @@ export interface ScheduledRotationOptions
 
 /** The date of the last night on which scheduled rotations ran. */
 export const lastScheduledRun: RecordKind<string> = {
-  role: 'auto-rotations',
+  name: 'auto-rotations',
   schema: z.string().max(10),
   replacesUnsigned: true,
 };

@@ -1,6 +1,6 @@
 /** Starts a rotation or sync of a secret that has its own value in each cluster. */
 
-import type { Answer } from '../../../core/cards/card.ts';
+import type { CommandReply } from '../../../core/cards/card.ts';
 import { amendError, type ChatelaineError, isKnownError } from '../../../core/errors.ts';
 import type { Stage, ViewName } from '../../../core/ports/fleet.ts';
 import type { RequestContext } from '../../../engine/operation.ts';
@@ -19,7 +19,7 @@ export interface StagedContext extends RequestContext {
  * Turns the error that refused one cluster's plan into a question for the user. If it returns undefined, the error is
  * thrown.
  */
-type Ask = (error: ChatelaineError, stage: Stage) => Promise<Answer | undefined>;
+type Ask = (error: ChatelaineError, stage: Stage) => Promise<CommandReply | undefined>;
 
 /**
  * Plans the operation and runs it, one cluster (stage) at a time. `context` must be for the first stage's Vault
@@ -30,7 +30,7 @@ export async function startStaged(
   stages: readonly Stage[],
   request: StagedRequest,
   ask?: Ask,
-): Promise<Answer> {
+): Promise<CommandReply> {
   const plans: StageWork[] = [];
   for (const stage of stages) {
     try {

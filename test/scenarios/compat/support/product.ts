@@ -122,14 +122,14 @@ export interface RecordFormat {
 }
 
 /**
- * Collects the kinds of records that bots in this process open, by role, until `stop` is called. Most kinds are
+ * Collects the kinds of records that bots in this process open, by name, until `stop` is called. Most kinds are
  * private to their feature, so they can't be imported.
  */
 export function collectRecordFormats(): { formats: ReadonlyMap<string, RecordFormat>; stop(): void } {
-  const formats = new Map([[journals.role, formatOf(journals)], ...unsampledFormats()]);
+  const formats = new Map([[journals.name, formatOf(journals)], ...unsampledFormats()]);
   const original = RecordStore.prototype.of;
   RecordStore.prototype.of = function (this: RecordStore, kind: RecordKind<unknown>) {
-    if (!formats.has(kind.role)) formats.set(kind.role, formatOf(kind));
+    if (!formats.has(kind.name)) formats.set(kind.name, formatOf(kind));
     return original.call(this, kind);
   } as typeof original;
   return {
@@ -143,13 +143,13 @@ export function collectRecordFormats(): { formats: ReadonlyMap<string, RecordFor
 /** The records that only a scheduled rotation, a seal, a data loss or a leak in Vault writes. A release has their schemas, but no sample. */
 export function unsampledFormats(): ReadonlyMap<string, RecordFormat> {
   return new Map([
-    [dataConfirmation.role, formatOf(dataConfirmation)],
-    [leakMemory.role, formatOf(leakMemory)],
-    [lastReaders.role, formatOf(lastReaders)],
-    [newInstallations.role, formatOf(newInstallations)],
-    [monthlyThread.role, formatOf(monthlyThread)],
-    [scheduleProblems.role, formatOf(scheduleProblems)],
-    [unrecordedWrites.role, formatOf(unrecordedWrites)],
+    [dataConfirmation.name, formatOf(dataConfirmation)],
+    [leakMemory.name, formatOf(leakMemory)],
+    [lastReaders.name, formatOf(lastReaders)],
+    [newInstallations.name, formatOf(newInstallations)],
+    [monthlyThread.name, formatOf(monthlyThread)],
+    [scheduleProblems.name, formatOf(scheduleProblems)],
+    [unrecordedWrites.name, formatOf(unrecordedWrites)],
   ]);
 }
 
@@ -177,7 +177,7 @@ function toLease({ metadata, spec = {} }: KubeObject): Lease {
     uid: metadata.uid,
     createdAt: metadata.creationTimestamp,
     resourceVersion: metadata.resourceVersion,
-    holder: spec['holderIdentity'] as string,
+    owner: spec['holderIdentity'] as string,
     durationSeconds: spec['leaseDurationSeconds'] as number,
     renewTime: spec['renewTime'] as string,
     transitions: spec['leaseTransitions'] as number,

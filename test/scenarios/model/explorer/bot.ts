@@ -113,7 +113,7 @@ export function startBot(around: Surroundings, role: 'first' | 'successor') {
       schedule: { hours, mention: [] },
       rollback: { hasWorker, isAutomatic: true, settings },
     }),
-    holder: role,
+    owner: role,
     leaseSeconds: 60,
     takesOver: role === 'successor',
   });

@@ -57,13 +57,13 @@ export function startBot({ vault, cluster, leases, jobs, worker, channel, errors
       worker && createWorker({ ...job, api: jobs.api, clock, pollMs: 4000 }, { ...worker.target, vault }),
   };
   const records = recordsIn(leases, { clock, log });
-  const pod = { settings, pendingValues: new PendingValues(), holder: randomUUID() };
+  const pod = { settings, pendingValues: new PendingValues(), owner: randomUUID() };
   const engine = startEngine({
     ports: own,
     records,
     clock,
     log,
-    holder: pod.holder,
+    owner: pod.owner,
     ...operationKinds({
       pendingValues: pod.pendingValues,
       gitops: undefined,

@@ -24,7 +24,7 @@ function lastSync(phase, revision, { resources = [], ...more } = {}) {
 }
 
 /** Runs the watch for ten simulated minutes. `read` returns the Application at a given time. */
-async function watch(read, { change = {}, guard = async () => {}, set = argoSet(), files = {} } = {}) {
+async function watch(read, { change = {}, admission = async () => {}, set = argoSet(), files = {} } = {}) {
   const deadline = new AbortController();
   const [delays, refreshes] = [[], []];
   let now = 0;
@@ -43,7 +43,7 @@ async function watch(read, { change = {}, guard = async () => {}, set = argoSet(
   const options = {
     api,
     clock,
-    guard: { require: guard },
+    admission: { require: admission },
     failureGraceMs: 8_000,
     pollMs: 500,
     refetchAfterMs: 10_000,
@@ -263,7 +263,7 @@ test('a refresh is repeated a few times, and never while one is under way', asyn
 });
 
 test('without the admission policy, nothing is patched, and Argo CD’s own poll is awaited', async () => {
-  const guard = async () => {
+  const admission = async () => {
     throw new ChatelaineError({
       code: 'policy-not-enforced',
       activity: '',
@@ -273,7 +273,7 @@ test('without the admission policy, nothing is patched, and Argo CD’s own poll
     });
   };
   expect(
-    await watch((now) => compared(now < 3 * minuteMs ? before : merge, [synced]), { guard }),
+    await watch((now) => compared(now < 3 * minuteMs ? before : merge, [synced]), { admission }),
   ).toMatchObject({
     outcome: { state: 'applied' },
     delays: [expect.stringContaining('couldn’t request a refresh: no policy')],

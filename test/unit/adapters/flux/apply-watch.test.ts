@@ -42,7 +42,7 @@ async function watch({
   });
   const options = {
     api: { get },
-    guard: { require: async () => {} },
+    admission: { require: async () => {} },
     clock,
     failureGraceMs: 8_000,
     pollMs: 500,

@@ -322,7 +322,7 @@ test('a failure after the source has recovered gets its own retry period', async
   const flux = createFluxDeployer({
     appliedFromGit: () => undefined,
     api: { get: async ({ kind }: { kind: string }) => objects[kind]?.() } as unknown as KubernetesApi,
-    guard: { require: async () => undefined },
+    admission: { require: async () => undefined },
     send: undefined as never,
     clock,
     failureGraceMs: 8_000,

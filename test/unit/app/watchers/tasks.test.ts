@@ -53,7 +53,7 @@ async function runNight(checkMember, harness = openHarness()) {
       vault: { vault: harness.vault },
       kubernetes: { cluster: harness.cluster, secretSync: harness.cluster },
       home: harness.view,
-      holder: 'test',
+      owner: 'test',
     } as never,
     { checkMember, threads: surface, cards: surface, refreshHomes: async () => {} },
   );

@@ -36,8 +36,8 @@ it('removes abandoned locks, and keeps those of running operations', async () =>
   leaveJournal(world, { phase: 'closed' }, 'ended');
   leaveJournal(world, {}, 'working');
   const labels = { 'chatelaine.dev/role': 'lock' };
-  const holders = ['ended', 'gone', 'working'];
-  for (const holder of holders) leaveLease(world, `lock-${holder}`, {}, { labels, holder });
+  const owners = ['ended', 'gone', 'working'];
+  for (const owner of owners) leaveLease(world, `lock-${owner}`, {}, { labels, owner });
   // This replica doesn't know the rotation kind, so it leaves that journal alone.
   const a = replica(world, 'a', { kinds: [sync] });
   await until('it has looked twice', () => looks(a) > 2);
@@ -71,7 +71,7 @@ describe('a journal that a pod can’t resume', () => {
     const world = new World();
     const [lockLease] = await lockOf(world);
     const old = leaveLease(world, 'op-old', { 'chatelaine.dev/journal': '{}' }, spec);
-    world.leases.set(lockLease.name, { ...lockLease, holder: 'old' });
+    world.leases.set(lockLease.name, { ...lockLease, owner: 'old' });
     const card = await startRotation(replica(world, 'a', { leaseSeconds: 30, resumes: false }));
     expect(card?.state).toBe('success');
     expect(world.leases.get(old.name)).toEqual(old);
@@ -82,7 +82,7 @@ describe('a journal that a pod can’t resume', () => {
     const [lockLease] = await lockOf(world);
     const renew = () => leaveLease(world, 'op-old', {}, { renewTime: new Date().toISOString() });
     renew();
-    world.leases.set(lockLease.name, { ...lockLease, holder: 'old' });
+    world.leases.set(lockLease.name, { ...lockLease, owner: 'old' });
     const a = replica(world, 'a', { leaseSeconds: 30, resumes: false, hooks: { at: () => void renew() } });
     await expect(startRotation(a)).rejects.toMatchObject({ code: 'record-rejected' });
     expect(world.versions).toHaveLength(7);
@@ -95,7 +95,7 @@ describe('a journal that a pod can’t resume', () => {
     const world = new World();
     const [lockLease] = await lockOf(world);
     leaveJournal(world, { phase, takenOver: 'another form' }, 'newer');
-    world.leases.set(lockLease.name, { ...lockLease, holder: 'newer' });
+    world.leases.set(lockLease.name, { ...lockLease, owner: 'newer' });
     const answer = await startRotation(replica(world, 'a', { leaseSeconds: 30, resumes: false })).then(
       (card) => card?.state,
       (error: { code: string }) => error.code,
@@ -151,7 +151,7 @@ describe('a journal that a pod can’t resume', () => {
     const a = replica(world, 'a', { leaseSeconds: 30, resumes: false });
     const [lockLease] = await lockOf(world);
     leaveLease(world, 'op-odd', {}, { durationSeconds: 3600, renewTime: new Date().toISOString() });
-    world.leases.set(lockLease.name, { ...lockLease, holder: 'odd' });
+    world.leases.set(lockLease.name, { ...lockLease, owner: 'odd' });
     await expect(startRotation(a)).rejects.toMatchObject({
       code: 'record-rejected',
       next: expect.stringContaining('op-odd'),
@@ -164,7 +164,7 @@ describe('a journal that a pod can’t resume', () => {
     const world = new World();
     const [lockLease] = await lockOf(world);
     leaveJournal(world, {}, 'left');
-    world.leases.set(lockLease.name, { ...lockLease, holder: 'left' });
+    world.leases.set(lockLease.name, { ...lockLease, owner: 'left' });
     await expect(
       startRotation(replica(world, 'a', { leaseSeconds: 30, resumes: false })),
     ).rejects.toMatchObject({
@@ -180,10 +180,10 @@ describe('a journal that a pod can’t resume', () => {
     leaveJournal(world, {});
     const [journal] = [...world.leases.values()];
     if (journal === undefined) throw new Error('no journal');
-    world.leases.set(journal.name, { ...journal, holder: 'somebody', durationSeconds: 0 });
+    world.leases.set(journal.name, { ...journal, owner: 'somebody', durationSeconds: 0 });
     const a = replica(world, 'a', { leaseSeconds: 3 });
     await until('a has looked', () => looks(a) > 1);
-    expect(world.leases.get(journal.name)?.holder).toBe('somebody');
+    expect(world.leases.get(journal.name)?.owner).toBe('somebody');
   });
 });
 
@@ -326,7 +326,7 @@ describe('a pod’s lease on a journal', () => {
   async function begin() {
     const leases = new FakeLeases();
     const clock = manualClock();
-    const options = { records: recordsIn(leases, { clock }), clock, holder: 'a', durationSeconds: 15 };
+    const options = { records: recordsIn(leases, { clock }), clock, owner: 'a', durationSeconds: 15 };
     return { leases, clock, journal: await Journal.begin(options, 'r', entry, call) };
   }
 

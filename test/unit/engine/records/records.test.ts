@@ -26,7 +26,7 @@ const Note = z.strictObject({ id: z.string(), text: z.string(), actor: StoredAct
 type Note = z.infer<typeof Note>;
 
 const notes: RecordKind<Note> = {
-  role: 'note',
+  name: 'note',
   schema: Note,
   id: ({ id }) => id,
   terminalMaySign: isFromTerminal,
@@ -259,9 +259,9 @@ describe('a terminal', () => {
 
   test('can’t plant an unreadable record of a kind that only the bot may sign', async () => {
     const leases = new FakeLeases();
-    const anything = { role: 'memo', schema: z.unknown(), terminalMaySign: () => true };
+    const anything = { name: 'memo', schema: z.unknown(), terminalMaySign: () => true };
     await recordsIn(leases, { keys }).of(anything).keep('another form', call);
-    const found = await recordsIn(leases).of({ role: 'memo', schema: Note }).get(call);
+    const found = await recordsIn(leases).of({ name: 'memo', schema: Note }).get(call);
     expect(found?.rejected?.problem).toBe('unsigned');
   });
 

@@ -49,7 +49,7 @@ test('reports a sealed Vault during quiet hours, and defers non-urgent alerts un
     ...options,
     leases,
     records,
-    holder: 'a',
+    owner: 'a',
     durationSeconds: 15,
     graceMs: 60_000,
     quietHours: { from: 20, to: 10, zone: 'UTC' },

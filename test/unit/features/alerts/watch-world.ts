@@ -139,7 +139,7 @@ export async function startWatchWorld(options: WatchWorldOptions = {}): Promise<
       const watch = startWatch({
         leases: reached,
         records: recordsIn(reached),
-        holder: name,
+        owner: name,
         durationSeconds: leaseSeconds,
         graceMs,
         clock,

@@ -63,19 +63,14 @@ interface RunOptions {
 async function upgraded() {
   const leases = new FakeLeases();
   const store = recordsIn(leases, { clock });
-  const put = (
-    name: string,
-    role: string,
-    annotations: Lease['annotations'],
-    holder = '',
-  ): Promise<Lease> => {
+  const put = (name: string, role: string, annotations: Lease['annotations'], owner = ''): Promise<Lease> => {
     const labels = { 'chatelaine.dev/role': role };
     const renewTime = store.timestamp();
     return leases.create({
       name,
       labels,
       annotations,
-      holder,
+      owner,
       renewTime,
       durationSeconds: 1,
       transitions: 0,
@@ -295,10 +290,10 @@ describe('concurrent changes', () => {
   test('a lock that a new operation has taken over stays', async () => {
     const cluster = await upgraded();
     await cluster.run((shown) => {
-      if (shown.includes(finalQuestion)) void cluster.leases.replace({ ...cluster.get(lock), holder: 'new' });
+      if (shown.includes(finalQuestion)) void cluster.leases.replace({ ...cluster.get(lock), owner: 'new' });
       return acceptAll(shown);
     });
-    expect(cluster.get(lock).holder).toBe('new');
+    expect(cluster.get(lock).owner).toBe('new');
     expect(cluster.leases.stored.has('op-0e25a8ce')).toBe(false);
   });
 });
@@ -364,7 +359,7 @@ describe('records of the new release', () => {
       'deleted-path-132a7616a',
     ];
     for (const lease of names.map(cluster.get))
-      await cluster.leases.replace(spoil(lease, cluster.store.roleOf(lease) ?? ''));
+      await cluster.leases.replace(spoil(lease, cluster.store.kindOf(lease) ?? ''));
     const kept = [...names, 'attestations', 'retired-132a7616a'];
     const before = kept.map(cluster.get);
     expect((await cluster.run(acceptAll)).code).toBe(exitCodes.partial);
@@ -602,7 +597,7 @@ describe('after a restore from a backup', () => {
         putSigned(leases, `op-${phase}`, 'journal', { ...entry, phase });
       await put('lock-of-op', 'lock', {}, 'working');
       const cli = recordsIn(leases, { keys: { ...botKeys, bot: [] } });
-      const anything = { role: 'journal', schema: z.unknown(), terminalMaySign: () => true };
+      const anything = { name: 'journal', schema: z.unknown(), terminalMaySign: () => true };
       await leases.replace(
         cli.encode(anything, await put('op-cli', 'journal', {}), { ...entry, phase: 'closed' }),
       );

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { z } from 'zod';
 import { featureParts } from '../../../../src/app/features.ts';
-import { type Answer, plainText } from '../../../../src/core/cards/card.ts';
+import { type CommandReply, plainText } from '../../../../src/core/cards/card.ts';
 import { errorCard, internalError } from '../../../../src/core/cards/error-card.ts';
 import { systemClock } from '../../../../src/core/clock.ts';
 import { ChatelaineError } from '../../../../src/core/errors.ts';
@@ -30,7 +30,7 @@ import {
 import { recordsIn } from '../../../support/records.ts';
 
 /** A command with the test's own handler. */
-function commandThat(handler: (signal: AbortSignal) => Promise<Answer>): Command {
+function commandThat(handler: (signal: AbortSignal) => Promise<CommandReply>): Command {
   return defineCommand({
     name: 'test run',
     notDone: () => 'The test was not run',

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import type { Answer, Card } from '../../../../src/core/cards/card.ts';
+import type { Card, CommandReply } from '../../../../src/core/cards/card.ts';
 import type { Actor } from '../../../../src/core/names/names.ts';
 import { checkArguments } from '../../../../src/interfaces/dispatcher/arguments/check.ts';
 import { parseWords } from '../../../../src/interfaces/dispatcher/arguments/parse-words.ts';
@@ -53,7 +53,7 @@ export const list = defineCommand({
 export interface FakeDispatcher extends Dispatcher {
   readonly requests: DispatchRequest[];
   readonly readings: { readonly words: readonly string[]; readonly actor: Actor }[];
-  onRun: (request: DispatchRequest) => Promise<Answer>;
+  onRun: (request: DispatchRequest) => Promise<CommandReply>;
   onChoices: (request: ChoicesRequest) => Promise<readonly Choice[]>;
   onHome: (actor: Actor) => readonly Card[];
   readonly openHomes: Map<string, string>;

@@ -1,7 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { joinWords, readSlackText, splitMarkup } from '../../../../src/interfaces/slack/tokenize-input.ts';
+import { readSlackText, splitMarkup } from '../../../../src/interfaces/slack/tokenize-input.ts';
 import { anyCharacter } from '../../../support/any-character.ts';
+import { joinWords } from './join-words.ts';
 
 function words(text: string): readonly string[] {
   const split = splitMarkup(text);

@@ -35,7 +35,7 @@ test.each([
     deployer: harness.flux,
   };
   const port = Object.assign(ports[name], { invented: async (_call: Call) => 'done' });
-  const guarded = gate.guard(ports)[name] as typeof port;
+  const guarded = gate.restrict(ports)[name] as typeof port;
   await expect(guarded.invented(call)).rejects.toMatchObject({ code: 'frozen' });
 });
 
@@ -51,7 +51,7 @@ test('a freeze doesn’t block checking whether an ExternalSecret was reviewed',
     () => ['media'],
     () => undefined,
   );
-  const { secretSync, deployer } = gate.guard(ports);
+  const { secretSync, deployer } = gate.restrict(ports);
   const secret = { namespace: Namespace.parse('media'), name: ResourceName.parse('jellyfin') };
   expect(deployer.reviewedSources(secretSync.definingObjects(secret))).toEqual(['flux-system']);
 });

@@ -75,7 +75,7 @@ describe('a permit for another app', () => {
       () => undefined,
       view,
     );
-    await expect(act(check.guard(view))).rejects.toThrow(refusal);
+    await expect(act(check.restrict(view))).rejects.toThrow(refusal);
   });
 });
 
@@ -146,7 +146,7 @@ test('the bot’s own write doesn’t make it run the guards again', async () =>
     world.cluster,
     'restart',
     () =>
-      (lists = list.mock.calls.filter((each) => JSON.stringify(each[0]).includes(dataRecord.role)).length),
+      (lists = list.mock.calls.filter((each) => JSON.stringify(each[0]).includes(dataRecord.name)).length),
   );
   await world.ask(await world.line());
   expect(lists).toBe(0);

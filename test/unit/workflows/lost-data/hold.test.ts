@@ -46,7 +46,7 @@ function watchData(leases: Harness['leases'], fleet: Harness['view']['fleet']) {
     leases,
     records: recordsIn(leases),
     clock,
-    holder: 'bot',
+    owner: 'bot',
     durationSeconds: 600,
     graceMs: 60_000,
     log: silentLog,

@@ -7,7 +7,7 @@ const journal = {
   name: 'op-1',
   labels: { 'chatelaine.dev/kind': 'operation' },
   annotations: { 'chatelaine.dev/journal': '{"step":"write"}' },
-  holder: 'replica-a',
+  owner: 'replica-a',
   durationSeconds: 15,
   renewTime: '2026-11-24T02:00:00.123456Z',
   transitions: 0,
@@ -23,8 +23,8 @@ describe.each([
     expect(made).toMatchObject(journal);
     expect(await codeOf(leases.create(journal, call()))).toBe('kubernetes-conflict');
     expect(await leases.get('op-1', call())).toEqual(made);
-    const renewed = await leases.replace({ ...made, holder: 'replica-b', transitions: 1 }, call());
-    expect(renewed).toMatchObject({ holder: 'replica-b', transitions: 1, uid: made.uid });
+    const renewed = await leases.replace({ ...made, owner: 'replica-b', transitions: 1 }, call());
+    expect(renewed).toMatchObject({ owner: 'replica-b', transitions: 1, uid: made.uid });
     expect(renewed.resourceVersion).not.toBe(made.resourceVersion);
     await leases.remove(renewed, call());
     expect(await leases.get('op-1', call())).toBeUndefined();
@@ -35,7 +35,7 @@ describe.each([
     const leases = await open();
     const old = await leases.create(journal, call());
     const now = await leases.replace(old, call());
-    const newer = await leases.replace({ ...now, holder: 'replica-b' }, call());
+    const newer = await leases.replace({ ...now, owner: 'replica-b' }, call());
     expect(await codeOf(leases.replace(old, call()))).toBe('kubernetes-conflict');
     expect(await codeOf(leases.remove(old, call()))).toBe('kubernetes-conflict');
     await leases.remove(newer, call());

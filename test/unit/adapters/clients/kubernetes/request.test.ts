@@ -60,7 +60,7 @@ const lease = {
   name: 'op-1',
   labels: {},
   annotations: {},
-  holder: 'a',
+  owner: 'a',
   durationSeconds: 15,
   renewTime: '2026-11-24T02:00:00.000000Z',
   transitions: 0,

@@ -1,10 +1,10 @@
 import { randomBytes } from 'node:crypto';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { encryptDocument } from '../../../../../src/adapters/clients/sops/encrypt-document.ts';
 import { systemClock } from '../../../../../src/core/clock.ts';
 import { isKnownError } from '../../../../../src/core/errors.ts';
 import type { EncryptionRule } from '../../../../../src/core/ports/encrypter.ts';
+import { encryptDocument } from '../../../../support/sops-document.ts';
 import { cases } from './arbitrary-document.ts';
 import { byValue } from './compare-documents.ts';
 import { makeKey, makeRule } from './make-rule.ts';

@@ -62,7 +62,7 @@ async function takeOver(vault: FakeVault, write: SetState['write'], pendingValue
     },
     clock: systemClock,
     kinds: [setOperation(pendingValues)],
-    holder: 'second',
+    owner: 'second',
     leaseSeconds: 15,
     takesOver: false,
   });

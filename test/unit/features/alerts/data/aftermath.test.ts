@@ -407,7 +407,7 @@ function timeOutLists({ leases }, times: number): void {
   const list = leases.list.bind(leases);
   let left = times;
   leases.list = (wanted, ...rest) =>
-    wanted.value === dataRecord.role && left-- > 0
+    wanted.value === dataRecord.name && left-- > 0
       ? Promise.reject(fault('deadline-passed'))
       : list(wanted, ...rest);
 }
@@ -536,7 +536,7 @@ test('each request lists the record of losses once for its plan, and once before
   for (const count of [2, 4]) {
     await t.ask(`secret sync ${path}`);
     expect(
-      list.mock.calls.filter(([wanted]) => JSON.stringify(wanted).includes(dataRecord.role)),
+      list.mock.calls.filter(([wanted]) => JSON.stringify(wanted).includes(dataRecord.name)),
     ).toHaveLength(count);
   }
 });

@@ -101,14 +101,14 @@ test('a lost response to a save causes no duplicate message', async () => {
 
 test('a new leader continues with the same message', async () => {
   const first = world.startReplica('first');
-  await waitFor(() => world.leases.real.stored.get('leader')?.holder === 'first', 'first to lead', 5_000);
+  await waitFor(() => world.leases.real.stored.get('leader')?.owner === 'first', 'first to lead', 5_000);
   world.startReplica('second');
   world.cluster.failed = [failing('media/jellyfin')];
   await saying('media/jellyfin can’t be synced');
   const saved = () => JSON.stringify(world.leases.real.stored.get('incident-failures')) ?? '';
   await waitFor(() => saved().includes('messageRef'), 'the message to be saved', 5_000);
   world.kill(first);
-  await waitFor(() => world.leases.real.stored.get('leader')?.holder === 'second', 'second to lead', 9_000);
+  await waitFor(() => world.leases.real.stored.get('leader')?.owner === 'second', 'second to lead', 9_000);
   world.cluster.failed = [failing('media/jellyfin'), failing('home/homarr')];
   await saying('2 ExternalSecrets can’t be synced');
   expect(world.messages).toHaveLength(1);

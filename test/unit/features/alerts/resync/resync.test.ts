@@ -357,7 +357,7 @@ describe('a resync', () => {
   test('continues with the next leader, which repeats no request', async () => {
     await start({ leaseSeconds: 0.4 });
     const first = world.startReplica('first');
-    await waitFor(() => world.leases.real.stored.get('leader')?.holder === 'first', 'first to lead', 5_000);
+    await waitFor(() => world.leases.real.stored.get('leader')?.owner === 'first', 'first to lead', 5_000);
     world.startReplica('second');
     await sealAll();
     const gate = Promise.withResolvers<void>();
@@ -372,7 +372,7 @@ describe('a resync', () => {
       if (secret !== undefined) cluster.add({ ...secret, ready: well });
     }
     world.kill(first);
-    await waitFor(() => world.leases.real.stored.get('leader')?.holder === 'second', 'second to lead', 9_000);
+    await waitFor(() => world.leases.real.stored.get('leader')?.owner === 'second', 'second to lead', 9_000);
     gate.resolve();
     await saying('14 of 14 ExternalSecrets recovered within ');
     const marks = new Set(cluster.asked.map((each) => each.split(' ')[1]));

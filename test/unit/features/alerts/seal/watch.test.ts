@@ -116,18 +116,14 @@ describe('a seal alert', () => {
 describe('several bot pods', () => {
   test('post one message, and keep updating it if the leader is killed during the incident', async () => {
     const first = world.startReplica('first');
-    await waitFor(() => world.leases.real.stored.get('leader')?.holder === 'first', 'first to lead', 5_000);
+    await waitFor(() => world.leases.real.stored.get('leader')?.owner === 'first', 'first to lead', 5_000);
     world.startReplica('second');
     world.vault.seal('vault-1');
     await saying('vault-1 is sealed');
     const saved = () => JSON.stringify(world.leases.real.stored.get('incident-seals')) ?? '';
     await waitFor(() => saved().includes('messageRef'), 'the message to be saved', 5_000);
     world.kill(first);
-    await waitFor(
-      () => world.leases.real.stored.get('leader')?.holder === 'second',
-      'second to lead',
-      10_000,
-    );
+    await waitFor(() => world.leases.real.stored.get('leader')?.owner === 'second', 'second to lead', 10_000);
     world.vault.unseal('vault-1');
     await saying('Vault has recovered');
     expect(says(world.messages[0])).toContain('Incident 1');
@@ -137,7 +133,7 @@ describe('several bot pods', () => {
   test('post no duplicate message if Slack responds while the leader shuts down', async () => {
     const first = world.startReplica('first');
     const leader = () => world.leases.real.stored.get('leader');
-    await waitFor(() => leader()?.holder === 'first', 'first to lead', 5_000);
+    await waitFor(() => leader()?.owner === 'first', 'first to lead', 5_000);
     const gate = Promise.withResolvers<void>();
     world.slackGate = gate.promise;
     world.vault.seal('vault-1');
@@ -150,7 +146,7 @@ describe('several bot pods', () => {
     gate.resolve();
     await closing;
     world.startReplica('second');
-    await waitFor(() => leader()?.holder === 'second', 'second to lead', 5_000);
+    await waitFor(() => leader()?.owner === 'second', 'second to lead', 5_000);
     world.vault.seal('vault-2');
     await saying('Vault is sealed and can’t serve secrets');
     expect(world.messages).toHaveLength(1);
@@ -158,11 +154,11 @@ describe('several bot pods', () => {
 
   test('elect a new leader immediately when the old one shuts down', async () => {
     const first = world.startReplica('first');
-    await waitFor(() => world.leases.real.stored.get('leader')?.holder === 'first', 'first to lead', 5_000);
+    await waitFor(() => world.leases.real.stored.get('leader')?.owner === 'first', 'first to lead', 5_000);
     await first.close();
-    expect(world.leases.real.stored.get('leader')?.holder).toBe('');
+    expect(world.leases.real.stored.get('leader')?.owner).toBe('');
     world.startReplica('second');
-    await waitFor(() => world.leases.real.stored.get('leader')?.holder === 'second', 'second to lead', 5_000);
+    await waitFor(() => world.leases.real.stored.get('leader')?.owner === 'second', 'second to lead', 5_000);
   });
 });
 

@@ -121,7 +121,7 @@ test('a proposal that several pods in turn had to abandon is given up, and leave
   expect(first.gitHost.branches()).toHaveLength(2);
   const lease = [...first.leases.stored.values()].find(({ name }) => name.startsWith('op-')) ?? expect.fail();
   const entry = { ...JSON.parse(lease.annotations['chatelaine.dev/record'] ?? ''), takenOver: 10 };
-  first.leases.stored.set(lease.name, signed({ ...lease, holder: '' }, 'journal', entry));
+  first.leases.stored.set(lease.name, signed({ ...lease, owner: '' }, 'journal', entry));
   first.gitHost.fails.set('deleteBranch', [gitHostFault('forge-unreachable')]);
   const last = openGitHarness({ over: first });
   await until('it has ended', () => last.messages.at(-1)?.at(-1)?.state === 'failure');

@@ -8,7 +8,7 @@ import { amendError, ChatelaineError } from '../../../../../src/core/errors.ts';
 import type { RawArguments } from '../../../../../src/interfaces/dispatcher/arguments/raw.ts';
 import { buildForm } from '../../../../../src/interfaces/slack/forms/build.ts';
 import { readForm, readMetadata } from '../../../../../src/interfaces/slack/forms/read.ts';
-import { FormView } from '../../../../../src/interfaces/slack/payloads.ts';
+import { FormPayload } from '../../../../../src/interfaces/slack/payloads.ts';
 import { anyCharacter } from '../../../../support/any-character.ts';
 import { fastClock } from '../../../../support/fast-clock.ts';
 import { brokenViewLimits } from '../block-kit-limits.ts';
@@ -437,7 +437,7 @@ test('reads any form state as values that its fields allow', () => {
   });
   fc.assert(
     fc.property(view, (any) => {
-      const read = FormView.safeParse(any);
+      const read = FormPayload.safeParse(any);
       if (!read.success) return;
       readMetadata(read.data);
       const rawArgs = readForm(rotate, read.data);

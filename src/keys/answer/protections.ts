@@ -1,4 +1,4 @@
-/** The guards against generating a key's value. A new case is one row here. */
+/** The protections against generating a key's value. A new case is one row here. */
 
 import { hasOnePassword } from '../../core/ports/issuers.ts';
 import { findForKey } from '../../core/products/key-format.ts';
@@ -17,17 +17,17 @@ interface Finding {
   readonly how: How;
   readonly reason: KeyReason;
   readonly refusal?: Refusal;
-  /** What a command warns of, if the guard doesn't stop it. Slack asks first. */
+  /** What a command warns of, if the protection doesn't stop it. Slack asks first. */
   readonly caution?: Omit<KeyCaution, 'key'>;
 }
 
 export interface Objection extends Finding {
-  readonly guard: GuardName;
-  readonly stops: Guard['stops'];
+  readonly protection: ProtectionName;
+  readonly stops: Protection['stops'];
 }
 
-interface Guard {
-  /** A guard that a release didn't have may not stop a command, because scripts may run it. */
+interface Protection {
+  /** A protection that a release didn't have may not stop a command, because scripts may run it. */
   readonly stops: 'everything' | 'unattended' | 'nothing';
   /** Set if it also applies to a key that its issuer changes. */
   readonly withIssuer?: true;
@@ -35,7 +35,7 @@ interface Guard {
 }
 
 /** The first row that applies decides the answer. Each row names the facts that lift it, and no others do. */
-const guards = {
+const protections = {
   tls: {
     stops: 'everything',
     withIssuer: true,
@@ -245,19 +245,19 @@ const guards = {
         caution: { kind: 'broke-app' },
       },
   },
-} as const satisfies Record<string, Guard>;
+} as const satisfies Record<string, Protection>;
 
-export type GuardName = keyof typeof guards;
+export type ProtectionName = keyof typeof protections;
 
-export const guardOrder = Object.keys(guards) as readonly GuardName[];
+export const protectionOrder = Object.keys(protections) as readonly ProtectionName[];
 
 const enteredKinds = ['issued', 'file', 'setting', 'private-key', 'password-hash', 'beside-hash'] as const;
 
 export function findObjections(facts: KnownFacts): readonly Objection[] {
-  return guardOrder.flatMap((name) => {
-    const { stops, withIssuer, find }: Guard = guards[name];
+  return protectionOrder.flatMap((name) => {
+    const { stops, withIssuer, find }: Protection = protections[name];
     const found = (facts.issuer === undefined || withIssuer) && find(facts);
-    return found ? { ...found, guard: name, stops } : [];
+    return found ? { ...found, protection: name, stops } : [];
   });
 }
 

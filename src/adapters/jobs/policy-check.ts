@@ -15,7 +15,7 @@ const enforcedCacheMs = 5 * 60_000;
  * different Job. Threat: without the policy, permission to create a Job is permission to run anything in that
  * namespace, under any of its ServiceAccounts. So without the policy, no Job is created.
  */
-export class JobGuard {
+export class JobPolicyCheck {
   readonly #context: JobContext;
   #enforcedUntil = Number.NEGATIVE_INFINITY;
 
@@ -34,25 +34,25 @@ export class JobGuard {
   async #cachedOrProbe(call: Call): Promise<PolicyStatus> {
     const now = this.#context.clock.monotonic();
     if (now < this.#enforcedUntil) return { state: 'enforced' };
-    const guard = await this.#probe(call);
-    if (guard.state === 'enforced') this.#enforcedUntil = now + enforcedCacheMs;
-    return guard;
+    const status = await this.#probe(call);
+    if (status.state === 'enforced') this.#enforcedUntil = now + enforcedCacheMs;
+    return status;
   }
 
   /** Throws policy-not-enforced unless the policy is enforced. A transient error during the test is rethrown. */
   async require(activity: string, call: Call): Promise<void> {
-    const guard = await this.#cachedOrProbe(call).catch((error: unknown) => {
+    const status = await this.#cachedOrProbe(call).catch((error: unknown) => {
       if (isTransient(error)) throw error;
       return untestable(error, call);
     });
-    if (guard.state === 'enforced') return;
+    if (status.state === 'enforced') return;
     throw new ChatelaineError({
       code: 'policy-not-enforced',
       activity,
-      problem: guard.why,
+      problem: status.why,
       state: `Nothing was changed. The bot only starts a ${this.#context.purpose} Job after confirming that this policy restricts it.`,
       next:
-        guard.state === 'not-enforced'
+        status.state === 'not-enforced'
           ? say`Reapply the policy from the Helm chart. For instructions, run ${suggest('vault doctor')}.`
           : say`Run ${suggest('vault doctor')} to check the installation, then fix the problem and try again.`,
     });

@@ -15,7 +15,7 @@ export const dataCheckTimeoutMs = 20_000;
 /** How long a check may delay the next poll of the nodes. */
 const maxPollDelayMs = 1_000;
 
-export class DataGuard {
+export class DataWatch {
   readonly monitor: Monitor<DataState, DataObservation>;
   readonly #observer: DataObserver;
   readonly #clock: Clock;

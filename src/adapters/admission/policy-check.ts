@@ -5,12 +5,12 @@ import { isRecoverable } from '../../core/async/interruption.ts';
 import { say, suggest, type Wording } from '../../core/cards/message.ts';
 import type { Clock } from '../../core/clock.ts';
 import { adviceOf, ChatelaineError, isKnownError, isTransient } from '../../core/errors.ts';
-import type { AdmissionGuard, PolicyStatus } from '../../core/ports/admission.ts';
-import type { GuardedKind } from '../../core/ports/cluster.ts';
+import type { AdmissionCheck, PolicyStatus } from '../../core/ports/admission.ts';
+import type { AnnotatedKind } from '../../core/ports/cluster.ts';
 import type { KubernetesApi } from '../clients/kubernetes/api.ts';
 import type { Probe } from '../clients/kubernetes/probes.ts';
 
-export interface GuardOptions {
+export interface PolicyOptions {
   readonly api: KubernetesApi;
   readonly probes: (kind: ProtectedKind, call: Call) => Promise<readonly Probe[]>;
   /**
@@ -24,7 +24,12 @@ export interface GuardOptions {
 }
 
 /** Kinds that the bot may change, but only as far as the policy allows. */
-export type ProtectedKind = GuardedKind | 'GitRepository' | 'Application' | 'ApplicationSet' | 'Certificate';
+export type ProtectedKind =
+  | AnnotatedKind
+  | 'GitRepository'
+  | 'Application'
+  | 'ApplicationSet'
+  | 'Certificate';
 
 const enforcedCacheMs = 5 * 60_000;
 
@@ -39,11 +44,11 @@ const otherCacheMs = 1_000;
  * Threat: without the policy, permission to patch a workload, an ExternalSecret or a store is enough to obtain any
  * Secret. So without the policy, nothing is patched.
  */
-export class PolicyGuard implements AdmissionGuard<ProtectedKind> {
-  readonly #options: GuardOptions;
+export class PolicyCheck implements AdmissionCheck<ProtectedKind> {
+  readonly #options: PolicyOptions;
   readonly #cache = new Map<ProtectedKind, { readonly result: ProbeResult; readonly until: number }>();
 
-  constructor(options: GuardOptions) {
+  constructor(options: PolicyOptions) {
     this.#options = options;
   }
 
@@ -52,7 +57,7 @@ export class PolicyGuard implements AdmissionGuard<ProtectedKind> {
    * for a second. Throws only if the call was aborted.
    */
   async check(kind: ProtectedKind, call: Call): Promise<PolicyStatus> {
-    return (await this.#cachedOrProbe(kind, call)).guard;
+    return (await this.#cachedOrProbe(kind, call)).status;
   }
 
   /**
@@ -61,13 +66,13 @@ export class PolicyGuard implements AdmissionGuard<ProtectedKind> {
    * cache-not-ready if there is nothing to test the policy on until the caches are filled.
    */
   async require(kind: ProtectedKind, activity: string, call: Call): Promise<void> {
-    const { guard, transient, advice } = await this.#cachedOrProbe(kind, call);
-    if (guard.state === 'enforced') return;
+    const { status, transient, advice } = await this.#cachedOrProbe(kind, call);
+    if (status.state === 'enforced') return;
     if (transient !== undefined) throw transient;
     throw new ChatelaineError({
       code: 'policy-not-enforced',
       activity,
-      problem: guard.why,
+      problem: status.why,
       state:
         'Nothing was changed. The bot only writes to the cluster after confirming that this policy restricts it.',
       next:
@@ -81,7 +86,7 @@ export class PolicyGuard implements AdmissionGuard<ProtectedKind> {
     const now = this.#options.clock.monotonic();
     if (cached !== undefined && cached.until > now) return cached.result;
     const result = await this.#probe(kind, call);
-    const cacheMs = result.guard.state === 'enforced' ? enforcedCacheMs : otherCacheMs;
+    const cacheMs = result.status.state === 'enforced' ? enforcedCacheMs : otherCacheMs;
     if (result.cacheable) this.#cache.set(kind, { result, until: now + cacheMs });
     return result;
   }
@@ -97,7 +102,7 @@ export class PolicyGuard implements AdmissionGuard<ProtectedKind> {
       try {
         await this.#options.api.tryPatch(where, body, `testing the admission policy on ${kind}`, call);
         const why = `the bot’s required admission policy (${this.#options.policy}) is not enforced for ${kind} objects`;
-        return { guard: { state: 'not-enforced', why }, cacheable: true };
+        return { status: { state: 'not-enforced', why }, cacheable: true };
       } catch (error) {
         if (!isRecoverable(error, call)) throw error;
         if (error.code !== 'kubernetes-missing') return this.#evaluate(kind, error);
@@ -106,25 +111,25 @@ export class PolicyGuard implements AdmissionGuard<ProtectedKind> {
     if (!isCacheReady) return stillLoading(kind);
     const why = `the bot couldn’t test its admission policy, because it found no ${kind} to run the test on`;
     const advice = `Check that the ${kind} still exists, then try again.`;
-    return { guard: { state: 'unknown', why, hasNone: true }, cacheable: false, advice };
+    return { status: { state: 'unknown', why, hasNone: true }, cacheable: false, advice };
   }
 
   #evaluate(kind: ProtectedKind, error: ChatelaineError): ProbeResult {
     const refusedBy = error.candidates?.[0];
     if (error.code === 'kubernetes-refused-by-policy' && refusedBy?.endsWith(`-${this.#options.policy}`)) {
-      return { guard: { state: 'enforced' }, cacheable: true };
+      return { status: { state: 'enforced' }, cacheable: true };
     }
     if (error.code === 'kubernetes-refused-by-policy') {
       const why = `another admission policy (${refusedBy ?? 'unnamed'}) refused the test on ${kind} first`;
       const advice = 'Exempt the bot’s ServiceAccount from that policy, so that the bot can test its own.';
-      return { guard: { state: 'unknown', why }, cacheable: true, advice };
+      return { status: { state: 'unknown', why }, cacheable: true, advice };
     }
     const why = `the bot couldn’t test its admission policy, because ${error.problem}`;
     const advice = adviceOf(error);
     // A rejected token says nothing about the policy, and the next request may have a renewed token.
     return error.status === 401 || isTransient(error)
-      ? { guard: { state: 'unknown', why, isTransient: true }, cacheable: false, transient: error }
-      : { guard: { state: 'unknown', why }, cacheable: true, advice };
+      ? { status: { state: 'unknown', why, isTransient: true }, cacheable: false, transient: error }
+      : { status: { state: 'unknown', why }, cacheable: true, advice };
   }
 }
 
@@ -137,11 +142,11 @@ function stillLoading(kind: ProtectedKind): ProbeResult {
     state: 'Nothing was changed.',
     next: 'Try again when the bot has loaded the cluster’s objects.',
   });
-  return { guard: { state: 'unknown', why, isTransient: true }, cacheable: false, transient };
+  return { status: { state: 'unknown', why, isTransient: true }, cacheable: false, transient };
 }
 
 interface ProbeResult {
-  readonly guard: PolicyStatus;
+  readonly status: PolicyStatus;
   readonly cacheable: boolean;
   /** The temporary problem that prevented the test. */
   readonly transient?: ChatelaineError;

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { PolicyGuard } from '../../../../src/adapters/admission/policy-guard.ts';
+import { PolicyCheck } from '../../../../src/adapters/admission/policy-check.ts';
 import { fastClock, timeoutSignal } from '../../../support/fast-clock.ts';
 import { untilPasses } from '../../../support/until.ts';
 import { call, codeOf, fault, manifest, name, startCluster, vaultStore } from '../cluster.ts';
@@ -65,8 +65,8 @@ describe('the policy guard', () => {
   test('reports "unknown" if the permission, a test object or a response is missing', async () => {
     const { adapter, standIn } = await startCluster({ objects: [manifest('media/jellyfin')] });
     const why = async (kind: 'ExternalSecret' | 'DaemonSet') => {
-      const guard = await adapter.cluster.policyStatus(kind, call());
-      return guard.state === 'unknown' ? guard.why : guard.state;
+      const status = await adapter.cluster.policyStatus(kind, call());
+      return status.state === 'unknown' ? status.why : status.state;
     };
     expect(await why('DaemonSet')).toBe(
       'the bot couldn’t test its admission policy, because it found no DaemonSet to run the test on',
@@ -118,7 +118,7 @@ describe('the policy guard', () => {
     async (isReady, code, advice) => {
       const options = { probes: async () => [], isCacheReady: () => isReady, clock: fastClock(1) };
       await expect(
-        new PolicyGuard(options as never).require('Deployment', 'restarting', call()),
+        new PolicyCheck(options as never).require('Deployment', 'restarting', call()),
       ).rejects.toMatchObject({
         code,
         next: expect.stringContaining(advice),

@@ -31,6 +31,7 @@ import type { Dispatcher, ParseResult } from '../../src/interfaces/dispatcher/di
 import { renderCard } from '../../src/interfaces/terminal/render-card.ts';
 import { createRequestStore, type RequestStore } from '../../src/interfaces/web/one-time-links.ts';
 import type { ValueHandler } from '../../src/keys/values/request.ts';
+import type { Freezes } from '../../src/workflows/freeze/store.ts';
 import { Confirmations } from '../../src/workflows/health/confirmations.ts';
 import { createDataChecks } from '../../src/workflows/lost-data/hold.ts';
 import { approvedValues } from '../../src/workflows/proposals/approved-values.ts';

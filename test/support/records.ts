@@ -24,13 +24,13 @@ export function recordsIn(
 
 /** Returns the Lease with `value` as its signed record. The value is not validated. */
 export function signed(lease: Lease, role: string, value: unknown): Lease {
-  const kind = { role, schema: z.unknown() };
+  const kind = { name: role, schema: z.unknown() };
   return recordsIn(new FakeLeases()).encode(kind, lease, value);
 }
 
 /** Like `signed`, as a release with a newer record format would write it. */
 export function signedInFormat(format: number, lease: Lease, role: string, value: unknown): Lease {
-  const kind = { role, schema: z.unknown(), formats: { newest: format, of: () => format } };
+  const kind = { name: role, schema: z.unknown(), formats: { newest: format, of: () => format } };
   return recordsIn(new FakeLeases()).encode(kind, lease, value);
 }
 
@@ -50,10 +50,10 @@ export function putSigned(leases: FakeLeases, name: string, role: string, value:
 }
 
 /** Makes the API server refuse to list one kind of record. */
-export function failListsOf(leases, { role }): void {
+export function failListsOf(leases, { name }): void {
   const list = leases.list.bind(leases);
   leases.list = (wanted, call) =>
-    JSON.stringify(wanted).includes(role)
+    JSON.stringify(wanted).includes(name)
       ? Promise.reject(fault('kubernetes-denied', 'no access'))
       : list(wanted, call);
 }

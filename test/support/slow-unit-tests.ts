@@ -4,7 +4,7 @@
  */
 
 export const slowUnitTests = [
-  'adapters/admission/policy-guard',
+  'adapters/admission/policy-check',
   'adapters/argo-cd/apply-watch',
   'adapters/clients/git/git-host',
   'adapters/clients/kubernetes/informer',

@@ -340,7 +340,7 @@ describe('an optional record', () => {
     const leases = new FakeLeases();
     putSigned(leases, role, role, []);
     expect(await statesIn(leases)).toEqual(['ok', 'note']);
-    expect(await statesIn(leases, [checkOf({ ...notes, role })])).toEqual(['ok', 'error']);
+    expect(await statesIn(leases, [checkOf({ ...notes, name: role })])).toEqual(['ok', 'error']);
   });
 
   test('can’t be made by changing the label of another record', async () => {

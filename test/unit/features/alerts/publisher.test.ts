@@ -20,7 +20,7 @@ function openPublisher() {
   const whilePosting = { run: () => undefined as void };
   const publisher = new IncidentPublisher<Incidents>(
     {
-      record: { role: 'incidents' },
+      record: { name: 'incidents' },
       place: { surface: 'test' },
       clock: systemClock,
       cards: {

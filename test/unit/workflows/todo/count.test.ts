@@ -47,6 +47,6 @@ test('doesn’t count while the cluster is loading, which would report an empty 
 
 test('reports that the leaks couldn’t be read', async () => {
   const leases = new FakeLeases();
-  failListsOf(leases, { role: 'leak' });
+  failListsOf(leases, { name: 'leak' });
   expect(await countFor(1, true, leases)).toMatchObject({ workIncomplete: 1 });
 });

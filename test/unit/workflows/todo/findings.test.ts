@@ -94,6 +94,6 @@ test('a write just before a seal is listed and remembered until a sync', async (
 
 test('the list says so if it can’t look for such writes', async () => {
   const { harness } = open();
-  failListsOf(harness.leases, { role: 'optional-write' });
+  failListsOf(harness.leases, { name: 'optional-write' });
   expect((await harness.ask('secret todo')).title).toBe('Can’t tell whether anything needs attention');
 });

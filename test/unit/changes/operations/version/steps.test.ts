@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { versionSteps } from '../../../../../src/changes/operations/version/steps.ts';
+import { systemClock } from '../../../../../src/core/clock.ts';
 
 const reader = { namespace: 'media', name: 'jellyfin', state: 'live' };
 const workload = { kind: 'Deployment', namespace: 'media', name: 'jellyfin', by: 'bot', state: 'ready' };
@@ -27,6 +28,7 @@ test.each([
   const context = {
     state,
     vault: { metadata: async () => ({ currentVersion: 2 }) },
+    clock: systemClock,
     within: () => undefined,
     call: { signal: new AbortController().signal },
     update: (each) => updates.push(each),

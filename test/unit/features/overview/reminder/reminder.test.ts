@@ -125,7 +125,7 @@ describe('the weekly list', () => {
 
   test('is posted without items if the leaks can’t be read', async () => {
     const week = openWeek({});
-    failListsOf(week.leases, { role: 'leak' });
+    failListsOf(week.leases, { name: 'leak' });
     const loop = week.start();
     await until('the week to be known', () => week.slot() === '"2026-11-16"');
     week.week.now = monday;

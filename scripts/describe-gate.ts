@@ -44,7 +44,7 @@ const guards: Readonly<Record<GateGuard, string>> = {
   movingSecret: 'a Secret that is moving in',
   runningSecret: 'a Secret that has other values',
   formerPath: 'a moved app’s values',
-  youngMount: 'a young mount',
+  youngMount: 'a new Vault',
   removedKey: 'a removed key',
   missingKey: 'a missing key',
   limits: 'a dropped version',

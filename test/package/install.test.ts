@@ -21,9 +21,10 @@ const root = join(import.meta.dirname, '../..');
 const readme = await readFile(join(root, 'README.md'), 'utf8');
 const guide = await readFile(join(root, 'docs/install-cli.md'), 'utf8');
 
-const [playgroundCommand = '', testCommand = '', linkCommand = '', pageCommand = '', sayCommand = ''] = [
+const [playgroundCommand = '', testCommand = '', linkCommand = ''] = [
   ...readme.matchAll(/^```sh\n([^`]*)\n```/gm),
 ].flatMap(([, block = '']) => block.split('\n'));
+const [pageCommand = '', sayCommand = ''] = guide.match(/^chatelaine playground.*/gm) ?? [];
 
 /** The pair that depends on both the packaged Node.js and npm's permission to download it. */
 const strictest: Toolchain = { node: 22, npm: 12 };
@@ -135,10 +136,10 @@ if (isFullRun) {
 describe('installed from a Git URL with Node 20 and npm 11', () => {
   test('contains only built files, the manual and the manifests', () => expectCompleteCopy(fromGit));
 
-  test('the README’s conversation ends with a finished, green message', () =>
+  test('the guide’s conversation ends with a finished, green message', () =>
     expectGreenMessage(fromGit, sayCommand));
 
-  test('the README’s playground serves its page until Ctrl-C', async () => {
+  test('the guide’s playground serves its page until Ctrl-C', async () => {
     const child = spawn('sh', ['-c', `exec ${pageCommand}`], { cwd: folder, env: fromGit.env });
     try {
       const [first] = await Promise.race([once(child.stdout, 'data'), once(child.stderr, 'data')]);

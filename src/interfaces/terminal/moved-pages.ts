@@ -26,6 +26,7 @@ export const movedPages: ReadonlyMap<string, string> = new Map([
   ['testing.md', 'test/README.md'],
   ['todo.md', 'docs/review.md#the-to-do-list'],
   ['todo.md#deleting-leaked-versions', 'docs/leaks.md#deleting-leaked-versions'],
+  ['upgrading.md#going-back-to-040', 'docs/older-releases.md#going-back-to-040'],
   ['vaults-and-mounts.md', 'docs/clusters.md#several-vaults-and-mounts'],
   ['verification.md#checking-a-secret-later', 'docs/review.md#check-one-secret'],
 

@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { homelab } from '../../../playground/vault/seed.ts';
 import { startWorld } from '../../../playground/world.ts';
 import { openShell } from '../../package/shell.ts';
+import { deployReadmeApp } from '../../support/readme-app.ts';
 import type { Row } from './report.ts';
 
 const root = join(import.meta.dirname, '../../..');
@@ -22,6 +23,7 @@ export async function measureFirstUse(): Promise<readonly Row[]> {
   try {
     const { kubernetes, vault } = world;
     kubernetes.remove('ServiceAccount', 'chatelaine', 'chatelaine');
+    await deployReadmeApp(world);
     const login = { KUBECONFIG: join(folder, 'config'), VAULT_ADDR: vault.url, VAULT_TOKEN: vault.rootToken };
     await writeFile(login.KUBECONFIG, kubernetes.kubeconfig(kubernetes.adminToken));
     const shell = await openShell(folder, { node: 20, npm: 11 });

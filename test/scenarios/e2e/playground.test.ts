@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, it, type TestContext } from 'vitest';
 import { noChromium, type Opened, openPage, say, startChromium, takePicture } from './start-chromium.ts';
@@ -59,7 +60,6 @@ it('rotates and verifies a secret from a typed command', async (context) => {
   expect(await all.textContent()).toMatch(/Version \d+ is live in media\/sonarr\. Restarted the workload\./);
   expect(await all.textContent()).toContain('accepted the new SONARR_API_KEY, and refused the old one');
   expect(complaints).toEqual([]);
-  await takePicture(all, 'rotate');
 });
 
 it('prompts for missing arguments in a searchable form', async (context) => {
@@ -152,11 +152,13 @@ it('leaves nothing behind if a pull request is closed', async (context) => {
   expect(await secrets.getByText('kv/media/jellyfin-vue').count()).toBe(0);
 }, 120_000);
 
-it('rolls back a value that breaks an app', async (context) => {
+it('rolls back a value that breaks an app, as the README says', async (context) => {
   const { page } = use(context);
-  const fault = page.getByText('media/jellyfin crashes with a new value');
+  const [, label = 'no switch', line = ''] =
+    /switch on "([^"]+)",\s+and type `([^`]+)`/.exec(readFileSync('README.md', 'utf8')) ?? [];
+  const fault = page.getByText(label);
   await fault.click();
-  await say(page, '/secret rotate media/jellyfin api-key');
+  await say(page, line);
   await seeCard(page, /^🟠 Undid the rotation of api-key in media\/jellyfin/);
   const card = page.locator(cards, { hasText: 'Undid' });
   expect(await card.textContent()).toContain('healthy again with the old value');

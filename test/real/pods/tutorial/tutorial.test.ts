@@ -100,11 +100,13 @@ test('the tutorial leads to a green doctor, and to rotations that five real serv
   for (const command of adminCommands) await person.type(command);
   await expect.poll(reports, patiently).toEqual([expect.stringContaining('no problems')]);
 
-  const ask = async (command: string): Promise<string> =>
-    (await chat.ask(command.replace('media/sonarr', web.id).replace('SONARR_API_KEY', 'TOKEN'))).text;
+  const ask = async (command: string): Promise<string> => (await chat.ask(command)).text;
+  // The page's own example, Valkey, follows below.
+  const forWeb = (command: string): string =>
+    command.replace('cache/valkey', web.id).replace('valkey-password', 'TOKEN');
   expect(await ask(commands.list)).toContain(web.id);
-  expect(await ask(commands.uses)).toContain('Deployment');
-  expect(await ask(commands.rotate)).toContain('✅ Rotated');
+  expect(await ask(forWeb(commands.uses))).toContain('Deployment');
+  expect(await ask(forWeb(commands.rotate))).toContain('✅ Rotated');
   const value = (await web.valueInVault(2)) ?? expect.fail('Vault has no second version');
   await expect.poll(() => web.runningValues()).toEqual([value]);
   expect(await ask(commands.doctor)).toContain('✅ No problems found');
@@ -114,9 +116,7 @@ test('the tutorial leads to a green doctor, and to rotations that five real serv
     /✅ Rotated.*accepted the new password, and refused the old one/s,
   );
   // Valkey has no issuer, so its password gets a location at its first rotation.
-  expect(await ask('/secret rotate cache/valkey valkey-password --location vault-only')).toContain(
-    '✅ Rotated',
-  );
+  expect(await ask(commands.rotate)).toContain('✅ Rotated');
   await replaceLeaked(chat, vault, secrets);
   expect(await person.converse(commands.init, () => '')).toContain('All files are up to date');
 

@@ -38,7 +38,7 @@ export async function migrateRecords(session: TerminalSession): Promise<number> 
  * signing key, and anyone with that key can already sign any record. Throws if the migration can't start; nothing has
  * changed then.
  */
-async function runMigrate(options: StartOptions, terminal: MigrateTerminal): Promise<number> {
+export async function runMigrate(options: StartOptions, terminal: MigrateTerminal): Promise<number> {
   const { loaded, log } = options;
   const keys = readBotKeys(loaded);
   if (!terminal.isDryRun && terminal.input.isTTY !== true) throw notATerminal();

@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { stringify } from 'yaml';
 import { channels, people } from '../../../playground/slack/seed.ts';
+import { recordChecks } from '../../../src/app/doctor/record-checks.ts';
 import { systemClock } from '../../../src/core/clock.ts';
 import { silentLog } from '../../../src/core/log.ts';
 import { runMigrate } from '../../../src/features/migrate/cli.ts';
@@ -65,7 +66,7 @@ async function migrate({ isTTY = true, configuration = {} } = {}) {
   terminal.input.isTTY = isTTY;
   const code = await runMigrate(
     { loaded, clock: systemClock, log: silentLog, version: 'test' },
-    { ...terminal, isDryRun: false, signal: timeoutSignal(60_000) },
+    { ...terminal, isDryRun: false, checks: recordChecks(undefined), signal: timeoutSignal(60_000) },
   );
   return { code, text: terminal.printed() };
 }

@@ -305,7 +305,7 @@ test('if the token expires after the write, the apps still get the value', async
   const token = vault.tokenFor(['chatelaine', 'default'], 3600);
   vault.onChange(() => vault.expireTokens());
   const { text } = await run(rotate, { yes: true, token });
-  expect(text).toMatch(/Version 8 is live.*your Vault token is invalid or has expired/s);
+  expect(text).toMatch(/Version 8 is in Vault.*couldn’t check \(your Vault token is invalid or has expired/s);
   expect(value()).toBe(vault.read(app, 8).data['api-key']);
 });
 

@@ -7,7 +7,7 @@ import { waitUntil } from '../../../core/async/poll.ts';
 import type { Clock } from '../../../core/clock.ts';
 import type { Log } from '../../../core/log.ts';
 import { formatObjectName } from '../../../core/names/names.ts';
-import { exemptPermit, permitted } from '../../../core/permit.ts';
+import { exemptPermit, type PermittedCall, permitted } from '../../../core/permit.ts';
 import type { Cluster } from '../../../core/ports/cluster.ts';
 import { describeGenerated, type Store, type SyncedSecret } from '../../../core/ports/secret-sync.ts';
 import { formatStoreName, readsFromStore } from '../../../core/ports/stores.ts';
@@ -203,15 +203,12 @@ export class ResyncRun {
     const { secretSync, log } = this.#options;
     const stores = secretSync.stores('any-mount').filter(({ ready }) => ready.status === 'False');
     await this.#withTimeout(signal, async (call) => {
+      const syncCall = permitted(exemptPermit('resync'), call);
       for (const { namespace, name, bySeal } of await secretSync.failures(call)) {
         const secret = bySeal ? secretSync.externalSecret({ namespace, name }) : undefined;
         if (secret === undefined || isSince(this.#task.failedSince, secret.ready.since)) continue;
         if (reasonNotToSync(secret, stores) === undefined)
-          await secretSync.forceSync(
-            { namespace, name },
-            this.#mark(0),
-            permitted(exemptPermit('resync'), call),
-          );
+          await secretSync.forceSync({ namespace, name }, this.#mark(0), syncCall);
       }
     }).catch((error: unknown) => {
       if (!isRecoverable(error, { signal })) throw error;
@@ -270,7 +267,7 @@ export class ResyncRun {
     const limit = pLimit(maxConcurrentSyncs);
     // Syncs that are requested with the same `Call` share one check of Vault's standbys. Each request has the HTTP
     // client's timeout.
-    const roundCall = this.#callWith(signal);
+    const roundCall = permitted(exemptPermit('resync'), this.#callWith(signal));
     const done = new AbortController();
     const showing = this.#showProgress(AbortSignal.any([signal, done.signal]));
     await Promise.all(
@@ -283,18 +280,18 @@ export class ResyncRun {
     await showing;
   }
 
-  async #syncSecret({ namespace, name }: SyncedSecret, round: number, roundCall: Call): Promise<void> {
+  async #syncSecret(
+    { namespace, name }: SyncedSecret,
+    round: number,
+    roundCall: PermittedCall,
+  ): Promise<void> {
     const { secretSync, log } = this.#options;
     const { signal } = roundCall;
     const fullName = formatObjectName({ namespace, name });
     try {
       // External Secrets retries too. Syncing an ExternalSecret that has recovered would delay those that haven't.
       if (secretSync.externalSecret({ namespace, name })?.ready.status === 'True') return;
-      const ticket = await secretSync.forceSync(
-        { namespace, name },
-        this.#mark(round),
-        permitted(exemptPermit('resync'), roundCall),
-      );
+      const ticket = await secretSync.forceSync({ namespace, name }, this.#mark(round), roundCall);
       const outcome = await this.#withTimeout(signal, (call) => secretSync.awaitSync(ticket, call));
       if (outcome.state === 'failed' || outcome.state === 'late')
         this.#reasons.set(fullName, describeReason(outcome.reason));

@@ -11,6 +11,7 @@ import type { Lease } from '../../../../src/core/ports/leases.ts';
 import { journals } from '../../../../src/engine/journal/entry.ts';
 import { type RecordKind, RecordStore } from '../../../../src/engine/records/records.ts';
 import { fromStored, storedNamesOf, toStored } from '../../../../src/engine/records/stored-names.ts';
+import { referenceRecord } from '../../../../src/features/alerts/reference/incidents.ts';
 import { newInstallations } from '../../../../src/features/first-values/guards/young-mount.ts';
 import { lastReaders } from '../../../../src/features/unread-paths/last-readers.ts';
 import { fieldsOf } from '../../../../src/interfaces/dispatcher/arguments/fields.ts';
@@ -140,7 +141,7 @@ export function collectRecordFormats(): { formats: ReadonlyMap<string, RecordFor
   };
 }
 
-/** The records that only a scheduled rotation, a seal, a data loss or a leak in Vault writes. A release has their schemas, but no sample. */
+/** The records that only a scheduled rotation, a seal, a data loss, a stuck pod or a leak in Vault writes. A release has their schemas, but no sample. */
 export function unsampledFormats(): ReadonlyMap<string, RecordFormat> {
   return new Map([
     [dataConfirmation.name, formatOf(dataConfirmation)],
@@ -148,6 +149,7 @@ export function unsampledFormats(): ReadonlyMap<string, RecordFormat> {
     [lastReaders.name, formatOf(lastReaders)],
     [newInstallations.name, formatOf(newInstallations)],
     [monthlyThread.name, formatOf(monthlyThread)],
+    [referenceRecord.name, formatOf(referenceRecord)],
     [scheduleProblems.name, formatOf(scheduleProblems)],
     [unrecordedWrites.name, formatOf(unrecordedWrites)],
   ]);

@@ -12,7 +12,12 @@ export interface CommandArguments {
 }
 
 /** The commands of a feature that other code suggests. That code must also compile without the feature. */
-type FeatureCommand = 'secret classify' | 'secret remove' | 'vault readiness' | 'vault snapshot';
+type FeatureCommand =
+  | 'secret adopt'
+  | 'secret classify'
+  | 'secret remove'
+  | 'vault readiness'
+  | 'vault snapshot';
 
 export type CommandName = keyof CommandArguments | FeatureCommand;
 

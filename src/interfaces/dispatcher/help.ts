@@ -35,7 +35,7 @@ export function describeOtherGroups(): string {
 }
 
 /** Flags that a message offers when they are needed. The help in Slack explains them only under Details. */
-const rareFlags: ReadonlySet<string> = new Set([
+export const rareFlags: ReadonlySet<string> = new Set([
   'alphabet',
   'answer',
   'before',

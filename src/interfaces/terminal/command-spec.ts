@@ -6,7 +6,13 @@ import { renderBotCommands } from '../../core/cards/commands.ts';
 import { type FormField, fieldsOf } from '../dispatcher/arguments/fields.ts';
 import { subjectOf } from '../dispatcher/arguments/namespace-flag.ts';
 import type { Command } from '../dispatcher/command.ts';
-import { aliasesOf, hasExplainedChoices, helpParagraphs, summariseField } from '../dispatcher/help.ts';
+import {
+  aliasesOf,
+  hasExplainedChoices,
+  helpParagraphs,
+  rareFlags,
+  summariseField,
+} from '../dispatcher/help.ts';
 import { outputFormats } from './command-line.ts';
 import { supportsExitCodeFlag } from './exit-code-flag.ts';
 import { worksWithOwnLogin } from './own-login.ts';
@@ -54,6 +60,8 @@ export interface FlagSpec {
   readonly required?: boolean;
   /** Whether the switch also has a `--no-` form. */
   readonly isNegatable?: boolean;
+  /** Whether the help only explains the flag with `--all`. */
+  readonly isRare?: boolean;
 }
 
 export const helpFlag: FlagSpec = { name: 'help', short: 'h', description: 'Show help' };
@@ -122,6 +130,30 @@ const exitCodeFlag: FlagSpec = {
   description: 'Exit with a non-zero code if anything is failing or could not be checked',
 };
 
+/** The terminal's help also has the CLI's own flags, so it leaves out more than Slack's. */
+const rareInTerminal: ReadonlySet<string> = new Set([
+  ...[...rareFlags].filter((name) => name !== 'own-login'),
+  ...[
+    'checked',
+    'comment',
+    'directory',
+    'independent',
+    'into',
+    'needs',
+    'overlap',
+    'provide',
+    'rereads',
+    'store',
+  ],
+  ...['config', 'kubeconfig', 'store-address'],
+]);
+
+/** A flag that one of the command's examples uses is an everyday flag there. */
+function markRare(flag: FlagSpec, examples: readonly string[]): FlagSpec {
+  const used = examples.flatMap((example) => example.replaceAll('--no-', '--').split(' '));
+  return { ...flag, isRare: rareInTerminal.has(flag.name) && !used.includes(`--${flag.name}`) };
+}
+
 /** Derives the description of a bot command from its schema. */
 export function specOf(command: Command, formatExample: (line: string) => string): CommandSpec {
   const { name, summary, permission, examples } = command;
@@ -159,7 +191,7 @@ export function specOf(command: Command, formatExample: (line: string) => string
       ...outputFlags,
       { name: 'verbose', description: 'Also show the details of each message in a terminal' },
       helpFlag,
-    ],
+    ].map((flag) => markRare(flag, examples)),
     valueTables: fields.filter(hasExplainedChoices).map((field) => ({
       name: field.isPositional ? placeholderOf(field) : `--${field.flag}`,
       rows: field.choices.map((each) => [each, capitalise(field.meanings[each] ?? '')]),

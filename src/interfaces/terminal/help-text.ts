@@ -84,6 +84,18 @@ export function commandHelp(spec: CommandSpec): string {
   ]);
 }
 
+/** Explains a command's everyday flags, and only names the others. */
+export function shortHelp(spec: CommandSpec): string {
+  const rare = spec.flags.filter(({ isRare }) => isRare).map(({ name }) => `--${name}`);
+  if (rare.length === 0) return commandHelp(spec);
+  const flags = spec.flags.filter(({ isRare }) => !isRare);
+  const valueTables = spec.valueTables?.filter(({ name }) => !rare.includes(name));
+  return page([
+    [commandHelp({ ...spec, flags, valueTables }).trimEnd()],
+    [...wrap(`More flags: ${rare.join(', ')}.`), `Run "chatelaine help ${spec.name} --all" for details.`],
+  ]);
+}
+
 function usageLine({ name, arguments: args = [], flags }: CommandSpec): string {
   const required = flags.filter((flag) => flag.required === true).map(longForm);
   return ['chatelaine', name, ...args.map(placeholder), ...required, '[flags]'].join(' ');

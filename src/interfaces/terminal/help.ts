@@ -10,9 +10,9 @@ import { parseWords } from '../dispatcher/arguments/parse-words.ts';
 import type { RawArguments } from '../dispatcher/arguments/raw.ts';
 import type { Command } from '../dispatcher/command.ts';
 import { isDryRun } from '../dispatcher/plan/flags.ts';
-import { type CommandSpec, namesOf } from './command-spec.ts';
+import { namesOf } from './command-spec.ts';
 import { type CommandTree, commandTree } from './command-tree.ts';
-import { commandHelp, everydayHelp, fullHelp, groupHelp } from './help-text.ts';
+import { commandHelp, everydayHelp, fullHelp, groupHelp, shortHelp } from './help-text.ts';
 import { localActor } from './local-actor.ts';
 import { type Report, reportUsage } from './result.ts';
 
@@ -29,15 +29,6 @@ export function findHelp(commands: readonly Command[], words: readonly string[])
     .map((name) => currentCommandName(name.join(' ').toLowerCase()))
     .flatMap((name) => tree.commands.filter((each) => namesOf(each).includes(name)));
   return spec && (words.includes('--all') ? commandHelp(spec) : shortHelp(spec));
-}
-
-/** A preview puts these flags into the command that confirms it, so people rarely type them. */
-const previewFlags = ['plan', 'from'];
-
-function shortHelp(spec: CommandSpec): string {
-  const flags = spec.flags.filter(({ name }) => !previewFlags.includes(name));
-  if (flags.length === spec.flags.length) return commandHelp(spec);
-  return `${commandHelp({ ...spec, flags })}\nAdd --all for the flags that tie a command to its preview.\n`;
 }
 
 /** Returns the words that name the subject of a request for help. Undefined if help wasn't requested. */

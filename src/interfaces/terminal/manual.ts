@@ -36,7 +36,7 @@ export function lookUpManual(
   );
   if (command?.guide !== undefined) return readManual(packageRoot, command.guide);
   return (
-    findHelp(commands, [...(command?.name.split(' ') ?? words), '--help']) ??
+    findHelp(commands, [...(command?.name.split(' ') ?? words), '--help', '--all']) ??
     searchManual(packageRoot, words.join(' '))
   );
 }

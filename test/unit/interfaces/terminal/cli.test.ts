@@ -173,6 +173,19 @@ describe('without a configuration', () => {
     expect(findHelp(commands, ['secret', 'undo', '--help', '--all'])).toContain(flag);
   });
 
+  test('a command’s help explains its everyday flags, and only names the others', () => {
+    const help = findHelp(commands, ['secret', 'rotate', '--help']);
+    expect(help).toMatch(/^ +--\[no-\]dry-run /m);
+    expect(help).toMatch(/^ +--own-login /m);
+    expect(help).not.toMatch(/^ +--(?:\[no-\])?(?:rereads|overlap|regenerate|before|path) /m);
+    expect(help).toMatch(/More flags: .*--overlap.*"chatelaine help secret rotate --all"/s);
+    expect(findHelp(commands, ['help', 'secret', 'rotate', '--all'])).toMatch(/^ +--\[no-\]overlap /m);
+  });
+
+  test('a flag that an example uses is an everyday flag of that command', () => {
+    expect(findHelp(commands, ['secret', 'adopt', '--help'])).toMatch(/^ +--\[no-\]overlap /m);
+  });
+
   test('the full help also lists the commands that exist only in a terminal', () => {
     for (const name of ['secret rotate', 'secret mark-revoked', 'init', 'doctor', 'mcp'])
       expect(findHelp(commands, ['help', '--all'])).toContain(`\n  ${name} `);

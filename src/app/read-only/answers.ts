@@ -127,7 +127,7 @@ function describeAssumptions(assumed: Assumptions): readonly string[] {
     address === undefined ? 'Set VAULT_ADDR, and log in to Vault' : 'Log in to Vault, or set VAULT_TOKEN';
   return [
     assumed.isBrief === true
-      ? `Used the context ${context} and ${describeVault(assumed)}. If a bot is installed, its records weren’t checked.`
+      ? `Used the context ${context} and ${describeVault(assumed)}, but no bot’s records.`
       : `Read-only, because there is no configuration file. Used the context ${context} and ${describeVault(assumed)}. Freezes, grants and the bot’s other records weren’t checked.`,
     ...(address !== undefined && hasToken
       ? []
@@ -185,10 +185,11 @@ function describeProxy(proxy: Network['proxy'], failures: ReadonlySet<Connection
   ];
 }
 
-export function describeVault({ store, address }: Assumptions): string {
+export function describeVault({ store, address, isBrief }: Assumptions): string {
   if (address === undefined) return `its stores for ${nameOfStore(store)}, without contacting Vault`;
-  return isSameVault(address, store.server)
-    ? `the Vault at ${nameOfStore(store)}`
+  if (isSameVault(address, store.server)) return `the Vault at ${nameOfStore(store)}`;
+  return isBrief
+    ? `${address} (assumed to be ${nameOfStore(store)})`
     : `the Vault at ${address}, assuming that it is the one that the cluster reads at ${nameOfStore(store)}`;
 }
 

@@ -81,7 +81,7 @@ export function restoreDeliveryCard(
     gerund: 'Undoing',
     done: 'undone',
     retryVerb: 'undo',
-    value: `copied from v${restores} ${writer === 'worker' ? 'by the worker' : 'with the requester’s Vault login'}`,
+    value: `copied from v${restores} ${writer === 'worker' ? 'by the worker' : 'with a personal Vault login'}`,
     write: restoreStep(state),
     lines: [
       ...(status.phase === 'ended' ? [...repeatLines(state), ...stuckLines(state, status)] : []),

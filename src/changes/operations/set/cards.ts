@@ -21,7 +21,7 @@ const cardWording = { gerund: 'Setting', done: 'set', retryVerb: 'set', needsRea
 export function setCard(state: SetState, status: OperationStatus): Card {
   const card = versionCard(state, status, {
     ...cardWording,
-    value: 'entered by the requester',
+    value: 'entered by hand',
     lines: state.warnings,
   });
   return withIssuedValues(card, state, status);

@@ -165,7 +165,7 @@ export function describeUnread(
   const none =
     gaps.length > 0
       ? 'Can’t tell whether every path is read'
-      : 'Found no unread path that your grant’s paths cover';
+      : 'Found no unread path that you have access to';
   // This row marks an export as incomplete.
   const unlisted = all
     .filter((each) => each.gaps.some((gap) => !(gap in sourcesOfGaps)))

@@ -16,6 +16,7 @@ import { recordChecks } from './app/doctor/record-checks.ts';
 import { findInstallation, fromFeatures } from './app/features.ts';
 import { stoppedEarly } from './app/own-login/cards.ts';
 import type { RunWrite } from './app/own-login/copy.ts';
+import { offerOwnLogin } from './app/own-login/offer.ts';
 import { openOwnLoginMode } from './app/own-login/own-login.ts';
 import { suggestionFormatter } from './app/own-login/suggestions.ts';
 import { assertRequestNeedsNoBot, isForOwnLogin } from './app/own-login/supported.ts';
@@ -51,7 +52,7 @@ import { configuredCluster, type UsedCluster } from './interfaces/terminal/own-c
 import { readOwnLoginFlags } from './interfaces/terminal/own-login.ts';
 import { openProcessOutput } from './interfaces/terminal/process-output.ts';
 import { openProgress } from './interfaces/terminal/progress.ts';
-import { openQuestions } from './interfaces/terminal/questions.ts';
+import { openQuestions, type Questions } from './interfaces/terminal/questions.ts';
 import { worksReadOnly } from './interfaces/terminal/read-only-commands.ts';
 import type { TerminalStyle } from './interfaces/terminal/render-card.ts';
 import { exitCodes, reportError } from './interfaces/terminal/result.ts';
@@ -144,11 +145,12 @@ async function dispatch(options: CliOptions): Promise<number> {
   }
   try {
     skipWasmOptimisation();
-    const signal = abortOnStop(options.ownLogin === undefined ? interrupted : stoppedEarly);
-    const setup = hasNoConfiguration(options)
-      ? await useOwnAccess(options, signal)
-      : useConfiguration(config);
-    return await runCommand(setup, options, signal);
+    // A script that captures the result still has the terminal as its input.
+    const questions = questionsFor(options, new AbortController().signal, process.stdout.isTTY);
+    const chosen = await offerOwnLogin(options, { commands, questions, folder: userFolder() });
+    const signal = abortOnStop(chosen.ownLogin === undefined ? interrupted : stoppedEarly);
+    const setup = hasNoConfiguration(chosen) ? await useOwnAccess(chosen, signal) : useConfiguration(config);
+    return await runCommand(setup, chosen, signal);
   } catch (error) {
     // Print the error as JSON for the calling script, then rethrow it so that it is also written to standard error.
     if (output === 'json' && isKnownError(error))
@@ -177,23 +179,27 @@ function useOwnAccess(options: CliOptions, signal: AbortSignal): Promise<CliMode
       hasOwnLogin: ownLogin !== undefined,
       isBrief: styleFor(options).isBrief,
     });
-  // Standard output is only for the result.
-  const questions = openQuestions({
-    ...common,
-    input: process.stdin,
-    write: terminal.writeError,
-    hasPerson: process.stdin.isTTY && process.stderr.isTTY,
-    style: styleFor(options),
-    interrupted: stoppedEarly,
-  });
   const runWrite: RunWrite = (line, stop) => loadAndWrite(cluster, line, AbortSignal.any([signal, stop]));
   return openOwnLoginMode({
     ...access,
     ...ownLogin,
     output,
-    questions,
+    questions: questionsFor(options, signal, true),
     runWrite,
     readValueFile: readFileOrInput,
+  });
+}
+
+/** Asks on standard error, because standard output is only for the result. */
+function questionsFor(options: CliOptions, signal: AbortSignal, mayAsk: boolean): Questions {
+  return openQuestions({
+    clock: systemClock,
+    signal,
+    input: process.stdin,
+    write: terminal.writeError,
+    hasPerson: mayAsk && process.stdin.isTTY && process.stderr.isTTY,
+    style: styleFor(options),
+    interrupted: stoppedEarly,
   });
 }
 

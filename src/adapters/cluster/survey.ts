@@ -70,6 +70,8 @@ export interface Surveyor {
   /** Whether a Deployment has an available pod. False if the Deployment can't be read. */
   isRunning(deployment: ObjectName, call: Call): Promise<boolean>;
   installedBot(call: Call): Promise<InstalledBot | undefined>;
+  /** Undefined if the object can't be read. */
+  uidOf(where: ResourceRef, call: Call): Promise<string | undefined>;
   /** Whether the user has a permission. */
   isAllowed(verb: string, where: ResourceRef, call: Call): Promise<boolean>;
   close(): Promise<void>;
@@ -113,6 +115,12 @@ export function openSurveyor(options: SurveyOptions): Surveyor {
     storeAuthority: (store, call) => readStoreAuthority(send, store, call),
     isRunning: (deployment, call) => isRunning(api, deployment, call),
     installedBot: (call) => findInstalledBot(send, call),
+    async uidOf(where, call) {
+      const object = await api.get(where, 'identifying the cluster', call).catch((error: unknown) => {
+        if (!isRecoverable(error, call)) throw error;
+      });
+      return Identified.safeParse(object).data?.metadata.uid;
+    },
     isAllowed(verb, { kind, namespace, name }, call) {
       const { base, plural: resource } = resources[kind];
       const group = base.startsWith('/apis/') ? base.split('/')[2] : '';
@@ -195,6 +203,8 @@ async function survey({ api, send, server }: SurveyClient, call: Call): Promise<
 }
 
 const Served = z.object({ resources: z.array(z.object({ name: z.string() })) });
+
+const Identified = z.object({ metadata: z.object({ uid: z.string().max(64) }) });
 
 const Named = z.object({ metadata: z.object({ name: z.string().max(253) }) });
 

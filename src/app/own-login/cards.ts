@@ -4,6 +4,7 @@ import type { Card, CommandReply, KeyAssumption, Text } from '../../core/cards/c
 import { errorCard } from '../../core/cards/error-card.ts';
 import { say, suggest } from '../../core/cards/message.ts';
 import { ChatelaineError } from '../../core/errors.ts';
+import { isSameVault } from '../../core/names/vault-address.ts';
 import type { PlanStep } from '../../core/plan.ts';
 import { errorFacts } from '../../core/result/facts.ts';
 import type { DispatchRequest } from '../../interfaces/dispatcher/dispatcher-interface.ts';
@@ -38,10 +39,11 @@ export function withAccess(card: Card, assumed: Assumptions, isAsked: boolean): 
       'Chatelaine can’t see other clusters, or a bot elsewhere that shares this Vault.',
     ]);
   const { context, address = '', store } = assumed;
+  const alias = isSameVault(address, store.server) ? '' : ` (${nameOfStore(store)} in the cluster)`;
   const fields = [
     ...(card.fields ?? []),
     { label: 'Context', value: `${context} (other clusters and their bots aren’t checked)` },
-    { label: 'Vault', value: `${nameOfStore({ ...store, server: address })}, with your own login` },
+    { label: 'Vault', value: `${nameOfStore({ ...store, server: address })}${alias}, with your own login` },
   ];
   return withMoreLines({ ...card, fields }, describeLimits(assumed));
 }
@@ -135,6 +137,9 @@ export const noUndoOffered: Card = {
   state: 'warning',
   title: 'The old value has leaked, was revoked or has expired, so set a working one instead of going back',
 };
+
+export const ownLoginQuestion =
+  'Use your own kubeconfig and Vault login? You see the plan first. (--own-login skips this question.)';
 
 export function sameVaultQuestion({ address, context, store }: Assumptions): string {
   return `The cluster (${context}) reads from ${nameOfStore(store)}. Is that the same Vault as ${address}, for example through an Ingress or a port-forward?`;

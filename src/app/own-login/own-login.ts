@@ -3,7 +3,6 @@
 import type { FileValue, ValueFiles } from '../../changes/entry/terminal.ts';
 import type { CommandReply } from '../../core/cards/card.ts';
 import { isKnownError } from '../../core/errors.ts';
-import { isSameVault } from '../../core/names/vault-address.ts';
 import type { DispatchRequest } from '../../interfaces/dispatcher/dispatcher-interface.ts';
 import { isDryRun } from '../../interfaces/dispatcher/plan/flags.ts';
 import { type CliOptions, clusterFlags, type OwnLoginFlags } from '../../interfaces/terminal/command-line.ts';
@@ -11,21 +10,14 @@ import type { Questions } from '../../interfaces/terminal/questions.ts';
 import type { LoadedConfiguration } from '../../setup/config/load.ts';
 import type { TerminalRunner } from '../assemble.ts';
 import { restoreWithAccess } from '../connect/own-login.ts';
-import type { Assumptions } from '../read-only/answers.ts';
 import { type CliMode, openOwnAccess, type ReadOnlyOptions } from '../read-only/read-only.ts';
-import {
-  describeAccess,
-  describeOwnPlan,
-  refusedAnswer,
-  sameVaultQuestion,
-  vaultNotConfirmed,
-  withAccess,
-  withMoreLines,
-} from './cards.ts';
+import { describeAccess, describeOwnPlan, refusedAnswer, withAccess, withMoreLines } from './cards.ts';
 import { checkPlan } from './check-plan.ts';
 import { type Conversation, converse } from './conversation.ts';
 import { type RunWrite, surfaceThatCopies } from './copy.ts';
 import { assertNoBot } from './installed-bot.ts';
+import { confirmVault } from './same-vault.ts';
+import { assertNotInKvV1 } from './supported.ts';
 import { promptOnce, readOnce } from './values.ts';
 import { WriteGate } from './write-gate.ts';
 
@@ -84,7 +76,12 @@ export async function openOwnLoginMode(options: OwnLoginOptions): Promise<CliMod
         describeOwnPlan(request, { steps, wayBack, tokenExpires, isGuided }),
       );
     },
-    confirmVault: () => (vaultConfirmation ??= confirmVault(assumed(), options)),
+    confirmVault: () =>
+      (vaultConfirmation ??= confirmVault(
+        assumed(),
+        { ...options, surveyor, vault: runner.home.vault },
+        call,
+      )),
     // A prompt can stay open for hours.
     beforeChange: (request) => assertNoBot(search, request, call),
   });
@@ -92,6 +89,7 @@ export async function openOwnLoginMode(options: OwnLoginOptions): Promise<CliMod
     running = request;
     try {
       await assertNoBot(search, request, call);
+      assertNotInKvV1(runner.home, request.command.name, request.rawArgs);
       const answer = await converse(conversationWith(runner), request);
       const { card, refusal } = answer;
       // The wrong context or address is a likely cause.
@@ -127,15 +125,4 @@ function withoutTakeovers(loaded: LoadedConfiguration): LoadedConfiguration {
   const { configuration } = loaded;
   const operations = { ...configuration.operations, leaseSeconds: 7 * 86_400 };
   return { ...loaded, configuration: { ...configuration, operations } };
-}
-
-/** Threat: the context is staging's, and VAULT_ADDR is production's. `--yes` doesn't answer this. */
-async function confirmVault(
-  assumed: Assumptions,
-  { questions, storeAddress }: OwnLoginOptions,
-): Promise<void> {
-  const { address = '', store } = assumed;
-  if (isSameVault(storeAddress ?? address, store.server)) return;
-  const mayAsk = storeAddress === undefined && questions.hasPerson;
-  if (!mayAsk || !(await questions.confirm(sameVaultQuestion(assumed)))) throw vaultNotConfirmed(assumed);
 }

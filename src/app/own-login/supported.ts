@@ -1,8 +1,13 @@
 /** Decides which requests and plans can run without a bot. */
 
 import { ChatelaineError } from '../../core/errors.ts';
+import { formatObjectName } from '../../core/names/names.ts';
 import type { PlanAction, PlanStep } from '../../core/plan.ts';
+import type { View } from '../../engine/operation.ts';
+import { notInMount } from '../../engine/permissions/visible-secrets.ts';
+import { mountViews } from '../../engine/views.ts';
 import { worksWithOwnLogin } from '../../interfaces/terminal/own-login.ts';
+import { findUnmanagedSecrets } from '../../keys/catalog/unmanaged-secrets.ts';
 import { isBatchTarget } from '../../workflows/rotation/rotate-target.ts';
 
 /** Those of a request, or of a button. */
@@ -39,6 +44,19 @@ export function assertParsedNeedsNoBot(name: string, rawArgs: Arguments): void {
     throw needsBot(
       'no ExternalSecret with that namespace and name is waiting for values, and a pull request',
     );
+}
+
+/** `secret new` would take a name that it doesn't find for a new secret, and advise a bot that can't help either. */
+export function assertNotInKvV1(
+  home: Pick<View, 'fleet' | 'secretSync'>,
+  name: string,
+  { target }: Arguments,
+): void {
+  if (name !== 'secret new') return;
+  const found = findUnmanagedSecrets(mountViews(home.fleet)).find(
+    (each) => formatObjectName(each) === target,
+  );
+  if (found?.reason === 'kv-v1') throw notInMount(String(target), home.secretSync, found);
 }
 
 /** The actions whose permissions are checked first, and whose progress can be read from Vault after a crash. */

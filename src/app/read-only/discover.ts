@@ -44,7 +44,12 @@ export function discover(stores: readonly VaultStore[], own: OwnVault, context: 
   const [store, ...otherVaults] = vaults.toSorted(
     (one, other) => likeness(other, own) - likeness(one, own) || pathsIn(other) - pathsIn(one),
   );
-  if (store === undefined) throw noStore(context, 'has no External Secrets store for a Vault KV v2 mount');
+  if (store === undefined) {
+    const reason = stores.some(({ version }) => version === 'v1')
+      ? ', and Chatelaine doesn’t support KV v1'
+      : '';
+    throw noStore(context, `has no External Secrets store for a Vault KV v2 mount${reason}`);
+  }
   const parsed = Configuration.safeParse({
     vault: {
       address: own.address ?? store.server,

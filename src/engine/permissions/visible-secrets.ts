@@ -309,21 +309,26 @@ function parseFullName(target: string): ObjectName {
   return { namespace: namespace.data, name: name.data };
 }
 
-function notInMount(target: string, secretSync: SecretSync, owner: ObjectName): ChatelaineError {
+/** Says why the ExternalSecret `owner` isn't among those of the mount. */
+export function notInMount(target: string, secretSync: SecretSync, owner: ObjectName): ChatelaineError {
   const other = secretSync
     .otherExternalSecrets()
     .find((each) => formatObjectName(each) === formatObjectName(owner));
   const store = other?.store.name ? `${other.store.kind} ${quote(other.store.name)}` : undefined;
-  const words =
-    other?.reason === 'store-missing'
-      ? {
-          problem: `that ExternalSecret names the ${store}, which doesn’t exist`,
-          next: 'Correct the name and the kind in its `secretStoreRef`, or create the store.',
-        }
-      : {
-          problem: 'that ExternalSecret doesn’t read from a Vault mount that you can manage with Chatelaine',
-          next: `${store ? `Check that the ${store} is the right store. ` : ''}Compare its store’s provider, URL, Vault namespace and mount with \`vault\` and \`vaults\` in the configuration.`,
-        };
+  const exact: Partial<Record<string, Pick<ChatelaineError, 'problem' | 'next'>>> = {
+    'store-missing': {
+      problem: `that ExternalSecret names the ${store}, which doesn’t exist`,
+      next: 'Correct the name and the kind in its `secretStoreRef`, or create the store.',
+    },
+    'kv-v1': {
+      problem: `that ExternalSecret’s ${store} uses KV v1, where a write replaces every key and keeps no old version`,
+      next: 'Chatelaine requires KV v2. Move the secret to a KV v2 mount.',
+    },
+  };
+  const words = exact[other?.reason ?? ''] ?? {
+    problem: 'that ExternalSecret doesn’t read from a Vault mount that you can manage with Chatelaine',
+    next: `${store ? `Check that the ${store} is the right store. ` : ''}Compare its store’s provider, URL, Vault namespace and mount with \`vault\` and \`vaults\` in the configuration.`,
+  };
   return new ChatelaineError({
     code: 'no-such-secret',
     activity: `looking for ${quote(target)}`,

@@ -32,7 +32,11 @@ export async function measureFirstUse(): Promise<readonly Row[]> {
     const cloned = performance.now();
     await shell.run(install);
     const installed = performance.now();
-    const prompts = await agreeInTerminal(rotate, folder, { ...shell.env, ...login });
+    const prompts = await agreeInTerminal(rotate, folder, {
+      ...shell.env,
+      ...login,
+      XDG_CONFIG_HOME: folder,
+    });
     const ended = performance.now();
     return [
       row('from the clone to the first green result', ended - began),

@@ -167,6 +167,30 @@ test('a person confirms the Vault and the plan, and only the value, its metadata
   expect(text + logged).not.toContain(value());
 });
 
+test('a person confirms the Vault only once, and a script still has to name the store', async () => {
+  const { run, server } = await open();
+  const first = await run(rotate, { types: ['y', ''], storeAddress: undefined });
+  expect(first.text).toContain('Saved this answer');
+  const second = await run(rotate, { types: [''], storeAddress: undefined });
+  expect(second.text).not.toContain('same Vault');
+  expect(second.text).toContain(`(${server} in the cluster)`);
+  expect((await run(rotate, { yes: true, storeAddress: undefined })).text).toContain('add --store-address');
+});
+
+test('a secret in a KV v1 mount is refused for that reason', async () => {
+  const { run, kubernetes } = await open();
+  const [{ apiVersion, kind, spec }] = kubernetes.objects('ClusterSecretStore');
+  const vault = { ...spec.provider.vault, path: 'plain', version: 'v1' };
+  kubernetes.put({ apiVersion, kind, metadata: { name: 'plain' }, spec: { provider: { vault } } });
+  for (const each of objectsOf({ name: 'legacy', spec: { secretStoreRef: { kind, name: 'plain' } } }))
+    kubernetes.put(each);
+  for (const line of ['secret rotate media/legacy api-key', 'secret new media/legacy']) {
+    const { code, text, writes } = await run(line);
+    expect.soft(text).toContain('uses KV v1');
+    expect.soft([code, writes]).toEqual([1, []]);
+  }
+});
+
 test('nothing is written until the Vault and the plan are both confirmed', async () => {
   const { run } = await open();
   for (const [line, options, message] of [

@@ -129,7 +129,7 @@ test.each([
 test('a cluster without a KV v2 store is an error', () => {
   const old = { ...store(big, 'kv', 1), version: 'v1' } as const;
   expect(() => discover([old], { address: big, namespace: undefined }, 'home')).toThrow(
-    'has no External Secrets store',
+    /has no External Secrets store.*doesn’t support KV v1/,
   );
 });
 

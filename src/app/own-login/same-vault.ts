@@ -1,0 +1,85 @@
+/** Makes sure that VAULT_ADDR is the Vault that the cluster reads, and remembers a person's answer. */
+
+import { createHash } from 'node:crypto';
+import { appendFile, mkdir, readFile } from 'node:fs/promises';
+import { dirname, isAbsolute, join } from 'node:path';
+import type { Surveyor } from '../../adapters/cluster/survey.ts';
+import type { Call } from '../../core/async/call.ts';
+import { isSameVault } from '../../core/names/vault-address.ts';
+import type { Vault } from '../../core/ports/vault.ts';
+import type { Questions } from '../../interfaces/terminal/questions.ts';
+import type { Assumptions } from '../read-only/answers.ts';
+import { sameVaultQuestion, vaultNotConfirmed } from './cards.ts';
+
+interface VaultCheck {
+  readonly env: NodeJS.ProcessEnv;
+  readonly questions: Questions;
+  readonly storeAddress: string | undefined;
+  readonly surveyor: Pick<Surveyor, 'uidOf'>;
+  readonly vault: Pick<Vault, 'clusterId'>;
+}
+
+/**
+ * Threat: the context is staging's, and VAULT_ADDR is production's. `--yes` doesn't answer this, and a saved answer
+ * doesn't count for a script.
+ */
+export async function confirmVault(assumed: Assumptions, check: VaultCheck, call: Call): Promise<void> {
+  const { address = '', store } = assumed;
+  const { env, questions, storeAddress } = check;
+  if (isSameVault(storeAddress ?? address, store.server)) return;
+  if (storeAddress !== undefined || !questions.hasPerson) throw vaultNotConfirmed(assumed);
+  const answer = await locateAnswer(env, await identify(assumed, check, call));
+  if (answer?.isSaved) return;
+  if (!(await questions.confirm(sameVaultQuestion(assumed)))) throw vaultNotConfirmed(assumed);
+  if (answer !== undefined && (await save(answer)))
+    questions.show({ state: 'info', title: `Saved this answer in ${answer.file}` });
+}
+
+/**
+ * Returns a hash of everything that the answer is about, or undefined if a part can't be read. The addresses alone
+ * aren't enough, because one port-forward's address leads to another Vault each day.
+ */
+async function identify(
+  { address, store }: Assumptions,
+  { surveyor, vault }: VaultCheck,
+  call: Call,
+): Promise<string | undefined> {
+  const { kind, namespace, name, server, vaultNamespace } = store;
+  const ids = await Promise.all([
+    surveyor.uidOf({ kind: 'Namespace', name: 'kube-system' }, call),
+    surveyor.uidOf({ kind, namespace, name }, call),
+    vault.clusterId(call),
+  ]);
+  if (ids.some((id) => !id)) return undefined;
+  return createHash('sha256')
+    .update(JSON.stringify([...ids, address, server, vaultNamespace]))
+    .digest('hex');
+}
+
+interface Answer {
+  readonly file: string;
+  readonly hash: string;
+  readonly isSaved: boolean;
+}
+
+async function locateAnswer(
+  { XDG_CONFIG_HOME = '', HOME = '' }: NodeJS.ProcessEnv,
+  hash: string | undefined,
+): Promise<Answer | undefined> {
+  const folder = [XDG_CONFIG_HOME, join(HOME, '.config')].find((each) => isAbsolute(each));
+  if (folder === undefined || hash === undefined) return undefined;
+  const file = join(folder, 'chatelaine', 'same-vault');
+  const saved = await readFile(file, 'utf8').catch(() => '');
+  return { file, hash, isSaved: saved.includes(hash) };
+}
+
+async function save({ file, hash }: Answer): Promise<boolean> {
+  try {
+    await mkdir(dirname(file), { recursive: true, mode: 0o700 });
+    await appendFile(file, `${hash}\n`, { mode: 0o600 });
+    return true;
+  } catch {
+    // The next change asks again.
+    return false;
+  }
+}

@@ -17,7 +17,7 @@ import { type Conversation, converse } from './conversation.ts';
 import { type RunWrite, surfaceThatCopies } from './copy.ts';
 import { assertNoBot } from './installed-bot.ts';
 import { confirmVault } from './same-vault.ts';
-import { assertNotInKvV1 } from './supported.ts';
+import { explainKvV1 } from './supported.ts';
 import { promptOnce, readOnce } from './values.ts';
 import { WriteGate } from './write-gate.ts';
 
@@ -89,7 +89,6 @@ export async function openOwnLoginMode(options: OwnLoginOptions): Promise<CliMod
     running = request;
     try {
       await assertNoBot(search, request, call);
-      assertNotInKvV1(runner.home, request.command.name, request.rawArgs);
       const answer = await converse(conversationWith(runner), request);
       const { card, refusal } = answer;
       // The wrong context or address is a likely cause.
@@ -116,7 +115,16 @@ export async function openOwnLoginMode(options: OwnLoginOptions): Promise<CliMod
       questions.hasPerson && options.output === 'text'
         ? surfaceThatCopies(surface, options.runWrite, questions)
         : surface,
-    adapt: (runner) => ({ ...runner.dispatcher, run: (request) => run(runner, request) }),
+    adapt: (runner) => ({
+      ...runner.dispatcher,
+      parse(words, ...rest) {
+        const parsed = runner.dispatcher.parse(words, ...rest);
+        return parsed.kind === 'ready'
+          ? parsed
+          : { ...parsed, card: explainKvV1(runner.home, words) ?? parsed.card };
+      },
+      run: (request) => run(runner, request),
+    }),
   };
 }
 

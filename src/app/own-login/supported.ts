@@ -1,5 +1,7 @@
 /** Decides which requests and plans can run without a bot. */
 
+import type { Card } from '../../core/cards/card.ts';
+import { errorCard } from '../../core/cards/error-card.ts';
 import { ChatelaineError } from '../../core/errors.ts';
 import { formatObjectName } from '../../core/names/names.ts';
 import type { PlanAction, PlanStep } from '../../core/plan.ts';
@@ -46,17 +48,17 @@ export function assertParsedNeedsNoBot(name: string, rawArgs: Arguments): void {
     );
 }
 
-/** `secret new` would take a name that it doesn't find for a new secret, and advise a bot that can't help either. */
-export function assertNotInKvV1(
+/** `secret new NAME` takes an ExternalSecret that it can't find for a new one, and would only ask for its keys. */
+export function explainKvV1(
   home: Pick<View, 'fleet' | 'secretSync'>,
-  name: string,
-  { target }: Arguments,
-): void {
-  if (name !== 'secret new') return;
+  [, word, ...rest]: readonly string[],
+): Card | undefined {
+  if (word !== 'new' || !mountViews(home.fleet).every(({ cluster }) => cluster.health().ready))
+    return undefined;
   const found = findUnmanagedSecrets(mountViews(home.fleet)).find(
-    (each) => formatObjectName(each) === target,
+    (each) => each.reason === 'kv-v1' && rest.includes(formatObjectName(each)),
   );
-  if (found?.reason === 'kv-v1') throw notInMount(String(target), home.secretSync, found);
+  return found && errorCard(notInMount(formatObjectName(found), home.secretSync, found));
 }
 
 /** The actions whose permissions are checked first, and whose progress can be read from Vault after a crash. */

@@ -184,10 +184,14 @@ test('a secret in a KV v1 mount is refused for that reason', async () => {
   kubernetes.put({ apiVersion, kind, metadata: { name: 'plain' }, spec: { provider: { vault } } });
   for (const each of objectsOf({ name: 'legacy', spec: { secretStoreRef: { kind, name: 'plain' } } }))
     kubernetes.put(each);
-  for (const line of ['secret rotate media/legacy api-key', 'secret new media/legacy']) {
+  for (const [line, exitCode] of [
+    ['secret rotate media/legacy api-key', 1],
+    ['secret new media/legacy --no-old-data', 1],
+    ['secret new media/legacy', 2],
+  ] as const) {
     const { code, text, writes } = await run(line);
     expect.soft(text).toContain('uses KV v1');
-    expect.soft([code, writes]).toEqual([1, []]);
+    expect.soft([code, writes]).toEqual([exitCode, []]);
   }
 });
 

@@ -31,8 +31,7 @@ export async function confirmVault(assumed: Assumptions, check: VaultCheck, call
   const answer = await locateAnswer(env, await identify(assumed, check, call));
   if (answer?.isSaved) return;
   if (!(await questions.confirm(sameVaultQuestion(assumed)))) throw vaultNotConfirmed(assumed);
-  if (answer !== undefined && (await save(answer)))
-    questions.show({ state: 'info', title: `Saved this answer in ${answer.file}` });
+  if (answer !== undefined) await save(answer, questions);
 }
 
 /**
@@ -73,13 +72,12 @@ async function locateAnswer(
   return { file, hash, isSaved: saved.includes(hash) };
 }
 
-async function save({ file, hash }: Answer): Promise<boolean> {
+async function save({ file, hash }: Answer, questions: Questions): Promise<void> {
   try {
     await mkdir(dirname(file), { recursive: true, mode: 0o700 });
     await appendFile(file, `${hash}\n`, { mode: 0o600 });
-    return true;
+    questions.show({ state: 'info', title: `Saved this answer in ${file}` });
   } catch {
     // The next change asks again.
-    return false;
   }
 }

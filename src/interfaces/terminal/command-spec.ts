@@ -133,19 +133,19 @@ const exitCodeFlag: FlagSpec = {
 /** The terminal's help also has the CLI's own flags, so it leaves out more than Slack's. */
 const rareInTerminal: ReadonlySet<string> = new Set([
   ...[...rareFlags].filter((name) => name !== 'own-login'),
-  ...[
-    'checked',
-    'comment',
-    'directory',
-    'independent',
-    'into',
-    'needs',
-    'overlap',
-    'provide',
-    'rereads',
-    'store',
-  ],
-  ...['config', 'kubeconfig', 'store-address'],
+  'checked',
+  'comment',
+  'directory',
+  'independent',
+  'into',
+  'needs',
+  'overlap',
+  'provide',
+  'rereads',
+  'store',
+  'config',
+  'kubeconfig',
+  'store-address',
 ]);
 
 /** A flag that one of the command's examples uses is an everyday flag there. */

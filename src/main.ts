@@ -16,6 +16,7 @@ import { recordChecks } from './app/doctor/record-checks.ts';
 import { findInstallation, fromFeatures } from './app/features.ts';
 import { stoppedEarly } from './app/own-login/cards.ts';
 import type { RunWrite } from './app/own-login/copy.ts';
+import { leakAdvice } from './app/own-login/leak.ts';
 import { offerOwnLogin } from './app/own-login/offer.ts';
 import { openOwnLoginMode } from './app/own-login/own-login.ts';
 import { suggestionFormatter } from './app/own-login/suggestions.ts';
@@ -143,6 +144,7 @@ async function dispatch(options: CliOptions): Promise<number> {
     print({ ...terminal, output }, answer);
     return answer.state === 'info' ? exitCodes.done : exitCodes.usage;
   }
+  if (adviseOnLeak(options)) return exitCodes.failed;
   try {
     skipWasmOptimisation();
     // A script that captures the result still has the terminal as its input.
@@ -157,6 +159,16 @@ async function dispatch(options: CliOptions): Promise<number> {
       print({ ...terminal, output }, reportError(errorCard(error), error.code));
     throw error;
   }
+}
+
+/** Returns whether it printed the steps. A repository that installs the bot gets the way to that bot instead. */
+function adviseOnLeak(options: CliOptions): boolean {
+  const { name, rawArgs } = previewRequest(commands, options.words);
+  const card = options.output === 'text' && hasNoConfiguration(options) && leakAdvice(name, rawArgs);
+  if (!card || (options.ownLogin === undefined && findInstallation(userFolder()) !== undefined)) return false;
+  const ownLogin = { yes: false, storeAddress: undefined, ...options.ownLogin, keepsNewValue: true };
+  print({ ...terminal, output: 'text', style: styleFor({ ...options, ownLogin }) }, card);
+  return true;
 }
 
 function useConfiguration(file: string): CliMode {

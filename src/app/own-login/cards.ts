@@ -20,6 +20,7 @@ export interface CheckedPlan {
   readonly steps: readonly PlanStep[];
   readonly wayBack: WayBack | undefined;
   readonly isGuided: boolean;
+  readonly keepsNewValue: boolean;
   /** Set if the Vault token may expire before the plan has run (ISO 8601). */
   readonly tokenExpires: string | undefined;
 }
@@ -51,14 +52,12 @@ export function withAccess(card: Card, assumed: Assumptions, isAsked: boolean): 
 /** Adds the lines that only apply to this mode. */
 export function describeOwnPlan(
   request: Typed,
-  { steps, wayBack, tokenExpires, isGuided }: CheckedPlan,
+  { steps, wayBack, tokenExpires, ...mode }: CheckedPlan,
 ): readonly Text[] {
   const { rereads, every = 'never' } = request.rawArgs;
   const restored = steps.find(({ action }) => action === 'restore')?.restoredVersion;
   const lines: readonly (Text | false)[] = [
-    request.command.name !== 'secret new' &&
-      wayBack !== undefined &&
-      describeWayBack(request, wayBack, isGuided),
+    request.command.name !== 'secret new' && wayBack !== undefined && describeWayBack(request, wayBack, mode),
     restored !== undefined && `To copy v${restored}, Chatelaine reads its values with your token.`,
     rereads === false &&
       'With --no-rereads, the workloads that mount the value are restarted after a change.',
@@ -73,16 +72,15 @@ export function describeOwnPlan(
 }
 
 function describeWayBack(
-  { command, rawArgs }: Typed,
+  { command }: Typed,
   { version, isPermitted }: WayBack,
-  isGuided: boolean,
+  { isGuided, keepsNewValue }: Pick<CheckedPlan, 'isGuided' | 'keepsNewValue'>,
 ): string {
+  if (keepsNewValue) return 'With --no-rollback, the new value stays even if it breaks an app.';
   if (command.name === 'secret set' && isPermitted)
     return isGuided
       ? `A wrong value can take the app down. Chatelaine then offers to put v${version} back, unless that has leaked or was revoked.`
       : 'A wrong value can take the app down, and stays until you undo the change yourself.';
-  if (rawArgs['rollback'] === false)
-    return 'With --no-rollback, the new value stays even if it breaks an app.';
   return isPermitted
     ? `If the new value breaks a healthy app, Chatelaine reads v${version} with your token, and restores it. To prevent that, add --no-rollback.`
     : `If the new value breaks an app, Chatelaine can’t restore v${version}, because your token lacks \`read\` or \`update\` on this path.`;
@@ -131,6 +129,11 @@ export function revocationCard({ keys, revokeAt }: KeyAssumption): Card {
       `Chatelaine hasn’t tested the new value, and won’t remind you. Revoke the old one at ${revokeAt}`,
     ],
   };
+}
+
+/** Follows the title and the first line of a failure. */
+export function restOfResult(result: Card): Card {
+  return { ...result, title: 'What to do next', lines: result.lines?.slice(1) };
 }
 
 export const noUndoOffered: Card = {
@@ -193,7 +196,7 @@ export function interruptedAnswer({ command, rawArgs }: Typed, hasWritten: boole
     : {
         state:
           'Vault may have a new version that the apps don’t have yet. Nothing continues in the background, and nothing is undone automatically.',
-        next: say`To see the state, run ${status}. To finish the change, run ${sync}. If it broke an app, run ${undo}.`,
+        next: say`To see the state, run ${status}. To finish the change, run ${sync}. If it broke an app, and the old value hasn’t leaked, run ${undo}.`,
       };
   const error = hasWritten
     ? new ChatelaineError({

@@ -1,7 +1,7 @@
 /** Takes a request to its end as Slack's buttons do: through its questions, and then its plan. */
 
 import { randomUUID } from 'node:crypto';
-import type { Action, Card, CommandReply, KeyAssumption } from '../../core/cards/card.ts';
+import type { Action, Card, CommandReply, KeyAssumption, Text } from '../../core/cards/card.ts';
 import { isKnownError } from '../../core/errors.ts';
 import type { PlanStep } from '../../core/plan.ts';
 import type { RawArguments } from '../../interfaces/dispatcher/arguments/raw.ts';
@@ -18,27 +18,32 @@ import {
   interruptedAnswer,
   noUndoOffered,
   refusedAnswer,
+  restOfResult,
   revocationCard,
   vendorCard,
   withMoreLines,
   withSourceHint,
   withStepsFirst,
 } from './cards.ts';
-import { findAssumed, findUndo, restoresBadValue } from './next-steps.ts';
+import { findAssumed, findUndo, findUndoWarnings, restoresBadValue } from './next-steps.ts';
+import { type Screen, withoutUndo } from './screen.ts';
 import { assertParsedNeedsNoBot } from './supported.ts';
 import type { WriteGate } from './write-gate.ts';
 
 export interface Conversation {
   readonly dispatcher: Dispatcher;
   readonly questions: Questions;
+  readonly screen: Screen;
   readonly gate: WriteGate;
   readonly yes: boolean;
   /** Set for a person who gave neither `--yes` nor `--output json`. Only they are led on to another command. */
   readonly isGuided: boolean;
+  /** Set by `--no-rollback`, also for a command that the request leads to. */
+  readonly keepsNewValue: boolean;
   /** Set if the request took the place of a question. */
   readonly assumption?: KeyAssumption | undefined;
-  /** Set if the request is an undo that the person didn't type. */
-  readonly isOffer?: boolean;
+  /** Set if the request is an undo that the person didn't type: the result of the change that broke an app. */
+  readonly offeredAfter?: CommandReply | undefined;
   /** Throws if the plan must not run. Returns its card, with this mode's notes. */
   checkPlan(request: DispatchRequest, steps: readonly PlanStep[], card: Card): Promise<Card>;
   /** Throws unless the Vault is known to be this cluster's. May ask. */
@@ -47,7 +52,8 @@ export interface Conversation {
   beforeChange(request: DispatchRequest): Promise<void>;
 }
 
-type Shown = CommandReply & { readonly card: Card };
+/** `warnings` are the lines that a short offer to undo must keep. */
+type Shown = CommandReply & { readonly card: Card; readonly warnings?: readonly Text[] | undefined };
 
 /** Every request first stops at its plan, while nothing can be written. Throws the errors of the checks. */
 export async function converse(conversation: Conversation, request: DispatchRequest): Promise<CommandReply> {
@@ -63,8 +69,13 @@ export async function converse(conversation: Conversation, request: DispatchRequ
   const plan = answer.facts?.().plan;
   if (plan === undefined)
     return askQuestion(conversation, request, { ...answer, card: withoutUnknownPlan(card) });
-  if (conversation.isOffer && restoresBadValue(answer)) return { card: noUndoOffered };
-  const shown = { ...answer, card: await conversation.checkPlan(request, plan.steps, card) };
+  const { offeredAfter } = conversation;
+  if (offeredAfter && restoresBadValue(answer)) return { card: noUndoOffered };
+  const shown = {
+    ...answer,
+    card: await conversation.checkPlan(request, plan.steps, card),
+    warnings: offeredAfter && findUndoWarnings({ ...answer, card }, offeredAfter),
+  };
   return isDryRun(rawArgs) ? shown : confirmPlan(conversation, request, shown, plan.id);
 }
 
@@ -157,7 +168,7 @@ async function follow(
   action: Action,
 ): Promise<CommandReply> {
   const next = requestOf(conversation, request, action);
-  const answer = await converse({ ...conversation, assumption: undefined, isOffer: false }, next);
+  const answer = await converse({ ...conversation, assumption: undefined, offeredAfter: undefined }, next);
   const { card, outcome } = answer;
   if (card === undefined || next.command === request.command) return answer;
   if (!isReadOnly(next.command) && card.state !== 'success' && outcome === undefined) return answer;
@@ -190,7 +201,7 @@ async function confirmPlan(
   if (yes && !isPreview(answer)) {
     showWithoutChoices(conversation, { ...answer.card, title: 'Running this plan, because of --yes' });
     await conversation.confirmVault();
-    return runPlan(conversation, request, boundTo(request, id));
+    return runPlan(conversation, request, boundTo(request, id), answer.card);
   }
   if (questions.hasPerson) return askAboutPlan(conversation, request, answer, id);
   const advice =
@@ -206,12 +217,10 @@ async function askAboutPlan(
   answer: Shown,
   id: string,
 ): Promise<CommandReply> {
-  const { questions, assumption, isGuided } = conversation;
+  const { assumption, isGuided } = conversation;
   const card = isGuided && !isPreview(answer) ? guidedPlan(request, answer.card, assumption) : answer.card;
   await conversation.confirmVault();
-  const choices = showWithoutChoices(conversation, card);
-  if (assumption?.how === 'enter') questions.show(vendorCard(assumption));
-  const action = await chooseAmong(conversation, request, choices);
+  const action = await (askBriefly(conversation, answer) ?? showAndAsk(conversation, request, card));
   if (action === undefined) return declinedAnswer(request);
   if (action.command.args['plan'] !== id) return follow(conversation, request, action);
   const isAsTyped = action.confirms && !isPreview(answer);
@@ -219,12 +228,40 @@ async function askAboutPlan(
     conversation,
     request,
     isAsTyped ? boundTo(request, id) : requestOf(conversation, request, action),
+    card,
   );
+}
+
+const undoQuestion = 'Put the old value back?';
+
+/** While an app is down, only the warnings come before the question. Returns undefined for any other plan. */
+function askBriefly(
+  { questions, screen, offeredAfter }: Conversation,
+  { card, warnings = [] }: Shown,
+): Promise<Action | undefined> | undefined {
+  const result = offeredAfter?.operationCard;
+  const [only, another] = card.actions ?? [];
+  if (result === undefined || !screen.shortens(result) || another !== undefined) return undefined;
+  const { lines = [] } = screen.withoutCautions({ ...card, lines: warnings });
+  for (const title of lines) questions.show({ state: 'warning', title });
+  const details = [result, { ...card, actions: [], requestId: undefined }];
+  return questions.confirm(undoQuestion, details).then((agrees) => (agrees ? only : undefined));
+}
+
+function showAndAsk(
+  conversation: Conversation,
+  request: DispatchRequest,
+  card: Card,
+): Promise<Action | undefined> {
+  const { questions, assumption } = conversation;
+  const choices = showWithoutChoices(conversation, card);
+  if (assumption?.how === 'enter') questions.show(vendorCard(assumption));
+  return chooseAmong(conversation, request, choices);
 }
 
 /** `--rereads` has already answered the question that the other buttons ask. */
 async function chooseAmong(
-  { questions, assumption, isOffer }: Conversation,
+  { questions, assumption, offeredAfter }: Conversation,
   { rawArgs, command: { name } }: DispatchRequest,
   all: readonly Action[],
 ): Promise<Action | undefined> {
@@ -238,9 +275,7 @@ async function chooseAmong(
   if (assumption?.how === 'enter') return only;
   // Someone might otherwise paste the value at this prompt, which shows it.
   const hint = name === 'secret set' && !('fromFile' in rawArgs) ? ' You enter the value next.' : '';
-  return (await questions.confirm(isOffer ? 'Put the old value back?' : `${only.label}?${hint}`))
-    ? only
-    : undefined;
+  return (await questions.confirm(offeredAfter ? undoQuestion : `${only.label}?${hint}`)) ? only : undefined;
 }
 
 /** A plan ID that the user typed stays, so that another plan doesn't run in its place. */
@@ -253,9 +288,11 @@ async function runPlan(
   conversation: Conversation,
   request: DispatchRequest,
   confirmed: DispatchRequest,
+  shownPlan: Card,
 ): Promise<CommandReply> {
-  const { gate, yes } = conversation;
+  const { gate, yes, screen, keepsNewValue } = conversation;
   await conversation.beforeChange(request);
+  screen.start(shownPlan, { isEntered: request.command.name === 'secret set', keepsNewValue });
   const answer = await gate.whileOpen(() => send(conversation, confirmed));
   await offerUndo(conversation, request, answer);
   adviseRevocation(conversation, answer);
@@ -289,13 +326,28 @@ async function offerUndo(
   request: DispatchRequest,
   failed: CommandReply,
 ): Promise<void> {
-  const command = conversation.isGuided && findUndo(request, failed);
-  if (!command) return;
+  const { questions, screen, isGuided, keepsNewValue } = conversation;
+  const { operationCard: result } = failed;
+  if (!isGuided || keepsNewValue || result === undefined) return;
+  const wasShortened = screen.shortens(result);
+  const { card, operationCard } = await runOffer(conversation, request, failed);
+  // Without an undo, the person has to repair the app, and needs the rest of the result.
+  if (wasShortened && operationCard === undefined)
+    questions.show(restOfResult(card === noUndoOffered ? withoutUndo(result) : result));
+  if (card !== undefined) questions.show(card);
+}
+
+async function runOffer(
+  conversation: Conversation,
+  request: DispatchRequest,
+  failed: CommandReply,
+): Promise<CommandReply> {
+  const command = findUndo(request, failed);
+  if (command === undefined) return {};
   const undo = requestOf(conversation, request, { command });
-  const offer = { ...conversation, assumption: undefined, isOffer: true };
-  const { card } = await converse(offer, undo).catch((error: unknown) => {
+  const offer = { ...conversation, assumption: undefined, offeredAfter: failed };
+  return converse(offer, undo).catch((error: unknown) => {
     if (!isKnownError(error)) throw error;
     return error.code === 'stopping' ? declinedAnswer(undo) : refusedAnswer(undo, error);
   });
-  if (card !== undefined) conversation.questions.show(card);
 }

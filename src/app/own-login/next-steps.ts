@@ -1,13 +1,18 @@
 /** Finds the command that a person at a terminal would otherwise have to type next. */
 
 import { z } from 'zod';
-import { RestoreEffects } from '../../changes/operations/restore/effects.ts';
+import { describeRestore } from '../../changes/operations/restore/cards.ts';
+import { describeKeyChanges, RestoreEffects } from '../../changes/operations/restore/effects.ts';
+import { RestoreState } from '../../changes/operations/restore/state.ts';
 import { type BotCommand, botCommand } from '../../core/cards/bot-command.ts';
-import type { CommandReply, KeyAssumption } from '../../core/cards/card.ts';
+import type { Card, CommandReply, KeyAssumption, Text } from '../../core/cards/card.ts';
+import { KeyName } from '../../core/names/names.ts';
+import type { RawArguments } from '../../interfaces/dispatcher/arguments/raw.ts';
 import type { DispatchRequest } from '../../interfaces/dispatcher/dispatcher-interface.ts';
 import { typedCommand } from '../../interfaces/dispatcher/help.ts';
 import { vendorAssumption } from '../../keys/answer/assumption.ts';
 import { RefusalError } from '../../keys/refusals/refusal-error.ts';
+import { isBrokenByValue, withoutLines } from './screen.ts';
 
 /** Any other flag of `rotate` asks for something that `set` wouldn't do. */
 const flagsOfSet = ['target', 'properties', 'path', 'restart', 'rereads', 'reason', 'regenerate'];
@@ -23,8 +28,13 @@ export function findAssumed(
     return { assumption, command: typedCommand(command, { ...rawArgs, location: 'vault-only' }) };
   const { keys } = assumption;
   if ([rawArgs['properties'] ?? []].flat().length > keys.length) return undefined;
-  if (!Object.keys(rawArgs).every((name) => flagsOfSet.includes(name))) return undefined;
-  return { assumption, command: botCommand('secret set', { ...rawArgs, properties: keys }) };
+  const args = argumentsOfSet(rawArgs);
+  return args && { assumption, command: botCommand('secret set', { ...args, properties: keys }) };
+}
+
+/** The conversation itself remembers `--no-rollback`. */
+function argumentsOfSet({ rollback, ...args }: RawArguments): RawArguments | undefined {
+  return rollback !== true && Object.keys(args).every((name) => flagsOfSet.includes(name)) ? args : undefined;
 }
 
 function assumptionIn({ assumption, refusal: error }: CommandReply): KeyAssumption | undefined {
@@ -32,15 +42,16 @@ function assumptionIn({ assumption, refusal: error }: CommandReply): KeyAssumpti
   return vendorAssumption(error.refusal.key, error.refusal.origin);
 }
 
-/** Returns the undo of exactly this write, if an entered value broke an app. Its card then has Undo as the first button. */
+/** Returns the undo of exactly this write, if an entered value broke an app. */
 export function findUndo(
   { command }: DispatchRequest,
   { operationCard, facts }: CommandReply,
 ): BotCommand | undefined {
-  if (command.name !== 'secret set' || operationCard?.state !== 'failure') return undefined;
+  if (command.name !== 'secret set' || operationCard === undefined || !isBrokenByValue(operationCard))
+    return undefined;
   const [first] = operationCard.actions ?? [];
   const [written] = facts?.().paths ?? [];
-  if (first?.command.name !== 'secret undo' || written === undefined) return undefined;
+  if (first === undefined || written === undefined) return undefined;
   return botCommand('secret undo', {
     ...first.command.args,
     version: written.previousVersion,
@@ -52,4 +63,16 @@ export function findUndo(
 export function restoresBadValue({ planned }: CommandReply): boolean {
   const { effects } = z.object({ effects: RestoreEffects }).parse(planned?.state);
   return (effects.isLeaked ?? effects.dead) !== undefined;
+}
+
+/** The lines of an undo's preview, except those that only say that the failed write is reverted. */
+export function findUndoWarnings(
+  { card, planned }: CommandReply & { readonly card: Card },
+  { facts }: CommandReply,
+): readonly Text[] {
+  const [written] = facts?.().paths ?? [];
+  const reverted = z.array(KeyName).catch([]).parse(written?.keys);
+  const expected = describeKeyChanges({ reverted, removed: [], paused: [] }, '', false);
+  const { data: state } = RestoreState.safeParse(planned?.state);
+  return withoutLines(card, [...expected, ...(state ? [describeRestore(state, {})] : [])]).lines ?? [];
 }

@@ -17,6 +17,7 @@ import { type Conversation, converse } from './conversation.ts';
 import { type RunWrite, surfaceThatCopies } from './copy.ts';
 import { assertNoBot } from './installed-bot.ts';
 import { confirmVault } from './same-vault.ts';
+import { Screen } from './screen.ts';
 import { explainKvV1 } from './supported.ts';
 import { promptOnce, readOnce } from './values.ts';
 import { WriteGate } from './write-gate.ts';
@@ -61,19 +62,22 @@ export async function openOwnLoginMode(options: OwnLoginOptions): Promise<CliMod
     fromFiles,
     () => isGuided && running?.command.name === 'secret rotate',
   );
-  const conversationWith = (runner: TerminalRunner): Conversation => ({
+  const screen = new Screen(questions, isGuided);
+  const conversationWith = (runner: TerminalRunner, keepsNewValue: boolean): Conversation => ({
     dispatcher: runner.dispatcher,
     questions,
+    screen,
     gate,
     yes,
     isGuided,
+    keepsNewValue,
     async checkPlan(request, steps, card) {
       const wayBack = await checkPlan({ ...runner, surveyor, call }, steps);
       const { expires } = runner.home.vault.session();
       const tokenExpires = Date.parse(expires ?? '') - clock.now() < usualDurationMs ? expires : undefined;
       return withMoreLines(
         withAccess(card, assumed(), isGuided && !isDryRun(request.rawArgs)),
-        describeOwnPlan(request, { steps, wayBack, tokenExpires, isGuided }),
+        describeOwnPlan(request, { steps, wayBack, tokenExpires, isGuided, keepsNewValue }),
       );
     },
     confirmVault: () =>
@@ -89,7 +93,8 @@ export async function openOwnLoginMode(options: OwnLoginOptions): Promise<CliMod
     running = request;
     try {
       await assertNoBot(search, request, call);
-      const answer = await converse(conversationWith(runner), request);
+      const keepsNewValue = options.keepsNewValue === true || request.rawArgs['rollback'] === false;
+      const answer = await converse(conversationWith(runner, keepsNewValue), request);
       const { card, refusal } = answer;
       // The wrong context or address is a likely cause.
       return card && refusal ? { ...answer, card: withMoreLines(card, describeAccess(assumed())) } : answer;
@@ -113,7 +118,7 @@ export async function openOwnLoginMode(options: OwnLoginOptions): Promise<CliMod
     },
     adaptSurface: (surface) =>
       questions.hasPerson && options.output === 'text'
-        ? surfaceThatCopies(surface, options.runWrite, questions)
+        ? surfaceThatCopies(screen.adapt(surface), options.runWrite, questions)
         : surface,
     adapt: (runner) => ({
       ...runner.dispatcher,

@@ -32,9 +32,11 @@ export function suggestionFormatter(
 /** `--yes` isn't among them, because it was meant for another plan. */
 function flagsFor(
   words: readonly string[],
-  { storeAddress, files = new Map() }: OwnLoginFlags,
+  { storeAddress, files = new Map(), keepsNewValue }: OwnLoginFlags,
 ): readonly string[] {
+  const replaces = ['set', 'rotate'].some((name) => name === words[1]);
   return [
+    ...(keepsNewValue && replaces && !words.includes('--no-rollback') ? ['--no-rollback'] : []),
     ...(words.includes('--own-login') ? [] : ['--own-login']),
     ...(storeAddress ? ['--store-address', storeAddress] : []),
     ...(words[1] === 'new' ? [...files].flatMap(([key, file]) => ['--from-file', `${key}=${file}`]) : []),

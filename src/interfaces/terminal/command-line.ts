@@ -16,6 +16,8 @@ export interface OwnLoginFlags {
   readonly storeAddress: string | undefined;
   /** The files that have the first values of `secret new`, by key. */
   readonly files?: ReadonlyMap<string, string>;
+  /** Set by `--no-rollback`: nothing may restore or offer the old value, which may have leaked. */
+  readonly keepsNewValue?: boolean;
 }
 
 export interface CliOptions {

@@ -99,6 +99,11 @@ const ownLoginFlagSpecs: readonly FlagSpec[] = [
   },
 ];
 
+const keepNewValueFlag: FlagSpec = {
+  name: 'no-rollback',
+  description: 'With --own-login and no configuration file, don’t offer the old value if the app fails',
+};
+
 const firstValueFileFlag: FlagSpec = {
   name: 'from-file',
   value: 'KEY=FILE',
@@ -187,6 +192,7 @@ export function specOf(command: Command, formatExample: (line: string) => string
         fields.every(({ flag }) => flag !== each.name),
       ),
       ...(name === 'secret new' ? [firstValueFileFlag] : []),
+      ...(name === 'secret set' ? [keepNewValueFlag] : []),
       ...(worksReadOnly(name, true) || worksWithOwnLogin(name) ? clusterFlagSpecs : []),
       ...outputFlags,
       { name: 'verbose', description: 'Also show the details of each message in a terminal' },

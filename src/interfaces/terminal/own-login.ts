@@ -19,13 +19,16 @@ export function readOwnLoginFlags(
   const isDefault =
     /^(?:1|true)$/.test(env['CHATELAINE_OWN_LOGIN'] ?? '') && !typed.includes('--no-own-login');
   if (!(isDefault || typed.includes('--own-login')) || !hasNoConfiguration(options)) return { words };
-  const rest = typed.filter((word) => word !== '--own-login' && word !== '--yes');
+  // `rotate` has a `--no-rollback` of its own.
+  const taken = ['--own-login', '--yes', ...(words[1] === 'set' ? ['--no-rollback'] : [])];
+  const rest = typed.filter((word) => !taken.includes(word));
+  const keepsNewValue = typed.includes('--no-rollback') || words[1] === 'leaked';
   const address = parseFlags(rest, ['--store-address']);
   const { files, words: left } = readFileFlags(address.words);
   const storeAddress = address.flagWithoutValue === undefined ? address.flags.get('--store-address') : '';
   return {
     words: [...left, ...words.slice(end)],
-    ownLogin: { yes: typed.includes('--yes'), storeAddress, files },
+    ownLogin: { yes: typed.includes('--yes'), storeAddress, files, keepsNewValue },
   };
 }
 

@@ -9,8 +9,11 @@ import { renderCard, sanitise, type TerminalStyle } from './render-card.ts';
 export interface Questions {
   /** False in a script. Only `show` may be called then. */
   readonly hasPerson: boolean;
+  /** Set in a terminal without `--verbose`. */
+  readonly isBrief: boolean;
   show(card: Card): void;
-  confirm(question: string): Promise<boolean>;
+  /** `details` are only shown if the person asks for them. */
+  confirm(question: string, details?: readonly Card[]): Promise<boolean>;
   /** Returns undefined if the person chooses none. */
   choose<Choice extends { readonly label: string }>(choices: readonly Choice[]): Promise<Choice | undefined>;
   /** Doesn't show what is typed. Returns undefined if that has several lines. */
@@ -45,14 +48,20 @@ export function openQuestions(options: QuestionOptions): Questions {
   }
   const askShown = async (...lines: readonly string[]): Promise<string> =>
     (await ask(lines, (reader) => reader.next('shown'))).trim();
+  const show = (card: Card): void => write(renderCard(card, style));
   return {
     hasPerson,
-    show: (card) => write(renderCard(card, style)),
-    async confirm(question) {
+    isBrief: style.isBrief === true,
+    show,
+    async confirm(question, details = []) {
       // Threat: a pasted command brings its own answer on the next line, which is already in the terminal's buffer.
       const early = new LineReader({ ...options, write: () => undefined }, options.interrupted);
       await clock.sleep(earlyInputMs).finally(() => early.close());
-      return /^y(?:es)?$/i.test(await askShown(`${question} [y/N]`));
+      for (;;) {
+        const typed = await askShown(`${question} [y/N${details.length > 0 ? ', or ? for details' : ''}]`);
+        if (typed !== '?' || details.length === 0) return /^y(?:es)?$/i.test(typed);
+        for (const card of details) show(card);
+      }
     },
     async choose(choices) {
       const list = choices.map(({ label }, index) => `  ${index + 1}. ${label}`);

@@ -9,11 +9,13 @@ import { commands } from '../../../commands/index.ts';
 import type { Received } from '../../../playground/http-stand-in.ts';
 import { startWorld } from '../../../playground/world.ts';
 import { stoppedEarly } from '../../../src/app/own-login/cards.ts';
+import { findUndoWarnings } from '../../../src/app/own-login/next-steps.ts';
 import { openOwnLoginMode } from '../../../src/app/own-login/own-login.ts';
 import { suggestionFormatter } from '../../../src/app/own-login/suggestions.ts';
 import { readValueFile } from '../../../src/app/value-file.ts';
 import { runWrite } from '../../../src/app/write/write.ts';
 import { startTerminal } from '../../../src/app.ts';
+import { describeKeyChanges } from '../../../src/changes/operations/restore/effects.ts';
 import { systemClock } from '../../../src/core/clock.ts';
 import { createLog } from '../../../src/core/log.ts';
 import { runCli } from '../../../src/interfaces/terminal/cli.ts';
@@ -36,6 +38,7 @@ interface Run {
   readonly stdin?: string;
   readonly files?: ReadonlyMap<string, string>;
   readonly stop?: AbortController;
+  readonly keepsNewValue?: boolean;
 }
 
 async function open() {
@@ -85,6 +88,7 @@ async function open() {
       yes,
       output: options.output ?? 'text',
       files: options.files,
+      keepsNewValue: options.keepsNewValue,
       storeAddress: 'storeAddress' in options ? options.storeAddress : server,
       questions: openQuestions({
         ...common,
@@ -462,10 +466,27 @@ test.each([
     'agrees',
     { types: ['y', 'wrong', 'y'] },
     {},
-    /offers to put v7 back.*enter the value next.*Put the old value back\?.*✓ Undid/s,
+    /offers to put v7 back.*enter the value next.*\n✗ [^\n]*crashes[^\n]*\n[^\n]*exit[^\n]*\n\nPut the old value back\?.*✓ Undid/s,
+  ],
+  [
+    'asks for details',
+    { types: ['y', 'wrong', '?', ''] },
+    {},
+    /back\? .*previous version is v7.*a copy of v7.*back\? .*secret undo.*was not undone/s,
   ],
   ['presses Ctrl-C', { types: ['y', 'wrong'] }, {}, /Put the old value back\?.*was not undone\n$/s],
-  ['has a leak', { types: ['y', 'wrong', 'y'] }, { 'chatelaine-leaked': 'v7' }, /set a working one instead/],
+  [
+    'has a leak',
+    { types: ['y', 'wrong', 'y'] },
+    { 'chatelaine-leaked': 'v7' },
+    /^(?!.*secret undo).*set a working one instead/s,
+  ],
+  [
+    'gave --no-rollback',
+    { types: ['y', 'wrong', 'y'], keepsNewValue: true },
+    {},
+    /^(?!.*(?:secret undo|value back\?)).*new value stays.*crashes.*don’t go back/s,
+  ],
   ['gave --yes', { yes: true, types: ['wrong', 'y'] }, {}, /stays until you undo/],
 ])('an entered value crashes the app, and the person %s', async (who, options, custom, message) => {
   const { run, value, kubernetes, annotate } = await open();
@@ -475,6 +496,37 @@ test.each([
   const { code, text } = await run(`secret set ${app} api-key`, options);
   expect(text).toMatch(message);
   expect([code, value()]).toEqual([3, who === 'agrees' ? old : 'wrong']);
+});
+
+test('rotate --no-rollback doesn’t offer the old value, even after it has asked for a vendor’s', async () => {
+  const { run, kubernetes } = await open();
+  for (const [target, key, typed] of [
+    [app, 'api-key', 'y'],
+    ['media/plex', 'claim-token', 'from-the-vendor'],
+  ]) {
+    kubernetes.setBehavior(target, { crashes: 'on new value' });
+    const line = `secret rotate ${target} ${key} --no-rollback`;
+    const { code, text, reads } = await run(line, { types: [typed, 'y'] });
+    expect.soft(text).not.toMatch(/secret undo|value back\?/);
+    expect.soft([code, reads], text).toEqual([3, []]);
+  }
+});
+
+test('a short offer to undo keeps the warning that other keys would change', () => {
+  const failed = { facts: () => ({ paths: [{ keys: ['token'] }] }) };
+  const warningsWith = (line: string) =>
+    findUndoWarnings({ card: { state: 'info', title: 'Undo?', lines: [line] } }, failed);
+  const effects = { reverted: ['token'], removed: [], paused: [] };
+  const [own] = describeKeyChanges(effects, 'v7', false);
+  const [others] = describeKeyChanges({ ...effects, mayRevertOthers: true }, 'v7', false);
+  expect([warningsWith(own), warningsWith(others)]).toEqual([[], [others]]);
+});
+
+test('a caution in the plan isn’t repeated', async () => {
+  const { run } = await open();
+  const { text } = await run('secret rotate media/sonarr SONARR_API_KEY', { types: ['y'] });
+  expect(text).toMatch(/✓ Rotated.*Now update.*kv get -field=SONARR_API_KEY kv\/sonarr/s);
+  expect(text.match(/Clients that keep/g)).toHaveLength(1);
 });
 
 test('an undo only warns about the keys that it reverts, or says that it can’t tell', async () => {

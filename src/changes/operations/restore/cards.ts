@@ -23,15 +23,12 @@ export function restorePreviewCard(
   command: BotCommand,
   status: Pick<OperationStatus, 'maySee'>,
 ): Card {
-  const { target, mount, path, before, restores, warnings } = state;
-  const { consumers } = visibleState(state, visibilityFor(state, status));
-  const restarted = consumers.filter(({ by }) => by !== 'nobody').map(formatWorkload);
-  const restart = restarted.length === 0 ? '' : `, and restart ${nameOrCount(restarted, 'workload')}`;
+  const { target, restores, warnings } = state;
   return {
     state: 'info',
     title: `Undo the changes to ${target} since v${restores}?`,
     lines: [
-      `Nothing has been undone yet. If you confirm, a copy of v${restores} will replace v${before} of ${mount}/${path}. Chatelaine will then sync it${restart}.`,
+      describeRestore(state, status),
       ...effectLines(state, { phase: 'working' }),
       ...openCredentials(state, 'issue').map(
         ({ issuer }) =>
@@ -43,6 +40,14 @@ export function restorePreviewCard(
     ],
     actions: [{ label: `Undo changes since v${restores}`, command, confirms: true }],
   };
+}
+
+export function describeRestore(state: RestoreState, status: Pick<OperationStatus, 'maySee'>): string {
+  const { mount, path, before, restores } = state;
+  const { consumers } = visibleState(state, visibilityFor(state, status));
+  const restarted = consumers.filter(({ by }) => by !== 'nobody').map(formatWorkload);
+  const restart = restarted.length === 0 ? '' : `, and restart ${nameOrCount(restarted, 'workload')}`;
+  return `Nothing has been undone yet. If you confirm, a copy of v${restores} will replace v${before} of ${mount}/${path}. Chatelaine will then sync it${restart}.`;
 }
 
 export function restoreCard(state: RestoreState, status: OperationStatus): Card {

@@ -271,7 +271,7 @@ test.each([
   ['SESSION_SECRET', false],
 ])('a rotation of %s mentions clients: %s', async (key, isSaid) => {
   const { harness } = open(key, stored(key, 'vault-only'), ['sonarr:4']);
-  expect(wordsOf(await harness.ask(`secret rotate ${app} ${key}`)).includes('Clients that keep')).toBe(
+  expect(wordsOf(await harness.ask(`secret rotate ${app} ${key}`)).includes('Now update any app')).toBe(
     isSaid,
   );
 });

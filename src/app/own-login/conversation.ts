@@ -331,8 +331,8 @@ async function offerUndo(
   if (!isGuided || keepsNewValue || result === undefined) return;
   const wasShortened = screen.shortens(result);
   const { card, operationCard } = await runOffer(conversation, request, failed);
-  // Without an undo, the person has to repair the app, and needs the rest of the result.
-  if (wasShortened && operationCard === undefined)
+  // Unless the undo worked, the person has to repair the app, and needs the rest of the result.
+  if (wasShortened && operationCard?.state !== 'success')
     questions.show(restOfResult(card === noUndoOffered ? withoutUndo(result) : result));
   if (card !== undefined) questions.show(card);
 }

@@ -27,5 +27,6 @@ export async function offerOwnLogin(
   const wouldHelp = !worksReadOnly(name, isDryRun) && isForOwnLogin(name, rawArgs);
   if (!wouldHelp || rawArgs['ownLogin'] === false || findInstallation(folder) !== undefined) return options;
   if (!(await questions.confirm(ownLoginQuestion))) throw needsInstallation(name, undefined, false);
-  return { ...options, ownLogin: { yes: false, storeAddress: undefined } };
+  const keepsNewValue = rawArgs['rollback'] === false;
+  return { ...options, ownLogin: { yes: false, storeAddress: undefined, keepsNewValue } };
 }

@@ -83,7 +83,7 @@ export async function openOwnLoginMode(options: OwnLoginOptions): Promise<CliMod
     confirmVault: () =>
       (vaultConfirmation ??= confirmVault(
         assumed(),
-        { ...options, surveyor, vault: runner.home.vault },
+        { ...options, isGuided, surveyor, vault: runner.home.vault },
         call,
       )),
     // A prompt can stay open for hours.

@@ -14,6 +14,8 @@ import { sameVaultQuestion, vaultNotConfirmed } from './cards.ts';
 interface VaultCheck {
   readonly env: NodeJS.ProcessEnv;
   readonly questions: Questions;
+  /** False with `--yes` or `--output json`, because a script may run in a terminal too. */
+  readonly isGuided: boolean;
   readonly storeAddress: string | undefined;
   readonly surveyor: Pick<Surveyor, 'uidOf'>;
   readonly vault: Pick<Vault, 'clusterId'>;
@@ -25,10 +27,10 @@ interface VaultCheck {
  */
 export async function confirmVault(assumed: Assumptions, check: VaultCheck, call: Call): Promise<void> {
   const { address = '', store } = assumed;
-  const { env, questions, storeAddress } = check;
+  const { env, questions, isGuided, storeAddress } = check;
   if (isSameVault(storeAddress ?? address, store.server)) return;
   if (storeAddress !== undefined || !questions.hasPerson) throw vaultNotConfirmed(assumed);
-  const answer = await locateAnswer(env, await identify(assumed, check, call));
+  const answer = isGuided ? await locateAnswer(env, await identify(assumed, check, call)) : undefined;
   if (answer?.isSaved) return;
   if (!(await questions.confirm(sameVaultQuestion(assumed)))) throw vaultNotConfirmed(assumed);
   if (answer !== undefined) await save(answer, questions);

@@ -22,6 +22,7 @@ const usual = {
   server: 'http://vault.security.svc:8200',
   vaultNamespace: '',
   hasPerson: true,
+  isGuided: true,
   storeAddress: undefined,
   answer: true,
 };
@@ -42,6 +43,7 @@ async function confirm(env: object, changes: object = {}): Promise<boolean> {
     },
     {
       env,
+      isGuided: rest.isGuided,
       storeAddress: rest.storeAddress,
       questions: { hasPerson: rest.hasPerson, confirm: ask, show: () => undefined },
       surveyor: { uidOf: async ({ kind }) => (kind === 'Namespace' ? cluster : store) },
@@ -84,6 +86,12 @@ test.each([{ hasPerson: false }, { storeAddress: 'https://other.example.org' }])
   },
 );
 
+test('a script that runs in a terminal is asked despite a saved answer', async () => {
+  const env = { HOME: await temporaryFolder() };
+  await confirm(env);
+  expect(await confirm(env, { isGuided: false })).toBe(true);
+});
+
 test('a no isn’t saved', async () => {
   const env = { HOME: await temporaryFolder() };
   await expect(confirm(env, { answer: false })).rejects.toThrow('nothing shows that');
@@ -125,7 +133,11 @@ async function offer(line: string, { hasPerson = true, answer = true, hasBot = f
 const rotate = 'secret rotate media/jellyfin';
 
 test('a person who accepts their own login still has to confirm the plan', async () => {
-  expect(await offer(rotate)).toEqual({ yes: false });
+  expect(await offer(rotate)).toEqual({ yes: false, keepsNewValue: false });
+});
+
+test('accepting the offer keeps --no-rollback for the commands that are suggested next', async () => {
+  expect(await offer(`${rotate} --no-rollback`)).toMatchObject({ keepsNewValue: true });
 });
 
 test('a person who declines their own login is told how to get the bot', async () => {

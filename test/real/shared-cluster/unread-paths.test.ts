@@ -144,7 +144,9 @@ describe('what a deleted or moved app leaves in Vault', () => {
       'STRIPE_API_KEY',
     );
     // The bot would correct a later machine clock at the API server's next response.
-    const later = vi.spyOn(ServerClock.prototype, 'now').mockImplementation(() => Date.now() + 15 * dayMs);
+    // Vault's clock can't move, so the comparison with it gets the true time. Otherwise every version would seem new.
+    const now = () => Date.now() + (new Error().stack.includes('sendAndReadClock') ? 0 : 15 * dayMs);
+    const later = vi.spyOn(ServerClock.prototype, 'now').mockImplementation(now);
     const reminder = await message('for over a week').finally(() => later.mockRestore());
     const list = async () =>
       (await pressAndSee(world, reminder, 'List unread paths', { about: 'SESSION_SECRET' })).text;

@@ -1,6 +1,6 @@
 /** Tells someone without the bot how to replace a leaked value, because `secret leaked` can't do it for them. */
 
-import { type Card } from '../../core/cards/card.ts';
+import type { Card } from '../../core/cards/card.ts';
 import { commandExample } from '../../core/cards/message.ts';
 import { isPasswordLike, isValueInsteadOfName } from '../../core/value-shapes.ts';
 import type { RawArguments } from '../../interfaces/dispatcher/arguments/raw.ts';

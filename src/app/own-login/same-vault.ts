@@ -27,24 +27,25 @@ interface VaultCheck {
  */
 export async function confirmVault(assumed: Assumptions, check: VaultCheck, call: Call): Promise<void> {
   const { address = '', store } = assumed;
-  const { env, questions, isGuided, storeAddress } = check;
+  const { env, questions, storeAddress } = check;
   if (isSameVault(storeAddress ?? address, store.server)) return;
   if (storeAddress !== undefined || !questions.hasPerson) throw vaultNotConfirmed(assumed);
-  const answer = isGuided ? await locateAnswer(env, await identify(assumed, check, call)) : undefined;
+  const answer = await locateAnswer(env, await identify(assumed, check, call));
   if (answer?.isSaved) return;
   if (!(await questions.confirm(sameVaultQuestion(assumed)))) throw vaultNotConfirmed(assumed);
   if (answer !== undefined) await save(answer, questions);
 }
 
 /**
- * Returns a hash of everything that the answer is about, or undefined if a part can't be read. The addresses alone
- * aren't enough, because one port-forward's address leads to another Vault each day.
+ * Returns a hash of everything that the answer is about, or undefined for a script or if a part can't be read. The
+ * addresses alone aren't enough, because one port-forward's address leads to another Vault each day.
  */
 async function identify(
   { address, store }: Assumptions,
-  { surveyor, vault }: VaultCheck,
+  { isGuided, surveyor, vault }: VaultCheck,
   call: Call,
 ): Promise<string | undefined> {
+  if (!isGuided) return undefined;
   const { kind, namespace, name, server, vaultNamespace } = store;
   const ids = await Promise.all([
     surveyor.uidOf({ kind: 'Namespace', name: 'kube-system' }, call),

@@ -4,8 +4,7 @@
  */
 
 import { z } from 'zod';
-import type { Card, Inline, Text } from './cards/card.ts';
-import { shell } from './cards/shell-command.ts';
+import type { Card } from './cards/card.ts';
 import { listInProse, plural } from './text.ts';
 
 /** Stands for a word that was left out of a reason. */
@@ -183,20 +182,10 @@ const wording = {
 
 export type NoteCode = keyof typeof wording;
 
-/** Each name is `KEY at MOUNT/PATH`. `-field` can't select a nested key, and a shell must not interpret a name. */
-function describeReading(keys: Names): readonly Inline[] {
-  const [, key, path] = /^(\w[\w-]*) at (\w[\w./-]*)$/.exec(keys.join()) ?? [];
-  return key === undefined || path === undefined
-    ? [`Copy it from Vault with your own login: ${listInProse(keys)}.`]
-    : ['To read it, run ', shell`bao kv get -field=${key} ${path}`];
-}
-
 /** Replaces a warning that is out of date once the change has succeeded. */
-const afterSuccess: Readonly<Record<string, (names: Names) => Text>> = {
-  'stored-by-clients': (keys) => [
-    'Now update any app that stores this API key in its own settings. ',
-    ...describeReading(keys),
-  ],
+const afterSuccess: Readonly<Record<string, (names: Names) => string>> = {
+  'stored-by-clients': (keys) =>
+    `Now update any app that stores this API key in its own settings. Copy it from Vault with your own login: ${listInProse(keys)}.`,
   'restarts-last-copies': (workloads) =>
     `If ${listInProse(workloads)} had the only copy of a value that Vault has lost, that copy is now gone.`,
 };

@@ -1,5 +1,6 @@
 /** Adapts an operation's messages to what the person at the terminal has read, and is about to be asked. */
 
+import { commandFromLine } from '../../core/cards/bot-command.ts';
 import { type Card, plainText, type Text } from '../../core/cards/card.ts';
 import type { OperationSurface } from '../../core/ports/surface.ts';
 import type { Questions } from '../../interfaces/terminal/questions.ts';
@@ -75,5 +76,6 @@ export function withoutUndo(card: Card): Card {
 function suggestsUndo(line: Text): boolean {
   return [line]
     .flat()
-    .some((part) => typeof part === 'object' && 'command' in part && part.command.startsWith('/secret undo'));
+    .flatMap((part) => (typeof part === 'object' && 'command' in part ? part.command.slice(1) : []))
+    .some((typed) => commandFromLine(typed).name === 'secret undo');
 }

@@ -525,7 +525,7 @@ test('a short offer to undo keeps the warning that other keys would change', () 
 test('a caution in the plan isn’t repeated', async () => {
   const { run } = await open();
   const { text } = await run('secret rotate media/sonarr SONARR_API_KEY', { types: ['y'] });
-  expect(text).toMatch(/✓ Rotated.*Now update.*kv get -field=SONARR_API_KEY kv\/sonarr/s);
+  expect(text).toMatch(/✓ Rotated.*Now update.*SONARR_API_KEY at kv\/sonarr/s);
   expect(text.match(/Clients that keep/g)).toHaveLength(1);
 });
 

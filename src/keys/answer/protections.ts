@@ -17,7 +17,7 @@ interface Finding {
   readonly how: How;
   readonly reason: KeyReason;
   readonly refusal?: Refusal;
-  /** What a command warns of, if the protection doesn't stop it. Slack asks first. */
+  /** The warning for a command that the protection allows. Slack asks for confirmation. */
   readonly caution?: Omit<KeyCaution, 'key'>;
 }
 

@@ -48,7 +48,7 @@ export interface Feature {
   /** One for each kind of record that it stores. */
   readonly records?: readonly RecordCheck[];
   readonly commandParts?: Partial<CommandParts>;
-  /** The commands that exist only in a terminal, by name. Each loads its code on demand, and returns the exit code. */
+  /** The commands that exist only in a terminal, by name. Each returns the exit code. */
   readonly terminalCommands?: Readonly<Record<string, (session: TerminalSession) => Promise<number>>>;
   /** Returns the bot's namespace if the directory is in a repository that installs it. */
   readonly findInstallation?: (folder: string) => Namespace | undefined;

@@ -2,9 +2,10 @@
 
 import type { Feature } from '../feature.ts';
 import { access } from './access.ts';
+import { useLease } from './cli.ts';
 
 export const accessFeature: Feature = {
   name: 'access',
   operations: () => [access],
-  terminalCommands: { lease: async (session) => (await import('./cli.ts')).useLease(session) },
+  terminalCommands: { lease: useLease },
 };

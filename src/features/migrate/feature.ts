@@ -2,6 +2,7 @@
 
 import type { Feature } from '../feature.ts';
 import { pullRequestsFeature } from '../pull-requests/feature.ts';
+import { migrateRecords } from './cli.ts';
 import { createOldRecordDoctorCheck } from './doctor.ts';
 
 export const migrateFeature: Feature = {
@@ -9,5 +10,5 @@ export const migrateFeature: Feature = {
   uses: [pullRequestsFeature],
   doctorChecks: ({ records, ownCluster }) =>
     records && ownCluster ? [createOldRecordDoctorCheck(records, ownCluster.permissions)] : [],
-  terminalCommands: { migrate: async (session) => (await import('./cli.ts')).migrateRecords(session) },
+  terminalCommands: { migrate: migrateRecords },
 };

@@ -52,6 +52,11 @@ afterAll(async () => {
 const isWorkerChunk = (name: string): boolean => /^worker-\w{8}\.js$/.test(name);
 
 describe('the bundle', () => {
+  // One `import()` of the bot's own code makes esbuild wrap all that it reaches, which costs over 20 MB of memory.
+  test('wraps no module for lazy loading', () => {
+    expect(readFileSync(join(alone, 'main.js'), 'utf8').includes('__esm(')).toBe(false);
+  });
+
   test('has no playground, and runs without node_modules', async () => {
     expect(
       readdirSync(alone)

@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import type { Call } from '../../core/async/call.ts';
-import { isRecoverable } from '../../core/async/interruption.ts';
+import { isKnownError } from '../../core/errors.ts';
 import type { WorkloadName } from '../../core/ports/workloads.ts';
 import type { KubernetesApi } from '../clients/kubernetes/api.ts';
 import { listOf, StringMap } from '../clients/kubernetes/fields.ts';
@@ -42,7 +42,8 @@ export async function budgetsOf(
     const labels = new Map(Object.entries(WithLabels.parse(workload).spec.template.metadata.labels));
     return budgets.filter(({ spec }) => selects(spec.selector, labels)).map(({ metadata }) => metadata.name);
   } catch (error) {
-    if (!(error instanceof z.ZodError) && !isRecoverable(error, call)) throw error;
+    if (!(error instanceof z.ZodError) && !isKnownError(error, 'kubernetes-denied', 'kubernetes-missing'))
+      throw error;
     return [];
   }
 }

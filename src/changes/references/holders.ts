@@ -13,7 +13,7 @@ import { findMissingReferences, type MissingReference, type ReferencePorts } fro
 
 type Ports = ReferencePorts & {
   readonly secretSync: Pick<SecretSync, 'readersOf'>;
-  readonly vault: Pick<Vault, 'versionKeys'>;
+  readonly vault: Pick<Vault, 'versionKeys' | 'mount'>;
   readonly call: Call;
 };
 
@@ -29,15 +29,23 @@ export function missingKeyReason({
   return { code: 'key-not-delivered', secret: reader.targetSecret, target, keys: keys.slice(0, 10), cause };
 }
 
+interface Unreached {
+  readonly missing: readonly MissingReference[];
+  /** Set if more may be missing, because Vault didn't list the path's keys. */
+  readonly problem?: string;
+}
+
 /** The workloads that name a written key, but don't get it. It only asks Vault if the path's other keys could supply one. */
-export async function findUnreached(ports: Ports, write: VaultWrite): Promise<readonly MissingReference[]> {
-  const found = unreachedWith(ports, { ...write, tree: write.tree ?? new Map() });
-  if (write.tree !== undefined || found.length === 0) return found;
-  const tree = await existingKeys(ports.vault, write.path, ports.call).catch((error: unknown) => {
+export async function findUnreached(ports: Ports, write: VaultWrite): Promise<Unreached> {
+  const missing = unreachedWith(ports, { ...write, tree: write.tree ?? new Map() });
+  if (write.tree !== undefined || missing.length === 0) return { missing };
+  try {
+    const tree = await existingKeys(ports.vault, write.path, ports.call);
+    return { missing: unreachedWith(ports, { ...write, tree }) };
+  } catch (error) {
     if (!isRecoverable(error, ports.call)) throw error;
-    return undefined;
-  });
-  return unreachedWith(ports, { ...write, tree });
+    return { missing: unreachedWith(ports, write), problem: error.problem };
+  }
 }
 
 function unreachedWith(
@@ -61,9 +69,16 @@ function unreachedWith(
 
 /** Their pods may have the old value, from an earlier spec. */
 export async function findUnreachedHolders(ports: Ports, write: VaultWrite): Promise<readonly OtherHolder[]> {
-  return (await findUnreached(ports, write))
+  const { missing, problem } = await findUnreached(ports, write);
+  const holders = missing
     .slice(0, maxWorkloads)
     .map(({ workload: { kind, namespace, name }, ...found }) =>
       unverifiableHolder({ kind, namespace, name, reason: missingKeyReason(found) }),
     );
+  if (problem === undefined) return holders;
+  const name = `${ports.vault.mount}/${write.path}`;
+  return [
+    ...holders,
+    unverifiableHolder({ kind: '', name, reason: { code: 'keys-unlisted', error: problem } }),
+  ];
 }

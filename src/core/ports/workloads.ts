@@ -43,8 +43,8 @@ export interface Workloads {
   /** Whether the address leads to this workload. Returns false if the bot can't tell. */
   isServerAt(server: ServerAddress, workload: WorkloadName, call: Call): Promise<boolean>;
   /**
-   * Returns the names of the PodDisruptionBudgets that cover a workload's pods. Returns none if the bot can't tell,
-   * for example because it may not list them.
+   * Returns the names of the PodDisruptionBudgets that cover a workload's pods. Returns none if the bot may not
+   * list them, and throws if the request fails.
    */
   budgetsOf(workload: WorkloadName, call: Call): Promise<readonly string[]>;
   /**

@@ -13,6 +13,9 @@ const listTimeoutMs = 5_000;
 
 const maxConcurrentLists = 16;
 
+/** Stands for the budgets that couldn't be listed, so that their workloads take turns. No object can have this name. */
+const unlisted = '?';
+
 export interface Turn {
   /** A workload under the same budget that is down, and that this restart can't cure. */
   readonly blockedBy: string | undefined;
@@ -30,7 +33,7 @@ export async function findBudgets(
   const found = await mapConcurrently(restarted, maxConcurrentLists, async (each) => {
     const names = await context.workloads.budgetsOf(workloadNameOf(each), call).catch((error: unknown) => {
       if (!isRecoverable(error, context.call)) throw error;
-      return [];
+      return [unlisted];
     });
     return [formatWorkload(each), names.map((name) => `${each.namespace}/${name}`)] as const;
   });
@@ -64,7 +67,8 @@ export async function planTurns(
       blockedBy: mayStillServe(consumer) ? own.flatMap((budget) => down.get(budget) ?? [])[0] : undefined,
       end(reason) {
         if (isFailure(reason) && reason.serving === 0 && isUnrelatedToValue(reason))
-          for (const budget of own) down.set(budget, formatWorkload(consumer));
+          for (const budget of own.filter((each) => !each.endsWith(unlisted)))
+            down.set(budget, formatWorkload(consumer));
         turn.resolve();
       },
     };

@@ -16,7 +16,7 @@ export const missingKey: Guard = async ({ writes, restarts }, context) => {
       findUnreached(context, { path, keys: [...generated, ...entered] }),
     );
   const found = [
-    ...(await Promise.all(unreached)).flat(),
+    ...(await Promise.all(unreached)).flatMap(({ missing }) => missing),
     ...readersUsedBy(context, restarts)
       .flatMap((reader) => findMissingReferences(context, reader, () => undefined))
       .filter(({ workload }) => restarted.has(formatWorkload(workload))),

@@ -4,7 +4,8 @@ import { findContents } from '../../../../src/adapters/external-secrets/effects/
 import { SecretIndex } from '../../../../src/adapters/external-secrets/secret-index.ts';
 import { PodSpec, requiredSecretsOf } from '../../../../src/adapters/workloads/pod-spec.ts';
 import { compareReference, explainKey } from '../../../../src/changes/references/compare.ts';
-import { findUnreached } from '../../../../src/changes/references/holders.ts';
+import { findUnreachedHolders } from '../../../../src/changes/references/holders.ts';
+import { ChatelaineError } from '../../../../src/core/errors.ts';
 import { objectName, workload } from '../../../support/fake-cluster.ts';
 import { identity, secretSummary, store } from '../../adapters/manifests.ts';
 
@@ -132,17 +133,28 @@ test('a pod only requires what the kubelet waits for', () => {
   ]);
 });
 
+const silence = new ChatelaineError({
+  code: 'vault-unreachable',
+  activity: 'listing keys',
+  problem: 'no answer',
+  state: '',
+  next: '',
+});
+
 test.each([
-  [[['TOKEN']], 1],
-  [[['TOKEN'], ['old_TOKEN']], 0],
-])('a rewrite takes a written key from its workload, if Vault has %j', async (keys, count) => {
+  ['only that key', async () => [['TOKEN']], ['key-not-delivered']],
+  ['a key that replaces it', async () => [['TOKEN'], ['old_TOKEN']], []],
+  ['no answer', () => Promise.reject(silence), ['keys-unlisted']],
+])('a rewrite takes a written key from its workload, and Vault has %s', async (_what, versionKeys, codes) => {
   const { index, secretContents } = open(rewrite('^old_(.*)|^TOKEN', '$1'));
   const ports = {
     secretSync: { secretContents, readersOf: (path) => index.readersOf(path) },
     workloads: { workloadsUsing: () => [workload('app/app', { requiredKeys: ['TOKEN'] })] },
-    vault: { versionKeys: async () => keys },
+    vault: { mount: 'kv', versionKeys },
+    call: { signal: new AbortController().signal },
   };
-  expect(await findUnreached(ports, { path: 'app/app', keys: ['TOKEN'] })).toHaveLength(count);
+  const holders = await findUnreachedHolders(ports, { path: 'app/app', keys: ['TOKEN'] });
+  expect(holders).toMatchObject(codes.map((code) => ({ reason: { code } })));
 });
 
 test('status keeps the workloads that another ExternalSecret leaves without a key', () => {

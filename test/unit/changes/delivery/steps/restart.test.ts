@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { timedOutRollout } from '../../../../../src/adapters/workloads/rollout-outcome.ts';
 import { readWorkload } from '../../../../../src/adapters/workloads/workload.ts';
 import { restartConsumers } from '../../../../../src/changes/delivery/steps/restart.ts';
+import { ChatelaineError } from '../../../../../src/core/errors.ts';
 import { workload } from '../../../../support/fake-cluster.ts';
 import { admin, openHarness, shownText } from '../../../../support/harness.ts';
 import { container, pod } from '../../../../support/pods.ts';
@@ -46,6 +47,19 @@ describe('two workloads in a namespace', () => {
 
   test('restart in turn if they share a PodDisruptionBudget', async () => {
     expect(await rotate(() => 'dns')).toEqual([1, 2]);
+  });
+
+  test('restart in turn if the budgets can’t be listed', async () => {
+    const fail = () => {
+      throw new ChatelaineError({
+        code: 'kubernetes-unreachable',
+        activity: 'listing',
+        problem: 'no answer',
+        state: '',
+        next: '',
+      });
+    };
+    expect(await rotate(fail)).toEqual([1, 2]);
   });
 
   test('restart together if each has its own', async () => {

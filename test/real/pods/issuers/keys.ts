@@ -110,7 +110,7 @@ export function issuedKeys(): void {
       const answer = await chat.send(`/secret rotate ${app.id} TOKEN`);
       const waiting = await answer.until(
         'the wait for the Job',
-        ({ state, text }) => state !== 'working' || /backup.*is still running/.test(text),
+        ({ state, text }) => state !== 'working' || /backup.*may have the old credential/.test(text),
       );
       expect(waiting.state).toBe('working');
       expect(await statuses(account, app)).toEqual([200, 200]);

@@ -27,8 +27,8 @@ const comparisons = [
   { name: 'list', run: measureWarmList, rounds: 8, maxRatio: 1.05 },
   { name: 'cache', run: measureFullCache, rounds: 8, maxRatio: 1.05 },
   { name: 'seal', run: measureSealAlert, rounds: sampleSize(5, 2), maxRatio: 1.05 },
-  { name: 'idle', run: measureIdleCpu, rounds: sampleSize(4, 2), maxRatio: 1.1 },
-  { name: 'references', run: measureIdleWorkloads, rounds: sampleSize(3, 1), maxRatio: 1.1 },
+  { name: 'idle', run: measureIdleCpu, rounds: sampleSize(4, 2), maxRatio: 1.1, isIdle: true },
+  { name: 'references', run: measureIdleWorkloads, rounds: sampleSize(5, 1), maxRatio: 1.1, isIdle: true },
   { name: 'paths', run: measureUnreadPaths, rounds: sampleSize(3, 1), maxRatio: 1.1 },
   { name: 'pods', run: measureManyPods, rounds: 3, maxRatio: 1.1 },
 ];
@@ -54,18 +54,20 @@ export async function measureAgainst(checkout: string, names: readonly string[])
 
 async function compare(
   bundles: Readonly<Record<Side, string>>,
-  { run, rounds, maxRatio }: (typeof comparisons)[number],
+  { run, rounds, maxRatio, isIdle }: (typeof comparisons)[number],
 ): Promise<readonly Row[]> {
   const samples = new Map<string, { ours: number[]; theirs: number[] }>();
+  const measure = (side: Side): Promise<void> =>
+    run(bundles[side], (what, value) => {
+      const both = samples.get(what) ?? { ours: [], theirs: [] };
+      if (value !== undefined) samples.set(what, { ...both, [side]: [...both[side], value] });
+    });
   for (let round = 0; round < rounds; round += 1) {
     // The order alternates, so that a machine that gets slower or faster favours neither side.
     const sides: readonly Side[] = round % 2 === 0 ? ['ours', 'theirs'] : ['theirs', 'ours'];
-    for (const side of sides) {
-      await run(bundles[side], (what, value) => {
-        const both = samples.get(what) ?? { ours: [], theirs: [] };
-        if (value !== undefined) samples.set(what, { ...both, [side]: [...both[side], value] });
-      });
-    }
+    // Idle bots don't compete, so they run at the same time, and any other load affects both alike.
+    if (isIdle) await Promise.all(sides.map(measure));
+    else for (const side of sides) await measure(side);
   }
   return [...samples].map(([what, { ours, theirs }]) => {
     const ratio = median(ours) / median(theirs);

@@ -58,7 +58,7 @@ const schema = z.object({
     .default([])
     .meta({
       title: 'Answers',
-      description: `CommandReply for one key, in the form PATH/KEY=LOCATION. Locations are ${locations.join(', ')}`,
+      description: `Answer for one key, in the form PATH/KEY=LOCATION. Locations are ${locations.join(', ')}`,
       isAskedLater: true,
     }),
 });

@@ -17,7 +17,7 @@ export function assumptionFor(answers: readonly KeyAnswer[]): KeyAssumption | un
   if (answers.some(({ suggestion, isGuess }) => suggestion !== 'vault-only' || isGuess)) return undefined;
   const lines = [
     ...answers.map(({ key, appearance }) => describeKeyReason({ key, ...appearance })),
-    'Stop if a database, a vendor or stored data needs the old value. This plan assumes that none does (“vault-only”).',
+    'Stop if a database, a vendor or stored data needs the old value. Otherwise, the key is marked as safe to replace (“vault-only”).',
   ];
   return { how: 'generate', keys: answers.map(({ key }) => key), lines };
 }

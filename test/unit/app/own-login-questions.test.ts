@@ -112,7 +112,10 @@ test('if the file can’t be written, or there is no home directory, it asks eve
     expect([await confirm(env), await confirm(env)]).toEqual([true, true]);
 });
 
-async function offer(line: string, { hasPerson = true, answer = true, hasBot = false, ...more } = {}) {
+async function offer(
+  line: string,
+  { hasPerson = true, answer = true, hasBot = false, cwd = '', ...more } = {},
+) {
   const folder = await temporaryFolder();
   await mkdir(join(folder, '.git'));
   if (hasBot)
@@ -127,13 +130,17 @@ async function offer(line: string, { hasPerson = true, answer = true, hasBot = f
     ...more,
   };
   const questions = { hasPerson, confirm: async () => answer };
-  return (await offerOwnLogin(options, { commands, questions, folder })).ownLogin;
+  return (await offerOwnLogin(options, { commands, questions, folder: cwd || folder })).ownLogin;
 }
 
 const rotate = 'secret rotate media/jellyfin';
 
 test('a person who accepts their own login still has to confirm the plan', async () => {
   expect(await offer(rotate)).toEqual({ yes: false, keepsNewValue: false });
+});
+
+test('the example manifests in Chatelaine’s own clone don’t count as an installed bot', async () => {
+  expect(await offer(rotate, { cwd: import.meta.dirname })).toMatchObject({ yes: false });
 });
 
 test('accepting the offer keeps --no-rollback for the commands that are suggested next', async () => {

@@ -114,6 +114,11 @@ const unreadPathsAndKinds = [
   'secret todo --kind placeholder',
 ];
 
+const references = [
+  'secret todo --kind key-missing',
+  'secret new media/sonarr --copy --from-secret sonarr-old',
+];
+
 export const outcomeLines: readonly string[] = [
   ...queries,
   ...leaks,
@@ -123,6 +128,7 @@ export const outcomeLines: readonly string[] = [
   ...incidents,
   ...singleKeysAndMounts,
   ...unreadPathsAndKinds,
+  ...references,
 ];
 
 /** They run in the world of `startDefaultsWorld`. The other lines for Gitea rely on its `policy` line. */

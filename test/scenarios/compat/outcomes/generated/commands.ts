@@ -177,6 +177,7 @@ export const commandForms: readonly CommandForm[] = [
     ],
     next: ['rotate', 'set'],
   },
+  { name: 'todo, missing keys', since: '0.8.0', weight: 1, lines: ['secret todo --kind key-missing'] },
   { name: 'list --unread', since: '0.7.0', weight: 1, lines: ['secret list --unread'] },
   {
     name: 'revoked --unused',

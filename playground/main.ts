@@ -123,11 +123,11 @@ async function servePage(scene: Scene, port: number): Promise<void> {
       `port ${port} is already in use. Choose another with --port, or use --port 0 for any free port.`,
     );
   });
-  const classify =
+  const cli =
     scene.kubeconfig === undefined
       ? ''
-      : `To see the checks and issuers that init would find in its cluster, run: KUBECONFIG=${scene.kubeconfig} chatelaine secret classify\n`;
-  process.stdout.write(`The playground is at ${page.url}\n${classify}Press Ctrl-C to stop it.\n`);
+      : `Optional: to try the CLI on its simulated cluster, set KUBECONFIG=${scene.kubeconfig}\n`;
+  process.stdout.write(`The playground is at ${page.url}\n${cli}Press Ctrl-C to stop it.\n`);
   await stopSignal();
   await page.close();
 }

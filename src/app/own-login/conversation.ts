@@ -105,13 +105,15 @@ function isChoice({ command, opensForm }: Action): boolean {
   return opensForm !== true && (worksWithOwnLogin(command.name) || worksReadOnly(command.name, false));
 }
 
-/** A button that opens a form stays on the card, as a command to fill in. */
+/** A button that opens a form stays on the card, as a command to fill in. For a person, a key's three choices are enough. */
 function showWithoutChoices(
   { questions, isGuided }: Conversation,
   { requestId: _id, ...card }: Card,
 ): readonly Action[] {
   const { actions = [] } = card;
-  const shown = { ...card, actions: actions.filter(({ opensForm }) => opensForm) };
+  const isKept = ({ opensForm, command }: Action): boolean =>
+    opensForm === true && !(isGuided && command.name === 'secret policy');
+  const shown = { ...card, actions: actions.filter(isKept) };
   for (const part of isGuided ? withStepsFirst(shown) : [shown]) questions.show(part);
   return actions.filter(isChoice);
 }

@@ -50,10 +50,12 @@ export function renderCard(original: Card, style: TerminalStyle): string {
 
 /** A failure keeps its details. So do an operation that partly failed, and a preview, where they may be the plan. */
 function briefCard({ askedBy: _askedBy, ...card }: Card): Card {
-  const hasFailed = card.state === 'failure' || (card.state === 'warning' && card.steps !== undefined);
-  if (hasFailed || card.actions?.some(({ confirms }) => confirms)) return card;
   const { details: _details, requestId: _id, steps = [], ...brief } = card;
-  const isShown = ({ state }: Step): boolean => card.state !== 'success' || state !== 'done';
+  const isFinished = steps.length > 0 && steps.every(({ state }) => state === 'done');
+  const isWarned = card.state === 'warning' && card.steps !== undefined;
+  const hasFailed = card.state === 'failure' || (isWarned && !isFinished);
+  if (hasFailed || card.actions?.some(({ confirms }) => confirms)) return card;
+  const isShown = ({ state }: Step): boolean => !(isWarned || card.state === 'success') || state !== 'done';
   return { ...brief, steps: steps.filter(isShown) };
 }
 

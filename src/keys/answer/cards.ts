@@ -116,7 +116,7 @@ export function locationQuestion(named: NamedKeys, asked: readonly AskedKey[], r
     title: `Can ${listKeys(all.properties)} in ${named.target} be safely rotated?`,
     lines: [
       ...sentencesAbout([...new Set([...suggested, ...asked])]),
-      'If you answer that any new value works, the rotation starts right away.',
+      'If you answer that any new value works, Chatelaine rotates it. Any other answer is only saved.',
       ...(mayGenerate ? formats : []),
     ],
     details: [saved, ...locationWarnings, ...(mayGenerate ? [] : formats)],

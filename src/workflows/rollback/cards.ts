@@ -294,7 +294,7 @@ function describeRecovery(item: RollbackItem, status: OperationStatus): string {
   if (isOnlyRefused(item))
     return `The old value is back in use, so ${nameKeys(keys)} still ${plural(keys.length, 'needs', 'need')} to be rotated.`;
   const workloads = plural(consumers.filter(isBrokenByChange).length, 'The workload is', 'The workloads are');
-  return `${workloads} healthy again with the old value, so ${nameKeys(keys)} still ${plural(keys.length, 'needs', 'need')} to be rotated.`;
+  return `${workloads} healthy again with the old value. Check which values the app accepts, then rotate ${nameKeys(keys)} again.`;
 }
 
 function stillFailingLines({ target, path, restores, write, effects }: RestoreState): readonly Text[] {

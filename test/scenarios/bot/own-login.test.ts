@@ -498,6 +498,18 @@ test.each([
   expect([code, value()]).toEqual([3, who === 'agrees' ? old : 'wrong']);
 });
 
+test('if the offered undo doesn’t cure the app, the rest of the first result is shown', async () => {
+  const { run, kubernetes } = await open();
+  kubernetes.setBehavior(app, { crashes: 'on new value' });
+  const agree = () => {
+    kubernetes.setBehavior(app, { crashes: 'always' });
+    return 'y';
+  };
+  const { code, text } = await run(`secret set ${app} api-key`, { types: ['y', 'wrong', agree] });
+  expect(text).toMatch(/value back\?.*What to do next.*kubectl logs/s);
+  expect(code).toBe(3);
+});
+
 test('rotate --no-rollback doesn’t offer the old value, even after it has asked for a vendor’s', async () => {
   const { run, kubernetes } = await open();
   for (const [target, key, typed] of [

@@ -112,6 +112,8 @@ test.each([
   [{ state: 'success' }, false],
   [{ state: 'warning' }, false],
   [{ state: 'warning', steps: [] }, true],
+  [{ state: 'warning', steps: [{ state: 'done', text: 'Undone' }] }, false],
+  [{ state: 'warning', steps: [{ state: 'unverifiable', text: 'A copy' }] }, true],
   [{ state: 'failure' }, true],
   [{ state: 'info', actions: [{ label: 'Run', command: botCommand('secret list'), confirms: true }] }, true],
 ] as const)('a brief card like %j has its details: %s', (card, hasDetails) => {

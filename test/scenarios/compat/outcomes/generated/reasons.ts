@@ -220,6 +220,22 @@ export const reasons: readonly Reason[] = [
     changes: /^result\.(?:keys\[\]\.)?todo\[\]: undelivered → \(none\)$/,
     entries: /home\/mealie\b/,
   },
+  {
+    kind: 'only-adds',
+    why: 'A leaked key’s to-do item links to the page of its known vendor.',
+    until: '0.7.0',
+    history: /secret leaked .*; secret (?:todo|list|status) [^;]*$/,
+    changes: /^result\.todo\[\]\.renewUrl: \(none\) → https:\S+$/,
+  },
+  {
+    kind: 'listed-exception',
+    changelog: 'For an unknown key, the first button of `rotate` saves that it comes from elsewhere',
+    why: 'The first of the three choices is the cautious guess, and a press saves it.',
+    until: '0.7.0',
+    history: /^key-kinds: slack rotate each key in unrecorded/,
+    changes: /^writes\[\]: \(none\) → chatelaine-locations$/,
+    entries: /unrecorded\/unknown: WIDGET=external$/,
+  },
 ];
 
 function anyOf(...patterns: readonly RegExp[]): RegExp {

@@ -1,4 +1,4 @@
-/** What the features that build on this one may use. */
+/** The API for features that depend on this one. */
 
 export {
   findUnreadPaths,

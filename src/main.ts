@@ -87,7 +87,7 @@ const handlers: ReadonlyMap<string, Handler> = new Map<string, Handler>([
   ['playground', refusePlayground],
   ['write', writeValues],
   ...Object.entries(fromFeatures(({ terminalCommands }) => terminalCommands)).map(
-    ([name, run]): [string, Handler] => [name, (options) => run(sessionOf(name, options))],
+    ([name, run]): [string, Handler] => [name, async (options) => run(sessionOf(name, options))],
   ),
 ]);
 

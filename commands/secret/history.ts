@@ -142,7 +142,9 @@ export function versionTimeline(metadata: SecretMetadata, isBeingChecked: boolea
         ` ${change === undefined ? 'wrote it' : describeAction(change)}`,
         record === undefined ? '.' : ` (request ID ${record.operation}).`,
         ...(state === 'live' ? [] : [` This version was ${state}.`]),
-        ...(version === verified && state === 'live' ? [' This is the last delivered version.'] : []),
+        ...(version === verified && state === 'live'
+          ? [' This is the last version that reached the apps.']
+          : []),
       ];
       if (change === undefined) return [entry];
       return [entry, outcomeLine(change, evidenceOfChange(metadata, version), isBeingChecked && index === 0)];

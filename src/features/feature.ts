@@ -49,7 +49,9 @@ export interface Feature {
   readonly records?: readonly RecordCheck[];
   readonly commandParts?: Partial<CommandParts>;
   /** The commands that exist only in a terminal, by name. Each returns the exit code. */
-  readonly terminalCommands?: Readonly<Record<string, (session: TerminalSession) => Promise<number>>>;
+  readonly terminalCommands?: Readonly<
+    Record<string, (session: TerminalSession) => Promise<number> | number>
+  >;
   /** Returns the bot's namespace if the directory is in a repository that installs it. */
   readonly findInstallation?: (folder: string) => Namespace | undefined;
 }

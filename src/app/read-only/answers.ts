@@ -127,7 +127,7 @@ function describeAssumptions(assumed: Assumptions): readonly string[] {
     address === undefined ? 'Set VAULT_ADDR, and log in to Vault' : 'Log in to Vault, or set VAULT_TOKEN';
   return [
     assumed.isBrief === true
-      ? `Used the context ${context} and ${describeVault(assumed)}, without a bot.`
+      ? `Used the context “${context}” and ${describeVault(assumed)}, without a bot.`
       : `Read-only, because there is no configuration file. Used the context ${context} and ${describeVault(assumed)}. Freezes, grants and the bot’s other records weren’t checked.`,
     ...(address !== undefined && hasToken
       ? []

@@ -17,7 +17,7 @@ export function assumptionFor(answers: readonly KeyAnswer[]): KeyAssumption | un
   if (answers.some(({ suggestion, isGuess }) => suggestion !== 'vault-only' || isGuess)) return undefined;
   const lines = [
     ...answers.map(({ key, appearance }) => describeKeyReason({ key, ...appearance })),
-    'Stop if a database, a vendor or stored data needs the old value. Otherwise, the key is marked as safe to replace (“vault-only”).',
+    'Say no if another system needs the old value, or if stored data is encrypted with it.',
   ];
   return { how: 'generate', keys: answers.map(({ key }) => key), lines };
 }

@@ -113,10 +113,10 @@ export function locationQuestion(named: NamedKeys, asked: readonly AskedKey[], r
   const mayGenerate = suggestion === 'vault-only';
   return {
     state: 'info',
-    title: `Can ${listKeys(all.properties)} in ${named.target} be safely rotated?`,
+    title: `Before rotating ${listKeys(all.properties)} in ${named.target}: which of these is true?`,
     lines: [
       ...sentencesAbout([...new Set([...suggested, ...asked])]),
-      'If you answer that any new value works, Chatelaine rotates it. Any other answer is only saved.',
+      'The rotation only goes ahead if any new value works. “Elsewhere” means that a vendor, a database or another app also has the value.',
       ...(mayGenerate ? formats : []),
     ],
     details: [saved, ...locationWarnings, ...(mayGenerate ? [] : formats)],

@@ -107,7 +107,7 @@ describe('the whole bot on real servers', () => {
 
   it('asks once where else a key is stored', async () => {
     expect(await say('/secret rotate media/jellyfin api-key')).toBe(true);
-    expect(said).toContain('Can api-key in media/jellyfin be safely rotated?');
+    expect(said).toContain('Before rotating api-key in media/jellyfin: which of these is true?');
     expect(await secretValue(cluster().adminApi)).toBe(before);
   });
 

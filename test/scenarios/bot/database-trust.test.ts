@@ -93,7 +93,7 @@ test('a database that no deployer applied is not taken for the apps’ database,
     .toContain('The PostgreSQL user notes logs in');
   await expect.poll(() => kubernetes.canLogIn('media/notes', 'notes', 'first-value-0001')).toBe(true);
 
-  expect((await ask(world, '/secret rotate home/notes password')).text).toContain('be safely rotated?');
+  expect((await ask(world, '/secret rotate home/notes password')).text).toContain('which of these is true?');
   const { text } = await ask(world, '/secret rotate home/notes password --location vault-only');
   expect(text).toContain('The PostgreSQL password for notes was updated');
 });

@@ -380,7 +380,7 @@ test('is not assumed to be set everywhere once another namespace also reads it',
   const uses = async (): Promise<string> => (await ask(world, '/secret uses home/gatus')).text;
   await untilPasses(async () => expect(await uses()).toContain('media/borrowed'), 10_000);
   expect((await ask(world, '/secret rotate home/gatus password')).text).toContain(
-    'Can password in home/gatus be safely rotated?',
+    'Before rotating password in home/gatus: which of these is true?',
   );
   world.kubernetes.remove('ExternalSecret', 'media', name);
 });

@@ -261,7 +261,7 @@ test('a question’s buttons are choices, and a saved answer isn’t reported as
   const line = `secret rotate ${path} mqtt-password`;
   await annotate(path, { 'chatelaine-locations': null });
   const script = await run(line);
-  expect(script.text).toContain('be safely rotated?');
+  expect(script.text).toContain('which of these is true?');
   expect(script.text).not.toContain('--plan');
   expect([script.code, script.writes]).toEqual([1, []]);
   const saved = await run(line, { types: ['1', 'y'] });
@@ -415,7 +415,7 @@ test('a key that the bot knows gets the README’s prompts, and a script still g
   await deployReadmeApp({ kubernetes, vault });
   const readme = await readFile('README.md', 'utf8');
   const [, line, sample] = /^\$ chatelaine (secret rotate .*) --own-login\n([^`]+)```/m.exec(readme);
-  expect((await run(line, { yes: true, types: [''] })).text).toContain('be safely rotated?');
+  expect((await run(line, { yes: true, types: [''] })).text).toContain('which of these is true?');
   const { text } = await run(line, { types: ['y', 'y'], storeAddress: undefined });
   expect(text.replaceAll('\r', '').split('\n')).toEqual(expect.arrayContaining(sample.trim().split('\n')));
 });

@@ -199,7 +199,7 @@ describe('keys that can’t be rotated directly', () => {
 
   test('asks once for an unknown location, then rotates and remembers the answer', async () => {
     const question = await ask(world, '/secret rotate unsaid');
-    expect(question.text).toContain('Can “key” in media/unsaid be safely rotated?');
+    expect(question.text).toContain('Before rotating “key” in media/unsaid: which of these is true?');
     expect(question.text).toContain('Nothing has changed yet.');
     expect(world.vault.read('media/unsaid')?.version).toBe(1);
 

@@ -180,7 +180,11 @@ function detailsOf(step: PlanStep): readonly Detail[] {
     user && `user ${user}`,
     restartedBy === 'reloader' && 'by Reloader',
     step.isFrozen && 'only if the freeze ends first',
-    ...Object.entries(settings).map(([flag, value]) => `${flag}: ${value}`),
+    ...Object.entries(settings).map(([flag, value]) =>
+      step.action === 'write' && flag === 'location' && value === 'vault-only'
+        ? 'marked as safe to rotate'
+        : `${flag}: ${value}`,
+    ),
   ];
 }
 

@@ -43,7 +43,7 @@ export async function prepareOwnLogin(
     const output = await person.converse(cli(rotation(healthy)), (question, shown) =>
       question.startsWith('Type a number') ? (/(\d)\. Any new value works/.exec(shown)?.[1] ?? '') : 'y',
     );
-    expect.soft(output).toMatch(/be safely rotated.*Run this plan\?.*✓ Rotated “TOKEN”.*exit=0/s);
+    expect.soft(output).toMatch(/which of these is true.*Run this plan\?.*✓ Rotated “TOKEN”.*exit=0/s);
     process.stderr.write(
       `From the installation to the first green result: ${Math.round((Date.now() - started) / 1000)} s\n`,
     );
@@ -122,7 +122,7 @@ export async function prepareOwnLogin(
       const [inPod] = /kubectl exec .*chatelaine\.js/.exec(refusal) ?? expect.fail(refusal);
       expect
         .soft(await person.type(`${inPod} secret history ${healthy.id}`))
-        .toMatch(/v2: .*TOKEN.*last delivered version/);
+        .toMatch(/v2: .*TOKEN.*last version that reached the apps/);
     },
   };
 }

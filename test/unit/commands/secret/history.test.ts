@@ -17,7 +17,7 @@ test('shows the action, the keys, who asked, the reason and the outcome', async 
   const harness = openHarness();
   await harness.ask(`secret rotate ${path} --reason laptop lost, again`);
   expect((await timeline(harness)).slice(0, 3)).toEqual([
-    '● v8: U0ADMIN rotated api-key. This is the last delivered version.',
+    '● v8: U0ADMIN rotated api-key. This is the last version that reached the apps.',
     '│ Verified in the cluster. Reason: “laptop lost, again”.',
     '○ v7: an unknown author wrote it.',
   ]);
@@ -30,7 +30,7 @@ test('shows a rotation that broke an app, and its rollback', async () => {
   rejectNewValues(harness);
   await harness.ask(`secret rotate ${path} api-key`);
   expect((await timeline(harness)).slice(0, 4)).toEqual([
-    expect.stringContaining('v9: U0ADMIN ran a rotation that Chatelaine undid, restoring v7'),
+    expect.stringContaining('v9: U0ADMIN had their rotation undone by Chatelaine, so this is a copy of v7'),
     '│ Verified in the cluster.',
     '○ v8: U0ADMIN rotated api-key.',
     '│ A workload was failing with it.',

@@ -59,7 +59,7 @@ test('a workload’s name only makes a script generate a token, with a warning',
 test('a suggestion records no location', async () => {
   const { provide, harness } = open('APP_SECRET');
   await provide();
-  expect((await harness.ask(`secret rotate ${app} APP_SECRET`)).title).toContain('be safely rotated?');
+  expect((await harness.ask(`secret rotate ${app} APP_SECRET`)).title).toContain('which of these is true?');
 });
 
 test.each([

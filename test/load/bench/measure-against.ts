@@ -4,6 +4,7 @@ import { seedHomelab } from '../../../playground/kubernetes/seed.ts';
 import { seedSynthetic, syntheticWorkloads } from '../../../playground/kubernetes/seed-synthetic.ts';
 import { channels, people } from '../../../playground/slack/seed.ts';
 import { stateOf } from '../../../playground/text-client.ts';
+import { waitFor } from '../../../playground/wait-for.ts';
 import type { World } from '../../../playground/world.ts';
 import { buildBundle } from './build-bundle.ts';
 import { commonOptions, withoutSettleTime } from './common-options.ts';
@@ -131,10 +132,15 @@ async function measureIdleWorkloads(bundle: string, record: AddSample): Promise<
   const synthetic = [...seedSynthetic(externalSecrets).objects, ...syntheticWorkloads(externalSecrets)];
   const seed = { objects: [...seedHomelab().objects, ...synthetic] };
   const configuration = { ...commonOptions.configuration, alerts: { channel: channels.media } };
-  await withBot(bundle, { ...commonOptions, configuration, seed }, async (_world, bot) => {
+  let requests = 0;
+  const options = { ...commonOptions, configuration, seed, record: () => void (requests += 1) };
+  await withBot(bundle, options, async (_world, bot) => {
     const what = `${externalSecrets} ExternalSecrets, as many Deployments that name their keys, and alerts`;
-    await pause(30_000);
+    // Soon after its start, the bot reads the metadata of every path, which takes longer on a busy machine.
+    await waitFor(() => requests >= externalSecrets, 'the first reading of the metadata', 600_000);
+    await pause(20_000);
     const before = bot.cpuMs();
+    record(`CPU time to start and read all metadata with ${what}, ms`, before);
     await pause(sampleSize(120_000, 5_000));
     record(`CPU time while idle with ${what}, ms`, bot.cpuMs() - before);
     record(`resident memory with ${what}, MB`, await settledMemory(bot));

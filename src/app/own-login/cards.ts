@@ -1,6 +1,6 @@
 /** The wording of `--own-login` without a configuration file. */
 
-import type { Card, CommandReply, KeyAssumption, Text } from '../../core/cards/card.ts';
+import type { Action, Card, CommandReply, KeyAssumption, Text } from '../../core/cards/card.ts';
 import { errorCard } from '../../core/cards/error-card.ts';
 import { say, suggest } from '../../core/cards/message.ts';
 import { ChatelaineError } from '../../core/errors.ts';
@@ -110,6 +110,21 @@ export function withStepsFirst({ fields = [], ...card }: Card): readonly Card[] 
         { ...card, title: 'Before you continue' },
       ]
     : [{ ...card, fields }];
+}
+
+const entered = 'you enter the new value yourself';
+
+const effectsOfAnswers: Readonly<Record<string, string>> = {
+  'vault-only': 'Chatelaine may generate one',
+  shared: entered,
+  external: entered,
+  'encryption-key': 'Chatelaine won’t replace it',
+};
+
+/** Says where an answer about a key leads. A terminal has more room for that than a button. */
+export function withEffect(action: Action): Action {
+  const effect = effectsOfAnswers[String(action.command.args['location'])];
+  return effect === undefined ? action : { ...action, label: `${action.label} (${effect})` };
 }
 
 export function withSourceHint(offer: Card): Card {

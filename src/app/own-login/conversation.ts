@@ -21,6 +21,7 @@ import {
   restOfResult,
   revocationCard,
   vendorCard,
+  withEffect,
   withMoreLines,
   withSourceHint,
   withStepsFirst,
@@ -159,7 +160,7 @@ async function askQuestion(
     return converse(conversation, { ...request, rawArgs: { ...request.rawArgs, provide } });
   }
   if (!questions.hasPerson || !isQuestion(request, answer)) return answer;
-  const action = await questions.choose(showWithoutChoices(conversation, answer.card));
+  const action = await questions.choose(showWithoutChoices(conversation, answer.card).map(withEffect));
   return action === undefined ? declinedAnswer(request) : follow(conversation, request, action);
 }
 
@@ -332,11 +333,16 @@ async function offerUndo(
   const { operationCard: result } = failed;
   if (!isGuided || keepsNewValue || result === undefined) return;
   const wasShortened = screen.shortens(result);
-  const { card, operationCard } = await runOffer(conversation, request, failed);
-  // Unless the undo worked, the person has to repair the app, and needs the rest of the result.
-  if (wasShortened && operationCard?.state !== 'success')
+  const undo = await runOffer(conversation, request, failed);
+  const { card } = undo;
+  // Once the undo has written, its own result says what to do, and the advice to undo is outdated.
+  if (wasShortened && !hasWrittenVersion(undo))
     questions.show(restOfResult(card === noUndoOffered ? withoutUndo(result) : result));
   if (card !== undefined) questions.show(card);
+}
+
+function hasWrittenVersion({ operationCard, facts }: CommandReply): boolean {
+  return operationCard !== undefined && facts?.().paths?.[0]?.version !== undefined;
 }
 
 async function runOffer(

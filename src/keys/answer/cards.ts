@@ -116,7 +116,7 @@ export function locationQuestion(named: NamedKeys, asked: readonly AskedKey[], r
     title: `Before rotating ${listKeys(all.properties)} in ${named.target}: which of these is true?`,
     lines: [
       ...sentencesAbout([...new Set([...suggested, ...asked])]),
-      'The rotation only goes ahead if any new value works. “Elsewhere” means that a vendor, a database or another app also has the value.',
+      'If you choose “any new value works”, the rotation goes ahead. If you aren’t sure, check the app’s documentation first.',
       ...(mayGenerate ? formats : []),
     ],
     details: [saved, ...locationWarnings, ...(mayGenerate ? [] : formats)],

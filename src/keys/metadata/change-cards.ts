@@ -10,7 +10,7 @@ const actions: Record<VersionChange['action'], (keys: string, restored: string) 
   rotate: (keys) => `rotated ${keys}`,
   set: (keys) => `set ${keys}`,
   undo: (_keys, restored) => `undid the changes since ${restored}`,
-  rollback: (_keys, restored) => `had their rotation undone by Chatelaine, so this is a copy of ${restored}`,
+  rollback: (_keys, restored) => `ran a rotation that was undone, so this version is a copy of ${restored}`,
 };
 
 const outcomes: Record<Exclude<VersionChange['outcome'], 'verified'>, string> = {

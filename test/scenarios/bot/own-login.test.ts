@@ -498,7 +498,7 @@ test.each([
   expect([code, value()]).toEqual([3, who === 'agrees' ? old : 'wrong']);
 });
 
-test('if the offered undo doesn’t cure the app, the rest of the first result is shown', async () => {
+test('if the offered undo doesn’t cure the app, no second undo is suggested', async () => {
   const { run, kubernetes } = await open();
   kubernetes.setBehavior(app, { crashes: 'on new value' });
   const agree = () => {
@@ -506,7 +506,7 @@ test('if the offered undo doesn’t cure the app, the rest of the first result i
     return 'y';
   };
   const { code, text } = await run(`secret set ${app} api-key`, { types: ['y', 'wrong', agree] });
-  expect(text).toMatch(/value back\?.*What to do next.*kubectl logs/s);
+  expect(text).toMatch(/✗ Undid .*doesn’t work(?!.*secret undo).*secret sync/s);
   expect(code).toBe(3);
 });
 

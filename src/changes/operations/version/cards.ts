@@ -11,6 +11,7 @@ import {
 } from '../../../core/cards/card.ts';
 import { adviceLine, errorLines } from '../../../core/cards/error-card.ts';
 import { formatObjectName } from '../../../core/names/names.ts';
+import { runsPods } from '../../../core/ports/workloads.ts';
 import { nameOrCount, plural } from '../../../core/text.ts';
 import type { OperationStatus } from '../../../engine/operation.ts';
 import { adviceLines, canSync, syncAction } from '../../delivery/cards/advice.ts';
@@ -238,9 +239,12 @@ function missingDelivery({ readers, consumers }: VersionState): string {
 }
 
 function deliveredLine(state: VersionState, verdict: Verdict): string {
-  return state.readers.length === 0
-    ? `${inVault(state)}, but Chatelaine didn’t find an ExternalSecret that reads it.`
-    : `${describeDatabases(state)}${describeDelivered(state, verdict, versionName(state))}`;
+  if (state.readers.length === 0)
+    return `${inVault(state)}, but Chatelaine didn’t find an ExternalSecret that reads it.`;
+  const delivered = `${describeDatabases(state)}${describeDelivered(state, verdict, versionName(state))}`;
+  if (state.restores === undefined) return delivered;
+  const hasPods = verdict.verifiedWorkloads > 0 && state.consumers.every(({ kind }) => runsPods(kind));
+  return `The new version is a copy of v${state.restores}. ${delivered}${hasPods ? ' The pods are healthy.' : ''}`;
 }
 
 /**

@@ -182,7 +182,7 @@ function detailsOf(step: PlanStep): readonly Detail[] {
     step.isFrozen && 'only if the freeze ends first',
     ...Object.entries(settings).map(([flag, value]) =>
       step.action === 'write' && flag === 'location' && value === 'vault-only'
-        ? 'marked as safe to rotate'
+        ? 'will be marked as safe to rotate'
         : `${flag}: ${value}`,
     ),
   ];

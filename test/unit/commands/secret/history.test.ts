@@ -30,7 +30,7 @@ test('shows a rotation that broke an app, and its rollback', async () => {
   rejectNewValues(harness);
   await harness.ask(`secret rotate ${path} api-key`);
   expect((await timeline(harness)).slice(0, 4)).toEqual([
-    expect.stringContaining('v9: U0ADMIN had their rotation undone by Chatelaine, so this is a copy of v7'),
+    expect.stringContaining('v9: U0ADMIN ran a rotation that was undone, so this version is a copy of v7'),
     '│ Verified in the cluster.',
     '○ v8: U0ADMIN rotated api-key.',
     '│ A workload was failing with it.',

@@ -128,7 +128,7 @@ describe('secret rotate', () => {
     expect(shownText(asked)).toMatchInlineSnapshot(`
       "· Before rotating “token” in media/sonarr: which of these is true?
         Chatelaine can’t tell what token is, and a new value could break the app if another system or stored data depends on the old one.
-        The rotation only goes ahead if any new value works. “Elsewhere” means that a vendor, a database or another app also has the value.
+        If you choose “any new value works”, the rotation goes ahead. If you aren’t sure, check the app’s documentation first.
         Chatelaine doesn’t know the current format of “token”, so it will generate: password, 32 characters, alphanumeric (190 bits). For another format, add flags such as --kind hex --length 64.
         Nothing has changed yet. Your answer will be saved with the secret.
         It is safe to rotate a value that is stored only in Vault, such as an app’s own API key. But if a database or another system also stores the value, a rotation would lock the app out.

@@ -156,7 +156,8 @@ const rareInTerminal: ReadonlySet<string> = new Set([
 /** A flag that one of the command's examples uses is an everyday flag there. */
 function markRare(flag: FlagSpec, examples: readonly string[]): FlagSpec {
   const used = examples.flatMap((example) => example.replaceAll('--no-', '--').split(' '));
-  return { ...flag, isRare: rareInTerminal.has(flag.name) && !used.includes(`--${flag.name}`) };
+  // Completion recognises `namespaceFlag` by identity, so only a rare flag is copied.
+  return rareInTerminal.has(flag.name) && !used.includes(`--${flag.name}`) ? { ...flag, isRare: true } : flag;
 }
 
 /** Derives the description of a bot command from its schema. */

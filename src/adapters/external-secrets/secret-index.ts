@@ -72,6 +72,8 @@ interface OwnSource {
 export class SecretIndex {
   readonly #identity: VaultIdentity;
   readonly #stores = new Map<string, StoreSummary>();
+  /** Without this cache, comparing a store's URL for each ExternalSecret is an idle bot's largest cost. */
+  readonly #mounts = new WeakMap<StoreSummary, string | undefined>();
   /** For each store that points at the bot's Vault, the settings that decide which path a remote key means. */
   readonly #layouts = new Map<string, VaultLayout | undefined>();
   readonly #generators = new Map<string, KnownGenerator>();
@@ -435,8 +437,14 @@ export class SecretIndex {
   }
 
   #mayRead(reference: Reference, store: StoreSummary | undefined, path: VaultPath): boolean {
-    const mount = mountThrough(store, this.#identity);
+    const mount = this.#mountThrough(store);
     return mount !== undefined && mayReferTo(reference, store, { mount, path });
+  }
+
+  #mountThrough(store: StoreSummary | undefined): string | undefined {
+    if (store === undefined) return mountThrough(store, this.#identity);
+    if (!this.#mounts.has(store)) this.#mounts.set(store, mountThrough(store, this.#identity));
+    return this.#mounts.get(store);
   }
 
   /** Each store that reads Kubernetes Secrets or may be the bot's Vault under another URL, with its users. */

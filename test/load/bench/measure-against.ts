@@ -4,7 +4,6 @@ import { seedHomelab } from '../../../playground/kubernetes/seed.ts';
 import { seedSynthetic, syntheticWorkloads } from '../../../playground/kubernetes/seed-synthetic.ts';
 import { channels, people } from '../../../playground/slack/seed.ts';
 import { stateOf } from '../../../playground/text-client.ts';
-import { waitFor } from '../../../playground/wait-for.ts';
 import type { World } from '../../../playground/world.ts';
 import { buildBundle } from './build-bundle.ts';
 import { commonOptions, withoutSettleTime } from './common-options.ts';
@@ -132,13 +131,10 @@ async function measureIdleWorkloads(bundle: string, record: AddSample): Promise<
   const synthetic = [...seedSynthetic(externalSecrets).objects, ...syntheticWorkloads(externalSecrets)];
   const seed = { objects: [...seedHomelab().objects, ...synthetic] };
   const configuration = { ...commonOptions.configuration, alerts: { channel: channels.media } };
-  let requests = 0;
-  const options = { ...commonOptions, configuration, seed, record: () => void (requests += 1) };
-  await withBot(bundle, options, async (_world, bot) => {
+  await withBot(bundle, { ...commonOptions, configuration, seed }, async (_world, bot) => {
     const what = `${externalSecrets} ExternalSecrets, as many Deployments that name their keys, and alerts`;
-    // Soon after its start, the bot reads the metadata of every path, which takes longer on a busy machine.
-    await waitFor(() => requests >= externalSecrets, 'the first reading of the metadata', 600_000);
-    await pause(20_000);
+    // The bot reads the metadata of every path after about 30 seconds, which takes another 40.
+    await pause(100_000);
     const before = bot.cpuMs();
     record(`CPU time to start and read all metadata with ${what}, ms`, before);
     await pause(sampleSize(120_000, 5_000));

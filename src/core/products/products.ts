@@ -1,5 +1,6 @@
 /** The one table of apps and vendors, with the ways to look up a row. */
 
+import { LRUCache } from 'lru-cache';
 import { upperSnakeCase } from '../text.ts';
 import { type Product, type ServerKind, splitNames } from './product.ts';
 import { selfHostedApps } from './table/apps/apps.ts';
@@ -34,9 +35,14 @@ function imagePatternOf(product: Product): RegExp | undefined {
 
 const byImage = products.map((product) => ({ product, pattern: imagePatternOf(product) }));
 
+/** An unknown image is tested against every row, and one plan asks about the same images many times. */
+const lookups = new LRUCache<string, { readonly product?: Product }>({
+  max: 500,
+  memoMethod: (name) => byImage.find(({ pattern }) => pattern?.test(name)) ?? {},
+});
+
 export function findProductByImage(image: string): Product | undefined {
-  const name = withoutTag(image);
-  return byImage.find(({ pattern }) => pattern?.test(name))?.product;
+  return lookups.memo(withoutTag(image)).product;
 }
 
 /** Many servers speak S3. Its row is MinIO's, so check what runs at the address. */

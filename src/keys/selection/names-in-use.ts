@@ -86,12 +86,16 @@ export function findFirstStartKeys(
   path: VaultPath,
   keys: readonly KeyName[],
 ): readonly (FirstStartApp & { readonly key: KeyName })[] {
-  return findNamesInUse(ports, path, keys).flatMap(({ key, names, variables, workloads }) => {
-    // None of these apps reads a variable with so plain a name, so it may be a script's that sets the password.
-    const app = findFirstStartApp(
-      [...names, ...variables.filter((each) => !isPlainAdminPassword(each))],
-      workloads.flatMap(({ images = [] }) => images),
-    );
-    return app === undefined ? [] : { ...app, key };
+  return findNamesInUse(ports, path, keys).flatMap((use) => {
+    const app = firstStartAppOf(use);
+    return app === undefined ? [] : { ...app, key: use.key };
   });
+}
+
+export function firstStartAppOf({ names, variables, workloads }: KeyInUse): FirstStartApp | undefined {
+  // None of these apps reads a variable with so plain a name, so it may be a script's that sets the password.
+  return findFirstStartApp(
+    [...names, ...variables.filter((each) => !isPlainAdminPassword(each))],
+    workloads.flatMap(({ images = [] }) => images),
+  );
 }

@@ -1,11 +1,10 @@
 /** Recognises what the keys of a path are, by their names and by the images of their workloads. */
 
 import type { KeyName, VaultPath } from '../../core/names/names.ts';
-import type { KeyIdentity } from '../../core/products/identify.ts';
+import { identifyKey, type KeyIdentity } from '../../core/products/identify.ts';
 import { looksLikePrivateKey } from '../../core/products/private-keys.ts';
 import { looksLikeEncryptionKey } from '../../core/products/refused-names.ts';
-import { identifyKeys } from './identity.ts';
-import { findFirstStartKeys, findNamesInUse, type UsagePorts } from './names-in-use.ts';
+import { findNamesInUse, firstStartAppOf, type UsagePorts } from './names-in-use.ts';
 
 export interface RecognisedKey {
   /** The names under which the value is stored: in Vault, in Secrets and in pods. */
@@ -26,14 +25,14 @@ export function recogniseKeys(
   path: VaultPath,
   keys: readonly KeyName[],
 ): ReadonlyMap<KeyName, RecognisedKey> {
-  const identities = identifyKeys(ports, path, keys);
-  const adminPasswords = findFirstStartKeys(ports, path, keys);
   return new Map(
-    findNamesInUse(ports, path, keys).map(({ key, names, namesOfValue, variables, workloads, ...use }) => {
+    findNamesInUse(ports, path, keys).map((use) => {
+      const { key, names, namesOfValue, variables, otherKeys, workloads } = use;
       const images = workloads.flatMap((workload) => workload.images ?? []);
       const inPods = workloads.flatMap((workload) => workload.encryptionKeys ?? []);
       const own = [...namesOfValue, ...variables];
-      const identity = identities.get(key);
+      const apps = workloads.map(({ name }) => name);
+      const identity = identifyKey({ names: own, path, otherKeys, images, apps });
       const recognised = {
         names: own,
         identity,
@@ -42,7 +41,7 @@ export function recogniseKeys(
         isHash: use.isHash,
         derivedNames: use.derivedNames,
         images,
-        isAdminPassword: adminPasswords.some((each) => each.key === key),
+        isAdminPassword: firstStartAppOf(use) !== undefined,
       };
       return [key, recognised];
     }),

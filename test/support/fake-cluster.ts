@@ -279,7 +279,7 @@ export class FakeCluster implements Cluster, SecretSync, Workloads, Databases {
     return this.serversByHost[host] === name;
   }
 
-  async budgetsOf(_workload: WorkloadName): Promise<readonly string[]> {
+  async budgetsOf(_workload: WorkloadName): Promise<readonly string[] | undefined> {
     return [];
   }
 

@@ -33,17 +33,19 @@ export async function budgetsOf(
   api: KubernetesApi,
   { kind, namespace, name }: WorkloadName,
   call: Call,
-): Promise<readonly string[]> {
+): Promise<readonly string[] | undefined> {
   try {
     const listed = await listInNamespace(api, { kind: 'PodDisruptionBudget', namespace }, call);
     const budgets = listed.flatMap((each) => Budget.safeParse(each).data ?? []);
     if (budgets.length === 0) return [];
     const workload = await api.get({ kind, namespace, name }, `reading ${kind} ${namespace}/${name}`, call);
-    const labels = new Map(Object.entries(WithLabels.parse(workload).spec.template.metadata.labels));
+    // A Rollout with a `workloadRef` has no pod template.
+    const template = WithLabels.safeParse(workload).data?.spec.template;
+    if (template === undefined) return undefined;
+    const labels = new Map(Object.entries(template.metadata.labels));
     return budgets.filter(({ spec }) => selects(spec.selector, labels)).map(({ metadata }) => metadata.name);
   } catch (error) {
-    if (!(error instanceof z.ZodError) && !isKnownError(error, 'kubernetes-denied', 'kubernetes-missing'))
-      throw error;
+    if (!isKnownError(error, 'kubernetes-denied', 'kubernetes-missing')) throw error;
     return [];
   }
 }

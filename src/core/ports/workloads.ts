@@ -44,9 +44,9 @@ export interface Workloads {
   isServerAt(server: ServerAddress, workload: WorkloadName, call: Call): Promise<boolean>;
   /**
    * Returns the names of the PodDisruptionBudgets that cover a workload's pods. Returns none if the bot may not
-   * list them, and throws if the request fails.
+   * list them, and undefined if it can't see the pods' labels. Throws if a request fails.
    */
-  budgetsOf(workload: WorkloadName, call: Call): Promise<readonly string[]>;
+  budgetsOf(workload: WorkloadName, call: Call): Promise<readonly string[] | undefined>;
   /**
    * Starts a rolling restart by annotating the pod template or setting an Argo Rollout's `restartAt`, or asks Flux to
    * reconcile a Kustomization. `mark` identifies this request, so repeating the call with the same `mark` starts no

@@ -1,43 +1,17 @@
 /** Makes the workloads that share a PodDisruptionBudget restart in turn, because rollouts ignore budgets. */
 
-import { isRecoverable } from '../../../core/async/interruption.ts';
-import { mapConcurrently } from '../../../core/async/map-concurrently.ts';
 import { runsPods } from '../../../core/ports/workloads.ts';
 import { isFailure, isUnrelatedToValue } from '../../../core/reasons/pods.ts';
 import type { Reason } from '../../../core/reasons/reason.ts';
 import { type ConsumerProgress, formatWorkload, isUnfinished } from '../state.ts';
-import { workloadNameOf } from '../steps/prepare.ts';
+import { budgetQueues, findBudgets } from './budgets.ts';
 import type { RecheckContext } from './recheck.ts';
-
-const listTimeoutMs = 5_000;
-
-const maxConcurrentLists = 16;
-
-/** Stands for the budgets that couldn't be listed, so that their workloads take turns. No object can have this name. */
-const unlisted = '?';
 
 export interface Turn {
   /** A workload under the same budget that is down, and that this restart can't cure. */
   readonly blockedBy: string | undefined;
   /** Lets the next workload restart. `reason` is why this one's rollout has ended, if it has. */
   readonly end: (reason?: Reason) => void;
-}
-
-/** Returns the budgets of each workload that restarts, as `namespace/name`. */
-export async function findBudgets(
-  context: RecheckContext,
-  consumers: readonly ConsumerProgress[],
-): Promise<ReadonlyMap<string, readonly string[]>> {
-  const restarted = consumers.filter((each) => runsPods(each.kind) && isUnfinished(each));
-  const call = restarted.length === 0 ? context.call : context.within(listTimeoutMs);
-  const found = await mapConcurrently(restarted, maxConcurrentLists, async (each) => {
-    const names = await context.workloads.budgetsOf(workloadNameOf(each), call).catch((error: unknown) => {
-      if (!isRecoverable(error, context.call)) throw error;
-      return [unlisted];
-    });
-    return [formatWorkload(each), names.map((name) => `${each.namespace}/${name}`)] as const;
-  });
-  return new Map(found);
 }
 
 /**
@@ -55,20 +29,23 @@ export async function planTurns(
     .filter(({ length }) => length > 1)
     .flat();
   const budgets = await findBudgets(context, neighbours);
+  const queuesOf = budgetQueues([...budgets.values()]);
   const lastTurns = new Map<string, Promise<void>>();
   const down = new Map<string, string>();
   return async (consumer) => {
-    const own = budgets.get(formatWorkload(consumer)) ?? [];
-    const earlier = own.flatMap((budget) => lastTurns.get(budget) ?? []);
+    const own = budgets.get(formatWorkload(consumer));
+    const queues = own === undefined ? [] : queuesOf(own);
+    // A restart is only withheld for a budget that is known to be shared.
+    const known = own?.names ?? [];
+    const earlier = queues.flatMap((queue) => lastTurns.get(queue) ?? []);
     const turn = Promise.withResolvers<void>();
-    for (const budget of own) lastTurns.set(budget, turn.promise);
+    for (const queue of queues) lastTurns.set(queue, turn.promise);
     await Promise.all(earlier);
     return {
-      blockedBy: mayStillServe(consumer) ? own.flatMap((budget) => down.get(budget) ?? [])[0] : undefined,
+      blockedBy: mayStillServe(consumer) ? known.flatMap((budget) => down.get(budget) ?? [])[0] : undefined,
       end(reason) {
         if (isFailure(reason) && reason.serving === 0 && isUnrelatedToValue(reason))
-          for (const budget of own.filter((each) => !each.endsWith(unlisted)))
-            down.set(budget, formatWorkload(consumer));
+          for (const budget of known) down.set(budget, formatWorkload(consumer));
         turn.resolve();
       },
     };

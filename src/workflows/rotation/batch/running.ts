@@ -1,6 +1,7 @@
 /** Reads and writes the running rotations in a batch's state. */
 
 import type { SingleDeliveryState } from '../../../changes/delivery/deliveries.ts';
+import type { Budgets } from '../../../changes/delivery/pods/budgets.ts';
 import type { CredentialRotationState } from '../issuer/state.ts';
 import { type BatchKind, batchKinds } from '../kinds/kinds.ts';
 import type { BatchState, ItemRotation, StoredRotation } from './state.ts';
@@ -10,7 +11,7 @@ export interface PlannedRotation {
   readonly kind: BatchKind;
   readonly state: SingleDeliveryState;
   /** The PodDisruptionBudgets of its workloads. Only known while a wave is chosen. */
-  readonly budgets?: readonly string[];
+  readonly budgets?: readonly Budgets[];
 }
 
 export interface IndexedItem {

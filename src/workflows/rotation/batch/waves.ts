@@ -1,6 +1,7 @@
 /** Chooses the rotations that a batch runs at the same time (a wave). */
 
 import { isDeepStrictEqual } from 'node:util';
+import { budgetQueues } from '../../../changes/delivery/pods/budgets.ts';
 import { formatWorkload } from '../../../changes/delivery/state.ts';
 import { formatObjectName } from '../../../core/names/names.ts';
 import type { IndexedItem, PlannedRotation } from './running.ts';
@@ -48,8 +49,13 @@ export function canJoinWave(wave: readonly PlannedRotation[], rotation: PlannedR
   if (wave.length === 0) return true;
   const all = [...wave, rotation];
   if (all.some(reconcilesManifests)) return false;
-  const used = new Set(wave.flatMap(objectsOf));
-  const wanted = objectsOf(rotation);
+  const queuesOf = budgetQueues(all.flatMap(({ budgets = [] }) => budgets));
+  const claimsOf = (each: PlannedRotation): readonly string[] => [
+    ...objectsOf(each),
+    ...(each.budgets ?? []).flatMap(queuesOf).map((queue) => `PodDisruptionBudget ${queue}`),
+  ];
+  const used = new Set(wave.flatMap(claimsOf));
+  const wanted = claimsOf(rotation);
   return used.size + wanted.length <= maxObjectsInWave && !wanted.some((each) => used.has(each));
 }
 
@@ -60,15 +66,14 @@ function reconcilesManifests({ state }: PlannedRotation): boolean {
   );
 }
 
-/** Names the Vault paths, ExternalSecrets, workloads, budgets and databases that a rotation affects. */
-function objectsOf({ kind, state, budgets = [] }: PlannedRotation): readonly string[] {
+/** Names the Vault paths, ExternalSecrets, workloads and databases that a rotation affects. */
+function objectsOf({ kind, state }: PlannedRotation): readonly string[] {
   const { readers, consumers, databaseUsers } = state;
   return [
     ...kind.locks(state).map((path) => `Path ${path}`),
     ...(kind.sharedInBatch?.(state) ?? []),
     ...readers.map((each) => `ExternalSecret ${formatObjectName(each)}`),
     ...consumers.map(formatWorkload),
-    ...budgets.map((each) => `PodDisruptionBudget ${each}`),
     // Some operators have an object for each user, whose name doesn't identify the database. So an operator's
     // databases in one namespace count as one.
     ...databaseUsers.map(({ operator, namespace }) => `Database ${operator} ${namespace}`),

@@ -20,13 +20,14 @@ const others = {
   absent: when('app', 'DoesNotExist'),
 };
 
+const budgets = Object.entries({ ...covering, ...others }).map(([each, selector]) => ({
+  apiVersion: 'policy/v1',
+  kind: 'PodDisruptionBudget',
+  metadata: name(`media/${each}`),
+  spec: { minAvailable: 1, selector },
+}));
+
 test('finds the budgets whose selectors match the pod template, and none without the permission', async () => {
-  const budgets = Object.entries({ ...covering, ...others }).map(([each, selector]) => ({
-    apiVersion: 'policy/v1',
-    kind: 'PodDisruptionBudget',
-    metadata: name(`media/${each}`),
-    spec: { minAvailable: 1, selector },
-  }));
   const { adapter, standIn } = await startCluster({
     objects: [deployment('media/web', podUsing('web')), ...budgets],
   });
@@ -34,4 +35,20 @@ test('finds the budgets whose selectors match the pod template, and none without
   expect((await find()).toSorted()).toEqual(Object.keys(covering));
   standIn.remove('ClusterRoleBinding', undefined, 'chatelaine');
   expect(await find()).toEqual([]);
+});
+
+test('neither missing labels nor a failed request mean that there is no budget', async () => {
+  const rollout = {
+    apiVersion: 'argoproj.io/v1alpha1',
+    kind: 'Rollout',
+    metadata: name('media/web'),
+    spec: { replicas: 1, workloadRef: { apiVersion: 'apps/v1', kind: 'Deployment', name: 'web' } },
+  };
+  const { adapter, standIn } = await startCluster({
+    objects: [deployment('media/web', podUsing('web')), rollout, ...budgets],
+  });
+  const find = (kind) => adapter.workloads.budgetsOf({ kind, ...name('media/web') }, call());
+  expect(await find('Rollout')).toBeUndefined();
+  standIn.faults.status = 500;
+  await expect(find('Deployment')).rejects.toMatchObject({ status: 500 });
 });

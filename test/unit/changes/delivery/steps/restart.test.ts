@@ -49,7 +49,7 @@ describe('two workloads in a namespace', () => {
     expect(await rotate(() => 'dns')).toEqual([1, 2]);
   });
 
-  test('restart in turn if the budgets can’t be listed', async () => {
+  test('restart in turn if the budgets of either or both can’t be listed', async () => {
     const fail = () => {
       throw new ChatelaineError({
         code: 'kubernetes-unreachable',
@@ -60,6 +60,8 @@ describe('two workloads in a namespace', () => {
       });
     };
     expect(await rotate(fail)).toEqual([1, 2]);
+    for (const failing of ['dns-a', 'dns-b'])
+      expect(await rotate((name) => (name === failing ? fail() : 'dns'))).toEqual([1, 2]);
   });
 
   test('restart together if each has its own', async () => {
@@ -83,6 +85,7 @@ test.each([
   ['in time, although a probe allows an hour', { pods: [withContainer({ allowedStartMs: 3_600_000 })] }, 150],
   ['at once if the old pods are locked out', { locksOutOldPods: true }, 0],
   ['if the first lacks its image, but serves', { pods: [noImage, oldPod] }, 15],
+  ['if the first is down, but the budget is only suspected', { pods: [noImage], isUnknown: true }, 15],
   ['if the first is down, and it was failing too', { pods: [noImage], before: { health: 'failing' } }, 15],
 ])('the second workload under a budget restarts %s', async (_when, more, seconds) => {
   const { restartedAt } = await restartUnderBudget(more);
@@ -97,7 +100,7 @@ test('no other workload under a budget restarts while the first is down without 
 });
 
 async function restartUnderBudget(
-  { pods = [unready], before = { startMs: 0 }, ...more },
+  { pods = [unready], before = { startMs: 0 }, isUnknown = false, ...more },
   names = ['a', 'b'],
 ) {
   let now = 0;
@@ -133,7 +136,7 @@ async function restartUnderBudget(
     },
     async reply() {},
     workloads: {
-      budgetsOf: async () => ['shared'],
+      budgetsOf: async () => (isUnknown ? undefined : ['shared']),
       async restart(name) {
         if (restartedAt.push(now) === 2) both.resolve({ state: 'gone' });
         return { workload: name };

@@ -103,6 +103,12 @@ describe('two apps are in different waves if they share', () => {
     expect(await wavesOf(harness)).toEqual(['a', 'bd', 'c']);
   });
 
+  test('a PodDisruptionBudget that is unknown for one of them', async () => {
+    const harness = withApps('abcd');
+    harness.cluster.budgetsOf = async ({ name }) => ({ b: ['b'], d: [] })[name];
+    expect(await wavesOf(harness)).toEqual(['a', 'bd', 'c']);
+  });
+
   test('an ExternalSecret', async () => {
     const harness = withApps('abcd');
     harness.cluster.add(externalSecret('other/both', ['apps/b#token', 'apps/c#token']));

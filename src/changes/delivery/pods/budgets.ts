@@ -1,0 +1,50 @@
+/** Finds the workloads that may share a PodDisruptionBudget. */
+
+import { isRecoverable } from '../../../core/async/interruption.ts';
+import { mapConcurrently } from '../../../core/async/map-concurrently.ts';
+import { runsPods } from '../../../core/ports/workloads.ts';
+import { type ConsumerProgress, formatWorkload, isUnfinished } from '../state.ts';
+import { workloadNameOf } from '../steps/prepare.ts';
+import type { RecheckContext } from './recheck.ts';
+
+const listTimeoutMs = 5_000;
+
+const maxConcurrentLists = 16;
+
+/** The budgets of one workload. */
+export interface Budgets {
+  readonly namespace: string;
+  /** As `namespace/name`. Undefined if the bot can't tell. */
+  readonly names: readonly string[] | undefined;
+}
+
+/** Returns the budgets of each workload that restarts. */
+export async function findBudgets(
+  context: RecheckContext,
+  consumers: readonly ConsumerProgress[],
+): Promise<ReadonlyMap<string, Budgets>> {
+  const restarted = consumers.filter((each) => runsPods(each.kind) && isUnfinished(each));
+  const call = restarted.length === 0 ? context.call : context.within(listTimeoutMs);
+  const found = await mapConcurrently(restarted, maxConcurrentLists, async (each) => {
+    const { namespace } = each;
+    const names = await context.workloads.budgetsOf(workloadNameOf(each), call).catch((error: unknown) => {
+      if (!isRecoverable(error, context.call)) throw error;
+      return undefined;
+    });
+    return [
+      formatWorkload(each),
+      { namespace, names: names?.map((name) => `${namespace}/${name}`) },
+    ] as const;
+  });
+  return new Map(found);
+}
+
+/**
+ * Returns the function that names the queues in which a workload takes turns. Each budget has one. An unknown budget
+ * may be any of its namespace, so all budgets there share one queue.
+ */
+export function budgetQueues(all: readonly Budgets[]): (own: Budgets) => readonly string[] {
+  const unknown = new Set(all.flatMap(({ namespace, names }) => (names === undefined ? namespace : [])));
+  return ({ namespace, names }) =>
+    names === undefined || (names.length > 0 && unknown.has(namespace)) ? [namespace] : names;
+}

@@ -62,6 +62,8 @@ export interface FlagSpec {
   readonly isNegatable?: boolean;
   /** Whether the help only explains the flag with `--all`. */
   readonly isRare?: boolean;
+  /** Whether the shells complete names from the cluster, for its value and for the arguments of its command. */
+  readonly completesNames?: boolean;
 }
 
 export const helpFlag: FlagSpec = { name: 'help', short: 'h', description: 'Show help' };
@@ -122,12 +124,12 @@ export const outputFlags: readonly FlagSpec[] = [
   { name: 'json', description: 'Same as --output json' },
 ];
 
-/** The commands that have this flag are also those for which the shells complete names from the cluster. */
-export const namespaceFlag: FlagSpec = {
+const namespaceFlag: FlagSpec = {
   name: 'namespace',
   short: 'n',
   value: 'NAME',
   description: 'Namespace, as an alternative to namespace/name',
+  completesNames: true,
 };
 
 const exitCodeFlag: FlagSpec = {
@@ -156,7 +158,6 @@ const rareInTerminal: ReadonlySet<string> = new Set([
 /** A flag that one of the command's examples uses is an everyday flag there. */
 function markRare(flag: FlagSpec, examples: readonly string[]): FlagSpec {
   const used = examples.flatMap((example) => example.replaceAll('--no-', '--').split(' '));
-  // Completion recognises `namespaceFlag` by identity, so only a rare flag is copied.
   return rareInTerminal.has(flag.name) && !used.includes(`--${flag.name}`) ? { ...flag, isRare: true } : flag;
 }
 

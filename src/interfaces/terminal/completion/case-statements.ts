@@ -1,6 +1,6 @@
 /** Generates the part of the completion function that bash and zsh have in common. */
 
-import { type FlagSpec, namespaceFlag } from '../command-spec.ts';
+import type { FlagSpec } from '../command-spec.ts';
 import { quoteForShell } from '../shell-commands.ts';
 import { type Candidate, type CompletionNode, spellingsOf, takesPath } from './nodes.ts';
 
@@ -35,7 +35,7 @@ ${nodes.map((node) => commandArm(node, syntax)).join('\n')}
 
 function valueArms({ command, flags }: CompletionNode, syntax: ShellSyntax): readonly string[] {
   const complete = (flag: FlagSpec): string => {
-    if (flag === namespaceFlag) return '_chatelaine_names';
+    if (flag.completesNames) return '_chatelaine_names';
     return takesPath(flag) ? syntax.completePath : syntax.completeChoices(flag.choices ?? []);
   };
   return flags
@@ -48,6 +48,6 @@ function valueArms({ command, flags }: CompletionNode, syntax: ShellSyntax): rea
 
 function commandArm({ command, words, flags }: CompletionNode, syntax: ShellSyntax): string {
   const flagWords = flags.map(({ name, description }) => ({ word: `--${name}`, description }));
-  const named = flags.includes(namespaceFlag) ? 'named=1; ' : '';
+  const named = flags.some((each) => each.completesNames) ? 'named=1; ' : '';
   return `    ${quoteForShell(command)}) ${named}subcommands=${syntax.list(words)}; flags=${syntax.list(flagWords)} ;;`;
 }

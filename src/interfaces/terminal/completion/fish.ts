@@ -1,6 +1,6 @@
 /** Generates the completion script for fish. */
 
-import { type FlagSpec, namespaceFlag } from '../command-spec.ts';
+import type { FlagSpec } from '../command-spec.ts';
 import { quoteForShell } from '../shell-commands.ts';
 import { type CompletionNode, takesPath } from './nodes.ts';
 
@@ -31,7 +31,7 @@ ${nodes.flatMap(linesFor).join('\n')}
 function linesFor({ command, words, flags }: CompletionNode): readonly string[] {
   const options = [
     ...words.map(({ word, description = '' }) => ['-a', word, '-d', description]),
-    ...(flags.includes(namespaceFlag) ? [completeNames] : []),
+    ...(flags.some((each) => each.completesNames) ? [completeNames] : []),
     ...flags.map(flagOptions),
   ];
   const start = ['complete', '-c', 'chatelaine', '-n', `__chatelaine_is ${command}`];
@@ -52,6 +52,6 @@ function flagOptions(flag: FlagSpec): readonly string[] {
 
 function valueOptions(flag: FlagSpec): readonly string[] {
   if (flag.value === undefined) return [];
-  if (flag === namespaceFlag) return ['-x', ...completeNames];
+  if (flag.completesNames) return ['-x', ...completeNames];
   return takesPath(flag) ? ['-r', '-F'] : ['-x', '-a', (flag.choices ?? []).join(' ')];
 }

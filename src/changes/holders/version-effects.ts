@@ -7,12 +7,12 @@ import { isRecoverable } from '../../core/async/interruption.ts';
 import { formatObjectName, type KeyName } from '../../core/names/names.ts';
 import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
 import type { SyncDoubt } from '../../core/reasons/external-secrets.ts';
-import type { Reason } from '../../core/reasons/reason.ts';
 import type { Consumer } from '../../engine/permissions/visible-secrets.ts';
 import { uniqueHolders } from '../delivery/other-holders.ts';
 import type { PlanContext } from '../delivery/plan/context.ts';
 import type { Recipients } from '../delivery/plan/recipients.ts';
-import { formatWorkload, type OtherHolder, unverifiableHolder } from '../delivery/state.ts';
+import { formatWorkload, type OtherHolder } from '../delivery/state.ts';
+import { unlistedKeysHolder } from '../references/holders.ts';
 import type { NewestValue, NewestVersion, PartialChange } from './newest-value.ts';
 import { recipientsOfKeys } from './recipients.ts';
 
@@ -57,9 +57,7 @@ async function predictOne(
     return { version: { ...version, partial }, others, doubtAbout: recipients.doubtAbout };
   } catch (error) {
     if (!isRecoverable(error, context.call)) throw error;
-    const reason: Reason = { code: 'keys-unlisted', error: error.problem };
-    const name = `${context.vault.mount}/${path}`;
-    return { version, others: [unverifiableHolder({ kind: '', name, reason })] };
+    return { version, others: [unlistedKeysHolder(context.vault, path, error.problem)] };
   }
 }
 

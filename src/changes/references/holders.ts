@@ -2,7 +2,7 @@
 
 import type { Call } from '../../core/async/call.ts';
 import { isRecoverable } from '../../core/async/interruption.ts';
-import { formatObjectName } from '../../core/names/names.ts';
+import { formatObjectName, type VaultPath } from '../../core/names/names.ts';
 import type { SecretSync, VaultWrite } from '../../core/ports/secret-sync.ts';
 import type { Vault } from '../../core/ports/vault.ts';
 import type { Reason } from '../../core/reasons/reason.ts';
@@ -75,10 +75,14 @@ export async function findUnreachedHolders(ports: Ports, write: VaultWrite): Pro
     .map(({ workload: { kind, namespace, name }, ...found }) =>
       unverifiableHolder({ kind, namespace, name, reason: missingKeyReason(found) }),
     );
-  if (problem === undefined) return holders;
-  const name = `${ports.vault.mount}/${write.path}`;
-  return [
-    ...holders,
-    unverifiableHolder({ kind: '', name, reason: { code: 'keys-unlisted', error: problem } }),
-  ];
+  return problem === undefined ? holders : [...holders, unlistedKeysHolder(ports.vault, write.path, problem)];
+}
+
+/** Stands for whatever the path's keys would have shown. */
+export function unlistedKeysHolder(
+  { mount }: Pick<Vault, 'mount'>,
+  path: VaultPath,
+  error: string,
+): OtherHolder {
+  return unverifiableHolder({ kind: '', name: `${mount}/${path}`, reason: { code: 'keys-unlisted', error } });
 }

@@ -266,6 +266,9 @@ test('a question’s buttons are choices, and a saved answer isn’t reported as
   expect([script.code, script.writes]).toEqual([1, []]);
   const saved = await run(line, { types: ['1', 'y'] });
   expect(saved.text.split('Type a number')[0].split(/\s+/).length).toBeLessThan(60);
+  expect(saved.text).toContain('(Chatelaine may generate one)');
+  expect(script.text).toContain('--location LOCATION');
+  expect(saved.text).not.toContain('--location LOCATION');
   expect(vault.custom(path)['chatelaine-locations']).toBe('mqtt-password=shared');
   expect(saved.code).toBe(1);
   await annotate(path, { 'chatelaine-locations': null });

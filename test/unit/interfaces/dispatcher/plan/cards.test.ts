@@ -15,3 +15,11 @@ test.each(['', '--location vault-only'])(
     expect(card).not.toContain('"person"');
   },
 );
+
+test('the plan of a rotation says that its answer will be saved', async () => {
+  const harness = openHarness();
+  harness.vault.put('shop/web', { flavour: 'a' });
+  harness.cluster.add(externalSecret('shop/web', ['shop/web']));
+  const card = await harness.ask('secret rotate shop/web flavour --location vault-only --dry-run');
+  expect(JSON.stringify(card)).toContain('will be marked as safe to rotate');
+});

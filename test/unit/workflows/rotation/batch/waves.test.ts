@@ -105,7 +105,7 @@ describe('two apps are in different waves if they share', () => {
 
   test('a PodDisruptionBudget that is unknown for one of them', async () => {
     const harness = withApps('abcd');
-    harness.cluster.budgetsOf = async ({ name }) => ({ b: ['b'], d: [] })[name];
+    harness.cluster.budgetsOf = async ({ name }) => ({ c: ['c'], d: [] })[name];
     expect(await wavesOf(harness)).toEqual(['a', 'bd', 'c']);
   });
 

@@ -3,6 +3,7 @@
 import { z } from 'zod';
 import type { Call } from '../../core/async/call.ts';
 import { isKnownError } from '../../core/errors.ts';
+import { ResourceName } from '../../core/names/names.ts';
 import type { WorkloadName } from '../../core/ports/workloads.ts';
 import type { KubernetesApi } from '../clients/kubernetes/api.ts';
 import { listOf, StringMap } from '../clients/kubernetes/fields.ts';
@@ -28,26 +29,41 @@ const WithLabels = z.object({
   }),
 });
 
+/** An Argo Rollout that takes its pod template from a Deployment. */
+const WithReference = z.object({
+  spec: z.object({ workloadRef: z.object({ kind: z.literal('Deployment'), name: ResourceName }) }),
+});
+
 /** Implements `Workloads.budgetsOf`. */
 export async function budgetsOf(
   api: KubernetesApi,
-  { kind, namespace, name }: WorkloadName,
+  workload: WorkloadName,
   call: Call,
 ): Promise<readonly string[] | undefined> {
+  const { namespace } = workload;
   try {
     const listed = await listInNamespace(api, { kind: 'PodDisruptionBudget', namespace }, call);
     const budgets = listed.flatMap((each) => Budget.safeParse(each).data ?? []);
     if (budgets.length === 0) return [];
-    const workload = await api.get({ kind, namespace, name }, `reading ${kind} ${namespace}/${name}`, call);
-    // A Rollout with a `workloadRef` has no pod template.
-    const template = WithLabels.safeParse(workload).data?.spec.template;
-    if (template === undefined) return undefined;
-    const labels = new Map(Object.entries(template.metadata.labels));
+    const labels = await readPodLabels(api, workload, call);
+    if (labels === undefined) return undefined;
     return budgets.filter(({ spec }) => selects(spec.selector, labels)).map(({ metadata }) => metadata.name);
   } catch (error) {
     if (!isKnownError(error, 'kubernetes-denied', 'kubernetes-missing')) throw error;
     return [];
   }
+}
+
+async function readPodLabels(
+  api: KubernetesApi,
+  { kind, namespace, name }: WorkloadName,
+  call: Call,
+): Promise<ReadonlyMap<string, string> | undefined> {
+  const object = await api.get({ kind, namespace, name }, `reading ${kind} ${namespace}/${name}`, call);
+  const source = kind === 'Rollout' ? WithReference.safeParse(object).data?.spec.workloadRef : undefined;
+  if (source !== undefined) return readPodLabels(api, { ...source, namespace }, call);
+  const labels = WithLabels.safeParse(object).data?.spec.template.metadata.labels;
+  return labels && new Map(Object.entries(labels));
 }
 
 function selects(

@@ -22,7 +22,7 @@ const causes = {
   'server-not-restarted': { its: 'server may still have the old value' },
   'budget-used-up': withParameters(
     { workload: z.string() },
-    ({ workload }) => `${workload} is down, and they share a PodDisruptionBudget`,
+    ({ workload }) => `${workload} is down or still restarting, and they share a PodDisruptionBudget`,
   ),
   'restart-would-revert': 'Argo CD’s self-heal would revert the restart',
   /** `key` is absent if the requester may not read its path. */

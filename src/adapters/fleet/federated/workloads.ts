@@ -81,7 +81,6 @@ export function federateWorkloads(members: Members): Workloads {
     },
     async budgetsOf(workload, call) {
       const member = members.of(workload.namespace);
-      if (member.firstProblem() !== undefined) return [];
       return member.request(({ workloads }) => workloads.budgetsOf(unqualify(workload), call));
     },
     restart: (workload, mark, call) => baselineOf(workload, (port, name) => port.restart(name, mark, call)),

@@ -3,7 +3,7 @@
 import { isRecoverable } from '../../../core/async/interruption.ts';
 import { mapConcurrently } from '../../../core/async/map-concurrently.ts';
 import { runsPods } from '../../../core/ports/workloads.ts';
-import { type ConsumerProgress, formatWorkload, isUnfinished } from '../state.ts';
+import { type ConsumerProgress, formatWorkload } from '../state.ts';
 import { workloadNameOf } from '../steps/prepare.ts';
 import type { RecheckContext } from './recheck.ts';
 
@@ -18,14 +18,14 @@ export interface Budgets {
   readonly names: readonly string[] | undefined;
 }
 
-/** Returns the budgets of each workload that restarts. */
+/** Returns the budgets of each workload that runs pods. */
 export async function findBudgets(
   context: RecheckContext,
   consumers: readonly ConsumerProgress[],
 ): Promise<ReadonlyMap<string, Budgets>> {
-  const restarted = consumers.filter((each) => runsPods(each.kind) && isUnfinished(each));
-  const call = restarted.length === 0 ? context.call : context.within(listTimeoutMs);
-  const found = await mapConcurrently(restarted, maxConcurrentLists, async (each) => {
+  const workloads = consumers.filter((each) => runsPods(each.kind));
+  const call = workloads.length === 0 ? context.call : context.within(listTimeoutMs);
+  const found = await mapConcurrently(workloads, maxConcurrentLists, async (each) => {
     const { namespace } = each;
     const names = await context.workloads.budgetsOf(workloadNameOf(each), call).catch((error: unknown) => {
       if (!isRecoverable(error, context.call)) throw error;

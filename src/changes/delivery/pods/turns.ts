@@ -8,7 +8,7 @@ import { budgetQueues, findBudgets } from './budgets.ts';
 import type { RecheckContext } from './recheck.ts';
 
 export interface Turn {
-  /** A workload under the same budget that is down, and that this restart can't cure. */
+  /** A workload under the same budget that is still restarting, or is down for a reason that this restart can't cure. */
   readonly blockedBy: string | undefined;
   /** Lets the next workload restart. `reason` is why this one's rollout has ended, if it has. */
   readonly end: (reason?: Reason) => void;
@@ -23,7 +23,7 @@ export async function planTurns(
   consumers: readonly ConsumerProgress[],
 ): Promise<(consumer: ConsumerProgress) => Promise<Turn>> {
   const restarted = consumers.filter(
-    (each) => each.by === 'bot' && runsPods(each.kind) && isUnfinished(each),
+    (each) => each.by === 'bot' && runsPods(each.kind) && (isUnfinished(each) || usesUpBudget(each.reason)),
   );
   const neighbours = [...Map.groupBy(restarted, ({ namespace }) => namespace).values()]
     .filter(({ length }) => length > 1)
@@ -31,7 +31,13 @@ export async function planTurns(
   const budgets = await findBudgets(context, neighbours);
   const queuesOf = budgetQueues([...budgets.values()]);
   const lastTurns = new Map<string, Promise<void>>();
-  const down = new Map<string, string>();
+  const usedUpBy = new Map<string, string>();
+  const noteResult = (workload: string, reason: Reason | undefined): void => {
+    if (usesUpBudget(reason))
+      for (const budget of budgets.get(workload)?.names ?? []) usedUpBy.set(budget, workload);
+  };
+  // After a takeover, some rollouts have already ended.
+  for (const each of neighbours) if (!isUnfinished(each)) noteResult(formatWorkload(each), each.reason);
   return async (consumer) => {
     const own = budgets.get(formatWorkload(consumer));
     const queues = own === undefined ? [] : queuesOf(own);
@@ -42,14 +48,20 @@ export async function planTurns(
     for (const queue of queues) lastTurns.set(queue, turn.promise);
     await Promise.all(earlier);
     return {
-      blockedBy: mayStillServe(consumer) ? known.flatMap((budget) => down.get(budget) ?? [])[0] : undefined,
+      blockedBy: mayStillServe(consumer)
+        ? known.flatMap((budget) => usedUpBy.get(budget) ?? [])[0]
+        : undefined,
       end(reason) {
-        if (isFailure(reason) && reason.serving === 0 && isUnrelatedToValue(reason))
-          for (const budget of known) down.set(budget, formatWorkload(consumer));
+        noteResult(formatWorkload(consumer), reason);
         turn.resolve();
       },
     };
   };
+}
+
+function usesUpBudget(reason: Reason | undefined): boolean {
+  if (reason?.code === 'still-rolling-out') return true;
+  return isFailure(reason) && reason.serving === 0 && isUnrelatedToValue(reason);
 }
 
 /** A workload that doesn't work has nothing to lose by a restart, which may be its cure. */

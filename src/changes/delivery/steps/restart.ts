@@ -260,7 +260,7 @@ async function rollOut(
   const rollout = follower.untilRolledOut(call);
   // A workload that waits for another mustn't keep that one in the queue.
   const ended = await Promise.race([rollout, follower.needsPeers]);
-  if (ended?.state === 'failed') turn.end(ended.reason);
+  if (ended?.state === 'failed' || ended?.state === 'late') turn.end(ended.reason);
   return async () => {
     const rolledOut = await rollout;
     return withResult(working, 'replicas' in rolledOut ? await follower.untilVerified(rolledOut) : rolledOut);

@@ -4,6 +4,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { DeliveringOperation } from '../../../changes/delivery/deliveries.ts';
 import { planContextOf } from '../../../changes/delivery/plan/context.ts';
 import { findBudgets } from '../../../changes/delivery/pods/budgets.ts';
+import { isUnfinished } from '../../../changes/delivery/state.ts';
 import { ChatelaineError, isKnownError } from '../../../core/errors.ts';
 import type { Actor } from '../../../core/names/names.ts';
 import { type DailyHours, isWithin } from '../../../core/time.ts';
@@ -154,7 +155,8 @@ async function planWave(context: StepContext<BatchState>, size: number): Promise
       const planner = isScheduled(batch) ? planScheduledItem : planItem;
       if (earlier === undefined) {
         const planned = await planner({ ...planning, settings: settingsFor(item, batch) }, item, batch);
-        const budgets = await findBudgets(context, size > 1 ? planned.state.consumers : []);
+        const restarted = planned.state.consumers.filter(isUnfinished);
+        const budgets = await findBudgets(context, size > 1 ? restarted : []);
         return { ...planned, item, index, budgets: [...budgets.values()] };
       }
       rotations[index] = withResult(item, earlier);

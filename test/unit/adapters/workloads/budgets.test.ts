@@ -37,18 +37,24 @@ test('finds the budgets whose selectors match the pod template, and none without
   expect(await find()).toEqual([]);
 });
 
-test('neither missing labels nor a failed request mean that there is no budget', async () => {
-  const rollout = {
+test('a Rollout has its Deployment’s budgets, and neither missing labels nor a failed request mean none', async () => {
+  const rollout = (kind) => ({
     apiVersion: 'argoproj.io/v1alpha1',
     kind: 'Rollout',
-    metadata: name('media/web'),
-    spec: { replicas: 1, workloadRef: { apiVersion: 'apps/v1', kind: 'Deployment', name: 'web' } },
-  };
-  const { adapter, standIn } = await startCluster({
-    objects: [deployment('media/web', podUsing('web')), rollout, ...budgets],
+    metadata: name(`media/${kind.toLowerCase()}`),
+    spec: { replicas: 1, workloadRef: { apiVersion: 'apps/v1', kind, name: 'web' } },
   });
-  const find = (kind) => adapter.workloads.budgetsOf({ kind, ...name('media/web') }, call());
-  expect(await find('Rollout')).toBeUndefined();
+  const { adapter, standIn } = await startCluster({
+    objects: [
+      deployment('media/web', podUsing('web')),
+      rollout('Deployment'),
+      rollout('ReplicaSet'),
+      ...budgets,
+    ],
+  });
+  const find = (at) => adapter.workloads.budgetsOf({ kind: 'Rollout', ...name(at) }, call());
+  expect((await find('media/deployment')).toSorted()).toEqual(Object.keys(covering));
+  expect(await find('media/replicaset')).toBeUndefined();
   standIn.faults.status = 500;
-  await expect(find('Deployment')).rejects.toMatchObject({ status: 500 });
+  await expect(find('media/deployment')).rejects.toMatchObject({ status: 500 });
 });

@@ -71,6 +71,14 @@ test('a cluster that is not loaded is left out of a list, unless it is the focus
   expect(() => readersWith('staging')).toThrow('in cluster staging');
 });
 
+test('a broken watch hides no PodDisruptionBudget', async () => {
+  const { staging, workloads } = open('staging');
+  staging.problems = ['the watch is broken'];
+  staging.budgetsOf = async () => ['dns'];
+  const dns = { kind: 'StatefulSet', namespace: 'staging:media', name: 'dns' };
+  expect(await workloads.budgetsOf(dns as never, call)).toEqual(['dns']);
+});
+
 test('a restart never goes to a guessed cluster', async () => {
   const { staging, production, workloads } = open();
   await expect(workloads.restart(workload('media/jellyfin'), 'mark', call)).rejects.toMatchObject({

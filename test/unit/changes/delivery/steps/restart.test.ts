@@ -94,13 +94,27 @@ test.each([
 
 test('no other workload under a budget restarts while the first is down without its image', async () => {
   const { restartedAt, results } = await restartUnderBudget({ pods: [noImage] }, ['a', 'b', 'c']);
-  const why = expect.stringContaining('StatefulSet media/a is down, and they share a PodDisruptionBudget');
+  const why = expect.stringContaining('StatefulSet media/a is down or still restarting, and they share');
   expect(restartedAt).toHaveLength(1);
   expect(results).toMatchObject([{ state: 'failed' }, { state: 'skipped', why }, { state: 'skipped', why }]);
 });
 
+test('no other workload under a budget restarts while the first is still rolling out', async () => {
+  const late = { state: 'late', ready: 1, wanted: 3, progress: { code: 'change-not-observed' } };
+  const pods = [pod({ restartMark: 'op' }), oldPod];
+  const { restartedAt, results } = await restartUnderBudget({ pods, outcome: late });
+  expect(restartedAt).toHaveLength(1);
+  expect(results).toMatchObject([{ reason: { code: 'still-rolling-out' } }, { state: 'skipped' }]);
+});
+
+test('a bot pod that takes over knows that the first workload under a budget is down', async () => {
+  const { results } = await restartUnderBudget({ pods: [noImage] });
+  const { restartedAt } = await restartUnderBudget({ first: results[0] });
+  expect(restartedAt).toEqual([]);
+});
+
 async function restartUnderBudget(
-  { pods = [unready], before = { startMs: 0 }, isUnknown = false, ...more },
+  { pods = [unready], before = { startMs: 0 }, isUnknown = false, first, outcome, ...more },
   names = ['a', 'b'],
 ) {
   let now = 0;
@@ -122,6 +136,7 @@ async function restartUnderBudget(
     readers: [],
   };
   const consumers = names.map((name) => ({ ...planned, name, before }));
+  if (first) consumers[0] = first;
   await restartConsumers({
     actor: admin,
     id: 'op',
@@ -141,7 +156,7 @@ async function restartUnderBudget(
         if (restartedAt.push(now) === 2) both.resolve({ state: 'gone' });
         return { workload: name };
       },
-      awaitRollout: () => both.promise,
+      awaitRollout: async () => outcome ?? both.promise,
       pods: async () => pods,
     },
   });

@@ -3,11 +3,12 @@
 import { z } from 'zod';
 import type { Call } from '../../core/async/call.ts';
 import { isKnownError } from '../../core/errors.ts';
-import { ResourceName } from '../../core/names/names.ts';
 import type { WorkloadName } from '../../core/ports/workloads.ts';
-import type { KubernetesApi } from '../clients/kubernetes/api.ts';
 import { listOf, StringMap } from '../clients/kubernetes/fields.ts';
 import { listInNamespace } from '../clients/kubernetes/list.ts';
+import type { RolloutContext } from './context.ts';
+
+type Context = Pick<RolloutContext, 'api' | 'index'>;
 
 const Selector = z.object({
   matchLabels: StringMap,
@@ -21,7 +22,9 @@ const Selector = z.object({
 });
 
 /** A budget without a selector covers no pod, and one with an empty selector covers all. */
-const Budget = z.object({ metadata: z.object({ name: z.string() }), spec: z.object({ selector: Selector }) });
+const Budgets = z.array(
+  z.object({ metadata: z.object({ name: z.string() }), spec: z.object({ selector: Selector.nullish() }) }),
+);
 
 const WithLabels = z.object({
   spec: z.object({
@@ -29,39 +32,35 @@ const WithLabels = z.object({
   }),
 });
 
-/** An Argo Rollout that takes its pod template from a Deployment. */
-const WithReference = z.object({
-  spec: z.object({ workloadRef: z.object({ kind: z.literal('Deployment'), name: ResourceName }) }),
-});
-
 /** Implements `Workloads.budgetsOf`. */
 export async function budgetsOf(
-  api: KubernetesApi,
+  context: Context,
   workload: WorkloadName,
   call: Call,
 ): Promise<readonly string[] | undefined> {
-  const { namespace } = workload;
-  try {
-    const listed = await listInNamespace(api, { kind: 'PodDisruptionBudget', namespace }, call);
-    const budgets = listed.flatMap((each) => Budget.safeParse(each).data ?? []);
-    if (budgets.length === 0) return [];
-    const labels = await readPodLabels(api, workload, call);
-    if (labels === undefined) return undefined;
-    return budgets.filter(({ spec }) => selects(spec.selector, labels)).map(({ metadata }) => metadata.name);
-  } catch (error) {
+  const where = { kind: 'PodDisruptionBudget', namespace: workload.namespace } as const;
+  const listed = await listInNamespace(context.api, where, call).catch((error: unknown) => {
     if (!isKnownError(error, 'kubernetes-denied', 'kubernetes-missing')) throw error;
     return [];
-  }
+  });
+  if (listed.length === 0) return [];
+  const budgets = Budgets.safeParse(listed).data;
+  const labels = await readPodLabels(context, workload, call);
+  if (budgets === undefined || labels === undefined) return undefined;
+  return budgets
+    .filter(({ spec }) => spec.selector && selects(spec.selector, labels))
+    .map(({ metadata }) => metadata.name);
 }
 
 async function readPodLabels(
-  api: KubernetesApi,
-  { kind, namespace, name }: WorkloadName,
+  { api, index }: Context,
+  workload: WorkloadName,
   call: Call,
 ): Promise<ReadonlyMap<string, string> | undefined> {
+  const templateFrom = index.summary(workload)?.argo?.templateFrom;
+  const { kind, namespace, name }: WorkloadName =
+    templateFrom === undefined ? workload : { ...workload, kind: 'Deployment', name: templateFrom };
   const object = await api.get({ kind, namespace, name }, `reading ${kind} ${namespace}/${name}`, call);
-  const source = kind === 'Rollout' ? WithReference.safeParse(object).data?.spec.workloadRef : undefined;
-  if (source !== undefined) return readPodLabels(api, { ...source, namespace }, call);
   const labels = WithLabels.safeParse(object).data?.spec.template.metadata.labels;
   return labels && new Map(Object.entries(labels));
 }

@@ -25,7 +25,7 @@ export function createWorkloads(options: WorkloadsOptions): Workloads {
     pods: (scope, call) => listPods(options, scope, call),
     isServerAt: (server, workload, call) => isServerAt(options.api, server, workload, call),
     mayReachServer: (server, users, call) => mayReachServer(options.api, server, users, call),
-    budgetsOf: (workload, call) => budgetsOf(options.api, workload, call),
+    budgetsOf: (workload, call) => budgetsOf(options, workload, call),
     restart: (workload, mark, call) => restart(options, workload, mark, call),
     tryRestart: (workload, call) => tryRestart(options, workload, call),
     watchRollout: (workload, call) => watchRollout(options, workload, call),

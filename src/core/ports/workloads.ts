@@ -44,7 +44,7 @@ export interface Workloads {
   isServerAt(server: ServerAddress, workload: WorkloadName, call: Call): Promise<boolean>;
   /**
    * Returns the names of the PodDisruptionBudgets that cover a workload's pods. Returns none if the bot may not
-   * list them, and undefined if it can't see the pods' labels. Throws if a request fails.
+   * list them, and undefined if it can't parse one or see the pods' labels. Throws if another request fails.
    */
   budgetsOf(workload: WorkloadName, call: Call): Promise<readonly string[] | undefined>;
   /**

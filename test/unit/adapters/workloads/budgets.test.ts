@@ -37,6 +37,14 @@ test('finds the budgets whose selectors match the pod template, and none without
   expect(await find()).toEqual([]);
 });
 
+test('neither an unknown operator nor a workload that can’t be read means that there is no budget', async () => {
+  const odd = { ...budgets[0], spec: { selector: when('app', 'Gt', '1') } };
+  const { adapter } = await startCluster({ objects: [deployment('media/web', podUsing('web')), odd] });
+  const find = (at) => adapter.workloads.budgetsOf({ kind: 'Deployment', ...name(at) }, call());
+  expect(await find('media/web')).toBeUndefined();
+  await expect(find('media/absent')).rejects.toMatchObject({ code: 'kubernetes-missing' });
+});
+
 test('a Rollout has its Deployment’s budgets, and neither missing labels nor a failed request mean none', async () => {
   const rollout = (kind) => ({
     apiVersion: 'argoproj.io/v1alpha1',

@@ -1,0 +1,142 @@
+/** Describes a generated homelab: each app has one variant of each part. */
+
+/** The variants of each part, with their weights. The first is the simplest, which a failure shrinks to. */
+export const variants = {
+  reads: {
+    data: 5,
+    extract: 5,
+    'several paths': 2,
+    find: 1,
+    'rewrite with a prefix': 1,
+    'rewrite with a pattern': 1,
+    'second store': 2,
+  },
+  template: {
+    none: 8,
+    'own names': 3,
+    renamed: 5,
+    constant: 2,
+    file: 1,
+    'file with brackets': 1,
+    'file with braces': 1,
+    url: 1,
+    'merge policy': 1,
+    templateFrom: 1,
+    set: 1,
+    merge: 1,
+  },
+  target: { 'same name': 1, suffix: 1 },
+  policy: { Owner: 7, Merge: 1, Orphan: 1, 'deletion policy': 1 },
+  takes: {
+    secretKeyRef: 8,
+    envFrom: 4,
+    'envFrom with a prefix': 1,
+    volume: 2,
+    items: 2,
+    projected: 1,
+    subPath: 3,
+    'over 100 references': 0.7,
+  },
+  reference: { required: 9, optional: 1 },
+  container: { main: 7, init: 1 },
+  workload: {
+    rolling: 6,
+    Recreate: 3,
+    StatefulSet: 2,
+    DaemonSet: 1,
+    CronJob: 1,
+    'suspended CronJob': 1,
+    'no replicas': 1,
+  },
+  sharing: { none: 7, 'two workloads': 1, 'two Secrets': 1, 'shared budget': 1 },
+  restarts: { 'by the bot': 4, 'by Reloader': 1 },
+  neighbour: { none: 5, backup: 2, 'shared path': 1, 'foreign Secret': 1, 'foreign Secret and backup': 1 },
+  event: {
+    none: 14,
+    'slow pull': 2,
+    'slow start': 1,
+    'added pod': 1,
+    'added pod exits once': 1,
+    eviction: 1,
+    'good release': 1,
+    'bad release': 1,
+    'rollout restart': 1,
+  },
+  mistake: {
+    none: 14,
+    'store name': 1,
+    'store kind': 1,
+    'path typo': 1,
+    'missing property': 1,
+    'wrong target': 1,
+    'wrong reference': 1,
+    'other namespace': 1,
+    'unlisted file': 1,
+    'new key': 3,
+    'renamed key': 2,
+    'dropped key': 2,
+    'kv put': 1,
+    'consumed line': 2,
+    'consumed template': 1,
+    'mistyped key': 1,
+  },
+  /** Whether the mistake is made before or after the pods start. */
+  timing: { before: 1, after: 1 },
+  action: { none: 4, rotate: 3, set: 1, leaked: 1, 'write in Vault': 1 },
+  /** The key that the action changes. Mistakes concern the second. */
+  key: { SESSION_SECRET: 1, WEBHOOK_SECRET: 1 },
+  /** The app crashes on a bad value. */
+  newValue: { good: 9, bad: 1 },
+} as const;
+
+export type Part = keyof typeof variants;
+
+export type Shape = { readonly [Each in Part]: keyof (typeof variants)[Each] };
+
+export interface App extends Shape {
+  readonly name: string;
+}
+
+export interface Homelab {
+  /** Also the first segment of its Vault paths, so that many homelabs fit in one cluster. */
+  readonly namespace: string;
+  readonly apps: readonly App[];
+}
+
+export const parts = Object.keys(variants) as readonly Part[];
+
+export const simplest = Object.fromEntries(
+  parts.map((part) => [part, Object.keys(variants[part])[0]]),
+) as Shape;
+
+const templateMistakes = new Set(['dropped key', 'consumed line', 'consumed template', 'mistyped key']);
+const takesEveryKey = new Set(['envFrom', 'envFrom with a prefix', 'volume']);
+const staysUp = new Set(['rolling', 'Recreate', 'StatefulSet', 'DaemonSet']);
+
+/** Whether the workload keeps pods running. */
+export function serves({ workload }: Shape): boolean {
+  return staysUp.has(workload);
+}
+
+/** Resets the parts that mean nothing in this combination. */
+export function normalize(app: App): App {
+  const isImpossible =
+    (templateMistakes.has(app.mistake) && app.template === 'none') ||
+    (app.mistake === 'new key' && takesEveryKey.has(app.takes));
+  const mistake = isImpossible ? 'none' : app.mistake;
+  const cannotScale = app.workload === 'DaemonSet' && app.event.startsWith('added pod');
+  return {
+    ...app,
+    mistake,
+    ...(mistake === 'none' && { timing: simplest.timing }),
+    ...(app.action === 'none' && { key: simplest.key, newValue: simplest.newValue }),
+    ...((!serves(app) || cannotScale) && { event: simplest.event }),
+    ...(!serves(app) && { newValue: simplest.newValue }),
+  };
+}
+
+/** The parts in which an app differs from the simplest, as in `radarr (reads: extract, mistake: new key)`. */
+export function describeApp(app: App): string {
+  const unusual = parts.filter((part) => app[part] !== simplest[part]);
+  return `${app.name} (${unusual.map((part) => `${part}: ${app[part]}`).join(', ')})`;
+}

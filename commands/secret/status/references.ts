@@ -21,9 +21,6 @@ import type { PathStatus } from './reads.ts';
 /** Limits the lists of pods. */
 const maxUnready = 20;
 
-/** Every pod takes a while to mount its volumes. */
-const mountingMs = 60_000;
-
 /** Only covers the named ExternalSecret in each cluster. One that fails has a cause of its own. */
 export async function findUnmetReferences(
   context: CommandContext,
@@ -46,7 +43,7 @@ export async function findUnmetReferences(
       ? [...missing, { kind: 'ExternalSecret', namespace, name, reason: { code: 'template-ignores-values' } }]
       : missing;
   });
-  const all = [...fromSpec, ...(await findStuck(context, own))];
+  const all = [...fromSpec, ...(await findStuck(context, own, keysAt))];
   return uniqueBy(all, (each) => JSON.stringify([each.kind, each.namespace, each.name, each.reason]))
     .map(unverifiableHolder)
     .map(otherHolder);
@@ -56,21 +53,21 @@ export async function findUnmetReferences(
 async function findStuck(
   context: CommandContext,
   readers: readonly SyncedSecret[],
+  keysAt: KeysAt,
 ): Promise<readonly UnverifiableHolder[]> {
   const names = readers.map(formatObjectName);
   const unready = context.workloads
     .unreadyWorkloads()
     .filter(({ namespace }) => readers.some((each) => each.namespace === namespace));
   const found = unready.slice(0, maxUnready).map(async ({ kind, namespace, name, requires }) => {
-    const stuck = await findStuckReferences(context, { kind, namespace, name, requires }).catch(
-      (error: unknown) => {
+    const pods = await context.workloads
+      .pods({ kind, namespace, name }, context.call)
+      .catch((error: unknown) => {
         if (!isRecoverable(error, context.call)) throw error;
         return [];
-      },
-    );
-    return stuck
-      .filter(({ reader }) => names.includes(formatObjectName(reader)))
-      .filter(({ reason, since }) => !('isGuess' in reason) || context.clock.now() - since >= mountingMs)
+      });
+    return findStuckReferences(context, { kind, namespace, name, requires }, pods, keysAt)
+      .filter(({ reader }) => reader && names.includes(formatObjectName(reader)))
       .map(({ reason }) => ({ kind, namespace, name, reason }));
   });
   return (await Promise.all(found)).flat();
@@ -88,8 +85,8 @@ export function unmetTitle(name: string, [first]: Inventory): string | undefined
   const reason = first?.reason;
   if (reason?.code === 'key-not-delivered')
     return `${name}: ${first?.name} doesn’t get ${listKeys(reason.keys)}`;
-  if (reason?.code === 'secret-misnamed')
-    return `${name}: ${first?.name} ${reason.isGuess ? 'may be' : 'is'} waiting for another Secret`;
+  if (reason?.code === 'secret-misnamed') return `${name}: ${first?.name} is waiting for another Secret`;
+  if (reason?.code === 'secret-awaited') return `${name}: ${first?.name} is waiting for its Secret`;
   return first && `${name}: no value from Vault reaches its Secret`;
 }
 

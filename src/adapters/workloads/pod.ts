@@ -129,6 +129,9 @@ export function ownerOfReplicaSet(name: string): string {
 
 function ownerOf({ ownerReferences, labels }: Manifest['metadata']): Pod['owner'] {
   const owner = ownerReferences.find(({ controller }) => controller);
+  // A CronJob names each Job after itself and the scheduled time.
+  if (owner?.apiVersion === 'batch/v1' && /-\d+$/.test(owner.name))
+    return { kind: 'CronJob', name: owner.name.replace(/-\d+$/, '') };
   if (owner?.apiVersion !== 'apps/v1') return undefined;
   const { kind, name } = owner;
   if (kind === 'StatefulSet' || kind === 'DaemonSet') return { kind, name };

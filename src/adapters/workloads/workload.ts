@@ -138,6 +138,7 @@ const Manifest = z.object({
       // In an Argo Rollout this is a string, which `readArgoRollout` parses.
       observedGeneration: Count.catch(0),
       replicas: Count,
+      active: listOf(z.unknown()),
       updatedReplicas: Count,
       readyReplicas: Count,
       availableReplicas: Count,
@@ -364,7 +365,7 @@ function rolloutStatus(kind: WorkloadKind, { metadata, spec, status }: Manifest)
   return {
     ...general,
     desired: kind === 'CronJob' ? 0 : spec.replicas,
-    total: status.replicas,
+    total: kind === 'CronJob' ? status.active.length : status.replicas,
     updated: status.updatedReplicas,
     ready: status.readyReplicas,
     available: status.availableReplicas,

@@ -1,144 +1,128 @@
-/** Finds the pods that can't start for lack of a Secret or a key that an ExternalSecret should supply. */
+/** Finds the pods that can't start for lack of a Secret or one of its keys. It does no I/O. */
 
-import type { Call } from '../../core/async/call.ts';
-import { closestMatch } from '../../core/closest-match.ts';
-import { formatObjectName, type VaultPath } from '../../core/names/names.ts';
+import { formatObjectName } from '../../core/names/names.ts';
 import type { Pod } from '../../core/ports/pods.ts';
 import type { KeysAt, SecretSync, SyncedSecret } from '../../core/ports/secret-sync.ts';
-import type { Vault } from '../../core/ports/vault.ts';
-import type { RequiredSecret, UnreadyWorkload, Workloads } from '../../core/ports/workloads.ts';
+import type { UnreadyWorkload, Workloads } from '../../core/ports/workloads.ts';
 import type { Reason } from '../../core/reasons/reason.ts';
-import { pathsOf } from '../../engine/permissions/visible-secrets.ts';
-import { existingKeys } from '../../keys/selection/existing.ts';
+import { findSimilarSecret } from '../../core/similar-secret.ts';
 import { compareReference, explainKey } from './compare.ts';
 import { missingKeyReason } from './holders.ts';
 
 export interface StuckPorts {
   readonly secretSync: Pick<SecretSync, 'secretContents' | 'externalSecrets' | 'secretOwners'>;
-  readonly workloads: Pick<Workloads, 'workloadsUsing' | 'pods'>;
-  readonly vault: Pick<Vault, 'versionKeys'>;
-  readonly call: Call;
+  readonly workloads: Pick<Workloads, 'workloadsUsing'>;
 }
 
-export type StuckReason = Extract<Reason, { code: 'key-not-delivered' | 'secret-misnamed' }>;
+export type StuckReason = Extract<
+  Reason,
+  { code: 'key-not-delivered' | 'secret-misnamed' | 'secret-awaited' }
+>;
 
 export interface StuckReference {
-  /** The Secret that the workload names. */
+  /** The Secret that the pod names. */
   readonly secret: string;
-  /** The ExternalSecret that makes it, or one with a similar name. */
-  readonly reader: SyncedSecret;
+  /** The ExternalSecret that makes it, or for `secret-misnamed` an unused one with a similar name. It may be failing. */
+  readonly reader: SyncedSecret | undefined;
   readonly reason: StuckReason;
   /** From when the pod could have started. The kubelet needs a moment to try again after a sync. */
   readonly since: number;
 }
 
-/** Makes no request unless one of the mount's ExternalSecrets may be meant. Throws Vault's and Kubernetes' errors. */
-export async function findStuckReferences(
+/** Whether the workload's pods are worth listing, because its namespace has one of the mount's ExternalSecrets. */
+export function mayBeStuck(ports: StuckPorts, { namespace }: UnreadyWorkload): boolean {
+  return readersIn(ports, namespace).length > 0;
+}
+
+/** Leaves out a Secret that only an ExternalSecret of another mount or provider makes. */
+export function findStuckReferences(
   ports: StuckPorts,
-  { requires, ...workload }: UnreadyWorkload,
-): Promise<readonly StuckReference[]> {
-  const readers = readersIn(ports, workload.namespace);
-  const suspects = requires.flatMap((required) => {
-    const writers = readers.filter(({ targetSecret }) => targetSecret === required.secret);
+  workload: UnreadyWorkload,
+  pods: readonly Pod[],
+  keysAt: KeysAt,
+): readonly StuckReference[] {
+  if (!mayBeStuck(ports, workload)) return [];
+  return awaitedSecrets(workload, pods).flatMap((secret) => {
+    const waiting = pods.filter((pod) => mayWaitFor(pod, secret));
+    const writers = readersIn(ports, workload.namespace).filter(
+      ({ targetSecret }) => targetSecret === secret,
+    );
     // One that fails may be the one that supplies the key.
-    const reader =
-      writers.find(({ ready }) => ready.status !== 'True') ??
-      writers[0] ??
-      findSimilar(ports, readers, required.secret);
-    return reader === undefined ? [] : { required, reader };
+    const reader = writers.find(({ ready }) => ready.status !== 'True') ?? writers[0];
+    const found = reader && findStuckOnKeys(ports, reader, workload, waiting, keysAt);
+    return found ?? findStuckOnSecret(ports, workload, secret, waiting, reader) ?? [];
   });
-  if (suspects.length === 0) return [];
-  const pods = (await ports.workloads.pods(workload, ports.call)).filter(({ phase }) => phase === 'active');
-  const found = suspects.map(async ({ required, reader }) =>
-    reader.targetSecret === required.secret
-      ? findStuckOnKeys(ports, reader, required, pods)
-      : findStuckOnName(ports, reader, required, pods),
-  );
-  return (await Promise.all(found)).flat();
 }
 
 const byNamespace = new WeakMap<readonly SyncedSecret[], ReadonlyMap<string, readonly SyncedSecret[]>>();
 
-function readersIn({ secretSync }: StuckPorts, namespace: string): readonly SyncedSecret[] {
+export function readersIn({ secretSync }: StuckPorts, namespace: string): readonly SyncedSecret[] {
   const all = secretSync.externalSecrets();
   const groups = byNamespace.get(all) ?? Map.groupBy(all, (each): string => each.namespace);
   byNamespace.set(all, groups);
   return groups.get(namespace) ?? [];
 }
 
-/** A name that only extends another may be a Secret of its own, such as `shop-tls`, so the other must be unused. */
-function findSimilar(
-  { secretSync, workloads }: StuckPorts,
-  readers: readonly SyncedSecret[],
-  wanted: string,
-): SyncedSecret | undefined {
-  const closest = closestMatch(
-    wanted,
-    readers.map(({ targetSecret }) => targetSecret),
+/** The Secrets that a pod may be waiting for. The pod of a Job or a StatefulSet can outlast the template that named one. */
+export function awaitedSecrets({ requires }: UnreadyWorkload, pods: readonly Pod[]): readonly string[] {
+  const lacked = pods.flatMap(({ containers }) => containers.flatMap(({ lacks }) => lacks ?? []));
+  return [...new Set([...requires, ...lacked].map(({ secret }) => secret))].filter((secret) =>
+    pods.some((pod) => mayWaitFor(pod, secret)),
   );
-  const isRelated = (name: string): boolean =>
-    `${name}-`.startsWith(`${wanted}-`) || wanted.startsWith(`${name}-`);
-  const similar =
-    readers.find(({ targetSecret }) => targetSecret === closest) ??
-    readers.find(
-      ({ namespace, name, targetSecret }) =>
-        [name, targetSecret].some(isRelated) &&
-        workloads.workloadsUsing(namespace, targetSecret).length === 0,
-    );
-  const isMade =
-    similar && secretSync.secretOwners(similar.namespace).some(({ secret }) => secret === wanted);
-  return isMade ? undefined : similar;
 }
 
-/** Much else can hold up a volume, so that only counts if no workload uses the similar Secret. */
-function findStuckOnName(
-  { workloads }: StuckPorts,
-  reader: SyncedSecret,
-  { secret }: RequiredSecret,
-  pods: readonly Pod[],
-): readonly StuckReference[] {
-  const lacking = pods.filter((pod) => lackedBy(pod, secret).includes(undefined));
-  const isGuess =
-    lacking.length === 0 && workloads.workloadsUsing(reader.namespace, reader.targetSecret).length === 0;
-  const stuck = isGuess ? pods.filter((pod) => isMounting(pod, secret)) : lacking;
-  const target = formatObjectName(reader);
-  const reason = {
-    code: 'secret-misnamed',
-    secret,
-    target,
-    similar: reader.targetSecret,
-    ...(isGuess && { isGuess }),
-  } as const;
-  return stuck.length === 0 ? [] : [{ secret, reader, reason, since: oldestOf(stuck) }];
-}
-
-async function findStuckOnKeys(
+/** Only a container's status counts here, because much else can hold up a volume. */
+function findStuckOnSecret(
   ports: StuckPorts,
-  reader: SyncedSecret,
-  { secret, keys: required }: RequiredSecret,
+  { namespace }: UnreadyWorkload,
+  secret: string,
   pods: readonly Pod[],
-): Promise<readonly StuckReference[]> {
-  const { secretSync } = ports;
-  const named = required.find((key) => pods.some((pod) => lackedBy(pod, secret).includes(key)));
-  const waiting = pods.filter((pod) =>
-    named === undefined ? isMounting(pod, secret) : lackedBy(pod, secret).includes(named),
+  writer: SyncedSecret | undefined,
+): StuckReference | undefined {
+  const stuck = pods.filter((pod) => lackedBy(pod, secret).length > 0);
+  if (stuck.length === 0) return undefined;
+  const since = startableSince(stuck, writer?.ready.since);
+  if (writer !== undefined) {
+    const target = formatObjectName(writer);
+    return { secret, reader: writer, reason: { code: 'secret-awaited', secret, target }, since };
+  }
+  if (ports.secretSync.secretOwners(namespace).some((each) => each.secret === secret)) return undefined;
+  const [key] = stuck.flatMap((pod) => lackedBy(pod, secret));
+  const unused = readersIn(ports, namespace).filter(
+    ({ targetSecret }) =>
+      key === undefined && ports.workloads.workloadsUsing(namespace, targetSecret).length === 0,
   );
-  if (waiting.length === 0 || required.length === 0) return [];
-  const keysAt = await readKeyNames(ports, reader);
+  const reader = findSimilarSecret(secret, unused, ({ name, targetSecret }) => [targetSecret, name]);
+  const reason: StuckReason = reader
+    ? { code: 'secret-misnamed', secret, target: formatObjectName(reader), similar: reader.targetSecret }
+    : { code: 'secret-awaited', secret, ...(key && { key }) };
+  return { secret, reader, reason, since };
+}
+
+function findStuckOnKeys(
+  { secretSync }: StuckPorts,
+  reader: SyncedSecret,
+  { requires }: UnreadyWorkload,
+  pods: readonly Pod[],
+  keysAt: KeysAt,
+): StuckReference | undefined {
+  const secret = reader.targetSecret;
+  const named = pods.flatMap((pod) => lackedBy(pod, secret)).find((key) => key !== undefined);
+  const waiting = pods.filter((pod) => named === undefined || lackedBy(pod, secret).includes(named));
+  const required = requires.find((each) => each.secret === secret)?.keys ?? [];
   const contents = secretSync.secretContents(reader, keysAt);
   // The kubelet only names the first key that it misses, and none of a volume.
   const [first, ...rest] = [
     ...new Set([named ?? [], required.filter((key) => compareReference(key, contents) === 'missing')].flat()),
   ];
-  if (first === undefined) return [];
+  if (first === undefined) return undefined;
   const cause = explainKey(secretSync, reader, first, keysAt);
   const keys = [first, ...rest.filter((key) => explainKey(secretSync, reader, key, keysAt) === cause)];
-  const changedAt = Date.parse((cause === 'not-synced' ? reader.refreshTime : reader.ready.since) ?? '');
-  const since = Math.max(oldestOf(waiting), changedAt || 0);
-  return [{ secret, reader, reason: missingKeyReason({ reader, keys, cause }), since }];
+  const since = startableSince(waiting, cause === 'not-synced' ? reader.refreshTime : reader.ready.since);
+  return { secret, reader, reason: missingKeyReason({ reader, keys, cause }), since };
 }
 
-export function mayWaitFor(pod: Pod, secret: string): boolean {
+function mayWaitFor(pod: Pod, secret: string): boolean {
   return pod.phase === 'active' && (lackedBy(pod, secret).length > 0 || isMounting(pod, secret));
 }
 
@@ -147,7 +131,7 @@ export function lackedBy({ containers }: Pod, secret: string): readonly (string 
   return containers.flatMap(({ lacks }) => (lacks?.secret === secret ? [lacks.key] : []));
 }
 
-/** A volume that can't be mounted keeps every container from being created, and only an Event says why. */
+/** A volume that can't be mounted keeps every container from being created. A slow image pull looks the same. */
 function isMounting({ containers }: Pod, secret: string): boolean {
   return (
     containers.every((each) => (each.runningSince ?? each.lastExit ?? each.startError) === undefined) &&
@@ -157,16 +141,6 @@ function isMounting({ containers }: Pod, secret: string): boolean {
   );
 }
 
-function oldestOf(pods: readonly Pod[]): number {
-  return Math.min(...pods.map(({ createdAt }) => createdAt));
-}
-
-async function readKeyNames({ vault, call }: StuckPorts, reader: SyncedSecret): Promise<KeysAt> {
-  const names = new Map<VaultPath, readonly string[]>();
-  for (const path of pathsOf(reader)) {
-    if (!reader.reads.some((read) => read.path === path && read.how === 'extract')) continue;
-    const tree = await existingKeys(vault, path, call);
-    if (tree.size > 0) names.set(path, [...tree.keys()]);
-  }
-  return (path) => names.get(path);
+function startableSince(pods: readonly Pod[], syncedAt = ''): number {
+  return Math.max(Math.min(...pods.map(({ createdAt }) => createdAt)), Date.parse(syncedAt) || 0);
 }

@@ -5,9 +5,12 @@
 
 export interface Pod {
   readonly name: string;
-  /** The workload that controls the pod. Absent for any other owner, such as a Job. */
+  /** The workload that controls the pod. Absent for any other owner, such as a Job without a CronJob. */
   readonly owner?:
-    | { readonly kind: 'Deployment' | 'StatefulSet' | 'DaemonSet' | 'Rollout'; readonly name: string }
+    | {
+        readonly kind: 'Deployment' | 'StatefulSet' | 'DaemonSet' | 'Rollout' | 'CronJob';
+        readonly name: string;
+      }
     | undefined;
   /** The hash of the pod template from which it was created. */
   readonly revision?: string | undefined;

@@ -16,7 +16,7 @@ export type HolderSearch = Pick<Workloads, 'otherHolders' | 'explainUnusedSecret
 export interface Workloads {
   /** The workloads that use a Secret. Each is listed once, with all the ways in which it uses the Secret. */
   workloadsUsing(namespace: QualifiedNamespace, secret: ResourceName): readonly Workload[];
-  /** The workloads that require a Secret, and have a pod that isn't ready. It doesn't search the cache. */
+  /** The workloads that require a Secret, and have a pod that isn't ready or an active Job. It doesn't search the cache. */
   unreadyWorkloads(): readonly UnreadyWorkload[];
   /**
    * Finds the objects that may get a value by a route that the bot can't verify, such as a copy of a Secret. If the

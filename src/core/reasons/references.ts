@@ -33,6 +33,14 @@ export const referenceReasons = {
       it: `needs ${listKeys(reason.keys)} from Secret ${reason.secret} to start a pod, but ${causes[reason.cause](reason.target, plural(reason.keys.length, 'it', 'them'))}`,
     }),
   ),
+  /** `target` is the ExternalSecret that should make the Secret. With `key`, the Secret exists. */
+  'secret-awaited': withParameters(
+    { secret: text, key: text.optional(), target: text.optional() },
+    ({ secret, key, target }) => ({
+      it: `is waiting for ${key === undefined ? `Secret ${secret}, which doesn’t exist` : `${listKeys([key])}, which Secret ${secret} lacks`}. ${target === undefined ? `No ExternalSecret makes that Secret. Add the ${key === undefined ? 'Secret' : 'key'}, or correct the workload in Git` : `Check why the ExternalSecret ${target} hasn’t created it`}`,
+    }),
+  ),
+  /** Only an alert that an earlier release stored has `isGuess`. */
   'secret-misnamed': withParameters(
     { secret: text, target: text, similar: text, isGuess: z.literal(true).optional() },
     ({ secret, target, similar, isGuess }) => ({

@@ -142,8 +142,9 @@ function createMonitors(options: AlertOptions, mounts: readonly MonitoredMount[]
     ...[...seals, ...failures].map(({ monitor }) => monitor),
     ...seals.map(({ data }) => data.monitor),
     ...mounts.map(
-      ({ ports, reportsFailure, instance }) =>
-        ports && monitorReferences(shared, { ...ports, reportsFailure }, instance),
+      ({ ports, instance }) =>
+        ports &&
+        monitorReferences(shared, { ...ports, mounts: mounts.flatMap((each) => each.ports ?? []) }, instance),
     ),
     sync,
     certificates,

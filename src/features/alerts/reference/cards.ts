@@ -7,7 +7,9 @@ import { listKeys } from '../../../core/text.ts';
 import type { ReferenceIncident } from './incidents.ts';
 
 export function referenceCard({ secret, workload, reason, since, calmSince }: ReferenceIncident): Card {
-  const lacking = reason?.code === 'key-not-delivered' ? listKeys(reason.keys) : `Secret ${secret}`;
+  const key = reason?.code === 'secret-awaited' ? reason.key : undefined;
+  const keys = reason?.code === 'key-not-delivered' ? reason.keys : [key ?? []].flat();
+  const lacking = keys.length > 0 ? listKeys(keys) : `Secret ${secret}`;
   if (calmSince !== undefined)
     return { state: 'info', title: `${workload} is no longer waiting for ${lacking}` };
   const isGuess = reason?.code === 'secret-misnamed' && reason.isGuess;
@@ -20,7 +22,7 @@ export function referenceCard({ secret, workload, reason, since, calmSince }: Re
 }
 
 function referenceActions(reason: ReferenceIncident['reason']): readonly Action[] {
-  if (reason?.code !== 'key-not-delivered' && reason?.code !== 'secret-misnamed') return [];
+  if (reason === undefined || !('target' in reason) || reason.target === undefined) return [];
   const { target } = reason;
   const steps: Readonly<Record<string, Action>> = {
     'not-in-vault': {

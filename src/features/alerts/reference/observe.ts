@@ -1,25 +1,34 @@
-/** Observes which workloads have a pod that is stuck on a reference to one mount's Secrets. */
+/** Observes which workloads have a pod that is stuck on a Secret, for one mount's alerts. */
 
 import { formatWorkload } from '../../../changes/delivery/state.ts';
 import {
+  awaitedSecrets,
   findStuckReferences,
-  mayWaitFor,
+  mayBeStuck,
+  readersIn,
   type StuckPorts,
   type StuckReference,
 } from '../../../changes/references/stuck.ts';
 import type { Call } from '../../../core/async/call.ts';
 import { isRecoverable } from '../../../core/async/interruption.ts';
 import { locateName, noFocus } from '../../../core/names/locate.ts';
-import type { ObjectName } from '../../../core/names/names.ts';
+import { namespaceOf, type VaultPath } from '../../../core/names/names.ts';
 import type { Cluster } from '../../../core/ports/cluster.ts';
+import type { Pod } from '../../../core/ports/pods.ts';
+import type { KeysAt, SyncedSecret } from '../../../core/ports/secret-sync.ts';
+import type { Vault } from '../../../core/ports/vault.ts';
 import type { UnreadyWorkload, Workloads } from '../../../core/ports/workloads.ts';
+import { pathsOf } from '../../../engine/permissions/visible-secrets.ts';
+import { existingKeys } from '../../../keys/selection/existing.ts';
 import type { ReferenceObservation } from './incidents.ts';
 
-export type ReferenceSources = Omit<StuckPorts, 'call'> & {
-  readonly cluster: Pick<Cluster, 'health'>;
-  readonly workloads: Pick<Workloads, 'unreadyWorkloads'>;
-  /** False if another mount's watcher reports on the ExternalSecret. */
-  readonly reportsFailure?: ((reader: ObjectName) => boolean) | undefined;
+type MountPorts = StuckPorts & { readonly cluster: Pick<Cluster, 'health'> };
+
+export type ReferenceSources = MountPorts & {
+  readonly workloads: Pick<Workloads, 'unreadyWorkloads' | 'pods'>;
+  readonly vault: Pick<Vault, 'versionKeys'>;
+  /** Every mount, including this one. */
+  readonly mounts: readonly MountPorts[];
 };
 
 interface Round {
@@ -34,8 +43,8 @@ interface Look {
   /** When to list the workload's pods next. */
   readonly dueAt: number;
   readonly revision: UnreadyWorkload['revision'];
-  /** Absent until that has succeeded. Only has the references whose ExternalSecret works, and whose grace period is over. */
-  readonly stuck?: readonly StuckReference[];
+  /** Absent until that has succeeded. Only has the references that are due for an alert. */
+  readonly stuck?: ReferenceObservation['stuck'];
   /** The Secrets that a pod may be stuck on. */
   readonly suspects: readonly string[];
 }
@@ -49,6 +58,9 @@ const maxLooks = 5;
 
 /** A workload can stay unready for months, and each look is a request. */
 const longestPauseMs = 5 * 60_000;
+
+/** An operator or a later part of the deployment may still make the Secret. */
+const otherMakerMs = 10 * 60_000;
 
 /** Makes no request for a workload that gets ready within the grace period. */
 export async function observeReferences(
@@ -71,14 +83,7 @@ export async function observeReferences(
   return {
     at,
     looks,
-    stuck: [...looks].flatMap(([workload, { stuck = [] }]) =>
-      stuck.map(({ reader, secret, reason, since }) => ({
-        secret: `${reader.namespace}/${secret}`,
-        workload,
-        reason,
-        since,
-      })),
-    ),
+    stuck: [...looks.values()].flatMap(({ stuck = [] }) => stuck),
     mayBeStuck: (secret) =>
       suspects.has(secret) || unreachable.some((each) => each === locateName(noFocus, secret).cluster),
   };
@@ -94,33 +99,80 @@ function secretsOf({ namespace, requires }: UnreadyWorkload): readonly string[] 
   return requires.map(({ secret }) => `${namespace}/${secret}`);
 }
 
-async function lookAt(
-  sources: ReferenceSources,
-  workload: UnreadyWorkload,
-  { at, graceMs, call, alerted }: Round,
-): Promise<Look> {
-  const { namespace, revision, requires } = workload;
-  const { workloads, reportsFailure = () => true } = sources;
-  const named = ({ secret }: { readonly secret: string }): string => `${namespace}/${secret}`;
+async function lookAt(sources: ReferenceSources, workload: UnreadyWorkload, round: Round): Promise<Look> {
+  const { at, graceMs, call, alerted } = round;
+  const { namespace, revision } = workload;
+  const named = (secret: string): string => `${namespace}/${secret}`;
   try {
-    const found = (await findStuckReferences({ ...sources, call }, workload)).filter(({ reader }) =>
-      reportsFailure(reader),
-    );
-    // A failing ExternalSecret has its own alert.
-    const stuck = found.filter(
-      ({ reader, since }) => reader.ready.status === 'True' && at - since >= graceMs,
-    );
-    const pauseMs = stuck.length < found.length ? graceMs : Math.max(graceMs, longestPauseMs);
     // A pod still waits if its ExternalSecret is gone.
-    const unexplained = requires.filter(
-      (each) => alerted.includes(named(each)) && !found.some(({ secret }) => secret === each.secret),
+    const isWatched =
+      mayBeStuck(sources, workload) || alerted.some((each) => namespaceOf(each) === namespace);
+    const pods = isWatched ? await sources.workloads.pods(workload, call) : [];
+    const awaited = awaitedSecrets(workload, pods);
+    const writers = readersIn(sources, namespace).filter(({ targetSecret }) =>
+      awaited.includes(targetSecret),
     );
-    const pods = unexplained.length === 0 ? [] : await workloads.pods(workload, call);
-    const awaited = unexplained.filter(({ secret }) => pods.some((pod) => mayWaitFor(pod, secret)));
-    const suspects = [...found, ...awaited].map(named);
-    return { dueAt: at + pauseMs, revision, stuck, suspects };
+    const keysAt = await readKeyNames(sources, writers, call);
+    const found = findOwn(sources, workload, pods, keysAt);
+    const stuck = found
+      .filter((each) => at - each.since >= delayOf(each, graceMs))
+      .map(({ secret, reason, since }) => ({
+        secret: named(secret),
+        workload: formatWorkload(workload),
+        reason,
+        since,
+      }));
+    const pauseMs = stuck.length < found.length ? graceMs : Math.max(graceMs, longestPauseMs);
+    return { dueAt: at + pauseMs, revision, stuck, suspects: awaited.map(named) };
   } catch (error) {
     if (!isRecoverable(error, call)) throw error;
     return { dueAt: at + graceMs, revision, suspects: secretsOf(workload) };
   }
+}
+
+/** If several mounts find a pod stuck on a Secret, the first that can name an ExternalSecret reports it, or else the first. */
+function findOwn(
+  { secretSync, mounts }: ReferenceSources,
+  workload: UnreadyWorkload,
+  pods: readonly Pod[],
+  keysAt: KeysAt,
+): readonly StuckReference[] {
+  const all = mounts
+    .filter(({ cluster }) => cluster.health().ready)
+    .flatMap((mount) => {
+      const isOwn = mount.secretSync === secretSync;
+      const found = findStuckReferences(mount, workload, pods, isOwn ? keysAt : () => undefined);
+      return found.map((each) => ({ ...each, isOwn }));
+    });
+  return [...Map.groupBy(all, ({ secret }) => secret).values()]
+    .flatMap((same) => same.find(({ reader }) => reader) ?? same.slice(0, 1))
+    .filter(({ isOwn }) => isOwn);
+}
+
+function delayOf({ reader, reason }: StuckReference, graceMs: number): number {
+  const isWorking = reader?.ready.status === 'True';
+  if (isWorking && reason.code !== 'secret-awaited') return graceMs;
+  // A failing ExternalSecret has its own alert, which only explains the Secret that it makes.
+  const hasOwnAlert = reader !== undefined && !isWorking && reason.code !== 'secret-misnamed';
+  return hasOwnAlert ? Number.POSITIVE_INFINITY : Math.max(graceMs, otherMakerMs);
+}
+
+async function readKeyNames(
+  { vault }: ReferenceSources,
+  writers: readonly SyncedSecret[],
+  call: Call,
+): Promise<KeysAt> {
+  const names = new Map<VaultPath, readonly string[]>();
+  for (const path of new Set(writers.flatMap(pathsOf))) {
+    try {
+      names.set(path, [...(await existingKeys(vault, path, call)).keys()]);
+    } catch (error) {
+      // The spec names the keys of a `data` entry, so the alert needn't wait for Vault.
+      const isExtracted = writers.some(({ reads }) =>
+        reads.some((each) => each.path === path && each.how === 'extract'),
+      );
+      if (isExtracted || !isRecoverable(error, call)) throw error;
+    }
+  }
+  return (path) => names.get(path);
 }

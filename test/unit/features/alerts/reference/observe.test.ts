@@ -17,11 +17,22 @@ function open(state: object = waiting('shop', 'KEY'), secret = 'shop') {
   const unready = [{ ...workload('home/shop'), requires: [{ secret, keys: ['KEY'] }] }];
   const pods = vi.fn(async () => [pod({ createdAt: 0, containers: [container(state)] })]);
   Object.assign(cluster, { pods, unreadyWorkloads: () => unready });
-  const world = { cluster, unready, pods, seen: undefined, state: referenceRecord.empty, at: 0, more: {} };
+  const versionKeys = vi.fn(async () => [['OLD']]);
+  const world = {
+    cluster,
+    unready,
+    pods,
+    seen: undefined,
+    state: referenceRecord.empty,
+    at: 0,
+    earlier: [],
+    later: [],
+  };
   async function after(...minutes: number[]) {
     for (const each of minutes) {
       world.at += each * 60_000;
-      const sources = { cluster, secretSync: cluster, workloads: cluster, vault: {}, ...world.more };
+      const own = { cluster, secretSync: cluster, workloads: cluster, vault: { versionKeys } };
+      const sources = { ...own, mounts: [...world.earlier, own, ...world.later] };
       const alerted = world.state.incidents.map((each) => each.secret);
       world.seen = await observeReferences(sources, world.seen, {
         ...rules,
@@ -85,14 +96,15 @@ test.each([
 });
 
 test.each([
-  ['shop-secret', false, 1],
-  ['shop-tls', true, 0],
-  ['shpp', true, 1],
-  ['other', false, 0],
-])('a pod that waits for the Secret %s', async (secret, isUsed, alerts) => {
+  ['shop-secret', false, 'secret-misnamed', 1],
+  ['shpp', false, 'secret-misnamed', 1],
+  ['shpp', true, 'secret-awaited', 10],
+  ['other', false, 'secret-awaited', 10],
+])('a pod waits for the Secret %s, and a workload uses `shop`: %s', async (secret, isUsed, code, minutes) => {
   const { after, cluster } = open(waiting(secret), secret);
   if (isUsed) cluster.run(workload('home/worker'), 'shop');
-  expect(await after(0, 1)).toHaveLength(alerts);
+  expect(await after(0, minutes - 0.1)).toEqual([]);
+  expect(await after(1)).toMatchObject([{ secret: `home/${secret}`, reason: { code } }]);
 });
 
 test('one namespace can’t flood the channel', () => {
@@ -110,14 +122,9 @@ test('an alert stays open while the pod waits for a deleted ExternalSecret', asy
   expect(await after(10)).toMatchObject([{ calmSince: expect.any(String) }]);
 });
 
-test.each([
-  [false, [{ reason: { code: 'secret-misnamed', isGuess: true } }]],
-  [true, []],
-])('a volume may wait for a similar name, unless that is in use: %s', async (isUsed, alerts) => {
+test('a pod that may be pulling its image gets no alert, despite a similar name', async () => {
   const references = [{ secret: 'shpp', readAt: 'always' }];
-  const { after, cluster } = open({ runningSince: undefined, references }, 'shpp');
-  if (isUsed) cluster.run(workload('home/worker'), 'shop');
-  expect(await after(0, 1)).toMatchObject(alerts);
+  expect(await open({ runningSince: undefined, references }, 'shpp').after(0, 1, 10)).toEqual([]);
 });
 
 test('a second writer that fails keeps its own alert', async () => {
@@ -127,10 +134,19 @@ test('a second writer that fails keeps its own alert', async () => {
   expect(await after(0, 1)).toEqual([]);
 });
 
-test('only one mount reports an ExternalSecret', async () => {
-  const world = open();
-  world.more = { reportsFailure: () => false };
-  expect(await world.after(0, 1)).toEqual([]);
+test.each([
+  ['an earlier mount has the ExternalSecret too', 'shop', 'earlier', 'home/shop', 0],
+  ['a later mount has the ExternalSecret too', 'shop', 'later', 'home/shop', 1],
+  ['an earlier mount serves the namespace', 'other', 'earlier', 'home/mail', 0],
+  ['an earlier mount serves another namespace', 'other', 'earlier', 'work/mail', 1],
+  ['a later mount has a similar name', 'other', 'later', 'home/other-app', 0],
+  ['an earlier mount has no similar name', 'shpp', 'earlier', 'home/mail', 1],
+])('only one mount alerts if %s', async (_, secret, position, name, alerts) => {
+  const world = open(waiting(secret), secret);
+  const cluster = new FakeCluster();
+  cluster.add(externalSecret(name, ['a/b#KEY']));
+  world[position].push({ cluster, secretSync: cluster, workloads: cluster });
+  expect(await world.after(0, 10)).toHaveLength(alerts);
 });
 
 test('workloads that stay unready don’t hide a later one', async () => {

@@ -20,6 +20,7 @@ import { startArgoRollouts } from './argo-rollouts.ts';
 import { startCertManager } from './cert-manager.ts';
 import { Passwords, startCloudNativePg } from './cloud-native-pg.ts';
 import { type ControllerContext, combineControllers, defaultTiming, type Timing } from './controller.ts';
+import { CronJobs } from './cron-jobs.ts';
 import { type SimulatedDeployer, startDeployers } from './deployers.ts';
 import { startOperator } from './external-secrets/operator.ts';
 import { type KubernetesFaults, newFaults } from './faults.ts';
@@ -27,7 +28,7 @@ import type { ReadTree } from './flux/build.ts';
 import { collectGarbage } from './garbage-collector.ts';
 import { startJobs } from './jobs.ts';
 import type { AppBehavior } from './pods/behavior.ts';
-import { Kubelet } from './pods/kubelet.ts';
+import { Kubelet, type StartedContainer } from './pods/kubelet.ts';
 import { startSelfHeal } from './pods/self-heal.ts';
 import { administrator, putObject } from './put-object.ts';
 import { readYaml } from './read-yaml.ts';
@@ -87,6 +88,10 @@ export interface KubernetesStandIn {
   behaviorOf(workload: string): AppBehavior;
   /** The Secret values that the workload's running containers have. */
   valuesOf(workload: string): readonly string[];
+  /** The containers of the workload's pods that have started, with their variables and files. */
+  containersOf(workload: string): readonly StartedContainer[];
+  /** Runs a CronJob, such as `media/backup`, as if it were due. Returns the Job, unless the CronJob may not run. */
+  runCronJob(cronJob: string): KubeObject | undefined;
   /** Creates or replaces an object, like an administrator with `kubectl apply`. */
   put(manifest: Manifest): KubeObject;
   /** Removes an object as an administrator. */
@@ -137,6 +142,7 @@ export async function startKubernetes(options: KubernetesOptions): Promise<Kuber
   const workerOutput: string[] = [];
   const passwords = new Passwords();
   const kubelet = new Kubelet(context);
+  const cronJobs = new CronJobs(context, kubelet);
   const stopCollecting = collectGarbage(api);
   const controllers = combineControllers([
     startOperator({ ...context, vault: options.vault }),
@@ -149,6 +155,7 @@ export async function startKubernetes(options: KubernetesOptions): Promise<Kuber
     startCloudNativePg(context, passwords),
     ...startDeployers(context, options.deployers ?? ['flux'], options.trees),
     startJobs(context),
+    cronJobs.controller,
     startWorkerJobs(context, tokens, { output: workerOutput, runWorker: options.runWorker }),
   ]);
   const answer = serveApi({ api, tokens, watches, faults, askPod: options.askPod });
@@ -178,6 +185,8 @@ export async function startKubernetes(options: KubernetesOptions): Promise<Kuber
     setBehavior: (workload, behavior) => kubelet.setBehavior(workload, behavior),
     behaviorOf: (workload) => kubelet.behaviorOf(workload),
     valuesOf: (workload) => kubelet.valuesOf(workload),
+    containersOf: (workload) => kubelet.containersOf(workload),
+    runCronJob: (cronJob) => cronJobs.run(cronJob),
     put,
     remove: (kind, namespace, name) =>
       void api.remove(typeOfKind(kind), { namespace, name }, {}, { caller: administrator }),

@@ -30,6 +30,10 @@ export interface AppBehavior {
   readonly container?: string;
   /** Why new pods don't start. */
   readonly cannotStart?: 'ImagePullBackOff' | 'Unschedulable';
+  /** How long a new pod pulls its image. With `Infinity`, it pulls until the behavior is replaced. Default: 0. */
+  readonly pullMs?: number;
+  /** How long the containers of a Job's pod run before they succeed. Default: the timing's `rolloutMs`. */
+  readonly jobMs?: number;
   /** How long a deleted pod keeps running. With `Infinity`, it runs until the behavior is replaced. Default: 0. */
   readonly terminationMs?: number;
   /** Whether a change to the pod template's annotations is undone before a new pod is ready, like a self-heal. */

@@ -2,7 +2,7 @@
 
 import { type JsonObject, textAt } from '../api/kube-object.ts';
 import { type Interruption, interruptions, type Values } from './behavior.ts';
-import type { SecretValues } from './secret-values.ts';
+import { type SecretValues, valuesByKey } from './secret-values.ts';
 
 /** A sidecar is an init container with `restartPolicy: Always`. */
 export type Role = 'init' | 'sidecar' | 'app';
@@ -19,6 +19,8 @@ export interface Surroundings {
   readonly isStuck: boolean;
   readonly isImageMissing: boolean;
   readonly exitsOnce: Interruption | undefined;
+  /** How long the container needs for its work: `Infinity` unless it belongs to a Job. */
+  readonly workMs: number;
   readSecrets(): SecretValues;
   /** How long the container runs with these values: `Infinity` unless it crashes. */
   lifetimeMs(values: Values): number;
@@ -43,14 +45,15 @@ const maxBackoffFactor = 4;
 export class Container {
   readonly spec: JsonObject;
   readonly role: Role;
-  /** The values that the container read at its latest start. */
-  values: Values = {};
+  /** What the container read at its latest start. */
+  secrets: SecretValues = { variables: [], mounts: [] };
   isReady = false;
   /** Whether a fault keeps the container from becoming ready. */
   isHeldUp = false;
   #state: State;
   #lastState: State | undefined;
   #starts = 0;
+  #isDone = false;
   /** When the container started, or crashed if it isn't running. */
   #sinceMs = 0;
 
@@ -58,6 +61,15 @@ export class Container {
     this.spec = spec;
     this.role = role;
     this.#state = { waiting: { reason: waitingReason } };
+  }
+
+  get values(): Values {
+    return valuesByKey(this.secrets);
+  }
+
+  /** Whether the container has done the work of its Job. */
+  get isDone(): boolean {
+    return this.#isDone;
   }
 
   get hasStarted(): boolean {
@@ -91,8 +103,8 @@ export class Container {
   }
 
   /** Puts the container in the state of a healthy pod, as seed data needs. */
-  startHealthy(timestamp: string, elapsedMs: number, values: Values): void {
-    this.#run(timestamp, elapsedMs, values);
+  startHealthy(timestamp: string, elapsedMs: number, secrets: SecretValues): void {
+    this.#run(timestamp, elapsedMs, secrets);
     if (this.role === 'init') this.#exit(timestamp, completion);
     this.isReady = true;
   }
@@ -100,7 +112,7 @@ export class Container {
   /** Makes at most one transition. Returns the milliseconds until the next one, or `Infinity` if none is due. */
   advance(around: Surroundings): number {
     if (this.isRunning) return this.#keepRunning(around);
-    if (this.role === 'init' && this.isReady) return Number.POSITIVE_INFINITY;
+    if (this.#isDone || (this.role === 'init' && this.isReady)) return Number.POSITIVE_INFINITY;
     if (!this.hasStarted) return this.#start(around);
     // A crashed container is first reported as terminated. Its first restart has no back-off.
     const noticeMs = around.backoffMs / 10;
@@ -115,7 +127,8 @@ export class Container {
   }
 
   #start(around: Surroundings): number {
-    const { values, waitingReason, waitingMessage: message } = around.readSecrets();
+    const secrets = around.readSecrets();
+    const waitingReason = secrets.configError && 'CreateContainerConfigError';
     // A running container without a probe is always ready, so it can only hang before it starts.
     const hangs = around.isStuck && this.role === 'app' && !this.hasProbe;
     const reason = around.isImageMissing
@@ -123,10 +136,10 @@ export class Container {
       : (waitingReason ?? (hangs ? 'ContainerCreating' : undefined));
     this.isHeldUp = reason !== undefined || this.hasStarted;
     if (reason !== undefined) {
-      this.#state = waitingFor(reason, message);
+      this.#state = waitingFor(reason, secrets.configError);
       return Number.POSITIVE_INFINITY;
     }
-    this.#run(around.timestamp, around.elapsedMs, values);
+    this.#run(around.timestamp, around.elapsedMs, secrets);
     this.isReady = this.role !== 'init' && !this.hasProbe;
     return 0;
   }
@@ -137,7 +150,8 @@ export class Container {
     if (ageMs >= lifetimeMs) {
       this.#exit(around.timestamp, exit);
       this.#sinceMs = around.elapsedMs;
-      this.isHeldUp = true;
+      this.#isDone = this.role === 'app' && exit === completion;
+      this.isHeldUp = !this.#isDone;
       return 0;
     }
     if (this.role === 'init') {
@@ -152,17 +166,19 @@ export class Container {
 
   #nextExit(around: Surroundings): { readonly lifetimeMs: number; readonly exit: Exit } {
     const lifetimeMs = around.lifetimeMs(this.values);
+    if (this.role === 'app' && around.workMs < lifetimeMs)
+      return { lifetimeMs: around.workMs, exit: completion };
     const once = this.#starts === 1 ? around.exitsOnce : undefined;
     return once !== undefined && once.afterMs < lifetimeMs
       ? { lifetimeMs: once.afterMs, exit: interruptions[once.cause] }
       : { lifetimeMs, exit: crash };
   }
 
-  #run(startedAt: string, elapsedMs: number, values: Values): void {
+  #run(startedAt: string, elapsedMs: number, secrets: SecretValues): void {
     this.#state = { running: { startedAt } };
     this.#sinceMs = elapsedMs;
     this.#starts += 1;
-    this.values = values;
+    this.secrets = secrets;
   }
 
   #exit(finishedAt: string, { exitCode, reason }: Exit): void {

@@ -1,20 +1,30 @@
 /** Simulates the kubelets, which run the pods that the workload controllers create. */
 
-import { type KubeObject, keyOf, type Manifest, sameJson } from '../api/kube-object.ts';
+import { type KubeObject, keyOf, type Manifest, sameJson, textAt } from '../api/kube-object.ts';
 import { wholeSeconds } from '../api/object-api.ts';
 import { typeOfKind } from '../api/resource-types.ts';
 import { type Controller, type ControllerContext, controllerOf } from '../controller.ts';
 import { administrator } from '../put-object.ts';
 import { WorkQueue } from '../work-queue.ts';
 import type { AppBehavior, Values } from './behavior.ts';
-import type { Container, Surroundings } from './container.ts';
+import type { Container, Role, Surroundings } from './container.ts';
 import { containersOf, podStatus, unschedulableStatus } from './pod-status.ts';
-import { readSecretValues } from './secret-values.ts';
+import { type Holdings, holdingsOf, readVariables, type SecretValues, secretsIn } from './secret-values.ts';
+import { Volumes } from './volumes.ts';
+
+/** A container that has started, with the values that it has or, if it has ended, had. */
+export interface StartedContainer extends Holdings {
+  readonly pod: string;
+  readonly name: string;
+  readonly role: Role;
+  readonly isRunning: boolean;
+}
 
 interface RunningPod {
   /** `namespace/name` of the workload. */
   readonly app: string;
   readonly containers: readonly Container[];
+  readonly volumes: Volumes;
   readonly createdMs: number;
   /** The time from the pod's creation until it is ready. */
   readonly startMs: number;
@@ -45,7 +55,9 @@ export class Kubelet {
         this.#pods.delete(keyOfPod(object));
         this.#heldUp.delete(keyOfPod(object));
       }),
-      store.listen('Secret', () => {
+      store.listen('Secret', ({ object }) => {
+        const prefix = keyOf(object.metadata.namespace, '');
+        for (const [key, { volumes }] of this.#pods) if (key.startsWith(prefix)) volumes.update();
         for (const key of this.#heldUp) this.#queue.add(key, 1);
       }),
     ]);
@@ -59,6 +71,20 @@ export class Kubelet {
     return [...this.#pods.values()]
       .flatMap((pod) => (pod.app === app ? pod.containers : []))
       .flatMap((each) => (each.isRunning ? Object.values(each.values) : []));
+  }
+
+  containersOf(app: string): readonly StartedContainer[] {
+    return [...this.#pods].flatMap(([key, pod]) =>
+      (pod.app === app ? pod.containers : [])
+        .filter(({ hasStarted }) => hasStarted)
+        .map(({ spec, role, isRunning, secrets }) => ({
+          pod: key.slice(key.indexOf('/') + 1),
+          name: textAt(spec, 'name') ?? '',
+          role,
+          isRunning,
+          ...holdingsOf(secrets, isRunning ? pod.volumes.mountsOf(spec) : secrets.mounts),
+        })),
+    );
   }
 
   /** Replaces an app's behavior, in the pods that already run too. */
@@ -77,18 +103,27 @@ export class Kubelet {
     const { api, now } = this.#context;
     const [timestamp, createdMs] = [wholeSeconds(now()), performance.now()];
     const containers = containersOf(manifest['spec']);
+    const volumes = new Volumes(manifest['spec'], secretsIn(api.store, manifest.metadata.namespace));
+    volumes.update();
     if (startMs === undefined) {
       for (const each of containers) {
-        const { values, waitingReason } = readSecretValues(api.store, manifest, each.spec);
-        if (waitingReason !== undefined) this.#seededWithoutSecrets.add(app);
-        each.startHealthy(timestamp, createdMs, values);
+        const secrets = this.#readSecrets(manifest, volumes, each);
+        if (secrets.configError !== undefined || !volumes.areMounted) this.#seededWithoutSecrets.add(app);
+        each.startHealthy(timestamp, createdMs, secrets);
       }
     }
     const isScheduled = this.behaviorOf(app).cannotStart !== 'Unschedulable';
     const status = isScheduled ? podStatus(containers, timestamp) : unschedulableStatus(timestamp);
     const options = { caller: administrator, keepStatus: true };
     const pod = api.create(typeOfKind('Pod'), manifest.metadata.namespace, { ...manifest, status }, options);
-    this.#pods.set(keyOfPod(pod), { app, containers, createdMs, startMs: startMs ?? 0, isScheduled });
+    this.#pods.set(keyOfPod(pod), {
+      app,
+      containers,
+      volumes,
+      createdMs,
+      startMs: startMs ?? 0,
+      isScheduled,
+    });
     if (!isScheduled) this.#heldUp.add(keyOfPod(pod));
     if (startMs !== undefined) this.#queue.add(keyOfPod(pod), 1);
     return pod;
@@ -137,7 +172,8 @@ export class Kubelet {
     const { api, now } = this.#context;
     const key = keyOfPod(pod);
     const nextMs = this.#advance(pod, running);
-    if (running.containers.some(({ isHeldUp }) => isHeldUp)) this.#heldUp.add(key);
+    const neverStarts = !Number.isFinite(nextMs) && running.containers.some(({ hasStarted }) => !hasStarted);
+    if (neverStarts || running.containers.some(({ isHeldUp }) => isHeldUp)) this.#heldUp.add(key);
     else this.#heldUp.delete(key);
     const status = podStatus(running.containers, wholeSeconds(now()), pod.status);
     if (!sameJson(status, pod.status)) api.store.save({ ...pod, status });
@@ -145,6 +181,19 @@ export class Kubelet {
     // Nothing reports the end of the `stuckRollouts` fault.
     if (this.#heldUp.has(key) && this.#context.faults.stuckRollouts.has(running.app))
       this.#syncAfter(key, Math.max(10, this.#context.timing.rolloutMs / 4));
+  }
+
+  #waitsForVolume({ app, volumes }: RunningPod): boolean {
+    return !volumes.areMounted && !this.#seededWithoutSecrets.has(app);
+  }
+
+  #readSecrets(
+    { metadata: { namespace } }: Pick<Manifest, 'metadata'>,
+    volumes: Volumes,
+    { spec }: Container,
+  ): SecretValues {
+    const variables = readVariables(spec, namespace, secretsIn(this.#context.api.store, namespace));
+    return { ...variables, mounts: volumes.mountsOf(spec) };
   }
 
   #syncAfter(key: string, ms: number): void {
@@ -155,7 +204,11 @@ export class Kubelet {
   #advance(pod: KubeObject, running: RunningPod): number {
     const { containers, createdMs, startMs } = running;
     const probeMs = containers.some(({ hasProbe }) => hasProbe) ? startMs / 2 : 0;
-    const creatingMs = createdMs + startMs - probeMs - performance.now();
+    if (this.#waitsForVolume(running)) return Number.POSITIVE_INFINITY;
+    const { pullMs = 0 } = containers.some(({ hasStarted }) => hasStarted)
+      ? {}
+      : this.behaviorOf(running.app);
+    const creatingMs = createdMs + pullMs + startMs - probeMs - performance.now();
     if (creatingMs > 0) return creatingMs;
     let nextMs = Number.POSITIVE_INFINITY;
     for (const container of containers) {
@@ -167,12 +220,18 @@ export class Kubelet {
 
   #surroundings(
     pod: KubeObject,
-    { app, containers }: RunningPod,
+    { app, containers, volumes }: RunningPod,
     container: Container,
     probeMs: number,
   ): Surroundings {
-    const { api, faults, timing, now } = this.#context;
-    const { cannotStart, crashAfterMs = 0, exitsOnce, container: name } = this.behaviorOf(app);
+    const { faults, timing, now } = this.#context;
+    const {
+      cannotStart,
+      crashAfterMs = 0,
+      exitsOnce,
+      jobMs = timing.rolloutMs,
+      container: name,
+    } = this.behaviorOf(app);
     const crashing = containers.find(({ role, spec }) =>
       name === undefined ? role === 'app' : spec['name'] === name,
     );
@@ -184,9 +243,10 @@ export class Kubelet {
       isStuck: faults.stuckRollouts.has(app),
       isImageMissing: cannotStart === 'ImagePullBackOff',
       exitsOnce: container === crashing ? exitsOnce : undefined,
+      workMs: pod.metadata.ownerReferences?.[0]?.kind === 'Job' ? jobMs : Number.POSITIVE_INFINITY,
       readSecrets: () => ({
-        ...readSecretValues(api.store, pod, container.spec),
-        ...(this.#seededWithoutSecrets.has(app) && { waitingReason: undefined }),
+        ...this.#readSecrets(pod, volumes, container),
+        ...(this.#seededWithoutSecrets.has(app) && { configError: undefined }),
       }),
       lifetimeMs: (values) =>
         container === crashing && this.#crashesWith(app, values) ? crashAfterMs : Number.POSITIVE_INFINITY,

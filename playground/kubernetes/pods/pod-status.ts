@@ -32,8 +32,9 @@ export function podStatus(containers: readonly Container[], now: string, previou
     };
   };
   const isReady = containers.every((each) => each.isReady);
+  const unfinished = apps.every(({ hasStarted }) => hasStarted) ? 'Running' : 'Pending';
   return {
-    phase: apps.every(({ hasStarted }) => hasStarted) ? 'Running' : 'Pending',
+    phase: apps.every(({ isDone }) => isDone) && apps.length > 0 ? 'Succeeded' : unfinished,
     startTime: textAt(previous, 'startTime') ?? now,
     conditions: [
       condition(

@@ -1,62 +1,89 @@
 /** Reads the Secret values that a container gets when it starts. */
 
-import { type JsonObject, type Manifest, objectAt, objectsAt, textAt, valueAt } from '../api/kube-object.ts';
+import { type JsonObject, objectAt, objectsAt, textAt, valueAt } from '../api/kube-object.ts';
 import type { ObjectStore } from '../api/object-store.ts';
 import type { Values } from './behavior.ts';
+import type { Entry, Mount, ReadSecret } from './volumes.ts';
 
 export interface SecretValues {
-  readonly values: Values;
-  /** The kubelet's reason for not starting the container, if a required Secret or key is missing. */
-  readonly waitingReason: string | undefined;
-  readonly waitingMessage?: string | undefined;
+  readonly variables: readonly Entry[];
+  readonly mounts: readonly Mount[];
+  /** The kubelet's message, if a variable requires a Secret or key that is missing. */
+  readonly configError?: string | undefined;
 }
 
-interface Reference {
-  readonly name: string;
-  readonly key: string | undefined;
-  readonly isOptional: boolean;
-  readonly reasonIfMissing: string;
-}
-
-export function readSecretValues(store: ObjectStore, pod: Manifest, container: JsonObject): SecretValues {
-  const values: Record<string, string> = {};
-  let waiting: Omit<SecretValues, 'values'> | undefined;
-  for (const { name, key, isOptional, reasonIfMissing } of referencesOf(pod, container)) {
-    const secret = store.get('Secret', pod.metadata.namespace, name);
-    const read = Object.entries(objectAt(secret, 'data')).filter(
-      ([each]) => key === undefined || each === key,
+export function secretsIn(store: ObjectStore, namespace: string | undefined): ReadSecret {
+  return (name) => {
+    const secret = store.get('Secret', namespace, name);
+    const data = Object.entries(objectAt(secret, 'data'));
+    return (
+      secret && Object.fromEntries(data.map(([key, text]) => [key, Buffer.from(text, 'base64').toString()]))
     );
-    const isMissing = key === undefined ? secret === undefined : read.length === 0;
-    const message =
-      secret === undefined
-        ? `secret "${name}" not found`
-        : `couldn't find key ${key} in Secret ${pod.metadata.namespace}/${name}`;
-    if (isMissing && !isOptional) waiting ??= { waitingReason: reasonIfMissing, waitingMessage: message };
-    for (const [each, encoded] of read) values[each] = Buffer.from(encoded, 'base64').toString('utf8');
+  };
+}
+
+/** A later source replaces a variable of an earlier one, and `env` comes after `envFrom`. */
+export function readVariables(
+  container: JsonObject,
+  namespace: string | undefined,
+  readSecret: ReadSecret,
+): Omit<SecretValues, 'mounts'> {
+  const variables = new Map<string, Entry>();
+  const errors: string[] = [];
+  const read = (source: unknown, nameOf: (key: string) => string): void => {
+    const [secret = '', wanted] = [textAt(source, 'name'), textAt(source, 'key')];
+    const values = readSecret(secret);
+    for (const [key, value] of Object.entries(values ?? {})) {
+      if ((wanted ?? key) === key) variables.set(nameOf(key), { name: nameOf(key), key, value });
+    }
+    if (valueAt(source, 'optional') === true) return;
+    if (values === undefined) errors.push(`secret "${secret}" not found`);
+    else if (wanted !== undefined && !(wanted in values))
+      errors.push(`couldn't find key ${wanted} in Secret ${namespace}/${secret}`);
+  };
+  for (const each of objectsAt(container, 'envFrom')) {
+    if (each['secretRef']) read(each['secretRef'], (key) => `${textAt(each, 'prefix') ?? ''}${key}`);
   }
-  return { values, waitingReason: undefined, ...waiting };
+  for (const each of objectsAt(container, 'env')) {
+    const [name = '', source] = [textAt(each, 'name'), valueAt(each, 'valueFrom', 'secretKeyRef')];
+    if (source) read(source, () => name);
+    else variables.delete(name);
+  }
+  return { variables: [...variables.values()], configError: errors[0] };
 }
 
-function referencesOf(pod: Manifest, container: JsonObject): readonly Reference[] {
-  const mounted = new Set(objectsAt(container, 'volumeMounts').map(({ name }) => name));
-  const volumes = objectsAt(pod, 'spec', 'volumes')
-    .filter(({ name }) => mounted.has(name))
-    .flatMap((volume) => [volume, ...objectsAt(volume, 'projected', 'sources')])
-    .map(({ secret }) => secret);
-  const variables = [
-    ...objectsAt(container, 'envFrom').map(({ secretRef }) => secretRef),
-    ...objectsAt(container, 'env').map((each) => valueAt(each, 'valueFrom', 'secretKeyRef')),
-  ];
-  return [
-    ...volumes.flatMap((source) => referenceOf(source, 'ContainerCreating')),
-    ...variables.flatMap((source) => referenceOf(source, 'CreateContainerConfigError')),
-  ];
+export function valuesByKey({ variables, mounts }: SecretValues): Values {
+  const entries = [...mounts.flatMap(({ files }) => files), ...variables];
+  return Object.fromEntries(entries.map(({ key, value }) => [key, value]));
 }
 
-function referenceOf(source: unknown, reasonIfMissing: string): readonly Reference[] {
-  const name = textAt(source, 'secretName') ?? textAt(source, 'name');
-  if (name === undefined) return [];
-  return [
-    { name, key: textAt(source, 'key'), isOptional: valueAt(source, 'optional') === true, reasonIfMissing },
+/** What a container that has started got from Secrets. */
+export interface Holdings {
+  /** By the variable's name. */
+  readonly variables: Values;
+  /** By the file's path in the container. The kubelet updates them, except in a `subPath` mount. */
+  readonly files: Values;
+  /** The files as they were when the container started, for an app that reads them once. */
+  readonly filesAtStart: Values;
+  /** The paths of the mounts that have no file. */
+  readonly emptyDirectories: readonly string[];
+}
+
+/** `current` has the mounts that the container would get if it started now. */
+export function holdingsOf(atStart: SecretValues, current: readonly Mount[]): Holdings {
+  const byName = (entries: readonly Entry[]): Values =>
+    Object.fromEntries(entries.map(({ name, value }) => [name, value]));
+  const mounts = [
+    ...current.filter(({ isSubPath }) => !isSubPath),
+    ...atStart.mounts.filter(({ isSubPath }) => isSubPath),
   ];
+  return {
+    variables: byName(atStart.variables),
+    files: byName(mounts.flatMap(({ files }) => files)),
+    filesAtStart: byName(atStart.mounts.flatMap(({ files }) => files)),
+    emptyDirectories: mounts
+      .filter(({ files }) => files.length === 0)
+      .map(({ path }) => path)
+      .toSorted(),
+  };
 }

@@ -23,6 +23,6 @@ export function startKubelet(admin: Api, namespaces: readonly string[]): () => P
 function healthyStatus(pod: Answer['body']): object {
   const now = new Date().toISOString();
   const containers = containersOf(pod.spec);
-  for (const container of containers) container.startHealthy(now, 0, {});
+  for (const container of containers) container.startHealthy(now, 0, container.secrets);
   return podStatus(containers, now);
 }

@@ -2,13 +2,14 @@
 
 import { expect } from 'vitest';
 import type { AppBehavior } from '../../../../playground/kubernetes/pods/behavior.ts';
-import { type AppOptions, scripts } from '../../../real/pods/app-manifests.ts';
+import type { Holdings } from '../../../../playground/kubernetes/pods/secret-values.ts';
+import { type AppOptions, initialPrefix, scripts } from '../../../real/pods/app-manifests.ts';
 import type { Answer } from '../../../real/servers/api.ts';
 
 /** A running app named `web`. Expected objects are matched against actual ones, which may have more fields. */
 export interface Trial {
   /** Changes the app's Secret. */
-  setValue(value: 'initial' | 'new' | 'missing'): Promise<void>;
+  setValue(value: 'initial' | 'new' | 'missing', key?: string): Promise<void>;
   /** Adds the annotation `restarted` to the pod template, with these changes to the pod's spec. */
   restart(spec?: object): Promise<void>;
   patchTemplate(template: object): Promise<void>;
@@ -18,6 +19,8 @@ export interface Trial {
   statusBecomes(expected: object): Promise<Answer['body']>;
   /** Waits until a pod with the annotation has been in this state, however briefly. */
   newPodWas(expected: object): Promise<void>;
+  /** Waits until the pod with the annotation has these values. Its app must run `reportsValues`. */
+  newPodHas(expected: Omit<Holdings, 'filesAtStart'>): Promise<void>;
 }
 
 export interface PodCase {
@@ -73,6 +76,26 @@ function ownedBy(kind: string, name: string, labels: object): object {
 async function rotate(trial: Trial): Promise<void> {
   await trial.setValue('new');
   await trial.restart();
+}
+
+/** Logs as JSON the variables that start with `APP_`, and the files and empty directories in `/in`. */
+const reportsValues = `
+join() { tr '\\n' , | sed 's/,$//'; }
+variables() { env | sed -n 's/^\\(APP_[A-Z]*\\)=\\(.*\\)/"\\1":"\\2"/p'; }
+files() { for f in /in/* /in/*/* /in/*/*/*; do [ -f "$f" ] && echo "\\"$f\\":\\"$(cat "$f")\\""; done; }
+empty() { for d in /in/*; do [ -d "$d" ] && [ -z "$(ls "$d")" ] && echo "\\"$d\\""; done; }
+while sleep 1; do echo "{\\"variables\\":{$(variables | join)},\\"files\\":{$(files | join)},\\"emptyDirectories\\":[$(empty | join)]}"; done`;
+
+const initial = `${initialPrefix}value`;
+const absentItem = { key: 'ABSENT', path: 'absent' };
+
+/** Adds volumes to the pod. Each mount is a volume's name, a name in `/in`, and a `subPath`. */
+function mounting(volumes: Record<string, object>, ...mounts: readonly (readonly string[])[]): object {
+  const volumeMounts = mounts.map(([name, path, subPath]) => ({ name, mountPath: `/in/${path}`, subPath }));
+  return {
+    volumes: Object.entries(volumes).map(([name, source]) => ({ name, ...source })),
+    containers: [{ name: 'app', volumeMounts }],
+  };
 }
 
 export const podCases: readonly PodCase[] = [
@@ -251,6 +274,86 @@ export const podCases: readonly PodCase[] = [
       ]);
       await trial.setValue('new');
       await trial.podsBecome([restarted]);
+    },
+  },
+  {
+    what: 'a subPath that names a missing key is an empty directory, and a subPath file is never updated',
+    app: { script: reportsValues },
+    async play(trial) {
+      const volumes = { all: { secret: { secretName: 'web' } } };
+      await trial.restart(
+        mounting(volumes, ['all', 'whole'], ['all', 'file', 'TOKEN'], ['all', 'typo', 'TOKN']),
+      );
+      await trial.podsBecome([restarted]);
+      const rest = { variables: {}, emptyDirectories: ['/in/typo'] };
+      await trial.newPodHas({ ...rest, files: { '/in/whole/TOKEN': initial, '/in/file': initial } });
+      await trial.setValue('new');
+      await trial.newPodHas({ ...rest, files: { '/in/whole/TOKEN': 'new', '/in/file': initial } });
+    },
+  },
+  {
+    what: 'items rename files, and an optional or unmounted volume doesn’t need its Secret or its keys',
+    app: { script: reportsValues },
+    async play(trial) {
+      const items = [{ key: 'TOKEN', path: 'dir/token' }];
+      const sources = [{ secret: { name: 'web', items } }, { secret: { name: 'absent', optional: true } }];
+      const volumes = {
+        some: { secret: { secretName: 'web', optional: true, items: [...items, absentItem] } },
+        both: { projected: { sources } },
+        none: { secret: { secretName: 'absent', optional: true } },
+        unmounted: { secret: { secretName: 'absent' } },
+      };
+      await trial.restart(
+        mounting(
+          volumes,
+          ['some', 'some'],
+          ['both', 'dir', 'dir'],
+          ['both', 'key', 'TOKEN'],
+          ['none', 'none'],
+        ),
+      );
+      await trial.newPodHas({
+        variables: {},
+        files: { '/in/some/dir/token': initial, '/in/dir/token': initial },
+        emptyDirectories: ['/in/key', '/in/none'],
+      });
+    },
+  },
+  {
+    what: 'envFrom adds its prefix, and an optional variable doesn’t need its key',
+    app: { script: reportsValues },
+    async play(trial) {
+      const envFrom = [{ prefix: 'APP_', secretRef: { name: 'web' } }];
+      const secretKeyRef = { name: 'web', key: 'ABSENT', optional: true };
+      const env = [{ name: 'APP_OTHER', valueFrom: { secretKeyRef } }];
+      await trial.restart({ containers: [{ name: 'app', envFrom, env }] });
+      await trial.newPodHas({ variables: { APP_TOKEN: initial }, files: {}, emptyDirectories: [] });
+    },
+  },
+  {
+    what: 'a volume whose item is missing keeps every container from starting, and the status doesn’t say why',
+    app: { initScript: 'true' },
+    async play(trial) {
+      await trial.restart(
+        mounting({ some: { secret: { secretName: 'web', items: [absentItem] } } }, ['some', 'some']),
+      );
+      const state = {
+        waiting: expect.toSatisfy((each) => each.reason === 'PodInitializing' && !each.message),
+      };
+      await trial.podsBecome([healthy, pod('Pending', 'False', { state }, { state })]);
+      await trial.setValue('new', 'ABSENT');
+      await trial.podsBecome([restarted]);
+    },
+  },
+  {
+    what: 'an init container that lacks a key names it, while the app’s container only waits',
+    app: { initScript: 'true' },
+    async play(trial) {
+      const env = [{ name: 'OTHER', valueFrom: { secretKeyRef: { name: 'web', key: 'ABSENT' } } }];
+      await trial.restart({ initContainers: [{ name: 'migrate', env }] });
+      const message = expect.stringMatching(/^couldn't find key ABSENT in Secret \S+\/web$/);
+      const init = { state: { waiting: { reason: 'CreateContainerConfigError', message } } };
+      await trial.podsBecome([healthy, pod('Pending', 'False', { state: waiting('PodInitializing') }, init)]);
     },
   },
   {

@@ -57,10 +57,10 @@ async function startApp(
       (a: Answer['body'], b: Answer['body']) => Number(isRestarted(a)) - Number(isRestarted(b)),
     );
   const trial: Trial = {
-    async setValue(value) {
+    async setValue(value, key = 'TOKEN') {
       await api.call('DELETE', `${secrets}/web`);
       if (value === 'missing') return;
-      const data = { TOKEN: Buffer.from(value === 'initial' ? initialValue : value).toString('base64') };
+      const data = { [key]: Buffer.from(value === 'initial' ? initialValue : value).toString('base64') };
       await api.need('POST', secrets, { apiVersion: 'v1', kind: 'Secret', metadata: { name: 'web' }, data });
     },
     async patchTemplate(template) {
@@ -70,6 +70,22 @@ async function startApp(
     podsBecome: (expected) => eventually(list, expected),
     statusBecomes: (expected) =>
       eventually(async () => (await api.need('GET', `${workloads}/web`)).status, expected),
+    async newPodHas(expected) {
+      const read = async (): Promise<unknown> => {
+        const name = (await list()).find(isRestarted)?.metadata.name;
+        if (name === undefined) return undefined;
+        if (simulation) return simulation.containersOf(`${namespace}/web`).find(({ pod }) => pod === name);
+        // Any change to a pod makes the kubelet update its volumes, which it otherwise does once a minute.
+        const annotations = { touched: String(Math.floor(Date.now() / 2000)) };
+        await api.patch('strategic', `${pods}/${name}`, { metadata: { annotations } });
+        return (await api.call('GET', `${pods}/${name}/log?tailLines=1`)).body;
+      };
+      const { variables, files } = await eventually(read, expected);
+      expect(files).toEqual(expected.files);
+      expect(Object.keys(variables).filter((name) => name.startsWith('APP_'))).toEqual(
+        Object.keys(expected.variables),
+      );
+    },
     async newPodWas(expected) {
       const isSeen = async (): Promise<boolean> => seen.some((pod) => matches(pod, expected));
       await until(isSeen, { what: 'a state of the new pod', deadlineMs }).catch(() =>

@@ -164,3 +164,51 @@ test('a behavior applies to running pods, and the pods go with their workload', 
   kubernetes.remove('Deployment', 'media', 'app');
   expect(podIds()).toEqual([]);
 });
+
+test('a pod that pulls its image is only creating its container, until the pull ends', async () => {
+  world = await startWorld([workload('Deployment')]);
+  const { kubernetes } = world;
+  kubernetes.setBehavior('media/app', { pullMs: Number.POSITIVE_INFINITY });
+  await restart('Deployment');
+  await until(() => kubernetes.objects('Pod').length === 2 && kubernetes.settled());
+  const waiting = kubernetes.objects('Pod').filter((pod) => !isPodReady(pod));
+  expect(waiting).toMatchObject([
+    { status: { containerStatuses: [{ state: { waiting: { reason: 'ContainerCreating' } } }] } },
+  ]);
+  kubernetes.setBehavior('media/app', {});
+  await until(() => kubernetes.objects('Pod').every(isPodReady));
+});
+
+test('a CronJob’s run is active while its pod waits for a Secret, and succeeds once that exists', async () => {
+  const container = { name: 'app', image: 'app:1', envFrom: [{ secretRef: { name: 'backup' } }] };
+  const jobTemplate = { spec: { template: { spec: { restartPolicy: 'Never', containers: [container] } } } };
+  const spec = { schedule: '@daily', concurrencyPolicy: 'Forbid', jobTemplate };
+  world = await startWorld([{ ...workload('CronJob'), apiVersion: 'batch/v1', spec }]);
+  const { kubernetes } = world;
+  const name = kubernetes.runCronJob('media/app')?.metadata.name;
+  await until(() => kubernetes.settled());
+  expect(kubernetes.objects('Pod')).toMatchObject([
+    {
+      metadata: {
+        labels: { 'batch.kubernetes.io/job-name': name },
+        ownerReferences: [{ kind: 'Job', name }],
+      },
+      status: { containerStatuses: [{ state: { waiting: { message: 'secret "backup" not found' } } }] },
+    },
+  ]);
+  expect(app('CronJob').status).toMatchObject({ active: [{ kind: 'Job', name }] });
+  expect(kubernetes.runCronJob('media/app')).toBeUndefined();
+
+  kubernetes.put({
+    apiVersion: 'v1',
+    kind: 'Secret',
+    metadata: { namespace: 'media', name: 'backup' },
+    data: { KEY: btoa('value') },
+  });
+  await until(() => app('CronJob').status?.['lastSuccessfulTime']);
+  expect(app('CronJob').status).toMatchObject({ active: [] });
+  expect(kubernetes.objects('Pod')).toMatchObject([{ status: { phase: 'Succeeded' } }]);
+  expect(kubernetes.containersOf('media/app')).toMatchObject([
+    { isRunning: false, variables: { KEY: 'value' } },
+  ]);
+});

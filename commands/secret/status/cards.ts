@@ -20,7 +20,7 @@ import {
   staleCacheLinesBesideHolders,
 } from '../../../src/core/ports/cluster.ts';
 import type { SyncedSecret } from '../../../src/core/ports/secret-sync.ts';
-import { listKeys, nameOrCount, plural } from '../../../src/core/text.ts';
+import { count, listKeys, nameOrCount, plural } from '../../../src/core/text.ts';
 import { describeDuration } from '../../../src/core/time.ts';
 import { uniqueBy } from '../../../src/core/unique-by.ts';
 import { visibleNamespaces } from '../../../src/engine/permissions/permissions.ts';
@@ -167,11 +167,14 @@ function outdatedLines(outdated: Inventory): readonly string[] {
   ];
 }
 
+/** `own` leaves out the neighbours, and decides the words. `whole` decides the colour. */
+type Verdicts = Readonly<Record<'own' | 'whole', Verdict>>;
+
 /** The title says whether every workload has the newest version. */
 function titleOf(
   { name, target, paths: inKv }: Secret,
   notReady: readonly SyncedSecret[],
-  verdict: Verdict,
+  verdicts: Verdicts,
   paths: readonly PathStatus[],
 ): string {
   const versions = paths.flatMap(({ newest }) =>
@@ -187,19 +190,16 @@ function titleOf(
   }
   if (paths.some(({ lost }) => lost?.isCertain)) return `Vault has lost a value of ${name}`;
   if (!paths.every(({ known }) => known)) return `Can’t tell whether ${name} is up to date`;
-  return describeOutcome(name, newest, verdict);
+  return describeOutcome(name, newest, verdicts);
 }
 
-function describeOutcome(
-  name: string,
-  newest: string,
-  { outcome, verifiedWorkloads, hasUnusedSecret }: Verdict,
-): string {
-  if (outcome === 'incomplete') return `${name}: not every app has ${newest}`;
-  if (outcome === 'unverified') return `${name}: some apps may not have ${newest}`;
-  return verifiedWorkloads > 0 && !hasUnusedSecret
-    ? `${name}: every app has ${newest}`
-    : `${name} has synced ${newest}`;
+function describeOutcome(name: string, newest: string, { own, whole }: Verdicts): string {
+  if (own.outcome === 'incomplete') return `${name}: not every app has ${newest}`;
+  if (own.outcome === 'unverified') return `${name}: some apps may not have ${newest}`;
+  const synced = `${name} has synced ${newest}`;
+  if (whole.outcome === 'failing') return `${synced}, but another app that shares it is failing`;
+  if (whole.open.length > 0) return `${synced}, but another app may not have it`;
+  return own.verifiedWorkloads > 0 && !whole.hasUnusedSecret ? `${name}: every app has ${newest}` : synced;
 }
 
 function visibleFailing({ open }: Verdict, canSee: Visibility): Inventory {
@@ -239,14 +239,13 @@ export function visibleSecret(context: CommandContext, secret: Secret): Secret {
   return { ...secret, readers: secret.readers.filter((each) => isVisible(each, canSee)) };
 }
 
-/** Describes the objects that may not have the newest value. Those that the requester may not see are only counted. */
+/** Describes the objects that may not have the newest value. Leaves out those that the requester may not see. */
 function holderLines(
-  inventory: StatusInventory,
+  all: Inventory,
   canSee: Visibility,
   canSync: boolean,
   hasLastCopies: boolean,
 ): readonly string[] {
-  const all = allHolders(inventory);
   const verdict = verdictOf(all);
   const open = verdict.open.filter((each) => isVisible(each, canSee));
   return [
@@ -259,8 +258,35 @@ function holderLines(
     ...reasonsOf(open.filter(({ state, reason }) => state !== 'failing' && reason !== undefined)),
     ...(verdict.outcome === 'success' ? unconfirmedLines(all) : []),
     ...unusedSecretLines(all, canSee),
-    ...hiddenHolderLines(all, canSee),
   ];
+}
+
+/** Counts the visible neighbours, and only names those that fail. */
+function neighbourLines(readers: readonly SyncedSecret[], holders: Inventory): readonly string[] {
+  if (readers.length === 0) return [];
+  const { open } = verdictOf(holders);
+  const doubts = open.filter(({ state }) => state !== 'failing').length;
+  const unsynced = readers.filter(isNotReady).map(formatObjectName);
+  const shared = `${count(readers.length, 'other ExternalSecret')} ${plural(readers.length, 'reads', 'read')} from the same place in Vault`;
+  return [
+    doubts === 0
+      ? `${shared}.`
+      : `${shared}, and ${count(doubts, 'resource')} of other apps may not have the newest value. A sync applies to those apps too.`,
+    ...[
+      ...reasonsOf(open.filter(({ state }) => state === 'failing')),
+      ...(unsynced.length > 0
+        ? [`External Secrets can’t sync ${nameOrCount(unsynced, 'ExternalSecret')}.`]
+        : []),
+    ].map((line) => `Another app: ${line}`),
+  ];
+}
+
+function isNotReady({ ready }: SyncedSecret): boolean {
+  return ready.status !== 'True';
+}
+
+function hasNeverSynced({ ready, refreshTime }: SyncedSecret): boolean {
+  return ready.status === 'False' && refreshTime === undefined;
 }
 
 function stateOf(
@@ -290,24 +316,30 @@ export function statusCard(
   }: StatusInventory & { readonly hasLastCopies: boolean; readonly unmet: Inventory },
 ): Card {
   const { name, target, readers } = visibleSecret(context, secret);
-  const verdict = verdictOf(allHolders(inventory));
-  const notReady = readers.filter(({ ready }) => ready.status !== 'True');
+  const canSee = visibilityOf(context, secret);
+  const all = allHolders(inventory);
+  const own = all.filter((each) => !inventory.neighbours.has(each));
+  const neighbours = [...inventory.neighbours].filter((each) => isVisible(each, canSee));
+  const otherReaders = inventory.externalSecrets.flatMap((each) =>
+    neighbours.includes(each) ? each.reader : [],
+  );
+  const ownReaders = readers.filter((each) => !otherReaders.includes(each));
+  const [verdict, whole] = [verdictOf(own), verdictOf(all)];
+  const notReady = ownReaders.filter(isNotReady);
   const missing = paths.flatMap((each) => missingLines(secret, each, provideAction(secret, each)));
   const isBroken =
-    isStuck(verdict) ||
+    isStuck(whole) ||
     inventory.sources.length > 0 ||
     !isFullyVisible(context.cluster) ||
-    secret.readers.some(({ ready }) => ready.status !== 'True');
-  const canSee = visibilityOf(context, secret);
-  const hasNeverSynced = readers.every(
-    ({ ready, refreshTime }) => ready.status === 'False' && refreshTime === undefined,
-  );
+    secret.readers.some(isNotReady);
   return {
-    state: stateOf(verdict, {
+    state: stateOf(whole, {
       isAtRisk: hasLastCopies || hasRisk(paths, unmet),
       isBroken,
     }),
-    title: headlineOf(secret, { verdict, canSee, paths, unmet }) ?? titleOf(secret, notReady, verdict, paths),
+    title:
+      headlineOf(secret, { verdict, canSee, paths, unmet }) ??
+      titleOf(secret, notReady, { own: verdict, whole }, paths),
     lines: [
       ...paths.flatMap(({ removed = [] }) => removed),
       // If keys are missing from Vault, show those instead of the sync failures, because they are the cause.
@@ -315,21 +347,25 @@ export function statusCard(
         ? [...missing, ...reasonsOf(visibleFailing(verdict, canSee)), ...staleCacheLines(context.cluster)]
         : [
             ...notReady.map(failureLine),
-            ...holderLines(inventory, canSee, !hasNeverSynced, hasLastCopies),
+            ...holderLines(own, canSee, !ownReaders.every(hasNeverSynced), hasLastCopies),
+            ...hiddenHolderLines(all, canSee),
             ...staleCacheLinesBesideHolders(context.cluster),
           ]),
+      ...neighbourLines(otherReaders, neighbours),
       ...paths.flatMap(({ line, notes = [], expiry }) => [line, ...notes, ...(expiry?.lines ?? [])]),
     ],
     fields: shownFields(paths),
     details: [
       ...readers.map((each) => readerLine(each, context.clock.now())),
+      ...otherReaders.filter(isNotReady).map(failureLine),
+      ...holderLines(neighbours, canSee, true, hasLastCopies).map((line) => `Other apps: ${line}`),
       ...(target.store.name === '' ? [] : [`Store: ${target.store.kind} ${target.store.name}`]),
       ...paths.flatMap(({ details }) => details),
-      scopeLine(allHolders(inventory)),
+      scopeLine(all),
     ],
     actions: [
       ...provideActions(secret, paths, unmet),
-      ...(hasNeverSynced || missing.length > 0 ? [] : syncActions(name, verdict, unmet)),
+      ...(readers.every(hasNeverSynced) || missing.length > 0 ? [] : syncActions(name, whole, unmet)),
       { label: 'Show usage', command: botCommand('secret uses', { target: name }) },
       { label: 'History', command: botCommand('secret history', { target: name }) },
     ],

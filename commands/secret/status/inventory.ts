@@ -12,7 +12,7 @@ import {
 import { findOtherHolders, uniqueHolders } from '../../../src/changes/delivery/other-holders.ts';
 import { findDatabaseUsage } from '../../../src/changes/delivery/plan/database-usage.ts';
 import { keepsPreviousValue } from '../../../src/changes/delivery/plan/restart-decision.ts';
-import { formatWorkload } from '../../../src/changes/delivery/state.ts';
+import { formatWorkload, type OtherHolder } from '../../../src/changes/delivery/state.ts';
 import { findUnusedSecrets } from '../../../src/changes/delivery/unused-secrets.ts';
 import { currentLocations } from '../../../src/changes/holders/current-locations.ts';
 import {
@@ -27,7 +27,8 @@ import { isBehind, mayHaveReloaded } from '../../../src/changes/holders/workload
 import { withReading } from '../../../src/changes/reading/reading.ts';
 import type { Holder, HolderState, Inventory } from '../../../src/changes/verdict/inventory.ts';
 import { isRecoverable } from '../../../src/core/async/interruption.ts';
-import { formatObjectName } from '../../../src/core/names/names.ts';
+import { formatPlainName } from '../../../src/core/names/locate.ts';
+import { formatObjectName, lowerCase } from '../../../src/core/names/names.ts';
 import { staleCacheLinesBesideHolders } from '../../../src/core/ports/cluster.ts';
 import type { SyncedSecret } from '../../../src/core/ports/secret-sync.ts';
 import { isReconciled } from '../../../src/core/ports/workloads.ts';
@@ -46,16 +47,33 @@ export interface StatusInventory {
   readonly others: Inventory;
   /** Vault paths and cluster caches that can't be relied on. The card explains these in its own lines. */
   readonly sources: Inventory;
+  /** The holders above that only get the value through an ExternalSecret that the user didn't ask about. */
+  readonly neighbours: ReadonlySet<Holder>;
+}
+
+/** The ExternalSecrets of the secret's name in every cluster, and every reader of a path that the user typed instead. */
+function namedReaders(
+  { target, readers, paths, where, namedPath }: Secret,
+  typed: string,
+): Secret['readers'] {
+  const path = typed === lowerCase(where) ? paths[0] : namedPath;
+  return readers.filter(
+    (each) =>
+      formatPlainName(each) === formatPlainName(target) || each.reads.some((read) => read.path === path),
+  );
 }
 
 export function allHolders({ externalSecrets, workloads, others, sources }: StatusInventory): Inventory {
   return [...externalSecrets, ...workloads, ...others, ...sources];
 }
 
+type Found = readonly [unused: readonly OtherHolder[], unverifiable: readonly OtherHolder[]];
+
 export async function takeInventory(
   context: CommandContext,
   secret: Secret,
   paths: readonly PathStatus[],
+  typed: string,
 ): Promise<StatusInventory> {
   const values = paths.flatMap((each) => each.newest ?? []);
   const [{ versions, others, doubtAbout }, observed] = await Promise.all([
@@ -68,7 +86,7 @@ export async function takeInventory(
   const unusable = paths.filter(({ known, missing }) => !known || missing.length > 0);
   const externalSecrets = secret.readers.map((reader) => ({
     type: 'external-secret' as const,
-    name: `ExternalSecret ${formatObjectName(reader)}`,
+    name: nameReader(reader),
     namespace: reader.namespace,
     reader,
     ...readerState(reader, newest, { canCompare: unusable.length === 0, doubt: doubtAbout(reader) }),
@@ -92,33 +110,56 @@ export async function takeInventory(
   );
   // `findOtherHolders` reports each named cluster that it couldn't check, so those don't prevent the search.
   const isCacheCurrent = staleCacheLinesBesideHolders(context.cluster).length === 0;
-  const locations = currentLocations(secret, newest);
-  const [databases, unverifiable, unused] = await Promise.all([
+  const search = async (readers: Secret['readers']): Promise<Found> => {
+    if (!isCacheCurrent) return [[], []];
+    const locations = currentLocations({ ...secret, readers }, newest);
+    return await Promise.all([
+      findUnusedSecrets(context, readers, locations.secrets),
+      findOtherHolders(context, locations),
+    ]);
+  };
+  const named = namedReaders(secret, typed);
+  // A search doesn't say which Secret led to a holder, and cuts a long list short, so the named ones get their own.
+  const [databases, [unused, unverifiable], ofNamed] = await Promise.all([
     Promise.all(versions.map((version) => databaseHolders(context, secret, version))),
-    isCacheCurrent ? findOtherHolders(context, locations) : [],
-    isCacheCurrent ? findUnusedSecrets(context, secret.readers, locations.secrets) : [],
+    search(secret.readers),
+    named.length < secret.readers.length ? search(named) : undefined,
   ]);
   const sources = [...unusable.map(({ where }) => where), ...(isCacheCurrent ? [] : ['the cluster'])].map(
     (name): Holder => ({ type: 'other', name, state: 'unverifiable' }),
   );
   const unsupported = unsupportedPathsOf(secret.target, context.vault.mount).map(unsupportedPathHolder);
+  const parsing = paths.flatMap((each) => each.parsing ?? []);
+  const rest = uniqueHolders([
+    ...unused,
+    ...others,
+    ...unverifiable,
+    ...(ofNamed?.flat() ?? []),
+    ...parsing,
+  ]).map(otherHolder);
+  const namesOf = (readers: Secret['readers'], found: Found): ReadonlySet<string> =>
+    new Set([
+      ...readers.map(nameReader),
+      ...observed.flatMap(({ reader, workload }) =>
+        readers.includes(reader) ? formatWorkload(workload) : [],
+      ),
+      ...found.flat().map((each) => otherHolder(each).name),
+    ]);
+  const all = namesOf(secret.readers, [unused, unverifiable]);
+  const own = ofNamed === undefined ? all : namesOf(named, ofNamed);
   return {
     externalSecrets,
     workloads,
-    others: [
-      ...databases.flat(),
-      ...[
-        ...unsupported,
-        ...uniqueHolders([
-          ...unused,
-          ...others,
-          ...unverifiable,
-          ...paths.flatMap(({ parsing = [] }) => parsing),
-        ]),
-      ].map(otherHolder),
-    ],
+    others: [...databases.flat(), ...unsupported.map(otherHolder), ...rest],
     sources,
+    neighbours: new Set(
+      [...externalSecrets, ...workloads, ...rest].filter(({ name }) => all.has(name) && !own.has(name)),
+    ),
   };
+}
+
+function nameReader(reader: SyncedSecret): string {
+  return `ExternalSecret ${formatObjectName(reader)}`;
 }
 
 function isVersion(value: NewestValue): value is NewestVersion {

@@ -4,7 +4,7 @@ import { nameUsersOf } from '../../../src/changes/delivery/pods/last-copies.ts';
 import { formatWorkload } from '../../../src/changes/delivery/state.ts';
 import { botCommand } from '../../../src/core/cards/bot-command.ts';
 import type { Card } from '../../../src/core/cards/card.ts';
-import { formatFullName } from '../../../src/core/names/locate.ts';
+import { formatFullName, isNameOf } from '../../../src/core/names/locate.ts';
 import { formatObjectName } from '../../../src/core/names/names.ts';
 import type { SyncedSecret } from '../../../src/core/ports/secret-sync.ts';
 import { nameOrCount } from '../../../src/core/text.ts';
@@ -25,14 +25,15 @@ export async function readLastCopies(
 export function withLastCopies(card: Card, target: string, copies: readonly Consumer[]): Card {
   if (copies.length === 0) return card;
   const names = [...new Set(copies.map(({ workload }) => formatWorkload(workload)))];
+  const isOwn = copies.some(({ reader }) => isNameOf(target, formatObjectName(reader)));
   return {
     ...card,
     ...(card.state !== 'failure' && {
       state: 'warning',
-      title: `${target}: running pods may have the only copy of a value`,
+      title: `${target}: ${isOwn ? 'running' : 'another app’s'} pods may have the only copy of a value`,
     }),
     lines: [
-      `Its Secret synced after Vault lost data, so ${nameOrCount(names, 'workload')} may still run with a newer value. Recover it with docs/runbooks/restore.md#secrets-that-have-already-synced.`,
+      `${isOwn ? 'Its Secret' : 'A Secret that shares its values'} synced after Vault lost data, so ${nameOrCount(names, 'workload')} may still run with a newer value. Recover it with docs/runbooks/restore.md#secrets-that-have-already-synced.`,
       ['Once Vault has the right values, run ', botCommand('secret sync', { target, restart: true })],
       ...(card.lines ?? []),
     ],

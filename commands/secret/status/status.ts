@@ -83,7 +83,7 @@ export const status = defineCommand({
     const isWaiting =
       !isReady && (await secretsAwaitingValues(context.gitops, context.call)).has(secret.name);
     const [inCluster, unmet] = await Promise.all([
-      takeInventory(context, secret, paths),
+      takeInventory(context, secret, paths, target),
       findUnmetReferences(context, secret, paths),
     ]);
     const inventory = {

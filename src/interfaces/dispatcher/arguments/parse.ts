@@ -342,10 +342,11 @@ function lookUpTarget(
   if (field === undefined || typeof target !== 'string' || options.isRouted === true)
     return { kind: 'ready', command, rawArgs };
   try {
-    const { name, namedPath } = options.secretsFor(actor).find(target, 'read');
+    const { name, namedPath, where } = options.secretsFor(actor).find(target, 'read');
     // If the user typed one of the secret's several paths, keep what they typed. The secret's name wouldn't say which
-    // path they meant.
-    if (namedPath !== undefined) return { kind: 'ready', command, rawArgs };
+    // path they meant. A question about its only path is about every reader of that path.
+    if (namedPath !== undefined || (!command.writes && target === lowerCase(where)))
+      return { kind: 'ready', command, rawArgs };
     return { kind: 'ready', command, rawArgs: { ...rawArgs, [field.key]: name } };
   } catch (error) {
     if (!isKnownError(error, 'ambiguous-secret')) return { kind: 'ready', command, rawArgs };

@@ -55,7 +55,7 @@ describe('secret status', () => {
     harness.cluster.add({ ...other, ...change(other) });
     const card = await harness.ask('secret status media/jellyfin');
     expect(card.state).not.toBe('success');
-    expect(wordsOf(card).toLowerCase()).toContain(reason);
+    expect(shownText(card).toLowerCase()).toContain(reason);
   });
 
   test('counts the ExternalSecrets that the requester can’t see, without naming them', async () => {

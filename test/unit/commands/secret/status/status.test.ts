@@ -11,10 +11,12 @@ describe('secret status', () => {
     const card = await harness.ask('secret status jellyfin');
     expect(shownText(card).replace(/\d+ ms ago/, 'AGO')).toMatchInlineSnapshot(`
       "✓ media/jellyfin: every app has the newest version (v8)
+        1 other ExternalSecret reads from the same place in Vault.
         Version 8 of kv/media/jellyfin was written AGO at the request of U0ADMIN.
         Keys   api-key
         home/homarr: Ready, synced AGO
         media/jellyfin: Ready, synced AGO
+        Other apps: The workloads don’t need a restart, so Chatelaine can’t confirm when they get the new value. Mounted files will update within a few minutes, and new pods will get the value when they start.
         Store: ClusterSecretStore vault
         api-key: stored only in Vault
         kv/media/jellyfin keeps 10 versions by default.

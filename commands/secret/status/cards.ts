@@ -341,7 +341,7 @@ export function statusCard(
       headlineOf(secret, { verdict, canSee, paths, unmet }) ??
       titleOf(secret, notReady, { own: verdict, whole }, paths),
     lines: [
-      ...paths.flatMap(({ removed = [] }) => removed),
+      ...paths.flatMap(({ similar = [], removed = [] }) => [...similar, ...removed]),
       // If keys are missing from Vault, show those instead of the sync failures, because they are the cause.
       ...(missing.length > 0
         ? [...missing, ...reasonsOf(visibleFailing(verdict, canSee)), ...staleCacheLines(context.cluster)]

@@ -50,6 +50,15 @@ import { readMaxLifetimeMs } from '../../../src/workflows/rotation/kinds/dynamic
 import { describeExpiry } from '../../../src/workflows/rotation/kinds/dynamic-role-cards.ts';
 import { describePolicyStart } from '../../../src/workflows/rotation/schedule/policy-cards.ts';
 
+declare module '../../../src/interfaces/dispatcher/command.ts' {
+  interface CommandParts {
+    describeSimilarPaths(
+      context: CommandContext,
+      lack: { readonly path: VaultPath; readonly keys: readonly KeyName[] },
+    ): Promise<readonly string[]>;
+  }
+}
+
 export interface PathStatus {
   /** The full path, such as `kv/media/jellyfin`. */
   readonly where: string;
@@ -71,6 +80,8 @@ export interface PathStatus {
   readonly topKeys?: readonly string[];
   /** Set if the Secret may have the last copy of a value. The lines say so, and how to get it back. */
   readonly lost?: { readonly isCertain: boolean; readonly lines: readonly Text[] } | undefined;
+  /** Names the existing paths that the ExternalSecret may have meant. */
+  readonly similar?: readonly string[] | undefined;
   /** Names the ordinary keys that a workload loses at its next start. */
   readonly removed?: readonly Text[];
   readonly facts: ResultEntry<'paths'> | ResultEntry<'roles'>;
@@ -140,6 +151,9 @@ export async function readPath(
       const missing = missingKeys(secret, path, []);
       return {
         ...nothing,
+        similar:
+          secret.target.secretHolds &&
+          (await context.commandParts.describeSimilarPaths?.(context, { path, keys: missing })),
         line: `${where} doesn’t exist in Vault${lost === undefined ? ' yet' : ''}.`,
         missing,
         known: true,

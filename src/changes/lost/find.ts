@@ -22,6 +22,8 @@ export interface Loss {
   readonly isCertain: boolean;
   /** Set if the only doubt is that the last sync may have skipped the path. */
   readonly mayBeSkipped?: true;
+  /** Set if the path has no values, and the spec has changed since the last sync. It lifts no guard. */
+  readonly mayBeMistyped?: boolean;
 }
 
 /** The keys of the reader's other paths. Undefined if they are unknown or gone. */
@@ -43,7 +45,8 @@ export function lossOf(
   if (!isNeeded && inputs.length === 0) return undefined;
   const keys = [...new Set(isNeeded ? needed : inputs)];
   const loss = { reader, path, keys, isWholePath, isCertain: isNeeded && secretHolds === undefined };
-  return allowForSkipping(loss, inputs);
+  const mayBeMistyped = existing === undefined && secretHolds === 'earlier-spec';
+  return allowForSkipping({ ...loss, mayBeMistyped }, inputs);
 }
 
 /** A template would have failed without its inputs, so those weren't skipped. */
@@ -133,7 +136,9 @@ export async function findLosses(
     return { losses: [], metadata: undefined };
   const metadata = await unlessGone(access.vault.metadata(path, access.call));
   const isGone = existing.length === 0 && !isReadable(metadata);
-  const all = lossesIf(isGone ? undefined : existing);
+  const all = lossesIf(isGone ? undefined : existing).map((each) =>
+    metadata === undefined ? each : { ...each, mayBeMistyped: false },
+  );
   const likely = all.filter((each) => !mayBeAdded(each));
   const uncertain = all.filter(mayBeAdded);
   if (isGone || uncertain.length === 0) return { losses: [...likely, ...uncertain], metadata };

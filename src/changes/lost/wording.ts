@@ -15,16 +15,18 @@ import type { RemovedKey } from './removed-keys.ts';
 
 /** `isHidden` is set if the reader of the message may not see the ExternalSecret. */
 export function describeLastCopy(
-  { reader, path, keys, isWholePath, isCertain }: Loss,
+  { reader, path, keys, isWholePath, isCertain, mayBeMistyped }: Loss,
   isHidden = false,
 ): string {
   const what = isWholePath ? `the values at ${path}` : listKeys(keys);
   const secret = isHidden
     ? 'a Secret in another namespace'
     : `the Secret ${reader.namespace}/${reader.targetSecret}`;
+  const doubt =
+    mayBeMistyped && !isHidden ? `Unless the path ${isWholePath ? '' : `${path} `}is mistyped, ` : '';
   return isCertain
     ? `Vault has lost ${what}, and ${secret} has the last copy`
-    : `Vault may have lost ${what}, in which case ${secret} has the last copy`;
+    : `${doubt}Vault may have lost ${what}, in which case ${secret} has the last copy`;
 }
 
 /** For a path of which Vault has no trace. */

@@ -14,6 +14,7 @@ import { runningSecret } from './guards/running-secret.ts';
 import { newInstallations, youngMount } from './guards/young-mount.ts';
 import { offerMessageRecord } from './messages/record.ts';
 import { watchNewApps } from './messages/tasks.ts';
+import { describeSimilarPaths } from './move-in/former-paths.ts';
 import { findLeakedSources } from './move-in/leaked-sources.ts';
 import { checkMoveIn, moveIn } from './move-in/operation.ts';
 import { MoveInState } from './move-in/state.ts';
@@ -44,6 +45,7 @@ export const firstValuesFeature: Feature = {
     provideFirstValues,
     firstValuesForm,
     findLeakedSources,
+    describeSimilarPaths,
     waits: {
       'first-values': checkedWait(FirstValuesState, checkFirstValues),
       'move-in': checkedWait(MoveInState, checkMoveIn),

@@ -10,13 +10,14 @@ import { visibleNamespaces } from '../../engine/permissions/permissions.ts';
 import type { RawArguments } from '../../interfaces/dispatcher/arguments/raw.ts';
 import type { CommandContext, FormContent } from '../../interfaces/dispatcher/command.ts';
 import { choiceLabels } from '../../keys/answer/choices.ts';
+import { existingKeyNames } from '../../keys/selection/existing.ts';
 import { chosenLocations, FirstValuesRequest } from '../../workflows/new-values/request.ts';
 import { approvedValues } from '../../workflows/proposals/approved-values.ts';
 import { maySeePath } from '../unread-paths/exports.ts';
 import { findCrowds, findWaitingApps } from './apps.ts';
 import { isInSummary } from './messages/record.ts';
 import { withFormerAdvice } from './move-in/cards.ts';
-import { findFormerPaths, lacksOf, withFormerPaths } from './move-in/former-paths.ts';
+import { describeSimilarPaths, findFormerPaths, lacksOf, withFormerPaths } from './move-in/former-paths.ts';
 import type { CopySource } from './move-in/sources.ts';
 import { startMoveIn, startPathCopy } from './move-in/start.ts';
 import { describeSource, isDoubtful, offerCard, oldDataQuestion, ownershipQuestion } from './offer/cards.ts';
@@ -100,8 +101,14 @@ async function showOffer(context: CommandContext, offer: Offer, request: FirstVa
     args,
     actor.surface === 'slack' ? 'person' : 'script',
   );
-  const changed = 'The plan has changed since you saw it, so nothing was written.';
-  return provide === showOnly ? card : { ...card, lines: [changed, ...(card.lines ?? [])] };
+  const changed =
+    provide === showOnly ? [] : ['The plan has changed since you saw it, so nothing was written.'];
+  const similar = lacksOf(offer).map(async (lack) =>
+    (await existingKeyNames(context.vault, lack.path, context.call)).length === 0
+      ? describeSimilarPaths(context, lack)
+      : [],
+  );
+  return { ...card, lines: [...changed, ...(await Promise.all(similar)).flat(), ...(card.lines ?? [])] };
 }
 
 /** Each question has its own flag, so that one answer lifts only one guard. */

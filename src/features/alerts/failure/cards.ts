@@ -77,7 +77,7 @@ function repairLine(incident: FailureIncident): Text {
   const missing = missingKeysOf(incident);
   const [first] = members;
   if (first !== undefined && incident.isLost === true)
-    return `Vault lacks a value that ${first.name} needs. It has synced before, so its Secret likely has the last copy. Don’t delete the Secret. Its status shows how to copy the value back.`;
+    return `Vault lacks a value that ${first.name} needs. Unless its path is mistyped, its Secret likely has the last copy, so don’t delete the Secret. Its status shows any similar path, and how to copy the value back.`;
   if (first !== undefined && missing.length > 0) {
     const names = listKeys(missing);
     return `Vault has no value for ${names}, which ${first.name} needs.`;

@@ -2,7 +2,9 @@
 
 import { locate, qualifiedNamespace } from '../../../core/names/locate.ts';
 import { formatObjectName, KeyName, namespaceOf, type VaultPath } from '../../../core/names/names.ts';
+import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
 import { dayMs } from '../../../core/time.ts';
+import type { CommandContext } from '../../../interfaces/dispatcher/command.ts';
 import { includesKey } from '../../../keys/selection/missing.ts';
 import { findLeaves } from '../../../keys/selection/nested.ts';
 import {
@@ -10,6 +12,7 @@ import {
   findUnreadPaths,
   type ListOccasion,
   listMount,
+  maySeePath,
   type PathMemory,
   resembles,
   type UnreadPath,
@@ -36,18 +39,21 @@ export interface FormerPath extends UnreadPath {
 
 const maxCandidates = 20;
 
+const maxNamed = 3;
+
 export function lacksOf({ paths }: Offer): readonly Lack[] {
   return paths.map(({ path, keys }) => ({ path, keys: keys.map(({ name }) => name) }));
 }
 
-/** The result is for any user. Makes no request unless a reader has never synced. */
+/** The result is for any user. Makes no request unless a reader `isWaiting`. */
 export async function findFormerPaths(
   source: UnreadSource,
   lacks: readonly Lack[],
   occasion: ListOccasion,
+  isWaiting: (reader: SyncedSecret) => boolean = hasNeverSynced,
 ): Promise<UnreadSurvey<FormerPath>> {
   const waiting = lacks.flatMap((lack) => {
-    const readers = source.secretSync.readersOf(lack.path).filter(hasNeverSynced);
+    const readers = source.secretSync.readersOf(lack.path).filter(isWaiting);
     return readers.length === 0 ? [] : { ...lack, readers, isLike: resembles(lack.path, readers) };
   });
   if (waiting.length === 0) return { found: [], gaps: [] };
@@ -89,6 +95,23 @@ export async function findFormerPaths(
   return { found, gaps };
 }
 
+/** Names the paths that a changed ExternalSecret may have meant, if the actor may see them. A `lack` must have no values at all. */
+export async function describeSimilarPaths(context: CommandContext, lack: Lack): Promise<readonly string[]> {
+  const { mount } = context.vault;
+  const { found } = await findFormerPaths(
+    context,
+    [lack],
+    'change',
+    (each) => each.secretHolds !== undefined,
+  );
+  const named = found.filter((each) => !each.isByKeys && maySeePath(context, each)).slice(0, maxNamed);
+  if (named.length === 0) return [];
+  const paths = named.map(({ path }) => `${mount}/${path}`).join(' or ');
+  return [
+    `Did you mean ${paths}, which no ExternalSecret reads? If so, correct ${lack.path} in the manifest, and write nothing to Vault.`,
+  ];
+}
+
 /** The Secrets in the target's namespace that the path's last readers made. */
 export function secretsMadeFrom(
   view: UnreadSource['view'],
@@ -108,7 +131,7 @@ export function withFormerPaths(
   found: readonly FormerPath[],
   mayName: (path: FormerPath) => boolean,
 ): Offer {
-  const named = found.filter(mayName).slice(0, 3);
+  const named = found.filter(mayName).slice(0, maxNamed);
   const former = named.map(({ path, isOwn, isByKeys }) => ({ path, isOwn, ...(isByKeys && { isByKeys }) }));
   return found.length === 0 ? offer : { ...offer, former };
 }

@@ -6,6 +6,7 @@ import type { KeysAt, SecretSync, SyncedSecret } from '../../core/ports/secret-s
 import type { UnreadyWorkload, Workloads } from '../../core/ports/workloads.ts';
 import type { Reason } from '../../core/reasons/reason.ts';
 import { findSimilarSecret } from '../../core/similar-secret.ts';
+import { isFailingSecret } from '../../keys/selection/missing.ts';
 import { compareReference, explainKey } from './compare.ts';
 import { missingKeyReason } from './holders.ts';
 
@@ -48,10 +49,17 @@ export function findStuckReferences(
       ({ targetSecret }) => targetSecret === secret,
     );
     // One that fails may be the one that supplies the key.
-    const reader = writers.find(({ ready }) => ready.status !== 'True') ?? writers[0];
+    const reader = writers.find((each) => !isWorking(each)) ?? writers[0];
     const found = reader && findStuckOnKeys(ports, reader, workload, waiting, keysAt);
     return found ?? findStuckOnSecret(ports, workload, secret, waiting, reader) ?? [];
   });
+}
+
+/** External Secrets also reports Ready if it has deleted the Secret, or has none to merge into. */
+export function isWorking(reader: SyncedSecret): boolean {
+  return (
+    reader.ready.status === 'True' && !isFailingSecret(reader) && reader.ready.reason !== 'SecretMissing'
+  );
 }
 
 const byNamespace = new WeakMap<readonly SyncedSecret[], ReadonlyMap<string, readonly SyncedSecret[]>>();

@@ -4,6 +4,7 @@ import { formatWorkload } from '../../../changes/delivery/state.ts';
 import {
   awaitedSecrets,
   findStuckReferences,
+  isWorking,
   mayBeStuck,
   readersIn,
   type StuckPorts,
@@ -89,10 +90,11 @@ export async function observeReferences(
   };
 }
 
-/** A new pod template gets a new grace period. */
+/** A new pod template gets a new grace period, in which a pod of the old one may still be stuck. */
 function currentLook(known: Look | undefined, workload: UnreadyWorkload, dueAt: number): Look {
   const { revision } = workload;
-  return known && known.revision === revision ? known : { dueAt, revision, suspects: secretsOf(workload) };
+  if (known && known.revision === revision) return known;
+  return { dueAt, revision, suspects: [...new Set([...secretsOf(workload), ...(known?.suspects ?? [])])] };
 }
 
 function secretsOf({ namespace, requires }: UnreadyWorkload): readonly string[] {
@@ -109,8 +111,8 @@ async function lookAt(sources: ReferenceSources, workload: UnreadyWorkload, roun
       mayBeStuck(sources, workload) || alerted.some((each) => namespaceOf(each) === namespace);
     const pods = isWatched ? await sources.workloads.pods(workload, call) : [];
     const awaited = awaitedSecrets(workload, pods);
-    const writers = readersIn(sources, namespace).filter(({ targetSecret }) =>
-      awaited.includes(targetSecret),
+    const writers = readersIn(sources, namespace).filter(
+      (each) => awaited.includes(each.targetSecret) && isWorking(each),
     );
     const keysAt = await readKeyNames(sources, writers, call);
     const found = findOwn(sources, workload, pods, keysAt);
@@ -150,10 +152,10 @@ function findOwn(
 }
 
 function delayOf({ reader, reason }: StuckReference, graceMs: number): number {
-  const isWorking = reader?.ready.status === 'True';
-  if (isWorking && reason.code !== 'secret-awaited') return graceMs;
+  const isExplained = reader !== undefined && reason.code !== 'secret-awaited';
+  if (isExplained && isWorking(reader)) return graceMs;
   // A failing ExternalSecret has its own alert, which only explains the Secret that it makes.
-  const hasOwnAlert = reader !== undefined && !isWorking && reason.code !== 'secret-misnamed';
+  const hasOwnAlert = reader !== undefined && !isWorking(reader) && reason.code !== 'secret-misnamed';
   return hasOwnAlert ? Number.POSITIVE_INFINITY : Math.max(graceMs, otherMakerMs);
 }
 
@@ -162,17 +164,17 @@ async function readKeyNames(
   writers: readonly SyncedSecret[],
   call: Call,
 ): Promise<KeysAt> {
+  const skipsMissing = writers.some((each) => each.skipsMissing);
+  // Otherwise the spec names every key, and the alert needn't wait for Vault.
+  const isNeeded = skipsMissing || writers.some(({ reads }) => reads.some(({ how }) => how === 'extract'));
   const names = new Map<VaultPath, readonly string[]>();
   for (const path of new Set(writers.flatMap(pathsOf))) {
-    try {
-      names.set(path, [...(await existingKeys(vault, path, call)).keys()]);
-    } catch (error) {
-      // The spec names the keys of a `data` entry, so the alert needn't wait for Vault.
-      const isExtracted = writers.some(({ reads }) =>
-        reads.some((each) => each.path === path && each.how === 'extract'),
-      );
-      if (isExtracted || !isRecoverable(error, call)) throw error;
-    }
+    const tree = await existingKeys(vault, path, call).catch((error: unknown) => {
+      if (isNeeded || !isRecoverable(error, call)) throw error;
+      return new Map<string, never>();
+    });
+    // A Secret usually keeps its keys when its path is deleted.
+    if (tree.size > 0 || skipsMissing) names.set(path, [...tree.keys()]);
   }
   return (path) => names.get(path);
 }

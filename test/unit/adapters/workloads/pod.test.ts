@@ -49,9 +49,12 @@ test.each([
   ['ReplicaSet', 'web-abc', {}, { kind: 'Deployment', name: 'web' }],
   ['ReplicaSet', 'web-abc', { 'rollouts-pod-template-hash': 'abc' }, { kind: 'Rollout', name: 'web' }],
   ['StatefulSet', 'web-db', {}, { kind: 'StatefulSet', name: 'web-db' }],
-  ['Job', 'web-1', {}, undefined],
+  ['Job', 'web-backup-29981520', {}, { kind: 'CronJob', name: 'web-backup' }],
+  ['Job', 'web-migrate', {}, undefined],
 ])('a pod of %s %s with the labels %o belongs to %o', (kind, name, labels, owner) => {
-  const ownerReferences = [{ apiVersion: 'apps/v1', kind, name, controller: true }];
+  const ownerReferences = [
+    { apiVersion: kind === 'Job' ? 'batch/v1' : 'apps/v1', kind, name, controller: true },
+  ];
   expect(read({}, { labels, ownerReferences }).owner).toEqual(owner);
 });
 

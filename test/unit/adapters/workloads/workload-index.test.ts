@@ -55,6 +55,13 @@ test('a workload lists the images of its containers and init containers', () => 
   expect(using('app', [summary])[0]?.images).toEqual(['n8nio/n8n:1', 'restic/restic']);
 });
 
+test('a CronJob counts as unready while it has an active Job', () => {
+  const index = new WorkloadIndex(noMarks);
+  index.put(workload('CronJob', 'idle'));
+  index.put(workload('CronJob', 'backup', { status: { active: [{ name: 'backup-29981520' }] } }));
+  expect(index.unready()).toMatchObject([{ kind: 'CronJob', name: 'backup' }]);
+});
+
 describe('how a pod uses a Secret', () => {
   const container = (extra: object) => ({ containers: [{ name: 'app', ...extra }] });
   const volume = (from: object, ...mounts: object[]) => ({

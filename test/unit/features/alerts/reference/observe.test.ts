@@ -1,4 +1,6 @@
 import { expect, test, vi } from 'vitest';
+import { ChatelaineError } from '../../../../../src/core/errors.ts';
+import { referenceCard } from '../../../../../src/features/alerts/reference/cards.ts';
 import { referenceRecord, updateReferences } from '../../../../../src/features/alerts/reference/incidents.ts';
 import { observeReferences } from '../../../../../src/features/alerts/reference/observe.ts';
 import { externalSecret, FakeCluster, workload } from '../../../../support/fake-cluster.ts';
@@ -19,6 +21,7 @@ function open(state: object = waiting('shop', 'KEY'), secret = 'shop') {
   Object.assign(cluster, { pods, unreadyWorkloads: () => unready });
   const versionKeys = vi.fn(async () => [['OLD']]);
   const world = {
+    versionKeys,
     cluster,
     unready,
     pods,
@@ -37,7 +40,7 @@ function open(state: object = waiting('shop', 'KEY'), secret = 'shop') {
       world.seen = await observeReferences(sources, world.seen, {
         ...rules,
         at: world.at,
-        call: {},
+        call: { signal: new AbortController().signal },
         alerted,
       });
       world.state = updateReferences(world.state, world.seen, rules);
@@ -72,15 +75,18 @@ test('a pod that fails for another reason gets no alert', async () => {
   expect(await open({ runningSince: undefined, startError: 'image-pull' }).after(0, 1, 10)).toEqual([]);
 });
 
-test('a failing ExternalSecret keeps its own alert', async () => {
-  const { after, cluster } = open();
-  cluster.add(
-    externalSecret('home/shop', ['home/shop'], {
-      reads: [],
-      ready: { status: 'False', reason: '', message: '' },
-    }),
-  );
-  expect(await after(0, 1, 10)).toEqual([]);
+test.each([
+  ['False', '', 0],
+  ['True', 'SecretDeleted', 0],
+  ['True', 'SecretMissing', 0],
+  ['True', 'SecretSynced', 1],
+])('only a working ExternalSecret’s absent Secret gets this alert: %s %s', async (status, reason, alerts) => {
+  const { after, cluster, versionKeys } = open(waiting('shop'));
+  cluster.add(externalSecret('home/shop', ['home/shop'], { ready: { status, reason, message: '' } }));
+  expect(await after(0, 1)).toEqual([]);
+  versionKeys.mockClear();
+  expect(await after(10)).toHaveLength(alerts);
+  expect(versionKeys).toHaveBeenCalledTimes(alerts);
 });
 
 test.each([
@@ -153,4 +159,96 @@ test('workloads that stay unready don’t hide a later one', async () => {
   const { after, unready } = open();
   unready.unshift(...[1, 2, 3, 4, 5].map((each) => ({ ...workload(`other/app-${each}`), requires: [] })));
   expect(await after(0, 10, 10)).toHaveLength(1);
+});
+
+test('a similar ExternalSecret that fails doesn’t suppress the alert', async () => {
+  const { after, cluster } = open(waiting('shpp'), 'shpp');
+  const ready = { status: 'False', reason: '', message: '' };
+  cluster.add(externalSecret('home/shop', ['home/shop'], { ready }));
+  expect(await after(0, 10)).toHaveLength(1);
+});
+
+test('the unused Secret is suggested, although another app’s has a closer name', async () => {
+  const { after, cluster } = open(waiting('lidarr-secret'), 'lidarr-secret');
+  cluster.add(externalSecret('home/radarr-secret', ['home/radarr']));
+  cluster.add(externalSecret('home/lidarr', ['home/lidarr']));
+  cluster.run(workload('home/radarr'), 'radarr-secret');
+  expect(await after(0, 1)).toMatchObject([{ reason: { similar: 'lidarr' } }]);
+});
+
+test('a key of a Secret that no ExternalSecret makes is named, without a similar Secret', async () => {
+  const [incident] = await open(waiting('shpp', 'KEY'), 'shpp').after(0, 10);
+  expect(referenceCard(incident)).toMatchObject({
+    title: 'Deployment home/shop can’t start a pod without “KEY”',
+    lines: [
+      expect.stringContaining('“KEY”, which Secret shpp lacks. No ExternalSecret makes'),
+      expect.anything(),
+    ],
+    actions: [],
+  });
+});
+
+test('a Secret of another provider’s ExternalSecret gets no alert', async () => {
+  const { after, cluster } = open(waiting('other'), 'other');
+  cluster.otherOwners.push({ namespace: 'home', name: 'other', secret: 'other' });
+  expect(await after(0, 10)).toEqual([]);
+});
+
+test('no pods are listed in a namespace without an ExternalSecret', async () => {
+  const { after, cluster, pods } = open();
+  cluster.external.clear();
+  await after(0, 10);
+  expect(pods).not.toHaveBeenCalled();
+});
+
+test('an alert stays open while a pod of an earlier template is stuck', async () => {
+  const { after, unready } = open();
+  await after(0, 1);
+  Object.assign(unready[0], { revision: '2', requires: [{ secret: 'other', keys: [] }] });
+  const stillOpen = [expect.not.objectContaining({ calmSince: expect.anything() })];
+  expect(await after(0.5)).toEqual(stillOpen);
+  expect(await after(10)).toEqual(stillOpen);
+});
+
+test.each([
+  ['names its keys', ['home/shop#KEY'], {}, 1],
+  ['extracts a path', ['home/shop'], {}, 0],
+  ['skips missing values', ['home/shop#KEY'], { skipsMissing: true }, 0],
+])('while Vault fails, an ExternalSecret that %s', async (_, reads, more, alerts) => {
+  const { after, cluster, versionKeys } = open();
+  cluster.add(externalSecret('home/shop', reads, more));
+  versionKeys.mockRejectedValue(
+    new ChatelaineError({ code: 'vault-sealed', activity: '', problem: '', state: '', next: '' }),
+  );
+  expect(await after(0, 1)).toHaveLength(alerts);
+});
+
+test.each([
+  [true, []],
+  [undefined, undefined],
+])('if skipsMissing is %s, the keys of a missing path are %j', async (skipsMissing, keys) => {
+  const { after, cluster, versionKeys } = open();
+  cluster.add(externalSecret('home/shop', ['home/smtp#KEY'], { skipsMissing }));
+  versionKeys.mockResolvedValue([]);
+  const contents = vi.spyOn(cluster, 'secretContents');
+  await after(0, 1);
+  expect(contents.mock.calls[0][1]('home/smtp')).toEqual(keys);
+});
+
+test('an earlier release’s guess stays open while the pod waits, and then ends', async () => {
+  const references = [{ secret: 'shpp', readAt: 'always' }];
+  const world = open({ runningSince: undefined, references }, 'shpp');
+  const reason = {
+    code: 'secret-misnamed',
+    secret: 'shpp',
+    target: 'home/shop',
+    similar: 'shop',
+    isGuess: true,
+  };
+  const stuck = [{ secret: 'home/shpp', workload: 'Deployment home/shop', reason, since: 0 }];
+  world.state = referenceRecord.schema.parse(updateReferences(world.state, { at: 0, stuck }, rules));
+  const [incident] = await world.after(0, 10);
+  expect(referenceCard(incident).title).toBe('Deployment home/shop may be waiting for Secret home/shpp');
+  world.unready.pop();
+  expect(await world.after(1, 5)).toMatchObject([{ endedAt: expect.any(String) }]);
 });

@@ -7,6 +7,7 @@ import type { QualifiedNamespace, ResourceName } from '../../core/names/names.ts
 import type { SecretLocation, UnverifiableHolder } from '../../core/ports/other-holders.ts';
 import type { Reason } from '../../core/reasons/reason.ts';
 import type { UserAdvice } from '../../core/reasons/secret-users.ts';
+import { findSimilarSecret } from '../../core/similar-secret.ts';
 import type { ResourceKind } from '../clients/kubernetes/resources.ts';
 import { maxConcurrentRequests } from '../clients/kubernetes/self-review.ts';
 import type { HoldersContext } from './context.ts';
@@ -95,9 +96,24 @@ export async function explainUnusedSecrets(
     const reason = explain(context, secret, own) ?? {
       code: 'no-workload-found',
       ...(unlisted.size > 0 && { unlisted: [...unlisted].toSorted() }),
+      ...similarReference(context, secret),
     };
     return { kind: 'Secret', namespace: secret.namespace, name: secret.name, reason };
   });
+}
+
+/** Finds a workload that may be meant to use the Secret, because it names a similar one that no ExternalSecret makes. */
+function similarReference(
+  { workloads, secrets }: HoldersContext,
+  { namespace, name }: SecretLocation,
+): Pick<Extract<Reason, { code: 'no-workload-found' }>, 'similar'> {
+  // A workload may use the Secret's other keys.
+  if (workloads.using(namespace, name).length > 0) return {};
+  const made = new Set(secrets.ownersIn(namespace).map(({ secret }) => secret));
+  const others = workloads.secretsIn(namespace).filter((each) => !made.has(each));
+  const secret = findSimilarSecret(name, others, (each) => [each]);
+  const [user] = secret === undefined ? [] : workloads.using(namespace, secret);
+  return secret && user ? { similar: { secret, workload: `${user.kind} ${user.name}` } } : {};
 }
 
 function explain(

@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import { type Clock, systemClock } from '../../core/clock.ts';
 import { MultiMap } from '../../core/multi-map.ts';
-import type { Namespace, QualifiedNamespace, ResourceName } from '../../core/names/names.ts';
+import { type Namespace, type QualifiedNamespace, ResourceName } from '../../core/names/names.ts';
 import {
   isWatchedByReloader,
   type SecretReference,
@@ -144,6 +144,14 @@ export class WorkloadIndex {
 
   unready(): readonly UnreadyWorkload[] {
     return [...this.#unready.values()];
+  }
+
+  /** The Secrets that the workloads of a namespace name, sorted. */
+  secretsIn(namespace: QualifiedNamespace): readonly ResourceName[] {
+    const keys = [...this.#bySecret.keys()].filter((key) => key.startsWith(`${namespace}/`));
+    return keys
+      .toSorted()
+      .flatMap((key) => ResourceName.safeParse(key.slice(namespace.length + 1)).data ?? []);
   }
 
   /** The workloads whose pods get secrets from the Vault Agent Injector. */

@@ -19,14 +19,23 @@ export type UserAdvice = keyof typeof advice;
 const advised = Object.keys(advice) as [UserAdvice, ...UserAdvice[]];
 
 export const secretUserReasons = {
-  /** `unlisted` names the kinds that the bot couldn't search. */
-  'no-workload-found': withParameters({ unlisted: z.array(z.string()).optional() }, ({ unlisted }) => {
-    const gap = unlisted === undefined ? '' : `, and couldn’t list ${listInProse(unlisted)} objects`;
-    return naming(
-      (secret) =>
-        `Chatelaine found no workload that uses ${secret}${gap}. If an operator reads the value or a Helm chart copies it, check that it was updated`,
-    );
-  }),
+  /** `unlisted` names the kinds that the bot couldn't search. `similar` is in the Secret's namespace. */
+  'no-workload-found': withParameters(
+    {
+      unlisted: z.array(z.string()).optional(),
+      similar: z.strictObject({ secret: z.string(), workload: z.string() }).optional(),
+    },
+    ({ unlisted, similar }) => {
+      const gap = unlisted === undefined ? '' : `, and couldn’t list ${listInProse(unlisted)} objects`;
+      const hint = similar
+        ? `. ${similar.workload} refers to Secret ${similar.secret}, which no ExternalSecret makes. If they should be the same Secret, correct the name in Git`
+        : '';
+      return naming(
+        (secret) =>
+          `Chatelaine found no workload that uses ${secret}${gap}${hint}. If an operator reads the value or a Helm chart copies it, check that it was updated`,
+      );
+    },
+  ),
   /** `users` read the Secret through the API each time they need it. */
   'read-on-demand': withParameters({ users: z.array(z.string()) }, ({ users }) => ({
     it: `is used by ${listInProse(users)}. No restart is needed, but Chatelaine can’t see when the new value is first used`,

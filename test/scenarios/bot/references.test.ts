@@ -23,11 +23,11 @@ const alertAbout = (words: string) => world.slack.until(() => alertsAbout(words)
 
 const soon = { timeout: 40_000 };
 
-function putSecret(name: string, spec: object = {}): void {
+function putSecret(name: string, spec: object = {}, namespace = 'media'): void {
   world.kubernetes.put({
     apiVersion: 'external-secrets.io/v1',
     kind: 'ExternalSecret',
-    metadata: { name, namespace: 'media' },
+    metadata: { name, namespace },
     spec: {
       secretStoreRef: { kind: 'ClusterSecretStore', name: 'vault' },
       dataFrom: [{ extract: { key: `media/${name}` } }],
@@ -169,18 +169,51 @@ test('nor is one whose entry was dropped', async () => {
   expect(world.vault.read('media/dropped-new').data['JWT_SECRET']).toBeUndefined();
 });
 
-test('a CronJob that lacks a key is on the to-do list', async () => {
-  world.vault.write('media/nightly', { hash: 'old-hash' }, 'ada');
-  putSecret('nightly');
-  const env = [{ name: 'TOKEN', valueFrom: { secretKeyRef: { name: 'nightly', key: 'API_TOKEN' } } }];
+function putCronJob(name: string, namespace = 'media'): void {
+  world.vault.write(`media/${name}`, { hash: 'old-hash' }, 'ada');
+  putSecret(name, {}, namespace);
+  const env = [{ name: 'TOKEN', valueFrom: { secretKeyRef: { name, key: 'API_TOKEN' } } }];
   const template = { spec: { containers: [{ name: 'app', image: 'registry.example/app:1', env }] } };
   world.kubernetes.put({
     apiVersion: 'batch/v1',
     kind: 'CronJob',
-    metadata: { name: 'nightly', namespace: 'media' },
+    metadata: { name, namespace },
     spec: { schedule: '0 3 * * *', jobTemplate: { spec: { template } } },
   });
+}
+
+test('a CronJob that lacks a key is on the to-do list', async () => {
+  putCronJob('nightly');
   const words = 'CronJob media/nightly needs API_TOKEN';
   await expect.poll(statusOf('nightly'), soon).toContain(words);
   expect((await ask(world, '/secret todo media --kind key-missing')).text).toContain(words);
+});
+
+test('a CronJob’s stuck pod gets an alert', async () => {
+  // The namespace `media` already has as many alerts as it may.
+  putCronJob('backup', 'home');
+  world.kubernetes.runCronJob('home/backup');
+  const alert = await alertAbout('CronJob home/backup can’t start a pod without API_TOKEN');
+  expect(textOf(alert)).toContain('Provide the values');
+});
+
+test('a Secret without a workload gets the hint of a similar name, and keeps its colour', async () => {
+  await deploy('blog', 'JWT_SECRET');
+  world.vault.write('media/blog-mail', { JWT_SECRET: 'old-value' }, 'ada');
+  putSecret('blog-mail');
+  await expect.poll(statusOf('blog-mail'), soon).toContain('found no workload');
+  const { state } = await ask(world, '/secret status media/blog-mail');
+  world.kubernetes.put({
+    apiVersion: 'v1',
+    kind: 'Secret',
+    metadata: { name: 'blog-mails', namespace: 'media' },
+    data: { JWT_SECRET: 'eA==' },
+  });
+  putWorkload('blog', ['JWT_SECRET'], 'blog-mails');
+  const hint = 'Deployment blog refers to Secret blog-mails, which no ExternalSecret makes';
+  await expect.poll(statusOf('blog-mail'), soon).toContain(hint);
+  expect((await ask(world, '/secret status media/blog-mail')).state).toBe(state);
+  expect((await ask(world, '/secret uses media/blog-mail')).text).toContain(hint);
+  const rotation = '/secret rotate media/blog-mail JWT_SECRET --location vault-only';
+  expect((await ask(world, rotation, { about: hint })).state).toBe('success');
 });

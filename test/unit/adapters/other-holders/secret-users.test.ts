@@ -1,19 +1,31 @@
 import { expect, test } from 'vitest';
 import type { HoldersContext } from '../../../../src/adapters/other-holders/context.ts';
 import { explainUnusedSecrets } from '../../../../src/adapters/other-holders/secret-users.ts';
+import { readWorkload } from '../../../../src/adapters/workloads/workload.ts';
+import { WorkloadIndex } from '../../../../src/adapters/workloads/workload-index.ts';
 import { describeReason } from '../../../../src/core/reasons/reason.ts';
 import { call, name } from '../cluster.ts';
 
-const context = {
-  workloads: { summary: () => undefined },
-  secrets: { isArgoCdCredential: (_namespace: string, secret: string) => secret === 'repository' },
-} as unknown as HoldersContext;
+/** A Deployment `web` in the namespace `shop` names these Secrets, and an ExternalSecret makes `api-made`. */
+function contextWith(...secrets: readonly string[]) {
+  const workloads = new WorkloadIndex({ annotationsOf: () => ({}), watchedByFlux: () => false });
+  const containers = [{ name: 'app', envFrom: secrets.map((each) => ({ secretRef: { name: each } })) }];
+  const metadata = { ...name('shop/web'), uid: '1', resourceVersion: '1' };
+  workloads.put(readWorkload('Deployment', { metadata, spec: { template: { spec: { containers } } } }));
+  return {
+    workloads,
+    secrets: {
+      isArgoCdCredential: (_namespace: string, secret: string) => secret === 'repository',
+      ownersIn: () => [{ secret: 'api-made' }],
+    },
+  } as unknown as HoldersContext;
+}
 
 /** Explains a Secret whose `token` changes, in a cluster with one object. Without a spec, its kind can't be listed. */
 async function explain(secret: string, kind = '', spec?: object, more = {}): Promise<readonly string[]> {
   const namespace = kind.startsWith('Cluster') && kind !== 'Cluster' ? undefined : name(secret).namespace;
   const found = await explainUnusedSecrets(
-    context,
+    contextWith(),
     async (source) => {
       if (source.kind !== kind) return [];
       if (spec === undefined)
@@ -77,4 +89,16 @@ test('a kind that can’t be listed is named', async () => {
   expect(await explain('shop/api', 'Ingress')).toEqual([
     expect.stringContaining('couldn’t list Ingress objects'),
   ]);
+});
+
+test.each([
+  ['shop/api', ['api-secret'], 'api-secret'],
+  ['shop/api', ['api-a', 'apo'], 'apo'],
+  ['shop/api', ['mail'], undefined],
+  ['shop/api', ['api-made'], undefined],
+  ['shop/api', ['api', 'api-tls'], undefined],
+  ['home/api', ['api-secret'], undefined],
+])('Secret %s, beside a workload that names %j, gets the hint %s', async (secret, named, hint) => {
+  const [found] = await explainUnusedSecrets(contextWith(...named), async () => [], [name(secret)], call());
+  expect(/Deployment web refers to Secret (\S+),/.exec(describeReason(found.reason))?.[1]).toBe(hint);
 });

@@ -3,7 +3,7 @@
 import { posix } from 'node:path';
 import { z } from 'zod';
 import { compactList } from '../../core/compact-list.ts';
-import type { RequiredSecret, SecretReference } from '../../core/ports/workloads.ts';
+import type { RequiredSecret, SecretReference, SubPath } from '../../core/ports/workloads.ts';
 import { boundedText, intern, listOf, truncateText } from '../clients/kubernetes/fields.ts';
 
 export interface NamedReference extends SecretReference {
@@ -157,7 +157,7 @@ function envReferences({ env, envFrom }: PodSpec['containers'][number]): readonl
   ];
 }
 
-/** Leaves out optional references. The kubelet also ignores a volume that no container mounts, and a missing `subPath`. */
+/** Leaves out optional references, and volumes that no container mounts. The size of the manifest limits the result. */
 export function requiredSecretsOf({
   containers,
   initContainers,
@@ -175,9 +175,24 @@ export function requiredSecretsOf({
   return compactList(
     [...Map.groupBy(uses, ({ name }) => name)].map(([secret, group]) => {
       const keys = new Set(group.flatMap(({ items }) => (items ?? []).map(({ key }) => key)));
-      return { secret, keys: compactList([...keys].slice(0, maxKeys).map(intern)) };
+      return { secret, keys: compactList([...keys].map(intern)) };
     }),
   );
+}
+
+/** Leaves out optional Secrets, and projected volumes in which another source may have the file. */
+export function subPathsOf({ containers, initContainers, volumes }: PodSpec): readonly SubPath[] {
+  const byName = new Map(volumes.map((volume) => [volume.name, volume]));
+  const mounts = [...initContainers, ...containers].flatMap(({ volumeMounts }) => volumeMounts);
+  return mounts.flatMap(({ name, subPath }): readonly SubPath[] => {
+    const volume = subPath ? byName.get(name) : undefined;
+    const [source] = volume && (volume.projected?.sources.length ?? 1) === 1 ? secretSourcesOf(volume) : [];
+    if (source === undefined || source.optional === true) return [];
+    const [secret, { keys }] = [source.name, keysUnder(source, subPath)];
+    if (keys?.length === 0) return [{ secret, key: truncateText(subPath ?? ''), isNotInItems: true }];
+    // The keys of `items` are required anyway.
+    return source.items?.length ? [] : (keys ?? []).map((key) => ({ secret, key }));
+  });
 }
 
 /** Whether the container names the Secret, but would also start without it. */

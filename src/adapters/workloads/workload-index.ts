@@ -222,6 +222,8 @@ export class WorkloadIndex {
       controller: summary.controller,
       ...(summary.images && { images: summary.images }),
       ...requiredKeysIn(summary, secret),
+      ...(summary.subPaths && { subPaths: summary.subPaths.filter((each) => each.secret === secret) }),
+      ...(summary.isSuspended && { isSuspended: true }),
       ...encryptionKeysIn(summary, secret),
       ...knownVariablesIn(summary, secret),
       ...serverKeysIn(summary, secret),

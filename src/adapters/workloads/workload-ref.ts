@@ -27,6 +27,7 @@ export function withTemplateOf(
     ownPasswords,
     encryptionKeys,
     requires: deployment.requires,
+    subPaths: deployment.subPaths,
     knownVariables: deployment.knownVariables,
     servedKeys: deployment.servedKeys,
     rereadSecrets: deployment.rereadSecrets,

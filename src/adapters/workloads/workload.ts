@@ -6,6 +6,7 @@ import {
   isReconciled,
   type ReconciledKind,
   type RequiredSecret,
+  type SubPath,
   type WorkloadKind,
   type WorkloadName,
 } from '../../core/ports/workloads.ts';
@@ -24,7 +25,13 @@ import { type ArgoRollout, argoRevision, readArgoRollout } from './argo-rollouts
 import { creationRefusalOf } from './creation-refusal.ts';
 import { type Environment, environmentsOf } from './overrides.ts';
 import { isInitialPasswordValue, type OwnPassword, ownPasswordsOf } from './own-passwords.ts';
-import { type NamedReference, PodSpec, requiredSecretsOf, secretReferencesOf } from './pod-spec.ts';
+import {
+  type NamedReference,
+  PodSpec,
+  requiredSecretsOf,
+  secretReferencesOf,
+  subPathsOf,
+} from './pod-spec.ts';
 import { type ProgramFacts, programFactsOf } from './programs.ts';
 import { isPausedByReloader, type ReloaderSettings, reloaderSettings } from './reloader.ts';
 import { type SecretKey, type SecretVariable, secretVariablesOf } from './variables.ts';
@@ -40,6 +47,8 @@ export interface WorkloadSummary extends ProgramFacts {
   readonly references: readonly NamedReference[];
   /** Absent for a Flux object. */
   readonly requires?: readonly RequiredSecret[] | undefined;
+  readonly subPaths?: readonly SubPath[] | undefined;
+  readonly isSuspended?: true;
   /** A label selector that matches at least all of its pods. */
   readonly selector?: string | undefined;
   /** The ServiceAccount whose image pull Secrets its pods get. Absent if the pods name their own. */
@@ -124,6 +133,7 @@ const Manifest = z.object({
     selector: z.object({ matchLabels: StringMap }).nullish(),
     strategy: z.object({ type: z.string().optional() }).nullish(),
     paused: z.boolean().default(false),
+    suspend: z.boolean().nullish(),
     template: Template,
     jobTemplate: z.object({ spec: z.object({ template: Template }).prefault({}) }).prefault({}),
     updateStrategy: z
@@ -184,6 +194,7 @@ function summarisePods(kind: WorkloadKind, object: unknown): WorkloadSummary {
     kind === 'CronJob'
       ? { code: 'reads-on-next-run' }
       : findNotRestartedReason(kind, manifest, rollout.desired);
+  const subPaths = subPathsOf(pod);
   const reloader = reloaderSettings(metadata.annotations, template.metadata.annotations);
   const mark = truncateText(template.metadata.annotations?.[restartAnnotation] ?? '') || undefined;
   return {
@@ -192,6 +203,8 @@ function summarisePods(kind: WorkloadKind, object: unknown): WorkloadSummary {
     resourceVersion: metadata.resourceVersion,
     references: secretReferencesOf(pod),
     requires: requiredSecretsOf(pod),
+    ...(subPaths.length > 0 && { subPaths }),
+    ...(kind === 'CronJob' && spec.suspend && { isSuspended: true }),
     selector: selectorOf(manifest),
     ...(pod.imagePullSecrets.length > 0 ? {} : { imagePullAccount: pod.serviceAccountName || 'default' }),
     reloader,
@@ -214,13 +227,11 @@ function summarisePods(kind: WorkloadKind, object: unknown): WorkloadSummary {
 /** The variables whose names say something that the names of their keys don't. */
 function renamedKeysOf(pod: PodSpec): Pick<WorkloadSummary, 'encryptionKeys' | 'knownVariables'> {
   const where = (test: (name: string, image: string) => boolean): readonly SecretVariable[] =>
-    [...pod.containers, ...pod.initContainers]
-      .flatMap((container) =>
-        secretVariablesOf(container, pod).filter(
-          ({ name, key }) => name !== key && test(name, container.image),
-        ),
-      )
-      .slice(0, maxRenamedKeys);
+    [...pod.containers, ...pod.initContainers].flatMap((container) =>
+      secretVariablesOf(container, pod).filter(
+        ({ name, key }) => name !== key && test(name, container.image),
+      ),
+    );
   const encryptionKeys = where((name, image) => looksLikeEncryptionKey(name, [image]));
   const knownVariables = where(
     (name, image) =>
@@ -235,9 +246,6 @@ function renamedKeysOf(pod: PodSpec): Pick<WorkloadSummary, 'encryptionKeys' | '
 function isTelling(identity: KeyIdentity | undefined): boolean {
   return identity !== undefined && identity.kind !== 'setting';
 }
-
-/** More than any realistic pod has. */
-const maxRenamedKeys = 50;
 
 function isRestartReset(kind: WorkloadKind, { metadata, spec }: Manifest): boolean {
   // The other kinds and strategies stop an old pod first, so a restart that is reverted still replaces it.

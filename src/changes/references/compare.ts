@@ -4,7 +4,7 @@ import { KeyName } from '../../core/names/names.ts';
 import type { KeysAt, SecretContents, SecretSync, SyncedSecret } from '../../core/ports/secret-sync.ts';
 import { runsPods, type Workload, type Workloads } from '../../core/ports/workloads.ts';
 import type { MissingKeyCause } from '../../core/reasons/references.ts';
-import { findMissingInputs } from '../../keys/selection/missing.ts';
+import { findMissingInputs, includesKey } from '../../keys/selection/missing.ts';
 
 export type ReferenceStatus = 'delivered' | 'missing' | 'unknown';
 
@@ -25,9 +25,11 @@ export interface MissingReference {
   readonly workload: Workload;
   readonly keys: readonly string[];
   readonly cause: MissingKeyCause;
+  /** Set if its pods still start, with an empty directory in place of each key. */
+  readonly isSubPath?: true;
 }
 
-/** Leaves out a workload that is scaled to zero, which nobody expects to start. */
+/** Leaves out a workload that is scaled to zero or suspended, which nobody expects to start. */
 export function findMissingReferences(
   { secretSync, workloads }: ReferencePorts,
   reader: SyncedSecret,
@@ -35,13 +37,36 @@ export function findMissingReferences(
 ): readonly MissingReference[] {
   const users = workloads
     .workloadsUsing(reader.namespace, reader.targetSecret)
-    .filter(({ kind, replicas, requiredKeys }) => requiredKeys && (replicas > 0 || !runsPods(kind)));
+    .filter(({ kind, replicas, isSuspended }) => replicas > 0 || !(runsPods(kind) || isSuspended))
+    .filter(({ requiredKeys, subPaths }) => requiredKeys ?? subPaths ?? !reader.isPlain);
   if (users.length === 0) return [];
   const contents = secretSync.secretContents(reader, keysAt);
+  const causeOf = (key: string): MissingKeyCause | undefined =>
+    compareReference(key, contents) === 'missing' ? explainKey(secretSync, reader, key, keysAt) : undefined;
   return users.flatMap((workload) => {
-    const missing = workload.requiredKeys?.filter((key) => compareReference(key, contents) === 'missing');
-    const byCause = Map.groupBy(missing ?? [], (key) => explainKey(secretSync, reader, key, keysAt));
-    return [...byCause].map(([cause, keys]) => ({ reader, workload, keys, cause }));
+    const {
+      requiredKeys = [],
+      subPaths = [],
+      uses,
+      references = uses.map(() => ({ keys: undefined })),
+    } = workload;
+    const group = (all: readonly string[], by: typeof causeOf): readonly MissingReference[] =>
+      [...Map.groupBy(new Set(all), by)].flatMap(([cause, keys]) =>
+        cause ? { reader, workload, keys, cause } : [],
+      );
+    const unlisted = new Set(subPaths.flatMap(({ key, isNotInItems }) => (isNotInItems ? key : [])));
+    const mounted = subPaths
+      .map(({ key }) => key)
+      .filter((key) => unlisted.has(key) || !requiredKeys.includes(key));
+    const isTaken = (key: string): boolean => references.some(({ keys }) => keys?.includes(key) ?? true);
+    return [
+      ...group(requiredKeys, causeOf),
+      ...group(mounted, (key) => (unlisted.has(key) ? 'not-in-items' : causeOf(key))).map((each) => ({
+        ...each,
+        isSubPath: true as const,
+      })),
+      ...group(contents.emptied?.keys.filter(isTaken) ?? [], () => 'emptied'),
+    ];
   });
 }
 
@@ -54,6 +79,11 @@ export function explainKey(
 ): MissingKeyCause {
   const contents = secretSync.secretContents(reader, keysAt);
   if (reader.updateBlocker !== undefined) return 'not-updated';
+  const isAbsent = reader.reads.some(({ secretKey, path, property, version }) => {
+    const names = secretKey === key && version === undefined ? keysAt(path) : undefined;
+    return names && (property === undefined ? names.length === 0 : !includesKey(names, property));
+  });
+  if (isAbsent && (reader.templateKeys?.includes(key) ?? true)) return 'not-in-vault';
   if (contents.keys.includes(key)) return 'not-synced';
   const names = [KeyName.safeParse(key).data ?? []].flat();
   const wouldHelp = findMissingInputs(reader, () => false, names)

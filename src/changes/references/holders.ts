@@ -3,7 +3,7 @@
 import type { Call } from '../../core/async/call.ts';
 import { isRecoverable } from '../../core/async/interruption.ts';
 import { formatObjectName, type VaultPath } from '../../core/names/names.ts';
-import type { SecretSync, VaultWrite } from '../../core/ports/secret-sync.ts';
+import type { KeysAt, SecretSync, VaultWrite } from '../../core/ports/secret-sync.ts';
 import type { Vault } from '../../core/ports/vault.ts';
 import type { Reason } from '../../core/reasons/reason.ts';
 import { maySupply } from '../../engine/permissions/visible-secrets.ts';
@@ -24,9 +24,17 @@ export function missingKeyReason({
   reader,
   keys,
   cause,
+  isSubPath,
 }: Omit<MissingReference, 'workload'>): Extract<Reason, { code: 'key-not-delivered' }> {
   const target = formatObjectName(reader);
-  return { code: 'key-not-delivered', secret: reader.targetSecret, target, keys: keys.slice(0, 10), cause };
+  return {
+    code: 'key-not-delivered',
+    secret: reader.targetSecret,
+    target,
+    keys: keys.slice(0, 10),
+    cause,
+    ...(isSubPath && { isSubPath }),
+  };
 }
 
 interface Unreached {
@@ -53,14 +61,18 @@ function unreachedWith(
   { path, keys: written = [], tree }: VaultWrite,
 ): readonly MissingReference[] {
   const after = tree && [...tree.keys(), ...written];
+  const keysAt: KeysAt = (each) => (each === path ? after : undefined);
   return ports.secretSync.readersOf(path).flatMap((reader) =>
-    findMissingReferences(ports, reader, (each) => (each === path ? after : undefined)).flatMap((found) => {
+    findMissingReferences(ports, reader, keysAt).flatMap((found) => {
       const names = written.flatMap((key) => [
         key,
         ...reader.reads
           .filter((read) => read.path === path && maySupply(read, key))
           .map(({ secretKey, prefix = '' }) => secretKey ?? `${prefix}${key}`),
       ]);
+      const lost =
+        found.cause === 'emptied' ? ports.secretSync.secretContents(reader, keysAt).emptied : undefined;
+      if (lost?.inputs.some((name) => names.includes(name))) return found;
       const keys = found.keys.filter((key) => names.includes(key));
       return keys.length === 0 ? [] : { ...found, keys };
     }),

@@ -110,7 +110,7 @@ export interface VaultWrite {
   readonly tree?: KeyTree | undefined;
 }
 
-/** Returns a path's top-level keys, or undefined if they are unknown. */
+/** Returns a path's top-level keys: none if it doesn't exist, and undefined if they are unknown. */
 export type KeysAt = (path: VaultPath) => readonly string[] | undefined;
 
 export interface SecretContents {
@@ -121,6 +121,8 @@ export interface SecretContents {
   readonly readKeys: readonly string[];
   /** Whether its template certainly uses none of the values. */
   readonly ignoresValues: boolean;
+  /** The keys that the template fills without the value that is read for them, and the names of those values. */
+  readonly emptied?: { readonly keys: readonly string[]; readonly inputs: readonly string[] };
 }
 
 /** The part of Vault that lists paths and keys. */

@@ -97,6 +97,14 @@ export interface RequiredSecret {
   readonly keys: readonly string[];
 }
 
+/** A key that a container mounts by `subPath`. If the volume lacks it, the container gets an empty directory. */
+export interface SubPath {
+  readonly secret: string;
+  readonly key: string;
+  /** Set if the volume has `items`, and none of them has that path. */
+  readonly isNotInItems?: true;
+}
+
 export interface UnreadyWorkload extends WorkloadName {
   readonly requires: readonly RequiredSecret[];
   /** Changes with its pod template. */
@@ -181,6 +189,9 @@ export interface Workload extends WorkloadName {
   readonly references?: readonly SecretReference[];
   /** The Secret's keys without which its pods can't start. Absent if there are none. */
   readonly requiredKeys?: readonly string[];
+  readonly subPaths?: readonly SubPath[];
+  /** Set for a CronJob that starts no Jobs. */
+  readonly isSuspended?: true;
   /**
    * Set if the workload uses none of the Secret keys that change. If it is set up for Reloader, Reloader restarts it
    * anyway, because Reloader watches the whole Secret.

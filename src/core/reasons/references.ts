@@ -8,7 +8,7 @@ const text = z.string();
 
 const causes = {
   'not-in-vault': (target: string, it: string) =>
-    `Vault has no value for ${it} at a path that ${target} extracts`,
+    `Vault has no value for ${it} at a path that ${target} reads`,
   'not-in-template': (target: string, it: string) =>
     `the template of ${target} leaves ${it} out. Add ${it} to the template in Git, or correct the workload`,
   'not-read': (target: string, it: string) =>
@@ -18,6 +18,10 @@ const causes = {
   'not-updated': (target: string, it: string) =>
     `${target} never updates that Secret, so a sync can’t add ${it}. Check its refreshPolicy, refreshInterval and target in Git`,
   'not-synced': (target: string, it: string) => `${target} hasn’t synced ${it} yet`,
+  'not-in-items': (_target: string, it: string) =>
+    `the volume’s items have no such path. Correct the subPath, or add ${it} to the items in Git`,
+  emptied: (target: string, it: string) =>
+    `the template of ${target} leaves a value from Vault out of ${it}. If a Helm chart renders the template, escape its braces`,
   unknown: (target: string, it: string) =>
     `the Secret lacks ${it}. Check ${target}, and anything else that writes to the Secret`,
 };
@@ -28,10 +32,13 @@ const cause = z.enum(Object.keys(causes) as [MissingKeyCause, ...MissingKeyCause
 
 export const referenceReasons = {
   'key-not-delivered': withParameters(
-    { secret: text, target: text, keys: z.array(text), cause },
-    (reason) => ({
-      it: `needs ${listKeys(reason.keys)} from Secret ${reason.secret} to start a pod, but ${causes[reason.cause](reason.target, plural(reason.keys.length, 'it', 'them'))}`,
-    }),
+    { secret: text, target: text, keys: z.array(text), cause, isSubPath: z.literal(true).optional() },
+    ({ secret, target, keys, cause: why, isSubPath }) => {
+      const what = `${listKeys(keys)} from Secret ${secret}`;
+      const need = why === 'emptied' ? `takes ${what}, but` : `needs ${what} to start a pod, but`;
+      const mount = `mounts ${what} by subPath. A new pod gets an empty directory instead, because`;
+      return { it: `${isSubPath ? mount : need} ${causes[why](target, plural(keys.length, 'it', 'them'))}` };
+    },
   ),
   /** `target` is the ExternalSecret that should make the Secret. With `key`, the Secret exists. */
   'secret-awaited': withParameters(

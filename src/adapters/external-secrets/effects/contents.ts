@@ -25,17 +25,43 @@ export function findContents(index: SecretIndex, reader: ObjectName, keysAt: Key
   const data = traceSecretData(templateTexts, values);
   const keys = namesOf(data);
   const anything = { change: 'yes' } as const;
+  const ignoresValues =
+    traceSecretData(templateTexts, anything).change === 'no' && !mayChangeMetadata(templateTexts, anything);
+  const readKeys = namesOf(values);
   return {
     keys,
-    readKeys: namesOf(values),
+    readKeys,
     isComplete:
       data.otherFields === undefined &&
       templateTexts?.loaded === undefined &&
       !keys.some((key) => key.includes('{{')) &&
       isOnlyWriter(index, summary),
-    ignoresValues:
-      traceSecretData(templateTexts, anything).change === 'no' && !mayChangeMetadata(templateTexts, anything),
+    ignoresValues,
+    emptied: findEmptied(summary, data, readKeys, ignoresValues),
   };
+}
+
+/** What Helm leaves of a template line whose braces weren't escaped, in `data` or in a YAML map. */
+const emptyLine = /^(?:[\w.-]+:\s)?\s*(?:""\s*|''\s*)?$/;
+
+/** The same inside a file or a URL, as in `token: ""` or `user:@host`. */
+const gap = /(?:: |=)(?:""|'')?$|:@/m;
+
+/** An empty line may be deliberate, unless a value of its name is read, or one that is read by name is never used. */
+function findEmptied(
+  { references, templateTexts, templateVaultKeys: used }: SecretSummary,
+  data: TracedValue,
+  readKeys: readonly string[],
+  ignoresValues: boolean,
+): SecretContents['emptied'] {
+  const empty = namesOf(data).filter((key) => emptyLine.test(data.fields?.get(key)?.text ?? '…'));
+  if (ignoresValues) return { keys: empty.length > 0 ? empty : namesOf(data), inputs: readKeys };
+  const inputs = references
+    .flatMap((each) => (each.how === 'data' ? (each.secretKey ?? []) : []))
+    .filter((name) => used?.includes(name) === false && !empty.includes(name));
+  if (inputs.length === 0) return { keys: empty.filter((key) => readKeys.includes(key)), inputs };
+  const keys = namesOf(data).filter((key) => empty.includes(key) || gap.test(templateTexts?.data[key] ?? ''));
+  return { keys, inputs };
 }
 
 function namesOf({ fields }: TracedValue): readonly string[] {
@@ -57,17 +83,19 @@ function isOnlyWriter(index: SecretIndex, summary: SecretSummary): boolean {
 /** The result has no `fields` if the entry's keys are unknown. */
 function traceKeys(
   index: SecretIndex,
-  { name }: SecretSummary,
+  { name, skipsMissing }: SecretSummary,
   reference: Reference,
   keysAt: KeysAt,
 ): TracedValue {
   if (reference.how === 'find') return unchanged;
-  if (reference.how === 'data') return objectWith([reference.secretKey ?? '']);
+  const isData = reference.how === 'data';
   const layout = index.layoutOf(reference.store, name.namespace);
-  const isWholePath = [reference.property, reference.isMetadata, pinOf(reference)].every((each) => !each);
-  if (!isWholePath || layout?.version !== 'v2') return unchanged;
-  const path = parsePath(rawPath(reference, layout, index.mount) ?? '');
+  const isKnown = layout?.version === 'v2' && !reference.isMetadata && !pinOf(reference);
+  const matters = isData ? skipsMissing : !reference.property;
+  const path = isKnown && matters ? parsePath(rawPath(reference, layout, index.mount) ?? '') : undefined;
   const names = path && keysAt(path);
+  // External Secrets may skip a path that doesn't exist, but it fails for a key that a path lacks.
+  if (isData) return objectWith(names?.length === 0 ? [] : [reference.secretKey ?? '']);
   return names ? applyRenaming(objectWith(names), reference) : unchanged;
 }
 

@@ -90,7 +90,8 @@ function readTemplateFrom(entry: unknown): {
 
 function shorten(text: string): string {
   if (text.length <= maxVerbatimLength) return text;
-  return copyOf([...templateActions(text), findOtherAction(text)].join(''));
+  // A long constant must not look like an empty one.
+  return copyOf([...templateActions(text), findOtherAction(text)].join('')) || '…';
 }
 
 /** Returns the Secret's data. `data` takes precedence over `templateFrom`, and both over the values that were read. */

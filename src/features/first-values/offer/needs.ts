@@ -187,6 +187,7 @@ async function keysNotInVault(ports: Ports, secret: SyncedSecret, trees: Trees):
         .filter(({ phase }) => phase === 'active')
         .flatMap((pod) => lackedBy(pod, secret.targetSecret).flatMap((key) => key ?? []));
   return missing
+    .filter((key) => !secret.reads.some(({ secretKey }) => secretKey === key))
     .filter((key) => explainKey(secretSync, secret, key, keysAt) === 'not-in-vault')
     .flatMap((key) => KeyName.safeParse(key).data ?? [])
     .toSorted();

@@ -3,14 +3,21 @@ import { withUnmet } from '../../../../commands/secret/status/references.ts';
 import { findContents } from '../../../../src/adapters/external-secrets/effects/contents.ts';
 import { SecretIndex } from '../../../../src/adapters/external-secrets/secret-index.ts';
 import { PodSpec, requiredSecretsOf } from '../../../../src/adapters/workloads/pod-spec.ts';
-import { compareReference, explainKey } from '../../../../src/changes/references/compare.ts';
-import { findUnreachedHolders } from '../../../../src/changes/references/holders.ts';
+import { readWorkload } from '../../../../src/adapters/workloads/workload.ts';
+import { WorkloadIndex } from '../../../../src/adapters/workloads/workload-index.ts';
+import {
+  compareReference,
+  explainKey,
+  findMissingReferences,
+} from '../../../../src/changes/references/compare.ts';
+import { findUnreachedHolders, missingKeyReason } from '../../../../src/changes/references/holders.ts';
 import { ChatelaineError } from '../../../../src/core/errors.ts';
+import { describeReason } from '../../../../src/core/reasons/reason.ts';
 import { objectName, workload } from '../../../support/fake-cluster.ts';
 import { identity, secretSummary, store } from '../../adapters/manifests.ts';
 
 const name = objectName('app/app');
-const keysAt = (path: string) => (path === 'app/app' ? ['OLD'] : undefined);
+const keysAt = (path: string) => ({ 'app/app': ['OLD'], 'app/gone': [] })[path];
 
 function open(spec: object, ...others: object[]) {
   const index = new SecretIndex(identity);
@@ -28,11 +35,22 @@ const target = (fields: object) => ({ ...extract(), target: fields });
 const rewrite = (source: string, to: string) =>
   extract({}, { rewrite: [{ regexp: { source, target: to } }] });
 const template = { data: { users: '{{ .OLD }}' } };
+const entry = (secretKey: string, property = secretKey, key = 'app/app', version?: string) => ({
+  secretKey,
+  remoteRef: { key, property, version },
+});
+const withNew = (deletionPolicy: string, path: string, version?: string) => ({
+  data: [entry('OLD'), entry('NEW', 'NEW', path, version)],
+  target: { deletionPolicy },
+});
 
 test.each<[string, object, string, string]>([
   ['an extracted key', extract(), 'OLD', 'delivered'],
   ['a key that the path lacks', extract(), 'NEW', 'missing'],
   ['a key that no entry names', data, 'NEW', 'missing'],
+  ['a key of a missing path that is skipped', withNew('Delete', 'app/gone'), 'NEW', 'missing'],
+  ['a key of a missing path that is retained', withNew('Retain', 'app/gone'), 'NEW', 'delivered'],
+  ['a key of a deleted path’s earlier version', withNew('Delete', 'app/gone', '1'), 'NEW', 'delivered'],
   ['a rewritten key', rewrite('(.+)', 'my_$1'), 'my_OLD', 'delivered'],
   ['a template’s key', target({ template }), 'users', 'delivered'],
   ['a key that a template drops', target({ template }), 'OLD', 'missing'],
@@ -87,6 +105,12 @@ test.each<[object, string, string]>([
   [data, 'NEW', 'not-read'],
   [target({ template }), 'OLD', 'not-in-template'],
   [extract(), 'OLD', 'not-synced'],
+  [data, 'OLD', 'not-synced'],
+  [withNew('Delete', 'app/gone'), 'NEW', 'not-in-vault'],
+  [withNew('Delete', 'app/app'), 'NEW', 'not-in-vault'],
+  [withNew('Delete', 'app/denied'), 'NEW', 'not-synced'],
+  [withNew('Delete', 'app/app', '1'), 'NEW', 'not-synced'],
+  [{ ...withNew('Delete', 'app/gone'), target: { template } }, 'NEW', 'not-in-template'],
 ])('the cause %#', (spec, key, cause) => {
   const { index, secretContents } = open(spec);
   expect(explainKey({ secretContents }, index.find(name), key, keysAt)).toBe(cause);
@@ -131,6 +155,119 @@ test('a pod only requires what the kubelet waits for', () => {
     { secret: 'app', keys: ['A', 'file'] },
     { secret: 'tls', keys: [] },
   ]);
+});
+
+/** The real indexes, with one ExternalSecret and one workload. */
+function openApp(spec: object, pod: object, kind = 'Deployment', more = {}) {
+  const { index, secretContents } = open(spec);
+  const workloads = new WorkloadIndex(index);
+  const template = { spec: pod };
+  const metadata = { ...name, uid: 'uid', resourceVersion: '1' };
+  workloads.put(
+    readWorkload(kind, { metadata, spec: { template, jobTemplate: { spec: { template } }, ...more } }),
+  );
+  const ports = {
+    secretSync: { secretContents, readersOf: (path) => index.readersOf(path) },
+    workloads: { workloadsUsing: (namespace, secret) => workloads.using(namespace, secret) },
+    vault: { mount: 'kv', versionKeys: async () => [['OLD'], ['USED']] },
+    call: { signal: new AbortController().signal },
+  };
+  const missing = findMissingReferences(ports, index.find(name), keysAt);
+  return { ports, missing, found: missing.map(({ keys, cause }) => `${keys} ${cause}`) };
+}
+
+const variables = (...keys: string[]) => ({
+  containers: [
+    { env: keys.map((key) => ({ name: key, valueFrom: { secretKeyRef: { name: 'app', key } } })) },
+  ],
+});
+const wholeSecret = { containers: [{ envFrom: [{ secretRef: { name: 'app' } }] }] };
+const mounting = (mount: object, volume: object = { secret: { secretName: 'app' } }) => ({
+  containers: [{ volumeMounts: [{ name: 'v', ...mount }] }],
+  volumes: [{ name: 'v', ...volume }],
+});
+const withItems = { secret: { secretName: 'app', items: [{ key: 'OLD', path: 'dir/file' }] } };
+const projected = (...others: object[]) => ({
+  projected: { sources: [{ secret: { name: 'app' } }, ...others] },
+});
+
+test.each<[string, object, string[]]>([
+  ['a key', mounting({ subPath: 'OLD' }), []],
+  ['a missing key', mounting({ subPath: './NEW' }), ['NEW not-in-vault']],
+  ['a missing key in a projected volume', mounting({ subPath: 'NEW' }, projected()), ['NEW not-in-vault']],
+  ['what another source may have', mounting({ subPath: 'NEW' }, projected({ configMap: { name: 'c' } })), []],
+  ['an optional key', mounting({ subPath: 'NEW' }, { secret: { secretName: 'app', optional: true } }), []],
+  ['an expression', mounting({ subPathExpr: '$(POD)' }), []],
+  ['the directory with every key', mounting({ subPath: '..data' }), []],
+  ['an item’s path', mounting({ subPath: 'dir/file' }, withItems), []],
+  ['a directory of items', mounting({ subPath: 'dir' }, withItems), []],
+  ['an item’s key instead of its path', mounting({ subPath: 'OLD' }, withItems), ['OLD not-in-items']],
+])('a subPath that names %s', (_, pod, expected) => {
+  expect(openApp(extract(), pod).found).toEqual(expected);
+});
+
+test('a subPath isn’t said to keep a pod from starting', () => {
+  const [missing] = openApp(data, mounting({ subPath: 'NEW' })).missing;
+  expect(describeReason(missingKeyReason(missing))).toMatch(
+    /NEW.* by subPath. A new pod gets an empty directory/,
+  );
+});
+
+test('the last of many keys is checked too', () => {
+  const keys = Array.from({ length: 300 }, (_, at) => `KEY_${at}`);
+  const spec = { data: keys.map((key) => entry(key, 'OLD')) };
+  expect(openApp(spec, variables(...keys, 'NEW')).found).toEqual(['NEW not-read']);
+});
+
+test.each([
+  [false, ['NEW not-read']],
+  [true, []],
+])('a CronJob that lacks a key, with suspend: %s', (suspend, expected) => {
+  expect(openApp(data, variables('NEW'), 'CronJob', { suspend }).found).toEqual(expected);
+});
+
+const used = { USED: '{{ .USED }}' };
+const byName = (lines: object) => ({
+  data: [entry('OLD'), entry('USED')],
+  target: { template: { data: lines } },
+});
+const extracted = (lines: object) => target({ template: { data: lines } });
+
+test.each<[string, object, object, string[]]>([
+  ['a key that is read by name', byName({ ...used, OLD: '' }), variables('OLD'), ['OLD emptied']],
+  ['that key in envFrom', byName({ ...used, OLD: '', PROXY: '' }), wholeSecret, ['OLD emptied']],
+  ['that key in a volume', byName({ ...used, OLD: '' }), mounting({}), ['OLD emptied']],
+  ['a key that the workload doesn’t take', byName({ ...used, OLD: '' }), variables('USED'), []],
+  ['a renamed key', byName({ ...used, APP_OLD: '' }), wholeSecret, ['APP_OLD emptied']],
+  ['an extracted key', extracted({ ...used, OLD: '' }), wholeSecret, ['OLD emptied']],
+  [
+    'a key of a YAML map',
+    target({ template: { templateFrom: [{ literal: 'USED: {{ .USED }}\nOLD: ""' }] } }),
+    wholeSecret,
+    ['OLD emptied'],
+  ],
+  ['a line of a file', byName({ file: 'old: \nused: {{ .USED }}\n' }), wholeSecret, ['file emptied']],
+  ['a URL’s password', byName({ URL: 'db://{{ .USED }}:@db' }), wholeSecret, ['URL emptied']],
+  ['a setting beside the keys', byName({ file: 'a: ""\nb: {{ .USED }}{{ .OLD }}' }), wholeSecret, []],
+  ['every line', extracted({ A: '', TZ: 'UTC' }), wholeSecret, ['A emptied']],
+  ['the only value in a URL', extracted({ URL: 'db://app:@db' }), wholeSecret, ['URL emptied']],
+  ['a constant beside the keys', byName({ ...used, A: '{{ .OLD }}', PROXY: '' }), wholeSecret, []],
+  ['a constant, and leaves out an extracted key', extracted({ ...used, PROXY: '' }), wholeSecret, []],
+  ['nothing, and leaves out a key', byName({ ...used, TZ: 'UTC', file: 'x'.repeat(600) }), wholeSecret, []],
+])('a template empties %s', (_, spec, pod, expected) => {
+  expect(openApp(spec, pod).found).toEqual(expected);
+});
+
+test.each([
+  ['OLD', 'OLD', 1],
+  ['APP_OLD', 'OLD', 1],
+  ['APP_OLD', 'USED', 0],
+])('with the empty line %s, a change to %s has %i unreached workloads', async (line, key, count) => {
+  const { ports } = openApp(byName({ ...used, [line]: '' }), wholeSecret);
+  const holders = await findUnreachedHolders(ports, { path: 'app/app', keys: [key] });
+  expect(holders.map(({ reason }) => [reason.cause, reason.keys])).toEqual(
+    Array(count).fill(['emptied', [line]]),
+  );
 });
 
 const silence = new ChatelaineError({
